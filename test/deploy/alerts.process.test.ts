@@ -283,8 +283,9 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
     ).toEqual([]);
 
     certify('10');
-    const { bavail, blocks, bsize } = statfsSync(disk.directory);
-    run('fallocate', '--length', `${Math.round(bavail - 0.08 * blocks) * bsize}`, path('filler'));
+    const { bavail, bfree, blocks, bsize } = statfsSync(disk.directory);
+    const usable = blocks - bfree + bavail;
+    run('fallocate', '--length', `${Math.round(bavail - 0.08 * usable) * bsize}`, path('filler'));
     await until(
       'the disk is seen',
       async () => (await sample('flotilla_disk_free_bytes')) < 2 ** 30 / 6,

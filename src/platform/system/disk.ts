@@ -96,7 +96,8 @@ export async function fileSystemRoom(
   if (!stats?.blocks) return undefined;
   return {
     freeBytes: availableBytes(stats),
-    sizeBytes: stats.blocks * (stats.frsize ?? stats.bsize),
+    // Reserved blocks count neither as used nor as free, as in the percentage of df(1).
+    sizeBytes: (stats.blocks - stats.bfree + stats.bavail) * (stats.frsize ?? stats.bsize),
   };
 }
 

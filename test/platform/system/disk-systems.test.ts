@@ -1,8 +1,8 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type DiskSystem, nodeDisk } from '../../../src/platform/system/index.ts';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { type DiskSystem, fileSystemRoom, nodeDisk } from '../../../src/platform/system/index.ts';
 
 let root: string;
 beforeAll(() => {
@@ -100,4 +100,11 @@ test('an uncached file takes whole blocks and parts of them', async () => {
   await file.write(3 * 4_096, expected.subarray(3 * 4_096));
   await file.close();
   expect(new Uint8Array(fs.readFileSync(join(root, 'uncached')))).toEqual(expected);
+});
+
+test('reserved blocks count neither as used nor as free', async () => {
+  const stats = { type: 0, bsize: 10, blocks: 100, bfree: 80, bavail: 20, files: 0, ffree: 0 };
+  const statfs = vi.spyOn(fs.promises, 'statfs').mockResolvedValue(stats as fs.StatsFs);
+  onTestFinished(() => statfs.mockRestore());
+  expect(await fileSystemRoom(root)).toEqual({ freeBytes: 200, sizeBytes: 400 });
 });

@@ -118,7 +118,7 @@ function machineMetrics({ monitor, diskSpace }: Node): readonly Metric[] {
     ),
     gauge(
       'flotilla_disk_size_bytes',
-      'Size of the file system of the data directory.',
+      'Size of the file system of the data directory, without reserved blocks.',
       disk?.sizeBytes ?? [],
     ),
     gauge(
