@@ -3,6 +3,7 @@ import { Host } from '../sick-node/hosts.ts';
 import { Member } from './member.ts';
 import type { Output } from './output.ts';
 import { Region } from './region.ts';
+import { RotationBackups } from './rotation-backups.ts';
 
 export const HOSTS = ['n1', 'n2', 'n3', 'n4', 'eu1'];
 
@@ -12,6 +13,7 @@ export class Deployment {
   readonly main: Region;
   readonly remote: Region;
   readonly regions: readonly Region[];
+  readonly backups: RotationBackups;
   /** It replaces a node, whose host is the next spare. */
   spare: Member;
 
@@ -23,6 +25,7 @@ export class Deployment {
     this.main = new Region('us-east-1', hosts.slice(0, 3), directory, tree, output);
     this.remote = new Region('eu-west-1', hosts.slice(4), directory, tree, output);
     this.regions = [this.main, this.remote];
+    this.backups = new RotationBackups(this.main);
     this.spare = new Member(hosts[3] as Host, this.main.directory, output);
   }
 

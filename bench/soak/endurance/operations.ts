@@ -2,7 +2,6 @@
 import { readFile, rm } from 'node:fs/promises';
 import type { DescribeContinuousBackupsOutput, TableDescription } from '@aws-sdk/client-dynamodb';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
-import type { BackupListing } from '../../../src/cluster/backups/index.ts';
 import type { ApiClient } from '../../../src/tools/client/index.ts';
 import { sleep } from '../../harness/proc.ts';
 import { until } from '../../systems/system.ts';
@@ -94,32 +93,7 @@ export async function rotate({ deployment, shop }: Scene): Promise<void> {
     await region.issueKey('rotate', 'shop', ...grace);
     shop.loadKey(region);
   }
-  await renewBackup(deployment.main);
-}
-
-/**
- * The access keys in earlier backups need the retired master key. The new backup replaces that of the last rotation. It yields to the
- * clients, and so runs beside the following events.
- */
-async function renewBackup(region: Region): Promise<void> {
-  const earlier = region.renewedBackup;
-  const args = ['--name', 'after-rotation', '--no-wait', '--json'];
-  region.renewedBackup = JSON.parse(await region.flotilla('backup', 'create', ...args)).id;
-  if (earlier) await region.flotilla('backup', 'delete', earlier);
-}
-
-/** Waits for the backups in progress, and rejects unless that of the last rotation is complete. */
-export async function finishBackups(region: Region): Promise<void> {
-  const list = async (): Promise<BackupListing> =>
-    JSON.parse(await region.flotilla('backup', 'list', '--json'));
-  await until('all backups have ended', async () => (await list()).progress.backups.length === 0, {
-    attempts: 360,
-    pauseMs: 5_000,
-  });
-  const { backups, progress } = await list();
-  const { renewedBackup } = region;
-  if (renewedBackup && !backups.some(({ id }) => id === renewedBackup))
-    throw new Error(`the backup ${renewedBackup} is missing: ${JSON.stringify(progress.failures)}`);
+  await deployment.backups.renew();
 }
 
 async function rotateMasterKey(region: Region): Promise<void> {

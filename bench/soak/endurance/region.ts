@@ -23,8 +23,6 @@ export class Region {
   readonly first: Member;
   /** The built source tree of the commands, and of the nodes that are started from now on. */
   tree: string;
-  /** The id of the backup that was begun after the last rotation of the master key. */
-  renewedBackup: string | undefined;
   readonly #output: Output;
   #api: ApiClient | undefined;
 

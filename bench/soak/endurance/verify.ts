@@ -1,6 +1,5 @@
 import { CHECKS } from '../../../src/server/doctor/index.ts';
 import { complaintsOf, untilGreen } from './doctor.ts';
-import { finishBackups } from './operations.ts';
 import type { Scene } from './scene.ts';
 import { scan } from './shop/workload.ts';
 import type { Oracle } from './violations.ts';
@@ -15,6 +14,12 @@ export async function verify({ deployment, shop, violations, output }: Scene): P
     output.say(`checking ${what}`);
     return violations.attempt(oracle, work);
   };
+  // This takes minutes, and so runs beside the scans.
+  const store = check('files', 'the backup store', async () => {
+    await deployment.backups.finish();
+    await main.flotilla('backup', 'verify');
+    await main.flotilla('backup', 'drill', '--tables', 'accounts', '--scratch', directory);
+  });
   await check('regions', 'that the regions agree', () =>
     main.flotilla('regions', 'compare', 'sessions', '--peers', main.path('peers.toml')),
   );
@@ -29,11 +34,7 @@ export async function verify({ deployment, shop, violations, output }: Scene): P
     const args = ['--checks', 'indexes', '--table', 'products', '--all-items'];
     for (const complaint of await complaintsOf(main, ...args)) violations.add('indexes', complaint);
   });
-  await check('files', 'the backup store', async () => {
-    await finishBackups(main);
-    await main.flotilla('backup', 'verify');
-    await main.flotilla('backup', 'drill', '--tables', 'accounts', '--scratch', directory);
-  });
+  await store;
   await check('writes', 'the campaigns', () => shop.campaigns.verify(main.api));
   for (const region of regions) {
     await check('regions', `the sessions in ${region.name}`, () =>
