@@ -194,7 +194,7 @@ class Reader {
       const reason = `${label}: ${target}; give --function-urls ${label}=URL`;
       return void this.#ignored.add('function that cannot run', reason);
     }
-    const timeoutMs = 1000 * (properties.whole('Timeout', 1, 900) ?? 3);
+    const timeoutMs = 1000 * (properties.integer('Timeout', 1, 900) ?? 3);
     const environment = url ? {} : this.#environment(properties.raw('Environment'), label);
     properties.listUnused(this.#ignored, label);
     const mappings = sources.map((source) => {

@@ -40,7 +40,7 @@ export class Properties {
     throw new Error(`${name} must be true or false, not ${text}`);
   }
 
-  whole(name: string, least: number, most: number): number | undefined {
+  integer(name: string, least: number, most: number): number | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
     const value = Number(text);
@@ -50,7 +50,7 @@ export class Properties {
 
   /** In Lambda, -1 means that there is no limit. */
   limit(name: string, least: number, most: number): number | undefined {
-    return this.text(name) === '-1' ? undefined : this.whole(name, least, most);
+    return this.text(name) === '-1' ? undefined : this.integer(name, least, most);
   }
 
   listUnused(ignored: Ignored, owner: string): void {

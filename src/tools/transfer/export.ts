@@ -73,7 +73,7 @@ export class Export {
     if (output === undefined) await pipeline(bytes, process.stdout, { end: false });
     else if (statSync(output, { throwIfNoEntry: false })?.isFile() === false)
       await save(output, bytes, false);
-    else await whole(output, (path) => save(path, bytes, true));
+    else await writeAtomically(output, (path) => save(path, bytes, true));
     const names = [...this.#changed].slice(0, NAMES_SHOWN).map((one) => JSON.stringify(one));
     if (names.length > 0)
       notice(`this format does not keep the types of ${names.join(', ')}; dynamodb-json does`);
@@ -144,7 +144,7 @@ export class Export {
     if (output === undefined) throw new Error('the format aws needs --output DIRECTORY');
     if (existsSync(output)) throw new Error(`${output} exists already`);
     const startTime = new RealDate().toISOString();
-    await whole(output, async (directory) => {
+    await writeAtomically(output, async (directory) => {
       await writing(directory, mkdir(join(directory, 'data'), { recursive: true, mode: 0o700 }));
       const items = this.#itemsOf(table);
       const files: DataFile[] = [];
@@ -202,7 +202,10 @@ function isPlain(value: AttributeValue): boolean {
 }
 
 /** Lets a file or directory be written under another name, so that a part of an export is never mistaken for the whole (M5). */
-async function whole(output: string, write: (path: string) => Promise<unknown>): Promise<void> {
+async function writeAtomically(
+  output: string,
+  write: (path: string) => Promise<unknown>,
+): Promise<void> {
   const path = existsSync(output) ? realpathSync(output) : resolve(output);
   const partial = `${path}.${process.pid}.partial`;
   try {

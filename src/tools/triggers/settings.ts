@@ -25,7 +25,7 @@ export function settingsOf(options: Omit<TriggerOptions, 'endpoint'>) {
   if (from !== 'oldest' && from !== 'latest' && !Number.isFinite(from?.getTime?.()))
     throw new TypeError("from must be 'oldest', 'latest' or a Date");
   if (!Array.isArray(filters)) throw new TypeError('filters must be a list of patterns');
-  const whole = (option: NumberOption, least: number, most: number, otherwise: number) => {
+  const integer = (option: NumberOption, least: number, most: number, otherwise: number) => {
     const value = options[option] ?? otherwise;
     if (value === otherwise || (Number.isInteger(value) && value >= least && value <= most))
       return value;
@@ -38,13 +38,13 @@ export function settingsOf(options: Omit<TriggerOptions, 'endpoint'>) {
     from,
     handler: options.handler,
     matches: compileFilters(filters),
-    batchSize: whole('batchSize', 1, 10_000, 100),
-    batchWindowMs: whole('batchWindowMs', 0, 300_000, 0),
-    timeoutMs: whole('timeoutMs', 1, TIMEOUT_MS.most, TIMEOUT_MS.otherwise),
-    maxRetries: whole('maxRetries', 0, 10_000, Number.POSITIVE_INFINITY),
-    maxRecordAgeMs: whole('maxRecordAgeMs', 1_000, 7 * 86_400_000, Number.POSITIVE_INFINITY),
+    batchSize: integer('batchSize', 1, 10_000, 100),
+    batchWindowMs: integer('batchWindowMs', 0, 300_000, 0),
+    timeoutMs: integer('timeoutMs', 1, TIMEOUT_MS.most, TIMEOUT_MS.otherwise),
+    maxRetries: integer('maxRetries', 0, 10_000, Number.POSITIVE_INFINITY),
+    maxRecordAgeMs: integer('maxRecordAgeMs', 1_000, 7 * 86_400_000, Number.POSITIVE_INFINITY),
     /** The turns of the handler's calls, for all shards. */
-    calls: new Semaphore(whole('concurrency', 1, 10_000, Number.POSITIVE_INFINITY)),
+    calls: new Semaphore(integer('concurrency', 1, 10_000, Number.POSITIVE_INFINITY)),
     bisect,
     onFailure,
     notice,
