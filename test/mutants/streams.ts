@@ -46,7 +46,7 @@ export const STREAM_LOSS_MUTANTS: readonly Mutant[] = [
     rule: 'Y5',
     file: 'api/dynamodb/operations/get-records.ts',
     from: `  if (after !== undefined && after < page.trimmed) throw trimmedError();
-  // Even an empty page fixes the place, so that a reader which is overtaken afterwards is told (Y5).
+  // Even an empty page pins the position, so that a reader gets an error if later trimming overtakes it (Y5).
   const reached = page.records.at(-1)?.position ?? after ?? page.trimmed;`,
     to: '  const reached = page.records.at(-1)?.position ?? Math.max(after ?? 0, page.trimmed);',
   },
