@@ -7,6 +7,7 @@ import { checkLedger, createLedger, makeTransfers } from '../fixtures/ledger.ts'
 import { storeArguments } from '../fixtures/voyages.ts';
 import { Writer } from '../fixtures/writer.ts';
 import { RELEASED, type ReleasedLevel, releasedTree } from '../support/released.ts';
+import { inCanonicalOrder } from '../support/unordered.ts';
 import { type ClusterNode, FlotillaProcess, PROGRAM, ProcessCluster, until } from './processes.ts';
 import { replace, SdkClients, statusOf, TABLE } from './rolling.ts';
 import { Witness } from './witness.ts';
@@ -74,7 +75,7 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes b
   /** The clients have no key, so the node that requires one is out of their service. */
   const checkAll = async (build: readonly string[]) => {
     for (const [table, items] of Object.entries(writer.acknowledged))
-      expect(new Set(await itemsOf(first, table))).toEqual(new Set(items));
+      expect(inCanonicalOrder(await itemsOf(first, table))).toEqual(inCanonicalOrder(items));
     await clients.out(third);
     await cluster.process(third).end('SIGTERM');
     cluster.nodeArguments = [...usual, '--auth'];

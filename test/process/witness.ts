@@ -2,6 +2,7 @@ import { expect } from 'vitest';
 import { RebuiltTable, StreamFollower } from '../../src/sim/index.ts';
 import { itemsOf } from '../fixtures/kept.ts';
 import { ask, type Item } from '../fixtures/writer.ts';
+import { inCanonicalOrder } from '../support/unordered.ts';
 import { type ClusterNode, until } from './processes.ts';
 import { askingOf, untilRestorable } from './recorded.ts';
 import { type SdkClients, TABLE } from './rolling.ts';
@@ -79,7 +80,9 @@ export class Witness {
         const { body } = await ask(node, 'DescribeTable', { TableName: TargetTableName });
         return (body['Table'] as { TableStatus: string }).TableStatus === 'ACTIVE';
       });
-      expect(new Set(await itemsOf(node, TargetTableName)), name).toEqual(new Set(items));
+      expect(inCanonicalOrder(await itemsOf(node, TargetTableName)), name).toEqual(
+        inCanonicalOrder(items),
+      );
     });
     await Promise.all(checks);
   }
