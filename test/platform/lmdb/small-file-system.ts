@@ -1,7 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+
+/** `fill` writes only the last bytes of the free space. Allocating the others takes no time. */
+const WRITTEN_BYTES = 8 * 1024 * 1024;
 
 export interface SmallFileSystem {
   readonly directory: string;
@@ -37,8 +40,12 @@ export function makeSmallFileSystem(name: string, megabytes: number): SmallFileS
     directory,
     image,
     fill: (spared = 0) => {
+      writeFileSync(filler, '');
+      const { bavail, bsize } = statfsSync(directory);
+      const allocated = bavail * bsize - WRITTEN_BYTES;
+      if (allocated > 0) run('fallocate', '--length', `${allocated}`, filler);
       // This ends when nothing more fits.
-      run('dd', 'if=/dev/zero', `of=${filler}`, 'bs=64k');
+      run('dd', 'if=/dev/zero', `of=${filler}`, 'bs=64k', 'oflag=append', 'conv=notrunc');
       if (spared > 0) run('truncate', '-s', `-${spared}`, filler);
       run('sync', '-f', directory);
     },
