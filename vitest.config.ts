@@ -1,12 +1,20 @@
 import { join } from 'node:path';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 import { LongestFirst } from './test/sequencer.ts';
+import { SIMULATION_TIMEOUT_MS } from './test/simulation-timeout.ts';
 import { filesOf, type Project } from './test/tiers.ts';
 
 /** `npm test` asks for the quick tier. Vitest alone finds every file. */
 const { TESTS } = process.env;
 const TIER = TESTS === 'quick' || TESTS === 'all' ? TESTS : 'on-request';
 const REAL = { pool: 'forks', testTimeout: 120_000, hookTimeout: 60_000 } as const;
+const SIMULATED = {
+  pool: 'forks',
+  isolate: false,
+  setupFiles: 'test/simulation-setup.ts',
+  testTimeout: SIMULATION_TIMEOUT_MS,
+  hookTimeout: SIMULATION_TIMEOUT_MS,
+} as const;
 
 function project(name: Project, options: ViteUserConfig['test']) {
   return { extends: true, test: { name, include: filesOf(name, TIER), ...options } } as const;
@@ -34,8 +42,8 @@ export default defineConfig({
     projects: [
       // On a busy machine, a second of work takes several.
       project('unit', { isolate: false, testTimeout: 20_000 }),
-      project('mit', { isolate: false }),
-      project('sim', { isolate: false, testTimeout: 120_000 }),
+      project('mit', SIMULATED),
+      project('sim', SIMULATED),
       // These tests often wait for their processes.
       project('process', { ...REAL, maxWorkers: 3, sequence: { groupOrder: 1 } }),
       project('alone', { ...REAL, maxWorkers: 1, sequence: { groupOrder: 2 } }),

@@ -8,7 +8,9 @@ import { scriptOf } from './programs.mjs';
 
 const types = (name, project) => ({ name, args: [scriptOf('typescript', 'tsc'), '-p', project] });
 
-const STATIC_CHECKS = [
+export const BUILD = { name: 'build', args: ['scripts/build.mjs'] };
+
+export const STATIC_CHECKS = [
   {
     name: 'format and lint',
     args: [scriptOf('@biomejs/biome', 'biome'), 'check', '--error-on-warnings', '.'],
@@ -34,9 +36,8 @@ const STATIC_CHECKS = [
 
 const ENVIRONMENT = environment();
 
-/** Runs the static checks beside the build. Returns the steps that failed. */
-export async function buildAndCheck() {
-  const lanes = [[{ name: 'build', args: ['scripts/build.mjs'] }], STATIC_CHECKS];
+/** Runs several lists of steps side by side. Returns the steps that failed. */
+export async function runLanes(...lanes) {
   return (await Promise.all(lanes.map(runSteps))).flat();
 }
 

@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, relative } from 'node:path';
-import { buildAndCheck, runSteps, vitestStep } from './steps.mjs';
+import { BUILD, runLanes, runSteps, STATIC_CHECKS, vitestStep } from './steps.mjs';
 
 const TIER = process.env.TESTS === 'all' ? 'all' : 'quick';
 /** Further programs of Node.js, on which the tests of `ON_EVERY_NODE` are repeated. */
@@ -27,10 +27,16 @@ const ON_EVERY_NODE = [
 const SLOWEST_FILES = 20;
 const REPORTS = 'node_modules/.cache/tests';
 const DURATIONS = `${REPORTS}/durations.txt`;
+/** With this control group, the simulations run beside the other steps, on idle processor time (test/simulation-setup.ts). */
+const { IDLE_CGROUP } = process.env;
 
-const steps = [
+const simulations = testStep(
+  'the MIT suite and simulated clusters',
+  '--project=mit',
+  '--project=sim',
+);
+const foreground = [
   testStep('unit tests', '--project=unit'),
-  testStep('the MIT suite and simulated clusters', '--project=mit', '--project=sim'),
   testStep('tests on real processes', '--project=process', '--project=alone'),
   ...OTHER_NODES.map((node) => {
     const version = execFileSync(node, ['--version'], { encoding: 'utf8' }).trim();
@@ -38,12 +44,14 @@ const steps = [
   }),
 ];
 const clients = { name: 'real clients', args: ['--import', 'tsx', 'test/clients/main.ts'] };
+if (TIER === 'all') foreground.push(clients);
+const steps = [...foreground, simulations];
 
 rmSync(REPORTS, { recursive: true, force: true });
 mkdirSync(REPORTS, { recursive: true });
 const failedSteps = [
-  ...(await buildAndCheck()),
-  ...(await runSteps(TIER === 'all' ? [...steps, clients] : steps)),
+  ...(await runLanes([BUILD], STATIC_CHECKS)),
+  ...(await (IDLE_CGROUP ? runLanes(foreground, [simulations]) : runSteps(steps))),
 ];
 recordDurations(steps.flatMap(filesOf));
 

@@ -7,6 +7,28 @@ export type Tier = (typeof ORDER)[number];
 const ORDER = ['quick', 'all', 'on-request'] as const;
 type Row = readonly [pattern: RegExp, project: Project, tier: Tier];
 
+/** Unit tests that take many seconds for large inputs or long random histories. */
+const LONG_UNIT_TESTS = [
+  'api/dynamodb/random-statements',
+  'cluster/backups/merge',
+  'cluster/group/membership',
+  'cluster/jobs/index-feeder',
+  'inputs/inputs',
+  'platform/lmdb/lmdb',
+  'server/audit/requests',
+  'server/http/admission',
+  'server/http/differential',
+  'state/controller/hosts',
+  'state/controller/map-changes',
+  'state/controller/spread',
+  'state/item/compact',
+  'state/item/work',
+  'state/store/compact-items',
+  'state/store/vectors',
+  'tools/failover/race',
+  'tools/formats/documents',
+];
+
 /** The first row that matches decides. A pattern sees the path below test/, without `.test.ts`. */
 export const TIERS: readonly Row[] = [
   // It has yet to prove stable on an idle machine.
@@ -21,13 +43,16 @@ export const TIERS: readonly Row[] = [
   [/^process\/[^.]+$|\.process$/, 'process', 'all'],
 
   [/^worlds\/everyday$/, 'sim', 'quick'],
+  [/^worlds\/resharding$/, 'sim', 'quick'],
   [/^worlds\/failover$/, 'sim', 'quick'],
   [/^worlds\/exactly-once$/, 'sim', 'quick'],
   [/^worlds\/[^.]+$|\.sim$/, 'sim', 'all'],
 
-  // The quick tier has the other edition of the sharded tests.
-  [/^mit\/sharded\/library$/, 'mit', 'all'],
+  [/^mit\/sharded\/[^.]+$/, 'mit', 'all'],
+  [/^mit\/kv\/versioned-single$/, 'mit', 'all'],
   [/^mit\/[^.]+$/, 'mit', 'quick'],
+
+  ...LONG_UNIT_TESTS.map((name): Row => [new RegExp(`^${name}$`), 'unit', 'all']),
   [/^[^.]+$/, 'unit', 'quick'],
 ];
 

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { test } from 'vitest';
+import { SIMULATION_TIMEOUT_MS } from '../simulation-timeout.ts';
 
 const ALL = process.env['TESTS'] === 'all';
 /** Real time for one seed, at the very most, in milliseconds: a guard against a run that never ends. */
@@ -21,7 +22,8 @@ function seeds(): number[] {
 export function mitTest(name: string, run: (seed: number) => Promise<void>): void {
   const all = seeds();
   const title = process.env['MIT_SEEDS'] === undefined ? `${name}, seeds ${all.join(', ')}` : name;
-  test(title, { timeout: SEED_MS_MAX * all.length }, async () => {
+  const timeout = Math.max(SIMULATION_TIMEOUT_MS, SEED_MS_MAX * all.length);
+  test(title, { timeout }, async () => {
     for (const seed of all) {
       try {
         await run(seed);

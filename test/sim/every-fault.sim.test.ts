@@ -98,5 +98,4 @@ test.each(GROUPS.map((group) => [group.faults.join(', '), group] as const))(
     expect(outcome).toBe('clean');
     expect(faults.filter((kind) => !occurred.has(`fault: ${kind}`))).toEqual([]);
   },
-  300_000,
 );

@@ -22,7 +22,7 @@ beforeAll(async () => {
   await world.run(3_000);
   node = world.leader(1)?.node as Node;
   expect(lookupOf(node.map.tables).changing()).toEqual([]);
-}, 120_000);
+});
 
 /** The number of tables whose records any node reads meanwhile, in its map or in its group. */
 async function tablesSeen(act: () => Promise<unknown>): Promise<number> {

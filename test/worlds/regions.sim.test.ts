@@ -11,5 +11,4 @@ test.each(SEEDS)(
     expect(faults, events.join('\n')).toEqual([]);
     expect(writes).toBeGreaterThan(100);
   },
-  300_000,
 );

@@ -141,4 +141,4 @@ test('[E4] pages of tables and indexes equal those of 0.3.0 byte for byte, throu
   expect(expected.filter((response) => response.includes('{"Items":[{')).length).toBeGreaterThan(
     200,
   );
-}, 120_000);
+});

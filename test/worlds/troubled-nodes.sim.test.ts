@@ -4,7 +4,7 @@ import { expectNothingLost, growingWorld, holds, isEven, mapOf } from '../suppor
 import { Workload } from '../support/workload.ts';
 import { createTable } from '../support/world.ts';
 
-describe('nodes come and go', { timeout: 120_000 }, () => {
+describe('nodes come and go', () => {
   test.each([1, 2, 3, 4, 5, 6])(
     '[F24] [F25] [F34] under partitions and crashes, of the leader of the controller most of all (seed %i)',
     async (seed) => {

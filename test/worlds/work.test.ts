@@ -71,7 +71,7 @@ describe('a page of a local index over large items', () => {
     for (let i = 0; i < 100; i++) {
       await put(i < 60 ? 'large' : `other ${i}`, i, { place: N(-i), note: S('n'), padding });
     }
-  }, 60_000);
+  });
 
   const select = `SELECT sk FROM "${TableName}"."some"`;
   test.each([
@@ -115,7 +115,7 @@ describe('expensive expressions', () => {
   beforeAll(async () => {
     await put('long', 0, { a: { L: times(20_000, () => mapOf(0)) } });
     for (let i = 0; i < 8; i++) await put('short', i, { a: { L: times(2_500, () => mapOf(0)) } });
-  }, 60_000);
+  });
 
   test('[S7] a filter is refused on every node if one item exceeds the budget', async () => {
     for (const via of NODES) {

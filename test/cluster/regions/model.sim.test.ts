@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { SIMULATION_TIMEOUT_MS } from '../../simulation-timeout.ts';
 import { History } from './model/history.ts';
 import { LEVEL_6_RULES, RULES, type Rule } from './model/rules.ts';
 
@@ -23,7 +24,7 @@ const FIRST_SEEDS: Partial<Record<Rule, number>> = {
 const SEARCHED_MAX = 10_000;
 
 test('with all rules, the regions agree on the newest version of each key', {
-  timeout: 120_000 + 50 * SEEDS,
+  timeout: SIMULATION_TIMEOUT_MS + 50 * SEEDS,
 }, () => {
   const failed = [];
   for (let seed = 1; seed <= SEEDS; seed++) {

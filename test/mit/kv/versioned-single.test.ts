@@ -111,7 +111,7 @@ describe('[D1] versioned puts on a single server (2025)', () => {
   }
 
   // Clients of the product share the routers of its nodes; what the database keeps of each is the token of its request, for a minute.
-  test('MemPutManyClientsReliable', { timeout: 240_000 }, async () => {
+  test('MemPutManyClientsReliable', async () => {
     const clients = Number(process.env['MIT_CLIENTS'] ?? 100_000);
     const value = 'v'.repeat(1000);
     const cluster = new KvCluster({ servers: 1, seed: 1, stateBytesMax: 1_000_000 });
