@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-/** Background work that starves under load, and that is done as soon as the clients stop. */
+/** Work that starves under load, and that is done as soon as the clients stop. */
 export const PROGRESS_MUTANTS: readonly Mutant[] = [
   {
     name: 'starvation: the index feeder returns to skipped changes only when no newer one waits',
@@ -17,5 +17,13 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     from: 'return !isBehind || this.#credit > 0;',
     to: 'return !isBehind;',
     test: { file: 'test/worlds/expiry.test.ts', name: 'while clients keep the global indexes' },
+  },
+  {
+    name: 'starvation: clients are throttled for a sick follower',
+    rule: 'F45',
+    file: 'cluster/group/follower-flow-control.ts',
+    from: '!this.#isSick(id)',
+    to: 'true',
+    test: { file: 'test/worlds/sick-nodes.test.ts', name: 'not throttled for a sick follower' },
   },
 ];

@@ -252,6 +252,28 @@ test.each<[string, number, Fault]>([
   },
 );
 
+test('[F45] writes are not throttled for a sick follower, which catches up afterwards', async () => {
+  const world = await formedWorld(3);
+  const table = await createTable(world, 't');
+  const machine = world.machine('n1');
+  const usual = machine.diskLatencyMs;
+  // The follower is more than 10 s behind, and yet about as fast as the load.
+  machine.diskLatencyMs = [8_000, 9_000];
+  const waits: Promise<number>[] = [];
+  for (let i = 0; i < 1_500; i++) {
+    const sentAt = world.time.now;
+    const write = put(routerOf(world, 'n2'), table, `k${i}`, 'v');
+    waits.push(write.then(() => world.time.now - sentAt));
+    await world.run(50);
+  }
+  expect(Math.max(...(await world.settle(Promise.all(waits))))).toBeLessThan(1_000);
+  machine.diskLatencyMs = usual;
+  // The simulated disk first works off its queue.
+  await world.run(60_000);
+  const replicas = world.others('n1').flatMap((name) => replicasOn(world, name));
+  expect(replicas.flatMap(({ behind }) => behind)).toEqual([]);
+});
+
 test('[O1] a node that has been cut off for seconds fails writes quickly, and serves as soon as it is back', async () => {
   const { world, table, sick } = await underLoad(7);
   const write = () =>

@@ -14,7 +14,7 @@ type Followers = Pick<RaftStatus, 'followers' | 'commit'>;
 
 interface Laggard {
   readonly since: number;
-  /** The beginning of the present window. Undefined while the follower is unreachable or gets a snapshot. */
+  /** The beginning of the present window. Undefined while the follower is unreachable or sick, or gets a snapshot. */
   window: { readonly at: number; readonly match: Index; readonly commit: Index } | undefined;
   /**
    * Set while proposals are throttled for this follower: the rate before throttling and the current limit, in entries per
@@ -30,14 +30,20 @@ interface Laggard {
 export class FollowerFlowControl {
   readonly #clock: Pick<Clock, 'monotonic'>;
   readonly #silentTicksMax: number;
-  #flowControl = new Map<ReplicaId, Laggard>();
+  readonly #isSick: (id: ReplicaId) => boolean;
+  #laggards = new Map<ReplicaId, Laggard>();
   #sampledAt: number;
   #commit: Index = 0;
   /** In proposals per millisecond. */
   #limit = Number.POSITIVE_INFINITY;
   #nextAt = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Pick<Clock, 'monotonic'>, silentTicksMax: number) {
+  constructor(
+    clock: Pick<Clock, 'monotonic'>,
+    silentTicksMax: number,
+    isSick: (id: ReplicaId) => boolean = () => false,
+  ) {
+    this.#isSick = isSick;
     this.#clock = clock;
     this.#silentTicksMax = silentTicksMax;
     this.#sampledAt = clock.monotonic();
@@ -46,7 +52,7 @@ export class FollowerFlowControl {
   /** The followers that are behind, and for how many milliseconds they have been. */
   get behind(): readonly { readonly id: ReplicaId; readonly ms: number }[] {
     const now = this.#clock.monotonic();
-    return Array.from(this.#flowControl, ([id, { since }]) => ({ id, ms: now - since }));
+    return Array.from(this.#laggards, ([id, { since }]) => ({ id, ms: now - since }));
   }
 
   /** Whether the next proposal would come too early. */
@@ -68,17 +74,18 @@ export class FollowerFlowControl {
     const now = this.#clock.monotonic();
     if (now - this.#sampledAt < SAMPLE_MS) return;
     const { followers, commit } = raft.status();
-    const before = this.#flowControl;
-    this.#flowControl = new Map();
+    const before = this.#laggards;
+    this.#laggards = new Map();
     this.#limit = Number.POSITIVE_INFINITY;
     for (const { id, match, state, silentTicks } of followers) {
       if (match >= this.#commit) continue;
       const known = before.get(id);
       const fresh = { since: known?.since ?? this.#sampledAt, window: undefined, brake: undefined };
-      const getsEntries = state !== 'snapshot' && silentTicks < this.#silentTicksMax;
-      const laggard = getsEntries && known ? known : fresh;
-      if (getsEntries) compare(laggard, { at: now, match, commit });
-      this.#flowControl.set(id, laggard);
+      const canKeepUp =
+        state !== 'snapshot' && silentTicks < this.#silentTicksMax && !this.#isSick(id);
+      const laggard = canKeepUp && known ? known : fresh;
+      if (canKeepUp) compare(laggard, { at: now, match, commit });
+      this.#laggards.set(id, laggard);
       this.#limit = Math.min(this.#limit, laggard.brake?.limit ?? this.#limit);
     }
     this.#sampledAt = now;

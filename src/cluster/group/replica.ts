@@ -80,7 +80,7 @@ export class Replica {
     this.#limits = { ...LIMITS, ...options.limits };
     const { unappliedBytesMax } = this.#limits;
     this.#backlog = new Backlog(state);
-    this.#flowControl = new FollowerFlowControl(host.clock, ELECTION_TICKS);
+    this.#flowControl = new FollowerFlowControl(host.clock, ELECTION_TICKS, options.isSick);
     const backlog = this.#backlog;
     this.#admission = new ProposalLimits({ log: host.log, state, backlog, unappliedBytesMax });
     this.#raft = openRaft(options, this.#limits);

@@ -266,6 +266,7 @@ export class Parts {
         this.turn.schedule(replica);
       },
       onBroken: (replica, error) => this.repair.onBroken(replica, error),
+      isSick: (node) => this.peers.isSick(node),
       states: this.states,
       recovered: withoutWrong(recovered, inQuarantine),
       quarantine: inQuarantine,

@@ -24,6 +24,7 @@ import {
   REFUSAL,
   REPLY,
   REQUEST,
+  SICKNESS,
 } from './message-kinds.ts';
 import { PeerReports } from './peer-reports.ts';
 import { PendingRequests } from './pending-requests.ts';
@@ -431,6 +432,7 @@ export class Link {
         this.#followProbe();
         break;
       case HEALTH:
+      case SICKNESS:
       case DISK_STATE:
       case JOURNAL_ROOM:
         this.reports.receive(kind, reader);

@@ -16,3 +16,5 @@ export const DISK_STATE = 10;
 export const JOURNAL_ROOM = 11;
 /** See link-probe.ts. It is sent only if both sides know the feature `link-probes`. */
 export const PROBE = 12;
+/** Whether the sender is sick. It is sent only to peers that know the feature `sickness-reports`. */
+export const SICKNESS = 13;

@@ -1,13 +1,13 @@
 import { type ByteReader, type ByteWriter, MalformedError } from '../../base/bytes/index.ts';
 import { supports } from '../../base/levels/index.ts';
 import { type Hello, newestLevelOf } from './hello.ts';
-import { DISK_STATE, HEALTH, JOURNAL_ROOM } from './message-kinds.ts';
+import { DISK_STATE, HEALTH, JOURNAL_ROOM, SICKNESS } from './message-kinds.ts';
 
 /** In the order of their codes. Builds before level 4 know the first two. `crowded`: a burst of writes would fill the disk (Q1). */
 const DISK_STATES = ['roomy', 'full', 'crowded'] as const;
 export type DiskState = (typeof DISK_STATES)[number];
 
-type ReportKind = typeof HEALTH | typeof DISK_STATE | typeof JOURNAL_ROOM;
+type ReportKind = typeof HEALTH | typeof SICKNESS | typeof DISK_STATE | typeof JOURNAL_ROOM;
 type SendReport = (kind: ReportKind, write: (writer: ByteWriter) => void) => void;
 
 /**
@@ -18,6 +18,9 @@ export class PeerReports {
   readonly #peer: () => Hello | undefined;
   readonly #send: SendReport;
   #canLead = true;
+  #isSick = false;
+  /** Undefined until this node has been sick. */
+  #sentSickness: boolean | undefined;
   #diskState: DiskState = 'roomy';
   #journalRoom: number | undefined;
   /** Undefined until this node has run low on disk space. */
@@ -31,6 +34,11 @@ export class PeerReports {
   /** Whether the peer can lead groups. This is true until it reports otherwise (R8). */
   get canLead(): boolean {
     return this.#canLead;
+  }
+
+  /** Whether the peer has reported a lasting fault of its own, as opposed to being busy or catching up. */
+  get isSick(): boolean {
+    return this.#isSick;
   }
 
   /** The peer's last report about its disk (L4). */
@@ -47,6 +55,13 @@ export class PeerReports {
     if (this.#peer()) this.#send(HEALTH, (writer) => writer.boolean(canLead));
   }
 
+  sendSickness(isSick: boolean): void {
+    const peer = this.#peer();
+    if (!peer || !supports(newestLevelOf(peer), 'sickness-reports')) return;
+    this.#sentSickness = isSick;
+    this.#send(SICKNESS, (writer) => writer.boolean(isSick));
+  }
+
   sendDiskState(state: DiskState): void {
     const peer = this.#peer();
     if (!peer?.levels) return;
@@ -61,8 +76,9 @@ export class PeerReports {
       this.#send(JOURNAL_ROOM, (writer) => writer.varint(bytes));
   }
 
-  /** Resends the disk state. The peer would refuse writes forever if it missed the report that space is available again. */
+  /** Resends the reports of faults. A peer that missed the end of one would refuse writes, or never throttle them, forever. */
   tick(): void {
+    if (this.#sentSickness !== undefined) this.sendSickness(this.#sentSickness);
     if (this.#sentDiskState !== undefined) this.sendDiskState(this.#sentDiskState);
   }
 
@@ -70,6 +86,9 @@ export class PeerReports {
     switch (kind) {
       case HEALTH:
         this.#canLead = reader.boolean();
+        break;
+      case SICKNESS:
+        this.#isSick = reader.boolean();
         break;
       case DISK_STATE: {
         const state = DISK_STATES[reader.u8()];

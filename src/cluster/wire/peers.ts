@@ -118,6 +118,7 @@ export class Peers {
   #ticks = 0;
   #closed = false;
   #fit = true;
+  #isSick = false;
   #diskState: DiskState = 'roomy';
   #journalRoom: number | undefined;
 
@@ -238,6 +239,18 @@ export class Peers {
   sendHealth(canLead: boolean): void {
     this.#fit = canLead;
     for (const link of this.#links.values()) link.reports.sendHealth(canLead);
+  }
+
+  /** See `PeerReports.isSick`. */
+  isSick(name: string): boolean {
+    return this.#links.get(name)?.reports.isSick === true;
+  }
+
+  /** Tells all peers when this node becomes sick or recovers, including those that connect later. */
+  sendSickness(isSick: boolean): void {
+    if (isSick === this.#isSick) return;
+    this.#isSick = isSick;
+    for (const link of this.#links.values()) link.reports.sendSickness(isSick);
   }
 
   /** The peer's last report about its disk. Undefined if it is not connected. */
@@ -417,6 +430,7 @@ export class Peers {
         clock.endOfTurn(() => {
           if (this.#links.get(greeting.name) !== link) return;
           if (!this.#fit) link.reports.sendHealth(false);
+          if (this.#isSick) link.reports.sendSickness(true);
           if (this.#diskState !== 'roomy') link.reports.sendDiskState(this.#diskState);
           if (this.#journalRoom !== undefined) link.reports.sendJournalRoom(this.#journalRoom);
           handler.onUp(greeting);

@@ -33,7 +33,7 @@ export interface LeadersOptions {
   readonly health: Health;
   readonly states: ReplicaStates;
   readonly replicas: Replicas;
-  readonly peers: Pick<Peers, 'canLead' | 'sendHealth'>;
+  readonly peers: Pick<Peers, 'canLead' | 'sendHealth' | 'sendSickness'>;
   /** All nodes of the cluster. */
   readonly nodes: () => readonly NodeName[];
   readonly notice: (text: string) => void;
@@ -69,6 +69,7 @@ export class Leaders {
     const isOffered = this.#health.isWell && at - this.#catchesUpAt >= CATCH_UP_HOLD_MS;
     if (isOffered !== this.#isOffered && !this.#goes) peers.sendHealth(isOffered);
     this.#isOffered = isOffered;
+    peers.sendSickness(this.#health.verdict?.isSick === true);
     if (trouble !== undefined) {
       notice(`others shall lead for a while: ${trouble}`);
       // An outlier has been compared with the others already.

@@ -59,6 +59,7 @@ export interface ReplicasOptions {
   /** See `ReplicaOptions`. */
   readonly schedule: (replica: Replica) => void;
   readonly onBroken: (replica: Replica, error: unknown) => void;
+  readonly isSick: (node: NodeName) => boolean;
   readonly states: ReplicaStates;
   readonly recovered: ReadonlyMap<ReplicaId, RecoveredReplica>;
   readonly quarantine: readonly QuarantineRecord[];
@@ -452,6 +453,10 @@ export class Replicas {
       contacts: group.replicas.map(({ replica }) => replica),
       quiesces: true,
       isPreferredLeader: group.replicas[0] === mine,
+      isSick: (member) => {
+        const node = this.nodeOf(group.id, member);
+        return node !== undefined && this.#options.isSick(node);
+      },
       isUrgent: group.id === CONTROLLER_GROUP,
       machine,
       state,
