@@ -15,5 +15,6 @@ export default defineConfig({
     pool: 'threads',
     // A timeout on a busy machine would count as finding the mutant.
     testTimeout: 3_600_000,
+    hookTimeout: 3_600_000,
   },
 });
