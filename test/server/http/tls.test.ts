@@ -1,4 +1,6 @@
 import { once } from 'node:events';
+import net from 'node:net';
+import { Duplex } from 'node:stream';
 import tls from 'node:tls';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { Credentials, TlsAcceptor } from '../../../src/platform/system/index.ts';
@@ -64,6 +66,40 @@ test('[SEC-T1] TLS 1.2 is the oldest version', async () => {
   await once(socket, 'secureConnect');
   expect(socket.getProtocol()).toBe('TLSv1.2');
   socket.destroy();
+});
+
+/** The first bytes that a client sends. */
+function clientHello(): Promise<Buffer> {
+  return new Promise((resolve) => {
+    const socket = new Duplex({ read: () => {}, write: (chunk) => resolve(Buffer.from(chunk)) });
+    tls.connect({ socket, ca }).on('error', () => {});
+  });
+}
+
+test('[H6] no handshake is spent on clients that gave up before they were accepted', async () => {
+  const { port, secure, untilOpen } = await start();
+  const hello = await clientHello();
+  const sockets = Array.from({ length: 40 }, () => net.connect(port, HOST).end(hello).resume());
+  await Promise.all(sockets.map((socket) => once(socket, 'close')));
+  // The first ones are accepted while their clients are still closing.
+  expect(sockets.filter(({ bytesRead }) => bytesRead > 0).length).toBeLessThan(5);
+  await untilOpen(0);
+  expect(await secure().send(LIST).until(isAnswered)).toContain('TableNames');
+});
+
+test('[H6] in a burst of connections, the newest does not wait for all others', async () => {
+  const { port } = await start();
+  const hello = await clientHello();
+  const order: number[] = [];
+  const served = Array.from({ length: 40 }, async (_, i) => {
+    const socket = net.connect(port, HOST);
+    socket.write(hello);
+    await once(socket, 'data');
+    order.push(i);
+    socket.destroy();
+  });
+  await Promise.all(served);
+  expect(order.indexOf(39)).toBeLessThan(30);
 });
 
 test('[B3] a handshake that never begins or never ends is closed', async () => {

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import tls from 'node:tls';
 import { clearTimeout, setTimeout } from '../../timers/index.ts';
 import { type Credentials, type Identity, MUTUAL } from './credentials.ts';
+import { HandshakeQueue } from './handshake-queue.ts';
 
 /** The first byte of a TLS connection. Neither HTTP nor a node's hello begins with it. */
 const HANDSHAKE_RECORD = 0x16;
@@ -28,9 +29,12 @@ export class TlsAcceptor {
   readonly #handshakes = new Map<string, Handshake>();
   /** Each identity has a server of its own, so that no session is resumed under other CAs. */
   readonly #servers = new WeakMap<Identity, tls.Server>();
+  /** With a limit on handshakes there is no queue, since waiting ones would displace those that have begun. */
+  readonly #queue: HandshakeQueue | undefined;
 
   constructor(options: TlsAcceptorOptions) {
     this.#options = options;
+    this.#queue = options.handshakesMax === undefined ? new HandshakeQueue() : undefined;
     if (options.isMutual) options.credentials.onDistrust(() => this.dropAll());
   }
 
@@ -60,9 +64,13 @@ export class TlsAcceptor {
     if (this.#handshakes.size === handshakesMax) this.#dropOldest();
     this.#handshakes.set(ends, { socket, finish });
     socket.on('error', drop).on('close', forget);
+    this.#queue?.accepted();
     socket.once('data', (first: Buffer) => {
+      const isTls = first[0] === HANDSHAKE_RECORD;
+      const begin = () => this.#server().emit('connection', socket);
+      if (isTls && this.#queue) return this.#queue.add(socket, first, begin);
       socket.pause().unshift(first);
-      if (first[0] === HANDSHAKE_RECORD) this.#server().emit('connection', socket);
+      if (isTls) begin();
       else finish(socket);
     });
     socket.resume();
