@@ -31,8 +31,6 @@ const LONG_UNIT_TESTS = [
 
 /** The first row that matches decides. A pattern sees the path below test/, without `.test.ts`. */
 export const TIERS: readonly Row[] = [
-  // It has yet to prove stable on an idle machine.
-  [/^process\/endurance\.alone$/, 'alone', 'on-request'],
   [/\.alone$/, 'alone', 'all'],
   // Like the other sessions of OpenTofu (test/clients), it takes minutes and needs the provider for AWS.
   [/^process\/region-opentofu$/, 'process', 'on-request'],
