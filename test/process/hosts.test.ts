@@ -13,7 +13,7 @@ import { isWhole } from '../support/status.ts';
 import { type ClusterNode, call, FlotillaProcess, ProcessCluster, until } from './processes.ts';
 import { Writers } from './writers.ts';
 
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** Hosts whose peer ports leave room for so many processes. The API port after that of each host is free, too. */
 async function hostsOf(count: number, processes = 2) {
@@ -54,7 +54,7 @@ async function untilStatus(host: ClusterNode, condition: (status: ClusterStatus)
       expect(crowding(status.nodes, voters)).toBeUndefined();
     return status.configNumber > 0 && condition(status);
   };
-  await until(`${condition}`, isTrue, PATIENCE_MS);
+  await until(`${condition}`, isTrue, TIMEOUT_MS);
 }
 
 function holdAll({ nodes, groups }: ClusterStatus, count: number): boolean {
@@ -113,7 +113,7 @@ test('[C14] [O3] of three hosts with two processes, one is killed just after the
   const [a, b, c] = hosts as [ClusterNode, ClusterNode, ClusterNode];
   const flags = ['--processes', '2', '--replace-after', '1s'];
   for (const host of hosts) start(host, flags);
-  await cluster.ready(hosts, PATIENCE_MS);
+  await cluster.ready(hosts, TIMEOUT_MS);
   await cluster.createTable('kept');
   const writers = new Writers(hosts, 'kept', 6, 'key');
   onTestFinished(async () => void (await writers.stop()));
@@ -157,7 +157,7 @@ test('[O3] [H5] a released directory grows to two processes, survives the death 
   const [host] = hosts as [ClusterNode];
   const released = [process.execPath, join(releasedTree(RELEASED[3]), 'dist/cli/main.js')];
   const old = start(host, [], released);
-  await cluster.ready(hosts, PATIENCE_MS);
+  await cluster.ready(hosts, TIMEOUT_MS);
   await cluster.createTable('kept');
   const items = new Map(Array.from({ length: 20 }, (_, i) => [`key ${i}`, `value ${i}`]));
   for (const [pk, v] of items)
@@ -176,7 +176,7 @@ test('[O3] [H5] a released directory grows to two processes, survives the death 
       text.includes(`flotilla_${name}{process="n1.2"} 1`),
     );
   };
-  await until('n1.2 is restarted', isBack, PATIENCE_MS);
+  await until('n1.2 is restarted', isBack, TIMEOUT_MS);
   expect(await cluster.lost(host, 'kept', items)).toEqual([]);
   // A new table has a shard in each process.
   await cluster.createTable('spread');
@@ -198,18 +198,18 @@ test('[O3] [H5] a released directory grows to two processes, survives the death 
     });
   await nodes('drain', 'n1.2', '--wait');
   await nodes('remove', 'n1.2');
-  await until('n1.2 has left', () => again.stderr.includes('is not started again'), PATIENCE_MS);
+  await until('n1.2 has left', () => again.stderr.includes('is not started again'), TIMEOUT_MS);
 
   // The third process is removed while the host stops. The second request keeps it stopping until that process has ended.
   await nodes('drain', 'n1.3', '--wait');
   const [removal, last] = [await beginCommand(host, 'n1'), await beginCommand(host, 'n1')];
   await beginStop(host, again);
   expect(await removal({ kind: 'remove-node', node: 'n1.3' })).toMatchObject({ outcome: 'done' });
-  await until('n1.3 has ended', () => !existsSync(`/proc/${pidOf(again, 'n1.3')}`), PATIENCE_MS);
+  await until('n1.3 has ended', () => !existsSync(`/proc/${pidOf(again, 'n1.3')}`), TIMEOUT_MS);
   expect(await last({})).toMatchObject({ outcome: 'malformed' });
   expect(await again.finished).toMatchObject({ code: 0 });
   start(host, []);
-  await cluster.ready(hosts, PATIENCE_MS);
+  await cluster.ready(hosts, TIMEOUT_MS);
   expect(await cluster.lost(host, 'kept', items)).toEqual([]);
 }, 240_000);
 
@@ -243,7 +243,7 @@ test('[O3] [O1] the processes share TLS, the listener for administration and the
     if (text !== '') answered.add((JSON.parse(text) as { node: string }).node);
     return answered.size === 2;
   };
-  await until('both processes have got a connection', haveBothAnswered, PATIENCE_MS);
+  await until('both processes have got a connection', haveBothAnswered, TIMEOUT_MS);
   expect((await get(host.httpPort, '/metrics', ca)).status).toBe(404);
   await until('it is ready', async () => (await get(host.httpPort, '/readyz', ca)).status === 200);
 
@@ -259,7 +259,7 @@ test('[O3] [O1] the processes share TLS, the listener for administration and the
   );
   // Both serve on for the delay, whichever of them was asked for its health.
   answered.clear();
-  await until('both processes serve on', haveBothAnswered, PATIENCE_MS);
+  await until('both processes serve on', haveBothAnswered, TIMEOUT_MS);
   expect(await running.end('SIGTERM')).toMatchObject({ code: 1 });
   expect(running.stderr).not.toContain('started again');
 

@@ -10,7 +10,7 @@ let cluster: ProcessCluster;
 afterEach(() => cluster.stop());
 
 const REPLACE_AFTER = ['--replace-after', '5s'];
-const PATIENCE_MS = 90_000;
+const TIMEOUT_MS = 90_000;
 
 function ask(args: readonly string[], via: ClusterNode) {
   return new FlotillaProcess([...args, '--endpoint', `http://127.0.0.1:${via.httpPort}`]).finished;
@@ -66,7 +66,7 @@ test('[C5] [C6] [C7] [F26] two join, one is drained and removed, one is killed a
       async () =>
         isEven(await statusOf(n2), joined) &&
         joined.length + 1 === (await statusOf(n2)).groups.length,
-      PATIENCE_MS,
+      TIMEOUT_MS,
     );
   }
 
@@ -74,7 +74,7 @@ test('[C5] [C6] [C7] [F26] two join, one is drained and removed, one is killed a
   expect(early.code).toBe(1);
   expect(early.stderr).toMatch(/^flotilla: refused: node n1 holds replicas of groups .*\n$/);
   expect((await ask(['nodes', 'drain', 'n1'], n5)).code).toBe(0);
-  await until('n1 is empty', async () => replicas(await statusOf(n2))['n1'] === 0, PATIENCE_MS);
+  await until('n1 is empty', async () => replicas(await statusOf(n2))['n1'] === 0, TIMEOUT_MS);
   const listed = await ask(['nodes', 'list'], n4);
   expect(listed.stdout).toMatch(/^n1 +draining/m);
   expect((await ask(['nodes', 'remove', 'n1'], n4)).code).toBe(0);
@@ -94,7 +94,7 @@ test('[C5] [C6] [C7] [F26] two join, one is drained and removed, one is killed a
       const status = await statusOf(n2);
       return replicas(status)['n5'] === 0 && isEven(status, ['n2', 'n3', 'n4']);
     },
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
 
   const { acknowledged } = await writers.stop();
@@ -129,19 +129,19 @@ test('[C13] after a large delete, a node that is replaced as in the manual gives
   for (let i = 0; i < 120; i++) {
     const Item = { pk: { S: `${i}` }, v: { S: 'x'.repeat(390_000) } };
     const put = () => call(n1.httpPort, 'PutItem', { TableName: 'cargo', Item });
-    await until('the item is written', async () => (await put()).status === 200, PATIENCE_MS);
+    await until('the item is written', async () => (await put()).status === 200, TIMEOUT_MS);
   }
   const sizeOf = ({ directory }: ClusterNode) =>
     statSync(join(directory, 'engine', 'data.mdb')).size;
-  await until('the engine has grown', () => sizeOf(n3) > 20e6, PATIENCE_MS);
+  await until('the engine has grown', () => sizeOf(n3) > 20e6, TIMEOUT_MS);
   expect((await call(n1.httpPort, 'DeleteTable', { TableName: 'cargo' })).status).toBe(200);
   const isGone = async () => !(await ask(['shards', 'list'], n1)).stdout.includes('cargo');
-  await until('the table is gone', isGone, PATIENCE_MS);
+  await until('the table is gone', isGone, TIMEOUT_MS);
 
   const writers = new Writers([n1, n2], 'ships', 2, 'w');
   cluster.nodeArguments = ['--join', `127.0.0.1:${n2.peerPort}`];
   cluster.startNode(n4, '');
-  await cluster.ready([n4], PATIENCE_MS);
+  await cluster.ready([n4], TIMEOUT_MS);
   for (const command of [
     ['drain', 'n3', '--wait'],
     ['remove', 'n3'],

@@ -4,7 +4,7 @@ import { type ClusterNode, call, FlotillaProcess, ProcessCluster, until } from '
 
 type Five = [ClusterNode, ClusterNode, ClusterNode, ClusterNode, ClusterNode];
 
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const ITEMS = new Map(Array.from({ length: 500 }, (_, i) => [`k${i}`, `v${i}`]));
 
 function flotilla({ httpPort }: ClusterNode, ...args: string[]) {
@@ -34,7 +34,7 @@ test('[C10] [C11] nodes forget keeps the items of a split that the controller ha
   onTestFinished(() => cluster.stop());
   const [n1, n2, n3, , n5] = cluster.nodes as Five;
   for (const node of cluster.nodes) cluster.startNode(node);
-  await cluster.ready(cluster.nodes, PATIENCE_MS);
+  await cluster.ready(cluster.nodes, TIMEOUT_MS);
   await cluster.createTable('ships');
   await fill(n5, 'ships');
   await until('n1 has all items', async () =>
@@ -46,7 +46,7 @@ test('[C10] [C11] nodes forget keeps the items of a split that the controller ha
   const shards = async () => (await statusOf(n5)).tables[0]?.shards ?? [];
   const shard = (await shards()).find(({ group }) => group === 3);
   expect((await flotilla(n5, 'shards', 'split', `${shard?.id}`)).code).toBe(0);
-  await until('the shard is split', async () => (await shards()).length === 6, PATIENCE_MS);
+  await until('the shard is split', async () => (await shards()).length === 6, TIMEOUT_MS);
   await call(n5.httpPort, 'CreateTable', {
     TableName: 'later',
     AttributeDefinitions: [{ AttributeName: 'pk', AttributeType: 'S' }],
@@ -60,14 +60,14 @@ test('[C10] [C11] nodes forget keeps the items of a split that the controller ha
   const hole = /table later has a hole: the hashes [0-9a-f]{16} to [0-9a-f]{16}/;
   await expect
     .poll(async () => (await flotilla(n1, 'nodes', 'forget', 'n2', 'n3')).stderr, {
-      timeout: PATIENCE_MS,
+      timeout: TIMEOUT_MS,
     })
     .toMatch(hole);
   const forgotten = await flotilla(n1, 'nodes', 'forget', 'n2', 'n3', '--lose-data');
   expect(forgotten).toMatchObject({ code: 0, stdout: expect.stringMatching(hole) });
 
   const doctor = () => flotilla(n5, 'doctor', '--checks', 'shards');
-  await expect.poll(doctor, { timeout: PATIENCE_MS }).toMatchObject({
+  await expect.poll(doctor, { timeout: TIMEOUT_MS }).toMatchObject({
     code: 1,
     stdout: expect.stringMatching(/^problem +shards +table later has a hole[^\n]*\n[^\n]*\n$/),
   });
@@ -75,7 +75,7 @@ test('[C10] [C11] nodes forget keeps the items of a split that the controller ha
 
   const [, lost = ''] = /flotilla shards reopen (\d+)/.exec((await doctor()).stdout) ?? [];
   expect((await flotilla(n5, 'shards', 'reopen', lost)).code).toBe(0);
-  await expect.poll(doctor, { timeout: PATIENCE_MS }).toMatchObject({ code: 0 });
+  await expect.poll(doctor, { timeout: TIMEOUT_MS }).toMatchObject({ code: 0 });
   // The hole was one of five shards.
   const gone = await cluster.lost(n1, 'later', ITEMS);
   expect(gone.length).toBeGreaterThan(0);

@@ -15,7 +15,7 @@ afterEach(async () => {
 });
 
 const TableName = 'ships';
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const MIB = 1024 * 1024;
 
 /** Asks the nodes in turn. A request that fails for a passing reason has no response. */
@@ -91,9 +91,9 @@ test('[Y1] [Y3] [Y4] a table that is rebuilt from its stream equals the table, a
     await until(
       'all shards are served',
       async () => (await shards()).every(({ state }) => state === 'serving'),
-      PATIENCE_MS,
+      TIMEOUT_MS,
     );
-    await until('more records have come', async () => rebuilt.records > records + 200, PATIENCE_MS);
+    await until('more records have come', async () => rebuilt.records > records + 200, TIMEOUT_MS);
   };
 
   for (const [i, victim] of [n2, n3].entries()) {
@@ -116,7 +116,7 @@ test('[Y1] [Y3] [Y4] a table that is rebuilt from its stream equals the table, a
     'n4 has taken the place of n3',
     async () =>
       (await status()).groups.every(({ voters, lag }) => !('n3' in lag) && voters.includes('n4')),
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
   await goOn();
   isBusy = false;

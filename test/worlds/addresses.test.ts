@@ -7,7 +7,7 @@ import { createTable, formedWorld } from '../support/world.ts';
 
 const NAMES = ['n1', 'n2', 'n3'];
 /** So soon a cluster serves again whose nodes have moved. */
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 /** All nodes stop, get other addresses, and start again as they are told. */
 async function restarted(
@@ -19,7 +19,7 @@ async function restarted(
   await world.run(500);
   readdress();
   await world.settle(Promise.all(world.machines.map(start)));
-  await world.until(() => world.isReady, PATIENCE_MS);
+  await world.until(() => world.isReady, TIMEOUT_MS);
 }
 
 /** The map has come to say where everybody is. */
@@ -84,7 +84,7 @@ describe('nodes that start at other addresses', () => {
     await world.stop('n2');
     world.swapHosts('n1', 'n2');
     await world.settle(Promise.all(['n1', 'n2'].map((name) => world.machine(name).start([]))));
-    await world.until(() => world.isReady, PATIENCE_MS);
+    await world.until(() => world.isReady, TIMEOUT_MS);
     await served(world);
   });
 });

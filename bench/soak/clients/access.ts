@@ -4,7 +4,7 @@ import { type Credentials, signedHeaders } from '../../../src/platform/sigv4/ind
 import { AMZ_USER_AGENT, USER_AGENT } from '../../load/sdk-request.ts';
 import { type Reply, Wire } from './wire.ts';
 
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 /** How the clients of a cluster sign and connect. Both may change while they run. */
 export class Access {
@@ -28,7 +28,7 @@ export class Access {
   /** Sends a request over a connection of its own. Rejects if there is no response. */
   async send(port: number, request: Buffer): Promise<Reply> {
     const wire = new Wire(port, this.ca);
-    const timer = setTimeout(() => wire.close(), PATIENCE_MS);
+    const timer = setTimeout(() => wire.close(), TIMEOUT_MS);
     try {
       return await wire.request(request);
     } finally {

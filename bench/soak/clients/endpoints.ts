@@ -1,6 +1,6 @@
 import { Access } from './access.ts';
 
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 
 /** The nodes that clients know. Once a second, the list is updated from the status of one of them. */
 export class Endpoints {
@@ -28,7 +28,7 @@ export class Endpoints {
     this.#timer = setTimeout(async () => {
       await this.#learn().catch(() => {});
       this.#look();
-    }, LOOK_MS);
+    }, POLL_MS);
   }
 
   async #learn(): Promise<void> {

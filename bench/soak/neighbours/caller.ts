@@ -3,7 +3,7 @@ import { Access } from '../clients/access.ts';
 import { Wire } from '../clients/wire.ts';
 
 /** A node answers within 8 s even if it knows no outcome, so a request that takes this long is lost. */
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 
 export const OK = 'success';
 export const THROTTLED = 'ThrottlingException';
@@ -25,7 +25,7 @@ export class Caller {
     const idle = this.#idle.get(port) ?? [];
     this.#idle.set(port, idle);
     const wire = idle.pop() ?? new Wire(port);
-    const timer = setTimeout(() => wire.close(), PATIENCE_MS);
+    const timer = setTimeout(() => wire.close(), TIMEOUT_MS);
     const began = performance.now();
     try {
       const { status, body } = await wire.request(request);

@@ -4,7 +4,7 @@ import type { SoakCluster, SoakNode } from '../cluster.ts';
 import { anonymousMib } from '../vitals.ts';
 
 const SAMPLE_MS = 50;
-const METRICS_PATIENCE_MS = 10_000;
+const METRICS_TIMEOUT_MS = 10_000;
 /** How long leaders and terms must stay as they are before a cluster counts as at rest. */
 const REST_MS = 2000;
 
@@ -95,7 +95,7 @@ export class Nodes {
   #metrics(): Promise<string[]> {
     return Promise.all(
       this.running.map(async ({ port }) => {
-        const signal = AbortSignal.timeout(METRICS_PATIENCE_MS);
+        const signal = AbortSignal.timeout(METRICS_TIMEOUT_MS);
         return (await fetch(`http://127.0.0.1:${port}/metrics`, { signal })).text();
       }),
     );

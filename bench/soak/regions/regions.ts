@@ -24,7 +24,7 @@ const SMALL_JOURNAL = ['--stream-size', '4'];
 /** Several times what such a journal holds. */
 const FLOOD = { writes: 120, bytes: 100_000 };
 const DOOMED = Array.from({ length: 200 }, (_, i) => `doomed-${i}`);
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 /**
  * Two clusters in network namespaces, which reach each other only through a relay with a delay. Both take writes to the same keys. The run
@@ -84,7 +84,7 @@ export async function regions(options: Options, machine: string): Promise<boolea
   await disturb(pair, relay, runs);
   console.log(`${await endContest()} puts and deletions of contested keys`);
   await pair.drain();
-  const { items: counts, different } = await compareReplicas(TABLE, apis, PATIENCE_MS);
+  const { items: counts, different } = await compareReplicas(TABLE, apis, TIMEOUT_MS);
   console.log(`items: ${JSON.stringify(counts)}`);
   verdicts.equal(
     'regions whose journal has lost changes',

@@ -9,7 +9,7 @@ import { addReplicas, apiAt, regionArguments } from './replicas.ts';
 
 /** The ports of the second region are so much higher than those of the first. */
 const WEST_PORTS = 10;
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** Upgrades a cluster of a released build under load. One of its tables then gets a replica in a new cluster, while the load goes on. */
 export async function upgradeReplica(stage: Stage): Promise<void> {
@@ -42,7 +42,7 @@ export async function upgradeReplica(stage: Stage): Promise<void> {
   await play.phase('the replica is added', PAUSE_MS_MAX, () => addReplicas(table, apis));
   await play.phase('calm, with the replica', PAUSE_MS_MAX, () => play.calm());
   await play.end();
-  const { items, different } = await compareReplicas(table, apis, PATIENCE_MS);
+  const { items, different } = await compareReplicas(table, apis, TIMEOUT_MS);
   verdicts.atLeast('items in the replica', items['west'] ?? 0, 1, '');
   verdicts.equal('items in which the replicas differ', different, 0);
 }

@@ -16,7 +16,7 @@ export const LATENCY_MS: Latency = [2, 6];
 const DEAD_LINK_MS_MAX = 100;
 const UNRELIABLE_DELAY_MS_MAX = 27;
 const LOST_ONCE_IN = 10;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 /** The calls of §2: from clients to servers, and from server to server. Names are those of the ends. */
 export class Calls<Request, Reply> {
@@ -85,7 +85,7 @@ export class Calls<Request, Reply> {
 
   /** While the handler works, the link may be cut or the server replaced. */
   #watch(isOver: () => boolean, isAlive: () => boolean, fail: () => void): void {
-    this.#time.after(LOOK_MS, () => {
+    this.#time.after(POLL_MS, () => {
       if (isOver()) return;
       if (isAlive()) this.#watch(isOver, isAlive, fail);
       else fail();

@@ -22,7 +22,7 @@ import { SHARD } from './service.ts';
 
 const RETRY_PAUSE_MS = 20;
 const TRY_MS = 1000;
-const PATIENCE_MS = 8000;
+const TIMEOUT_MS = 8000;
 
 export type VersionedHistories = Map<string, Operation<VersionedInput, VersionedOutput>[]>;
 
@@ -125,7 +125,7 @@ export class VersionedClient {
       router: this.#random.uint32(),
       sequence: 1,
       lowestUnanswered: 1,
-      deadline: this.#sessionTime + PATIENCE_MS,
+      deadline: this.#sessionTime + TIMEOUT_MS,
       shard: SHARD.shard,
       epoch: SHARD.epoch,
       retry: undefined,
