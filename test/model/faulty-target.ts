@@ -26,7 +26,7 @@ const KINDS: readonly (readonly FaultKind[])[] = [
 const PAUSE_MS = 100;
 /** Longer than a router tries. */
 const TIMEOUT_MS = 9_000;
-const TIMEOUT_MS = 300_000;
+const WAIT_MS_MAX = 300_000;
 const REST_MS_MAX = 120_000;
 /** One in so many answers is lost on its way to the client. */
 const LOST_ONCE_IN = 30;
@@ -104,7 +104,7 @@ export class FaultyTarget implements Target {
       body: utf8(JSON.stringify(parameters)),
       invocationId: (++this.#invocations).toString(16).padStart(32, '0'),
     };
-    const end = time.now + TIMEOUT_MS;
+    const end = time.now + WAIT_MS_MAX;
     for (let attempt = 1; time.now < end; attempt++) {
       const response = await this.#attempt({ ...request, attempt: `attempt=${attempt}` });
       const isFinal = response && response.status < 500 && response.error !== 'ThrottlingException';
@@ -116,7 +116,7 @@ export class FaultyTarget implements Target {
       this.#machine = this.#random.pick(machines);
       await this.pause();
     }
-    throw new Error(`${operation} was not answered within ${TIMEOUT_MS} ms`);
+    throw new Error(`${operation} was not answered within ${WAIT_MS_MAX} ms`);
   }
 
   /** Undefined: the process has ended, or has not answered in time. */

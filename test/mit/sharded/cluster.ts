@@ -34,7 +34,7 @@ const GROUPS = 3;
 const SHARDS = 10;
 const FORMATION_MS = 20_000;
 /** A blocking call of the administrator's, and how long a test may wait for a move. */
-const TIMEOUT_MS = 120_000;
+const WAIT_MS_MAX = 120_000;
 const POLL_MS = 20;
 /** So that clients which do one thing after the other do about as many as with the original's servers. */
 const LATENCY_MS = [2, 6] as const;
@@ -88,7 +88,7 @@ export class ShardedCluster implements KvClients {
     await world.start();
     await world.until(() => world.isReady, FORMATION_MS);
     if (this.#isUnreliable) world.network.weather = { ...world.network.weather, ...UNRELIABLE };
-    await world.settle(test(), 10 * TIMEOUT_MS);
+    await world.settle(test(), 10 * WAIT_MS_MAX);
     const wrong = world.failures.map(({ reason, error }) =>
       error instanceof Error ? error.stack : reason,
     );
@@ -132,7 +132,7 @@ export class ShardedCluster implements KvClients {
     return shards.every(({ group, home, movingTo }) => group === home && movingTo === 0);
   }
 
-  async settled(withinMs = TIMEOUT_MS): Promise<void> {
+  async settled(withinMs = WAIT_MS_MAX): Promise<void> {
     const end = this.world.time.now + withinMs;
     while (!this.isSettled) {
       if (this.world.time.now > end)
@@ -328,7 +328,7 @@ export class ShardedCluster implements KvClients {
     await this.#ask({ kind: 'create-table', spec, uuid: 'kv', createdAt: 0, shards: this.#shards });
     const find = () => this.#map().tables.find(({ status }) => status === 'ACTIVE');
     for (let waitedMs = 0; !find(); waitedMs += POLL_MS) {
-      if (waitedMs > TIMEOUT_MS) throw new Error('the table is not there');
+      if (waitedMs > WAIT_MS_MAX) throw new Error('the table is not there');
       await this.sleep(POLL_MS);
     }
     this.#table = find();
