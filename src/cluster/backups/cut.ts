@@ -51,7 +51,12 @@ export async function takeCut(
       },
       origin,
     );
-    if (begun?.kind === 'refused' || begun?.kind === 'no-table') return begun;
+    if (begun?.kind === 'refused' || begun?.kind === 'no-table') {
+      // The job of an earlier attempt would keep its tables from being deleted, and a schedule from trying again.
+      if (cut !== undefined)
+        await controller.command({ kind: 'end-backup', cut, end: 'uncut', time: now() });
+      return begun;
+    }
     const map = begun && (await client.refreshMap());
     const job = map?.backups?.jobs.find(({ attempt }) => attempt === request);
     cut = job?.cut ?? cut;
