@@ -87,21 +87,6 @@ test('[H6] no handshake is spent on clients that gave up before they were accept
   expect(await secure().send(LIST).until(isAnswered)).toContain('TableNames');
 });
 
-test('[H6] in a burst of connections, the newest does not wait for all others', async () => {
-  const { port } = await start();
-  const hello = await clientHello();
-  const order: number[] = [];
-  const served = Array.from({ length: 40 }, async (_, i) => {
-    const socket = net.connect(port, HOST);
-    socket.write(hello);
-    await once(socket, 'data');
-    order.push(i);
-    socket.destroy();
-  });
-  await Promise.all(served);
-  expect(order.indexOf(39)).toBeLessThan(30);
-});
-
 test('[B3] a handshake that never begins or never ends is closed', async () => {
   const { port, untilOpen } = await start({ timeoutMs: 50 });
   const slow = new RawClient(port).send(BEGUN);

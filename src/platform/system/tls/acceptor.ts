@@ -11,7 +11,7 @@ export interface TlsAcceptorOptions {
   readonly credentials: Credentials;
   /** Whether the other side is asked for a certificate, which the caller must then verify. */
   readonly isMutual: boolean;
-  /** The time for a whole handshake, however many bytes arrive meanwhile. */
+  /** The time for a whole handshake, however many bytes arrive meanwhile. It begins again after the wait in the queue. */
   readonly timeoutMs: number;
   /** The oldest handshake is dropped when there are more than this. */
   readonly handshakesMax?: number;
@@ -50,7 +50,7 @@ export class TlsAcceptor {
     const { allowHalfOpen } = socket;
     socket.allowHalfOpen = false;
     const drop = () => socket.destroy();
-    const timer = setTimeout(drop, timeoutMs);
+    let timer = setTimeout(drop, timeoutMs);
     const forget = () => {
       clearTimeout(timer);
       socket.off('close', forget);
@@ -68,7 +68,14 @@ export class TlsAcceptor {
     socket.once('data', (first: Buffer) => {
       const isTls = first[0] === HANDSHAKE_RECORD;
       const begin = () => this.#server().emit('connection', socket);
-      if (isTls && this.#queue) return this.#queue.add(socket, first, begin);
+      if (isTls && this.#queue) {
+        clearTimeout(timer);
+        this.#queue.add(socket, first, () => {
+          timer = setTimeout(drop, timeoutMs);
+          begin();
+        });
+        return;
+      }
       socket.pause().unshift(first);
       if (isTls) begin();
       else finish(socket);

@@ -1,14 +1,15 @@
 import type { Socket } from 'node:net';
-import { setImmediate } from '../../timers/index.ts';
+import { performance, setImmediate } from '../../timers/index.ts';
 
-/** While connections keep arriving, one handshake begins in this many turns of the event loop. Otherwise this many begin in each turn. */
-const PACE = 4;
+/** While connections keep arriving, handshakes pause for this long after each batch. */
+const PAUSE_MS = 50;
+/** The connections of one batch. The oldest has a place, so that none starves. */
+const BATCH = ['newest', 'newest', 'newest', 'oldest'] as const;
 /** A larger ClientHello is not read ahead. */
 const READ_AHEAD_BYTES = 16 * 1024;
 
 interface Waiting {
   readonly socket: Socket;
-  readonly turn: number;
   readonly begin: () => void;
 }
 
@@ -17,16 +18,18 @@ interface Waiting {
  *
  * A client that times out closes its connection and opens another. If handshakes ran in the order of the kernel's accept queue, a listener
  * that has fallen behind by that timeout would only ever work for clients that have left. Therefore accepting has priority, closed
- * connections are skipped, and the newest is served first. It stays open, and so relieves the listener.
+ * connections are skipped, and the newest are served first. They stay open, and so relieve the listener.
  */
 export class HandshakeQueue {
-  #waiting: Waiting[] = [];
-  #turn = 0;
-  #acceptedIn = -1;
+  /** Those of this turn of the event loop. The end of a connection is read one turn after its bytes. */
+  readonly #arrived: Waiting[] = [];
+  readonly #waiting: Waiting[] = [];
+  #hasAccepted = false;
+  #pausedAt: number | undefined;
 
   /** Must be called for each new connection. A turn of the event loop accepts only one, so that more may be waiting in the kernel. */
   accepted(): void {
-    this.#acceptedIn = this.#turn;
+    this.#hasAccepted = true;
   }
 
   /** Takes a socket from which `first` has been read. Unless it closes meanwhile, `begin` is called with all its bytes put back. */
@@ -38,10 +41,9 @@ export class HandshakeQueue {
       if (hello.length > READ_AHEAD_BYTES) socket.pause();
     };
     socket.on('data', collect);
-    if (this.#waiting.length === 0) setImmediate(() => this.#serve());
-    this.#waiting.push({
+    if (this.#waiting.length + this.#arrived.length === 0) setImmediate(() => this.#serve());
+    this.#arrived.push({
       socket,
-      turn: this.#turn,
       begin: () => {
         socket.pause().off('data', collect).unshift(hello);
         begin();
@@ -50,13 +52,21 @@ export class HandshakeQueue {
   }
 
   #serve(): void {
-    const turn = this.#turn++;
-    const allowed = this.#acceptedIn === turn ? Number(turn % PACE === 0) : PACE;
-    this.#waiting = this.#waiting.filter(({ socket }) => socket.readable);
-    // The end of a connection is read one turn after its bytes.
-    const end = this.#waiting.findLastIndex((one) => one.turn < turn) + 1;
-    const count = Math.min(allowed, end);
-    for (const { begin } of this.#waiting.splice(end - count, count).reverse()) begin();
+    const now = performance.now();
+    this.#pausedAt ??= now;
+    if (!this.#hasAccepted || now - this.#pausedAt >= PAUSE_MS) {
+      this.#pausedAt = undefined;
+      for (const end of BATCH) this.#take(end)?.begin();
+    }
+    this.#hasAccepted = false;
+    this.#waiting.push(...this.#arrived.splice(0));
     if (this.#waiting.length > 0) setImmediate(() => this.#serve());
+  }
+
+  #take(end: 'newest' | 'oldest'): Waiting | undefined {
+    for (;;) {
+      const one = end === 'newest' ? this.#waiting.pop() : this.#waiting.shift();
+      if (!one || one.socket.readable) return one;
+    }
   }
 }
