@@ -22,8 +22,8 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     name: 'starvation: clients are throttled for a sick follower',
     rule: 'F45',
     file: 'cluster/group/follower-flow-control.ts',
-    from: '!this.#isSick(id)',
-    to: 'true',
+    from: 'this.#isSick(id)',
+    to: 'false',
     test: { file: 'test/worlds/sick-nodes.test.ts', name: 'not throttled for a sick follower' },
   },
 ];

@@ -100,7 +100,7 @@ export const FEATURES = {
   'clock-lags': [6, 'start times of streams allow for a corrected clock, also after a restart'],
   'throughput-history': [6, 'tables count the decreases of their throughput'],
   'link-probes': [6, 'nodes measure round trips, and replace a silent or slow leader sooner'],
-  'sickness-reports': [6, 'writes are not throttled for a follower on a sick node'],
+  'sickness-reports': [6, 'a sick follower may lag for a minute before writes are throttled'],
   'compact-changes': [
     6,
     'stream records, index updates and transactions keep items in the compact form',

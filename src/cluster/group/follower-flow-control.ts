@@ -5,6 +5,11 @@ import type { Index, RaftStatus, ReplicaId } from '../../raft/index.ts';
 const SAMPLE_MS = 1_000;
 /** The speeds of a follower and of the load are compared over this time, in milliseconds. */
 const WINDOW_MS = 10_000;
+/**
+ * A disk whose writes take seconds keeps its follower behind whatever the load is. A sick follower therefore causes throttling only when
+ * its lag exceeds this longer window, as it does if the disk lacks bandwidth (F45).
+ */
+const SICK_WINDOW_MS = 60_000;
 /** If a follower is not catching up, proposals are throttled to this fraction of its speed. */
 const LOAD_SHARE = 2 / 3;
 /** A follower that applies less than this fraction of the load is considered faulty, and proposals are not throttled for it (F45). */
@@ -14,7 +19,7 @@ type Followers = Pick<RaftStatus, 'followers' | 'commit'>;
 
 interface Laggard {
   readonly since: number;
-  /** The beginning of the present window. Undefined while the follower is unreachable or sick, or gets a snapshot. */
+  /** The beginning of the present window. Undefined while the follower is unreachable or gets a snapshot. */
   window: { readonly at: number; readonly match: Index; readonly commit: Index } | undefined;
   /**
    * Set while proposals are throttled for this follower: the rate before throttling and the current limit, in entries per
@@ -81,10 +86,9 @@ export class FollowerFlowControl {
       if (match >= this.#commit) continue;
       const known = before.get(id);
       const fresh = { since: known?.since ?? this.#sampledAt, window: undefined, brake: undefined };
-      const canKeepUp =
-        state !== 'snapshot' && silentTicks < this.#silentTicksMax && !this.#isSick(id);
-      const laggard = canKeepUp && known ? known : fresh;
-      if (canKeepUp) compare(laggard, { at: now, match, commit });
+      const getsEntries = state !== 'snapshot' && silentTicks < this.#silentTicksMax;
+      const laggard = getsEntries && known ? known : fresh;
+      if (getsEntries) compare(laggard, { at: now, match, commit }, this.#isSick(id));
       this.#laggards.set(id, laggard);
       this.#limit = Math.min(this.#limit, laggard.brake?.limit ?? this.#limit);
     }
@@ -94,11 +98,11 @@ export class FollowerFlowControl {
 }
 
 /** At the end of a window, sets the rate limit for the next one. */
-function compare(laggard: Laggard, now: NonNullable<Laggard['window']>): void {
+function compare(laggard: Laggard, now: NonNullable<Laggard['window']>, isSick: boolean): void {
   laggard.window ??= now;
   const { window, brake } = laggard;
   const ms = now.at - window.at;
-  if (ms < WINDOW_MS) return;
+  if (ms < (isSick && !brake ? SICK_WINDOW_MS : WINDOW_MS)) return;
   const speed = (now.match - window.match) / ms;
   const load = brake?.load ?? (now.commit - window.commit) / ms;
   const limit = LOAD_SHARE * speed;

@@ -98,7 +98,7 @@ export interface ReplicaOptions {
   readonly contacts?: readonly ReplicaId[];
   /** Whether this replica campaigns at once in a new group and after a start, so that the cluster does not wait for election timeouts. */
   readonly isPreferredLeader: boolean;
-  /** Whether this member's node has a lasting fault. Proposals are not throttled for it (F45). */
+  /** Whether this member's node has a lasting fault. It may lag further before proposals are throttled (F45). */
   readonly isSick?: (member: ReplicaId) => boolean;
   /** Whether the node needs the state of this replica even as a follower. It then never yields to others (`Priorities`). */
   readonly isUrgent?: boolean;

@@ -76,7 +76,7 @@ export class PeerReports {
       this.#send(JOURNAL_ROOM, (writer) => writer.varint(bytes));
   }
 
-  /** Resends the reports of faults. A peer that missed the end of one would refuse writes, or never throttle them, forever. */
+  /** Resends the reports of faults. A peer that missed the end of a full disk would refuse writes forever. */
   tick(): void {
     if (this.#sentSickness !== undefined) this.sendSickness(this.#sentSickness);
     if (this.#sentDiskState !== undefined) this.sendDiskState(this.#sentDiskState);

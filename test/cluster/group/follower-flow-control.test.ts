@@ -3,9 +3,9 @@ import { FollowerFlowControl } from '../../../src/cluster/group/follower-flow-co
 import type { RaftStatus } from '../../../src/raft/index.ts';
 
 /** Ten proposals come in each tick, for two minutes. The follower applies `speed` entries a tick, if they are `lateTicks` old. */
-function play(speed: number, lag: number, lateTicks = 0) {
+function play(speed: number, lag: number, lateTicks = 0, isSick = false) {
   let now = 0;
-  const flowControl = new FollowerFlowControl({ monotonic: () => now }, 10);
+  const flowControl = new FollowerFlowControl({ monotonic: () => now }, 10, () => isSick);
   const follower = { id: 2, state: 'replicate', match: 0, silentTicks: 0 };
   const status = { commit: lag, followers: [follower] };
   const commits: number[] = [];
@@ -39,4 +39,9 @@ test.each([
   ['is always late by the same time', 20, 0, 30],
 ])('[F45] the load is not slowed for a follower that %s', (_, speed, lag, lateTicks) => {
   expect(play(speed, lag, lateTicks).refused).toBe(0);
+});
+
+test('[F45] [S4] the load is slowed for a sick follower only when it is a minute behind', () => {
+  expect(play(10, 2_000, 0, true).refused).toBe(0);
+  expect(play(9, 7_000, 0, true).refused).toBeGreaterThan(1_000);
 });
