@@ -82,7 +82,7 @@ export class Invocation {
     return this.#ignoresAnswers || this.#answerer?.deref() === undefined;
   }
 
-  /** Whether half of the time is over. Work that may last for ever is then no longer waited for, unless the result may depend on it. */
+  /** Whether half of the timeout has passed. The call then stops waiting for unbounded work, unless the result may depend on it. */
   get isLate(): boolean {
     return performance.now() - this.#began > this.#runtime.timeoutMs / 2;
   }
