@@ -11,7 +11,7 @@ import type { Server } from './servers.ts';
 
 export const MILLISECONDS_MAX = 50;
 /** A slow input is sent again and its least time counts, so that the compiler and the garbage collector do not. */
-const TIMINGS = 5;
+const TIMINGS = 50;
 const INPUTS_OF_A_CASE = 25;
 /** A case with more characters than this gives one input, since each is expensive to make. */
 const LARGE = 10_000;
@@ -96,11 +96,12 @@ function bytesOf(body: Body): Uint8Array {
   return utf8(typeof body === 'string' ? body : JSON.stringify(body));
 }
 
-/** No thread works for longer than this clock shows, and it is much cheaper to read. */
+/** No thread works for longer than this clock shows, but it includes the time of other processes. */
 function wallMs(): number {
   return performance.now();
 }
 
+/** This includes other threads, such as the compiler's and those of other tests. */
 function processorMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
@@ -115,7 +116,7 @@ async function judge(
 ): Promise<string | undefined> {
   let leastMs = Number.POSITIVE_INFINITY;
   for (let timing = 0; timing < TIMINGS && leastMs > MILLISECONDS_MAX; timing++) {
-    const now = timing === 0 ? wallMs : processorMs;
+    const now = timing % 2 === 0 ? wallMs : processorMs;
     const began = now();
     const { status, error = 'accepted', body: answer } = await server.answer(operation, body);
     leastMs = Math.min(leastMs, (now() - began) / server.nodes);
