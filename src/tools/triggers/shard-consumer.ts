@@ -3,13 +3,11 @@ import type { StreamRecord } from '../../public-types.ts';
 import { pause } from '../client/index.ts';
 import { END, type Position } from './checkpoints.ts';
 import { type DeliveryHost, deliver } from './delivery.ts';
+import { PollSchedule } from './poll-schedule.ts';
 import { positionAfter, type ShardReader } from './shard-reader.ts';
 
 /** Lambda's limit for an event. */
 const EVENT_BYTES_MAX = 6 * 1024 * 1024;
-/** The pause after an empty page doubles between these, in milliseconds. Lambda polls four times a second. */
-const POLL_MS_MIN = 15;
-const POLL_MS_MAX = 250;
 /** While a batch waits for another attempt, the existence of its shard is checked this often. */
 const CHECK_MS = 1_000;
 
@@ -58,7 +56,9 @@ async function consume(reader: ShardReader, host: ConsumerHost): Promise<void> {
     checkpoint: (record: StreamRecord) => save(positionAfter(record)),
   };
   const waiting: Waiting[] = [];
-  for (let pollMs = POLL_MS_MIN; ; ) {
+  // Only a trigger with a name writes its checkpoints to a table. The others mostly serve tests, which wait for each record.
+  const schedule = new PollSchedule(settings.name !== undefined);
+  for (;;) {
     signal.throwIfAborted();
     const at = performance.now();
     const records = await reader.read();
@@ -77,13 +77,9 @@ async function consume(reader: ShardReader, host: ConsumerHost): Promise<void> {
     // This also passes the records that no filter has matched.
     if (waiting.length === 0) await save(reader.position);
     if (isAtEnd) return;
-    if (records.length > 0) {
-      pollMs = POLL_MS_MIN;
-      continue;
-    }
-    if (waiting.length === 0) host.onEmptied(at);
-    await pause(pollMs, signal);
-    pollMs = Math.min(2 * pollMs, POLL_MS_MAX);
+    if (records.length === 0 && waiting.length === 0) host.onEmptied(at);
+    const pauseMs = schedule.pauseAfter(records, performance.now());
+    if (pauseMs > 0) await pause(pauseMs, signal);
   }
 }
 
