@@ -17,7 +17,7 @@ import {
   type SdkConfig,
   type SdkRequest,
   sendAttempt,
-  withAbortableAttempts,
+  withAttemptControl,
 } from './sdk.ts';
 
 /** See `PoolOptions`. It is below TCP's shortest retransmission timeout, so that a lost packet is noticed. */
@@ -46,7 +46,7 @@ export function withFailover<
     toMiddleware: 'awsAuthMiddleware',
     override: true,
   });
-  config.requestHandler = withAbortableAttempts(config.requestHandler);
+  config.requestHandler = withAttemptControl(config.requestHandler);
   return client;
 }
 

@@ -11,7 +11,7 @@ const ABANDON_MS = 10_000;
 /** Copies would add to the load of a congested cluster, so a slow node must then be silent for this long. */
 const SILENT_MS = 500;
 const ATTEMPTS_MAX = 8;
-/** How long the copy of a write may go on after the first attempt has won. */
+/** How long an attempt may go on after another one has won. Aborting it closes its connection, which costs a later call a handshake. */
 const LINGER_MS = 1_000;
 
 export interface Routing {
@@ -191,8 +191,11 @@ class Race<T> {
     this.#cancelWatch?.();
     hedges.record(timers.now() - winner.sentAt);
     const losers = this.#attempts.filter((attempt) => attempt !== winner);
-    if (this.#call.kind === 'write' && isRemembered && winner.number === 1 && losers.length > 0)
+    const { kind } = this.#call;
+    if (kind === 'write' && isRemembered && winner.number === 1 && losers.length > 0)
       void this.#fenceCopies(winner.member, losers);
+    else if (kind === 'read' || (kind === 'write' && isRemembered))
+      for (const attempt of this.#inFlight) void this.#getsOutcome(attempt);
     else for (const { abort } of this.#inFlight) abort.abort();
     this.#inFlight.clear();
   }

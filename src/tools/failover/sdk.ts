@@ -1,4 +1,6 @@
 // The parts of the AWS SDK for JavaScript v3 that the middleware uses. They are described here, since the SDK is the application's.
+import { BACKGROUND_TIMERS } from '../client/index.ts';
+import { ConnectionRamp } from './connection-ramp.ts';
 
 /**
  * The SDK has one abort signal for a whole call. The signal of an attempt travels under this key of the headers, which signing copies and
@@ -8,8 +10,8 @@ const ATTEMPT = Symbol('attempt');
 
 interface AttemptControl {
   readonly abort: AbortController;
-  /** Stops listening to the application's signal. */
-  release?: () => void;
+  /** These are called when the attempt has ended, including the body of its response. */
+  readonly cleanups: (() => void)[];
 }
 
 export interface SdkRequest {
@@ -62,7 +64,7 @@ export async function sendAttempt(
   args: Parameters<Next>[0],
   { url, number, abort }: { url: URL; number: number; abort: AbortController },
 ): Promise<unknown> {
-  const control: AttemptControl = { abort };
+  const control: AttemptControl = { abort, cleanups: [] };
   const headers = {
     ...args.request.headers,
     host: url.host,
@@ -74,13 +76,19 @@ export async function sendAttempt(
   try {
     return await next({ ...args, request });
   } finally {
-    control.release?.();
+    for (const cleanup of control.cleanups) cleanup();
   }
 }
 
-/** Lets single attempts be aborted. The handler itself is not changed, since other clients may share it. */
-export function withAbortableAttempts(handler: RequestHandler): RequestHandler {
-  const handle: RequestHandler['handle'] = (request, options) => {
+/** Lets single attempts be aborted, and ramps up TLS connections. The handler itself is not changed, since other clients may share it. */
+export function withAttemptControl(handler: RequestHandler): RequestHandler {
+  const ramps = new Map<string, ConnectionRamp>();
+  const rampFor = (endpoint: string) => {
+    const ramp = ramps.get(endpoint) ?? new ConnectionRamp(BACKGROUND_TIMERS);
+    ramps.set(endpoint, ramp);
+    return ramp;
+  };
+  const handle: RequestHandler['handle'] = async (request, options) => {
     const control = request.headers[ATTEMPT];
     delete request.headers[ATTEMPT];
     const outer = options?.abortSignal;
@@ -89,8 +97,16 @@ export function withAbortableAttempts(handler: RequestHandler): RequestHandler {
       return handler.handle(request, options);
     const forward = () => control.abort.abort(outer?.reason);
     outer?.addEventListener('abort', forward);
-    control.release = () => outer?.removeEventListener('abort', forward);
-    return handler.handle(request, { ...options, abortSignal: control.abort.signal });
+    control.cleanups.push(() => outer?.removeEventListener('abort', forward));
+    const abortSignal = control.abort.signal;
+    const ramp = request.protocol === 'https:' && rampFor(endpointOf(request));
+    let hasResponse = false;
+    if (ramp && (await ramp.acquire(abortSignal)))
+      control.cleanups.push(() => ramp.release(hasResponse));
+    // The handler rejects an aborted request with the SDK's own error.
+    const result = await handler.handle(request, { ...options, abortSignal });
+    hasResponse = true;
+    return result;
   };
   return new Proxy(handler, {
     get(target, name) {
