@@ -5,16 +5,26 @@ import { TokenBucket } from './token-bucket.ts';
 
 /**
  * - `catchUp` gives replicas what they lack: snapshots and entries from the log.
+ * - `rebalance` is the snapshot for a planned move, whose group has all its replicas. It counts as `catchUp` and waits in the same queue, which
+ *   yields to clients like bulk work while it has no other work.
  * - `index` delivers changes to global indexes. It is part of the clients' writes, so it never waits, and leaves less for `bulk`.
  * - `bulk` is everything else: moves, splits, backfills, purges and restores. During a catch-up it gets only its minimum.
  * - `deferrable` is bulk work that need not keep up with the writes of clients, such as backups and the scrub. It counts as `bulk` and waits in the
  *   same queue, which yields to clients sooner and further while it has no other work.
  */
-export type Priority = 'catchUp' | 'index' | 'bulk' | 'deferrable';
-type Counted = Exclude<Priority, 'deferrable'>;
+export type Priority = 'catchUp' | 'rebalance' | 'index' | 'bulk' | 'deferrable';
+type Counted = Exclude<Priority, 'rebalance' | 'deferrable'>;
 type Paced = Exclude<Counted, 'index'>;
 /** The highest priority of the work in a queue. */
 type Pressing = Exclude<Priority, 'index'>;
+
+const COUNTED_AS: Readonly<Record<Priority, Counted>> = {
+  catchUp: 'catchUp',
+  rebalance: 'catchUp',
+  index: 'index',
+  bulk: 'bulk',
+  deferrable: 'bulk',
+};
 
 /** The fixed cost of processing an item, in bytes, which is added to its size. */
 export const ITEM_COST_BYTES = 100;
@@ -33,11 +43,12 @@ const PRESSING_BYTES = MIB / 4;
  * Work must finish however busy the node is, so it gets at least these rates, plus a multiple of what is written here. A replica has
  * to gain on the log, and moves have to keep up with a bulk load.
  */
-const MINIMUM_RATE = { catchUp: 4 * MIB, bulk: 2 * MIB, deferrable: MIB / 4 };
+const MINIMUM_RATE = { catchUp: 4 * MIB, rebalance: 2 * MIB, bulk: 2 * MIB, deferrable: MIB / 4 };
 const PROPOSALS_FACTOR = 2;
 /** How much longer the requests of clients may take because of background work. */
 const TOLERANCE: Readonly<Record<Pressing, Tolerance>> = {
   catchUp: { factor: 2, slackMs: 10 },
+  rebalance: { factor: 1.5, slackMs: 2 },
   bulk: { factor: 1.5, slackMs: 2 },
   deferrable: { factor: 1.2, slackMs: 0.5 },
 };
@@ -45,7 +56,12 @@ const TOLERANCE: Readonly<Record<Pressing, Tolerance>> = {
  * The fraction of the rate that is left after each window in which clients were delayed. A flush delays them for a second or two,
  * whatever the rate is, and a catch-up should not have to begin again at its minimum after each one.
  */
-const KEPT: Readonly<Record<Pressing, number>> = { catchUp: 0.8, bulk: 0.5, deferrable: 0.5 };
+const KEPT: Readonly<Record<Pressing, number>> = {
+  catchUp: 0.8,
+  rebalance: 0.5,
+  bulk: 0.5,
+  deferrable: 0.5,
+};
 /** The interval at which the rate is adjusted. */
 const WINDOW_MS = 250;
 const GROWTH = 1.25;
@@ -67,7 +83,7 @@ const POLL_MS = 100;
 
 interface Waiter {
   readonly bytes: number;
-  readonly isDeferrable: boolean;
+  readonly priority: Priority;
   readonly isUrgent: (() => boolean) | undefined;
   readonly resolve: () => void;
 }
@@ -76,6 +92,8 @@ interface Lane {
   waiting: Waiter[];
   readonly bucket: TokenBucket;
   spentAt: number;
+  /** When work of the lane's higher priority last ran. */
+  pressedAt: number;
   isDue: boolean;
 }
 
@@ -93,8 +111,7 @@ export class BackgroundBudget {
   readonly #lanes: Readonly<Record<Paced, Lane>> = { catchUp: newLane(), bulk: newLane() };
   #rate = FIRST_RATE;
   #delayedAt = Number.NEGATIVE_INFINITY;
-  /** When bulk work that is not deferrable last ran, and when clients last had requests. */
-  #pressedAt = Number.NEGATIVE_INFINITY;
+  /** When clients last had requests. */
   #servedAt = Number.NEGATIVE_INFINITY;
   /** The size of other work since deferrable work has lowered the rate. Undefined if the rate is not one of deferrable work. */
   #pressingBytes: number | undefined;
@@ -116,8 +133,7 @@ export class BackgroundBudget {
    */
   spend(asked: Priority, bytes: number, isUrgent?: () => boolean): Promise<void> {
     invariant(bytes >= 0, 'background work has a negative size');
-    const isDeferrable = asked === 'deferrable';
-    const priority = isDeferrable ? 'bulk' : asked;
+    const priority = COUNTED_AS[asked];
     const now = this.#clock.monotonic();
     this.#adjust(now);
     this.spent[priority] += bytes;
@@ -127,8 +143,13 @@ export class BackgroundBudget {
     }
     if (isUrgent?.()) return new Promise((resolve) => this.#clock.endOfTurn(resolve));
     const lane = this.#lanes[priority];
-    if (!isDeferrable) this.#press(bytes);
-    else if (this.#isAtRest(now) && now - this.#servedAt < HOLD_MS) {
+    const hasClients = now - this.#servedAt < HOLD_MS;
+    if (asked === 'rebalance' && hasClients && !this.#isActive('catchUp', now, FORGET_MS)) {
+      // Several senders begin at the same moment, while the receiver's code is still cold.
+      this.#rate = MINIMUM_RATE.rebalance;
+      this.#pressingBytes = undefined;
+    } else if (asked !== 'deferrable') this.#press(bytes);
+    else if (this.#isAtRest(now) && hasClients) {
       this.#rate = FIRST_DEFERRABLE_RATE;
       this.#pressingBytes = 0;
     }
@@ -137,7 +158,7 @@ export class BackgroundBudget {
         const rate = this.rateOf(priority);
         lane.bucket.refill(now, rate, (rate * BURST_MS) / 1000);
       }
-      lane.waiting.push({ bytes, isDeferrable, isUrgent, resolve });
+      lane.waiting.push({ bytes, priority: asked, isUrgent, resolve });
       if (lane.isDue) return;
       lane.isDue = true;
       this.#clock.endOfTurn(() => this.#release(priority));
@@ -154,20 +175,21 @@ export class BackgroundBudget {
   rateOf(priority: Paced): number {
     const { limit } = this;
     const now = this.#clock.monotonic();
-    const minimum = this.#minimum(this.#ofBulk(now));
+    const minimum = this.#minimum(this.#highestIn('bulk', now));
     const besideCatchUp = Math.min(minimum, limit / 4);
     if (priority === 'catchUp') {
       const rest = this.#isActive('bulk', now) ? limit - besideCatchUp : limit;
-      return Math.min(Math.max(this.#rate, this.#minimum('catchUp')), rest);
+      return Math.min(Math.max(this.#rate, this.#minimum(this.#highestIn('catchUp', now))), rest);
     }
     if (this.#isActive('catchUp', now)) return besideCatchUp;
     return Math.min(Math.max(this.#rate - this.#last.index, minimum), limit);
   }
 
-  #ofBulk(now: number): Pressing {
-    const isPressed =
-      now - this.#pressedAt < HOLD_MS || this.#lanes.bulk.waiting.some((one) => !one.isDeferrable);
-    return isPressed ? 'bulk' : 'deferrable';
+  #highestIn(lane: Paced, now: number): Pressing {
+    const { waiting, pressedAt } = this.#lanes[lane];
+    if (now - pressedAt < HOLD_MS || waiting.some(({ priority }) => priority === lane)) return lane;
+    if (lane === 'bulk') return 'deferrable';
+    return this.#isActive(lane, now) ? 'rebalance' : lane;
   }
 
   #press(bytes: number): void {
@@ -209,8 +231,8 @@ export class BackgroundBudget {
       }
       if (isPaid) bucket.tokens -= waiter.bytes;
       lane.spentAt = now;
-      const isPressing = !waiter.isDeferrable && this.#pressingBytes === undefined;
-      if (priority === 'bulk' && isPressing) this.#pressedAt = now;
+      const isSizeable = priority === 'catchUp' || this.#pressingBytes === undefined;
+      if (waiter.priority === priority && isSizeable) lane.pressedAt = now;
       this.#window.paced += waiter.bytes;
       waiter.resolve();
     }
@@ -234,12 +256,13 @@ export class BackgroundBudget {
     this.#last = last;
     this.#window = noTraffic();
     this.#windowAt = now;
-    const priority = this.#isActive('catchUp', now) ? 'catchUp' : this.#ofBulk(now);
+    const lane = this.#isActive('catchUp', now) ? 'catchUp' : 'bulk';
+    const priority = this.#highestIn(lane, now);
     const minimum = this.#minimum(priority);
     const isCalm = last.paced <= minimum || this.#rate <= minimum;
     const verdict = this.clients.judge(TOLERANCE[priority], isCalm, now, ms);
     if (verdict !== 'idle') this.#servedAt = now;
-    const used = last.paced + (priority === 'catchUp' ? 0 : last.index);
+    const used = last.paced + (lane === 'catchUp' ? 0 : last.index);
     const holdMs = priority === 'catchUp' ? CATCH_UP_HOLD_MS : HOLD_MS;
     if (verdict === 'delayed' && !isCalm) {
       this.#delayedAt = now;
@@ -249,7 +272,8 @@ export class BackgroundBudget {
     } else if (this.#isAtRest(now)) {
       this.#rate = FIRST_RATE;
     } else if (verdict !== 'unsure' && now - this.#delayedAt >= holdMs && 2 * used > this.#rate) {
-      const grown = this.#rate * (verdict === 'idle' ? GROWTH_WITHOUT_CLIENTS : GROWTH);
+      // Clients with few requests leave some windows empty, especially when they are delayed.
+      const grown = this.#rate * (now - this.#servedAt < HOLD_MS ? GROWTH : GROWTH_WITHOUT_CLIENTS);
       this.#rate = Math.max(grown, priority === 'catchUp' ? this.#rate + CATCH_UP_STEP : 0);
     }
   }
@@ -257,7 +281,13 @@ export class BackgroundBudget {
 
 function newLane(): Lane {
   const never = Number.NEGATIVE_INFINITY;
-  return { waiting: [], bucket: new TokenBucket(0, never), spentAt: never, isDue: false };
+  return {
+    waiting: [],
+    bucket: new TokenBucket(0, never),
+    spentAt: never,
+    pressedAt: never,
+    isDue: false,
+  };
 }
 
 function noTraffic() {

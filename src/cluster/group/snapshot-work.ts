@@ -55,9 +55,9 @@ export class SnapshotWork {
     return turns.take(need);
   }
 
-  /** Whether a snapshot that a majority depends on waits for the one that is being sent to the node. */
-  holdsUpMajority(node: string): boolean {
-    return this.#sending.get(node)?.urgency === NEED.majority;
+  /** The highest need of the snapshots that wait for the one that is being sent to the node. */
+  queuedNeed(node: string): number {
+    return this.#sending.get(node)?.urgency ?? NEED.move;
   }
 
   /**

@@ -23,8 +23,8 @@ interface Offer {
   offeredIn: Term;
   readAt: number;
   readonly need: () => Need;
-  /** Whether writes are blocked until it arrives, either in its own group or in one whose snapshot is queued behind it. */
-  isUrgent: boolean;
+  /** Its own need, or the higher one of a snapshot that is queued behind it. */
+  inheritedNeed: number;
 }
 
 export interface OfferOptions {
@@ -85,13 +85,27 @@ export class Snapshots {
     const view = this.#state.view();
     const { appliedIndex: index, appliedTerm: term } = view;
     const stream = new SnapshotStream(view, {
-      pace: (bytes) => this.#host.paceSnapshot(bytes, () => offer.isUrgent),
+      pace: (bytes) =>
+        this.#host.paceSnapshot(
+          bytes,
+          () => offer.inheritedNeed === NEED.majority,
+          offer.inheritedNeed === NEED.move ? 'rebalance' : 'catchUp',
+        ),
       buggify,
       onPiece: (bytes) => snapshotWork.offered(bytes),
       onEnd,
     });
     const readAt = clock.monotonic();
-    const offer: Offer = { to, index, term, stream, offeredIn, readAt, need, isUrgent: false };
+    const offer: Offer = {
+      to,
+      index,
+      term,
+      stream,
+      offeredIn,
+      readAt,
+      need,
+      inheritedNeed: NEED.move,
+    };
     this.#offers.set(node, offer);
     this.#urge(node, offer);
     return { index, term };
@@ -99,9 +113,9 @@ export class Snapshots {
 
   /** Notifies the follower if the snapshot is urgent, since it would otherwise queue and throttle the install. */
   #urge(node: string, offer: Offer): void {
-    const holdsUp = !offer.stream.isEnded && this.#host.snapshotWork.holdsUpMajority(node);
-    offer.isUrgent = holdsUp || offer.need() === NEED.majority;
-    if (offer.isUrgent) this.#host.urgeSnapshot(node, this.#group);
+    const queued = offer.stream.isEnded ? NEED.move : this.#host.snapshotWork.queuedNeed(node);
+    offer.inheritedNeed = Math.max(queued, offer.need());
+    if (offer.inheritedNeed === NEED.majority) this.#host.urgeSnapshot(node, this.#group);
   }
 
   /** Calls `use` with a piece for this node, or with undefined if there is no such snapshot. The bytes are valid only within that call. */
@@ -177,7 +191,7 @@ export class Snapshots {
     };
     const pace = async (bytes: number) => {
       host.snapshotWork.received(this.#group, bytes);
-      await host.paceSnapshot(bytes, () => urgedBy() !== undefined);
+      await host.paceSnapshot(bytes, () => urgedBy() !== undefined, 'catchUp');
       if (this.#closed) throw new SnapshotUnavailableError();
     };
     try {

@@ -114,6 +114,20 @@ test('[Q2] deferrable work delays clients less, and does not hold back other wor
   expect((await measure()).bulk).toBeGreaterThan(35);
 });
 
+test('[Q2] a planned move begins slowly and yields like bulk work, until a catch-up joins it', async () => {
+  const { time, budget, work, client, measure } = machine();
+  client(() => 4);
+  await time.run(time.now + 2_000);
+  work('rebalance');
+  await time.run(time.now + 100);
+  expect(budget.rateOf('catchUp')).toBeLessThan(3 * MIB);
+  const alone = await measure();
+  expect(alone.catchUp).toBeGreaterThan(35);
+  expect(alone.meanMs).toBeLessThan(1.5 * 4 + 2);
+  work('catchUp');
+  expect((await measure()).catchUp).toBeGreaterThan(1.5 * alone.catchUp);
+});
+
 test('[Q2] a catch-up does not begin at the rate of a backup', async () => {
   const { time, budget, work, client } = machine();
   client(() => 4);
