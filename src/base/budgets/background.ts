@@ -43,7 +43,7 @@ const PRESSING_BYTES = MIB / 4;
  * Work must finish however busy the node is, so it gets at least these rates, plus a multiple of what is written here. A replica has
  * to gain on the log, and moves have to keep up with a bulk load.
  */
-const MINIMUM_RATE = { catchUp: 4 * MIB, rebalance: 2 * MIB, bulk: 2 * MIB, deferrable: MIB / 4 };
+const MINIMUM_RATE = { catchUp: 4 * MIB, rebalance: MIB, bulk: 2 * MIB, deferrable: MIB / 4 };
 const PROPOSALS_FACTOR = 2;
 /** How much longer the requests of clients may take because of background work. */
 const TOLERANCE: Readonly<Record<Pressing, Tolerance>> = {
@@ -260,10 +260,11 @@ export class BackgroundBudget {
     const priority = this.#highestIn(lane, now);
     const minimum = this.#minimum(priority);
     const isCalm = last.paced <= minimum || this.#rate <= minimum;
-    const verdict = this.clients.judge(TOLERANCE[priority], isCalm, now, ms);
+    const isHeld = now - this.#delayedAt < (priority === 'catchUp' ? CATCH_UP_HOLD_MS : HOLD_MS);
+    // Queues are still draining after a delay. If those times counted as usual, each delay would allow a longer one.
+    const verdict = this.clients.judge(TOLERANCE[priority], isCalm && !isHeld, now, ms);
     if (verdict !== 'idle') this.#servedAt = now;
     const used = last.paced + (lane === 'catchUp' ? 0 : last.index);
-    const holdMs = priority === 'catchUp' ? CATCH_UP_HOLD_MS : HOLD_MS;
     if (verdict === 'delayed' && !isCalm) {
       this.#delayedAt = now;
       const lowest = Math.min(MINIMUM_RATE[priority], MINIMUM_RATE.bulk);
@@ -271,7 +272,7 @@ export class BackgroundBudget {
       if (priority === 'deferrable') this.#pressingBytes = 0;
     } else if (this.#isAtRest(now)) {
       this.#rate = FIRST_RATE;
-    } else if (verdict !== 'unsure' && now - this.#delayedAt >= holdMs && 2 * used > this.#rate) {
+    } else if (verdict !== 'unsure' && !isHeld && 2 * used > this.#rate) {
       // Clients with few requests leave some windows empty, especially when they are delayed.
       const grown = this.#rate * (now - this.#servedAt < HOLD_MS ? GROWTH : GROWTH_WITHOUT_CLIENTS);
       this.#rate = Math.max(grown, priority === 'catchUp' ? this.#rate + CATCH_UP_STEP : 0);
