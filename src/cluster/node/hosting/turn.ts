@@ -31,6 +31,8 @@ export class Turn {
   readonly #due = new Set<Replica>();
   readonly #ends = () => this.#end();
   readonly #endsHold = () => this.#endHold();
+  /** The last slice, if it has left work for the next turn. */
+  #unfinished: ApplySlice | undefined;
   #armed = false;
   #held = false;
   #limited = false;
@@ -73,13 +75,14 @@ export class Turn {
   #apply(due: readonly Replica[]): void {
     const [first] = due;
     if (!first) return;
-    const slice = new ApplySlice(this.#options.clock, first.state.work);
+    const slice = new ApplySlice(this.#options.clock, first.state.work, this.#unfinished);
     let served = 0;
     for (const replica of due) {
       if (!slice.isOver) served++;
       replica.applyCommitted(slice);
     }
     slice.end();
+    this.#unfinished = slice.isOver && this.#due.size > 0 ? slice : undefined;
     if (!slice.isOver) return;
     // Replicas that were not served in this turn come first in the next one.
     for (const replica of due.slice(0, served))
