@@ -32,11 +32,11 @@ export const ITEM_COST_BYTES = 100;
 const MIB = 1024 * 1024;
 /** The rate with which work begins after a pause, in bytes per second. */
 const FIRST_RATE = 16 * MIB;
-/** The initial rate for deferrable work on a node that has clients. */
-const FIRST_DEFERRABLE_RATE = MIB / 2;
+/** The initial rate for deferrable work and planned moves on a node that has clients. */
+const FIRST_YIELDING_RATE = MIB / 2;
 /**
- * A rate learned from deferrable work does not apply to other work, so the rate is reset to its initial value once other work
- * reaches this size. Resetting for less, such as the expiry of a few items, would repeatedly make a backup run too fast.
+ * A rate learned from such work does not apply to other work, so the rate is reset to its initial value once other work
+ * reaches this size within about a second. Resetting for less, such as the expiry of a few items, would repeatedly make a backup run too fast.
  */
 const PRESSING_BYTES = MIB / 4;
 /**
@@ -92,8 +92,9 @@ interface Lane {
   waiting: Waiter[];
   readonly bucket: TokenBucket;
   spentAt: number;
-  /** When work of the lane's higher priority last ran. */
+  /** When work of the lane's higher priority last ran, and when that of its lower one did. */
   pressedAt: number;
+  yieldedAt: number;
   isDue: boolean;
 }
 
@@ -113,7 +114,7 @@ export class BackgroundBudget {
   #delayedAt = Number.NEGATIVE_INFINITY;
   /** When clients last had requests. */
   #servedAt = Number.NEGATIVE_INFINITY;
-  /** The size of other work since deferrable work has lowered the rate. Undefined if the rate is not one of deferrable work. */
+  /** The size of other work since deferrable work or a move has lowered the rate. Undefined if the rate is not theirs. */
   #pressingBytes: number | undefined;
   #windowAt: number;
   /** Bytes of the present window, and bytes per second of the one before. */
@@ -143,16 +144,8 @@ export class BackgroundBudget {
     }
     if (isUrgent?.()) return new Promise((resolve) => this.#clock.endOfTurn(resolve));
     const lane = this.#lanes[priority];
-    const hasClients = now - this.#servedAt < HOLD_MS;
-    if (asked === 'rebalance' && hasClients && !this.#isActive('catchUp', now, FORGET_MS)) {
-      // Several senders begin at the same moment, while the receiver's code is still cold.
-      this.#rate = MINIMUM_RATE.rebalance;
-      this.#pressingBytes = undefined;
-    } else if (asked !== 'deferrable') this.#press(bytes);
-    else if (this.#isAtRest(now) && hasClients) {
-      this.#rate = FIRST_DEFERRABLE_RATE;
-      this.#pressingBytes = 0;
-    }
+    if (asked !== priority) this.#beginYielding(lane, now);
+    else if (priority === 'catchUp' || !this.#isActive('catchUp', now)) this.#press(bytes);
     return new Promise((resolve) => {
       if (lane.waiting.length === 0) {
         const rate = this.rateOf(priority);
@@ -190,6 +183,16 @@ export class BackgroundBudget {
     if (now - pressedAt < HOLD_MS || waiting.some(({ priority }) => priority === lane)) return lane;
     if (lane === 'bulk') return 'deferrable';
     return this.#isActive(lane, now) ? 'rebalance' : lane;
+  }
+
+  /** A trickle of other work, such as expiry, has not tested the rate, and so does not prevent a slow start. */
+  #beginYielding(lane: Lane, now: number): void {
+    const isFirst = now - lane.yieldedAt >= FORGET_MS;
+    lane.yieldedAt = now;
+    if (!isFirst || now - this.#servedAt >= HOLD_MS || this.#last.paced >= MINIMUM_RATE.bulk)
+      return;
+    this.#rate = FIRST_YIELDING_RATE;
+    this.#pressingBytes = 0;
   }
 
   #press(bytes: number): void {
@@ -232,7 +235,8 @@ export class BackgroundBudget {
       if (isPaid) bucket.tokens -= waiter.bytes;
       lane.spentAt = now;
       const isSizeable = priority === 'catchUp' || this.#pressingBytes === undefined;
-      if (waiter.priority === priority && isSizeable) lane.pressedAt = now;
+      if (waiter.priority !== priority) lane.yieldedAt = now;
+      else if (isSizeable) lane.pressedAt = now;
       this.#window.paced += waiter.bytes;
       waiter.resolve();
     }
@@ -253,6 +257,7 @@ export class BackgroundBudget {
     const kept = Math.exp(-ms / HOLD_MS);
     for (const name of ['proposals', 'writes'] as const)
       last[name] += kept * (this.#last[name] - last[name]);
+    if (this.#pressingBytes) this.#pressingBytes *= kept;
     this.#last = last;
     this.#window = noTraffic();
     this.#windowAt = now;
@@ -269,7 +274,7 @@ export class BackgroundBudget {
       this.#delayedAt = now;
       const lowest = Math.min(MINIMUM_RATE[priority], MINIMUM_RATE.bulk);
       this.#rate = Math.max(KEPT[priority] * Math.min(this.#rate, used), lowest);
-      if (priority === 'deferrable') this.#pressingBytes = 0;
+      if (priority !== lane) this.#pressingBytes = 0;
     } else if (this.#isAtRest(now)) {
       this.#rate = FIRST_RATE;
     } else if (verdict !== 'unsure' && !isHeld && 2 * used > this.#rate) {
@@ -287,6 +292,7 @@ function newLane(): Lane {
     bucket: new TokenBucket(0, never),
     spentAt: never,
     pressedAt: never,
+    yieldedAt: never,
     isDue: false,
   };
 }

@@ -128,16 +128,36 @@ test('[Q2] a planned move begins slowly and yields like bulk work, until a catch
   expect((await measure()).catchUp).toBeGreaterThan(1.5 * alone.catchUp);
 });
 
-test('[Q2] a catch-up does not begin at the rate of a backup', async () => {
-  const { time, budget, work, client } = machine();
-  client(() => 4);
-  await time.run(time.now + 2_000);
-  work('deferrable');
-  await time.run(time.now + 100);
-  work('catchUp');
-  await time.run(time.now + 10);
-  expect(budget.rateOf('catchUp')).toBeGreaterThanOrEqual(16 * MIB);
-});
+test.each(['deferrable', 'rebalance'] as const)(
+  '[Q2] a steady trickle of other work never lets %s work jump to full speed',
+  async (priority) => {
+    const { time, budget, work, client } = machine();
+    const rate = () => budget.rateOf(priority === 'rebalance' ? 'catchUp' : 'bulk');
+    let hasBegun = false;
+    client(() => (hasBegun && rate() > 3 * MIB ? 40 : 4));
+    for (let i = 0; i < 200; i++) {
+      void budget.spend('bulk', 10_000);
+      if (i === 20) work(priority);
+      await time.run(time.now + 100);
+      hasBegun = i >= 20;
+      if (hasBegun) expect(rate()).toBeLessThan(8 * MIB);
+    }
+  },
+);
+
+test.each(['deferrable', 'rebalance'] as const)(
+  '[Q2] a catch-up does not begin at the rate of %s work',
+  async (priority) => {
+    const { time, budget, work, client } = machine();
+    client(() => 4);
+    await time.run(time.now + 2_000);
+    work(priority);
+    await time.run(time.now + 100);
+    work('catchUp');
+    await time.run(time.now + 10);
+    expect(budget.rateOf('catchUp')).toBeGreaterThanOrEqual(16 * MIB);
+  },
+);
 
 test.each(['deferrable', 'bulk'] as const)(
   '[Q2] %s work is not slowed by a few requests whose times vary by themselves',
