@@ -22,6 +22,7 @@ type Row = Readonly<Record<string, { readonly S?: string; readonly N?: string } 
  * has is refused, so that a process that was suspended cannot set back a checkpoint of its successor.
  */
 export class CheckpointTable implements Checkpoints {
+  readonly isInTable = true;
   readonly #client: ApiClient;
   readonly #table: string;
   readonly #trigger: string;

@@ -29,6 +29,8 @@ export interface Progress {
 
 /** Keeps the progress of a trigger, and lets only one process at a time make any. */
 export interface Checkpoints {
+  /** Whether each checkpoint costs the cluster a write. */
+  readonly isInTable?: boolean;
   /** Resolves with the progress if this process may deliver now, and with undefined while another one does. */
   acquire(): Promise<Progress | undefined>;
   /** Must be called every second or two. Rejects if another process has taken over. */

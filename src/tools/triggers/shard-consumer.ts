@@ -3,7 +3,7 @@ import type { StreamRecord } from '../../public-types.ts';
 import { pause } from '../client/index.ts';
 import { END, type Position } from './checkpoints.ts';
 import { type DeliveryHost, deliver } from './delivery.ts';
-import { PollSchedule } from './poll-schedule.ts';
+import type { PollSchedule } from './poll-schedule.ts';
 import { positionAfter, type ShardReader } from './shard-reader.ts';
 
 /** Lambda's limit for an event. */
@@ -14,6 +14,7 @@ const CHECK_MS = 1_000;
 class ShardGone extends Error {}
 
 export interface ConsumerHost extends Omit<DeliveryHost, 'checkpoint' | 'backOff'> {
+  readonly schedule: PollSchedule;
   save(position: Position): Promise<void>;
   /** A page that was asked for at this monotonic time was empty, and all records before it are done. */
   onEmptied(at: number): void;
@@ -37,7 +38,7 @@ export async function consumeShard(reader: ShardReader, host: ConsumerHost): Pro
 }
 
 async function consume(reader: ShardReader, host: ConsumerHost): Promise<void> {
-  const { settings, signal } = host;
+  const { settings, signal, schedule } = host;
   let saved = JSON.stringify(reader.position);
   const save = async (position: Position) => {
     if (JSON.stringify(position) !== saved) await host.save(position);
@@ -56,8 +57,6 @@ async function consume(reader: ShardReader, host: ConsumerHost): Promise<void> {
     checkpoint: (record: StreamRecord) => save(positionAfter(record)),
   };
   const waiting: Waiting[] = [];
-  // Only a trigger with a name writes its checkpoints to a table. The others mostly serve tests, which wait for each record.
-  const schedule = new PollSchedule(settings.name !== undefined);
   for (;;) {
     signal.throwIfAborted();
     const at = performance.now();

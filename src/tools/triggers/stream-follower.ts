@@ -3,6 +3,7 @@ import { performance } from '../../platform/timers/index.ts';
 import { type ApiClient, forEach, isRefusal, pause } from '../client/index.ts';
 import { CatchUp } from './catch-up.ts';
 import type { Checkpoints, Position, Start } from './checkpoints.ts';
+import { PollSchedule } from './poll-schedule.ts';
 import type { Settings } from './settings.ts';
 import { consumeShard } from './shard-consumer.ts';
 import {
@@ -240,6 +241,7 @@ export class StreamFollower {
     const task: Promise<void> = consumeShard(reader, {
       settings,
       shard,
+      schedule: new PollSchedule(checkpoints.isInTable === true),
       signal: this.#ending.signal,
       assertHeld: () => checkpoints.assertHeld(),
       save: async (reached) => {
