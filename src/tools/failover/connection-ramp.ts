@@ -5,6 +5,8 @@ const FREE_CONNECTIONS = 6;
 /** A further one is opened at this interval while requests wait, and at once if more than so many wait for each connection. */
 const INTERVAL_MS = 250;
 const WAITING_PER_CONNECTION = 3;
+/** A node that responds to nothing for this long gets all waiting requests, so that their timeouts run together. */
+const SILENT_MS = 2_000;
 /** Nodes and proxies close a connection after about this time without a request. */
 const IDLE_MS = 60_000;
 
@@ -22,6 +24,8 @@ export class ConnectionRamp {
   readonly #idle: number[] = [];
   #busy = 0;
   #openedAt = Number.NEGATIVE_INFINITY;
+  /** The last time at which a response came, or no request was in flight. */
+  #progressAt = 0;
   #hasTimer = false;
 
   constructor(timers: Timers) {
@@ -32,6 +36,7 @@ export class ConnectionRamp {
   acquire(signal: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {
       if (signal.aborted) return resolve(false);
+      if (this.#busy === 0) this.#progressAt = this.#timers.now();
       const admit = () => resolve(true);
       this.#waiting.add(admit);
       this.#admit();
@@ -43,15 +48,21 @@ export class ConnectionRamp {
     });
   }
 
-  release(isStillOpen: boolean): void {
+  release(hasResponse: boolean): void {
     this.#busy--;
-    if (isStillOpen) this.#idle.push(this.#timers.now());
+    if (hasResponse) {
+      this.#progressAt = this.#timers.now();
+      this.#idle.push(this.#progressAt);
+    } else {
+      // The node may have restarted, which closes the other connections, too.
+      this.#idle.length = 0;
+    }
     this.#admit();
   }
 
   #admit(): void {
     const now = this.#timers.now();
-    if (now - (this.#idle.at(-1) ?? now) > IDLE_MS) this.#idle.length = 0;
+    while (now - (this.#idle[0] ?? now) > IDLE_MS) this.#idle.shift();
     for (const admit of this.#waiting) {
       if (this.#idle.pop() === undefined && !this.#tryToOpen(now)) return;
       this.#busy++;
@@ -64,7 +75,7 @@ export class ConnectionRamp {
     const waitMs = this.#openedAt + INTERVAL_MS - now;
     const isTooSmall =
       this.#busy < FREE_CONNECTIONS || this.#waiting.size > WAITING_PER_CONNECTION * this.#busy;
-    if (isTooSmall || waitMs <= 0) {
+    if (isTooSmall || waitMs <= 0 || now - this.#progressAt >= SILENT_MS) {
       this.#openedAt = now;
       return true;
     }

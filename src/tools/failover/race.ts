@@ -1,6 +1,7 @@
 import { type NodePool, PENALTY, type PoolMember, type Timers } from '../client/index.ts';
 import { errorKind, type OperationKind } from './classify.ts';
 import type { HedgePolicy } from './hedge-policy.ts';
+import { AttemptAbort } from './sdk.ts';
 
 /** How often a request without a response is polled. */
 const WATCH_MS = 50;
@@ -28,13 +29,13 @@ export interface Call {
 }
 
 /** Sends the attempt with this number. The controller aborts it. */
-export type SendAttempt<T> = (url: URL, number: number, abort: AbortController) => Promise<T>;
+export type SendAttempt<T> = (url: URL, number: number, abort: AttemptAbort) => Promise<T>;
 
 interface Attempt {
   readonly member: PoolMember;
   readonly number: number;
   readonly sentAt: number;
-  readonly abort: AbortController;
+  readonly abort: AttemptAbort;
   readonly response: Promise<unknown>;
 }
 
@@ -92,7 +93,7 @@ class Race<T> {
 
   #send(member: PoolMember): void {
     const number = this.#call.tried.push(member);
-    const abort = new AbortController();
+    const abort = new AttemptAbort();
     const sentAt = this.#routing.timers.now();
     const response = this.#caller.send(member.url, number, abort);
     const attempt = { member, number, sentAt, abort, response };
@@ -190,7 +191,10 @@ class Race<T> {
     const { hedges, timers } = this.#routing;
     this.#cancelWatch?.();
     hedges.record(timers.now() - winner.sentAt);
-    const losers = this.#attempts.filter((attempt) => attempt !== winner);
+    for (const { abort } of this.#inFlight) if (abort.isQueued) abort.abort();
+    const losers = this.#attempts.filter(
+      (attempt) => attempt !== winner && !attempt.abort.isQueued,
+    );
     const { kind } = this.#call;
     if (kind === 'write' && isRemembered && winner.number === 1 && losers.length > 0)
       void this.#fenceCopies(winner.member, losers);
@@ -209,7 +213,7 @@ class Race<T> {
     if (outcomes.includes(true)) return;
     // A process that was suspended meanwhile would itself send a late attempt.
     if (this.#routing.timers.now() - (copies[0] as Attempt).sentAt > 2 * ABANDON_MS) return;
-    const abort = new AbortController();
+    const abort = new AttemptAbort();
     const response = this.#caller.send(winner.url, this.#call.tried.push(winner), abort);
     await this.#getsOutcome({ abort, response });
   }

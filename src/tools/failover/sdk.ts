@@ -8,8 +8,13 @@ import { ConnectionRamp } from './connection-ramp.ts';
  */
 const ATTEMPT = Symbol('attempt');
 
+export class AttemptAbort extends AbortController {
+  /** Whether the attempt still waits for a connection, so that aborting it costs nothing. */
+  isQueued = false;
+}
+
 interface AttemptControl {
-  readonly abort: AbortController;
+  readonly abort: AttemptAbort;
   /** These are called when the attempt has ended, including the body of its response. */
   readonly cleanups: (() => void)[];
 }
@@ -25,6 +30,7 @@ export interface SdkRequest {
 }
 
 interface RequestHandler {
+  destroy?(): void;
   httpHandlerConfigs?(): Partial<Record<'httpAgent' | 'httpsAgent', { readonly options?: object }>>;
   handle(
     request: SdkRequest,
@@ -62,7 +68,7 @@ export function locationOf({ protocol, hostname, port, pathname }: URL) {
 export async function sendAttempt(
   next: Next,
   args: Parameters<Next>[0],
-  { url, number, abort }: { url: URL; number: number; abort: AbortController },
+  { url, number, abort }: { url: URL; number: number; abort: AttemptAbort },
 ): Promise<unknown> {
   const control: AttemptControl = { abort, cleanups: [] };
   const headers = {
@@ -83,6 +89,11 @@ export async function sendAttempt(
 /** Lets single attempts be aborted, and ramps up TLS connections. The handler itself is not changed, since other clients may share it. */
 export function withAttemptControl(handler: RequestHandler): RequestHandler {
   const ramps = new Map<string, ConnectionRamp>();
+  const queued = new Set<AttemptAbort>();
+  const destroy = () => {
+    for (const attempt of queued) attempt.abort();
+    handler.destroy?.();
+  };
   const rampFor = (endpoint: string) => {
     const ramp = ramps.get(endpoint) ?? new ConnectionRamp(BACKGROUND_TIMERS);
     ramps.set(endpoint, ramp);
@@ -99,10 +110,15 @@ export function withAttemptControl(handler: RequestHandler): RequestHandler {
     outer?.addEventListener('abort', forward);
     control.cleanups.push(() => outer?.removeEventListener('abort', forward));
     const abortSignal = control.abort.signal;
-    const ramp = request.protocol === 'https:' && rampFor(endpointOf(request));
     let hasResponse = false;
-    if (ramp && (await ramp.acquire(abortSignal)))
-      control.cleanups.push(() => ramp.release(hasResponse));
+    if (request.protocol === 'https:') {
+      const ramp = rampFor(endpointOf(request));
+      queued.add(control.abort);
+      control.abort.isQueued = true;
+      if (await ramp.acquire(abortSignal)) control.cleanups.push(() => ramp.release(hasResponse));
+      control.abort.isQueued = false;
+      queued.delete(control.abort);
+    }
     // The handler rejects an aborted request with the SDK's own error.
     const result = await handler.handle(request, { ...options, abortSignal });
     hasResponse = true;
@@ -111,6 +127,7 @@ export function withAttemptControl(handler: RequestHandler): RequestHandler {
   return new Proxy(handler, {
     get(target, name) {
       if (name === 'handle') return handle;
+      if (name === 'destroy') return destroy;
       const value: unknown = Reflect.get(target, name);
       return typeof value === 'function' ? value.bind(target) : value;
     },

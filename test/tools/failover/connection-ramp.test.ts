@@ -66,3 +66,10 @@ test('a request that is aborted while it waits takes no connection', async () =>
   await pass(1_000);
   expect(pool).toEqual({ inFlight: 0, size: 6, done: 6 });
 });
+
+test('a silent node gets all requests after two seconds, so that they can time out', async () => {
+  const { pool, burst, pass } = scene();
+  burst(48, 3_600_000);
+  await pass(2_300);
+  expect(pool.inFlight).toBe(48);
+});

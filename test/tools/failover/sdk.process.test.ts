@@ -53,6 +53,29 @@ test('requests for DynamoDB itself pass unchanged', async () => {
   expect(hosts).toEqual(['dynamodb.eu-west-1.amazonaws.com']);
 });
 
+test('calls over TLS wait for a connection, and are not sent once the client is destroyed', async () => {
+  const responses: (() => void)[] = [];
+  const response = { statusCode: 200, headers: {}, body: Buffer.from('{}') };
+  // This handler opens no connection. The sixth call destroys the client when the others are waiting.
+  const handle = async ({ method }: { method: string }, options: { abortSignal?: AbortSignal }) => {
+    options.abortSignal?.throwIfAborted();
+    if (method === 'POST' && responses.length === 5) setImmediate(() => sdk.destroy());
+    if (method === 'POST') await new Promise<void>((resolve) => responses.push(resolve));
+    return { response };
+  };
+  const destroy = () => responses.map((respond) => respond());
+  const requestHandler = { handle, destroy };
+  const sdk = withFailover(
+    new DynamoDB({ ...ANY, endpoint: 'https://127.0.0.1:1', requestHandler }),
+  );
+  const calls = await Promise.allSettled(Array.from({ length: 20 }, () => sdk.listTables({})));
+  const aborted = calls.filter(
+    (call) => call.status === 'rejected' && call.reason.name === 'AbortError',
+  );
+  expect(aborted.length).toBe(20 - responses.length);
+  expect(aborted.length).toBeGreaterThan(0);
+});
+
 test('the application can abort a call', async () => {
   const { endpoint, server } = await otherService(true);
   const abort = new AbortController();
