@@ -26,4 +26,12 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     to: 'false',
     test: { file: 'test/worlds/sick-nodes.test.ts', name: 'not throttled for a sick follower' },
   },
+  {
+    name: 'starvation: applying gets 5 ms of a turn, however long the rest takes',
+    rule: 'E9',
+    file: 'cluster/group/apply-slice.ts',
+    from: 'this.#elapsedMs > this.#limitMs',
+    to: 'this.#elapsedMs > SLICE_MS',
+    test: { file: 'test/cluster/node/turn.test.ts', name: 'applying keeps up' },
+  },
 ];
