@@ -2,6 +2,7 @@ import { createRequire } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 import type * as Crc32 from '@node-rs/crc32';
 import { useNativeCrc32c } from '../../base/bytes/index.ts';
+import { trimHeapRegularly } from './allocator.ts';
 
 const FLAGS: readonly (readonly [flag: string, given: RegExp])[] = [
   // V8 lets the heap grow by a factor between 1.1 and 4 between full collections, but it also counts buffers against the limit. A node has a
@@ -20,12 +21,13 @@ export function prepareRuntime(): void {
 }
 
 /**
- * Tunes V8 for a process that is nothing but a node. Flags that the operator has given stay in force. It must be called after the start,
- * since V8 does not use its cache of compiled code once a flag has changed.
+ * Tunes V8 and the allocator for a process that is nothing but a node. Flags that the operator has given stay in force. It must be
+ * called after the start, since V8 does not use its cache of compiled code once a flag has changed.
  */
 export function tuneRuntime(): void {
   const options = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ');
   for (const [flag, given] of FLAGS) if (!given.test(options)) setFlagsFromString(flag);
+  trimHeapRegularly();
 }
 
 /** Undefined if the library has no binary for this platform. Checksums are then the same, and take longer. */
