@@ -21,6 +21,11 @@ const PART_WRITES = 256;
  */
 const URGENT_PARTS = 16;
 /**
+ * Such parts are applied by several commits of this many, which are in flight together. A write may copy two pages, and LMDB keeps the
+ * memory of its largest commit for ever.
+ */
+const APPLIED_PARTS_MAX = 4;
+/**
  * The size of one stored piece, in bytes. Such a value fits into one page of LMDB (8 KiB). A longer one needs adjacent pages. After
  * large deletions, LMDB would search all free pages for them.
  */
@@ -73,10 +78,14 @@ export class PartedFlush {
     if (this.#committed !== record) await this.#stage(record, writes, pace);
     let first = 0;
     for (const sizes of this.#inCommits(this.#sizes, () => true)) {
-      const end = first + sumOf(sizes.map(piecesFor));
-      await this.#engine.commitStored(pieceKeys(this.#replica, first, end)).durable;
+      const commits: Promise<void>[] = [];
+      for (let i = 0; i < sizes.length; i += APPLIED_PARTS_MAX) {
+        const end = first + sumOf(sizes.slice(i, i + APPLIED_PARTS_MAX).map(piecesFor));
+        commits.push(this.#engine.commitStored(pieceKeys(this.#replica, first, end)).durable);
+        first = end;
+      }
+      await Promise.all(commits);
       await pace(sumOf(sizes));
-      first = end;
     }
     const state = recordWrite(this.#replica, record);
     await this.#engine.commit([state, ...this.removal()]).durable;
