@@ -35,7 +35,7 @@ const KEY_BYTES = 4_000;
 // The header words. Each thread waits on a word of its own, its doorbell. The ring has the numbers of the slots, in the order of
 // their jobs.
 const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, JOINED, SLEEPING] = [0, 1, 2, 3, 4, 5];
-const [ATTENDING, SLOW_UNTIL, BELLS] = [6, 7, 8];
+const [ATTENDING, SLOW_UNTIL, RETIRING, BELLS] = [6, 7, 8, 9];
 const RING = BELLS + THREADS;
 // The words of each slot. TO_LENGTH is -1 for a single key. RESULT is 0 until the job is done.
 const [RESULT, FROM_LENGTH, TO_LENGTH, REVERSE, KEYS, BYTES] = [0, 1, 2, 3, 4, 5];
@@ -130,6 +130,24 @@ export class FetchSlots {
     Atomics.notify(this.#words, JOINED);
   }
 
+  /** Asks the newest thread to finish its jobs and leave. No thread may be started until it has exited. */
+  retire(thread: number): void {
+    Atomics.or(this.#words, RETIRING, 1 << thread);
+    this.#ring(thread);
+  }
+
+  isRetiring(thread: number): boolean {
+    return (Atomics.load(this.#words, RETIRING) & (1 << thread)) !== 0;
+  }
+
+  /** Must be called by a retiring thread when it has no jobs left. It may have been woken for one, which goes to another thread. */
+  leave(thread: number): void {
+    Atomics.and(this.#words, RETIRING, ~(1 << thread));
+    Atomics.sub(this.#words, JOINED, 1);
+    this.attend(thread, false);
+    this.wake();
+  }
+
   /** Blocks until the thread with this number has joined, for at most `ms` milliseconds. Threads start one after the other. */
   awaitJoin(thread: number, ms: number): void {
     Atomics.wait(this.#words, JOINED, thread, ms);
@@ -155,19 +173,23 @@ export class FetchSlots {
       const bit = sleeping & -sleeping;
       if (Atomics.compareExchange(this.#words, SLEEPING, sleeping, sleeping ^ bit) !== sleeping)
         continue;
-      const bell = BELLS + 31 - Math.clz32(bit);
-      Atomics.add(this.#words, bell, 1);
-      Atomics.notify(this.#words, bell);
+      this.#ring(31 - Math.clz32(bit));
       return;
     }
   }
 
-  /** Blocks the thread with this number until it is woken, unless there is a job. It attends from the moment at which it is woken. */
+  #ring(thread: number): void {
+    Atomics.add(this.#words, BELLS + thread, 1);
+    Atomics.notify(this.#words, BELLS + thread);
+  }
+
+  /** Blocks the thread with this number until it is woken, unless there is a job or it is retiring. It attends once it is woken. */
   sleep(thread: number): void {
     const rung = Atomics.load(this.#words, BELLS + thread);
     Atomics.or(this.#words, SLEEPING, 1 << thread);
     this.attend(thread, true);
-    if (this.waiting() === 0) Atomics.wait(this.#words, BELLS + thread, rung);
+    if (this.waiting() === 0 && !this.isRetiring(thread))
+      Atomics.wait(this.#words, BELLS + thread, rung);
     Atomics.and(this.#words, SLEEPING, ~(1 << thread));
   }
 

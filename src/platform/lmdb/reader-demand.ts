@@ -14,10 +14,15 @@ const LONE_READS_MIN = 8;
  */
 const STALL_MS = 20;
 const RECURRING_MS = 500;
+/**
+ * The newest thread retires when it has not been needed for this long. The time grows with each retirement, so that a node starts
+ * only a few thousand threads in a year: each of them leaks memory mappings (reader-pool.ts).
+ */
+const SURPLUS_MS = { first: 30_000, step: 5_000 };
 
 /**
- * Decides whether another reader thread would help. A thread costs memory, and tens of milliseconds to start. If the jobs wait for a
- * processor and not for the disk, more threads only take time from the event loop.
+ * Decides whether another reader thread would help, or one less would do. A thread costs memory, and tens of milliseconds to start.
+ * If the jobs wait for a processor and not for the disk, more threads only take time from the event loop.
  */
 export class ReaderDemand {
   /** Since the last decision: for how long there were jobs, the most at once, and the times of those that went to the disk. */
@@ -26,6 +31,9 @@ export class ReaderDemand {
   #readsMs: number[] = [];
   #countedAt = 0;
   #stalledAt = Number.NEGATIVE_INFINITY;
+  /** When the newest thread was last needed, or the one after it retired. */
+  #neededAt = Number.POSITIVE_INFINITY;
+  #surplusMs = SURPLUS_MS.first;
 
   /** Must be called when there is a job after there were none. */
   resume(now: number): void {
@@ -50,11 +58,23 @@ export class ReaderDemand {
     if (stalledMs > 0) this.#stalledAt = now;
     const usualMs = reads.length * (reads[reads.length >> 2] ?? 0);
     const diskMs = Math.max(usualMs, isRecurring ? stalledMs : 0);
-    const share = threads === 1 && reads.length >= LONE_READS_MIN ? LONE_BUSY_SHARE : BUSY_SHARE;
-    const isBusy = this.#jobs > threads && diskMs > share * threads * this.#activeMs;
+    const wouldBeBusy = (count: number) => {
+      const share = count === 1 && reads.length >= LONE_READS_MIN ? LONE_BUSY_SHARE : BUSY_SHARE;
+      return this.#jobs > count && diskMs > share * count * this.#activeMs;
+    };
+    const isBusy = wouldBeBusy(threads);
+    if (isBusy || wouldBeBusy(threads - 1)) this.#neededAt = now;
     this.#activeMs = 0;
     this.#jobs = 0;
     this.#readsMs = [];
     return isBusy;
+  }
+
+  /** Whether the newest thread should retire. If this returns true, the caller must retire it. */
+  takeSurplus(threads: number, now: number): boolean {
+    if (threads < 2 || now - this.#neededAt < this.#surplusMs) return false;
+    this.#neededAt = now;
+    this.#surplusMs += SURPLUS_MS.step;
+    return true;
   }
 }

@@ -62,14 +62,17 @@ class Reader {
     this.#file = new TimedFile(file, koffi);
   }
 
-  run(): never {
+  run(): void {
     this.#slots.join();
     parentPort?.postMessage('ready');
-    for (;;) {
+    while (!this.#slots.isRetiring(this.#thread)) {
       if (this.#work()) continue;
       this.#tell();
       this.#slots.sleep(this.#thread);
     }
+    while (this.#keyJobs.length > 0) this.#continueKey();
+    this.#tell();
+    this.#slots.leave(this.#thread);
   }
 
   #findTree(): Tree {

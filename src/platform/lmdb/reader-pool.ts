@@ -30,7 +30,7 @@ interface Job {
   result: FetchResult | undefined;
 }
 
-/** Threads that share their slots. They exit together, since a thread that is terminated may have taken a job. */
+/** Threads that share their slots. They are terminated only together, since such a thread may have taken a job. */
 interface Workers {
   readonly slots: FetchSlots;
   readonly threads: Worker[];
@@ -39,7 +39,8 @@ interface Workers {
   jobs: Job[];
   readonly idleTimer: NodeJS.Timeout;
   readonly demand: ReaderDemand;
-  isStarting: boolean;
+  /** Whether the newest thread is starting or retiring. */
+  isResizing: boolean;
   /** See `untilStarted`; this is for the newest thread. */
   started: Promise<void>;
   wasUsed: boolean;
@@ -47,7 +48,7 @@ interface Workers {
 
 /**
  * Fetches pages of LMDB's file on threads of its own. The four threads of libuv would be too few, and the log needs them. A node whose
- * data is in memory has none of these threads: they are started one by one while jobs wait for the disk.
+ * data is in memory has none of these threads: they are started one by one while jobs wait for the disk, and retire after the peak.
  */
 export class ReaderPool {
   readonly #file: string;
@@ -158,7 +159,7 @@ export class ReaderPool {
       jobs: [],
       idleTimer,
       demand: new ReaderDemand(),
-      isStarting: false,
+      isResizing: false,
       started: Promise.resolve(),
       wasUsed: true,
     };
@@ -166,7 +167,7 @@ export class ReaderPool {
   }
 
   #addThread(workers: Workers): void {
-    workers.isStarting = true;
+    workers.isResizing = true;
     let thread: Worker;
     try {
       thread = startReaderThread(this.#file, workers.slots.memory, workers.threads.length);
@@ -179,9 +180,19 @@ export class ReaderPool {
     thread.on('message', (message: 'ready' | 'done') => {
       if (workers !== this.#workers) return;
       if (message === 'done') this.#collect(workers);
-      else workers.isStarting = false;
+      else workers.isResizing = false;
     });
     if (workers.threads.push(thread) > 1) thread.unref();
+  }
+
+  #retireThread(workers: Workers): void {
+    const { slots, threads } = workers;
+    workers.isResizing = true;
+    threads.at(-1)?.once('exit', () => {
+      threads.pop();
+      workers.isResizing = false;
+    });
+    slots.retire(threads.length - 1);
   }
 
   #collect(workers: Workers): void {
@@ -195,9 +206,12 @@ export class ReaderPool {
       if (job.result?.wasSlow && job.result.readUs > 0) demand.count(job.result.readUs / 1000);
     }
     if (workers.jobs.length === 0) threads[0]?.unref();
-    const needsMore = demand.exceeds(threads.length, jobs.length, performance.now());
-    if (needsMore && !workers.isStarting && threads.length < this.#threadsMax)
-      this.#addThread(workers);
+    const now = performance.now();
+    const needsMore = demand.exceeds(threads.length, jobs.length, now);
+    if (!workers.isResizing) {
+      if (needsMore && threads.length < this.#threadsMax) this.#addThread(workers);
+      else if (demand.takeSurplus(threads.length, now)) this.#retireThread(workers);
+    }
     // The callbacks come last, since they submit further jobs.
     for (const { done, result } of jobs) if (result) done(result);
   }

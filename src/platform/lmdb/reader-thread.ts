@@ -9,7 +9,7 @@ export interface ReaderData {
   readonly koffi: string | undefined;
 }
 
-/** Starts a thread that takes jobs from the slots until it is terminated. It sends `ready` first, and `done` when there are results. */
+/** Starts a thread that takes jobs from the slots until it retires or is terminated. It sends `ready` first, and `done` when there are results. */
 export function startReaderThread(file: string, memory: SharedArrayBuffer, thread: number): Worker {
   const workerData: ReaderData = { file, memory, thread, koffi: pathOfKoffi() };
   // The options of the process may load code into each thread, which this one does not need.

@@ -56,3 +56,21 @@ test('[E12] a node that reads from the disk every two minutes does not start thr
     console.log(String(threads));`;
   expect(run(body, before)).toMatchObject({ status: 0, stdout: '3\n' });
 });
+
+test('[E12] threads that retire while jobs keep coming exit, and leave no job undone', () => {
+  const body = `
+    const { ReaderDemand } = await import('${new URL('../../../src/platform/lmdb/reader-demand.ts', import.meta.url)}');
+    let [started, exited, wanted] = [0, 0, 3];
+    ReaderDemand.prototype.exceeds = (threads) => threads < wanted;
+    ReaderDemand.prototype.takeSurplus = (threads) => threads > wanted;
+    process.on('worker', (thread) => (started++, thread.on('exit', () => exited++)));
+    const pool = open();
+    for (wanted of [3, 1, 3, 1]) {
+      for (let i = 0; started - exited !== wanted; i++)
+        await Promise.all(Array.from({ length: 1 + (i % 100) }, () => fetch(pool)));
+    }
+    console.log(started + ' ' + exited);
+    await fetch(pool);
+    await pool.close();`;
+  expect(run(body)).toMatchObject({ status: 0, stderr: '', stdout: '5 4\n' });
+});

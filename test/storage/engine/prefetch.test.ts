@@ -120,6 +120,35 @@ test('[E12] a reader thread is added if the others wait for the disk, and not if
   expect(exceeds([], 100)).toBe(false);
 });
 
+test('[E12] reader threads retire one by one after a peak, and not while they are needed', () => {
+  const demand = new ReaderDemand();
+  let [threads, now] = [1, 0];
+  /** Plays a load that keeps this many threads waiting for the disk. */
+  const play = (seconds: number, busy: number) => {
+    for (const end = now + 1_000 * seconds; now < end; ) {
+      now += 100;
+      for (let i = 0; i < 10 * busy; i++) demand.count(10);
+      if (demand.exceeds(threads, busy, now)) threads++;
+      else if (demand.takeSurplus(threads, now)) threads--;
+    }
+    return threads;
+  };
+  expect(play(600, 5)).toBe(5);
+  expect([play(29, 2), play(2, 2), play(600, 2), play(600, 1)]).toEqual([5, 4, 2, 1]);
+});
+
+test('[E12] a load that comes and goes for a year starts only some thousand reader threads', () => {
+  const demand = new ReaderDemand();
+  let starts = 0;
+  for (let now = 0; now < 365 * 86_400_000; starts++) {
+    demand.resume(now - 100);
+    demand.count(100);
+    expect(demand.exceeds(1, 20, now)).toBe(true);
+    while (!demand.takeSurplus(2, now)) now += 5_000;
+  }
+  expect(starts).toBeLessThan(4_000);
+});
+
 test('[E12] a fast disk gets a second reader thread, and no third', () => {
   const exceeds = (threads: number) => {
     const demand = new ReaderDemand();
