@@ -21,8 +21,8 @@ export type Need = (typeof NEED)[keyof typeof NEED];
 const NO_TURN = Promise.resolve(() => {});
 
 /**
- * Schedules the snapshots of all groups of a node (E3). A snapshot that is offered keeps old pages of the engine from being reused,
- * so each other node is offered one at a time. One object lives as long as the node.
+ * Schedules the snapshots of all groups of a node (E3). A snapshot that is offered takes memory, and may keep old pages of the engine
+ * from being reused, so each other node is offered one at a time. One object lives as long as the node.
  */
 export class SnapshotWork {
   /** The bytes that have arrived of the snapshots that are being installed, by group. */

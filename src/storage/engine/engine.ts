@@ -158,7 +158,7 @@ export interface EngineSnapshot extends Reader {
   /**
    * Begins a read of a whole range that also notices records which have vanished, or are old versions (E13). The bounds have at most
    * `DIGEST_PREFIX_BYTES`. The ranges of the reader must ascend and end where the whole range does, and each begins at or before the
-   * first record that has not been read. A cursor throws {@link EngineDamagedError} at the latest when it reaches the end.
+   * first record that has not been read. A cursor throws {@link EngineDamagedError} at the latest when it reaches a later digest or the end.
    */
   verified(whole: Pick<Range, 'from' | 'to'>): Reader;
   close(): void;

@@ -1,12 +1,13 @@
 import { readU32 } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
-import type { Cursor } from './cursor.ts';
+import { type Cursor, DelegatingCursor } from './cursor.ts';
 import type { Engine, Reader, StateRange } from './engine.ts';
 import { type Memtable, NOW } from './memtable.ts';
 import { MergedCursor } from './merged-cursor.ts';
 import type { Prefetcher } from './prefetcher.ts';
 import { inSpace, spacePrefix } from './space.ts';
 import { SpaceCursor } from './space-cursor.ts';
+import type { SpaceSnapshot } from './space-snapshot.ts';
 import type { Work } from './work.ts';
 
 /** Few records are shorter than this, including their keys. */
@@ -23,6 +24,8 @@ export interface Layers {
   readonly prefetcher: Prefetcher;
 }
 
+type Rest = Partial<Pick<StateRange, 'from' | 'deletedMax'>>;
+
 /**
  * The state after one applied entry, which does not change any more. It must be closed soon, since it keeps memory and pages of the
  * disk in use.
@@ -34,7 +37,9 @@ export interface ReplicaView extends Reader {
    * Returns everything in the order of the keys. If the cursor has paused, a call with the key after `pausedAt` returns the rest. The
    * end is reached only if the engine has lost no record (E13).
    */
-  all(rest?: Partial<Pick<StateRange, 'from' | 'deletedMax'>>): Cursor;
+  all(rest?: Rest): Cursor;
+  /** Like `all`, for a read that may take minutes. The view releases the pages of the disk as it goes, and cannot be read otherwise afterwards. */
+  consume(rest?: Rest): Cursor;
   /** Prefetches about `bytes` bytes, starting at a key (E12). Returns undefined if there is nothing to wait for. */
   prefetch(from: Uint8Array, bytes: number): Promise<void> | undefined;
   close(): void;
@@ -53,15 +58,28 @@ export function rangeOf(
   });
 }
 
-export function viewOf(layers: Layers, appliedIndex: number, appliedTerm: number): ReplicaView {
-  const { active, engine, prefix } = layers;
+/** The view owns `space`. */
+export function viewOf(
+  layers: Layers,
+  space: SpaceSnapshot,
+  appliedIndex: number,
+  appliedTerm: number,
+): ReplicaView {
+  const { active, prefix } = layers;
   const epoch = active.pin();
-  const tables = retained(layers, epoch);
-  const snapshot = engine.snapshot();
+  const memtables = retained(layers, epoch);
+  const tables = [...memtables, { table: space.beforeImages, epoch: NOW }];
   let whole: Reader | undefined;
   let open = true;
-  const check = () => {
+  let isConsumed = false;
+  const check = (continues = false) => {
     if (!open) throw new InvariantError('the view is closed');
+    if (isConsumed && !continues) throw new InvariantError('the view has been consumed');
+  };
+  const verified = (from: Uint8Array) => space.reader.verified({ from, to: endOf(prefix) });
+  const rangeFrom = (rest: Rest) => {
+    if (!whole || !rest.from) whole = verified(prefix);
+    return mergedRange(layers, tables, whole, rest, () => {});
   };
   return {
     appliedIndex,
@@ -72,16 +90,36 @@ export function viewOf(layers: Layers, appliedIndex: number, appliedTerm: number
         const value = table.get(key, epoch);
         if (value !== undefined) return value ?? undefined;
       }
-      return snapshot.get(inSpace(prefix, key));
+      return space.reader.get(inSpace(prefix, key));
     },
     range: (range) => {
       check();
-      return mergedRange(layers, tables, snapshot, range, () => {});
+      return mergedRange(layers, tables, space.reader, range, () => {});
     },
-    all: (rest) => {
+    all: (rest = {}) => {
       check();
-      if (!whole || !rest?.from) whole = snapshot.verified({ from: prefix, to: endOf(prefix) });
-      return mergedRange(layers, tables, whole, rest ?? {}, () => {});
+      return rangeFrom(rest);
+    },
+    consume: (rest = {}) => {
+      check(rest.from !== undefined);
+      isConsumed = true;
+      let current = rangeFrom(rest);
+      const lend = () => {
+        space.saveBeforeImages();
+        let record = current.lend();
+        const from = record && space.onRecord(record);
+        if (from) {
+          current.close();
+          space.renew();
+          whole = verified(inSpace(prefix, from));
+          current = rangeFrom({ ...rest, from });
+          record = current.lend();
+        }
+        cursor.pausedAt = current.pausedAt;
+        return record;
+      };
+      const cursor: Cursor = new DelegatingCursor(lend, () => current.close());
+      return cursor;
     },
     // This follows the present tree. The pages that a flush has replaced since the view was made were in memory for that.
     prefetch: (from, bytes) => {
@@ -97,8 +135,8 @@ export function viewOf(layers: Layers, appliedIndex: number, appliedTerm: number
       if (!open) return;
       open = false;
       active.unpin(epoch);
-      for (const { table } of tables) table.release();
-      snapshot.close();
+      for (const { table } of memtables) table.release();
+      space.close();
     },
   };
 }

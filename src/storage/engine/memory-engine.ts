@@ -14,7 +14,7 @@ import {
   type Wanted,
   type Write,
 } from './engine.ts';
-import { MAX_KEY_BYTES } from './limits.ts';
+import { DIGEST_PREFIX_BYTES, MAX_KEY_BYTES } from './limits.ts';
 import { unpacked } from './packed.ts';
 import { endLoan, lendStrictly } from './strict-loans.ts';
 import { Tree } from './tree.ts';
@@ -352,7 +352,8 @@ class MemorySnapshot implements EngineSnapshot {
         const cursor = this.range(range);
         const lend = () => {
           const record = cursor.lend();
-          if (!record) this.#checkComplete(whole);
+          const to = record?.key().subarray(0, DIGEST_PREFIX_BYTES) ?? whole.to;
+          this.#checkComplete({ from: whole.from, to });
           return record;
         };
         return new DelegatingCursor(lend, () => cursor.close());

@@ -32,6 +32,7 @@ export class MemtableBudget {
   #bytes = 0;
   #liveBytes = 0;
   #waitingBytes = 0;
+  #beforeImageBytes = 0;
   /** The states whose last flush found the disk full. */
   readonly #withoutRoom = new Set<object>();
 
@@ -62,6 +63,17 @@ export class MemtableBudget {
   waits(bytes: number): void {
     this.#waitingBytes += bytes;
     if (this.#waitingBytes < 0) throw belowZero('entries to apply', this.#waitingBytes, bytes);
+  }
+
+  /** Adds the size of before-images (`SpaceSnapshot`). The number is negative when they have been dropped. */
+  saved(bytes: number): void {
+    this.#beforeImageBytes += bytes;
+    if (this.#beforeImageBytes < 0) throw belowZero('before-images', this.#beforeImageBytes, bytes);
+  }
+
+  /** Those of all snapshots together may take half as much memory as the memtables, in addition to them. */
+  get hasRoomForBeforeImages(): boolean {
+    return 2 * this.#beforeImageBytes < this.#limit;
   }
 
   /** Records whether the last flush of a replica's state found free space on the disk. */

@@ -13,6 +13,7 @@ import type { FetchFor, Prefetch, Prefetcher } from './prefetcher.ts';
 import { fillSpace } from './snapshot-install.ts';
 import { SnapshotReader, type SnapshotSource } from './snapshot-reader.ts';
 import { inSpace, recordWrite, SPACE_BYTES, type StateRecord, spacePrefix } from './space.ts';
+import { SpaceSnapshot } from './space-snapshot.ts';
 import { verifyRange } from './verify-range.ts';
 import type { Work } from './work.ts';
 
@@ -100,6 +101,8 @@ export class ReplicaState implements Reader {
   readonly #hashSeed: number;
   readonly #partBytes: number;
   readonly #parted: PartedFlush;
+  /** Those of the open views. */
+  readonly #snapshots = new Set<SpaceSnapshot>();
   #prefix: Uint8Array;
   #active: Memtable;
   #frozen: Frozen | undefined;
@@ -369,7 +372,19 @@ export class ReplicaState implements Reader {
   /** Returns a view of the present state. */
   view(): ReplicaView {
     this.#assertUsable();
-    return viewOf(this.#layers, this.#appliedIndex, this.#appliedTerm);
+    const { engine, chunks, budget } = this.#states;
+    const snapshot: SpaceSnapshot = new SpaceSnapshot({
+      engine,
+      chunks,
+      budget,
+      prefix: this.#prefix,
+      hashSeed: this.#hashSeed,
+      stepBytes: this.#partBytes / 4,
+      onClose: () => this.#snapshots.delete(snapshot),
+    });
+    this.#snapshots.add(snapshot);
+    if (this.#installing) snapshot.stopRenewing();
+    return viewOf(this.#layers, snapshot, this.#appliedIndex, this.#appliedTerm);
   }
 
   /**
@@ -402,6 +417,7 @@ export class ReplicaState implements Reader {
     if (this.#installing)
       throw new InvariantError(`replica ${this.replica}: two installs at a time`);
     this.#installing = true;
+    for (const snapshot of this.#snapshots) snapshot.stopRenewing();
     try {
       // A flush that completes after the switch would bring the old space back.
       await this.#flushing?.catch(() => {});
@@ -459,6 +475,7 @@ export class ReplicaState implements Reader {
     if (this.#installing)
       throw new InvariantError(`replica ${this.replica}: remove during an install`);
     this.#removed = true;
+    for (const snapshot of this.#snapshots) snapshot.stopRenewing();
     await this.#flushing?.catch(() => {});
     this.#count(0, 0);
     this.#found(true);
@@ -479,6 +496,7 @@ export class ReplicaState implements Reader {
         term: this.#appliedTerm,
       };
       this.#frozen = { table: this.#active, record };
+      for (const snapshot of this.#snapshots) snapshot.onFreeze(this.#active);
       this.#active = this.#newTable();
       this.#deleted = new DeletedKeys();
     }
@@ -495,6 +513,7 @@ export class ReplicaState implements Reader {
     this.#found(true);
     this.#durable = record;
     this.#frozen = undefined;
+    for (const snapshot of this.#snapshots) snapshot.onFlushed(table);
     table.release();
     this.#count();
     this.#states.recordDurable(this.replica, record);

@@ -25,7 +25,7 @@ export function* snapshotBytes(
   };
   yield head.bytes;
   const chunk = new ByteWriter(CHUNK_BYTES + 4096);
-  let cursor = view.all({ deletedMax: SLICE_DELETED_MAX });
+  let cursor = view.consume({ deletedMax: SLICE_DELETED_MAX });
   try {
     for (;;) {
       const pairs = fillChunk(chunk.reset(), cursor, onKey);
@@ -39,7 +39,7 @@ export function* snapshotBytes(
       }
       if (!pausedAt) continue;
       yield new Uint8Array(0);
-      cursor = view.all({ from: afterKey(pausedAt), deletedMax: SLICE_DELETED_MAX });
+      cursor = view.consume({ from: afterKey(pausedAt), deletedMax: SLICE_DELETED_MAX });
     }
   } finally {
     cursor.close();
