@@ -37,7 +37,7 @@ export class Digests {
   }
 
   /** Reads the digest that covers a key. If it is damaged, this is reported, and the result is undefined. */
-  #stored(key: Uint8Array): Digest | undefined {
+  stored(key: Uint8Array): Digest | undefined {
     const digest = emptyDigest(key);
     const bytes = this.#database.getBinaryFast(digest.prefix);
     if (!bytes) return digest;
@@ -70,8 +70,8 @@ export class Digests {
   }
 
   /** Reports damage unless the records that were found are those of the stored digest. */
-  #compare({ prefix, count, sum }: Digest): void {
-    const expected = this.#stored(prefix);
+  compare({ prefix, count, sum }: Digest): void {
+    const expected = this.stored(prefix);
     if (!expected) return;
     if (expected.count !== count) {
       this.#onDamage(prefix, `${count} of ${expected.count} records are there`);
@@ -92,10 +92,10 @@ export class Digests {
    */
   compareBelow(bound: Uint8Array | undefined, from: Uint8Array, found?: Digest): void {
     const after = (prefix: Uint8Array) => this.#first(Uint8Array.of(...prefix, 0));
-    if (found) this.#compare(found);
+    if (found) this.compare(found);
     for (let next = found ? after(found.prefix) : this.#first(from); next; next = after(next)) {
       if (bound && Buffer.compare(next, bound) >= 0) return;
-      this.#compare(emptyDigest(next));
+      this.compare(emptyDigest(next));
     }
   }
 
@@ -103,7 +103,7 @@ export class Digests {
   count(key: Uint8Array, old: number | undefined, now: number | undefined): void {
     if (!this.#changing || !covers(this.#changing, key)) {
       this.flush();
-      this.#changing = this.#stored(key) ?? emptyDigest(key);
+      this.#changing = this.stored(key) ?? emptyDigest(key);
     }
     changeDigest(this.#changing, old, now);
   }

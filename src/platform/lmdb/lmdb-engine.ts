@@ -15,10 +15,12 @@ import {
   MAX_KEY_BYTES,
   type Range,
   type Reader,
+  type ReplacedReader,
   type ScrubStatus,
   type Wanted,
   type Write,
 } from '../../storage/engine/index.ts';
+import { ChangeCheck } from './change-check.ts';
 import { endCleanly } from './check-directory.ts';
 import { checksum } from './checksum.ts';
 import { writeDamageNote } from './damage-note.ts';
@@ -169,8 +171,12 @@ export class LmdbEngine implements Engine {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#check();
+    return this.read(key, this.#readPresent());
+  }
+
+  #readPresent(): ReadOptions {
     this.#present ??= { transaction: this.#beginRead() };
-    return this.read(key, this.#present);
+    return this.#present;
   }
 
   range(range: Range): Cursor {
@@ -320,21 +326,10 @@ export class LmdbEngine implements Engine {
 
   /** See `EngineSnapshot.verified`. */
   verified(whole: Pick<Range, 'from' | 'to'>, options: ReadOptions, check: () => void): Reader {
-    const readOnly = () => {
-      throw new InvariantError('a read changes a digest');
-    };
-    const digests = new Digests(
-      {
-        getBinaryFast: (key) => this.#digests.getBinaryFast(key, options),
-        getKeys: (range) => this.#digests.getKeys({ start: whole.from, ...range, ...options }),
-        put: readOnly,
-        remove: readOnly,
-      },
-      (key, reason) => {
-        throw this.#damaged(key, reason);
-      },
+    const found = new RangeCheck(
+      this.#digestsIn(() => options),
+      whole,
     );
-    const found = new RangeCheck(digests, whole);
     return {
       get: (key) => {
         check();
@@ -345,6 +340,50 @@ export class LmdbEngine implements Engine {
         return this.#counting(this.cursor(range, options, check), range, options, found);
       },
     };
+  }
+
+  /** See `EngineSnapshot.replaced`. */
+  replaced(options: ReadOptions, check: () => void): ReplacedReader {
+    const present = () => this.#readPresent();
+    const changes = new ChangeCheck(
+      this.#digestsIn(() => options),
+      this.#digestsIn(present),
+    );
+    const checked = (key: Uint8Array, run: () => void) => {
+      check();
+      try {
+        run();
+      } catch (error) {
+        if (error instanceof EngineDamagedError) throw error;
+        throw this.#unreadable(key, codeOf(error), reasonOf(error));
+      }
+    };
+    return {
+      get: (key) => {
+        checked(key, () =>
+          changes.add(key, this.#checksumOf(key, options), this.#checksumOf(key, present())),
+        );
+        return this.read(key, options);
+      },
+      end: () => checked(NO_KEY, () => changes.end()),
+    };
+  }
+
+  #digestsIn(options: () => ReadOptions): Digests {
+    const readOnly = () => {
+      throw new InvariantError('a read changes a digest');
+    };
+    return new Digests(
+      {
+        getBinaryFast: (key) => this.#digests.getBinaryFast(key, options()),
+        getKeys: (range) => this.#digests.getKeys({ start: ANY_KEY, ...range, ...options() }),
+        put: readOnly,
+        remove: readOnly,
+      },
+      (key, reason) => {
+        throw this.#damaged(key, reason);
+      },
+    );
   }
 
   #counting(cursor: Cursor, range: Range, options: ReadOptions, found: RangeCheck): Cursor {
@@ -368,10 +407,17 @@ export class LmdbEngine implements Engine {
     return new DelegatingCursor(lend, () => cursor.close());
   }
 
-  /** The stored checksum of a record that a cursor has passed. A large value is neither copied nor read. */
+  /** The stored checksum of a record that a cursor has passed. */
   #checksumAt(key: Uint8Array, options: ReadOptions): number {
+    const stored = this.#checksumOf(key, options);
+    if (stored === undefined) throw this.#damaged(key, 'the tree does not lead to this record');
+    return stored;
+  }
+
+  /** A large value is neither copied nor read. */
+  #checksumOf(key: Uint8Array, options: ReadOptions): number | undefined {
     const found = this.#records.getBinaryFast(key, options);
-    if (!found) throw this.#damaged(key, 'the tree does not lead to this record');
+    if (!found) return undefined;
     this.#decoder.noteValue(found, this.#records.lastSize);
     return this.#decoder.storedChecksum;
   }
@@ -533,6 +579,11 @@ class LmdbSnapshot implements EngineSnapshot {
   verified(whole: Pick<Range, 'from' | 'to'>): Reader {
     this.#check();
     return this.#engine.verified(whole, this.#options, () => this.#check());
+  }
+
+  replaced(): ReplacedReader {
+    this.#check();
+    return this.#engine.replaced(this.#options, () => this.#check());
   }
 
   close(): void {

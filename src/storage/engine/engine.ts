@@ -161,5 +161,16 @@ export interface EngineSnapshot extends Reader {
    * first record that has not been read. A cursor throws {@link EngineDamagedError} at the latest when it reaches a later digest or the end.
    */
   verified(whole: Pick<Range, 'from' | 'to'>): Reader;
+  /** Begins a read of the records that commits have changed since this snapshot. No further commit may change their digests meanwhile. */
+  replaced(): ReplacedReader;
   close(): void;
+}
+
+/**
+ * Reads old values, and notices those that have vanished or are even older versions (E13). It must be asked for all changed keys of a
+ * digest, in ascending order. It throws {@link EngineDamagedError} at the latest at a later digest, or in `end`.
+ */
+export interface ReplacedReader {
+  get(key: Uint8Array): Uint8Array | undefined;
+  end(): void;
 }

@@ -47,6 +47,7 @@ export {
   FETCHES_MAX,
   type Range,
   type Reader,
+  type ReplacedReader,
   type ScrubStatus,
   type StateRange,
   type Wanted,

@@ -1,4 +1,4 @@
-import { readU32 } from '../../base/bytes/index.ts';
+import { compareBytes, readU32 } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 import { type Cursor, DelegatingCursor } from './cursor.ts';
 import type { Engine, Reader, StateRange } from './engine.ts';
@@ -68,7 +68,7 @@ export function viewOf(
   const { active, prefix } = layers;
   const epoch = active.pin();
   const memtables = retained(layers, epoch);
-  const tables = [...memtables, { table: space.beforeImages, epoch: NOW }];
+  const tables = (): TableAt[] => [...memtables, space.beforeImages];
   let whole: Reader | undefined;
   let open = true;
   let isConsumed = false;
@@ -77,16 +77,24 @@ export function viewOf(
     if (isConsumed && !continues) throw new InvariantError('the view has been consumed');
   };
   const verified = (from: Uint8Array) => space.reader.verified({ from, to: endOf(prefix) });
-  const rangeFrom = (rest: Rest) => {
+  const rangeFrom = (rest: Rest, some = tables(), onClose = (_passed: number) => {}) => {
     if (!whole || !rest.from) whole = verified(prefix);
-    return mergedRange(layers, tables, whole, rest, () => {});
+    return mergedRange(layers, some, whole, rest, onClose);
+  };
+  /** The view's next key in the active memtable. It is remembered, since a search for it passes all keys that were added later. */
+  let nextActive: Uint8Array | undefined = new Uint8Array(0);
+  const tablesFrom = (from: Uint8Array): TableAt[] => {
+    if (nextActive && compareBytes(nextActive, from) < 0)
+      nextActive = active.cursor(from, undefined, false, epoch).head?.key();
+    const older = tables().slice(1);
+    return nextActive ? [{ table: active, epoch, from: nextActive }, ...older] : older;
   };
   return {
     appliedIndex,
     appliedTerm,
     get: (key) => {
       check();
-      for (const { table, epoch } of tables) {
+      for (const { table, epoch } of tables()) {
         const value = table.get(key, epoch);
         if (value !== undefined) return value ?? undefined;
       }
@@ -94,7 +102,7 @@ export function viewOf(
     },
     range: (range) => {
       check();
-      return mergedRange(layers, tables, space.reader, range, () => {});
+      return mergedRange(layers, tables(), space.reader, range, () => {});
     },
     all: (rest = {}) => {
       check();
@@ -103,7 +111,11 @@ export function viewOf(
     consume: (rest = {}) => {
       check(rest.from !== undefined);
       isConsumed = true;
-      let current = rangeFrom(rest);
+      let { deletedMax = Number.POSITIVE_INFINITY } = rest;
+      const onClose = (passed: number) => {
+        deletedMax -= passed;
+      };
+      let current = rangeFrom(rest, tables(), onClose);
       const lend = () => {
         space.saveBeforeImages();
         let record = current.lend();
@@ -112,7 +124,7 @@ export function viewOf(
           current.close();
           space.renew();
           whole = verified(inSpace(prefix, from));
-          current = rangeFrom({ ...rest, from });
+          current = rangeFrom({ from, deletedMax }, tablesFrom(from), onClose);
           record = current.lend();
         }
         cursor.pausedAt = current.pausedAt;
@@ -148,6 +160,8 @@ function endOf(prefix: Uint8Array): Uint8Array {
 interface TableAt {
   readonly table: Memtable;
   readonly epoch: number;
+  /** An ascending range has no key of this table below this one. */
+  readonly from?: Uint8Array;
 }
 
 function retained({ active, frozen }: Layers, epoch: number): readonly TableAt[] {
@@ -165,7 +179,7 @@ function mergedRange(
   onClose: (passed: number) => void,
 ): Cursor {
   const { from, to, reverse = false, keysOnly = false, deletedMax = Infinity } = range;
-  const cursors = tables.map(({ table, epoch }) => table.cursor(from, to, reverse, epoch));
+  const cursors = tables.map((at) => at.table.cursor(at.from ?? from, to, reverse, at.epoch));
   const engine = new SpaceCursor(reader, {
     from: from ? inSpace(prefix, from) : prefix,
     to: to ? inSpace(prefix, to) : endOf(prefix),

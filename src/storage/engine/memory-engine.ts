@@ -11,6 +11,7 @@ import {
   type EngineSnapshot,
   type Range,
   type Reader,
+  type ReplacedReader,
   type Wanted,
   type Write,
 } from './engine.ts';
@@ -359,6 +360,11 @@ class MemorySnapshot implements EngineSnapshot {
         return new DelegatingCursor(lend, () => cursor.close());
       },
     };
+  }
+
+  /** A record that is lost here stays so in later snapshots, where a verified read notices. */
+  replaced(): ReplacedReader {
+    return { get: (key) => this.get(key), end: () => {} };
   }
 
   close(): void {

@@ -1,7 +1,7 @@
 import { afterKey, compareBytes, equalBytes } from '../../base/bytes/index.ts';
 import type { ChunkPool } from './arena.ts';
 import type { LentRecord } from './cursor.ts';
-import type { Engine, EngineSnapshot } from './engine.ts';
+import type { Engine, EngineSnapshot, ReplacedReader } from './engine.ts';
 import { DIGEST_PREFIX_BYTES } from './limits.ts';
 import { Memtable } from './memtable.ts';
 import type { MemtableBudget } from './memtable-budget.ts';
@@ -24,6 +24,9 @@ export interface SpaceSnapshotOptions {
 /** A flushed memtable whose before-images have yet to be saved. */
 interface Flushed {
   readonly table: Memtable;
+  /** The engine before this flush. */
+  readonly before: EngineSnapshot;
+  replaced: ReplacedReader;
   isDurable: boolean;
   /** Those below this key are saved, or not needed. */
   from: Uint8Array;
@@ -32,14 +35,16 @@ interface Flushed {
 /**
  * The space of one replica as it was at one moment. While a snapshot of the engine is open, no page that any replica frees is used again,
  * and the file grows. For a reader that goes through all keys once, the engine's snapshot is therefore renewed again and again.
- * What the replica's own flushes have replaced ahead of the reader is first copied from the old one, as before-images.
+ * What the replica's own flushes have replaced ahead of the reader is first copied, as before-images.
  *
  * Invariant: ahead of the reader, the engine's snapshot differs from that moment only in keys that have a before-image, or that were
  * in a memtable then. If the before-images take too much memory or cannot keep up with the flushes, it is not renewed any more.
  */
 export class SpaceSnapshot {
-  /** They take precedence over {@link reader}. A tombstone stands for a key that did not exist. */
-  readonly beforeImages: Memtable;
+  /** A tombstone stands for a key that did not exist. */
+  readonly #beforeImages: Memtable;
+  /** Before-images are read only after the next renewal, when they have been verified. */
+  #epoch: number;
   readonly #options: SpaceSnapshotOptions;
   #reader: EngineSnapshot;
   #flushed: Flushed | undefined;
@@ -51,7 +56,13 @@ export class SpaceSnapshot {
   constructor(options: SpaceSnapshotOptions) {
     this.#options = options;
     this.#reader = options.engine.snapshot();
-    this.beforeImages = new Memtable(options.hashSeed, options.chunks);
+    this.#beforeImages = new Memtable(options.hashSeed, options.chunks);
+    this.#epoch = this.#beforeImages.pin();
+  }
+
+  /** They take precedence over {@link reader}. */
+  get beforeImages(): { readonly table: Memtable; readonly epoch: number } {
+    return { table: this.#beforeImages, epoch: this.#epoch };
   }
 
   get reader(): EngineSnapshot {
@@ -63,7 +74,9 @@ export class SpaceSnapshot {
     if (this.#flushed) this.stopRenewing();
     if (!this.#isRenewable) return;
     table.retain();
-    this.#flushed = { table, isDurable: false, from: this.#position };
+    const before = this.#options.engine.snapshot();
+    const replaced = before.replaced();
+    this.#flushed = { table, before, replaced, isDurable: false, from: this.#position };
   }
 
   onFlushed(table: Memtable): void {
@@ -85,20 +98,26 @@ export class SpaceSnapshot {
     const flushed = this.#flushed;
     if (!flushed?.isDurable || this.#readBytes < stepBytes) return;
     this.#readBytes = 0;
-    if (compareBytes(flushed.from, this.#position) < 0) flushed.from = this.#position;
+    if (compareBytes(flushed.from, this.#position) < 0) {
+      // The reader has passed the digest that was being saved.
+      flushed.from = this.#position;
+      flushed.replaced = flushed.before.replaced();
+    }
     const cursor = flushed.table.cursor(flushed.from, undefined, false);
     for (let left = stepBytes; cursor.head && left > 0; cursor.advance()) {
       const key = cursor.head.key();
       flushed.from = afterKey(key);
-      left -= KEY_BYTES;
-      if (this.beforeImages.knows(key)) continue;
-      const value = this.#reader.get(inSpace(prefix, key));
-      const { bytes } = this.beforeImages;
-      this.beforeImages.put(key, value);
-      budget.saved(this.beforeImages.bytes - bytes);
-      left -= value?.length ?? 0;
+      const value = flushed.replaced.get(inSpace(prefix, key));
+      left -= KEY_BYTES + (value?.length ?? 0);
+      if (this.#beforeImages.knows(key)) continue;
+      const { bytes } = this.#beforeImages;
+      this.#beforeImages.put(key, value);
+      budget.saved(this.#beforeImages.bytes - bytes);
     }
-    if (!cursor.head) this.#dropFlushed();
+    if (!cursor.head) {
+      flushed.replaced.end();
+      this.#dropFlushed();
+    }
     if (!budget.hasRoomForBeforeImages) this.stopRenewing();
   }
 
@@ -121,19 +140,22 @@ export class SpaceSnapshot {
     const old = this.#reader;
     this.#reader = this.#options.engine.snapshot();
     old.close();
+    this.#beforeImages.unpin(this.#epoch);
+    this.#epoch = this.#beforeImages.pin();
     this.#readBytes = 0;
   }
 
   close(): void {
     this.stopRenewing();
-    this.#options.budget.saved(-this.beforeImages.bytes);
-    this.beforeImages.release();
+    this.#options.budget.saved(-this.#beforeImages.bytes);
+    this.#beforeImages.release();
     this.#reader.close();
     this.#options.onClose();
   }
 
   #dropFlushed(): void {
     this.#flushed?.table.release();
+    this.#flushed?.before.close();
     this.#flushed = undefined;
   }
 }

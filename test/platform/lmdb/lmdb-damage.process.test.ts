@@ -11,6 +11,7 @@ import {
   EngineDamagedError,
   openReplicaStates,
   SLICE_DELETED_MAX,
+  snapshotBytes,
   type Write,
 } from '../../../src/storage/engine/index.ts';
 import { collect } from '../../storage/engine/contract.ts';
@@ -205,6 +206,22 @@ describe('damage in the file of LMDB', () => {
     await expect(state.verify({ from: key, to: utf8('s') }, AT_ONCE)).rejects.toThrow(words);
     await engine.close();
     await expect(openLmdb(directory)).rejects.toThrow(words);
+  });
+
+  it('[E13] a snapshot does not complete if a record is lost whose before-image it needs', async () => {
+    const engine = await openLmdb(directory);
+    const { state, key } = await replicaIn(engine);
+    const write = async (text: string) => {
+      state.apply(state.appliedIndex + 1, 1, [{ key: key(5_050), value: utf8(text) }]);
+      await state.flush();
+    };
+    await write('in the view');
+    const view = state.view();
+    await write('later');
+    await flip((await bytesOf()).lastIndexOf('in the view') - 1, 0);
+    expect(() => Array.from(snapshotBytes(view))).toThrow(/: \d+ of \d+ records are there/);
+    view.close();
+    await engine.close();
   });
 
   it('[F4] [E11] a damaged record of a removed replica neither ends the scrub nor condemns the engine', async () => {

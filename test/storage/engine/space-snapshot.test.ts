@@ -5,7 +5,6 @@ import {
   MemoryEngine,
   openReplicaStates,
   type Pair,
-  type ReplicaStatesOptions,
   type ReplicaView,
   type Write,
 } from '../../../src/storage/engine/index.ts';
@@ -21,7 +20,7 @@ const textsOf = (pairs: readonly Pair[]) =>
   pairs.map(({ key, value }) => `${utf8Text(key)}=${utf8Text(value)}`);
 
 /** A replica whose engine has all keys but every seventh. */
-async function filled(options: ReplicaStatesOptions = {}) {
+async function filled(options: { memtablesBytesMax?: number } = {}) {
   const engine = new MemoryEngine();
   const states = openReplicaStates(engine, { flushPartBytes: 4_096, ...options });
   const state = await states.open(1);
