@@ -180,6 +180,14 @@ export const MUTANTS: readonly Mutant[] = [
     to: '',
   },
   {
+    name: 'a snapshot has changes that were flushed while it was sent',
+    rule: 'E3',
+    file: 'storage/engine/space-snapshot.ts',
+    from: 'if (this.#beforeImages.knows(key)) continue;',
+    to: 'if (key.length > 0) continue;',
+    test: { file: 'test/worlds/snapshots.sim.test.ts', name: 'send none of the changes' },
+  },
+  {
     name: 'a snapshot without what is kept in memory',
     rule: 'G12',
     file: 'cluster/group/snapshots.ts',

@@ -198,6 +198,28 @@ describe('a node that is far behind and the others', () => {
     expect(differences(world)).toEqual([]);
   });
 
+  test('[E3] send none of the changes that they flush meanwhile', async () => {
+    const more = { snapshotBytesPerSecond: 64 * 1024, logSegmentsMax: 8 };
+    const world = await farBehind(3, undefined, { items: 1_200, more });
+    const table = routerOf(world, 'n1').findTable('t');
+    if (!('shards' in table)) throw new Error('a table');
+    const { state } = replica(world.leader(1), 1);
+    const flushed = new Set<number>();
+    const installed = () =>
+      world.machine('n3').notices.filter((text) => text.includes('by a snapshot')).length;
+    await world.start('n3');
+    for (let i = 0; installed() < 3 && i < 500; i++) {
+      await world.settle(put(routerOf(world, 'n1'), table, `new ${i}`, BIG));
+      await world.run(250);
+      flushed.add(state.durableIndex);
+    }
+    expect(flushed.size).toBeGreaterThan(2);
+    await world.until(() => areCaughtUp(world), 10_000);
+    expect(world.failures).toEqual([]);
+    expect(installed()).toBe(3);
+    expect(differences(world)).toEqual([]);
+  });
+
   test('[E3] [L3] end it while more is written than the log otherwise keeps', async () => {
     const more = { snapshotBytesPerSecond: 768 * 1024 };
     // One seed in ten or so needs a second one all the same: what is kept is an estimate of what will be needed.
