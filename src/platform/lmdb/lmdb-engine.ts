@@ -354,8 +354,7 @@ export class LmdbEngine implements Engine {
       try {
         run();
       } catch (error) {
-        if (error instanceof EngineDamagedError) throw error;
-        throw this.#unreadable(key, codeOf(error), reasonOf(error));
+        throw this.#failedCheck(key, error);
       }
     };
     return {
@@ -367,6 +366,12 @@ export class LmdbEngine implements Engine {
       },
       end: () => checked(NO_KEY, () => changes.end()),
     };
+  }
+
+  /** Handles an error of a comparison with digests. The caller throws the result. */
+  #failedCheck(key: Uint8Array, error: unknown): Error {
+    if (error instanceof EngineDamagedError) return error;
+    return this.#unreadable(key, codeOf(error), reasonOf(error));
   }
 
   #digestsIn(options: () => ReadOptions): Digests {
@@ -398,8 +403,7 @@ export class LmdbEngine implements Engine {
         else if (!isFirst || !found.has(key))
           found.add(key, keysOnly ? this.#checksumAt(key, options) : this.#decoder.storedChecksum);
       } catch (error) {
-        if (error instanceof EngineDamagedError) throw error;
-        throw this.#unreadable(range.from, codeOf(error), reasonOf(error));
+        throw this.#failedCheck(range.from, error);
       }
       isFirst = false;
       return record;

@@ -33,12 +33,12 @@ type Rest = Partial<Pick<StateRange, 'from' | 'deletedMax'>>;
 export interface ReplicaView extends Reader {
   readonly appliedIndex: number;
   readonly appliedTerm: number;
+  /** Returns everything in the order of the keys. The end is reached only if the engine has lost no record (E13). */
+  all(): Cursor;
   /**
-   * Returns everything in the order of the keys. If the cursor has paused, a call with the key after `pausedAt` returns the rest. The
-   * end is reached only if the engine has lost no record (E13).
+   * Like `all`, for a read that may take minutes. If the cursor has paused, a call with the key after `pausedAt` returns the rest. The
+   * view releases the pages of the disk as it goes, and cannot be read otherwise afterwards.
    */
-  all(rest?: Rest): Cursor;
-  /** Like `all`, for a read that may take minutes. The view releases the pages of the disk as it goes, and cannot be read otherwise afterwards. */
   consume(rest?: Rest): Cursor;
   /** Prefetches about `bytes` bytes, starting at a key (E12). Returns undefined if there is nothing to wait for. */
   prefetch(from: Uint8Array, bytes: number): Promise<void> | undefined;
@@ -104,9 +104,9 @@ export function viewOf(
       check();
       return mergedRange(layers, tables(), space.reader, range, () => {});
     },
-    all: (rest = {}) => {
+    all: () => {
       check();
-      return rangeFrom(rest);
+      return rangeFrom({});
     },
     consume: (rest = {}) => {
       check(rest.from !== undefined);
