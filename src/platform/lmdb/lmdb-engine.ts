@@ -5,72 +5,42 @@ import { AT_ONCE, DiskError, type Pace } from '../../base/ports/index.ts';
 import {
   type Commit,
   type Cursor,
-  DelegatingCursor,
   damageText,
   type Engine,
   type EngineDamage,
   EngineDamagedError,
   type EngineSnapshot,
-  LentRecord,
   MAX_KEY_BYTES,
   type Range,
-  type Reader,
-  type ReplacedReader,
   type ScrubStatus,
   type Wanted,
   type Write,
 } from '../../storage/engine/index.ts';
-import { ChangeCheck } from './change-check.ts';
 import { endCleanly } from './check-directory.ts';
-import { checksum } from './checksum.ts';
 import { writeDamageNote } from './damage-note.ts';
-import { Digests } from './digests.ts';
-import { FreePages, type PageStats } from './free-pages.ts';
+import { FreePages } from './free-pages.ts';
 import { freeBytes, isFull } from './free-space.ts';
 import { codeOf, isDamageCode, reasonOf } from './lmdb-error.ts';
+import { LmdbSnapshot, type SnapshotParts } from './lmdb-snapshot.ts';
 import { SMALL_COMMIT_BYTES } from './options.ts';
 import { packWrites, WriteBuffers } from './packed-writes.ts';
-import { RangeCheck } from './range-check.ts';
 import type { ReaderPool } from './reader-pool.ts';
 import type { RecordDecoder } from './record-decoder.ts';
+import {
+  ANY_KEY,
+  type Database,
+  NO_KEY,
+  type ReadFaults,
+  type ReadOptions,
+  RecordReader,
+} from './record-reader.ts';
 import type { ScrubRecord } from './scrub-record.ts';
 import { ScrubSchedule } from './scrub-schedule.ts';
 import type { ScrubStep } from './scrubber.ts';
 import type { Answer, Failed, WriterThread } from './writer-thread.ts';
 
-interface LmdbRange {
-  readonly start: Uint8Array;
-  readonly end?: Uint8Array;
-  readonly limit?: number;
-  readonly reverse?: boolean;
-  readonly exclusiveStart?: boolean;
-  readonly inclusiveEnd?: boolean;
-  readonly transaction?: Transaction | undefined;
-  readonly values?: boolean;
-}
-
-/** The options of a read from a snapshot. Without them, a read uses the transaction of the present turn. */
-interface ReadOptions {
-  readonly transaction: Transaction;
-}
-
-/** The key that is reported if a commit finds damage in the tree itself. */
-const NO_KEY = new Uint8Array(0);
-const ANY_KEY = Uint8Array.of(0);
 /** If the file system has this much free space, that within the file is not worth asking for. */
 const PLENTY_BYTES = 4 * 1024 ** 3;
-
-/** The part of lmdb-js that the engine uses, with the types that it really takes. Keys and values are plain byte arrays. */
-export interface Database {
-  /** The length of the last result of `getBinaryFast`. Its buffer is reused and may be longer. */
-  readonly lastSize: number;
-  getBinaryFast(key: Uint8Array, options?: ReadOptions): Uint8Array<ArrayBuffer> | undefined;
-  getRange(options: LmdbRange): Iterable<unknown>;
-  getKeys(options: LmdbRange): Iterable<Uint8Array>;
-  useReadTransaction(): Transaction;
-  resetReadTxn(): void;
-  getStats(): PageStats;
-}
 
 export interface LmdbParts {
   readonly file: string;
@@ -106,8 +76,8 @@ export class LmdbEngine implements Engine {
   readonly #diskShare: number;
   readonly #root: { close(): Promise<void> };
   readonly #records: Database;
-  readonly #digests: Database;
-  readonly #decoder: RecordDecoder;
+  readonly #reader: RecordReader;
+  readonly #snapshotParts: SnapshotParts;
   readonly #thread: WriterThread;
   readonly #readers: ReaderPool;
   readonly #scrub: ScrubSchedule;
@@ -133,8 +103,18 @@ export class LmdbEngine implements Engine {
     this.#diskShare = parts.diskShare;
     this.#root = root;
     this.#records = records;
-    this.#digests = digests;
-    this.#decoder = decoder;
+    const faults: ReadFaults = {
+      unreadable: (key, error) => this.#unreadable(key, codeOf(error), reasonOf(error)),
+      damaged: (key, reason, isOneRecord) => this.#damaged(key, reason, isOneRecord),
+    };
+    this.#reader = new RecordReader(records, decoder, faults);
+    this.#snapshotParts = {
+      reader: this.#reader,
+      digests,
+      faults,
+      present: () => this.#readPresent(),
+      isOpen: () => this.#open,
+    };
     this.#thread = thread;
     this.#readers = readers;
     this.#freeBytesMin = freeBytesMin;
@@ -161,17 +141,13 @@ export class LmdbEngine implements Engine {
     if (listener) this.#scrub.start();
   }
 
-  get isOpen(): boolean {
-    return this.#open;
-  }
-
   get scrub(): ScrubStatus {
     return this.#scrub.status;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#check();
-    return this.read(key, this.#readPresent());
+    return this.#reader.get(key, this.#readPresent());
   }
 
   #readPresent(): ReadOptions {
@@ -181,7 +157,7 @@ export class LmdbEngine implements Engine {
 
   range(range: Range): Cursor {
     this.#check();
-    return this.cursor(range, undefined, () => this.#check());
+    return this.#reader.range(range, undefined, () => this.#check());
   }
 
   get isCold(): boolean {
@@ -194,7 +170,7 @@ export class LmdbEngine implements Engine {
 
   snapshot(): EngineSnapshot {
     this.#check();
-    return new LmdbSnapshot(this, this.#beginRead());
+    return new LmdbSnapshot(this.#snapshotParts, this.#beginRead());
   }
 
   #beginRead(): Transaction {
@@ -278,158 +254,6 @@ export class LmdbEngine implements Engine {
     }
     await this.#root.close();
     if (!this.#failure) await endCleanly(dirname(this.#file)).catch(() => {});
-  }
-
-  /** Reads a value. Snapshots use this as well. */
-  read(key: Uint8Array, options: ReadOptions): Uint8Array | undefined {
-    let found: Uint8Array<ArrayBuffer> | undefined;
-    try {
-      found = this.#records.getBinaryFast(key, options);
-    } catch (error) {
-      throw this.#unreadable(key, codeOf(error), reasonOf(error));
-    }
-    if (!found) return undefined;
-    const record = new LentRecord();
-    record.setKey(key, 0, key.length);
-    this.#decoder.noteValue(found, this.#records.lastSize);
-    this.#lendValue(record, checksum(0, key, 0, key.length) | 0);
-    return record.value();
-  }
-
-  /** Reads a range. Snapshots use this as well. */
-  cursor(range: Range, options: ReadOptions | undefined, check: () => void): Cursor {
-    const { from, to, reverse = false, keysOnly } = range;
-    const records = this.#records.getRange({
-      start: reverse ? to : from,
-      end: reverse ? from : to,
-      reverse,
-      exclusiveStart: reverse,
-      inclusiveEnd: reverse,
-      values: !keysOnly,
-      transaction: options?.transaction,
-    });
-    const steps = records[Symbol.iterator]();
-    const record = new LentRecord();
-    const lend = () => {
-      check();
-      try {
-        if (steps.next().done) return undefined;
-      } catch (error) {
-        throw this.#unreadable(from, codeOf(error), reasonOf(error));
-      }
-      this.#decoder.lendKey(record);
-      if (!keysOnly) this.#lendValue(record, this.#decoder.keyChecksum);
-      return record;
-    };
-    return new DelegatingCursor(lend, () => steps.return?.());
-  }
-
-  /** See `EngineSnapshot.verified`. */
-  verified(whole: Pick<Range, 'from' | 'to'>, options: ReadOptions, check: () => void): Reader {
-    const found = new RangeCheck(
-      this.#digestsIn(() => options),
-      whole,
-    );
-    return {
-      get: (key) => {
-        check();
-        return this.read(key, options);
-      },
-      range: (range) => {
-        check();
-        return this.#counting(this.cursor(range, options, check), range, options, found);
-      },
-    };
-  }
-
-  /** See `EngineSnapshot.replaced`. */
-  replaced(options: ReadOptions, check: () => void): ReplacedReader {
-    const present = () => this.#readPresent();
-    const changes = new ChangeCheck(
-      this.#digestsIn(() => options),
-      this.#digestsIn(present),
-    );
-    const checked = (key: Uint8Array, run: () => void) => {
-      check();
-      try {
-        run();
-      } catch (error) {
-        throw this.#failedCheck(key, error);
-      }
-    };
-    return {
-      get: (key) => {
-        checked(key, () =>
-          changes.add(key, this.#checksumOf(key, options), this.#checksumOf(key, present())),
-        );
-        return this.read(key, options);
-      },
-      end: () => checked(NO_KEY, () => changes.end()),
-    };
-  }
-
-  /** Handles an error of a comparison with digests. The caller throws the result. */
-  #failedCheck(key: Uint8Array, error: unknown): Error {
-    if (error instanceof EngineDamagedError) return error;
-    return this.#unreadable(key, codeOf(error), reasonOf(error));
-  }
-
-  #digestsIn(options: () => ReadOptions): Digests {
-    const readOnly = () => {
-      throw new InvariantError('a read changes a digest');
-    };
-    return new Digests(
-      {
-        getBinaryFast: (key) => this.#digests.getBinaryFast(key, options()),
-        getKeys: (range) => this.#digests.getKeys({ start: ANY_KEY, ...range, ...options() }),
-        put: readOnly,
-        remove: readOnly,
-      },
-      (key, reason) => {
-        throw this.#damaged(key, reason);
-      },
-    );
-  }
-
-  #counting(cursor: Cursor, range: Range, options: ReadOptions, found: RangeCheck): Cursor {
-    const { keysOnly } = range;
-    let isFirst = true;
-    const lend = () => {
-      // Reading a digest ends the loan.
-      const record = cursor.lend()?.detach();
-      const key = record?.keys;
-      try {
-        if (!key) found.end();
-        else if (!isFirst || !found.has(key))
-          found.add(key, keysOnly ? this.#checksumAt(key, options) : this.#decoder.storedChecksum);
-      } catch (error) {
-        throw this.#failedCheck(range.from, error);
-      }
-      isFirst = false;
-      return record;
-    };
-    return new DelegatingCursor(lend, () => cursor.close());
-  }
-
-  /** The stored checksum of a record that a cursor has passed. */
-  #checksumAt(key: Uint8Array, options: ReadOptions): number {
-    const stored = this.#checksumOf(key, options);
-    if (stored === undefined) throw this.#damaged(key, 'the tree does not lead to this record');
-    return stored;
-  }
-
-  /** A large value is neither copied nor read. */
-  #checksumOf(key: Uint8Array, options: ReadOptions): number | undefined {
-    const found = this.#records.getBinaryFast(key, options);
-    if (!found) return undefined;
-    this.#decoder.noteValue(found, this.#records.lastSize);
-    return this.#decoder.storedChecksum;
-  }
-
-  /** Points the record at the value that was read last. Throws if that does not belong to the record's key. */
-  #lendValue(record: LentRecord, keyChecksum: number): void {
-    if (this.#decoder.lendValue(record, keyChecksum)) return;
-    throw this.#damaged(record.key(), `a record of ${record.end} bytes fails its checksum`, true);
   }
 
   /** Handles a failed read. The caller throws the result. */
@@ -557,46 +381,5 @@ export class LmdbEngine implements Engine {
 
   #check(): void {
     if (!this.#open) throw new InvariantError('the engine is closed');
-  }
-}
-
-class LmdbSnapshot implements EngineSnapshot {
-  readonly #engine: LmdbEngine;
-  readonly #options: ReadOptions;
-  #open = true;
-
-  constructor(engine: LmdbEngine, transaction: Transaction) {
-    this.#engine = engine;
-    this.#options = { transaction };
-  }
-
-  get(key: Uint8Array): Uint8Array | undefined {
-    this.#check();
-    return this.#engine.read(key, this.#options);
-  }
-
-  range(range: Range): Cursor {
-    this.#check();
-    return this.#engine.cursor(range, this.#options, () => this.#check());
-  }
-
-  verified(whole: Pick<Range, 'from' | 'to'>): Reader {
-    this.#check();
-    return this.#engine.verified(whole, this.#options, () => this.#check());
-  }
-
-  replaced(): ReplacedReader {
-    this.#check();
-    return this.#engine.replaced(this.#options, () => this.#check());
-  }
-
-  close(): void {
-    if (!this.#open) return;
-    this.#open = false;
-    if (this.#engine.isOpen) this.#options.transaction.done();
-  }
-
-  #check(): void {
-    if (!this.#open) throw new InvariantError('the snapshot is closed');
   }
 }

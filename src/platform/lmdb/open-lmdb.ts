@@ -6,11 +6,12 @@ import type { WatchdogData } from '../watchdog/index.ts';
 import { beginUse, checkDirectory } from './check-directory.ts';
 import { DamagedFileError } from './check-file.ts';
 import { setAside } from './damage-note.ts';
-import { type Database, LmdbEngine } from './lmdb-engine.ts';
+import { LmdbEngine } from './lmdb-engine.ts';
 import { reasonOf } from './lmdb-error.ts';
 import { DATA_FILE, DIGESTS, ENVIRONMENT, RECORDS } from './options.ts';
 import { ReaderPool } from './reader-pool.ts';
 import { RecordDecoder } from './record-decoder.ts';
+import type { Database } from './record-reader.ts';
 import { readScrubRecord, writeScrubRecord } from './scrub-record.ts';
 import { startWriterThread } from './writer-thread.ts';
 
