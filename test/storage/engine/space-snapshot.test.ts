@@ -3,6 +3,7 @@ import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
 import {
   EngineDamagedError,
   MemoryEngine,
+  Memtable,
   openReplicaStates,
   type Pair,
   type ReplicaView,
@@ -123,4 +124,31 @@ test.each([1, 9, 11, 299, 599])('[E13] renewals do not hide the loss of record %
   const { engine, state } = await filled();
   engine.lose(Uint8Array.of(0, 0, 0, 1, ...keyOf(i)));
   expect(() => consumer(state.view()).read(KEYS)).toThrow(EngineDamagedError);
+});
+
+test('a renewal does not reset the limit on deleted keys', async () => {
+  const { engine, state, write } = await filled();
+  write(
+    Array.from({ length: KEYS / 10 }, (_, i) => ({ key: keyOf(10 * i + 5), value: undefined })),
+  );
+  const cursor = state.view().consume({ deletedMax: 20 });
+  const renewals = renewalsOf(engine);
+  const { length } = collect(cursor);
+  expect(renewals.length).toBeGreaterThan(10);
+  expect(cursor.pausedAt).toBeDefined();
+  expect(length).toBeLessThan(KEYS / 2);
+});
+
+test('a renewal does not search the keys that were written after the view again', async () => {
+  const { engine, state, write } = await filled();
+  const view = state.view();
+  const later = Array.from({ length: KEYS }, (_, i) => ({ key: utf8(`z${i}`), value: utf8('') }));
+  write(later);
+  const renewals = renewalsOf(engine);
+  const cursors = vi.spyOn(Memtable.prototype, 'cursor');
+  consumer(view).read(KEYS);
+  const searches = cursors.mock.contexts.filter((table) => table.knows(utf8('z0')));
+  cursors.mockRestore();
+  expect(renewals.length).toBeGreaterThan(10);
+  expect(searches).toHaveLength(2);
 });
