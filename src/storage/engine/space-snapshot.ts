@@ -73,9 +73,9 @@ export class SpaceSnapshot {
   onFreeze(table: Memtable): void {
     if (this.#flushed) this.stopRenewing();
     if (!this.#isRenewable) return;
-    table.retain();
     const before = this.#options.engine.snapshot();
     const replaced = before.replaced();
+    table.retain();
     this.#flushed = { table, before, replaced, isDurable: false, from: this.#position };
   }
 
