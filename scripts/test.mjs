@@ -84,9 +84,15 @@ function testsOf(step) {
   return filesOf(step).flatMap((file) => file.assertionResults);
 }
 
+/** The processor time of simulations, and the elapsed time of other tests. */
+function secondsOf({ assertionResults, startTime, endTime }) {
+  const used = assertionResults.reduce((sum, { meta }) => sum + (meta?.processorSeconds ?? 0), 0);
+  return used || (endTime - startTime) / 1000;
+}
+
 function recordDurations(files) {
   const lines = files
-    .map(({ name, startTime, endTime }) => ({ name, seconds: (endTime - startTime) / 1000 }))
+    .map((file) => ({ name: file.name, seconds: secondsOf(file) }))
     .sort((a, b) => b.seconds - a.seconds)
     .map(({ name, seconds }) => `${seconds.toFixed(1).padStart(7)} s  ${relative('.', name)}\n`);
   writeFileSync(DURATIONS, lines.join(''));
