@@ -8,6 +8,8 @@ const COLORS = ['#2f81f7', '#d9822b', '#3a9c6f', '#a371f7', '#db61a2'];
 const FAILURE = '#e5484d';
 const [LEFT, PLOT, LEGEND] = [52, 720, 88];
 const [TOP, PANEL, GAP] = [104, 130, 36];
+/** The width that the name of an event needs. */
+const LABEL = 16;
 /** Samples are merged into at most this many points, each of which shows their highest value. */
 const POINTS = 360;
 
@@ -36,12 +38,8 @@ export function chartOf(
     '<title>Latency, lags and memory during an endurance run</title>',
     ...marks.flatMap(({ name, from, to = end }) => [
       `<rect x="${xOf(from)}" y="${TOP - 26}" width="${Math.max(1, xOf(to) - xOf(from) - 1)}" height="${bottom - TOP + 26}" opacity="0.14"/>`,
-      text(
-        0,
-        0,
-        name,
-        ` font-size="11" transform="translate(${xOf(from) + 6} ${TOP - 30}) rotate(-60)"`,
-      ),
+      // In a long run, these names would cover that of the upgrade between them.
+      ...(name === 'capacity' && xOf(to) - xOf(from) < LABEL ? [] : [labelOf(name, xOf(from))]),
     ]),
     ...panels.flatMap((panel, i) => drawPanel(panel, TOP + i * (PANEL + GAP), samples, xOf)),
     ...new Set(
@@ -56,6 +54,15 @@ export function chartOf(
     text(LEFT, bottom + 40, caption),
     '</svg>\n',
   ].join('\n');
+}
+
+function labelOf(name: string, x: number): string {
+  return text(
+    0,
+    0,
+    name,
+    ` font-size="11" transform="translate(${x + 6} ${TOP - 30}) rotate(-60)"`,
+  );
 }
 
 function panelsOf(samples: readonly Sample[]): Panel[] {
