@@ -50,6 +50,8 @@ export class RaftLog {
   #taken: Index;
   #written: Index;
   #durable: Index;
+  /** The data of the entries up to here has been copied by `pack`. */
+  #packed: Index = 0;
   #bytes = 0;
   #uncommittedBytes = 0;
 
@@ -317,6 +319,26 @@ export class RaftLog {
   evictTo(index: Index): void {
     if (index > this.#durable) throw broken('eviction', { index, durable: this.#durable });
     this.#drop(index);
+  }
+
+  /** Copies the data of the newly applied and durable entries into one buffer, unless it has a buffer of its own. */
+  pack(): void {
+    const from = Math.max(this.#packed + 1, this.firstIndex);
+    const last = Math.min(this.#applied, this.#durable);
+    if (from > last) return;
+    const entries = this.slice(from, last + 1).filter(
+      ({ data }) => data.length < data.buffer.byteLength,
+    );
+    const buffer = new Uint8Array(entries.reduce((sum, { data }) => sum + data.length, 0));
+    const offset = this.#head - this.firstIndex;
+    let start = 0;
+    for (const { index, term, kind, data } of entries) {
+      buffer.set(data, start);
+      const copy = buffer.subarray(start, start + data.length);
+      this.#entries[offset + index] = { index, term, kind, data: copy };
+      start += data.length;
+    }
+    this.#packed = last;
   }
 
   #drop(index: Index): void {

@@ -208,6 +208,11 @@ export class Raft {
     this.#core.log.evictTo(index);
   }
 
+  /** Copies the data of the applied entries in memory, each at most once, so that they retain no larger buffers that they were cut from. */
+  pack(): void {
+    this.#core.log.pack();
+  }
+
   /**
    * Supplies the entries that `Ready.entriesWanted` asked for. They must be contiguous, and may be fewer, or more if these are
    * committed.

@@ -273,3 +273,21 @@ describe('the host’s mistakes stop the replica', () => {
     ).toThrow(/two leaders in one term \(term=1 leader=1 other=2\)/);
   });
 });
+
+test('packed entries are equal, retain nothing else, and are copied once', () => {
+  const slab = Uint8Array.from({ length: 1_000 }, (_, i) => i);
+  const entries = logOf([1, 1, 1, 2, 2, 2]).map((entry, i) => ({
+    ...entry,
+    data: i === 2 ? new Uint8Array(7) : slab.subarray(100 * i, 100 * i + 10),
+  }));
+  const log = new RaftLog({ index: 0, term: 0 }, entries, 6, 4);
+  const retained = () => log.slice(2, 7).map(({ data }) => data.buffer.byteLength);
+  log.evictTo(1);
+  log.pack();
+  expect(retained()).toEqual([20, 7, 20, 1_000, 1_000]);
+  log.takeCommitted();
+  log.appliedTo(5);
+  log.pack();
+  expect(retained()).toEqual([20, 7, 20, 10, 1_000]);
+  expect(log.slice(2, 7)).toEqual(entries.slice(1));
+});

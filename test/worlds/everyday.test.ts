@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { RaftLog } from '../../src/raft/raft-log.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { World } from '../../src/sim/index.ts';
 import { ask, growingWorld, holds, isEven, mapOf } from '../support/nodes.ts';
@@ -112,4 +113,25 @@ test('[L3] [R4] a follower gets past the oldest entry in memory, although writes
     const applied = world.machine('n3').node?.replicas.get(group)?.state.appliedIndex;
     expect(applied).toBeGreaterThan(state.appliedIndex - 20);
   }
+});
+
+test('the entries that are kept for a follower retain no more memory than their size', async () => {
+  const world = await formedWorld(7);
+  const table = await createTable(world, 't');
+  const appends = vi.spyOn(RaftLog.prototype, 'append');
+  world.kill('n3');
+  await world.run(2_000);
+  for (let i = 0; i < 100; i++) {
+    void put(routerOf(world, 'n1'), table, 'one', 'x'.repeat(100));
+    await world.run(100);
+  }
+  const logs = new Set(appends.mock.contexts as RaftLog[]);
+  appends.mockRestore();
+  await world.run(2_000);
+  const kept = [...logs].flatMap((log) => log.slice(log.firstIndex, log.lastIndex + 1));
+  const sum = (arrays: { byteLength: number }[]) =>
+    arrays.reduce((bytes, { byteLength }) => bytes + byteLength, 0);
+  const data = kept.map((entry) => entry.data);
+  expect(kept.length).toBeGreaterThan(100);
+  expect(sum([...new Set(data.map(({ buffer }) => buffer))])).toBeLessThan(1.5 * sum(data));
 });

@@ -20,6 +20,11 @@ const LATE_MS = 100;
 const TAIL_BYTES = 16 * 1024;
 /** The size of the tail while writes are spread over many groups, each of which takes longer to fill its tail. */
 const BUSY_TAIL_BYTES = 1024;
+/**
+ * A small entry retains its whole slab (`allocateBytes`), which the node fills with other data. At a few dozen writes a second, the
+ * entries that are kept for a follower would retain fifty times their size. They are therefore packed this often, in milliseconds.
+ */
+const PACK_INTERVAL_MS = 500;
 
 /** A flush is due when applying has taken this many times as long as the flush would. A restart would have to repeat that work. */
 const REPLAY_PER_FLUSH = 10;
@@ -62,6 +67,7 @@ export class Compaction {
   #replayMs = 0;
   /** If true, the next trim keeps nothing for followers, so that those that are behind need snapshots. */
   #keepsNothing = false;
+  #packedAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: CompactionOptions) {
     this.#options = options;
@@ -78,7 +84,12 @@ export class Compaction {
   }
 
   tick(): void {
-    this.#options.state.tick(this.#options.host.clock.monotonic());
+    const now = this.#options.host.clock.monotonic();
+    this.#options.state.tick(now);
+    if (now - this.#packedAt >= PACK_INTERVAL_MS) {
+      this.#packedAt = now;
+      this.#options.raft.pack();
+    }
     if (this.#ticksToFlush > 0) this.#ticksToFlush--;
     if (this.#options.host.buggify('group: keep nothing for followers')) this.#keepsNothing = true;
     if (this.#canFlush && (this.#options.state.needsEarlyFlush || this.#hasLongReplay))

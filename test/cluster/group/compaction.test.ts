@@ -32,6 +32,7 @@ function closing() {
     logBytes: 0,
     termAt: () => 1,
     compact: () => {},
+    pack: () => {},
     status: () => ({ followers: [] }),
   };
   const priorities = { isBusy: false, hasReplayingLeader: false };
