@@ -13,6 +13,8 @@ import {
   readRecords,
   withWallTime,
 } from '../../../src/state/store/index.ts';
+import { Journal } from '../../../src/state/store/journal/journal.ts';
+import { decodeSegment, encodeSegment } from '../../../src/state/store/journal/segment.ts';
 import { positionBefore } from '../../../src/state/store/queries/find-position.ts';
 import { recordsAfter } from '../../../src/state/store/queries/read-records.ts';
 import { keyOf } from '../../support/world.ts';
@@ -154,4 +156,13 @@ test('[V6] streams and the time of day are not proposed below level 4', () => {
   const timed = withWallTime(encodeCommand(install()), 1);
   for (const command of [timed, encodeCommand(configure(1, STREAM))])
     expect([isApplicable(command, 3), isApplicable(command, 4)]).toEqual([false, true]);
+});
+
+test('the tail of a quiet shard retains no slab, also after a restart', () => {
+  const journal = new Journal(() => true);
+  const change = { existed: true, exists: false, isByService: false, version: 1, size: 20 };
+  journal.append(STREAM.id, 1, 1, { ...change, key: new Uint8Array(20) }, []);
+  const written = journal.get(segment);
+  for (const one of [written, written && decodeSegment(encodeSegment(written))])
+    expect(one?.tail?.view().buffer.byteLength).toBeLessThan(4_096);
 });

@@ -12,6 +12,7 @@ import {
   decodeSegment,
   encodeSegment,
   newSegment,
+  newTail,
   type Segment,
   type SegmentId,
 } from './segment.ts';
@@ -129,7 +130,7 @@ export class Journal {
     if (isFull || time < segment.lastTime || time - segment.tailTime > BLOCK_SPAN_MS)
       this.#pack(segment, writes);
     if (!segment.tail) {
-      segment.tail = new ByteWriter(isFull ? Math.max(room, this.#blockBytes) : room);
+      segment.tail = newTail(isFull ? Math.max(room, this.#blockBytes) : room);
       segment.tailTime = time;
       this.#withTail.add(segment);
     }

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
+import { ByteReader, ByteWriter, SMALL_BYTES_MAX } from '../../../base/bytes/index.ts';
 
 /** A segment has the changes that one shard has made under one epoch, for one stream. Clients see it as a shard of the stream. */
 export interface SegmentId {
@@ -73,6 +73,11 @@ export function newSegment({ stream, shard, epoch }: SegmentId): Segment {
   };
 }
 
+/** The tail of a quiet shard lives for hours. It gets a buffer of its own, since a smaller one would retain a whole slab. */
+export function newTail(capacity: number): ByteWriter {
+  return new ByteWriter(Math.max(capacity, SMALL_BYTES_MAX + 1));
+}
+
 export function writeSegmentId(writer: ByteWriter, { stream, shard, epoch }: SegmentId): void {
   writer.varint(stream).varint(shard).varint(epoch);
 }
@@ -103,6 +108,6 @@ export function decodeSegment(value: Uint8Array): Segment {
   segment.tailTime = reader.varint();
   if (consumerOf(segment).kind !== 'stream') segment.acknowledged = reader.varint();
   const { remaining } = reader;
-  if (remaining > 0) segment.tail = new ByteWriter(remaining).raw(reader.raw(remaining));
+  if (remaining > 0) segment.tail = newTail(remaining).raw(reader.raw(remaining));
   return segment;
 }
