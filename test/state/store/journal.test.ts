@@ -161,7 +161,8 @@ test('[V6] streams and the time of day are not proposed below level 4', () => {
 test('the tail of a quiet shard retains no slab, also after a restart', () => {
   const journal = new Journal(() => true);
   const change = { existed: true, exists: false, isByService: false, version: 1, size: 20 };
-  journal.append(STREAM.id, 1, 1, { ...change, key: new Uint8Array(20) }, []);
+  const images = { oldImage: undefined, newImage: undefined };
+  journal.append(STREAM.id, 1, 1, { ...change, ...images, key: new Uint8Array(20) }, []);
   const written = journal.get(segment);
   for (const one of [written, written && decodeSegment(encodeSegment(written))])
     expect(one?.tail?.view().buffer.byteLength).toBeLessThan(4_096);

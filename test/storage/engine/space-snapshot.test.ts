@@ -147,7 +147,7 @@ test('a renewal does not search the keys that were written after the view again'
   const renewals = renewalsOf(engine);
   const cursors = vi.spyOn(Memtable.prototype, 'cursor');
   consumer(view).read(KEYS);
-  const searches = cursors.mock.contexts.filter((table) => table.knows(utf8('z0')));
+  const searches = (cursors.mock.contexts as Memtable[]).filter((one) => one.knows(utf8('z0')));
   cursors.mockRestore();
   expect(renewals.length).toBeGreaterThan(10);
   expect(searches).toHaveLength(2);
