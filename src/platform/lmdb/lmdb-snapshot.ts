@@ -21,7 +21,7 @@ import {
   type RecordReader,
 } from './record-reader.ts';
 
-/** What a snapshot needs of its engine. */
+/** The parts of the engine that its snapshots use. */
 export interface SnapshotParts {
   readonly reader: RecordReader;
   readonly digests: Database;

@@ -35,7 +35,7 @@ interface Flushed {
 /**
  * The space of one replica as it was at one moment. While a snapshot of the engine is open, no page that any replica frees is used again,
  * and the file grows. For a reader that goes through all keys once, the engine's snapshot is therefore renewed again and again.
- * If a flush of this replica has changed keys that are still to be read, their old values are first saved as before-images.
+ * Before a renewal, it saves the old values of unread keys that a flush of this replica has changed. These are the before-images.
  *
  * Invariant: ahead of the reader, the engine's snapshot differs from that moment only in keys that have a before-image, or that were
  * in a memtable then. If the before-images take too much memory or cannot keep up with the flushes, it is not renewed any more.
