@@ -3,8 +3,12 @@ import { platform } from 'node:os';
 import type * as Koffi from 'koffi';
 import { clearInterval, setInterval } from '../timers/index.ts';
 
-/** A call takes some milliseconds, and the pages that are needed again must be faulted in. */
-const TRIM_INTERVAL_MS = 30_000;
+/**
+ * A full garbage collection frees some 60 MiB of buffers, about once a minute under a moderate load. The interval must be much
+ * shorter, or that memory is in use again before it is returned. A call takes some milliseconds, and the pages that are needed again
+ * must be faulted in.
+ */
+const TRIM_INTERVAL_MS = 5_000;
 
 /**
  * Regularly returns the free memory of the C library's heap to the system. Buffers live on that heap, and glibc shrinks it only from
