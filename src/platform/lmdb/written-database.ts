@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, fsyncSync, ftruncateSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
-import { concatBytes } from '../../base/bytes/index.ts';
+import { ByteWriter } from '../../base/bytes/index.ts';
 import {
   PACKED_DELETE,
   PACKED_HEADER_BYTES,
@@ -28,6 +28,11 @@ export class WrittenDatabase {
   readonly #scrubber: Scrubber;
   readonly #onDamage: OnDamage;
   readonly #metas = Buffer.alloc(PAGE_BYTES + META_BYTES);
+  /**
+   * The writes of a stored commit. The buffer is reused, since a new one would outlive the young generation. This thread allocates so
+   * little else that V8 would collect such buffers only when they add up to 64 MiB, which can take an hour.
+   */
+  readonly #stored = new ByteWriter();
 
   /** See `ScrubberOptions` for `isAwaited`. */
   constructor(
@@ -81,7 +86,9 @@ export class WrittenDatabase {
 
   /** Makes the writes that are stored in the values of these keys. */
   writeStored(keys: readonly Uint8Array[]): void {
-    this.writeChunk(concatBytes(keys.map((key) => this.#storedPiece(key))));
+    this.#stored.reset();
+    for (const key of keys) this.#stored.raw(this.#storedPiece(key));
+    this.writeChunk(this.#stored.view());
   }
 
   writeChunk(chunk: Uint8Array): void {
@@ -139,16 +146,15 @@ export class WrittenDatabase {
     return new DataView(old.buffer, old.byteOffset).getUint32(length - CHECKSUM_BYTES);
   }
 
-  /** Returns a stored piece of writes that are to be committed now. */
+  /** Returns a stored piece of writes that are to be committed now. It is valid until the next read of the database. */
   #storedPiece(key: Uint8Array): Uint8Array {
     const stored = this.#records.getBinaryFast(key);
     if (!stored) throw new Error('there is nothing under the key of a stored commit');
-    // The value is copied, since its memory belongs to the database and is longer than `length`.
-    const value = new Uint8Array(stored.length);
-    value.set(stored.subarray(0, value.length));
+    // The library reuses one buffer, and overrides its `length`.
+    const value = new Uint8Array(stored.buffer, stored.byteOffset, stored.length);
     const end = value.length - CHECKSUM_BYTES;
     const sum = checksum(checksum(0, key, 0, key.length), value, 0, end);
-    if (new DataView(value.buffer).getUint32(end) !== sum) {
+    if (end < 0 || new DataView(value.buffer, value.byteOffset).getUint32(end) !== sum) {
       this.#onDamage(key, `a record of ${end} bytes fails its checksum`, true);
       throw new Error('what was to be committed is damaged');
     }
