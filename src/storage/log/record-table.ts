@@ -2,6 +2,8 @@ import type { RecordPlace } from './format.ts';
 
 const WORDS = 7;
 const ROWS_MIN = 4;
+/** An array with space for at most this many rows does not shrink. */
+const ROWS_KEPT = 256;
 
 /**
  * The positions of the entries of one replica, in the order of their indexes. Each record is one row of 28 bytes, outside the
@@ -18,6 +20,11 @@ export class RecordTable {
 
   get size(): number {
     return this.#size;
+  }
+
+  /** The number of rows for which memory is allocated. */
+  get capacity(): number {
+    return this.#words.length / WORDS;
   }
 
   first(row: number): number {
@@ -90,6 +97,9 @@ export class RecordTable {
     }
     this.#size--;
     if (this.#size === 0) this.#head = 0;
+    // Otherwise, each replica that once had most of the log to itself would keep the memory for that many rows.
+    if (this.capacity > ROWS_KEPT && 4 * this.#size <= this.capacity)
+      this.#moveTo(new Uint32Array(this.#words.length / 2));
   }
 
   #word(row: number, word: number): number {
@@ -101,12 +111,15 @@ export class RecordTable {
    * grows.
    */
   #reserve(): void {
-    const end = this.#head + this.#size;
-    const capacity = this.#words.length / WORDS;
-    if (end < capacity) return;
-    const words = this.#words.subarray(this.#head * WORDS, end * WORDS);
-    if (this.#head < capacity / 2) this.#words = new Uint32Array(2 * capacity * WORDS);
-    this.#words.set(words);
+    const { capacity } = this;
+    if (this.#head + this.#size < capacity) return;
+    this.#moveTo(this.#head < capacity / 2 ? new Uint32Array(2 * this.#words.length) : this.#words);
+  }
+
+  /** Moves the rows to the front of `words`, which may be the present array. */
+  #moveTo(words: Uint32Array<ArrayBuffer>): void {
+    words.set(this.#words.subarray(this.#head * WORDS, (this.#head + this.#size) * WORDS));
+    this.#words = words;
     this.#head = 0;
   }
 }
