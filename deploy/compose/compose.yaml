@@ -18,12 +18,13 @@ services:
       - ./tables.yaml:/etc/flotilla/tables.yaml:ro
     read_only: true
     # /readyz responds with 200 when the tables are there. The image has no curl.
+    # `fetch` would not do: in Node.js 20 it may exit with 0 if the connection is closed without a response.
     healthcheck:
       test:
         - CMD
         - node
         - --eval
-        - fetch('http://127.0.0.1:8000/readyz').then(({ ok }) => process.exit(Number(!ok)))
+        - http.get('http://127.0.0.1:8000/readyz', ({ statusCode }) => process.exit(Number(statusCode !== 200)))
       interval: 2s
       timeout: 5s
       retries: 5

@@ -5,6 +5,7 @@ import {
   type ClusterNode,
   call,
   FlotillaProcess,
+  isReadyAt,
   ProcessCluster,
   until,
 } from '../process/processes.ts';
@@ -52,8 +53,7 @@ export class Site {
     ]);
     const protection = ['--auth', '--master-key', this.#master, ...more];
     this.cluster.startWith(this.#node, [...this.cluster.argumentsOf(this.#node), ...protection]);
-    const isReady = () => fetch(`${this.origin}/readyz`).then(({ ok }) => ok);
-    await until('the node is ready', () => isReady().catch(() => false), START_MS_MAX);
+    await until('the node is ready', () => isReadyAt(this.origin), START_MS_MAX);
   }
 
   /** Runs a command of a protected node, and returns its output. */

@@ -152,6 +152,16 @@ export function call(
   });
 }
 
+/** Whether `/readyz` responds with 200. The first `fetch` of a process would hang if a starting node closes the connection at once. */
+export function isReadyAt(origin: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const request = http.get(`${origin}/readyz`, { agent: false }, (response) =>
+      resolve(response.resume().statusCode === 200),
+    );
+    request.on('error', () => resolve(false));
+  });
+}
+
 export interface ClusterNode {
   readonly name: string;
   readonly httpPort: number;

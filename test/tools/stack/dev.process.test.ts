@@ -3,7 +3,14 @@ import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { call, FlotillaProcess, freePorts, PROGRAM, until } from '../../process/processes.ts';
+import {
+  call,
+  FlotillaProcess,
+  freePorts,
+  isReadyAt,
+  PROGRAM,
+  until,
+} from '../../process/processes.ts';
 import { EXAMPLES } from '../../server/library/page.ts';
 import { functionOf, hasPython, projectWith, STREAM, tableOf } from './project.ts';
 
@@ -15,8 +22,7 @@ async function dev(example: string, port: number, ...more: readonly string[]) {
   const flags = ['--nodes', '1', '--port', `${port}`, '--console-port', '0', ...more];
   const started = new FlotillaProcess([...words, file, ...flags]);
   onTestFinished(async () => void (await started.end('SIGTERM')));
-  const isReady = () => fetch(`http://127.0.0.1:${port}/readyz`).then(({ ok }) => ok);
-  await until('it is ready', () => isReady().catch(() => false), 60_000);
+  await until('it is ready', () => isReadyAt(`http://127.0.0.1:${port}`), 60_000);
   return started;
 }
 

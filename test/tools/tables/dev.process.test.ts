@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { call, FlotillaProcess, freePorts, until } from '../../process/processes.ts';
+import { call, FlotillaProcess, freePorts, isReadyAt, until } from '../../process/processes.ts';
 
 const TEMPLATE = join(import.meta.dirname, 'template.yaml');
 const NAMES = ['Sessions', 'local-dev-orders', 'users-dev'];
@@ -17,8 +17,7 @@ function dev(port: number, ...more: readonly string[]): FlotillaProcess {
 }
 
 function whenReady(port: number): Promise<void> {
-  const isReady = () => fetch(`http://127.0.0.1:${port}/readyz`).then(({ ok }) => ok);
-  return until('the node is ready', () => isReady().catch(() => false), 60_000);
+  return until('the node is ready', () => isReadyAt(`http://127.0.0.1:${port}`), 60_000);
 }
 
 function fileWith(tables: unknown): string {
