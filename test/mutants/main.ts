@@ -8,7 +8,8 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { transformSync } from 'esbuild';
+import { buildSync, transformSync } from 'esbuild';
+import { SIMULATION_FLAGS } from '../simulation-flags.ts';
 import { BACKUP_MUTANTS } from './backups.ts';
 import { failureOf } from './directed.ts';
 import { EXPIRY_MUTANTS } from './expiry.ts';
@@ -31,7 +32,7 @@ const { values } = parseArgs({
 
 const ROOT = join(import.meta.dirname, '../..');
 const CACHE = join(ROOT, 'node_modules/.cache/mutants');
-const HUNT = join(import.meta.dirname, 'hunt.ts');
+const HUNT = join(CACHE, 'hunt.mjs');
 const DOCUMENT = join(ROOT, 'docs/internals/mutants.md');
 const NODES = 3;
 const COMMIT = execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim();
@@ -43,6 +44,16 @@ export interface Found {
   readonly what: string;
 }
 
+// Loading the hunt through tsx would take as long as a third of a world.
+buildSync({
+  entryPoints: [join(import.meta.dirname, 'hunt.ts')],
+  outfile: HUNT,
+  bundle: true,
+  platform: 'node',
+  format: 'esm',
+  packages: 'external',
+});
+
 const chosen = MUTANTS.filter(({ name }) => values.only.some((text) => name.includes(text)));
 const found: Found[] = [];
 /** By nodes and seed: whether that world is clean as the source is. */
@@ -52,11 +63,15 @@ await Promise.all(
   Array.from({ length: Number(values.jobs) }, async () => {
     for (let next = waiting.shift(); next; next = waiting.shift()) {
       const [number, mutant] = next;
+      const start = performance.now();
       const result = await hunt(mutant, number);
+      const elapsed = `${Math.round((performance.now() - start) / 1000)} s`.padStart(6);
       found.push(result);
       const count = `${found.length}/${chosen.length}`;
       const seeds = result.seeds === undefined ? 'NOT FOUND' : `${result.seeds} seeds`;
-      console.log(`${count.padStart(6)}  ${seeds.padEnd(10)} ${mutant.name}: ${result.what}`);
+      console.log(
+        `${count.padStart(7)} ${elapsed}  ${seeds.padEnd(10)} ${mutant.name}: ${result.what}`,
+      );
     }
   }),
 );
@@ -115,7 +130,10 @@ function kindFor(mutant: Mutant): WorldKind {
 
 /** Copies the build, and compiles the one file anew. Types are not checked: what a mistake leaves over may be unused. */
 function build(directory: string, file: string, text: string): void {
-  cpSync(join(ROOT, 'dist'), join(directory, 'dist'), { recursive: true });
+  cpSync(join(ROOT, 'dist'), join(directory, 'dist'), {
+    recursive: true,
+    filter: (path) => !/\.(map|d\.ts)$/.test(path),
+  });
   // A directory in node_modules belongs to no package, so it has to say what its files are.
   writeFileSync(join(directory, 'package.json'), '{ "type": "module" }');
   const { code } = transformSync(text.replaceAll(".ts';", ".js';"), { loader: 'ts' });
@@ -141,7 +159,7 @@ function run(
   return new Promise((resolve) => {
     const child = spawn(
       process.execPath,
-      ['--import', 'tsx', HUNT, built, String(nodes), seeds, from, kind],
+      [...SIMULATION_FLAGS, HUNT, built, String(nodes), seeds, from, kind],
       {
         cwd: ROOT,
         stdio: ['ignore', 'pipe', 'pipe'],

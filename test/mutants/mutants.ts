@@ -29,6 +29,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'two votes in one term',
+    worlds: 'elections',
     rule: 'R2',
     file: 'raft/election.ts',
     from: '(core.vote === 0 && core.leader === 0) ||',
@@ -43,6 +44,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a late vote counts in the next term, too',
+    worlds: 'elections',
     rule: 'R2',
     file: 'raft/election.ts',
     from: "core.role = { name: 'candidate', votes: new Map() };",
@@ -65,6 +67,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'entries of an old term commit by counting',
+    worlds: 'elections',
     rule: 'G2',
     file: 'raft/leader.ts',
     from: 'if (index <= log.commit || log.termAt(index) !== core.term) return;',
@@ -79,6 +82,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a leader that hears no quorum leads on',
+    worlds: 'quiet',
     rule: 'G8',
     file: 'raft/leader.ts',
     from: 'if (checkQuorum && !hearsQuorum(core, role)) {',
@@ -130,6 +134,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a heartbeat commits what the follower does not match',
+    worlds: 'plain',
     rule: 'G5',
     file: 'raft/leader.ts',
     from: 'commit: Math.min(core.log.commit, match),',
@@ -153,6 +158,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a read before its index is applied',
+    worlds: 'plain',
     rule: 'R6',
     file: 'cluster/group/waiters.ts',
     from: 'const ready = this.#confirmed.filter(({ index }) => index <= applied);',
@@ -160,6 +166,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a consistent read is served as any other',
+    worlds: 'plain',
     rule: 'D1',
     file: 'cluster/node/data/query-runner.ts',
     from: 'if (!consistent && this.#caughtUp.get(replica) === true) {',
@@ -210,6 +217,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a command that is sent again takes effect again',
+    worlds: 'retries',
     rule: 'S1',
     file: 'state/store/retries/sessions.ts',
     from: "if (answer) return { kind: 'repeated', answer: answer.result };",
@@ -224,6 +232,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a request that a client sends again takes effect again',
+    worlds: 'retries',
     rule: 'S1',
     file: 'state/store/commands/write.ts',
     from: 'const first = retry && retries',
@@ -239,6 +248,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a router numbers its command anew when it sends it again',
+    worlds: 'retries',
     rule: 'G18',
     file: 'cluster/router/pending-write.ts',
     from: 'if (group !== this.#asked.group) this.#change(this.#sessions.of(group));',
@@ -246,6 +256,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a plain read is older than what its node acknowledged',
+    worlds: 'plain',
     rule: 'D2',
     file: 'cluster/router/own-writes.ts',
     from: 'if (!known) return true;',
@@ -260,6 +271,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the applied index is durable before its data',
+    worlds: 'flushes',
     rule: 'G16',
     file: 'storage/engine/replica-state.ts',
     from: 'await this.#engine.commit(all()).durable;',
@@ -274,6 +286,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the log is trimmed beyond what the engine has',
+    worlds: 'flushes',
     rule: 'L3',
     file: 'cluster/group/compaction.ts',
     from: 'const index = Math.min(this.#pinnedThrough(), state.durableIndex, this.#neededAfter());',
@@ -281,6 +294,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a new segment begins without terms and votes',
+    worlds: 'flushes',
     rule: 'L3',
     file: 'storage/log/write-ahead-log.ts',
     from: '        writer.hardState(replica, hardState);\n',
@@ -295,6 +309,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a failed write is taken for a good one',
+    worlds: 'failing-disks',
     rule: 'L1',
     file: 'storage/log/write-ahead-log.ts',
     from: "if (!(error instanceof DiskError) || error.code !== 'full') return this.#die(error);",
@@ -326,6 +341,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a group that sleeps goes on when the node of its leader is lost',
+    worlds: 'quiet',
     rule: 'G19',
     file: 'cluster/node/hosting/wakes.ts',
     from: 'if (replica.isLeader || replica.leader === there) act(replica, there);',
@@ -337,9 +353,11 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'cluster/node/records/identity.ts',
     from: 'incarnation: randomId(random) }',
     to: "incarnation: name.padEnd(16, '0').replace(/[^0-9a-f]/g, 'a') }",
+    test: { file: 'test/worlds/formation.test.ts', name: 'n1 with an emptied directory' },
   },
   {
     name: 'a shard that moves lacks what changed meanwhile',
+    worlds: 'slow-moves',
     rule: 'C3',
     file: 'state/store/shards/change-log.ts',
     from: 'if (move === undefined) return;',
@@ -355,6 +373,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a shard is served on after its fence',
+    worlds: 'slow-moves',
     rule: 'C2',
     file: 'state/store/shards/shards.ts',
     from: "shard.epoch !== epoch || shard.state !== 'serving') return undefined;",
@@ -366,6 +385,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'state/store/sections/router-answers.ts',
     from: 'group.sessions.answersFor(covers, from)',
     to: 'group.sessions.answersFor((place) => covers(place) && false, from)',
+    test: { file: 'test/state/store/moves.test.ts', name: 'knows what it answered before' },
   },
   {
     name: 'retry tokens stay behind when a shard moves',
@@ -384,15 +404,15 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a page is read of a shard that has moved on',
-    worlds: 'slow-pages',
     rule: 'S2',
     file: 'state/store/queries/read-page.ts',
     from: "const gone = shard?.epoch !== query.epoch || shard.state !== 'serving';",
     to: 'const gone = shard === undefined;',
+    test: { file: 'test/state/store/data-machine.test.ts', name: 'serves nothing meanwhile' },
   },
   {
     name: 'a page goes on in a shard that moves on meanwhile',
-    worlds: 'moves',
+    worlds: 'pages',
     rule: 'S2',
     file: 'state/store/queries/read-page.ts',
     from: "return gone ? 'wrong-shard' : reader.step(state, layouts);",
@@ -400,6 +420,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a page goes on in the next shard though it is full',
+    worlds: 'pages',
     rule: 'D1',
     file: 'cluster/router/page-parts.ts',
     from: 'if (page.lastKey) return undefined;',
@@ -407,6 +428,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a page that goes backwards goes on at the wrong end',
+    worlds: 'pages',
     rule: 'D1',
     file: 'state/store/queries/page-reader.ts',
     from: 'if (this.#operation.reverse) this.#to = key;',
@@ -414,6 +436,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a query leaves out the sort key that it begins with',
+    worlds: 'pages',
     rule: 'D1',
     file: 'api/dynamodb/plan/key-conditions.ts',
     from: "case '>=':\n      return { from: at, to: end };",
@@ -520,6 +543,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a full block of retry tokens is not written',
+    worlds: 'plain',
     rule: 'S1',
     file: 'state/store/block-stream.ts',
     from: 'writes.push({ key: this.#keyOf(this.#closed), value: this.#open.slice(0, this.#openLength) });',
@@ -535,7 +559,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a part is taken in though one before it is missing',
-    worlds: 'moves',
+    worlds: 'slow-moves',
     rule: 'C3',
     file: 'state/store/commands/receive-part.ts',
     from: 'if (number !== shard.parts || !isSamePlace(from, shard.cursor)) return refused(group);',
@@ -543,7 +567,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'what is deleted while a shard moves stays at its new group',
-    worlds: 'moves',
+    worlds: 'slow-moves',
     rule: 'C3',
     file: 'state/store/sections/items.ts',
     from: 'copied.add(change.key, source.state.get(itemKey(change.key)));',
@@ -573,31 +597,39 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a replica that was removed goes on',
+    worlds: 'late-maps',
     rule: 'F26',
     file: 'cluster/node/hosting/replicas.ts',
     from: 'if (held && own?.replica !== held.id &&',
     to: 'if (held && own && own.replica !== held.id &&',
+    nodes: 5,
   },
   {
     name: 'replicas follow a map that is not on the disk yet',
+    worlds: 'unwritten-maps',
     rule: 'C6',
     file: 'cluster/node/hosting/replicas.ts',
     from: '        const roster = this.#roster;\n',
     to: '        const roster = this.#roster;\n        for (const id of changed) await this.#follow(id, roster);\n',
+    nodes: 5,
   },
   {
     name: 'an older map is followed',
+    worlds: 'late-maps',
     rule: 'C4',
     file: 'cluster/node/hosting/replicas.ts',
     from: 'if (map.number <= this.#roster.number) return false;',
     to: 'if (map.number <= 0) return false;',
+    nodes: 5,
   },
   {
     name: 'a node is removed while it holds a replica',
+    worlds: 'late-maps',
     rule: 'C5',
     file: 'state/controller/placement/nodes.ts',
     from: 'if (held.length > 0) {',
     to: 'if (held.length > 2) {',
+    nodes: 5,
   },
   {
     name: 'a group goes while it holds a shard',
@@ -609,18 +641,21 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the id of a replica is used again',
+    worlds: 'late-maps',
     rule: 'C6',
     file: 'state/controller/placement/steps.ts',
     from: 'nextReplica: nextReplica + made.length };',
     to: 'nextReplica: nextReplica + 0 * made.length };',
+    nodes: 5,
   },
   {
     name: 'a group counts as settled whatever its voters are',
-    worlds: 'members',
+    worlds: 'late-maps',
     rule: 'F24',
     file: 'state/controller/placement/members.ts',
     from: 'if (!group?.changing || command.plan !== group.plan || !isIt) return DONE;',
     to: 'if (!group?.changing || (wanted.length === 0 && !isIt)) return DONE;',
+    nodes: 5,
   },
   {
     name: 'a replica in quarantine stays where it is',
@@ -641,6 +676,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'replicas that are stopping follow a map that is not on the disk',
+    worlds: 'unwritten-maps',
     rule: 'C6',
     file: 'cluster/node/hosting/replicas.ts',
     from: 'if (this.#closed) return;\n          await this.#follow',
@@ -649,6 +685,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a group changes again before its last change is settled',
+    worlds: 'late-maps',
     rule: 'G15',
     file: 'state/controller/placement/spread.ts',
     from: "    if (step.kind !== 'prefer') group.changing = true;",
@@ -657,17 +694,21 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a joint configuration decides by the new voters alone',
+    worlds: 'late-maps',
     rule: 'R7',
     file: 'raft/quorum.ts',
     from: '  return Math.min(incoming, majorityValue(config.outgoing, valueAt));',
     to: '  return Math.max(incoming, majorityValue(config.outgoing, valueAt));',
+    nodes: 5,
   },
   {
     name: 'a configuration outlives its entry',
+    worlds: 'late-maps',
     rule: 'G11',
     file: 'raft/configs.ts',
     from: '(change, i) => i === 0 || change.index < index);',
     to: '(change, i) => i === 0 || change.index < index + 1e9);',
+    nodes: 5,
   },
   {
     name: 'a learner counts',
@@ -697,7 +738,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a command that is asked for again shares the bytes of its entry',
-    worlds: 'partitions',
+    worlds: 'retries',
     rule: 'E8',
     file: 'cluster/router/cluster-client.ts',
     from: 'command: request.command.slice() }',
