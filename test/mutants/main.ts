@@ -56,8 +56,8 @@ buildSync({
 
 const chosen = MUTANTS.filter(({ name }) => values.only.some((text) => name.includes(text)));
 const found: Found[] = [];
-/** By nodes and seed: whether that world is clean as the source is. */
-const cleanWorlds = new Map<string, Promise<boolean>>();
+/** By nodes and seed: what that world reports as the source is. */
+const baselines = new Map<string, Promise<string | undefined>>();
 const waiting = [...chosen.entries()];
 await Promise.all(
   Array.from({ length: Number(values.jobs) }, async () => {
@@ -109,10 +109,11 @@ async function hunt(mutant: Mutant, number: number): Promise<Found> {
   if (line === undefined) return { mutant, seeds: undefined, what: output.slice(-200).trim() };
   const [, seed = '', ...what] = line.split(' ');
   const world = `${seed} of ${nodes} nodes (${kind})`;
-  const isClean = cleanWorlds.get(world) ?? isCleanWithout(kind, nodes, seed);
-  cleanWorlds.set(world, isClean);
-  if (!(await isClean))
-    return { mutant, seeds: undefined, what: `world ${world} is not clean without any mistake` };
+  const baseline = baselines.get(world) ?? foundWithout(kind, nodes, seed);
+  baselines.set(world, baseline);
+  const fault = await baseline;
+  if (fault !== undefined)
+    return { mutant, seeds: undefined, what: `without any mistake, world ${world} ${fault}` };
   return { mutant, seeds: Number(seed), what: what.join(' ') };
 }
 
@@ -141,8 +142,12 @@ function build(directory: string, file: string, text: string): void {
 }
 
 /** A world that finds what nobody switched on would find every mutant. */
-async function isCleanWithout(kind: string, nodes: number, seed: string): Promise<boolean> {
-  return foundIn(await run(join(ROOT, 'dist'), kind, nodes, '1', seed)) === undefined;
+async function foundWithout(
+  kind: string,
+  nodes: number,
+  seed: string,
+): Promise<string | undefined> {
+  return foundIn(await run(join(ROOT, 'dist'), kind, nodes, '1', seed));
 }
 
 function foundIn(output: string): string | undefined {

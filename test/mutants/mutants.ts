@@ -44,12 +44,11 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a late vote counts in the next term, too',
-    worlds: 'elections',
     rule: 'R2',
     file: 'raft/election.ts',
     from: "core.role = { name: 'candidate', votes: new Map() };",
     to: "core.role = { name: 'candidate', votes: votesOf(core) ?? new Map() };",
-    nodes: 5,
+    test: { file: 'test/raft/random-network.sim.test.ts', name: 'safety after every step' },
   },
   {
     name: 'an acknowledgement before the sync',
@@ -341,7 +340,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a group that sleeps goes on when the node of its leader is lost',
-    worlds: 'quiet',
+    worlds: 'freezes',
     rule: 'G19',
     file: 'cluster/node/hosting/wakes.ts',
     from: 'if (replica.isLeader || replica.leader === there) act(replica, there);',

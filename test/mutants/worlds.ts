@@ -43,11 +43,12 @@ export const WORLDS = {
   },
   quiet: {
     ...PLAIN,
-    faults: ['isolate-leader', 'freeze'],
+    faults: ['isolate-leader', 'partition', 'power'],
     buggify: [],
     clients: 2,
     operationsPerSecond: 1,
   },
+  freezes: { ...PLAIN, faults: ['freeze'], buggify: [], clients: 2, operationsPerSecond: 1 },
   flushes: {
     ...PLAIN,
     faults: ['power-at-commit', 'slow-engine', 'power'],
@@ -75,8 +76,10 @@ export const WORLDS = {
   backlogs: {
     ...PLAIN,
     faults: ['isolate-leader'],
-    clients: 200,
-    operationsPerSecond: 200,
+    clients: 100,
+    operationsPerSecond: 100,
+    // With few keys, the histories of so many clients would have too many states to check.
+    keys: 64,
     uncommittedBytesMax: 1024,
   },
   'slow-disks': {
