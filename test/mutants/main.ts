@@ -58,7 +58,8 @@ const chosen = MUTANTS.filter(({ name }) => values.only.some((text) => name.incl
 const found: Found[] = [];
 /** By nodes and seed: what that world reports as the source is. */
 const baselines = new Map<string, Promise<string | undefined>>();
-const waiting = [...chosen.entries()];
+// The last mutants have the newest features, so that a mistake in one of them shows early in a long run.
+const waiting = [...chosen.entries()].reverse();
 await Promise.all(
   Array.from({ length: Number(values.jobs) }, async () => {
     for (let next = waiting.shift(); next; next = waiting.shift()) {

@@ -231,7 +231,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a request that a client sends again takes effect again',
-    worlds: 'retries',
+    worlds: 'kills',
     rule: 'S1',
     file: 'state/store/commands/write.ts',
     from: 'const first = retry && retries',
@@ -278,6 +278,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a flush in parts without its commit marker',
+    worlds: 'parted-flushes',
     rule: 'E1',
     file: 'storage/engine/flush.ts',
     from: 'await this.#engine.commit([{ key: flushMarkerKey(this.#replica), value }]).durable;',
@@ -443,6 +444,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'an index keeps the entry of an item that has changed',
+    worlds: 'indexed',
     rule: 'I1',
     file: 'state/store/indexes/local-indexes.ts',
     from: 'if (from) writes.push({ key: from, value: undefined });',
@@ -450,6 +452,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the index of a shard stays behind when it moves',
+    worlds: 'indexed',
     rule: 'K1',
     file: 'state/store/sections/items.ts',
     from: 'if (localIndexes.length > 0) {',
@@ -485,6 +488,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a split leaves all entries of local indexes counted in its upper half',
+    worlds: 'indexed',
     rule: 'I8',
     file: 'state/store/commands/split-shard.ts',
     from: 'combinedSizes(shard.indexSizes, -1, below);',
@@ -492,6 +496,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a shard forgets its global indexes when it splits',
+    worlds: 'indexed',
     rule: 'K4',
     file: 'state/store/shards/shards.ts',
     from: '      settings,\n      indexSizes,',
@@ -499,6 +504,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a shard moves without its last changes for global indexes',
+    worlds: 'late-entries',
     rule: 'K1',
     file: 'cluster/jobs/shards/shard-mover.ts',
     from: 'if (!last) return true;',
@@ -506,11 +512,11 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'an old item takes the place of a newer entry of a global index',
-    worlds: 'indexes',
     rule: 'I5',
     file: 'state/store/commands/update-entries.ts',
     from: 'if (newest >= version) return;',
     to: 'if (old ? newest === version : newest >= version) return;',
+    test: { file: 'test/state/store/global-indexes.test.ts', name: 'however late and often' },
   },
   {
     name: 'a late message revives an entry that a global index has removed',
@@ -518,9 +524,11 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'state/store/commands/update-entries.ts',
     from: 'removed.version(storageKey, sessions.time, state);',
     to: '0;',
+    test: { file: 'test/state/store/global-indexes.test.ts', name: 'however late and often' },
   },
   {
     name: 'an entry that comes twice to a global index is counted twice',
+    worlds: 'indexed',
     rule: 'I2',
     file: 'state/store/commands/update-entries.ts',
     from: 'if (old) countOut(contents, hash, old);',
@@ -528,6 +536,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a change is forgotten when one of several global indexes has it',
+    worlds: 'indexed',
     rule: 'K3',
     file: 'cluster/jobs/indexes/index-feeder.ts',
     from: 'const indexes = idsOf(rest);',
@@ -535,6 +544,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'what a batch hands back counts as written',
+    worlds: 'refused-batches',
     rule: 'D1',
     file: 'api/dynamodb/operations/batch-write-item.ts',
     from: '} else unprocessed.set(',
@@ -574,6 +584,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a group serves a shard before it has all of it',
+    worlds: 'slow-moves',
     rule: 'C2',
     file: 'state/store/sections/part-maker.ts',
     from: "if (section.isLast && state !== 'fenced') return",
@@ -589,6 +600,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a split keeps the epoch',
+    worlds: 'indexed',
     rule: 'S2',
     file: 'state/store/commands/split-shard.ts',
     from: 'const range = { table, epoch: epoch + 1 };',
@@ -596,7 +608,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a replica that was removed goes on',
-    worlds: 'late-maps',
+    worlds: 'moved-replicas',
     rule: 'F26',
     file: 'cluster/node/hosting/replicas.ts',
     from: 'if (held && own?.replica !== held.id &&',
@@ -658,6 +670,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a replica in quarantine stays where it is',
+    worlds: 'logs',
     rule: 'L2',
     file: 'cluster/jobs/members/member-reconciler.ts',
     from: 'if (replicas.length === 0) return;',
@@ -728,12 +741,14 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a replica that is lost on its way to the controller waits for its leader',
-    worlds: 'members',
     rule: 'C4',
     file: 'raft/quiescence.ts',
     from: '  core.becomeFollower(core.term, 0);\n',
     to: '',
-    nodes: 5,
+    test: {
+      file: 'test/raft/quarantine.test.ts',
+      name: 'forgets a leader that it no longer hears',
+    },
   },
   {
     name: 'a command that is asked for again shares the bytes of its entry',

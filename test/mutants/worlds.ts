@@ -58,6 +58,13 @@ export const WORLDS = {
     memtableBytes: 128 * 1024,
     logSegmentBytes: 32 * 1024,
   },
+  'parted-flushes': {
+    ...PLAIN,
+    faults: ['power-at-commit'],
+    operationsPerSecond: 50,
+    diskLatencyMs: [0.1, 5],
+    memtableBytes: 8 * 1024,
+  },
   'failing-disks': { ...PLAIN, faults: ['fail-disk', 'power'], operationsPerSecond: 20 },
   retries: {
     ...PLAIN,
@@ -65,12 +72,18 @@ export const WORLDS = {
     buggify: ['router: miss the answer'],
     operationsPerSecond: 50,
   },
+  kills: {
+    ...PLAIN,
+    faults: ['kill', 'power'],
+    operationsPerSecond: 50,
+    networkLatencyMs: [5, 20],
+  },
   partitions: {
     ...PLAIN,
     faults: ['isolate-leader', 'cut-at-transfer', 'kill-leaders', 'power-at-commit', 'pause'],
     clients: 20,
-    operationsPerSecond: 200,
-    keys: 1,
+    operationsPerSecond: 100,
+    keys: 3,
     uncommittedBytesMax: 8 * 1024,
   },
   backlogs: {
@@ -122,6 +135,15 @@ export const WORLDS = {
     operationsPerSecond: 100,
     bulkPerSecond: 50,
     keys: 8,
+  },
+  'refused-batches': {
+    ...PLAIN,
+    faults: ['slow-disk'],
+    buggify: ['node: refuse a command'],
+    operationsPerSecond: 30,
+    bulkPerSecond: 20,
+    keys: 8,
+    uncommittedBytesMax: 1024,
   },
   'short-lists': {
     ...PLAIN,
@@ -177,6 +199,30 @@ export const WORLDS = {
     operationsPerSecond: 5,
   },
   growing: { ...PLAIN, faults: ['join-node', 'slow-disk'], operationsPerSecond: 30 },
+  indexed: {
+    ...PLAIN,
+    faults: ['move-shard', 'split-shard', 'kill-leaders'],
+    buggify: [
+      'jobs: an entry of an index comes late',
+      'jobs: a small part',
+      'router: miss the answer',
+    ],
+    partitionItems: 4,
+    indexesPerSecond: 0.2,
+    operationsPerSecond: 20,
+    splitBytes: 2_000,
+    splitPerSecond: 1_000,
+  },
+  'late-entries': {
+    ...PLAIN,
+    ...UNSPLIT,
+    faults: ['move-shard'],
+    buggify: ['jobs: an entry of an index comes late', 'router: miss the answer'],
+    partitionItems: 4,
+    // A wrong entry must not be corrected by a later write of its item.
+    keys: 50,
+    operationsPerSecond: 30,
+  },
   indexes: {
     ...PLAIN,
     faults: ['kill-leaders', 'move-shard'],
@@ -222,20 +268,13 @@ export const WORLDS = {
     operationsPerSecond: 10,
     newMachines: 2,
   },
-  members: {
+  disaster: {
     ...PLAIN,
-    faults: [
-      'move-replica',
-      'cut-at-change',
-      'stop-at-change',
-      'drain-at-change',
-      'join-node',
-      'lose-node',
-    ],
-    clients: 4,
-    operationsPerSecond: 10,
+    faults: ['move-shard', 'split-shard'],
+    endsInDisaster: true,
+    operationsPerSecond: 5,
   },
-  disaster: { ...PLAIN, endsInDisaster: true, operationsPerSecond: 30 },
+  'moved-replicas': { ...PLAIN, faults: ['move-replica'], buggify: [], operationsPerSecond: 5 },
   'late-maps': {
     ...PLAIN,
     faults: ['move-replica', 'cut-at-change', 'drain-at-change', 'power', 'kill-leaders'],

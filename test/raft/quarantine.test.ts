@@ -41,6 +41,21 @@ describe('a voter whose log was damaged (L2)', () => {
     expect([1, 2].filter((id) => cluster.replica(id).raft.role === 'leader')).toHaveLength(1);
   });
 
+  // Its node asks others for the map only while it knows no leader, and the link to the leader's node may be healthy.
+  test('[L2] [C4] it forgets a leader that it no longer hears', () => {
+    const cluster = clusterWith(1);
+    cluster.lead(1);
+    cluster.settle();
+    const { raft } = cluster.replica(3);
+    expect(raft.leader).toBe(1);
+    cluster.cut.add(3);
+    cluster.pass(60);
+    expect([raft.role, raft.leader]).toEqual(['follower', 0]);
+    cluster.cut.clear();
+    cluster.pass(40);
+    expect(raft.leader).toBe(1);
+  });
+
   test('[L2] it neither stands nor votes nor is handed the lead', () => {
     const cluster = clusterWith(1);
     const leader = cluster.lead(1);
