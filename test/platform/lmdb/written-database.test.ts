@@ -8,13 +8,7 @@ import { ENVIRONMENT, RECORDS } from '../../../src/platform/lmdb/options.ts';
 import type { ThreadDatabase } from '../../../src/platform/lmdb/thread-database.ts';
 import { WrittenDatabase } from '../../../src/platform/lmdb/written-database.ts';
 import type { Write } from '../../../src/storage/engine/index.ts';
-import { pack, packedBytes } from '../../../src/storage/engine/packed.ts';
-
-function packed(write: Write): Uint8Array {
-  const bytes = new Uint8Array(packedBytes(write));
-  pack(bytes, new DataView(bytes.buffer), 0, write);
-  return bytes;
-}
+import { packedWrites } from '../../storage/engine/packed-writes.ts';
 
 test('stored commits reuse one buffer, and none repeats the writes of an earlier one', () => {
   const path = mkdtempSync(join(tmpdir(), 'flotilla-written-'));
@@ -28,7 +22,7 @@ test('stored commits reuse one buffer, and none repeats the writes of an earlier
   const items = Array.from({ length: 128 }, (_, i) => utf8(`item ${1000 + i}`));
   const pieces = items.map((key, i) => ({
     key: utf8(`piece ${1000 + i}`),
-    value: packed({ key, value: new Uint8Array(8000) }),
+    value: packedWrites({ key, value: new Uint8Array(8000) }),
   }));
   const keys = pieces.map(({ key }) => key);
   const write = (writes: Write[]) =>

@@ -8,8 +8,8 @@ import {
   type Range,
   type Write,
 } from '../../../src/storage/engine/index.ts';
-import { pack, packedBytes } from '../../../src/storage/engine/packed.ts';
 import { Prng } from '../../support/prng.ts';
+import { packedWrites } from './packed-writes.ts';
 
 /** Opens and closes an engine for the contract, and ends its node. */
 export interface EngineHarness {
@@ -204,13 +204,7 @@ export function engineContract(harness: () => EngineHarness): void {
   it('[E1] a commit of what values hold together does what it says, in its turn', async () => {
     const engine = await start();
     const writes = [put('a', 'new'), del('b'), put('c', ''), put('d', 'x'.repeat(3000))];
-    const packed = new Uint8Array(writes.reduce((sum, write) => sum + packedBytes(write), 0));
-    const view = new DataView(packed.buffer);
-    let at = 0;
-    for (const write of writes) {
-      pack(packed, view, at, write);
-      at += packedBytes(write);
-    }
+    const packed = packedWrites(...writes);
     await engine.commit([put('a', 'old'), put('b', 'old')]).durable;
     // The writes are in two pieces, and the first one ends in the middle of a write.
     const [first, second] = [packed.subarray(0, 9), packed.subarray(9)];
