@@ -1,5 +1,5 @@
 /**
- * `npm run sim:mutants`: switches on known mistakes, one at a time, and counts how many seeds the simulator needs to find each.
+ * `npm run sim:mutants`: switches on known mistakes, one at a time, and looks for a seed with which the simulator finds each.
  * Each is a copy of the source with one place changed, and built. With `--write` their rows in docs/internals/mutants.md are replaced.
  */
 
@@ -39,8 +39,8 @@ const COMMIT = execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding:
 
 export interface Found {
   readonly mutant: Mutant;
-  /** Undefined: no seed found it. */
-  readonly seeds: number | undefined;
+  /** Undefined if no seed found it. */
+  readonly seed: number | undefined;
   readonly what: string;
 }
 
@@ -54,6 +54,7 @@ buildSync({
   packages: 'external',
 });
 
+const page = readFileSync(DOCUMENT, 'utf8').split('\n');
 const chosen = MUTANTS.filter(({ name }) => values.only.some((text) => name.includes(text)));
 const found: Found[] = [];
 /** By nodes and seed: what that world reports as the source is. */
@@ -69,16 +70,16 @@ await Promise.all(
       const elapsed = `${Math.round((performance.now() - start) / 1000)} s`.padStart(6);
       found.push(result);
       const count = `${found.length}/${chosen.length}`;
-      const seeds = result.seeds === undefined ? 'NOT FOUND' : `${result.seeds} seeds`;
+      const seed = result.seed === undefined ? 'NOT FOUND' : `seed ${result.seed}`;
       console.log(
-        `${count.padStart(7)} ${elapsed}  ${seeds.padEnd(10)} ${mutant.name}: ${result.what}`,
+        `${count.padStart(7)} ${elapsed}  ${seed.padEnd(10)} ${mutant.name}: ${result.what}`,
       );
     }
   }),
 );
-const missed = found.filter(({ seeds }) => seeds === undefined);
+const missed = found.filter(({ seed }) => seed === undefined);
 console.log(`${found.length - missed.length} of ${found.length} mutants were found`);
-if (values.write) writeFileSync(DOCUMENT, table(found, readFileSync(DOCUMENT, 'utf8')));
+if (values.write) writeFileSync(DOCUMENT, table(found));
 process.exitCode = missed.length > 0 ? 1 : 0;
 
 async function hunt(mutant: Mutant, number: number): Promise<Found> {
@@ -97,25 +98,36 @@ async function hunt(mutant: Mutant, number: number): Promise<Found> {
   if (test) {
     const what = await failureOf(test, join(directory, 'dist'));
     rmSync(directory, { recursive: true, force: true });
-    if (what === undefined) return { mutant, seeds: undefined, what: 'its test passes' };
+    if (what === undefined) return { mutant, seed: undefined, what: 'its test passes' };
     const isClean = (await failureOf(test, join(ROOT, 'dist'))) === undefined;
     return isClean
-      ? { mutant, seeds: 1, what }
-      : { mutant, seeds: undefined, what: 'its test fails without any mistake' };
+      ? { mutant, seed: 1, what }
+      : { mutant, seed: undefined, what: 'its test fails without any mistake' };
   }
   const kind = kindFor(mutant);
-  const output = await run(join(directory, 'dist'), kind, nodes, values.seeds);
+  const output = await search(mutant, join(directory, 'dist'), kind, nodes);
   rmSync(directory, { recursive: true, force: true });
   const line = foundIn(output);
-  if (line === undefined) return { mutant, seeds: undefined, what: output.slice(-200).trim() };
+  if (line === undefined) return { mutant, seed: undefined, what: output.slice(-200).trim() };
   const [, seed = '', ...what] = line.split(' ');
   const world = `${seed} of ${nodes} nodes (${kind})`;
   const baseline = baselines.get(world) ?? foundWithout(kind, nodes, seed);
   baselines.set(world, baseline);
   const fault = await baseline;
   if (fault !== undefined)
-    return { mutant, seeds: undefined, what: `without any mistake, world ${world} ${fault}` };
-  return { mutant, seeds: Number(seed), what: what.join(' ') };
+    return { mutant, seed: undefined, what: `without any mistake, world ${world} ${fault}` };
+  return { mutant, seed: Number(seed), what: what.join(' ') };
+}
+
+/** Tries the seed that the page has for the mutant, and then all seeds in their order. Resolves with the output of the last hunt. */
+async function search(mutant: Mutant, built: string, kind: string, nodes: number): Promise<string> {
+  const known = Number(rowOf(mutant)?.split(' | ')[4]);
+  const output = known > 1 ? await run(built, kind, nodes, '1', String(known)) : '';
+  return foundIn(output) === undefined ? run(built, kind, nodes, values.seeds) : output;
+}
+
+function rowOf({ name }: Mutant): string | undefined {
+  return page.find((row) => row.includes(` | ${name} | `));
 }
 
 /** The kind of the worlds in which a mutant is tried. */
@@ -182,23 +194,23 @@ function run(
   });
 }
 
-/** In the order of the list, so that a change shows. A mutant that was not tried keeps its row of the page `before`. */
-function table(tried: readonly Found[], before: string): string {
+/** In the order of the list, so that a change shows. A mutant that was not tried keeps its row. */
+function table(tried: readonly Found[]): string {
   const rows = MUTANTS.flatMap((mutant) => {
     const { rule, name, file, nodes = NODES } = mutant;
     const result = tried.find((one) => one.mutant === mutant);
-    if (!result) return before.split('\n').filter((row) => row.includes(` | ${name} | `));
-    const { seeds = 'not found', what } = result;
+    if (!result) return rowOf(mutant) ?? [];
+    const { seed = 'not found', what } = result;
     const where = mutant.test?.file ?? `${kindFor(mutant)}, ${nodes} nodes`;
-    return `| ${rule} | ${name} | src/${file} | ${where} | ${seeds} | ${what} |`;
+    return `| ${rule} | ${name} | src/${file} | ${where} | ${seed} | ${what} |`;
   });
   return `# Mutants
 
 A mutant is a copy of the source with one known mistake in it. The simulator has to find each of them, which shows that
-its checks work. The table says how many seeds that took, in worlds with one simulated minute of faults. Worlds of the kind
+its checks work. The table has the seed that found it, in worlds with one simulated minute of faults. Worlds of the kind
 \`any\` draw all options, and \`test/mutants/worlds.ts\` has the others. A row that names a test is found by that one instead.
 The page was last written at commit ${COMMIT}; any change of the
-code makes other worlds of the seeds.
+code makes other worlds of the seeds. A run tries the seed of the table first, and then counts up from 1.
 
 \`npm run sim:mutants -- --write\` writes this page. \`--only TEXT\` tries just the mutants with this text in their
 names, and the other rows stay. \`--seeds N\` is the most seeds for one mutant, \`--jobs N\` the number of processes.
@@ -207,7 +219,7 @@ Two mistakes that real implementations made ([rules.md](rules.md), G) cannot be 
 change of members does no harm if the leader has not committed anything yet (G1). And there are no leases, so that no
 clock can break one (G10).
 
-| rule | mistake | place | worlds | seeds | what the simulator reported |
+| rule | mistake | place | worlds | seed | what the simulator reported |
 | --- | --- | --- | --- | --- | --- |
 ${rows.join('\n')}
 `;

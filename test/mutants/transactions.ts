@@ -88,6 +88,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a transaction misses an item that came and went',
+    worlds: 'late-reads',
     rule: 'T5',
     file: 'cluster/router/transactions/read-round.ts',
     from: 'before.version > 0 || wasNeverThere',

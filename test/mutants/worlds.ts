@@ -296,6 +296,14 @@ export const WORLDS = {
   },
   large: { hasLargeItems: true, beginsOld: false },
   transactions: { ...PLAIN, ...TRANSACTING, tablesPerSecond: 0.2 },
+  'late-reads': {
+    ...PLAIN,
+    ...TRANSACTING,
+    ...UNSPLIT,
+    faults: [],
+    buggify: ['router: a read of a transaction comes late'],
+    transactionsPerSecond: 50,
+  },
   upgrading: UPGRADING,
   expiry: {
     ...PLAIN,
