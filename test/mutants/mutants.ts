@@ -353,7 +353,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'cluster/node/records/identity.ts',
     from: 'incarnation: randomId(random) }',
     to: "incarnation: name.padEnd(16, '0').replace(/[^0-9a-f]/g, 'a') }",
-    test: { file: 'test/worlds/formation.test.ts', name: 'n1 with an emptied directory' },
+    test: { file: 'test/worlds/formation.test.ts', name: 'with an emptied directory' },
   },
   {
     name: 'a shard that moves lacks what changed meanwhile',

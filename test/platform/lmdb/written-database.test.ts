@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { open } from 'lmdb';
 import { expect, onTestFinished, test } from 'vitest';
-import { concatBytes, utf8 } from '../../../src/base/bytes/index.ts';
+import { utf8 } from '../../../src/base/bytes/index.ts';
 import { ENVIRONMENT, RECORDS } from '../../../src/platform/lmdb/options.ts';
 import type { ThreadDatabase } from '../../../src/platform/lmdb/thread-database.ts';
 import { WrittenDatabase } from '../../../src/platform/lmdb/written-database.ts';
@@ -26,7 +26,7 @@ test('stored commits reuse one buffer, and none repeats the writes of an earlier
   }));
   const keys = pieces.map(({ key }) => key);
   const write = (writes: Write[]) =>
-    database.transaction(() => database.writeChunk(concatBytes(writes.map(packed))));
+    database.transaction(() => database.writeChunk(packedWrites(...writes)));
   write(pieces);
   database.transaction(() => database.writeStored(keys));
 
