@@ -57,7 +57,7 @@ buildSync({
 const page = readFileSync(DOCUMENT, 'utf8').split('\n');
 const chosen = MUTANTS.filter(({ name }) => values.only.some((text) => name.includes(text)));
 const found: Found[] = [];
-/** By nodes and seed: what that world reports as the source is. */
+/** The fault that each world reports without a mutant, or undefined if it is clean. */
 const baselines = new Map<string, Promise<string | undefined>>();
 // The last mutants have the newest features, so that a mistake in one of them shows early in a long run.
 const waiting = [...chosen.entries()].reverse();

@@ -747,7 +747,7 @@ export const MUTANTS: readonly Mutant[] = [
     to: '',
     test: {
       file: 'test/raft/quarantine.test.ts',
-      name: 'forgets a leader that it no longer hears',
+      name: 'clears its leader after an election timeout',
     },
   },
   {

@@ -223,13 +223,6 @@ export const WORLDS = {
     keys: 50,
     operationsPerSecond: 30,
   },
-  indexes: {
-    ...PLAIN,
-    faults: ['kill-leaders', 'move-shard'],
-    buggify: ['jobs: an entry of an index comes late', 'jobs: a small step', 'jobs: a late part'],
-    indexesPerSecond: 1,
-    operationsPerSecond: 10,
-  },
   steady: {
     ...PLAIN,
     ...STEADY_LOAD,

@@ -42,7 +42,7 @@ describe('a voter whose log was damaged (L2)', () => {
   });
 
   // Its node asks others for the map only while it knows no leader, and the link to the leader's node may be healthy.
-  test('[L2] [C4] it forgets a leader that it no longer hears', () => {
+  test('[L2] [C4] it clears its leader after an election timeout', () => {
     const cluster = clusterWith(1);
     cluster.lead(1);
     cluster.settle();
