@@ -49,9 +49,13 @@ export class Wire {
     socket.setNoDelay();
     let reason = 'connection closed';
     socket.on('data', (chunk) =>
-      this.#reader.read(chunk, (status, body) => {
+      this.#reader.read(chunk, (status, body, isLast) => {
         const waiting = this.#waiting;
         this.#waiting = undefined;
+        if (isLast) {
+          this.#socket = undefined;
+          socket.destroy();
+        }
         waiting?.resolve({ status, body: body.toString('utf8') });
       }),
     );
@@ -59,6 +63,7 @@ export class Wire {
       reason = error.code ?? error.message;
     });
     socket.once('close', () => {
+      if (this.#socket !== socket) return;
       this.#socket = undefined;
       this.#reader.reset();
       const waiting = this.#waiting;

@@ -1,5 +1,5 @@
 import { createConnection, type Socket } from 'node:net';
-import { ReplyReader } from './reply-reader.ts';
+import { type OnReply, ReplyReader } from './reply-reader.ts';
 import type { RequestMaker } from './request-maker.ts';
 
 export type Kind = 'put' | 'get' | 'batch' | 'batchGet';
@@ -53,12 +53,17 @@ export class Connection {
   readonly #keys: Float64Array;
   readonly #dueAt: Float64Array;
   readonly #reader = new ReplyReader();
-  readonly #onReply = (status: number, body: Buffer) => this.#answered(status, body);
+  readonly #onReply: OnReply = (status, body, isLast) => {
+    if (isLast) this.#retire();
+    this.#answered(status, body);
+  };
   #oldest = 0;
   #unanswered = 0;
   #socket: Socket | undefined;
   #isConnected = false;
   #isClosed = false;
+  /** The node has announced the end of the socket, so that its end is no failure. */
+  #isRetired = false;
 
   constructor(
     index: number,
@@ -140,7 +145,13 @@ export class Connection {
     this.#owner.answered(this, this.#kinds[slot] as Kind, key, dueAt, status, body);
   }
 
+  #retire(): void {
+    this.#isRetired = true;
+    this.#isConnected = false;
+  }
+
   #connect(): void {
+    this.#isRetired = false;
     const read = (length: number) => {
       this.#reader.read(readBuffer.subarray(0, length), this.#onReply);
       return true;
@@ -163,7 +174,7 @@ export class Connection {
     this.#isConnected = false;
     if (this.#isClosed) return;
     this.#reader.reset();
-    this.#owner.disconnected(reason);
+    if (!this.#isRetired) this.#owner.disconnected(reason);
     while (this.#unanswered > 0) {
       const slot = this.#oldest;
       this.#oldest = (slot + 1) % this.#depth;

@@ -1,12 +1,13 @@
 const HEAD_END = Buffer.from('\r\n\r\n', 'latin1');
 const LENGTH = Buffer.from('\r\ncontent-length: ', 'latin1');
 const LENGTH_CAPITAL = Buffer.from('\r\nContent-Length: ', 'latin1');
+const CLOSE = Buffer.from('\r\nConnection: close\r\n', 'latin1');
 /** The position of the status in `HTTP/1.1 200`. */
 const STATUS_AT = 9;
 const ZERO = 0x30;
 
-/** Receives a whole answer. Its bytes are valid only during the call. */
-export type OnReply = (status: number, body: Buffer) => void;
+/** Receives a whole response. Its bytes are valid only during the call. With `isLast`, the node closes the connection after it. */
+export type OnReply = (status: number, body: Buffer, isLast: boolean) => void;
 
 /**
  * Divides the stream of a connection into answers, which must have a Content-Length. Bytes are copied only if a response arrives in pieces.
@@ -24,7 +25,8 @@ export class ReplyReader {
       const bodyStart = headEnd + HEAD_END.length;
       const end = bodyStart + contentLength(bytes, at, headEnd);
       if (end > bytes.length) break;
-      onReply(number(bytes, at + STATUS_AT), bytes.subarray(bodyStart, end));
+      const isLast = bytes.subarray(at, bodyStart).includes(CLOSE);
+      onReply(number(bytes, at + STATUS_AT), bytes.subarray(bodyStart, end), isLast);
       at = end;
     }
     if (at < bytes.length) this.#partial = Buffer.from(bytes.subarray(at));
