@@ -22,7 +22,7 @@ const TIMES = [100, 10, 1];
 const FLAT = 1.5;
 /** A prime, by which requests step through the items. */
 const STRIDE = 7_919;
-/** Every group flushes within FLUSH_MS after so many deletions. As many items all over the table have changed by then. */
+/** Every group flushes within FLUSH_MS after this many deletions. As many items all over the table have changed by then. */
 const FLUSH_KEYS = 600;
 const FLUSH_MS = 7_500;
 /** The longest period of regular work is that of the balance between groups. */

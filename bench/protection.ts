@@ -14,7 +14,7 @@ import { WRK } from './systems/rivals.ts';
 const CONNECTIONS = 66;
 const KEYS = 5_000;
 const VALUE_BYTES = 256;
-/** So many writes are signed for each node and second of a load. A write that is sent twice would be taken for a retry. */
+/** The number of writes that are signed for each node and second of a load. A write that is sent twice would be taken for a retry. */
 const WRITES_PER_SECOND = 8_000;
 const TableName = 'bench';
 

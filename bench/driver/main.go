@@ -36,7 +36,7 @@ var (
 const (
 	fillBatch = 25
 	// A system that has not answered so long after the end of a load ends the run.
-	patience = time.Minute
+	responseTimeout = time.Minute
 )
 
 // A store is the way of one client to the system. Each method checks the response.
@@ -195,7 +195,7 @@ func main() {
 		return
 	}
 	work := newWorkload(*workName)
-	time.AfterFunc(*duration+patience, func() { must(fmt.Errorf("the system does not answer")) })
+	time.AfterFunc(*duration+responseTimeout, func() { must(fmt.Errorf("the system does not answer")) })
 	// This opens all connections before the clock starts.
 	together(all, func(c *client) { must(c.store.read(keyOf(0), true)) })
 	start := time.Now()

@@ -52,7 +52,7 @@ func initiate() {
 		return first.Database("admin").RunCommand(background, bson.M{name: value})
 	}
 	must(command("replSetInitiate", bson.M{"_id": replicaSet, "members": members}).Err())
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
+	for end := time.Now().Add(responseTimeout); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
 		var status struct {
 			Members []struct {
 				State string `bson:"stateStr"`

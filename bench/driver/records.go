@@ -13,7 +13,7 @@ const (
 	idLength       = 36
 	hexDigits      = "0123456789abcdef"
 	letters        = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
-	// The values of YCSB are cut from so many random letters, which is more than the window of any compression.
+	// The values of YCSB are cut from this many random letters, which is more than the window of any compression.
 	noiseBytes = 4 << 20
 )
 

@@ -30,7 +30,7 @@ var mixes = map[string]mix{
 
 const (
 	scanMax = 100
-	// YCSB draws a rank among ten billion and hashes it to a record. It has the zeta of so many ranks as a constant.
+	// YCSB draws a rank among ten billion and hashes it to a record. It has the zeta of that many ranks as a constant.
 	scrambledRanks = 1e10
 	scrambledZeta  = 26.46902820178302
 	theta          = 0.99

@@ -3,7 +3,7 @@ import type { Cluster } from '../systems/cluster.ts';
 
 /** The table on which operations are measured. */
 export const TABLE = 'bench';
-/** It has at least so many items, in partitions of ten. */
+/** It has at least this many items, in partitions of ten. */
 export const ITEMS = 2_000;
 
 const VALUE_BYTES = 100;

@@ -63,7 +63,7 @@ export const DIMENSIONS: readonly Dimension[] = [
     name: 'age',
     size: 1_000,
     isInMemory: true,
-    // So many writes have replaced items, and for every hundred of them a table has come and gone.
+    // This many writes have replaced items, and for every hundred of them a table has come and gone.
     async grow(cluster, size) {
       await write(cluster, size, (i) => put(keyOf(i % ITEMS)));
       await each(size / 100, 48, (i) => createTable(cluster, `past-${i}`));

@@ -19,7 +19,7 @@ export function processorGroup(name: string, share: number): string {
   return limitedGroup('cpu', name, ['cpu.cfs_quota_us', micros], ['cpu.max', micros]);
 }
 
-/** Makes a control group whose processes may read a whole disk, given as `major:minor`, only so many times a second. */
+/** Makes a control group whose processes may read a whole disk, given as `major:minor`, at a limited rate. */
 export function readsGroup(name: string, device: string, perSecond: number): string {
   return limitedGroup(
     'blkio',

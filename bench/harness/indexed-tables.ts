@@ -4,7 +4,7 @@ import { quiet } from './proc.ts';
 import type { Settings } from './settings.ts';
 import { NO_INDEX } from './verdict.ts';
 
-/** So many different values make nearly every write change its entries in the indexes. */
+/** With this many different values, nearly every write changes its entries in the indexes. */
 const SPREAD = 1_000_000_000;
 
 export interface IndexedTable {

@@ -42,7 +42,7 @@ export class Driver {
     await this.#run(route, FILL_CLIENTS, ['-fill']);
   }
 
-  /** With a `rate`, the loop is open, and so many operations a second are offered. */
+  /** With a `rate`, the loop is open, and offers that many operations a second. */
   async load(
     route: Route,
     action: Action,

@@ -1,7 +1,7 @@
 -- One load for wrk. ACTION is put, get (consistent), get-any (eventually consistent) or mix (half puts, half consistent
 -- gets). Each thread talks to one node. The options are environment variables. HEAD has an SDK's headers, with the gaps that
 -- sdk-request.ts describes. The value of a put begins with its invocation id, so that each put changes its item. With VALUES, it also
--- has the attributes a, b and c, which have so many different values.
+-- has the attributes a, b and c, which have that many different values.
 --
 -- ACTION transact puts ITEMS items in a transaction. The file SHARDS has a line of keys for each shard, two shards for each
 -- group. SPREAD says where the items are: in one shard, in one group, across groups, or (hot) anywhere with one in common.

@@ -8,7 +8,7 @@ import { printPhase, printPhaseHeader, progress, type Stage, secondsOf } from '.
 const TABLE = 'expiring';
 const BATCH = 25;
 const WRITERS = 16;
-/** So many items are written first, to estimate how long all of them take. */
+/** The number of items that are written first, to estimate how long all of them take. */
 const PROBE_ITEMS = 20_000;
 const OTHER_ITEMS = 10_000;
 const OTHER_PER_SECOND = 1_000;

@@ -45,7 +45,7 @@ npm run soak -- SCENARIO [options]
   reconnect   2000 clients come back at once after all nodes were restarted
   shard-move  the largest shard, a third of --items 768000 or less, moves to another group under load; --size 4096 makes
               that as much as a shard holds before it splits: 1 GiB
-  upgrade     three nodes of the released build --release ${RELEASED[LAST_RELEASED]} are replaced one by one by the present one under a load on
+  upgrade     three nodes of --release ${RELEASED[LAST_RELEASED]} are replaced one by one by the present one under a load on
               --items 100000, put back, and replaced for good; then authentication and TLS are switched on
   upgrade-replica  three nodes of --release ac16dfd5 are upgraded under a load on --items 100000; a table then gets a replica
   regions     two clusters of --nodes 3 in network namespaces, 50 ms apart each way, write the same --items 10000: the lag for

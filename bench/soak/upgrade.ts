@@ -10,7 +10,7 @@ import { progress, type Stage } from './stage.ts';
 /** The longest time without a success while nodes are stopped and replaced one by one. */
 export const PAUSE_MS_MAX = 1_000;
 /**
- * In the released build, consistent reads wait for a lost leader for about 1.1 seconds. Clients notice this while some of the nodes run
+ * In releases up to level 5, consistent reads wait for a lost leader for about 1.1 seconds. Clients notice this while some of the nodes run
  * that build.
  */
 export const MIXED = { ofAllMax: PAUSE_MS_MAX, ofOneClientMax: 2_000 };
@@ -19,7 +19,7 @@ const LAG_MAX = 50;
 const POLL_MS = 100;
 
 /**
- * Upgrades a cluster of the released build as docs/upgrading.md describes it, while clients send requests as applications do. The nodes
+ * Upgrades a cluster of an earlier release as docs/upgrading.md describes it, while clients send requests as applications do. The nodes
  * change to the present build one by one, then back, and then for good. At the end, authentication and TLS are switched on node by node.
  */
 export async function upgrade(stage: Stage): Promise<void> {

@@ -15,9 +15,9 @@ export interface System {
   readonly isFrozenBetween: boolean;
   /** Writes every key once. */
   fill(): Promise<void>;
-  /** Tries several settings for so many seconds each, and keeps the best one for the loads that follow. Returns a text that names it. */
+  /** Tries several settings for the given time each, and keeps the best one for the loads that follow. Returns a text that names it. */
   tune?(load: Load, seconds: number): Promise<string>;
-  /** With a `rate`, so many requests a second are offered in an open loop. */
+  /** With a `rate`, that many requests a second are offered in an open loop. */
   load(action: Action, connections: number, seconds: number, rate?: number): Promise<Figures>;
   /** Kills its processes. */
   stop(): Promise<void>;

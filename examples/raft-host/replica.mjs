@@ -6,12 +6,12 @@
 import { Raft } from 'flotilla/raft';
 import { Log } from './log.mjs';
 
-/** The replica makes a snapshot of the map after so many entries. */
+/** The number of entries between two snapshots of the map. */
 const SNAPSHOT_EVERY = 100;
-/** So many entries before the snapshot stay in the log. A follower that lacks more of them gets the whole map. */
+/** The number of entries before the snapshot that stay in the log. A follower that lacks more of them gets the whole map. */
 const ENTRIES_KEPT = 20;
-/** A caller waits for so many ticks at most. */
-const PATIENCE_TICKS = 50;
+/** The longest time that a caller waits, in ticks. */
+const TIMEOUT_TICKS = 50;
 /** The entry may be committed already, or later, or never. */
 const UNKNOWN = 'unknown whether it was done';
 
@@ -90,7 +90,7 @@ export class Replica {
         const { index, term } = outcome;
         // The log had another entry here, which an earlier caller waits for. Another leader has removed it from this log.
         this.#proposals.get(index)?.reject(new Error(UNKNOWN));
-        this.#proposals.set(index, { term, resolve, reject, until: this.#ticks + PATIENCE_TICKS });
+        this.#proposals.set(index, { term, resolve, reject, until: this.#ticks + TIMEOUT_TICKS });
       });
       if (this.#isStopped) reject(new Error('not done: stopped'));
     });
@@ -100,7 +100,7 @@ export class Replica {
   get(key) {
     return new Promise((resolve, reject) => {
       const context = this.#nextContext++;
-      const until = this.#ticks + PATIENCE_TICKS;
+      const until = this.#ticks + TIMEOUT_TICKS;
       this.#reads.set(context, { key, index: Infinity, resolve, reject, until });
       this.#do(() => {
         if (!this.raft.readIndex(context)) this.#endRead(context, 'no leader is known');

@@ -4,7 +4,7 @@ import { connect, createServer } from 'node:net';
 import { createInterface } from 'node:readline';
 import { parseLine, toLine } from './lines.mjs';
 
-/** Packets are dropped when so many bytes wait for a peer that does not read. */
+/** Packets are dropped when this many bytes wait for a peer that does not read. */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024;
 
 /** `ports` maps the id of a replica to its port on this machine. A replica that starts takes any free port, and enters it there. */

@@ -314,7 +314,7 @@ asking(program.command('status'))
   .option('--watch', 'repeat every second until Ctrl-C')
   .option(
     '--limit <number>',
-    'list at most so many tables; by default 20, with --json all',
+    'list at most this many tables; by default 20, with --json all',
     wholeNumber(0, ID_MAX),
   )
   .option('--after <name>', 'list the tables whose names come after this one')

@@ -36,7 +36,7 @@ export function addStreamsCommands(program: Command): void {
     )
     .option(
       '--max-retries <n>',
-      'give up failing records after so many retries (default: never)',
+      'give up failing records after this many retries (default: never)',
       wholeNumber(0, 10_000),
     )
     .option(

@@ -3,22 +3,22 @@ import type { Mutant } from './mutant.ts';
 /** These are looked for in worlds that have backups. The first six each leave out one rule of stamps and cuts. */
 export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
-    name: 'backups: a router forgets the stamps that it has seen',
+    name: 'backups: a router forgets the timestamps that it has seen',
     worlds: 'skewed-backups',
     rule: 'P5',
-    file: 'cluster/router/seen-stamps.ts',
-    from: 'this.#newest = Math.max(this.#newest, stamp);',
-    to: 'void stamp;',
+    file: 'cluster/router/seen-timestamps.ts',
+    from: 'this.#newest = Math.max(this.#newest, timestamp);',
+    to: 'void timestamp;',
   },
   {
-    name: 'backups: each item of a transaction gets a stamp of its own',
+    name: 'backups: each item of a transaction gets a timestamp of its own',
     rule: 'P3',
     file: 'state/store/item-change.ts',
-    from: 'mark?.stamp ? clock.stampOfCommit(mark.stamp) : clock.nextStamp();',
-    to: 'mark?.stamp ? clock.nextStamp() : clock.nextStamp();',
+    from: 'mark?.stamp ? clock.commitTimestamp(mark.stamp) : clock.nextTimestamp();',
+    to: 'mark?.stamp ? clock.nextTimestamp() : clock.nextTimestamp();',
   },
   {
-    name: "backups: a commit does not raise its group's stamp",
+    name: "backups: a commit does not raise its group's timestamp",
     rule: 'P5',
     file: 'state/store/journal/group-clock.ts',
     from: '    this.raise(agreed);\n',

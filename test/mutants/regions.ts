@@ -8,14 +8,14 @@ const WORLDS = 'test/worlds/global-tables.test.ts';
 export const REGION_MUTANTS: readonly Mutant[] = [
   {
     name: 'regions: the local item wins a tie',
-    test: { file: STORE, name: 'the higher stamp wins' },
+    test: { file: STORE, name: 'the higher timestamp wins' },
     rule: 'U1',
     file: 'state/store/regions/versions.ts',
     from: 'return compareBytes(itemJson(a.item), itemJson(b.item));',
     to: 'return 0 * compareBytes(itemJson(a.item), itemJson(b.item));',
   },
   {
-    name: 'regions: a write is not stamped above what it replaces',
+    name: 'regions: a write gets no timestamp above what it replaces',
     test: { file: STORE, name: 'above what it replaces' },
     rule: 'U2',
     file: 'state/store/regions/timestamping.ts',
@@ -23,7 +23,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     to: 'closed + 1)',
   },
   {
-    name: 'regions: a write that changes nothing is not stamped',
+    name: 'regions: a write that changes nothing gets no timestamp',
     test: { file: STORE, name: 'even if it changes nothing' },
     rule: 'U2',
     file: 'state/store/item-change.ts',
@@ -32,14 +32,14 @@ export const REGION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'regions: a newer deletion does not raise a tombstone',
-    test: { file: STORE, name: 'the higher stamp wins' },
+    test: { file: STORE, name: 'the higher timestamp wins' },
     rule: 'U5',
     file: 'state/store/regions/timestamping.ts',
     from: 'if (next || tombstone) setTombstone',
     to: 'if (Boolean(next) !== Boolean(tombstone)) setTombstone',
   },
   {
-    name: 'regions: an expiry takes a new stamp',
+    name: 'regions: an expiry takes a new timestamp',
     test: { file: WORLDS, name: 'a refresh beats an expiry' },
     rule: 'U2',
     file: 'state/store/regions/timestamping.ts',
@@ -79,7 +79,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     to: 'confirmed',
   },
   {
-    name: 'regions: the floor is the own complete',
+    name: 'regions: the GC threshold ignores the other regions',
     test: { file: WORLDS, name: 'what a lost region had sent' },
     rule: 'U5',
     file: 'state/controller/regions/replicas.ts',
@@ -87,8 +87,8 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     to: 'complete',
   },
   {
-    name: 'regions: a change below the floor is taken',
-    test: { file: STORE, name: 'tombstones go up to the floor' },
+    name: 'regions: a change below the GC threshold is accepted',
+    test: { file: STORE, name: 'tombstones go up to the GC threshold' },
     rule: 'U5',
     file: 'state/store/commands/apply-changes.ts',
     from: 'received.timestamp > gcThreshold',
@@ -127,7 +127,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     to: 'isLate && !isLate',
   },
   {
-    name: 'regions: a write is not stamped above the closed timestamp',
+    name: 'regions: a write gets no timestamp above the closed timestamp',
     test: { file: STORE, name: 'above the closed timestamp' },
     rule: 'U3',
     file: 'state/store/regions/timestamping.ts',

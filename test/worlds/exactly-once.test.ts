@@ -288,8 +288,8 @@ describe('a request that its client sends again', () => {
         for (let result: number | string = ''; typeof result === 'string'; ) {
           const { router } = random.pick(world.machines);
           if (router) {
-            const patience = sleep(random.between(50, 3_000)).then(() => 'gave up');
-            result = await Promise.race([add(router, table, `of ${client}`, token), patience]);
+            const timeout = sleep(random.between(50, 3_000)).then(() => 'gave up');
+            result = await Promise.race([add(router, table, `of ${client}`, token), timeout]);
           }
           if (typeof result === 'number') results.push(result);
           await sleep(random.between(5, 60));

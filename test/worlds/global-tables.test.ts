@@ -351,17 +351,17 @@ describe('members', () => {
     for (const name of ['east', 'west']) expect(await diagnosis(regions, name)).toEqual([]);
   });
 
-  test('a replica that is gone without a farewell is missed until it is added again, or the farewell arrives', async () => {
+  test('a replica that is gone without a removal notice is missed until it is added again, or the notice arrives', async () => {
     const regions = await pair();
     const vanish = async () => {
-      const farewells: Uint8Array[] = [];
+      const notices: Uint8Array[] = [];
       regions.worlds.loses = (message) => {
         const { body } = decodeMessage(message);
         const { uuid } = regions.table('east')?.replication?.peers[0] ?? {};
         const isRemovalNotice =
           body.kind === 'report' &&
           body.members.some((one) => one.uuid === uuid && one.state !== 'active');
-        return isRemovalNotice && farewells.push(message) > 0;
+        return isRemovalNotice && notices.push(message) > 0;
       };
       await regions.ok('west', 'DeleteTable');
       await regions.pass(5_000);
@@ -369,7 +369,7 @@ describe('members', () => {
       expect(await diagnosis(regions, 'east')).toEqual([
         'orders is no longer replicated with west',
       ]);
-      return farewells;
+      return notices;
     };
     await vanish();
     const { node, receiver } = regions.worlds.world('east').machine('n1');
@@ -379,9 +379,9 @@ describe('members', () => {
     await regions.add('west');
     await regions.agree('east', 'west');
     expect(await diagnosis(regions, 'east')).toEqual(['west lags by 0 ms']);
-    for (const farewell of await vanish())
+    for (const notice of await vanish())
       await regions.worlds.time.settle(
-        Promise.resolve(receiver?.receive(farewell, () => true)),
+        Promise.resolve(receiver?.receive(notice, () => true)),
         10_000,
       );
     expect(await diagnosis(regions, 'east')).toEqual([]);

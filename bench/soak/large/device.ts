@@ -52,7 +52,7 @@ function dd(...operands: readonly string[]): void {
   execFileSync('dd', [...operands, 'status=none']);
 }
 
-/** Measures how many random pages of a file the device reads in a second, with so many reads in flight. */
+/** Measures how many random pages of a file the device reads in a second, with a given number of reads in flight. */
 export async function randomReadRate(path: string, depth: number, ms: number): Promise<number> {
   const built = new URL('../../../dist/platform/lmdb/direct-file.js', import.meta.url);
   const source = `import(${JSON.stringify(built)}).then(({ DirectFile }) => {

@@ -11,7 +11,7 @@ const WARM_UP_SECONDS = 3;
 const WARM_UP_KEYS = 100;
 /** Cold reads end when they may have brought this part of the files into memory. */
 const CACHED_SHARE = 1 / 4;
-/** Warm reads choose among all items if these have at most so many bytes. Otherwise they choose among a few, which fit into memory. */
+/** Warm reads choose among all items if these have at most this many bytes. Otherwise they choose among a few, which fit into memory. */
 const WARM_BYTES_MAX = 500e6;
 const WARM_KEYS = 20_000;
 

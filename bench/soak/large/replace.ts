@@ -7,7 +7,7 @@ import { summaryOf } from '../load/summary.ts';
 import { progress } from '../stage.ts';
 import { engineFile, print, type Row } from './scene.ts';
 
-/** The clients overwrite so many bytes a second: 335 items of 3 KB. */
+/** The bytes that the clients overwrite in a second: 335 items of 3 KB. */
 const WRITTEN_PER_SECOND = 335 * 3_000;
 /** The engines' files grow in the first seconds of any load, until freed pages are used again. */
 const CALM_SECONDS = 10;

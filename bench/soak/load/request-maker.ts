@@ -7,7 +7,7 @@ const DIGITS = 12;
 const PLACE = '#'.repeat(DIGITS);
 const ZERO = 0x30;
 
-/** Random values are taken from so many bytes, which is more than the window of any compression. */
+/** Random values are taken from a pool of this size, which is more than the window of any compression. */
 const NOISE_BYTES = 32 * 1024 * 1024;
 
 export const BATCH_ITEMS = 25;

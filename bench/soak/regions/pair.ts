@@ -8,7 +8,7 @@ export const TABLE = 'soak';
 const PROBE_MS = 50;
 const POLL_MS = 20;
 const LAG_MS_MAX = 120_000;
-/** So many probes reach all shards, since each has another key. */
+/** Enough probes to reach all shards, since each has another key. */
 const DRAIN_PROBES = 32;
 const CONTESTED_KEYS = 200;
 const IN_FLIGHT = 8;

@@ -74,7 +74,7 @@ export function addTransferCommands(program: Command): void {
       .option('--state <file>', 'file of the progress (default: flotilla-import-TABLE.json)')
       .option(
         '--max-expansion <n>',
-        'refuse files that decompress to more than so many times their size (default: 500)',
+        'refuse files that decompress to more than this multiple of their size (default: 500)',
         wholeNumber(1, 1e9),
       ),
   ).action(lazily(async () => (await import('./import.ts')).importFiles));

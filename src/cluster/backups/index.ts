@@ -99,7 +99,7 @@ export {
 export {
   isRestorableTo,
   latestOffered,
-  latestStamp,
+  latestTimestamp,
   nextSecond,
   SECOND,
   snapshotInArchive,

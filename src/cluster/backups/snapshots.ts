@@ -78,7 +78,7 @@ export async function snapshotInArchive(
 /**
  * The newest timestamp to which all these tables can be restored, as far as they can be at all. Deleted ones count only if there is no other.
  */
-export function latestStamp(tables: readonly ArchivedTable[]): number | undefined {
+export function latestTimestamp(tables: readonly ArchivedTable[]): number | undefined {
   const endOf = (table: ArchivedTable) => reachOf(table).at(-1)?.[1] ?? [];
   const live = tables.filter(({ deletedAt }) => deletedAt === undefined).flatMap(endOf);
   const ends = (live.length > 0 ? live : tables.flatMap(endOf)).sort((a, b) => a - b);
@@ -94,7 +94,7 @@ export function latestOffered(
   tables: readonly ArchivedTable[],
   unit: number,
 ): number | undefined {
-  const end = latestStamp(tables);
+  const end = latestTimestamp(tables);
   if (end === undefined || end > fromMs(time) + SECOND) return end;
   const wanted = tablesAt(tables, end);
   return (

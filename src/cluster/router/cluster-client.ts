@@ -32,7 +32,7 @@ import {
 } from './retried-request.ts';
 import { REQUEST_TIMEOUT_MS, RetryState } from './retry-state.ts';
 import { RoutingTable } from './routing-table.ts';
-import { SeenStamps } from './seen-stamps.ts';
+import { SeenTimestamps } from './seen-timestamps.ts';
 import type { OnBackoff, Origin } from './types.ts';
 
 /** The memory of a request besides its item, which it has as a body and as an operation. */
@@ -64,7 +64,7 @@ export class ClusterClient {
   readonly cluster: Cluster;
   readonly refusals: Refusals;
   readonly tests: () => TestSettings;
-  readonly stamps = new SeenStamps(() => this.timeOfDay());
+  readonly timestamps = new SeenTimestamps(() => this.timeOfDay());
   /** Requests for a group that does not respond must not take the memory that those for other groups need (Q1). */
   #backoffBytesFree: number;
   #routing: RoutingTable | undefined;

@@ -156,7 +156,7 @@ export abstract class SessionWrite<Outcome>
     // Only the leader answers with a result.
     const leader = attempts.asked as NodeName;
     this.#memory.ownWrites.acknowledged(this.#group, hash, leader, sessionTime);
-    if (stamp) this.#memory.client.stamps.note(this.#table.id, stamp);
+    if (stamp) this.#memory.client.timestamps.note(this.#table.id, stamp);
   }
 
   #encode(pending: PendingWrite, shard: ShardRecord): Uint8Array {
@@ -172,7 +172,7 @@ export abstract class SessionWrite<Outcome>
       isFirst: retry?.isFirst && this.#knowsFirstAttempts ? (true as const) : undefined,
       isRetry: retry?.isRetry,
     };
-    return encodeCommand(this.command(head, this.#memory.client.stamps.before(this.#table)));
+    return encodeCommand(this.command(head, this.#memory.client.timestamps.before(this.#table)));
   }
 
   /** Whether every node that may receive the command can read that it is a first attempt. */

@@ -18,7 +18,7 @@ import {
   folderOf,
   isRestorableTo,
   itemsFrom,
-  latestStamp,
+  latestTimestamp,
   readRun,
 } from '../../cluster/backups/index.ts';
 import { lookupOf, type RestoreSource, type Table } from '../../state/controller/index.ts';
@@ -39,7 +39,7 @@ interface Taken {
 }
 
 const RESTORES_MAX = 2;
-const STAMPS_CHECKED = 40;
+const TIMESTAMPS_CHECKED = 40;
 const REST_MS_MAX = 200_000;
 
 /**
@@ -222,16 +222,16 @@ export class BackupClient {
 
   async #checkArchive(access: StoreAccess, head: NamedHead, random: SimRandom): Promise<void> {
     const tables = head.tables.filter(({ name }) => LEDGER_TABLES.some((one) => one === name));
-    const latest = latestStamp(tables);
+    const latest = latestTimestamp(tables);
     if (tables.length < LEDGER_TABLES.length || latest === undefined) return;
     const folder = new Folder(access, archiveFolder(head.archive));
     // Most timestamps are those of changes, since nothing happens in between.
-    const stamps: number[] = [];
+    const timestamps: number[] = [];
     try {
       for (const { index } of tables) {
         for (const { files } of (await folder.getDocument<ArchiveIndex>(index)).runs) {
           for await (const records of readRun(folder, [files], ALL_HASHES))
-            for (const { stamp } of records) stamps.push(stamp);
+            for (const { stamp } of records) timestamps.push(stamp);
         }
       }
     } catch (error) {
@@ -239,7 +239,9 @@ export class BackupClient {
     }
     const edges = tables.flatMap(({ windows }) => windows.flat());
     const drawn =
-      stamps.length > 0 ? Array.from({ length: STAMPS_CHECKED }, () => random.pick(stamps)) : [];
+      timestamps.length > 0
+        ? Array.from({ length: TIMESTAMPS_CHECKED }, () => random.pick(timestamps))
+        : [];
     for (const stamp of new Set([latest, ...edges, ...drawn])) {
       if (!tables.every((table) => isRestorableTo(table, stamp))) continue;
       const items = await this.#read(

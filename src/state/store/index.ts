@@ -1,7 +1,7 @@
 /**
  * The replicated database of one data group: the state machine that the entries of its log drive, and its request protocol.
  *
- * In: encoded commands (`encodeCommand`), one for each log entry, which the leader stamps with the group's session time; reads and pages,
+ * In: encoded commands (`encodeCommand`), one for each log entry, in which the leader sets the group's session time; reads and pages,
  * which the host orders by a read index first if they must be linearizable.
  * Out: for each command the writes to the group's state and an encoded result, and nothing else. `apply` is synchronous and touches only
  * the `Reader` that it is given.
@@ -28,7 +28,7 @@ export {
   encodeCommand,
   isApplicable,
   isBulk,
-  stampCommand,
+  setSessionTime,
   usesReserve,
   withWallTime,
 } from './commands/envelope.ts';

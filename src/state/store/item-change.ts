@@ -133,7 +133,7 @@ export class ItemChange {
     const storageKey = this.#storageKey;
     const shard = this.#shard;
     group.onTable?.(shard.table);
-    const stamp = shard.settings.replication ? this.#stamp(author, mark, group, writes) : 0;
+    const stamp = shard.settings.replication ? this.#timestamp(author, mark, group, writes) : 0;
     if (effect.kind === 'delete' && !this.#value) return undefined;
     if (shard.cuts.length > 0)
       saveImages(shard, { key: storageKey, value: this.#value, mark }, group, this.#state, writes);
@@ -159,7 +159,7 @@ export class ItemChange {
     return archive === undefined ? undefined : this.#archive(archive, mark, group, writes);
   }
 
-  #stamp(author: Author, mark: Mark | undefined, group: GroupState, writes: Write[]): number {
+  #timestamp(author: Author, mark: Mark | undefined, group: GroupState, writes: Write[]): number {
     const { replication } = this.#shard.settings;
     const item = this.effect?.kind === 'put' ? this.effect.item : undefined;
     const change = {
@@ -239,7 +239,7 @@ export class ItemChange {
     writes: Write[],
   ): number {
     const { clock } = journal;
-    const stamp = mark?.stamp ? clock.stampOfCommit(mark.stamp) : clock.nextStamp();
+    const stamp = mark?.stamp ? clock.commitTimestamp(mark.stamp) : clock.nextTimestamp();
     const item = this.effect?.kind === 'put' ? this.effect.item : undefined;
     const change = {
       key: this.#storageKey,

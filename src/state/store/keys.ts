@@ -25,7 +25,7 @@ import type { ItemId } from './transactions/attempt.ts';
  *     0d, 0e                           like 05 and 06, for the tokens of transactions
  *     0f                               the group's own records (group/): never touched here
  *     18 · setting, u64 · second, u64 · storage key  an entry of the expiry index: expiry/entries.ts
- *     14                               the times and the stamp of the journal: journal/journal.ts
+ *     14                               the times and the timestamp of the journal: journal/journal.ts
  *     14 · stream, u32 · shard id, u32 · epoch, u32  a segment of the journal, with its newest records: journal/segment.ts
  *     15 · stream, u32 · shard id, u32 · epoch, u32 · position, u64  a block of records up to this position: journal/record.ts
  *     20 · id, u32                     a layout that items share: layout-dictionary.ts

@@ -29,14 +29,14 @@ import type { NameDictionary } from './compact/name-dictionary.ts';
  *     named    03 · length of the JSON · length of the next two · table · layout, abbreviated by that table's names · values
  *
  * The version is the shard's sequence number of the write (S5). In an entry of a global index, it is that of the item. If the top
- * bit of the size is set, the header ends with the stamp of a global table, as a u64 (regions/versions.ts).
+ * bit of the size is set, the header ends with the timestamp of a global table, as a u64 (regions/versions.ts).
  *
  * With JSON, the checksum is that of everything after it. Otherwise it is that of the layout, the rest of the header, and the values. It
  * is thus the same whether or not a group shares the layout, and it fails if an id leads to other names.
  */
 const HEADER_BYTES = 16;
-const STAMPED_HEADER_BYTES = 24;
-const STAMPED = 0x8000_0000;
+const TIMESTAMPED_HEADER_BYTES = 24;
+const HAS_TIMESTAMP = 0x8000_0000;
 const COMPACT = 1;
 const SHARED = 2;
 const NAMED = 3;
@@ -56,8 +56,8 @@ export interface Abbreviation {
 /** For values that have their own layouts. */
 export const NO_LAYOUTS: Layouts = { get: () => undefined, namesOf: () => undefined };
 
-export function encodeJsonValue(item: StoredItem, version: number, stamp = 0): Uint8Array {
-  const value = withHeader(item.json.length, item, version, stamp);
+export function encodeJsonValue(item: StoredItem, version: number, timestamp = 0): Uint8Array {
+  const value = withHeader(item.json.length, item, version, timestamp);
   value.set(item.json, headerBytes(value));
   writeU32(value, 0, crc32c(value, 0, 4));
   return value;
@@ -67,7 +67,7 @@ export function encodeJsonValue(item: StoredItem, version: number, stamp = 0): U
 export function encodeCompactValue(
   item: CompactItem,
   version: number,
-  stamp = 0,
+  timestamp = 0,
   reference?: number | Abbreviation,
 ): Uint8Array {
   const { layout, jsonLength, values } = item;
@@ -77,7 +77,7 @@ export function encodeCompactValue(
   const names = id === undefined ? own : 0;
   const number = id ?? names;
   const before = 1 + varintBytes(jsonLength) + varintBytes(number) + names;
-  const value = withHeader(before + values.length, item, version, stamp);
+  const value = withHeader(before + values.length, item, version, timestamp);
   const header = headerBytes(value);
   value[header] = named ? NAMED : id === undefined ? COMPACT : SHARED;
   const at = putVarint(value, putVarint(value, header + 1, jsonLength), number);
@@ -93,17 +93,17 @@ function withHeader(
   length: number,
   { size }: StoredItem,
   version: number,
-  stamp: number,
+  timestamp: number,
 ): Uint8Array {
-  const value = allocateBytes((stamp === 0 ? HEADER_BYTES : STAMPED_HEADER_BYTES) + length);
-  writeU32(value, 4, stamp === 0 ? size : size + STAMPED);
+  const value = allocateBytes((timestamp === 0 ? HEADER_BYTES : TIMESTAMPED_HEADER_BYTES) + length);
+  writeU32(value, 4, timestamp === 0 ? size : size + HAS_TIMESTAMP);
   writeU64(value, 8, version);
-  if (stamp !== 0) writeU64(value, HEADER_BYTES, stamp);
+  if (timestamp !== 0) writeU64(value, HEADER_BYTES, timestamp);
   return value;
 }
 
 function headerBytes(bytes: Uint8Array, start = 0): number {
-  return isStamped(bytes, start) ? STAMPED_HEADER_BYTES : HEADER_BYTES;
+  return hasTimestamp(bytes, start) ? TIMESTAMPED_HEADER_BYTES : HEADER_BYTES;
 }
 
 /** The header of the item is at `start`. */
@@ -205,7 +205,7 @@ export function uncheckedItem(
 export function selfContained(value: Uint8Array, layouts: Layouts): Uint8Array {
   const item = openStoredValue(value, layouts);
   const isShared = item instanceof CompactItem && value[headerBytes(value)] !== COMPACT;
-  return isShared ? encodeCompactValue(item, versionIn(value), stampIn(value)) : value;
+  return isShared ? encodeCompactValue(item, versionIn(value), timestampIn(value)) : value;
 }
 
 export function isJsonValue(value: Uint8Array): boolean {
@@ -234,7 +234,7 @@ export function checksumIn(value: Uint8Array): number {
 
 /** The size of the item by DynamoDB's rules, in bytes. */
 export function sizeIn(value: Uint8Array, start = 0): number {
-  return readU32(value, start + 4) & ~STAMPED;
+  return readU32(value, start + 4) & ~HAS_TIMESTAMP;
 }
 
 export function versionIn(value: Uint8Array): number {
@@ -242,10 +242,10 @@ export function versionIn(value: Uint8Array): number {
 }
 
 /** 0: the item was written before its table had a replica. */
-export function stampIn(value: Uint8Array): number {
-  return isStamped(value) ? readU64(value, HEADER_BYTES) : 0;
+export function timestampIn(value: Uint8Array): number {
+  return hasTimestamp(value) ? readU64(value, HEADER_BYTES) : 0;
 }
 
-function isStamped(value: Uint8Array, start = 0): boolean {
-  return (readU32(value, start + 4) & STAMPED) !== 0;
+function hasTimestamp(value: Uint8Array, start = 0): boolean {
+  return (readU32(value, start + 4) & HAS_TIMESTAMP) !== 0;
 }

@@ -2,7 +2,7 @@ import type { Timers } from '../client/index.ts';
 
 /** This many connections are opened without a wait. */
 const FREE_CONNECTIONS = 6;
-/** A further one is opened at this interval while requests wait, and at once if more than so many wait for each connection. */
+/** A further one is opened at this interval while requests wait, and at once if more than `WAITING_PER_CONNECTION` wait for each connection. */
 const INTERVAL_MS = 250;
 const WAITING_PER_CONNECTION = 3;
 /** A node that responds to nothing for this long gets all waiting requests, so that their timeouts run together. */

@@ -29,10 +29,10 @@ export async function watchPython(
   let last: string | undefined;
   const poll = async () => {
     const began = performance.now();
-    const stamp = (await Promise.all(directories.map(stampOf))).join();
+    const fingerprint = (await Promise.all(directories.map(fingerprintOf))).join();
     if (ended.signal.aborted) return;
-    if (stamp !== last) onChange();
-    last = stamp;
+    if (fingerprint !== last) onChange();
+    last = fingerprint;
     const pauseMs = Math.max(POLL_MS, (performance.now() - began) / POLL_SHARE);
     void pause(pauseMs, ended.signal).then(poll);
   };
@@ -41,14 +41,14 @@ export async function watchPython(
 }
 
 /** A text that changes with the `.py` files below a directory, apart from those of virtual environments. */
-async function stampOf(directory: string): Promise<string> {
+async function fingerprintOf(directory: string): Promise<string> {
   const entries = await readdir(directory, { withFileTypes: true }).catch(() => []);
   if (entries.some(({ name }) => name === 'pyvenv.cfg')) return '';
-  const stamps = entries.map(async (entry) => {
+  const fingerprints = entries.map(async (entry) => {
     const path = join(directory, entry.name);
-    if (entry.isDirectory()) return SKIPPED.test(entry.name) ? '' : stampOf(path);
+    if (entry.isDirectory()) return SKIPPED.test(entry.name) ? '' : fingerprintOf(path);
     const status = path.endsWith('.py') && (await stat(path).catch(() => undefined));
     return status ? `${path} ${status.mtimeMs} ${status.size}\n` : '';
   });
-  return (await Promise.all(stamps)).join('');
+  return (await Promise.all(fingerprints)).join('');
 }

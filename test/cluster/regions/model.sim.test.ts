@@ -19,7 +19,7 @@ const FIRST_SEEDS: Partial<Record<Rule, number>> = {
   'the others copy to each other after a removal': 70,
   'a gap is recorded as a copy before the position moves': 34,
   'a new replica closes a timestamp above every complete': 99,
-  'only its sponsor hears an unknown replica': 6_737,
+  'only the member that added an unknown replica accepts its reports': 6_737,
 };
 const SEARCHED_MAX = 10_000;
 

@@ -19,7 +19,7 @@ import {
   decodeCommand,
   encodeCommand,
   type GroupReply,
-  stampCommand,
+  setSessionTime,
 } from '../../../src/state/store/index.ts';
 import { keyOf, putOf, specOf, wholeTable } from '../../support/world.ts';
 import { done, FakeCluster, mapOf, tableOf } from './fake-cluster.ts';
@@ -511,7 +511,7 @@ describe("the cluster's own commands", () => {
     const logged: Uint8Array[] = [];
     fake.onGroup = (_, request) => {
       if (request.kind !== 'propose') return NOT_LEADER;
-      stampCommand(request.command, 1 + logged.length);
+      setSessionTime(request.command, 1 + logged.length);
       logged.push(request.command);
       return logged.length < 3 ? { kind: 'unknown' } : done(3);
     };

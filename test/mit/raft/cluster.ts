@@ -215,8 +215,8 @@ export class RaftCluster {
         await this.sleep(50);
         continue;
       }
-      const patience = this.time.now + 2000;
-      while (this.time.now < patience) {
+      const deadline = this.time.now + 2000;
+      while (this.time.now < deadline) {
         const delivered = this.deliveries.at(index);
         if (delivered.count >= count && delivered.command === command) return index;
         await this.sleep(20);

@@ -14,7 +14,7 @@ import {
   isApplicable,
   readGroupReply,
   readGroupRequest,
-  stampCommand,
+  setSessionTime,
   writeGroupReply,
   writeGroupRequest,
 } from '../../../src/state/store/index.ts';
@@ -281,7 +281,7 @@ describe('commands', () => {
     fc.assert(
       fc.property(command, number, (value, time) => {
         const encoded = encodeCommand(value);
-        stampCommand(encoded, time);
+        setSessionTime(encoded, time);
         const { sessionTime, command: decoded } = decodeCommand(encoded);
         expect({ sessionTime, decoded }).toEqual({ sessionTime: time, decoded: value });
       }),

@@ -19,7 +19,7 @@ import { itemsOf, recount } from '../../../src/state/store/queries/shard-content
 import {
   decodeStoredValue,
   isJsonValue,
-  stampIn,
+  timestampIn,
   versionIn,
 } from '../../../src/state/store/stored-value.ts';
 import { Prng } from '../../support/prng.ts';
@@ -188,10 +188,10 @@ test('[U1] a rewrite keeps the stamps of a global table and its tombstones, and 
   replica.apply(1, { kind: 'apply-changes', feed: 9, changes: [deletion] });
   const stateOf = () => ({
     items: itemsIn(replica),
-    stamps: recordsOf(replica, '01').map(stampIn),
+    stamps: recordsOf(replica, '01').map(timestampIn),
     fed: [...replica.machine.journal.segments()].map(({ last }) => last),
   });
-  const jsonStamps = () => recordsOf(replica, '01').filter(isJsonValue).map(stampIn);
+  const jsonStamps = () => recordsOf(replica, '01').filter(isJsonValue).map(timestampIn);
   const before = stateOf();
   expect(jsonStamps().filter((stamp) => stamp > 70)).toHaveLength(1);
 

@@ -7,7 +7,7 @@ import {
   decodeResult,
   encodeCommand,
   type MachineLimits,
-  stampCommand,
+  setSessionTime,
   type WriteCommand,
 } from '../../../src/state/store/index.ts';
 import { changesOf } from '../../../src/state/store/queries/read-changes.ts';
@@ -46,7 +46,7 @@ export class TestReplica {
   }
 
   applyBytes(sessionTime: number, bytes: Uint8Array): Uint8Array {
-    stampCommand(bytes, sessionTime);
+    setSessionTime(bytes, sessionTime);
     const { writes, result } = this.machine.apply(bytes, this.state);
     this.state.apply(this.state.appliedIndex + 1, 1, writes);
     return result;

@@ -113,7 +113,7 @@ class Group {
   }
 }
 
-test('[U1] the higher stamp wins, then a deletion, then the greater item, and only the feeds of the shard are heard', async () => {
+test('[U1] the higher timestamp wins, then a deletion, then the greater item, and only the feeds of the shard are heard', async () => {
   const group = await Group.serving();
   for (const value of ['a', 'c', 'b']) group.receive('tie', 5, value);
   for (const value of ['a', undefined, 'b']) group.receive('deleted', 5, value);
@@ -219,7 +219,7 @@ test('[U4] a change of a locked item has to be sent again', async () => {
   expect(group.versions).toEqual({ locked: 'other 50' });
 });
 
-test('[U5] tombstones go up to the floor, which then keeps older changes out', async () => {
+test('[U5] tombstones go up to the GC threshold, which then keeps older changes out', async () => {
   const group = await Group.serving();
   group.receive('old', 0, 'a');
   group.receive('low', 10);

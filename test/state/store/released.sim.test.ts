@@ -11,7 +11,7 @@ import {
   type MoveCursor,
   type Shard,
   START,
-  stampCommand,
+  setSessionTime,
 } from '../../../src/state/store/index.ts';
 import { partOf } from '../../../src/state/store/queries/read-part.ts';
 import {
@@ -83,7 +83,7 @@ class Pair {
   apply(time: number, command: DataCommand): boolean {
     const [now, before] = [this.now, this.before].map((machine, i) => {
       const bytes = encodeCommand(command);
-      stampCommand(bytes, time);
+      setSessionTime(bytes, time);
       const state = this.#states[i] as ReplicaState;
       return orStopped(() => {
         const { writes, result } = machine.apply(bytes, state);

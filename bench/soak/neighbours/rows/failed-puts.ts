@@ -7,7 +7,7 @@ const PUTS = 300;
 const FAILED = 'ConditionalCheckFailedException';
 const RESUME_SECONDS = 2;
 /** How long the row waits, so that a miss says by how much. */
-const PATIENCE_SECONDS = 70;
+const TIMEOUT_SECONDS = 70;
 
 export const failedPuts: Row = {
   name: 'failed-puts',
@@ -41,7 +41,7 @@ export const failedPuts: Row = {
 
     const writes = scene.tally('writes through other nodes');
     const small = { TableName: NOISY, Item: { pk: { S: keysIn(shard, 2)[1] } } };
-    const seconds = await scene.secondsUntil(PATIENCE_SECONDS, async () => {
+    const seconds = await scene.secondsUntil(TIMEOUT_SECONDS, async () => {
       const outcomes = await Promise.all(
         others.map((port) => scene.send(writes, port, 'PutItem', small)),
       );

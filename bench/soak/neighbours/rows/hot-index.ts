@@ -7,7 +7,7 @@ const CLIENTS = 16;
 const INDEXED = ['a', 'b', 'c'];
 const CATCH_UP_SECONDS = 5;
 /** How long the row waits, so that a miss says by how much. */
-const PATIENCE_SECONDS = 60;
+const TIMEOUT_SECONDS = 60;
 const QUIET_LAG_MS = 2000;
 
 export const hotIndex: Row = {
@@ -26,7 +26,7 @@ export const hotIndex: Row = {
     await scene.clients(CLIENTS, async (port) => {
       while (begun++ < UPDATES) await scene.insist(updates, port, 'UpdateItem', increment(key));
     });
-    const seconds = await scene.secondsUntil(PATIENCE_SECONDS, async () => {
+    const seconds = await scene.secondsUntil(TIMEOUT_SECONDS, async () => {
       for (const name of INDEXED) {
         const { Items } = await scene.must<Page>('Query', {
           TableName: NOISY,

@@ -84,7 +84,7 @@ export const exportTableToPointInTime = backupOperation(
         prefix,
         format: parameters.ExportFormat === 'ION' ? 'ion' : 'dynamodb-json',
         archive: table.archive.id,
-        stamp: await stampOf(backups, map, table, given.ExportTime),
+        stamp: await exportTimestamp(backups, map, table, given.ExportTime),
         summary: {
           tableArn: tableArn(call.place, name),
           s3Bucket: bucket,
@@ -141,7 +141,7 @@ function unavailable(name: string, table: Table | undefined): ApiError {
  * The export may be of a time that the archive has not reached yet. By default it is the next whole second (P13). The response waits for
  * that, so that the export has all writes that this node has acknowledged, and none that is sent after the response.
  */
-async function stampOf(
+async function exportTimestamp(
   backups: Backups,
   map: ClusterMap,
   table: Table,
@@ -152,10 +152,10 @@ async function stampOf(
   const now = backups.now();
   const limit = fromMs(now + AHEAD_MS_MAX);
   if (seconds === undefined) {
-    // Stamps are ahead of this node's time if a leader's clock is, or if the time has been set back.
-    const { stamps, clock } = backups.client;
-    const stamp = nextSecond(Math.max(fromMs(now + 1), stamps.newest));
-    if (stamp > limit) return stamps.newest;
+    // Timestamps are ahead of this node's time if a leader's clock is, or if the time has been set back.
+    const { timestamps, clock } = backups.client;
+    const stamp = nextSecond(Math.max(fromMs(now + 1), timestamps.newest));
+    if (stamp > limit) return timestamps.newest;
     await wait(clock, toMs(stamp) + 1 - now);
     return stamp;
   }

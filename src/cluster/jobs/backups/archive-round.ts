@@ -287,13 +287,15 @@ export class ArchiveRound {
     );
     const isFinal = !deletion || (unfinished ?? survey.obstacleFor(deletion.groups)) === undefined;
     // Nothing changes any more, so that the archive is complete up to any timestamp.
-    const stamps = [
+    const timestamps = [
       fromMs(time),
       ...index.runs.map(({ lastStamp }) => lastStamp),
       ...index.bases.map(({ from }) => from),
     ];
     const resolvedTo =
-      isFinal && deletion ? stamps.reduce((a, b) => Math.max(a, b), entry.sealed) : entry.sealed;
+      isFinal && deletion
+        ? timestamps.reduce((a, b) => Math.max(a, b), entry.sealed)
+        : entry.sealed;
     const next = await this.#entryOf(entry, isFinal ? withLastState(index, resolvedTo) : index, {
       resolvedTo,
       pending: resolvedTo,
@@ -357,7 +359,7 @@ export class ArchiveRound {
   #withGaps(old: ArchiveIndex, groups: readonly GroupId[], resolvedTo: number): ArchiveIndex {
     const { survey, time } = this.#input;
     if (time === undefined || resolvedTo === 0) return old;
-    const present = Math.max(fromMs(time), survey.highestStamp) + 1;
+    const present = Math.max(fromMs(time), survey.highestTimestamp) + 1;
     const misdated: Window[] = survey.hasMisdated(groups, resolvedTo)
       ? [[resolvedTo, present]]
       : [];

@@ -39,7 +39,7 @@ export function judged(
   if (time === undefined) return { before, survey: survey.withObstacle(UNCERTAIN), ahead: [] };
   const { name: archive } = before;
   const head = hasResolved(before) ? before.head : undefined;
-  const highest = Math.floor(toMs(survey.highestStamp));
+  const highest = Math.floor(toMs(survey.highestTimestamp));
   let next = before;
   if (highest > time + CLOCK_ERROR_MS && supports(level, 'wrong-clocks')) {
     if (head) {
@@ -55,6 +55,7 @@ export function judged(
   }
   const since = (head && aheadSince(head, highest - time)) ?? time;
   const from = fromMs(Math.min(since, time - context.thresholds.archiveMs - CLOCK_SKEW_MS));
-  const ahead: Window[] = highest > time + CLOCK_SKEW_MS ? [[from, survey.highestStamp + 1]] : [];
+  const ahead: Window[] =
+    highest > time + CLOCK_SKEW_MS ? [[from, survey.highestTimestamp + 1]] : [];
   return { before: next, survey, ahead };
 }

@@ -50,7 +50,7 @@ export class Archiver {
   #committed: ArchiveSnapshot | undefined;
   /** The acknowledgements not yet sent to the groups. If they are lost, records are archived twice. */
   readonly #acknowledged = new Map<GroupId, AcknowledgedPosition[]>();
-  #highestStamp = 0;
+  #highestTimestamp = 0;
   #allowance = ALLOWANCE_MAX;
   #roundAt = 0;
   #quickRounds = 0;
@@ -311,10 +311,10 @@ export class Archiver {
     const { client } = this.#context;
     const { clusterClock } = this.#node;
     const mayRewind = supports(map.level, 'wrong-clocks');
-    if (mayRewind && this.#highestStamp > fromMs(clusterClock.now() + CLOCK_ERROR_MS))
-      this.#highestStamp = 0;
+    if (mayRewind && this.#highestTimestamp > fromMs(clusterClock.now() + CLOCK_ERROR_MS))
+      this.#highestTimestamp = 0;
     const stamp = clusterClock.isCertain
-      ? Math.max(fromMs(clusterClock.now()), this.#highestStamp + 1)
+      ? Math.max(fromMs(clusterClock.now()), this.#highestTimestamp + 1)
       : 0;
     const rewinds = (mayRewind && before.head && !hasResolved(before)) || undefined;
     const states = new Map<GroupId, ArchiveState>();
@@ -330,7 +330,7 @@ export class Archiver {
     };
     await Promise.all(Array.from(archivingGroups(map), ask));
     const survey = new GroupSurvey(states);
-    this.#highestStamp = Math.max(stamp, survey.highestStamp);
+    this.#highestTimestamp = Math.max(stamp, survey.highestTimestamp);
     return stamp === 0 ? survey.withObstacle(UNCERTAIN) : survey;
   }
 }

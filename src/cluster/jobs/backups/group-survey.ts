@@ -27,7 +27,7 @@ export class GroupSurvey {
     }
   }
 
-  get highestStamp(): number {
+  get highestTimestamp(): number {
     return [...this.#states.values()].reduce((highest, { stamp }) => Math.max(highest, stamp), 0);
   }
 

@@ -7,7 +7,7 @@ import {
   encodeResult,
   type GroupReply,
   isBulk,
-  stampCommand,
+  setSessionTime,
   usesReserve,
   WorkEstimator,
   type WrittenItem,
@@ -179,7 +179,7 @@ export class Proposer {
     if (this.#gate.isClosed && this.#isHeld(held, bytes, command, reply)) return;
     const { replica } = held;
     const full = this.#options.fullNode(replica.group);
-    stampCommand(bytes, this.sessionTime(held));
+    setSessionTime(bytes, this.sessionTime(held));
     const settle = (result: ProposalResult) => {
       switch (result.kind) {
         case 'applied':

@@ -78,7 +78,7 @@ export class Preparation implements Question<TransactionItem> {
       token: this.#identity.token,
       call: this.#identity.call,
       items,
-      after: stampBefore(client, items),
+      after: timestampBefore(client, items),
     });
     return client.sendToLeader({ kind: 'propose', group, command }, attempts);
   }
@@ -105,7 +105,7 @@ export class Preparation implements Question<TransactionItem> {
         for (const [i, { position, place }] of items.entries()) {
           const vote = result.votes[i] as Vote;
           this.votes[position] = vote;
-          if (vote.mark?.stamp) client.stamps.note(place.table, vote.mark.stamp);
+          if (vote.mark?.stamp) client.timestamps.note(place.table, vote.mark.stamp);
           if (vote.kind !== 'committed' && vote.kind !== 'replayed') continue;
           ownWrites.acknowledged(group, place.hash, attempts.asked as NodeName, result.sessionTime);
         }
@@ -135,14 +135,14 @@ export class Preparation implements Question<TransactionItem> {
   }
 }
 
-function stampBefore(
-  { stamps, cluster }: ClusterClient,
+function timestampBefore(
+  { timestamps, cluster }: ClusterClient,
   items: readonly TransactionItem[],
 ): number | undefined {
-  if (stamps.isEmpty) return undefined;
+  if (timestamps.isEmpty) return undefined;
   for (const { place } of items) {
     const table = recordWith(cluster.map.tables, place.table);
-    const stamp = table && stamps.before(table);
+    const stamp = table && timestamps.before(table);
     if (stamp) return stamp;
   }
   return undefined;

@@ -8,7 +8,7 @@ import { InvariantError } from '../../../base/invariant/index.ts';
  *
  * Its **values** follow each other in the order of the first shape. Each begins with a tag, which tells how to skip it:
  *
- *     00 to 5f   a string of so many bytes
+ *     00 to 5f   a string of that many bytes
  *     60 to 7f   a string of 1 to 32 characters of DIGITS, two in a byte, as in dates and telephone numbers
  *     80 to 9f   a number, likewise
  *     a0 to df   a string of 1 to 64 characters of HEX_DIGITS, likewise

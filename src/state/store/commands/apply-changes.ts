@@ -16,7 +16,7 @@ import {
   writeChanges,
 } from '../regions/versions.ts';
 import type { ShardSettings } from '../shards/settings.ts';
-import { type Layouts, stampIn } from '../stored-value.ts';
+import { type Layouts, timestampIn } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { READ_BYTES_MAX } from './prepare.ts';
 
@@ -139,7 +139,9 @@ function retryVerdict(
   const held = tombstoneOf(key, state);
   if (!held?.isDeferred || held.timestamp !== timestamp) return 'ignore';
   if (!isEarly) return 'install';
-  return value && stampIn(value) === timestamp && !replication?.feeds.length ? 'cancel' : 'ignore';
+  return value && timestampIn(value) === timestamp && !replication?.feeds.length
+    ? 'cancel'
+    : 'ignore';
 }
 
 /** The date up to which tombstones may be missing. Undefined: the shard takes no changes from this source. */
@@ -163,6 +165,6 @@ function isEarlyExpiry(
 ): boolean {
   if (now === undefined || !value || !isExpiry(received)) return false;
   const second =
-    expiry && stampIn(value) === received.timestamp && secondOf(value, expiry, layouts);
+    expiry && timestampIn(value) === received.timestamp && secondOf(value, expiry, layouts);
   return second ? second > dueSeconds(now).last : toMs(received.date) > now;
 }

@@ -15,7 +15,7 @@ import { type DataCommand, kindOf, kindWithCode } from './kinds.ts';
  *     apply-version, u8 · session time, u64 · code of the kind, u8 · fields of the kind
  *     apply-version, u8 · session time, u64 · code of the kind, u8 · fields of the kind · time of day, u64
  *
- * The proposing leader fills in the session time (`stampCommand`). It makes the second form of a command that may write to the journal
+ * The proposing leader fills in the session time (`setSessionTime`). It makes the second form of a command that may write to the journal
  * (`withWallTime`). Its apply-version says whether the leader was certain of the time. A replica that meets an apply-version or a kind that it does not know stops, since guessing would make it differ from
  * the others. The leader therefore checks each command first (`isApplicable`).
  */
@@ -45,7 +45,7 @@ export function encodeCommand(command: DataCommand): Uint8Array {
 }
 
 /** Writes the session time into an encoded command, in place. */
-export function stampCommand(command: Uint8Array, sessionTime: number): void {
+export function setSessionTime(command: Uint8Array, sessionTime: number): void {
   writeU64(command, TIME_OFFSET, sessionTime);
 }
 

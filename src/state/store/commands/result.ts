@@ -50,7 +50,7 @@ export interface MemberOutcome {
 /** The length of status and session time. The outcome follows them. */
 const HEADER_BYTES = 9;
 /** A timestamp follows this byte, with which no outcome begins. It is remembered as a part of the outcome. */
-const STAMPED = 0x7f;
+const HAS_TIMESTAMP = 0x7f;
 /** This byte precedes the outcomes of a batch, each with its length, which is 0 if there is none. */
 const BATCH = 0x7e;
 
@@ -70,7 +70,7 @@ const resultWriter = new ByteWriter(256);
 
 export function encodeResult(result: CommandResult): Uint8Array {
   const writer = resultWriter.reset().u8(STATUSES.indexOf(result.kind)).u64(result.sessionTime);
-  if (result.kind === 'done' && result.stamp) writer.u8(STAMPED).varint(result.stamp);
+  if (result.kind === 'done' && result.stamp) writer.u8(HAS_TIMESTAMP).varint(result.stamp);
   if (result.kind === 'done' && result.outcome) writeWriteOutcome(writer, result.outcome);
   if (result.kind === 'voted') {
     writer.varint(result.votes.length);
@@ -82,7 +82,7 @@ export function encodeResult(result: CommandResult): Uint8Array {
 /** The bytes that {@link outcomeOf} gives for the result of a single write. */
 export function encodeOutcome(outcome: WriteOutcome, stamp: number | undefined): Uint8Array {
   const writer = resultWriter.reset();
-  if (stamp) writer.u8(STAMPED).varint(stamp);
+  if (stamp) writer.u8(HAS_TIMESTAMP).varint(stamp);
   writeWriteOutcome(writer, outcome);
   return writer.take();
 }
@@ -129,19 +129,19 @@ export function decodeResult(bytes: Uint8Array): CommandResult {
     reader.end();
     return { kind, sessionTime, outcome: undefined, members };
   }
-  const stamp = readStamp(reader);
+  const stamp = readTimestamp(reader);
   const outcome = reader.remaining > 0 ? readWriteOutcome(reader) : undefined;
   reader.end();
   return { kind, sessionTime, outcome, stamp };
 }
 
-function readStamp(reader: ByteReader): number | undefined {
-  return reader.skip(STAMPED) ? reader.varint() : undefined;
+function readTimestamp(reader: ByteReader): number | undefined {
+  return reader.skip(HAS_TIMESTAMP) ? reader.varint() : undefined;
 }
 
 function memberOf(reader: ByteReader): MemberOutcome | undefined {
   if (reader.remaining === 0) return undefined;
-  const stamp = readStamp(reader);
+  const stamp = readTimestamp(reader);
   const outcome = readWriteOutcome(reader);
   reader.end();
   return { outcome, stamp };

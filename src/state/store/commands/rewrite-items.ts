@@ -5,7 +5,7 @@ import { countIn, countOut, itemHashIn } from '../contents.ts';
 import type { GroupState } from '../group-state.ts';
 import { storageKeyOf } from '../keys.ts';
 import { countersOf, type Shard } from '../shards/shards.ts';
-import { isJsonValue, openStoredValue, stampIn, versionIn } from '../stored-value.ts';
+import { isJsonValue, openStoredValue, timestampIn, versionIn } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { type ScanCommand, type StepLimit, scanCodec, scanStep } from './shard-scan.ts';
 
@@ -52,7 +52,7 @@ function rewritten({ key, value }: Pair, shard: Shard, { layouts }: GroupState):
     openStoredValue(value, layouts),
     versionIn(value),
     shard.table,
-    stampIn(value),
+    timestampIn(value),
   );
   const storageKey = storageKeyOf(key);
   const hash = itemHashIn(storageKey);

@@ -11,7 +11,7 @@ import {
   type Layouts,
   NO_LAYOUTS,
   openStoredValue,
-  stampIn,
+  timestampIn,
   versionIn,
 } from '../stored-value.ts';
 import { ABBREVIATED_BYTES_MAX, NameDictionary, namesOf } from './name-dictionary.ts';
@@ -99,13 +99,13 @@ export class LayoutDictionary implements Layouts {
   }
 
   /** The stored value of an item of the table, in the form that the group's level has. */
-  encode(item: StoredItem, version: number, table: number, stamp = 0): Uint8Array {
+  encode(item: StoredItem, version: number, table: number, timestamp = 0): Uint8Array {
     const compact = this.isInUse ? pack(item) : undefined;
-    if (!compact) return encodeJsonValue(item, version, stamp);
+    if (!compact) return encodeJsonValue(item, version, timestamp);
     const { layout } = compact;
     const reference =
       this.#idOf(layout, version, table) ?? this.#abbreviate(layout, version, table);
-    return encodeCompactValue(compact, version, stamp, reference);
+    return encodeCompactValue(compact, version, timestamp, reference);
   }
 
   /** The form in which this group stores a value that has come from another one. It has the same checksum. */
@@ -113,7 +113,7 @@ export class LayoutDictionary implements Layouts {
     if (isJsonValue(value) || !this.isInUse) return value;
     const item = openStoredValue(value, NO_LAYOUTS);
     return item instanceof CompactItem
-      ? this.encode(item, versionIn(value), table, stampIn(value))
+      ? this.encode(item, versionIn(value), table, timestampIn(value))
       : value;
   }
 

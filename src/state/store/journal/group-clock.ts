@@ -10,7 +10,7 @@ export class GroupClock {
   readonly #distrusts: () => boolean;
   #time = 0;
   #isCertain = true;
-  #stamp = 0;
+  #timestamp = 0;
   #misdated = 0;
   #passed = 0;
 
@@ -28,7 +28,7 @@ export class GroupClock {
    * 0: the group never had such a table.
    */
   get stamp(): number {
-    return this.#stamp;
+    return this.#timestamp;
   }
 
   /** The time as a timestamp. 0: it is not certain. */
@@ -62,22 +62,22 @@ export class GroupClock {
     return time - this.#time > CLOCK_ERROR_MS && this.#isCertain && this.#distrusts();
   }
 
-  nextStamp(): number {
-    this.#stamp = Math.max(this.#stamp + 1, this.present);
-    if (!this.#isCertain || (this.#isAhead(this.#stamp, CLOCK_SKEW_MS) && this.#distrusts()))
-      this.#misdated = this.#stamp;
-    return this.#stamp;
+  nextTimestamp(): number {
+    this.#timestamp = Math.max(this.#timestamp + 1, this.present);
+    if (!this.#isCertain || (this.#isAhead(this.#timestamp, CLOCK_SKEW_MS) && this.#distrusts()))
+      this.#misdated = this.#timestamp;
+    return this.#timestamp;
   }
 
   /**
    * The timestamp of a commit whose votes have agreed on this one. If some were given before a rewind, the commit gets a new timestamp.
    * Otherwise transactions would carry the wrong time from group to group for ever.
    */
-  stampOfCommit(agreed: number): number {
+  commitTimestamp(agreed: number): number {
     const isFromBefore =
-      agreed > this.#stamp + fromMs(CLOCK_ERROR_MS) && this.#isAhead(agreed, CLOCK_ERROR_MS);
+      agreed > this.#timestamp + fromMs(CLOCK_ERROR_MS) && this.#isAhead(agreed, CLOCK_ERROR_MS);
     if (isFromBefore && this.#distrusts()) {
-      this.#misdated = this.nextStamp();
+      this.#misdated = this.nextTimestamp();
       return this.#misdated;
     }
     this.raise(agreed);
@@ -85,13 +85,13 @@ export class GroupClock {
   }
 
   raise(least: number): void {
-    this.#stamp = Math.max(this.#stamp, least);
+    this.#timestamp = Math.max(this.#timestamp, least);
   }
 
   /** Brings a timestamp that a wrong clock has left in the future back to the present. No archive may rely on the timestamps before. */
   rewind(): void {
-    if (!this.#isCertain || !this.#isAhead(this.#stamp, CLOCK_ERROR_MS)) return;
-    this.#stamp = fromMs(this.#time);
+    if (!this.#isCertain || !this.#isAhead(this.#timestamp, CLOCK_ERROR_MS)) return;
+    this.#timestamp = fromMs(this.#time);
     this.#misdated = 0;
   }
 
@@ -106,14 +106,14 @@ export class GroupClock {
 
   /** Writes everything but the time. */
   write(writer: ByteWriter): ByteWriter {
-    writer.u64(this.#stamp);
+    writer.u64(this.#timestamp);
     for (const number of this.doubts) writer.u64(number);
     return writer;
   }
 
   read(time: number, reader: ByteReader | undefined): void {
     this.#time = time;
-    this.#stamp = reader?.remaining ? reader.u64() : 0;
+    this.#timestamp = reader?.remaining ? reader.u64() : 0;
     this.#isCertain = !reader?.remaining || reader.u64() === 1;
     this.#misdated = reader?.remaining ? reader.u64() : 0;
     this.#passed = reader?.remaining ? reader.u64() : 0;

@@ -3,7 +3,7 @@ import type { Action, StoredItem, WriteEffect } from '../../item/index.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ReplicationSettings } from '../shards/settings.ts';
 import type { Shard } from '../shards/shards.ts';
-import { stampIn } from '../stored-value.ts';
+import { timestampIn } from '../stored-value.ts';
 import { appendToFeeds } from './feeds.ts';
 import { setTombstone, tombstoneOf } from './tombstones.ts';
 import type { Version } from './versions.ts';
@@ -43,7 +43,7 @@ export function timestampChange(
 ): number {
   const { shard, key, before, item } = change;
   const tombstone = tombstoneOf(key, state);
-  const replaced = tombstone?.timestamp ?? (before ? stampIn(before) : 0);
+  const replaced = tombstone?.timestamp ?? (before ? timestampIn(before) : 0);
   // An item that expires here completes the deferred expiry of another region.
   const received =
     change.isExpiry && tombstone ? { ...tombstone, isDeferred: false } : change.received;

@@ -9,7 +9,7 @@ import {
   decodeStoredValue,
   encodeJsonValue,
   NO_LAYOUTS,
-  stampIn,
+  timestampIn,
   versionIn,
 } from '../stored-value.ts';
 import type { Version } from './versions.ts';
@@ -57,7 +57,7 @@ export function tombstoneKey(key: Uint8Array): Uint8Array {
 
 export function tombstoneIn(value: Uint8Array): Version {
   const isDeferred = decodeStoredValue(value, NO_LAYOUTS).size === DEFERRED_ITEM.size;
-  return { timestamp: stampIn(value), date: versionIn(value), item: undefined, isDeferred };
+  return { timestamp: timestampIn(value), date: versionIn(value), item: undefined, isDeferred };
 }
 
 export function tombstoneOf(key: Uint8Array, state: Reader): Version | undefined {

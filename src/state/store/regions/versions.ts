@@ -1,7 +1,7 @@
 import { type ByteReader, type ByteWriter, compareBytes } from '../../../base/bytes/index.ts';
 import type { Timestamp } from '../../../base/ports/index.ts';
 import { readList, type StoredItem } from '../../item/index.ts';
-import { decodeStoredValue, type Layouts, stampIn } from '../stored-value.ts';
+import { decodeStoredValue, type Layouts, timestampIn } from '../stored-value.ts';
 
 /** The version of a key in a global table: an item or a tombstone. Timestamps are in microseconds since the Unix epoch. */
 export interface Version {
@@ -36,7 +36,7 @@ export function compareVersions(a: Version, b: Version): number {
 /** The version in the stored value of an item. Its bytes are a view. */
 export function versionOfItem(value: Uint8Array, layouts: Layouts): Version {
   const item = decodeStoredValue(value, layouts);
-  const timestamp = stampIn(value);
+  const timestamp = timestampIn(value);
   return { timestamp, date: timestamp, item };
 }
 

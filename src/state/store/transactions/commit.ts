@@ -39,6 +39,6 @@ export function newMark(shard: Shard, { journal, shards }: GroupState): Mark | u
   voidOpenCuts(shard);
   shards.touch(shard.id);
   const cuts = shard.cuts.filter(({ state }) => state === 'taken').map(({ id }) => id);
-  if (archive) return { stamp: journal.clock.nextStamp(), cuts };
+  if (archive) return { stamp: journal.clock.nextTimestamp(), cuts };
   return { stamp: replication ? journal.clock.present : 0, cuts };
 }

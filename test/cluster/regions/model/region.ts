@@ -12,7 +12,7 @@ export type Members = ReadonlyMap<number, number>;
 
 export interface Report {
   readonly from: number;
-  readonly sponsor: number | undefined;
+  readonly addedBy: number | undefined;
   readonly members: Members;
   readonly delivered: number;
   readonly complete: number;
@@ -43,7 +43,7 @@ interface Survey {
 export class Region {
   readonly id: number;
   /** The member that has asked for this replica. */
-  readonly sponsor: number | undefined;
+  readonly addedBy: number | undefined;
   readonly shards: readonly Shard[];
   readonly members = new Map<number, number>();
   readonly peers = new Map<number, Peer>();
@@ -58,15 +58,15 @@ export class Region {
   #survey: Survey | undefined;
   readonly #holds: Observer['holds'];
 
-  /** A new replica has the members of its sponsor. It needs no copies for them, since its feeds miss nothing. */
-  constructor(id: number, observer: Observer, sponsor?: Region) {
+  /** A new replica has the members of the region that adds it. It needs no copies for them, since its feeds miss nothing. */
+  constructor(id: number, observer: Observer, addedBy?: Region) {
     this.id = id;
-    this.sponsor = sponsor?.id;
+    this.addedBy = addedBy?.id;
     this.#holds = observer.holds;
     this.shards = Array.from({ length: SHARDS }, () => new Shard(observer));
-    this.members.set(id, sponsor ? CREATING : ACTIVE);
-    if (!sponsor) return;
-    this.merge(sponsor.members);
+    this.members.set(id, addedBy ? CREATING : ACTIVE);
+    if (!addedBy) return;
+    this.merge(addedBy.members);
     for (const peer of this.peers.values()) peer.copy = undefined;
     if (!this.#holds('a new replica has no floor')) this.#floor = 0;
   }
@@ -81,8 +81,8 @@ export class Region {
   }
 
   /** Whether a report of this region is answered with its removal. */
-  rejects({ id, sponsor = id }: Region): boolean {
-    return (this.members.get(id) ?? this.members.get(sponsor)) === REMOVED;
+  rejects({ id, addedBy = id }: Region): boolean {
+    return (this.members.get(id) ?? this.members.get(addedBy)) === REMOVED;
   }
 
   hasFeeds({ settings }: Shard): boolean {
@@ -142,10 +142,14 @@ export class Region {
     if (this.members.get(this.id) === REMOVED || !hasSource) this.isGone = true;
   }
 
-  hear({ from, sponsor, members, delivered, complete }: Report): void {
+  hear({ from, addedBy, members, delivered, complete }: Report): void {
     if (this.members.get(from) === REMOVED) return;
-    const isStranger = !this.members.has(from) && sponsor !== this.id;
-    if (isStranger && this.#holds('only its sponsor hears an unknown replica')) return;
+    const isStranger = !this.members.has(from) && addedBy !== this.id;
+    if (
+      isStranger &&
+      this.#holds('only the member that added an unknown replica accepts its reports')
+    )
+      return;
     this.merge(members);
     const peer = this.peers.get(from);
     if (!peer) return;
@@ -178,7 +182,7 @@ export class Region {
       const delivered = earlier && isDelivered ? earlier.resolved : (copy?.delivered ?? NONE);
       reports.set(id, {
         from: this.id,
-        sponsor: this.sponsor,
+        addedBy: this.addedBy,
         members: new Map(this.members),
         delivered,
         complete: this.#complete,

@@ -30,7 +30,7 @@ export const RULES = [
   'the others copy to each other after a removal',
   'a new replica closes a timestamp above every complete',
   'a new replica needs an active member',
-  'only its sponsor hears an unknown replica',
+  'only the member that added an unknown replica accepts its reports',
 ] as const;
 
 export type Rule = (typeof RULES)[number];

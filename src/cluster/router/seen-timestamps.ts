@@ -5,7 +5,7 @@ import type { Table, TableId } from '../../state/controller/index.ts';
  * The newest timestamp of the writes that this node has acknowledged. Later writes to archived tables get higher ones, so that a restore to
  * any time keeps their order, whatever the clocks of the leaders show (P5).
  */
-export class SeenStamps {
+export class SeenTimestamps {
   readonly #now: () => number;
   #newest = 0;
   /** The tables whose writes have had timestamps. The map of this node may not show their archives yet. */
@@ -27,8 +27,8 @@ export class SeenStamps {
     return this.#newest;
   }
 
-  note(table: TableId, stamp: number): void {
-    this.#newest = Math.max(this.#newest, stamp);
+  note(table: TableId, timestamp: number): void {
+    this.#newest = Math.max(this.#newest, timestamp);
     this.#tables.add(table);
   }
 
