@@ -13,6 +13,14 @@ export const LATE_ATTEMPT_MUTANTS: readonly Mutant[] = [
     test: { file, name: 'changes nothing after a restart' },
   },
   {
+    name: 'a node without a map begins a retry',
+    rule: 'S8',
+    file: 'api/dynamodb/handle.ts',
+    from: 'context.calls?.isLevelKnown === false',
+    to: 'false',
+    test: { file, name: 'a node that had no map yet' },
+  },
+  {
     name: 'a commit does not remember that it was a retry',
     rule: 'S8',
     file: 'state/store/transactions/commit.ts',

@@ -79,6 +79,33 @@ describe('an attempt that waits in a proxy', () => {
     expect([...client.counts.values()]).toEqual([3 * KINDS.length]);
   });
 
+  // World 76 of five nodes: a node without a map assumed level 1, and did not mark the retry.
+  test('[S8] changes nothing if its retry went to a node that had no map yet', async () => {
+    const { world, random } = await withTable(4);
+    const calls = Object.entries(LATE_CALLS).map(([kind, make], i) => ({
+      ...make(`k${i}`),
+      kind,
+      id: uuid(random),
+    }));
+    const joiner = world.add();
+    world.launch(joiner.name);
+    await world.until(() => joiner.api !== undefined);
+    expect(joiner.node?.map.number).toBe(0);
+    const retries = calls.map(({ call, id }) => post(world, joiner.name, call, id, 2));
+    for (const { error } of await world.settle(Promise.all(retries)))
+      expect(error).not.toBe('InternalServerError');
+
+    for (const { newer } of calls) await ask(world, 'n1', newer);
+    await world.run(12 * MINUTE_MS);
+    const changed = [];
+    for (const { kind, call, id, read } of calls) {
+      const before = await ask(world, 'n1', read);
+      await ask(world, 'n1', call, id, 1);
+      if ((await ask(world, 'n1', read)).text !== before.text) changed.push(kind);
+    }
+    expect(changed).toEqual([]);
+  });
+
   test('[S8] undid a newer write of every kind in 0.3.0', async () => {
     const { world, random } = await withTable(2, { nodes: 1, software: await releasedSoftware(5) });
     const clients = [];

@@ -1,3 +1,4 @@
+import { UNAVAILABLE } from '../../cluster/router/index.ts';
 import { DEFAULT_PLACE, EvaluationBudget } from '../policy/index.ts';
 import { authorizeAccount } from './access/authorize.ts';
 import { Trail } from './access/trail.ts';
@@ -6,6 +7,8 @@ import { JsonBody } from './encode/body.ts';
 import { ApiError, CancellationError, ERRORS, type ErrorName, notBuilt } from './errors.ts';
 import { type Forwarding, forwarded } from './forwarding.ts';
 import { OPERATIONS, type OperationTraits, SERVICES } from './operations.ts';
+import { attemptNumber } from './plan/retry-token.ts';
+import { failureError } from './plan/table.ts';
 import type { ReadProbe } from './read-probe.ts';
 import { finished, tableCallOf } from './table-calls.ts';
 
@@ -93,6 +96,15 @@ function respond(
   try {
     if (access === undefined) throw new ApiError('UnknownOperationException', 'Unknown operation');
     if (operation === undefined) throw notBuilt(`The operation ${name}`);
+    // The level decides whether a retry is remembered, so a retry must not begin before the node knows it (S8).
+    if (mayChange && context.calls?.isLevelKnown === false && attemptNumber(attempt) > 1) {
+      const retained = { ...request, body: new Uint8Array(body) };
+      return context.calls
+        .learnLevel()
+        .then((isKnown) =>
+          isKnown ? respond(retained, context, trail) : failure(failureError(UNAVAILABLE)),
+        );
+    }
     const { database, backups, globalTables, address, place = DEFAULT_PLACE, batchReads } = context;
     const call = {
       operation: name,

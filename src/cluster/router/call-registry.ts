@@ -19,6 +19,17 @@ export class CallRegistry {
     return supports(this.#client.cluster.map.level, 'late-attempts');
   }
 
+  /** A node that has just started may have no map yet, and then does not know whether the cluster supports this. */
+  get isLevelKnown(): boolean {
+    return this.#client.cluster.map.number > 0;
+  }
+
+  /** Asks the controller for the map. Resolves with whether the level is known afterwards. */
+  async learnLevel(): Promise<boolean> {
+    await this.#client.refreshMap();
+    return this.isLevelKnown;
+  }
+
   /**
    * Whether an attempt is known to be neither fenced nor superseded. Commands to the controller need not ask, but changes in a backup store or
    * in another region do.
