@@ -96,8 +96,13 @@ function respond(
   try {
     if (access === undefined) throw new ApiError('UnknownOperationException', 'Unknown operation');
     if (operation === undefined) throw notBuilt(`The operation ${name}`);
-    // The level decides whether a retry is remembered, so a retry must not begin before the node knows it (S8).
-    if (mayChange && context.calls?.isLevelKnown === false && attemptNumber(attempt) > 1) {
+    // The level decides whether a retry is remembered, and whether any attempt on a table names its call (S8). The first attempt of a
+    // write has its token at every level, and need not wait.
+    if (
+      mayChange &&
+      context.calls?.checkLevel() === false &&
+      (admission === 'control' || attemptNumber(attempt) > 1)
+    ) {
       const retained = { ...request, body: new Uint8Array(body) };
       return context.calls
         .learnLevel()

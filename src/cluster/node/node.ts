@@ -33,7 +33,7 @@ import { type OpenedDirectory, openDirectory } from './opening.ts';
 import { type NodeOptions, type NodeWatcher, stateSizes } from './options.ts';
 import { recordOf } from './own-record.ts';
 import { Parts } from './parts.ts';
-import type { ClusterRecord } from './records/identity.ts';
+import { type ClusterRecord, levelOf } from './records/identity.ts';
 import { clearWrongStates, type QuarantineRecord } from './records/quarantine.ts';
 import { firstRoster } from './records/roster.ts';
 import type { RescueHost } from './repair/forget.ts';
@@ -177,6 +177,13 @@ export class Node {
 
   get hasOldKeys(): boolean {
     return this.#map.number < (this.#parts.replicas.roster.confirmed ?? 0);
+  }
+
+  get mayHaveOldLevel(): boolean {
+    const { number, level } = this.#map;
+    if (level === this.#parts.members.levels.supported[1]) return false;
+    // A node that joins has recorded no level, but its roster comes from a map that has the cluster's.
+    return level < levelOf(this.#options.identity) || number < this.replicas.roster.number;
   }
 
   learnMap(map: ClusterMap): void {

@@ -19,15 +19,14 @@ export class CallRegistry {
     return supports(this.#client.cluster.map.level, 'late-attempts');
   }
 
-  /** A node that has just started may have no map yet, and then does not know whether the cluster supports this. */
-  get isLevelKnown(): boolean {
-    return this.#client.cluster.map.number > 0;
+  /** Whether {@link isSupported} can be trusted. See `ClusterClient`. */
+  checkLevel(): boolean {
+    return this.#client.checkLevel();
   }
 
-  /** Asks the controller for the map. Resolves with whether the level is known afterwards. */
-  async learnLevel(): Promise<boolean> {
-    await this.#client.refreshMap();
-    return this.isLevelKnown;
+  /** See `ClusterClient`. */
+  learnLevel(): Promise<boolean> {
+    return this.#client.learnLevel();
   }
 
   /**
