@@ -388,6 +388,7 @@ export class Backups {
   async #needLevel(feature: Feature = 'backups', subject = 'Backups'): Promise<void> {
     const old = await oldNodesOf(this.client, feature);
     if (!old) return;
+    if (!this.client.checkLevel()) throw unavailable();
     const rest =
       old.nodes.length > 0 ? `Still to be upgraded: ${old.nodes.join(', ')}` : 'Try again';
     throw new BackupRefusal(

@@ -33,6 +33,7 @@ import { tableSpecOf } from './table-shapes.ts';
 /** The sender of a deletion must not time out, since it would consider this region unreachable. */
 const DELETE_WAIT_MS = 1_000;
 const DONE: Response = { kind: 'done' };
+const STARTING: Response = { kind: 'busy', reason: 'the node that has answered is starting' };
 const NO_CONTROLLER: Response = { kind: 'busy', reason: 'the controller does not answer' };
 
 /** The effect that a message would have on its table. A report is a change of `settings` only if it updates them or the members. */
@@ -98,6 +99,8 @@ export class RegionReceiver {
       return invalid(`the node that has answered is in the region ${regions.own}`);
     if (!regions?.peers.includes(sender))
       return invalid(`${sender} is not among the peers of the node that has answered`);
+    // This must not wait, since a sender that times out considers the region unreachable.
+    if (!this.#client.checkLevel()) return STARTING;
     const { level } = this.#client.cluster.map;
     if (version === 2 && !supports(level, 'region-messages')) return invalid(ONLY_VERSION_1);
     if (!supports(level, 'global-tables'))

@@ -55,6 +55,11 @@ export class ControllerClient {
     return reply.outcome;
   }
 
+  /** See `ClusterClient`. */
+  learnLevel(): Promise<boolean> {
+    return this.#client.learnLevel();
+  }
+
   /**
    * Reads a configuration by its number. -1 is the newest one, as of a moment not before the call.
    * Resolves with the reason, in one line, if there is no such configuration, and with undefined if

@@ -32,6 +32,7 @@ export class Administration {
   }
 
   async request(request: OperatorRequest): Promise<ControllerOutcome | undefined> {
+    if (!(await this.#controller.learnLevel())) return undefined;
     // The leader may have an older build, which does not know the command.
     const reason = levelRefusal(this.#node.map.level, request);
     if (reason !== undefined) {
