@@ -5,6 +5,8 @@ import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts
 import { creationOf, LATE_CALLS, LATE_TABLE } from '../../src/sim/run/late-calls.ts';
 import { LateClient } from '../../src/sim/run/late-client.ts';
 import { type Request, Requests, requestOf, uuid } from '../../src/sim/run/requests.ts';
+import { administrationOf } from '../support/nodes.ts';
+import { Regions, TWO, updates } from '../support/regions.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 import { createTable, formedWorld, nodeOf } from '../support/world.ts';
 
@@ -229,6 +231,110 @@ describe('an attempt that waits in a proxy', () => {
     await createTable(world, 'other');
     expect((await ask(world, 'n2', deletion, id, 1)).error).toBe('InternalServerError');
     expect((await ask(world, 'n2', deletion, id, 3)).error).toBeUndefined();
+  });
+});
+
+describe('a node that does not know the level yet', () => {
+  async function startCutOff(world: World, name: string) {
+    world.isolate(name);
+    await world.start(name);
+    return name;
+  }
+
+  /** n1 dies before its log says that the entry which raised the level is committed. */
+  async function withoutFirstNode() {
+    const world = await formedWorld(1);
+    await world.until(() => world.map?.level === world.newestLevel);
+    world.kill('n1');
+    await createTable(world, TableName, 'n2');
+    return world;
+  }
+
+  const STARTS = {
+    'without a map': (world: World) => startCutOff(world, world.add().name),
+    async 'with an old map from its log'(world: World) {
+      await startCutOff(world, 'n1');
+      await world.until(() => nodeOf(world, 'n1').map.number > 0);
+      return 'n1';
+    },
+    async 'with an old map from a peer'(world: World) {
+      const { name } = world.add();
+      await world.start(name);
+      await world.until(() => nodeOf(world, name).replicas.roster.number > 0);
+      world.partition(['n1', name], ['n2', 'n3']);
+      await world.start('n1');
+      await world.until(() => nodeOf(world, name).map.number > 0);
+      return name;
+    },
+  };
+
+  test.each(Object.entries(STARTS))(
+    '[S8] refuses a late first attempt on a table, and marks a retry, %s',
+    async (_, start) => {
+      const [world, random] = [await withoutFirstNode(), new SimRandom(1, 'test')];
+      const [deletion, id] = [requestOf('DeleteTable', { TableName: 'other' }), uuid(random)];
+      const retried = requestOf('DeleteTable', { TableName: 'third' });
+      await ask(world, 'n2', deletion, id, 2);
+      await createTable(world, 'other', 'n2');
+      const name = await start(world);
+      expect(nodeOf(world, name).map.level).toBe(1);
+      const sent = [post(world, name, deletion, id, 1), post(world, name, retried, id, 2)];
+      await world.run(10);
+      world.heal();
+      const [late, retry] = await world.settle(Promise.all(sent));
+      expect(late?.error).toBe('InternalServerError');
+      expect(retry?.error).toBe('ResourceNotFoundException');
+      await createTable(world, 'third', 'n2');
+      expect((await ask(world, 'n2', retried, id, 1)).error).toBe('InternalServerError');
+    },
+  );
+
+  test('[S8] gives retryable errors after one timeout if no map comes', async () => {
+    const world = await formedWorld(1, { nodes: 1, store: new SimStore(1) });
+    const name = await startCutOff(world, world.add().name);
+    const KeySchema = [{ AttributeName: 'pk', KeyType: 'HASH' }];
+    const creation = requestOf('CreateTable', {
+      ...JSON.parse(utf8Text(creationOf(TableName).body)),
+      GlobalSecondaryIndexes: [
+        { IndexName: 'index', KeySchema, Projection: { ProjectionType: 'ALL' } },
+      ],
+    });
+    const put = requestOf('PutItem', { TableName, Item: { pk: { S: 'a' } } });
+    const outcomes = Promise.all([
+      post(world, name, put, undefined, 2).then(({ error }) => error),
+      post(world, name, creation).then(({ error }) => error),
+      administrationOf(world, name).request({ kind: 'undrain-node', node: 'n1' }),
+      world
+        .machine(name)
+        .backups?.create('all', undefined)
+        .catch(({ kind }) => kind),
+    ]);
+    expect(await world.settle(outcomes, 8_500)).toEqual([
+      'InternalServerError',
+      'InternalServerError',
+      undefined,
+      'unavailable',
+    ]);
+  });
+
+  test('[V4] serves if it has recorded a level that the cluster never took', async () => {
+    const world = await formedWorld(1);
+    world.kill('n3');
+    await world.settle(nodeOf(world, 'n1').prepareLevel('n1', world.newestLevel));
+    world.kill('n1');
+    await world.start('n1');
+    expect((await ask(world, 'n1', creationOf(TableName))).error).toBeUndefined();
+    expect(world.map?.level).toBe(1);
+  });
+
+  test('[V4] lets another region try again to create a replica', async () => {
+    const regions = await Regions.start(TWO);
+    const west = regions.worlds.world('west');
+    west.kill('n1');
+    await west.start(west.add().name);
+    expect(await regions.refusal('east', 'UpdateTable', updates('Create', 'west'))).toMatch(
+      /^InternalServerError.*is starting/,
+    );
   });
 });
 
