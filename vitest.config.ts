@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 import { LongestFirst } from './test/sequencer.ts';
-import { SIMULATION_TIMEOUT_MS } from './test/simulation-timeout.ts';
+import { IDLE_CGROUP, SIMULATION_TIMEOUT_MS } from './test/simulation-timeout.ts';
 import { filesOf, type Project } from './test/tiers.ts';
 
 /** `npm test` asks for the quick tier. Vitest alone finds every file. */
@@ -44,8 +44,15 @@ export default defineConfig({
       project('unit', { isolate: false, testTimeout: 20_000 }),
       project('mit', SIMULATED),
       project('sim', SIMULATED),
-      // These tests often wait for their processes.
-      project('process', { ...REAL, maxWorkers: 3, sequence: { groupOrder: 1 } }),
+      project('process', {
+        ...REAL,
+        // A new worker would load and optimise the SDK and the library again, which takes longer than many files do.
+        isolate: false,
+        // These tests often wait for their processes. Simulations use that time better than a third file, which would keep all nodes
+        // and their loads running for longer.
+        maxWorkers: IDLE_CGROUP ? 2 : 3,
+        sequence: { groupOrder: 1 },
+      }),
       project('alone', { ...REAL, maxWorkers: 1, sequence: { groupOrder: 2 } }),
     ],
   },

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import net from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { FlotillaProcess, freePorts, until } from './processes.ts';
 
 const PAGE = 'http://localhost:5173';
@@ -36,6 +36,7 @@ test.skipIf(!hasLoopback6).each([[[]], [['--memory']]])(
     await new Promise<void>((resolve) => taken.listen(second, '::1', resolve));
     // This is meant for `flotilla start`, and must not reach the nodes of `dev`.
     vi.stubEnv('FLOTILLA_CONFIG', join(root, 'missing.toml'));
+    onTestFinished(() => void vi.unstubAllEnvs());
     const dev = new FlotillaProcess([
       ...['dev', '--nodes', '2', '--port', String(first), '--data', join(root, `${first}`)],
       ...['--cors-origins', `${PAGE},https://app.example/`, ...more],
