@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 
 /** All connections of a load together send about so many requests a second while no test waits for it. */
-const TRICKLE_PER_SECOND = 30;
+const TRICKLE_PER_SECOND = 10;
 /** A fault usually follows the end of a wait, and must meet the full load. In milliseconds. */
 const AFTERMATH_MS = 300;
 

@@ -10,20 +10,23 @@ import { fileURLToPath } from 'node:url';
 export const PROGRAM = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 /** A call of a deprecated API terminates the process, so that a test fails before Node.js removes the API. */
 const STRICT_PROGRAM = [process.execPath, '--throw-deprecation', PROGRAM];
-const [POLL_MS_MIN, POLL_MS_MAX] = [20, 250];
+const [POLL_MS_MIN, POLL_MS_MAX] = [20, 500];
 
-/** Waits for a condition, and says what it waited for when it does not come true in time. An expensive condition is asked less often. */
+/**
+ * Waits for a condition, and says what it waited for when it does not come true in time. A condition is polled less often if it is
+ * expensive, or if the wait is long.
+ */
 export async function until(
   what: string,
   condition: () => boolean | Promise<boolean>,
   limitMs = 20_000,
 ): Promise<void> {
-  const end = performance.now() + limitMs;
-  for (let askedAt = performance.now(); !(await condition()); askedAt = performance.now()) {
+  const start = performance.now();
+  for (let askedAt = start; !(await condition()); askedAt = performance.now()) {
     const now = performance.now();
-    if (now > end) throw new Error(`not within ${limitMs} ms: ${what}`);
-    const pauseMs = Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, 2 * (now - askedAt)));
-    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    if (now - start > limitMs) throw new Error(`not within ${limitMs} ms: ${what}`);
+    const pauseMs = Math.max(POLL_MS_MIN, 2 * (now - askedAt), (now - start) / 20);
+    await new Promise((resolve) => setTimeout(resolve, Math.min(POLL_MS_MAX, pauseMs)));
   }
 }
 

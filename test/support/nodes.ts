@@ -4,6 +4,7 @@ import { Administration } from '../../src/cluster/service/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
 import {
+  type ClusterMap,
   type ControllerCommand,
   type ControllerOutcome,
   holdersOf,
@@ -58,10 +59,13 @@ export function forget(
   return world.settle(administrationOf(world, at).forgetNodes(lost, { loseData, loseGroups }));
 }
 
-/** The newest map that any node has. */
-export function mapOf(world: World) {
-  const maps = world.machines.flatMap(({ node }) => (node ? [node.map] : []));
-  return maps.reduce((a, b) => (b.number > a.number ? b : a));
+/** The newest map that any node has. Conditions call this after every event. */
+export function mapOf(world: World): ClusterMap {
+  let newest: ClusterMap | undefined;
+  for (const { node } of world.machines)
+    if (node && node.map.number > (newest?.number ?? -1)) newest = node.map;
+  if (!newest) throw new Error('no node runs');
+  return newest;
 }
 
 /** The number of replicas that the map has for each node, including those of the controller. */
