@@ -30,18 +30,18 @@ const DURATIONS = `${REPORTS}/durations.txt`;
 /** With this control group, the simulations run beside the other steps, on idle processor time (test/simulation-setup.ts). */
 const { IDLE_CGROUP } = process.env;
 
-const simulations = testStep(
-  'the MIT suite and simulated clusters',
-  '--project=mit',
-  '--project=sim',
-);
+// A seed gives the same run on every version of Node.js, and version 24 takes a quarter less time for it than 20.
+const simulations = {
+  ...testStep('the MIT suite and simulated clusters', '--project=mit', '--project=sim'),
+  node: newestOf([process.execPath, ...OTHER_NODES]),
+};
 const foreground = [
   testStep('unit tests', '--project=unit'),
   testStep('tests on real processes', '--project=process', '--project=alone'),
-  ...OTHER_NODES.map((node) => {
-    const version = execFileSync(node, ['--version'], { encoding: 'utf8' }).trim();
-    return { ...testStep(`tests on Node.js ${version}`, ...ON_EVERY_NODE), node };
-  }),
+  ...OTHER_NODES.map((node) => ({
+    ...testStep(`tests on Node.js ${versionOf(node)}`, ...ON_EVERY_NODE),
+    node,
+  })),
 ];
 const clients = { name: 'real clients', args: ['--import', 'tsx', 'test/clients/main.ts'] };
 if (TIER === 'all') foreground.push(clients);
@@ -69,6 +69,15 @@ console.log(
   `${passed.length} passed, ${failures.length} failed${skipped.length > 0 ? `, ${skipped.length} skipped` : ''}`,
 );
 process.exitCode = failures.length > 0 || passed.length === 0 ? 1 : 0;
+
+function versionOf(node) {
+  return execFileSync(node, ['--version'], { encoding: 'utf8' }).trim();
+}
+
+function newestOf(nodes) {
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  return nodes.toSorted((a, b) => compare(versionOf(a), versionOf(b))).at(-1);
+}
 
 function testStep(name, ...selection) {
   const report = `${REPORTS}/${name.replaceAll(' ', '-')}.json`;
