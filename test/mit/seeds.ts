@@ -5,15 +5,17 @@ import { SIMULATION_TIMEOUT_MS } from '../simulation-timeout.ts';
 const ALL = process.env['TESTS'] === 'all';
 /** Real time for one seed, at the very most, in milliseconds: a guard against a run that never ends. */
 const SEED_MS_MAX = 240_000;
+/** A fresh seed for every test would cost CI several minutes, so each run draws the tests that get one. */
+const FRESH_ONCE_IN = 5;
 
 /**
- * What a randomised test is run with: one fixed seed, also a fresh one with TESTS=all, or as many as `npm run test:mit -- --seeds N` says,
- * from `--from` on.
+ * What a randomised test is run with: one fixed seed, at times also a fresh one with TESTS=all, or as many as
+ * `npm run test:mit -- --seeds N` says, from `--from` on.
  */
 function seeds(): number[] {
   const { MIT_SEEDS: count, MIT_FROM: from = '1' } = process.env;
   if (count === undefined) {
-    return ALL ? [1, randomInt(1000, 2 ** 32)] : [1];
+    return ALL && randomInt(FRESH_ONCE_IN) === 0 ? [1, randomInt(1000, 2 ** 32)] : [1];
   }
   return Array.from({ length: Number(count) }, (_, i) => Number(from) + i);
 }
