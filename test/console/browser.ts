@@ -1,5 +1,5 @@
 // Debian's Chromium for the tests of the console. CHROMIUM names another program.
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { AxeResults } from 'axe-core';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
@@ -8,11 +8,14 @@ import { type Browser, type BrowserContextOptions, chromium, type Page } from 'p
 export const INSECURE_HOST = 'console.test';
 /** Only a broken test waits so long. */
 const WAIT_MS = 60_000;
+/** The full browser renders its own toolbars for every context, also in headless mode. */
+const HEADLESS_SHELL = '/usr/bin/chromium-headless-shell';
+const DEFAULT_PROGRAM = existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : '/usr/bin/chromium';
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
 export function launchBrowser(): Promise<Browser> {
   return chromium.launch({
-    executablePath: process.env['CHROMIUM'] ?? '/usr/bin/chromium',
+    executablePath: process.env['CHROMIUM'] ?? DEFAULT_PROGRAM,
     args: [
       '--disable-background-networking',
       '--disable-component-update',
