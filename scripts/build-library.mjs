@@ -37,6 +37,7 @@ await buildPart({ name: 'library', sources: ['src'] }, async (staging) => {
   writeEntries(at);
 });
 
+/** Types are left to `npm run check`, since checking them would double the time of this step. */
 async function compile(at) {
   const options = ['-p', 'tsconfig.build.json', '--outDir', at('.')];
   if (!(await runScript(scriptOf('typescript', 'tsc'), ...options)))

@@ -62,7 +62,7 @@ const projects = { tarball: '', 'git URL': '' };
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'flotilla-package-'));
   clone = join(root, 'clone');
-  await run(root, 'git', ['clone', '--quiet', '--no-local', REPOSITORY, clone]);
+  await run(root, 'git', ['clone', '--quiet', '--no-local', '--depth=1', REPOSITORY, clone]);
   const pack = async () => {
     // The git URL shows a build from nothing. This one reuses the build of the tests, as far as that has the committed sources.
     await cp(join(REPOSITORY, 'dist'), join(clone, 'dist'), { recursive: true });
@@ -83,7 +83,7 @@ async function install(from: keyof typeof projects, spec: string): Promise<void>
   const project = join(root, `from ${from}`);
   await mkdir(project);
   await writeFile(join(project, 'package.json'), '{ "private": true, "type": "module" }');
-  await run(project, 'npm', ['install', '--no-audit', '--no-fund', spec]);
+  await run(project, 'npm', ['install', '--no-audit', '--no-fund', '--prefer-offline', spec]);
   projects[from] = project;
 }
 
