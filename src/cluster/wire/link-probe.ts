@@ -225,6 +225,7 @@ function slowOf(slots: readonly Slot[], withQueued: boolean): number {
   LONGEST.fill(0);
   for (const { ms, isQueued } of slots) {
     let rest = withQueued || !isQueued ? ms : 0;
+    if (rest <= (LONGEST[SLOW_SLOTS - 1] as number)) continue;
     for (let i = 0; i < SLOW_SLOTS; i++) {
       const held = LONGEST[i] as number;
       LONGEST[i] = Math.max(held, rest);
