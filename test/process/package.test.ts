@@ -83,7 +83,7 @@ async function install(from: keyof typeof projects, spec: string): Promise<void>
   const project = join(root, `from ${from}`);
   await mkdir(project);
   await writeFile(join(project, 'package.json'), '{ "private": true, "type": "module" }');
-  await run(project, 'npm', ['install', '--no-audit', '--no-fund', '--prefer-offline', spec]);
+  await run(project, 'npm', ['install', '--no-audit', '--no-fund', spec]);
   projects[from] = project;
 }
 
