@@ -157,8 +157,10 @@ describe('with flotilla dev', () => {
   test('[W1] under an unknown host name, the page names the option and can read nothing', async () => {
     const other = await openConsole(browser, origin.replace('127.0.0.1', INSECURE_HOST));
     await other.page.getByText(`--console-hosts ${INSECURE_HOST}`).waitFor();
-    const read = `fetch('/_flotilla/status', { referrerPolicy: 'no-referrer', headers: { 'accept-language': '*' } }).then((r) => r.status)`;
-    expect(await other.page.evaluate(read)).toBe(403);
+    for (const header of [`'accept-language': '*'`, `'user-agent': 'curl'`]) {
+      const read = `fetch('/_flotilla/status', { referrerPolicy: 'no-referrer', headers: { ${header} } }).then((r) => r.status)`;
+      expect(await other.page.evaluate(read), header).toBe(403);
+    }
     await other.close();
   });
 

@@ -106,14 +106,16 @@ function isSameSite(origin: string, host: string | undefined): boolean {
 
 /**
  * Distinguishes browsers from programs by headers that a page can neither add nor remove. Browsers send all Sec-Fetch headers over HTTPS
- * and to loopback addresses, and none elsewhere; `fetch` of Node.js sends Sec-Fetch-Mode alone. Browsers always send Accept-Language. So
+ * and to loopback addresses, and none elsewhere; `fetch` of Node.js sends Sec-Fetch-Mode alone. Browsers send Accept-Language. So
  * does Deno, but without Connection. A page may change the User-Agent, and a proxy may drop Connection, so that either one counts.
+ * Chromium's headless shell has no language by default, but does not let a page change its User-Agent.
  */
 function isOfBrowser(request: HttpRequest): boolean {
   const has = (name: string) => request.headerValues(name) !== undefined;
-  if (has('sec-fetch-site')) return true;
+  const agent = request.headerValues('user-agent') ?? '';
+  if (has('sec-fetch-site') || agent.includes(' HeadlessChrome/')) return true;
   if (has('sec-fetch-mode') || !has('accept-language')) return false;
-  return has('connection') || (request.headerValues('user-agent') ?? '').startsWith('Mozilla/');
+  return has('connection') || agent.startsWith('Mozilla/');
 }
 
 /** Whether only this machine can reach a listener on this `host:port`. */

@@ -146,6 +146,7 @@ describe('the origin', () => {
       'a page that sets the headers of a program',
       { ...BROWSER, 'user-agent': 'node', 'accept-language': '*' },
     ],
+    ['a headless browser without a language', { 'user-agent': 'Mozilla/5.0 HeadlessChrome/156.0' }],
     ['a browser behind a proxy', { ...BROWSER, connection: 'close' }],
     ['a browser with HTTPS', { 'sec-fetch-site': 'same-origin', 'sec-fetch-mode': 'cors' }],
   ])(
