@@ -251,7 +251,7 @@ export class BackupClient {
       if (!items) continue;
       const { now } = this.#world.time;
       this.#check(
-        `the stamp ${stamp}`,
+        `the timestamp ${stamp}`,
         'a point in time was checked',
         this.ledger.faults(items, stamp === latest ? { from: now, to: now } : undefined),
       );

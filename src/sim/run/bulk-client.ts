@@ -1,6 +1,6 @@
 import type { SimRandom } from '../random.ts';
 import { type Client, isConsistent, type Shared } from './client.ts';
-import type { Histories, Stamp } from './histories.ts';
+import type { Histories, LogicalTime } from './histories.ts';
 import {
   INDEX,
   ITEM_KINDS,
@@ -208,7 +208,7 @@ export class BulkClient implements Client {
       const [key, v] = [this.#layout.keyOf(name), { S: values[i] as string }];
       return v.S === '' ? { DeleteRequest: { Key: key } } : { PutRequest: { Item: { ...key, v } } };
     });
-    const calledAt = this.#histories.stamp();
+    const calledAt = this.#histories.tick();
     const request = requestOf('BatchWriteItem', { RequestItems: { [TABLE]: writes } });
     const ending = await this.#requests.send(request, random);
     if (ending === 'refused') return;
@@ -231,7 +231,7 @@ export class BulkClient implements Client {
     return Array.from({ length: this.#shared.keys }, (_, number) => itemName(kind, number));
   }
 
-  #sawNone(names: readonly string[], known: readonly string[], calledAt: Stamp): void {
+  #sawNone(names: readonly string[], known: readonly string[], calledAt: LogicalTime): void {
     for (const name of names) {
       if (!known.includes(name)) this.#histories.saw(this.#name, name, undefined, calledAt);
     }

@@ -16,10 +16,10 @@ import { type AnsweredBy, OwnWritesCheck } from '../check/own-writes.ts';
 import { type Item, kindOf } from './items.ts';
 
 /** The place of a call or return in the order of all events. */
-export type Stamp = number;
+export type LogicalTime = number;
 
 /** The call of an eventually consistent read, which may return any state that ever existed. */
-const EVER: Stamp = 0;
+const EVER: LogicalTime = 0;
 
 /** The operations of all clients and their results, by key. They must be linearizable (D1, S1). */
 export class Histories {
@@ -33,16 +33,16 @@ export class Histories {
   /** Responses that are always wrong. */
   readonly #wrong: string[] = [];
   readonly #ownWrites = new OwnWritesCheck();
-  #stamps = 0;
+  #logicalTime = 0;
   #values = 0;
 
-  stamp(): Stamp {
-    return ++this.#stamps;
+  tick(): LogicalTime {
+    return ++this.#logicalTime;
   }
 
-  /** Returns the timestamp for a read that is called now. */
-  calledAt(isConsistent: boolean): Stamp {
-    return isConsistent ? this.stamp() : EVER;
+  /** Returns the logical time of a read that is called now. */
+  calledAt(isConsistent: boolean): LogicalTime {
+    return isConsistent ? this.tick() : EVER;
   }
 
   /** Returns a new number with each call. */
@@ -55,11 +55,17 @@ export class Histories {
   }
 
   /** A read returned this item, or undefined if there was none. `by` is the process that answered, if there was a single response. */
-  saw(client: string, key: string, item: Item | undefined, calledAt: Stamp, by?: AnsweredBy): void {
+  saw(
+    client: string,
+    key: string,
+    item: Item | undefined,
+    calledAt: LogicalTime,
+    by?: AnsweredBy,
+  ): void {
     const grows = kindOf(key) === 'counter' || kindOf(key) === 'versioned';
     const old = grows && by && this.#ownWrites.saw(key, numberOf(item), by);
     if (old) this.isWrong(old);
-    const called = { client, calledAt, returnedAt: this.stamp() };
+    const called = { client, calledAt, returnedAt: this.tick() };
     switch (kindOf(key)) {
       case 'register':
         this.#registers.add(key, { ...called, input: { kind: 'get' }, output: textOf(item) });
@@ -87,7 +93,7 @@ export class Histories {
     key: string,
     input: RegisterInput,
     isKnown: boolean,
-    calledAt: Stamp,
+    calledAt: LogicalTime,
   ): void {
     const output = isKnown ? '' : undefined;
     this.#registers.add(key, { ...this.#span(client, calledAt, isKnown), input, output });
@@ -99,7 +105,7 @@ export class Histories {
     key: string,
     amount: number,
     sum: number | undefined,
-    calledAt: Stamp,
+    calledAt: LogicalTime,
   ): void {
     const span = this.#span(client, calledAt, sum !== undefined);
     this.#counters.add(key, { ...span, input: { kind: 'add', amount }, output: sum });
@@ -111,7 +117,7 @@ export class Histories {
     key: string,
     input: VersionedInput,
     output: VersionedOutput | undefined,
-    calledAt: Stamp,
+    calledAt: LogicalTime,
   ): void {
     const span = this.#span(client, calledAt, output !== undefined);
     this.#versioned.add(key, { ...span, input, output });
@@ -132,8 +138,8 @@ export class Histories {
     ];
   }
 
-  #span(client: string, calledAt: Stamp, hasReturned: boolean) {
-    const returnedAt = hasReturned ? this.stamp() : Number.POSITIVE_INFINITY;
+  #span(client: string, calledAt: LogicalTime, hasReturned: boolean) {
+    const returnedAt = hasReturned ? this.tick() : Number.POSITIVE_INFINITY;
     return { client, calledAt, returnedAt };
   }
 }
@@ -176,7 +182,7 @@ class History<State, Input, Output> {
    * makes the check much faster.
    */
   #withCalls(operations: readonly Operation<Input, Output>[]): Operation<Input, Output>[] {
-    const calls = new Map<string, Stamp>();
+    const calls = new Map<string, LogicalTime>();
     for (const operation of operations) {
       const mark = this.#markOf(operation);
       const isWrite = !this.#model.isRead(operation.input, operation.output);

@@ -1,6 +1,6 @@
 import type { SimRandom } from '../random.ts';
 import { type Client, isConsistent, type Shared } from './client.ts';
-import type { Histories, Stamp } from './histories.ts';
+import type { Histories, LogicalTime } from './histories.ts';
 import {
   ITEM_KINDS,
   type Item,
@@ -68,7 +68,7 @@ export class SingleClient implements Client {
     const names = ITEM_KINDS.flatMap((kind) =>
       Array.from({ length: this.#shared.keys }, (_, number) => itemName(kind, number)),
     );
-    const read = (name: string) => this.#read(name, false, this.#histories.stamp(), random);
+    const read = (name: string) => this.#read(name, false, this.#histories.tick(), random);
     await Promise.all(names.map(read));
   }
 
@@ -122,7 +122,7 @@ export class SingleClient implements Client {
       ExpressionAttributeValues: { ':a': { N: String(amount) } },
       ReturnValues: 'UPDATED_NEW',
     });
-    const calledAt = this.#histories.stamp();
+    const calledAt = this.#histories.tick();
     const ending = await this.#requests.send(request, random);
     if (ending === 'refused') return;
     const sum =
@@ -139,7 +139,7 @@ export class SingleClient implements Client {
       if (found) this.#versions.set(name, Number(found.item?.['n']?.N ?? 0));
       return;
     }
-    const calledAt = this.#histories.stamp();
+    const calledAt = this.#histories.tick();
     const version = this.#versions.get(name) ?? 0;
     const value = this.#value(random);
     const isNew = version === 0;
@@ -175,7 +175,7 @@ export class SingleClient implements Client {
   async #read(
     name: string,
     consistent: boolean,
-    calledAt: Stamp,
+    calledAt: LogicalTime,
     random: SimRandom,
   ): Promise<Found | undefined> {
     const ending = await this.#requests.send(this.#getOf(name, consistent), random);
@@ -191,7 +191,7 @@ export class SingleClient implements Client {
     request: Request,
     random: SimRandom,
   ): Promise<void> {
-    const calledAt = this.#histories.stamp();
+    const calledAt = this.#histories.tick();
     const ending = await this.#requests.send(request, random);
     if (ending === 'refused') return;
     if (ending !== 'unknown') assertDone(ending);

@@ -58,7 +58,7 @@ export class KvCluster extends GroupCluster<KvService> implements KvClients {
   readonly #map: ClusterMap;
   #clients = 0;
   /** Orders calls and returns, also those of one moment (§12.3). */
-  #stamps = 0;
+  #logicalTime = 0;
 
   constructor(options: KvClusterOptions) {
     super({ ...options, service: () => new KvService() });
@@ -115,8 +115,8 @@ export class KvCluster extends GroupCluster<KvService> implements KvClients {
   }
 
   /** A number that is larger than all before. */
-  stamp(): number {
-    return ++this.#stamps;
+  tick(): number {
+    return ++this.#logicalTime;
   }
 
   /** A client's way to the database. It reaches all servers unless told. */

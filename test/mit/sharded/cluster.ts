@@ -59,7 +59,7 @@ export class ShardedCluster implements KvClients {
   #known: ClusterMap = EMPTY_MAP;
   #table: Table | undefined;
   #clients = 0;
-  #stamps = 0;
+  #logicalTime = 0;
 
   constructor(options: ShardedOptions) {
     const { seed, stateBytesMax, unreliable = false, groups = GROUPS } = options;
@@ -194,8 +194,8 @@ export class ShardedCluster implements KvClients {
     return new Promise((resolve) => this.world.time.after(ms, resolve));
   }
 
-  stamp(): number {
-    return ++this.#stamps;
+  tick(): number {
+    return ++this.#logicalTime;
   }
 
   /** Of Raft state and the snapshot, over all servers of groups: what the engine holds is the snapshot. */
@@ -250,7 +250,7 @@ export class ShardedCluster implements KvClients {
       newClient: () => this.#client(wrong),
       reach: () => {},
       sleep: (ms) => this.sleep(ms),
-      stamp: () => this.stamp(),
+      tick: () => this.tick(),
     };
   }
 
