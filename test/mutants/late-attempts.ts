@@ -32,7 +32,7 @@ export const LATE_ATTEMPT_MUTANTS: readonly Mutant[] = [
     name: 'a restarted node trusts the level of an old map',
     rule: 'S8',
     file: 'cluster/node/node.ts',
-    from: 'level < levelOf(this.#options.identity) || ',
+    from: 'level < recorded || ',
     to: '',
     test: { file, name: 'an old map from its log' },
   },

@@ -8,7 +8,7 @@ import { type Request, Requests, requestOf, uuid } from '../../src/sim/run/reque
 import { administrationOf } from '../support/nodes.ts';
 import { Regions, TWO, updates } from '../support/regions.ts';
 import { releasedSoftware } from '../support/released-software.ts';
-import { createTable, formedWorld, nodeOf } from '../support/world.ts';
+import { createTable, formedWorld, makeWorld, nodeOf } from '../support/world.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -325,6 +325,56 @@ describe('a node that does not know the level yet', () => {
     await world.start('n1');
     expect((await ask(world, 'n1', creationOf(TableName))).error).toBeUndefined();
     expect(world.map?.level).toBe(1);
+  });
+
+  /** The node takes a retried write for the groups that still have a majority. */
+  async function expectRetriesAt(world: World, name: string) {
+    const retries = [...'abcdefgh'].map((S) =>
+      post(world, name, requestOf('PutItem', { TableName, Item: { pk: { S } } }), undefined, 2),
+    );
+    expect(world.leader(0)).toBeUndefined();
+    expect((await world.settle(Promise.all(retries))).map(({ error }) => error)).toContain(
+      undefined,
+    );
+  }
+
+  /** Of five nodes, only n1 keeps the cluster at level 5. */
+  async function halfUpgraded() {
+    const world = makeWorld(1, { nodes: 5 });
+    world.machine('n1').maxLevel = 5;
+    await world.start();
+    await world.until(() => world.isReady && world.map?.level === 5);
+    await createTable(world, TableName);
+    await world.run(3_000);
+    return world;
+  }
+
+  test('[V4] has its level confirmed while it is idle, and then needs no controller', async () => {
+    const world = await halfUpgraded();
+    world.kill('n1');
+    await world.settle(nodeOf(world, 'n5').prepareLevel('n5', world.newestLevel));
+    world.kill('n5');
+    await world.start('n5');
+    await world.run(15_000);
+    world.kill('n2');
+    await world.run(5_000);
+    await expectRetriesAt(world, 'n5');
+  });
+
+  test('[V4] trusts a map that is older than its roster, if it has the recorded level', async () => {
+    const world = await halfUpgraded();
+    // With later entries, the log of n3 records that the first table is active.
+    await createTable(world, 'other');
+    world.kill('n3');
+    await world.run(2_500);
+    await world.settle(administrationOf(world, 'n1').request({ kind: 'drain-node', node: 'n2' }));
+    await world.run(100);
+    for (const name of ['n1', 'n2', 'n4', 'n5']) world.kill(name);
+    await world.start('n3', 'n4', 'n5');
+    await world.run(9_000);
+    const { map, replicas } = nodeOf(world, 'n5');
+    expect(map.number).toBeLessThan(replicas.roster.number);
+    await expectRetriesAt(world, 'n5');
   });
 
   test('[V4] lets another region try again to create a replica', async () => {

@@ -1,5 +1,5 @@
 import { type BackgroundBudget, budgetsOf } from '../../base/budgets/index.ts';
-import type { FeatureLevel } from '../../base/levels/index.ts';
+import { type FeatureLevel, FIRST_LEVEL } from '../../base/levels/index.ts';
 import type { Monitor } from '../../base/monitor/index.ts';
 import { NEVER, wait } from '../../base/ports/index.ts';
 import {
@@ -182,8 +182,9 @@ export class Node {
   get mayHaveOldLevel(): boolean {
     const { number, level } = this.#map;
     if (level === this.#parts.members.levels.supported[1]) return false;
+    const recorded = levelOf(this.#options.identity);
     // A node that joins has recorded no level, but its roster comes from a map that has the cluster's.
-    return level < levelOf(this.#options.identity) || number < this.replicas.roster.number;
+    return level < recorded || (recorded === FIRST_LEVEL && number < this.replicas.roster.number);
   }
 
   learnMap(map: ClusterMap): void {
