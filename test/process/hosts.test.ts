@@ -116,7 +116,6 @@ test('[C14] [O3] of three hosts with two processes, one is killed just after the
   await cluster.ready(hosts, TIMEOUT_MS);
   await cluster.createTable('kept');
   const writers = new Writers(hosts, 'kept', 6, 'key');
-  onTestFinished(async () => void (await writers.stop()));
   await untilStatus(b, ({ nodes }) => nodes.length === 6);
 
   for (const [victim, awayMs] of [

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { releasedTree } from '../support/released.ts';
 import { type ClusterNode, PROGRAM, ProcessCluster, until } from './processes.ts';
@@ -16,6 +16,7 @@ test('[V2] [V4] [F32] a cluster of the released build is upgraded node by node u
   await cluster.ready();
   await cluster.createTable(TABLE);
   const clients = new SdkClients(cluster.nodes);
+  onTestFinished(() => clients.stop());
   await clients.goOn(200);
 
   cluster.nodeArguments = ['--max-level', '1'];

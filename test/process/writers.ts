@@ -1,4 +1,5 @@
 import http from 'node:http';
+import { onTestFinished } from 'vitest';
 import { Pace } from './pace.ts';
 import { type ClusterNode, call, until } from './processes.ts';
 
@@ -22,7 +23,7 @@ interface Writer {
   longestGap: number;
 }
 
-/** Connections that each write one key after the other, a third of them to each node, until they are stopped. */
+/** Connections that each write one key after the other, a third of them to each node, until they are stopped or the test ends. */
 export class Writers {
   readonly pace: Pace;
   readonly #table: string;
@@ -51,6 +52,7 @@ export class Writers {
       longestGap: 0,
     }));
     this.#loops = this.#writers.map((writer, i) => this.#run(writer, `${prefix}-${i}`));
+    onTestFinished(async () => void (await this.stop()));
   }
 
   get count(): number {

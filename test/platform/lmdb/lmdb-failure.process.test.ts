@@ -27,8 +27,11 @@ function refuseMetaPages(directory: string): void {
     const flags = Number.parseInt(/^flags:\s+(\d+)/m.exec(info)?.[1] ?? '', 8);
     if ((flags & constants.O_DSYNC) === 0) continue;
     closeSync(Number(name));
-    // The lowest free descriptor is the one that was just closed.
-    expect(openSync('/dev/full', 'w')).toBe(Number(name));
+    // A file gets the lowest free descriptor, and earlier tests may have left gaps below this one.
+    const opened: number[] = [];
+    while ((opened.at(-1) ?? -1) < Number(name)) opened.push(openSync('/dev/full', 'w'));
+    expect(opened.pop()).toBe(Number(name));
+    for (const filler of opened) closeSync(filler);
     return;
   }
   throw new Error('LMDB has no file for its meta pages');

@@ -154,14 +154,14 @@ describe.runIf(hasDisk)('an engine whose file is not in memory', () => {
   });
 
   it('[E12] the threads end with the engine, also in the middle of their work', async () => {
-    const threads = () => readdirSync('/proc/self/task').length;
+    const threads = () => readdirSync('/proc/self/task');
     const before = threads();
     const all = { from: keyOf(0), to: keyOf(RECORDS), keys: RECORDS, bytes: 1e9 };
     await fetch(keyOf(7));
-    expect(threads()).toBeGreaterThan(before);
+    expect(threads().filter((id) => !before.includes(id))).not.toEqual([]);
     for (let i = 0; i < FETCHES_MAX; i++) engine.fetch(all, () => {});
     await engine.close();
-    await expect.poll(threads).toBeLessThan(before);
+    await expect.poll(() => threads().length).toBeLessThan(before.length);
   });
 
   it('[E12] if no thread can start, fetches end all the same, and the operator is told', async () => {
