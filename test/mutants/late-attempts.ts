@@ -26,7 +26,7 @@ export const LATE_ATTEMPT_MUTANTS: readonly Mutant[] = [
     file: 'api/dynamodb/handle.ts',
     from: "admission === 'control' || ",
     to: '',
-    test: { file, name: 'marks a retry, without a map' },
+    test: { file, name: 'refuses a late first attempt on a table' },
   },
   {
     name: 'a restarted node trusts the level of an old map',
