@@ -2,6 +2,7 @@ import net from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { notRetryable, summaryOf } from '../../bench/soak/load/summary.ts';
 import { anonymousMib } from '../../bench/soak/vitals.ts';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { TestLoad } from './load.ts';
 import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
 
@@ -22,12 +23,25 @@ async function lightLoad(nodes: readonly ClusterNode[]): Promise<TestLoad> {
   return new TestLoad(TABLE, { ...clients, work: 'mix', keys: FILLED, pace });
 }
 
+async function statusAt({ httpPort }: ClusterNode): Promise<ClusterStatus> {
+  const response = await fetch(`http://127.0.0.1:${httpPort}/_flotilla/status`);
+  return (await response.json()) as ClusterStatus;
+}
+
 /** Whether `node` leads any group; true while that is not known. */
 async function leads(asked: ClusterNode, node: ClusterNode): Promise<boolean> {
-  const answer = await fetch(`http://127.0.0.1:${asked.httpPort}/_flotilla/status`);
-  const { groups } = (await answer.json()) as { readonly groups: readonly { leader: string }[] };
+  const { groups } = await statusAt(asked);
   return groups.some(({ leader }) => leader === '' || leader === node.name);
 }
+
+/** Whether `node` leads a group that the others could take over. After a stall of the shared disk or machine, none does for 30 s. */
+async function canHandOver(node: ClusterNode): Promise<boolean> {
+  const { groups, nodes } = await statusAt(node);
+  return groups.some(({ leader }) => leader === node.name) && nodes.every(({ unfit }) => !unfit);
+}
+
+/** One pause of the machine delays a request on each of the 16 connections. The 99th percentile needs over 100 times as many requests. */
+const MEASURED_SECONDS = 12;
 
 test('[F45] [R8] a node that stands still most of the time leaves leading to others, whose clients then do not notice', async () => {
   cluster = await ProcessCluster.start();
@@ -35,6 +49,7 @@ test('[F45] [R8] a node that stands still most of the time leaves leading to oth
   const [first, second, victim] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
   const load = await lightLoad([first, second]);
   const before = await load.go(3);
+  await until('it leads, and all nodes are fit to', () => canHandOver(victim), 60_000);
 
   // It runs for 100 ms, then it does not for 400: too short for an election, too long for whoever waits for it.
   const { child } = cluster.process(victim);
@@ -45,7 +60,7 @@ test('[F45] [R8] a node that stands still most of the time leaves leading to oth
   try {
     await until('it leads nothing', async () => !(await leads(first, victim)));
     await load.go(1);
-    const during = await load.go(3);
+    const during = await load.go(MEASURED_SECONDS);
     expect(during.p99).toBeLessThan(2 * before.p99 + 200);
     expect(during.gapMs).toBeLessThan(1_000);
     expect(notRetryable(during.failures)).toBe(0);
