@@ -25,6 +25,8 @@ const ON_EVERY_NODE = [
   'test/process/stop.alone.test.ts',
 ];
 const SLOWEST_FILES = 20;
+const ERROR_LINES = 4;
+const ERROR_COLUMNS = 300;
 const REPORTS = 'node_modules/.cache/tests';
 const DURATIONS = `${REPORTS}/durations.txt`;
 /** With this control group, the simulations run beside the other steps, on idle processor time (test/simulation-setup.ts). */
@@ -61,7 +63,7 @@ const skipped = tests.filter(({ status }) => status !== 'passed' && status !== '
 // A step can fail without a failed test: by a linter's finding, a file that does not load, or an unhandled error.
 const failures = failedSteps.flatMap((step) => {
   const failed = testsOf(step).filter(({ status }) => status === 'failed');
-  return failed.length > 0 ? failed.map(({ fullName }) => `${step.name}: ${fullName}`) : step.name;
+  return failed.length > 0 ? failed.map((test) => `${step.name}: ${failureOf(test)}`) : step.name;
 });
 for (const { fullName } of skipped) console.log(`skipped: ${fullName}`);
 for (const name of failures) console.log(`failed: ${name}`);
@@ -69,6 +71,12 @@ console.log(
   `${passed.length} passed, ${failures.length} failed${skipped.length > 0 ? `, ${skipped.length} skipped` : ''}`,
 );
 process.exitCode = failures.length > 0 || passed.length === 0 ? 1 : 0;
+
+/** The name and the beginning of the error, whose full text may be thousands of lines further up. */
+function failureOf({ fullName, failureMessages }) {
+  const lines = failureMessages.join('\n').split('\n').slice(0, ERROR_LINES);
+  return [fullName, ...lines.map((line) => line.trim().slice(0, ERROR_COLUMNS))].join('\n  ');
+}
 
 function versionOf(node) {
   return execFileSync(node, ['--version'], { encoding: 'utf8' }).trim();
