@@ -9,8 +9,8 @@ const SEED_MS_MAX = 240_000;
 const FRESH_ONCE_IN = 5;
 
 /**
- * What a randomised test is run with: one fixed seed, at times also a fresh one with TESTS=all, or as many as
- * `npm run test:mit -- --seeds N` says, from `--from` on.
+ * Returns the seeds of a randomised test. One is fixed, and with TESTS=all some tests also get a fresh one.
+ * `npm run test:mit -- --seeds N` selects N seeds instead, beginning at `--from`.
  */
 function seeds(): number[] {
   const { MIT_SEEDS: count, MIT_FROM: from = '1' } = process.env;

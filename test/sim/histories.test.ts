@@ -12,7 +12,7 @@ function itemOf(value: string): Item {
 function written(): Histories {
   const histories = new Histories();
   for (const value of ['old', 'new']) {
-    histories.wrote('c1', KEY, { kind: 'put', value }, true, histories.tick());
+    histories.wrote('c1', KEY, { kind: 'put', value }, true, histories.nextTime());
   }
   return histories;
 }
@@ -20,9 +20,9 @@ function written(): Histories {
 describe('the histories of what clients saw', () => {
   test('[D1] a consistent read sees what was written last', () => {
     const histories = written();
-    histories.saw('c2', KEY, itemOf('new'), histories.tick());
+    histories.saw('c2', KEY, itemOf('new'), histories.nextTime());
     expect(histories.faults()).toEqual([]);
-    histories.saw('c2', KEY, itemOf('old'), histories.tick());
+    histories.saw('c2', KEY, itemOf('old'), histories.nextTime());
     expect(histories.faults()).toEqual([expect.stringContaining('register 0 is not linearizable')]);
   });
 
@@ -45,7 +45,7 @@ describe('the histories of what clients saw', () => {
   test('[D1] an eventually consistent read sees nothing that is yet to come', () => {
     const histories = written();
     histories.saw('c2', KEY, itemOf('later'), histories.calledAt(false));
-    histories.wrote('c1', KEY, { kind: 'put', value: 'later' }, true, histories.tick());
+    histories.wrote('c1', KEY, { kind: 'put', value: 'later' }, true, histories.nextTime());
     expect(histories.faults()).toHaveLength(1);
   });
 
@@ -54,7 +54,7 @@ describe('the histories of what clients saw', () => {
     const saw = (...values: string[]) => {
       const histories = new Histories();
       for (const value of ['(1)', '(2)', '(3)']) {
-        histories.wrote('c1', list, { kind: 'append', value }, true, histories.tick());
+        histories.wrote('c1', list, { kind: 'append', value }, true, histories.nextTime());
       }
       const item = { l: { L: values.map((S) => ({ S })) } } as unknown as Item;
       histories.saw('c2', list, item, histories.calledAt(false));
@@ -70,9 +70,9 @@ describe('the histories of what clients saw', () => {
     const counter = itemName('counter', 0);
     const saw = (sum: number) => {
       const histories = new Histories();
-      histories.added('c1', counter, 2, 2, histories.tick());
-      histories.added('c1', counter, 3, undefined, histories.tick());
-      histories.added('c1', counter, 4, 9, histories.tick());
+      histories.added('c1', counter, 2, 2, histories.nextTime());
+      histories.added('c1', counter, 3, undefined, histories.nextTime());
+      histories.added('c1', counter, 4, 9, histories.nextTime());
       const item = { n: { N: String(sum) } } as unknown as Item;
       histories.saw('c2', counter, item, histories.calledAt(false));
       return histories.faults().length;
@@ -87,7 +87,7 @@ describe('the histories of what clients saw', () => {
       const histories = new Histories();
       const put = (text: string, before: number) => {
         const input = { kind: 'put', value: text, version: before } as const;
-        histories.replaced('c1', versioned, input, { kind: 'ok' }, histories.tick());
+        histories.replaced('c1', versioned, input, { kind: 'ok' }, histories.nextTime());
       };
       put('old', 0);
       put('new', 1);

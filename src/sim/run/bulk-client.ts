@@ -208,7 +208,7 @@ export class BulkClient implements Client {
       const [key, v] = [this.#layout.keyOf(name), { S: values[i] as string }];
       return v.S === '' ? { DeleteRequest: { Key: key } } : { PutRequest: { Item: { ...key, v } } };
     });
-    const calledAt = this.#histories.tick();
+    const calledAt = this.#histories.nextTime();
     const request = requestOf('BatchWriteItem', { RequestItems: { [TABLE]: writes } });
     const ending = await this.#requests.send(request, random);
     if (ending === 'refused') return;

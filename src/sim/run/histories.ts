@@ -36,13 +36,13 @@ export class Histories {
   #logicalTime = 0;
   #values = 0;
 
-  tick(): LogicalTime {
+  nextTime(): LogicalTime {
     return ++this.#logicalTime;
   }
 
   /** Returns the logical time of a read that is called now. */
   calledAt(isConsistent: boolean): LogicalTime {
-    return isConsistent ? this.tick() : EVER;
+    return isConsistent ? this.nextTime() : EVER;
   }
 
   /** Returns a new number with each call. */
@@ -65,7 +65,7 @@ export class Histories {
     const grows = kindOf(key) === 'counter' || kindOf(key) === 'versioned';
     const old = grows && by && this.#ownWrites.saw(key, numberOf(item), by);
     if (old) this.isWrong(old);
-    const called = { client, calledAt, returnedAt: this.tick() };
+    const called = { client, calledAt, returnedAt: this.nextTime() };
     switch (kindOf(key)) {
       case 'register':
         this.#registers.add(key, { ...called, input: { kind: 'get' }, output: textOf(item) });
@@ -139,7 +139,7 @@ export class Histories {
   }
 
   #span(client: string, calledAt: LogicalTime, hasReturned: boolean) {
-    const returnedAt = hasReturned ? this.tick() : Number.POSITIVE_INFINITY;
+    const returnedAt = hasReturned ? this.nextTime() : Number.POSITIVE_INFINITY;
     return { client, calledAt, returnedAt };
   }
 }

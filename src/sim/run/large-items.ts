@@ -73,7 +73,7 @@ export class LargeItems {
       ConditionExpression: condition?.expression,
       ExpressionAttributeValues: condition?.values,
     };
-    const calledAt = this.#histories.tick();
+    const calledAt = this.#histories.nextTime();
     const result = await this.#caller.send('PutItem', parameters, random);
     if (result.kind === 'failed') throw new Error('a true condition of 4 KB has failed');
     if (result.kind === 'done' && ReturnValues === 'ALL_OLD') {
@@ -102,7 +102,7 @@ export class LargeItems {
       ReturnValues,
       ReturnValuesOnConditionCheckFailure: 'ALL_OLD',
     };
-    const calledAt = this.#histories.tick();
+    const calledAt = this.#histories.nextTime();
     const result = await this.#caller.send('UpdateItem', parameters, random);
     if (result.kind === 'failed') return this.#saw(number, result.body.Item, calledAt);
     if (result.kind === 'done' && ReturnValues !== 'NONE') {
@@ -114,7 +114,7 @@ export class LargeItems {
   async delete(random: SimRandom): Promise<void> {
     const number = random.below(FEW);
     const parameters = { TableName, Key: this.#table.keyOf(number), ReturnValues: 'ALL_OLD' };
-    const calledAt = this.#histories.tick();
+    const calledAt = this.#histories.nextTime();
     const result = await this.#caller.send('DeleteItem', parameters, random);
     if (result.kind === 'done') this.#saw(number, result.body.Attributes, calledAt);
     this.#wrote(number, '', result.kind, calledAt);
@@ -124,7 +124,7 @@ export class LargeItems {
   async writeBatch(random: SimRandom, bytes = random.pick(BATCH_ITEM_BYTES)): Promise<void> {
     const versions = this.#several(BATCH_ITEMS_MAX, bytes, random);
     const puts = versions.map(({ item }) => ({ PutRequest: { Item: item } }));
-    const calledAt = this.#histories.tick();
+    const calledAt = this.#histories.nextTime();
     const parameters = { RequestItems: { [TableName]: puts } };
     const result = await this.#caller.send('BatchWriteItem', parameters, random);
     const left = result.kind === 'done' ? result.body.UnprocessedItems?.[TableName] : undefined;
@@ -146,7 +146,7 @@ export class LargeItems {
       TransactItems: versions.map(({ item }) => ({ Put: { TableName, Item: item } })),
       ClientRequestToken: random.once(2) ? this.#value() : undefined,
     };
-    const calledAt = this.#histories.tick();
+    const calledAt = this.#histories.nextTime();
     const { kind } = await this.#caller.send('TransactWriteItems', parameters, random);
     for (const { number, item } of versions) this.#wrote(number, textIn(item, 'v'), kind, calledAt);
   }
@@ -154,7 +154,7 @@ export class LargeItems {
   /** Resolves with whether the item was read. */
   async get(random: SimRandom, number = random.below(FEW)): Promise<boolean> {
     const parameters = { TableName, Key: this.#table.keyOf(number), ConsistentRead: true };
-    const calledAt = this.#histories.tick();
+    const calledAt = this.#histories.nextTime();
     const result = await this.#caller.send('GetItem', parameters, random);
     if (result.kind === 'done') this.#saw(number, result.body.Item, calledAt);
     return result.kind === 'done';
@@ -163,7 +163,7 @@ export class LargeItems {
   /** Reads a full batch, or the first page of a scan or of a query of a local index. */
   async readMany(random: SimRandom): Promise<void> {
     const [operation, parameters] = this.#readOfMany(random);
-    const calledAt = this.#histories.tick();
+    const calledAt = this.#histories.nextTime();
     const result = await this.#caller.send(operation, parameters, random);
     if (result.kind !== 'done') return;
     for (const item of result.body.Items ?? result.body.Responses?.[TableName] ?? []) {

@@ -68,7 +68,7 @@ export class SingleClient implements Client {
     const names = ITEM_KINDS.flatMap((kind) =>
       Array.from({ length: this.#shared.keys }, (_, number) => itemName(kind, number)),
     );
-    const read = (name: string) => this.#read(name, false, this.#histories.tick(), random);
+    const read = (name: string) => this.#read(name, false, this.#histories.nextTime(), random);
     await Promise.all(names.map(read));
   }
 
@@ -122,7 +122,7 @@ export class SingleClient implements Client {
       ExpressionAttributeValues: { ':a': { N: String(amount) } },
       ReturnValues: 'UPDATED_NEW',
     });
-    const calledAt = this.#histories.tick();
+    const calledAt = this.#histories.nextTime();
     const ending = await this.#requests.send(request, random);
     if (ending === 'refused') return;
     const sum =
@@ -139,7 +139,7 @@ export class SingleClient implements Client {
       if (found) this.#versions.set(name, Number(found.item?.['n']?.N ?? 0));
       return;
     }
-    const calledAt = this.#histories.tick();
+    const calledAt = this.#histories.nextTime();
     const version = this.#versions.get(name) ?? 0;
     const value = this.#value(random);
     const isNew = version === 0;
@@ -191,7 +191,7 @@ export class SingleClient implements Client {
     request: Request,
     random: SimRandom,
   ): Promise<void> {
-    const calledAt = this.#histories.tick();
+    const calledAt = this.#histories.nextTime();
     const ending = await this.#requests.send(request, random);
     if (ending === 'refused') return;
     if (ending !== 'unknown') assertDone(ending);

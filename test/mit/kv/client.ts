@@ -28,7 +28,7 @@ export interface KvClients {
   reach(client: string, servers?: readonly number[]): void;
   sleep(ms: number): Promise<void>;
   /** A number that is larger than all before. */
-  tick(): number;
+  nextTime(): number;
 }
 
 export interface KvClientOptions {
@@ -136,14 +136,14 @@ export class KvClient {
   async #recorded(key: string, input: RegisterInput, work: () => Promise<string>): Promise<string> {
     const { histories } = this.#options;
     if (!histories) return work();
-    const calledAt = this.#cluster.tick();
+    const calledAt = this.#cluster.nextTime();
     const output = await work();
     let history = histories.get(key);
     if (!history) {
       history = [];
       histories.set(key, history);
     }
-    const returnedAt = this.#cluster.tick();
+    const returnedAt = this.#cluster.nextTime();
     history.push({ client: this.name, input, output, calledAt, returnedAt });
     return output;
   }

@@ -115,7 +115,7 @@ export class KvCluster extends GroupCluster<KvService> implements KvClients {
   }
 
   /** A number that is larger than all before. */
-  tick(): number {
+  nextTime(): number {
     return ++this.#logicalTime;
   }
 

@@ -71,7 +71,7 @@ export class VersionedClient {
   }
 
   async get(key: string): Promise<Versioned> {
-    const calledAt = this.#cluster.tick();
+    const calledAt = this.#cluster.nextTime();
     for (;;) {
       const found = await this.#router.read(TABLE, keyOf(key), true);
       if (found.kind === 'found') {
@@ -85,7 +85,7 @@ export class VersionedClient {
 
   /** Version 0 creates. `maybe`: a try may have been the one that succeeded. */
   async put(key: string, value: string, version: number): Promise<PutResult> {
-    const calledAt = this.#cluster.tick();
+    const calledAt = this.#cluster.nextTime();
     const operation = putOf(key, value, version);
     let uncertain = false;
     for (;;) {
@@ -153,7 +153,7 @@ export class VersionedClient {
       history = [];
       histories.set(key, history);
     }
-    const returnedAt = this.#cluster.tick();
+    const returnedAt = this.#cluster.nextTime();
     history.push({ client: this.name, input, output, calledAt, returnedAt });
   }
 }

@@ -194,7 +194,7 @@ export class ShardedCluster implements KvClients {
     return new Promise((resolve) => this.world.time.after(ms, resolve));
   }
 
-  tick(): number {
+  nextTime(): number {
     return ++this.#logicalTime;
   }
 
@@ -250,7 +250,7 @@ export class ShardedCluster implements KvClients {
       newClient: () => this.#client(wrong),
       reach: () => {},
       sleep: (ms) => this.sleep(ms),
-      tick: () => this.tick(),
+      nextTime: () => this.nextTime(),
     };
   }
 
