@@ -39,10 +39,9 @@ export function releasedTree(commit: string = RELEASED[1]): string {
   writeFileSync(join(made, 'scripts/build-console.mjs'), '');
   // Its types were checked when it was released.
   const options = join(made, 'tsconfig.build.json');
-  writeFileSync(
-    options,
-    readFileSync(options, 'utf8').replace('"compilerOptions": {', '$& "noCheck": true,'),
-  );
+  const text = readFileSync(options, 'utf8');
+  if (!text.includes('"noCheck"'))
+    writeFileSync(options, text.replace('"compilerOptions": {', '$& "noCheck": true,'));
   const PATH = `${join(REPOSITORY, 'node_modules/.bin')}:${process.env['PATH']}`;
   execFileSync(process.execPath, ['scripts/build.mjs'], {
     cwd: made,
