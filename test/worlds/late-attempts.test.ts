@@ -338,7 +338,7 @@ describe('a node that does not know the level yet', () => {
     );
   }
 
-  /** Of five nodes, only n1 keeps the cluster at level 5. */
+  /** Four of five nodes are upgraded. The cluster stays at level 5 because of n1. */
   async function halfUpgraded() {
     const world = makeWorld(1, { nodes: 5 });
     world.machine('n1').maxLevel = 5;
