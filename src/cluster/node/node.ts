@@ -212,7 +212,9 @@ export class Node {
     this.#map = map;
     this.background.limit = map.backgroundLimit ?? Number.POSITIVE_INFINITY;
     // A node that joins later learns the level from the map. If its disk has no free space, the next map tries again.
-    if (map.level > levels.known) levels.prepare(map.level).catch(() => {});
+    // The level of a stale map is not recorded, since the node would trust it after a restart (S8).
+    if (map.level > levels.known && !this.mayHaveOldLevel)
+      levels.prepare(map.level).catch(() => {});
     if (replicas.onMap(map)) membership.follow();
     controller.onMap(map);
     this.#listeners.tell();
