@@ -289,6 +289,34 @@ describe('a node that does not know the level yet', () => {
     },
   );
 
+  test('[S8] does not trust the level of a stale map after it has joined and restarted', async () => {
+    const world = makeWorld(1);
+    world.machine('n3').maxLevel = 5;
+    await world.start();
+    await world.until(() => world.isReady && world.map?.level === 5);
+    await createTable(world, TableName);
+    world.kill('n3');
+    world.machine('n3').maxLevel = world.newestLevel;
+    await world.start('n3');
+    await world.until(() => world.map?.level === world.newestLevel);
+    world.kill('n1');
+    await world.until(() => nodeOf(world, 'n2').map.level === world.newestLevel);
+    const deletion = requestOf('DeleteTable', { TableName: 'other' });
+    const id = uuid(new SimRandom(1, 'test'));
+    await ask(world, 'n2', deletion, id, 2);
+    await createTable(world, 'other', 'n2');
+    const name = await STARTS['with an old map from a peer'](world);
+    await world.run(1_000);
+    world.kill(name);
+    await world.start(name);
+    await world.until(() => nodeOf(world, name).map.number > 0);
+    expect(nodeOf(world, name).map.level).toBe(5);
+    const late = post(world, name, deletion, id, 1);
+    await world.run(10);
+    world.heal();
+    expect((await world.settle(late)).error).toBe('InternalServerError');
+  });
+
   test('[S8] gives retryable errors after one timeout if no map comes', async () => {
     const world = await formedWorld(1, { nodes: 1, store: new SimStore(1) });
     const name = await startCutOff(world, world.add().name);
