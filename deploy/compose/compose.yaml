@@ -6,7 +6,7 @@
 # Other services reach it at http://flotilla:8000, and wait for it with `condition: service_healthy`.
 services:
   flotilla:
-    image: flotilla:0.4.0
+    image: flotilla:0.5.0
     build:
       context: ../..
       dockerfile: deploy/Dockerfile

@@ -106,7 +106,7 @@ spec:
                   app.kubernetes.io/name: flotilla
       containers:
         - name: flotilla
-          image: flotilla:0.4.0
+          image: flotilla:0.5.0
           args: [start, --config, /etc/flotilla/config/flotilla.toml]
           env:
             - name: FLOTILLA_NODE

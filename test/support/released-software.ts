@@ -102,11 +102,14 @@ const LOADERS: Record<ReleasedLevel, (present: Software) => Promise<Parts>> = {
     };
   },
 
-  async 5() {
-    const { openService, handle, openApi } = await ownSoftware(5);
-    return { openService, handle, openApi };
-  },
+  5: () => ownParts(5),
+  6: () => ownParts(6),
 };
+
+async function ownParts(level: ReleasedLevel): Promise<Parts> {
+  const { level: _level, errors: _errors, ...parts } = await ownSoftware(level);
+  return parts;
+}
 
 /** From level 5 on, a build exports the software of its own simulator. */
 async function ownSoftware(level: ReleasedLevel): Promise<Software> {

@@ -7,7 +7,13 @@ const REPOSITORY = join(import.meta.dirname, '../..');
 const CACHE = join(REPOSITORY, 'node_modules/.cache/released');
 
 /** The released builds, by the highest level that they know. New builds must open their data, and nodes of both must work together. */
-export const RELEASED = { 1: '85d7bc4', 3: '07e9028', 4: 'ac16dfd5', 5: 'aa6b6d3f' } as const;
+export const RELEASED = {
+  1: '85d7bc4',
+  3: '07e9028',
+  4: 'ac16dfd5',
+  5: 'aa6b6d3f',
+  6: '3001a672',
+} as const;
 
 export type ReleasedLevel = keyof typeof RELEASED;
 
