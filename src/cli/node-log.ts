@@ -1,5 +1,6 @@
 import { writeSync } from 'node:fs';
 import { type Logger, pino } from 'pino';
+import { eventText, type NodeEvent } from '../base/monitor/index.ts';
 import { SharedWatchdog } from '../platform/watchdog/index.ts';
 
 // Writes log lines to stderr. If a line cannot be written, because the disk is full or the terminal is gone, only this line is lost. The
@@ -17,6 +18,7 @@ export interface NodeLog {
   readonly watchdog: SharedWatchdog;
   notice(message: string): void;
   warn(message: string, error?: unknown): void;
+  logEvent(event: NodeEvent): void;
   fatal(error: unknown): never;
 }
 
@@ -34,6 +36,8 @@ export function openLog(base: Readonly<Record<string, string>>): NodeLog {
     watchdog: new SharedWatchdog(log.bindings(), (message) => log.warn(message)),
     notice: (message) => log.info(message),
     warn: (message, error) => log.warn({ err: error }, message),
+    logEvent: ({ event, level, fields, ...texts }) =>
+      log[level === 'warning' ? 'warn' : 'info']({ event, ...fields }, eventText(texts)),
     fatal,
   };
 }

@@ -49,13 +49,14 @@ async function runProcesses(
 }
 
 async function runNode(settings: NodeSettings, log: NodeLog): Promise<void> {
-  const { notice, warn, fatal, watchdog } = log;
+  const { notice, warn, logEvent, fatal, watchdog } = log;
   prepareRuntime();
   const server = await startServer({
     ...settings,
     readPeers: peersReaderOf(settings),
     notice,
     warn,
+    logEvent,
     refuse: fail,
     fatal,
     watchdog,

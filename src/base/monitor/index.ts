@@ -1,11 +1,23 @@
 /**
  * The measurements of a node, as plain numbers. The metrics, the status and `flotilla doctor` read them.
  *
- * In: the durations of requests and of writes to the log, and the hashes of the keys that requests use. Out: histograms, `Vitals` and samples.
+ * In: the durations of requests and of writes to the log, the hashes of the keys that requests use, and events. Out: histograms, `Vitals`,
+ * samples, and the log lines of events.
  * Promised: memory is bounded, and no value of a key or an item is kept. Nothing here sets a timer or draws from the port for randomness.
  */
 
 export type { ArchiveReport, DamagedBackup } from './backups.ts';
+export { EVENT_LEVELS, type EventLevel, type EventName } from './event-kinds.ts';
+export {
+  EVENTS_KEPT,
+  type EventFields,
+  EventLog,
+  eventText,
+  type KeptEvent,
+  type NodeEvent,
+  SUBJECT_BURST,
+  SUBJECT_INTERVAL_MS,
+} from './event-log.ts';
 export { type ExpiryReport, emptyExpiryReport, expiryByTable } from './expiry.ts';
 export { BUCKETS_MS, Histogram } from './histogram.ts';
 export { HISTORY_MS, type RequestKind, SAMPLE_MS, type Sample, type Totals } from './history.ts';

@@ -1,5 +1,6 @@
 import type { Clock } from '../ports/index.ts';
 import { BackupMonitor, type BackupVitals } from './backups.ts';
+import { EventLog, type NodeEvent } from './event-log.ts';
 import { ExpiryMonitor, type ExpiryReport } from './expiry.ts';
 import { History } from './history.ts';
 import { HotKeys, type KeyRate } from './hot-keys.ts';
@@ -85,6 +86,7 @@ export class Monitor {
   /** Set by the job that deletes the tombstones of global tables. */
   tombstones: () => number = () => 0;
   vectorCache: () => VectorCacheReport | undefined = () => undefined;
+  readonly events: EventLog;
   readonly history: History;
   readonly hotKeys: HotKeys;
   readonly slowRequests: SlowRequests;
@@ -92,7 +94,12 @@ export class Monitor {
   readonly host: () => HostVitals;
   readonly #clock: Clock;
 
-  constructor(clock: Clock, host: () => HostVitals = () => ({})) {
+  constructor(
+    clock: Clock,
+    host: () => HostVitals = () => ({}),
+    logEvent: (event: NodeEvent) => void = () => {},
+  ) {
+    this.events = new EventLog(clock, logEvent);
     this.history = new History(clock);
     this.hotKeys = new HotKeys(clock);
     this.slowRequests = new SlowRequests(clock);

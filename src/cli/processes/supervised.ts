@@ -120,7 +120,7 @@ export class Supervised {
 
   async #start(settings: NodeSettings, role: Role): Promise<void> {
     const log = openLog({ node: settings.name });
-    const { notice, warn, fatal, watchdog } = log;
+    const { notice, warn, logEvent, fatal, watchdog } = log;
     const isDev = role.kind === 'dev';
     if (isDev) warnOfOpenPorts(settings, log);
     this.#notReady = isDev ? role.notReady : undefined;
@@ -136,6 +136,7 @@ export class Supervised {
       notReady,
       notice,
       warn,
+      logEvent,
       refuse,
       fatal,
       watchdog,

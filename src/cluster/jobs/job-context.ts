@@ -1,3 +1,4 @@
+import type { EventLog } from '../../base/monitor/index.ts';
 import type { Buggify, Clock } from '../../base/ports/index.ts';
 import type { ClusterMap, Thresholds } from '../../state/controller/index.ts';
 import type { Backups } from '../backups/index.ts';
@@ -19,10 +20,7 @@ export interface JobContext {
   /** The sizes and loads at which shards are split and merged. */
   readonly thresholds: Thresholds;
   readonly buggify: Buggify;
-  /** Logs one line for the operator. */
-  readonly notice: (message: string) => void;
-  /** Logs a warning that the operator has to act on. */
-  readonly warn: (message: string) => void;
+  readonly events: EventLog;
   /** Each job has its own. */
   readonly runner: JobRunner;
 }

@@ -1,6 +1,6 @@
 import { type BackgroundBudget, backoffMs, type Priority } from '../../base/budgets/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
-import type { JobReport } from '../../base/monitor/index.ts';
+import type { EventLog, JobReport } from '../../base/monitor/index.ts';
 import {
   type Clock,
   DiskError,
@@ -21,10 +21,6 @@ const FATAL = [InvariantError, EngineDamagedError, DiskError];
 const EXTERNAL = [StoreError, DamagedError, MissingKeyError, BackupRefusal];
 
 export interface FailureOptions {
-  /** Logs one line for the operator. */
-  readonly notice: (message: string) => void;
-  /** Logs a warning that the operator has to act on. */
-  readonly warn?: (message: string) => void;
   /** Called with each error that a job survives. A simulation can end the run here. */
   readonly onBroken?: (error: unknown) => void;
   /** Terminates the process. */
@@ -33,6 +29,7 @@ export interface FailureOptions {
 
 export interface RunnerOptions extends FailureOptions {
   readonly clock: Clock;
+  readonly events: EventLog;
   readonly background: BackgroundBudget;
   readonly isStopped: () => boolean;
 }
@@ -97,14 +94,19 @@ export class JobRunner {
 
   /** Handles an error that no task has caught. */
   failed(error: unknown): void {
-    const { clock, notice, warn = notice, onBroken, fatal } = this.#options;
+    const { clock, events, onBroken, fatal } = this.#options;
     if (FATAL.some((kind) => error instanceof kind)) {
       fatal(error);
       return;
     }
     this.#report.failures++;
     this.#report.lastError = { time: clock.wall(), message: String(error) };
-    warn(`background work has failed and will be tried again: ${String(error)}`);
+    const job = this.#report.name;
+    events.record('job-failed', `the background job ${job} has failed and will be tried again`, {
+      fields: { job, error: error instanceof Error ? error.name : typeof error },
+      detail: String(error),
+      subject: `job ${job}`,
+    });
     if (!EXTERNAL.some((kind) => error instanceof kind)) onBroken?.(error);
   }
 

@@ -31,7 +31,10 @@ export interface LocalNode {
   /** The name, the incarnation and the addresses with which the node was started. */
   readonly record: NodeRecord;
   readonly background: BackgroundBudget;
-  readonly monitor: Pick<Monitor, 'job' | 'expiry' | 'backups' | 'regions' | 'tombstones'>;
+  readonly monitor: Pick<
+    Monitor,
+    'job' | 'events' | 'expiry' | 'backups' | 'regions' | 'tombstones'
+  >;
   /**
    * The median of the hosts' clocks, in milliseconds since the Unix epoch. Only a `confirmed` time may delete anything, and only a time that
    * `isCertain` may be stored in a value that never goes back (X1).

@@ -123,6 +123,8 @@ export function startJobs(
   links: RegionLinks,
   { thresholds, directoryMarks, ...options }: JobOptions,
 ): CatchUp {
+  const { background, monitor } = node;
+  const { events } = monitor;
   const context = {
     client,
     controller: new ControllerClient(client),
@@ -131,12 +133,16 @@ export function startJobs(
     clock: client.clock,
     buggify: client.buggify,
     thresholds: { ...THRESHOLDS, ...thresholds },
-    notice: options.notice,
-    warn: options.warn ?? options.notice,
+    events,
   };
   const claim = new ClaimKeeper(node, context, directoryMarks?.());
-  const { background, monitor } = node;
-  const running = { ...options, clock: client.clock, background, isStopped: () => node.isStopped };
+  const running = {
+    ...options,
+    clock: client.clock,
+    events,
+    background,
+    isStopped: () => node.isStopped,
+  };
   const jobs = Object.entries(JOBS).map(([name, Job]) => {
     const runner = new JobRunner(monitor.job(name), running);
     return new Job(node, { ...context, claim, runner });

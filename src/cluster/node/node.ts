@@ -109,7 +109,8 @@ export class Node {
       await node.#abandon().catch(() => {});
       throw error;
     }
-    options.notice(`node ${identity.name} listens for nodes on ${options.peer}`);
+    const listens = `node ${identity.name} listens for nodes on ${options.peer}`;
+    options.monitor.events.record('node-started', listens);
     return node;
   }
 
@@ -154,6 +155,7 @@ export class Node {
     });
     this.diskSpace = this.#parts.diskSpace;
     this.clusterClock = this.#parts.members.clusterClock;
+    this.monitor.events.clusterTime = () => this.clusterClock.remembered;
     this.continuity = new Continuity(this.#parts.rpc);
   }
 
@@ -378,6 +380,7 @@ export class Node {
     await peers.close();
     await rollbacks.write().catch(() => {});
     await log.close();
+    this.monitor.events.flush();
   }
 
   /** Closes everything that a failed start has opened. */
@@ -394,7 +397,7 @@ export class Node {
     const { peers, replicas } = this.#parts;
     const { membership } = this.#parts.members;
     peers.joinCluster(record.clusterId);
-    this.#options.notice(`cluster ${record.clusterId} is formed`);
+    this.monitor.events.record('cluster-formed', `cluster ${record.clusterId} is formed`);
     if (replicas.roster.nodes.length === 0) membership.know(firstRoster(record));
     this.#opening = this.#serve().catch(this.#options.fatal);
   }
@@ -482,6 +485,7 @@ export class Node {
       leaders.balance();
       this.#listeners.tell();
     }
+    this.monitor.events.tick();
     const waiting = formation.waitingFor();
     if (waiting.length > 0 && this.#ticks % WAITING_NOTICE_TICKS === 10) {
       this.#options.notice(`waits for ${waiting.join(', ')} to form the cluster`);

@@ -1,5 +1,5 @@
 import { BackgroundBudget, budgetsOf } from '../../base/budgets/index.ts';
-import { type HostVitals, Monitor } from '../../base/monitor/index.ts';
+import { eventText, type HostVitals, Monitor, type NodeEvent } from '../../base/monitor/index.ts';
 import type { BackupStore, Regions, TestSettings } from '../../base/ports/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
 import { Backups, type TransferPorts } from '../backups/index.ts';
@@ -40,6 +40,8 @@ export interface ServiceOptions
   readonly waitForIndexes?: boolean | undefined;
   /** The number of shards with which a table begins that this node creates with a stream. By default, the controller chooses it. */
   readonly streamShards?: number | undefined;
+  /** Writes the log line of an event. By default, its text goes to `warn` or `notice`. */
+  readonly logEvent?: ((event: NodeEvent) => void) | undefined;
 }
 
 export interface Service {
@@ -62,14 +64,19 @@ export interface Service {
  */
 export async function openService(
   { openEngine, host, store, transfers, regions, testSettings, ...ports }: ServicePorts,
-  { name, waitForIndexes, streamShards, ...options }: ServiceOptions,
+  { name, waitForIndexes, streamShards, logEvent, ...options }: ServiceOptions,
 ): Promise<Service> {
   const { clock, random, disk, buggify } = ports;
   const isLocal = testSettings !== undefined;
   const identity = await openIdentity(disk, random, name, options.maxLevel);
   const background = new BackgroundBudget(clock);
   const engine = await openEngine();
-  const monitor = new Monitor(clock, () => ({ ...host?.(), scrub: engine.scrub }));
+  const { notice, warn = notice } = options;
+  const monitor = new Monitor(
+    clock,
+    () => ({ ...host?.(), scrub: engine.scrub }),
+    logEvent ?? ((event) => (event.level === 'warning' ? warn : notice)(eventText(event))),
+  );
   const node = await Node.start({
     ...options,
     ...ports,
@@ -92,7 +99,7 @@ export async function openService(
   const controller = new ControllerClient(client);
   const backups = new Backups(client, store, options.thresholds?.splitBytes, transfers);
   const links = new RegionLinks(client, regions);
-  const fence = isLocal ? undefined : startFence(node, client, options.notice);
+  const fence = isLocal ? undefined : startFence(node, client);
   node.continuity.fence = fence;
   const catchUp = startJobs(node, client, backups, links, options);
   const indexReads = waitForIndexes ? monitor.indexReads : undefined;
@@ -112,16 +119,13 @@ export async function openService(
   };
 }
 
-function startFence(
-  node: Node,
-  { time, clock }: ClusterClient,
-  notice: (text: string) => void,
-): Fence {
+function startFence(node: Node, { time, clock }: ClusterClient): Fence {
   const fence = new Fence(() => time.now());
   fence.poll(clock, () => node.isStopped);
   fence.onRaised((missedMs) => {
     node.monitor.fences++;
-    notice(
+    node.monitor.events.record(
+      'node-frozen',
       `this node has missed ${Math.round(missedMs / 1000)} s: it closes all connections of clients, and drops their requests`,
     );
   });

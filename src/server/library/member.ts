@@ -1,3 +1,4 @@
+import { eventText } from '../../base/monitor/index.ts';
 import { wait } from '../../base/ports/index.ts';
 import type { JobProgress } from '../../cluster/jobs/index.ts';
 import { isError, nodeClock } from '../../platform/system/index.ts';
@@ -88,6 +89,7 @@ export class Member {
       wrapNetwork: (network) => this.isolation.wrap(network),
       notice,
       warn: () => {},
+      logEvent: (event) => notice(eventText(event)),
       refuse: (reason) => fail(new Error(reason)),
       fatal: fail,
     }).catch((error: unknown) => {

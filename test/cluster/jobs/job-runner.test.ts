@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { InvariantError } from '../../../src/base/invariant/index.ts';
+import { EventLog, eventText } from '../../../src/base/monitor/index.ts';
 import { DiskError } from '../../../src/base/ports/index.ts';
 import { nodeHost } from '../../../src/platform/system/index.ts';
 import { VirtualTime } from '../../../src/sim/index.ts';
@@ -11,8 +12,9 @@ function setUp() {
   const fatal: unknown[] = [];
   const warnings: string[] = [];
   const node = { isStopped: false };
-  const { runner: tasks, report } = runnerOn(time.process('node').clock, {
-    notice: (text) => warnings.push(text),
+  const { clock } = time.process('node');
+  const { runner: tasks, report } = runnerOn(clock, {
+    events: new EventLog(clock, (event) => warnings.push(eventText(event))),
     fatal: (error) => fatal.push(error),
     isStopped: () => node.isStopped,
   });

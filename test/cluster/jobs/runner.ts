@@ -1,5 +1,5 @@
 import { BackgroundBudget } from '../../../src/base/budgets/index.ts';
-import { Monitor } from '../../../src/base/monitor/index.ts';
+import { EventLog, Monitor } from '../../../src/base/monitor/index.ts';
 import type { Clock } from '../../../src/base/ports/index.ts';
 import { JobRunner, type RunnerOptions } from '../../../src/cluster/jobs/job-runner.ts';
 
@@ -13,7 +13,7 @@ export function runnerOn(clock: Clock, options: Partial<RunnerOptions> = {}) {
     clock,
     background: new BackgroundBudget(clock),
     isStopped: () => false,
-    notice: fail,
+    events: new EventLog(clock, fail),
     fatal: fail,
     ...options,
   });

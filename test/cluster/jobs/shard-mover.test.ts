@@ -48,7 +48,7 @@ test('[K1] a group takes over the changes for indexes once, then tells the contr
     client: { askLeader },
     controller: { command },
     buggify: NEVER,
-    notice: () => {},
+    events: { record: () => {} },
     runner: runnerOn(waitingClock(0).clock).runner,
   } as never as JobContext;
   const node = {

@@ -251,7 +251,7 @@ export class Archiver {
     round: ArchiveRound,
     next: Awaited<ReturnType<ArchiveRound['run']>>,
   ): Promise<boolean> {
-    const { controller, backups, warn } = this.#context;
+    const { controller, backups, events } = this.#context;
     if (!this.#node.leadsController) return false;
     const { pointer: from, inherited } = before;
     const left = from && inherited?.after?.at(-1);
@@ -289,7 +289,7 @@ export class Archiver {
       others.push(position);
     }
     this.#node.monitor.backups.gaps += losses.length;
-    for (const loss of losses) warn(loss);
+    for (const loss of losses) events.record('archive-gap', loss);
     if (losses.length > 0 || !before.head) this.#expedite(QUICK_ROUNDS);
     return true;
   }

@@ -124,11 +124,17 @@ export class BackupReconciler {
         supports(this.#node.map.level, 'store-claims'),
       );
       for (const table of leftOut ?? [])
-        this.#context.warn(`the backup ${id} leaves out table ${table.name}: ${table.reason}`);
+        this.#context.events.record(
+          'backup-incomplete',
+          `the backup ${id} leaves out table ${table.name}`,
+          { detail: table.reason },
+        );
     } catch (error) {
       if (!(error instanceof DamagedError)) throw error;
       const reason = `${error.message}${error.isMissing ? ': do all nodes have the same backup store?' : ''}`;
-      this.#context.warn(`the backup ${id} has failed: ${reason}`);
+      this.#context.events.record('backup-failed', `the backup ${id} has failed`, {
+        detail: reason,
+      });
       return this.#end(cut, { reason });
     }
     await this.#end(cut, 'completed');

@@ -51,7 +51,7 @@ export class BackupScrubber {
   }
 
   async #pass(): Promise<void> {
-    const { backups, claim, warn } = this.#context;
+    const { backups, claim, events } = this.#context;
     const { catalogue } = backups;
     const { backups: monitor } = this.#node.monitor;
     const map = await claim.check();
@@ -105,7 +105,7 @@ export class BackupScrubber {
     if (!this.#node.leadsController) return;
     for (const { id, problem } of reports)
       if (!monitor.damaged.some((one) => one.id === id))
-        warn(`the backup ${id} cannot be restored: ${problem}`);
+        events.record('backup-damaged', `the backup ${id} cannot be restored`, { detail: problem });
     monitor.damaged = reports;
   }
 }

@@ -127,7 +127,7 @@ export class ClaimKeeper {
 
   /** Has the controller add a file to the claim, and writes it. */
   async #renew(claim: StoreClaim, stored: readonly string[], anew?: Anew): Promise<ClusterMap> {
-    const { backups, clock, warn } = this.#context;
+    const { backups, clock, events } = this.#context;
     if (!this.#node.leadsController) throw new StoreError('another node leads the controller now');
     const after = claim.files.at(-1);
     const number = anew ? ERA * (eraOf(after ?? '') + 1) : 1 + (numberOfName(after ?? '') ?? 0);
@@ -148,7 +148,8 @@ export class ClaimKeeper {
     [this.#missingSince, this.#node.monitor.backups.unclaimed] = [undefined, undefined];
     if (anew) {
       this.#node.monitor.backups.gaps++;
-      warn(
+      events.record(
+        'backups-restarted',
         `${anew.reason}; backups and point-in-time recovery begin anew, and earlier files stay as they are`,
       );
     }

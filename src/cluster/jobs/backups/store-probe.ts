@@ -31,7 +31,7 @@ export class StoreProbe {
   }
 
   async #probe(): Promise<void> {
-    const { backups, clock, warn, notice } = this.#context;
+    const { backups, clock, events } = this.#context;
     const { map, record, monitor, clusterClock } = this.#node;
     const { store } = backups.catalogue.access;
     const folder = `nodes/${map.clusterId}`;
@@ -50,8 +50,11 @@ export class StoreProbe {
     }
     const sees = map.nodes.flatMap(({ name, incarnation }) => (found.has(incarnation) ? name : []));
     monitor.backups.store = { location: store.location, checkedAt, writtenAt, sees, error };
-    if (error !== null && !before?.error) warn(`the backup store cannot be used: ${error}`);
-    if (error === null && before?.error) notice('the backup store works again');
+    const subject = 'backup store';
+    if (error !== null && !before?.error)
+      events.record('store-failed', 'the backup store cannot be used', { detail: error, subject });
+    if (error === null && before?.error)
+      events.record('store-back', 'the backup store works again', { subject });
     this.#quickProbes = sees.length === map.nodes.length ? QUICK_PROBES : this.#quickProbes - 1;
     const isQuick = sees.length < map.nodes.length && this.#quickProbes > 0;
     this.#probeAt = clock.monotonic() + (isQuick ? 1_000 : PROBE_MS);

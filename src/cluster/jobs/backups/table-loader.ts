@@ -56,8 +56,10 @@ export class TableLoader {
     const { map, clusterClock } = this.#node;
     const { spec, restore, origin } = recordWith(map.tables, table) ?? {};
     if (!restore) return;
-    this.#context.warn(
-      `the ${origin ? 'restore' : 'import'} of table ${spec?.name} has failed, and the table is deleted: ${error.message}`,
+    this.#context.events.record(
+      origin ? 'restore-failed' : 'import-failed',
+      `the ${origin ? 'restore' : 'import'} of table ${spec?.name} has failed, and the table is deleted`,
+      { detail: error.message },
     );
     await this.#context.controller.command({
       kind: 'restore-failed',

@@ -106,8 +106,10 @@ export class TransferReconciler {
     const time = this.#node.clusterClock.now();
     await task.advance({ end: { time, status: 'FAILED', failure: { code, message } } });
     const { kind, id, tableName } = task.job;
-    this.#context.warn(
-      `the ${kind} ${id} of table ${tableName} has failed: ${cause instanceof Error ? cause.message : message}`,
+    this.#context.events.record(
+      `${kind}-failed`,
+      `the ${kind} ${id} of table ${tableName} has failed`,
+      { fields: { error: code }, detail: cause instanceof Error ? cause.message : message },
     );
   }
 

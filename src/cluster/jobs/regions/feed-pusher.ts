@@ -153,7 +153,7 @@ export class FeedPusher {
    * miss them.
    */
   async #resync({ table, peer }: Feed, segments: readonly Readonly<Segment>[]): Promise<void> {
-    const { controller, notice } = this.#context;
+    const { controller, events } = this.#context;
     const lost = segments.map((segment) => [this.#progressIn(segment), segment.trimmed] as const);
     const outcome = await controller.command({
       kind: 'begin-copy',
@@ -164,7 +164,8 @@ export class FeedPusher {
     for (const [progress, trimmed] of lost)
       Object.assign(progress, { position: trimmed, nextAt: undefined });
     if (!peer.copy)
-      notice(
+      events.record(
+        'table-recopied',
         `table ${table.spec.name} is copied to ${peer.region}, since the journal has lost changes for it`,
       );
   }

@@ -99,7 +99,10 @@ export class RegionProgress {
     const logged = this.#logged.get(id);
     this.#logged.set(id, peers);
     if (logged !== undefined && logged !== peers)
-      this.#context.notice(`table ${spec.name} is now replicated with ${peers}`);
+      this.#context.events.record(
+        'table-replicated',
+        `table ${spec.name} is now replicated with ${peers}`,
+      );
   }
 
   async #follow(id: TableId): Promise<void> {

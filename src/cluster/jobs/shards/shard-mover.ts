@@ -58,7 +58,7 @@ export class ShardMover {
   readonly #controller: ControllerClient;
   readonly #client: ClusterClient;
   readonly #buggify: Buggify;
-  readonly #notice: JobContext['notice'];
+  readonly #events: JobContext['events'];
   readonly #steps: ShardSteps;
   readonly #runner: JobRunner;
   /** The epochs of shards that have everything, and which the controller does not yet know to have moved. */
@@ -72,7 +72,7 @@ export class ShardMover {
     this.#client = context.client;
     this.#buggify = context.buggify;
     this.#runner = context.runner;
-    this.#notice = context.notice;
+    this.#events = context.events;
     this.#steps = new ShardSteps(context);
   }
 
@@ -161,7 +161,10 @@ export class ShardMover {
       });
       if (reply?.kind === 'begin-anew') {
         await Promise.all(inFlight);
-        this.#notice(`shard ${shard} is copied anew: group ${source} lists its changes no more`);
+        this.#events.record(
+          'shard-recopied',
+          `shard ${shard} is copied anew: group ${source} lists its changes no more`,
+        );
         return this.#beginAnew(group, held);
       }
       // An old group that has lost its majority may have lost the entry with which it began to list its changes.
@@ -238,10 +241,13 @@ export class ShardMover {
     if (isSameContents(contents, part.end)) return last;
     const text = `shard ${shard} arrived with ${contentsText(contents)}; it left with ${contentsText(part.end)}`;
     if (before && isSameContents(before, contents)) {
-      this.#notice(`${text}: two copies are the same, so that they are taken for right`);
+      this.#events.record(
+        'shard-differs',
+        `${text}: two copies are the same, so that they are taken for right`,
+      );
       return encodeShardPart({ ...part, end: { ...part.end, ...contents } });
     }
-    this.#notice(`${text}: it is copied again`);
+    this.#events.record('shard-differs', `${text}: it is copied again`);
     this.#refused.set(shard, contents);
     return undefined;
   }

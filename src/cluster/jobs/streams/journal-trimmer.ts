@@ -234,7 +234,7 @@ export class JournalTrimmer {
   }
 
   #warn({ id }: LedGroup, budget: number): void {
-    const { clock, thresholds, warn } = this.#context;
+    const { clock, thresholds, events } = this.#context;
     const now = clock.monotonic();
     if (now - (this.#warnedAt.get(id) ?? Number.NEGATIVE_INFINITY) < WARN_MS) return;
     this.#warnedAt.set(id, now);
@@ -242,7 +242,9 @@ export class JournalTrimmer {
       budget < thresholds.journalBytes
         ? `the disk of node ${this.#node.diskSpace.journalBound(id).node} is filling up`
         : `they exceed ${budget} bytes (--stream-size)`;
-    warn(`group ${id} deletes stream records early, since ${reason}`);
+    events.record('stream-trimmed', `group ${id} deletes stream records early, since ${reason}`, {
+      fields: { groups: [id] },
+    });
   }
 
   /** As long as clients can name a segment, its positions tell them whether they have missed records. */

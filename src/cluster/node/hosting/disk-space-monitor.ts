@@ -23,7 +23,7 @@ export interface JournalBound {
 }
 
 export interface DiskSpaceMonitorOptions {
-  readonly node: Pick<NodeOptions, 'identity' | 'background' | 'notice' | 'warn' | 'fatal'>;
+  readonly node: Pick<NodeOptions, 'identity' | 'background' | 'monitor' | 'fatal'>;
   readonly log: WriteAheadLog;
   readonly states: ReplicaStates;
   readonly replicas: Replicas;
@@ -162,9 +162,11 @@ export class DiskSpaceMonitor {
     this.#announced = isFull ? 'full' : otherwise;
     if (this.#announced !== before) peers.sendDiskState(this.#announced);
     if (isFull === (before === 'full')) return;
-    const { identity, notice, warn = notice } = this.#options.node;
-    if (isFull) warn(`disk full on node ${identity.name}: delete items or tables, or enlarge it`);
-    else notice(`the disk of node ${identity.name} has room again`);
+    const { identity, monitor } = this.#options.node;
+    const message = isFull
+      ? `disk full on node ${identity.name}: delete items or tables, or enlarge it`
+      : `the disk of node ${identity.name} has room again`;
+    monitor.events.record(isFull ? 'disk-full' : 'disk-freed', message, { subject: 'disk' });
   }
 
   #boundJournals(): void {

@@ -63,11 +63,10 @@ export class BrokenReplicas {
 }
 
 /** The message that explains the reason to the operator. The entry has the form that `--skip-entry` of `flotilla start` accepts. */
-export function brokenText({ id, group, unappliable }: Replica, reason: string): string {
-  const stopped = `replica ${id} of group ${group} has stopped, and the other groups go on: ${reason}`;
-  if (!unappliable) return stopped;
+export function causeText({ group, unappliable }: Replica, reason: string): string {
+  if (!unappliable) return reason;
   const { index, term } = unappliable;
-  return `${stopped} (while it applied an entry; should all replicas of the group stop there: --skip-entry ${group}:${index}:${term})`;
+  return `${reason} (while it applied an entry; should all replicas of the group stop there: --skip-entry ${group}:${index}:${term})`;
 }
 
 function statusIn(status: NodeStatus | undefined, group: GroupId) {

@@ -20,13 +20,13 @@ export function isOwnDifference(
  */
 export async function endWithDifference(
   { group, replica, index, digest, expected }: Difference,
-  node: Pick<NodeOptions, 'identity' | 'notice' | 'disk'>,
+  node: Pick<NodeOptions, 'identity' | 'monitor' | 'disk'>,
   stepAside: () => Promise<void>,
 ): Promise<Error> {
   const text =
     `replica ${replica} of group ${group} on node ${node.identity.name} differs from the majority ` +
     `at entry ${index}: its state has the digest ${digest}, theirs ${expected}`;
-  node.notice(text);
+  node.monitor.events.record('replica-differs', text, { fields: { groups: [group] } });
   await stepAside();
   await quarantineState(node.disk, await readQuarantine(node.disk), replica, text);
   return new Error(text);

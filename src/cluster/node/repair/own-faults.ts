@@ -61,9 +61,9 @@ export class OwnFaults {
     }
     if (this.#isEnding) return;
     this.#isEnding = true;
-    const { disk, notice, fatal } = node;
+    const { disk, monitor, fatal } = node;
     const text = `${reason}, as ${name} remembers. What its replicas hold counts as damaged from now on`;
-    notice(text);
+    monitor.events.record('node-rolled-back', text);
     const own = replicasOn(replicas.roster, self);
     beginLineage(disk, forgot, text, own).then(() => fatal(new Error(text)), fatal);
   }

@@ -7,7 +7,7 @@ import { type Levels, PREPARE_LEVEL } from '../members/levels.ts';
 import { json, NOTHING, VARINT } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
 import { STATUS } from '../status/status.ts';
-import { BrokenReplicas, brokenText } from './broken-replicas.ts';
+import { BrokenReplicas, causeText } from './broken-replicas.ts';
 import type { RescueHost } from './forget.ts';
 import { INVENTORY, inventoryHere } from './inventory.ts';
 import { OwnFaults, type OwnFaultsOptions } from './own-faults.ts';
@@ -108,9 +108,13 @@ export class Repair {
   /** A replica of this node has stopped by itself (V7). */
   onBroken(replica: Replica, error: unknown): void {
     const { replicas, node } = this.#options;
-    const text = brokenText(replica, error instanceof Error ? error.message : String(error));
-    replicas.onBroken(replica, text);
-    node.notice(text);
+    const detail = causeText(replica, error instanceof Error ? error.message : String(error));
+    const message = `replica ${replica.id} of group ${replica.group} has stopped, and the other groups go on`;
+    replicas.onBroken(replica, `${message}: ${detail}`);
+    node.monitor.events.record('replica-stopped', message, {
+      fields: { groups: [replica.group] },
+      detail,
+    });
     node.onBroken?.(error);
   }
 }

@@ -1,0 +1,143 @@
+import type { Clock } from '../ports/index.ts';
+import { EVENT_LEVELS, type EventLevel, type EventName } from './event-kinds.ts';
+
+/** The number of events that a node keeps in memory. */
+export const EVENTS_KEPT = 1_000;
+/** A subject may have this many lines at once, and then one in each interval. */
+export const SUBJECT_BURST = 10;
+export const SUBJECT_INTERVAL_MS = 10_000;
+/** Longer texts are cut in memory, and are complete in the log. */
+const KEPT_CHARS_MAX = 500;
+
+/** Further fields of a log line, such as `peer`. They hold names and numbers of the cluster, and nothing of an item. */
+export type EventFields = Readonly<Record<string, string | number | readonly (string | number)[]>>;
+
+/** Something that has happened to a node or its cluster. */
+export interface NodeEvent {
+  readonly event: string;
+  readonly level: EventLevel;
+  /** It has no secret, and no key or value of an item. */
+  readonly message: string;
+  /** A text that the node has not worded itself, such as the message of an error. It may quote anything, so that bundles leave it out. */
+  readonly detail?: string | undefined;
+  readonly fields: EventFields;
+}
+
+export interface EventOptions {
+  readonly fields?: EventFields;
+  readonly detail?: string | undefined;
+  /**
+   * Names the thing whose state the event reports, such as one link. The lines of a subject have a limited rate. Of those that exceed
+   * it, only the last one is logged, as soon as the rate allows.
+   */
+  readonly subject?: string;
+}
+
+export interface KeptEvent extends NodeEvent {
+  /** It counts the events of this process from 1. */
+  readonly sequence: number;
+  /** When it happened and when it was logged, by the monotonic clock. */
+  readonly at: number;
+  readonly loggedAt: number;
+  /** When it happened by the cluster's clock. Undefined if the node did not know that time yet. */
+  readonly clusterTime: number | undefined;
+}
+
+type Happened = Omit<KeptEvent, 'sequence' | 'loggedAt'>;
+
+interface Subject {
+  /** The monotonic time at which the subject has its whole burst again. */
+  restedAt: number;
+  held: Happened | undefined;
+  omitted: number;
+}
+
+/** The text of an event in a log. */
+export function eventText({ message, detail }: Pick<NodeEvent, 'message' | 'detail'>): string {
+  return detail === undefined ? message : `${message}: ${detail}`;
+}
+
+/** Logs the events of one node, and keeps the newest ones in memory (O4). */
+export class EventLog {
+  /** Set by the node. */
+  clusterTime: () => number | undefined = () => undefined;
+  readonly #clock: Pick<Clock, 'monotonic'>;
+  readonly #write: (event: NodeEvent) => void;
+  readonly #kept: KeptEvent[] = [];
+  readonly #subjects = new Map<string, Subject>();
+  #sequence = 0;
+
+  constructor(clock: Pick<Clock, 'monotonic'>, write: (event: NodeEvent) => void) {
+    this.#clock = clock;
+    this.#write = write;
+  }
+
+  /** In the order in which they were logged. */
+  get kept(): readonly KeptEvent[] {
+    return this.#kept;
+  }
+
+  record(event: EventName, message: string, options: EventOptions = {}): void {
+    const { fields = {}, detail, subject: name } = options;
+    const at = this.#clock.monotonic();
+    const level = EVENT_LEVELS[event];
+    const happened = { event, level, message, detail, fields, at, clusterTime: this.clusterTime() };
+    if (name === undefined) {
+      this.#log(happened, at);
+      return;
+    }
+    const subject = this.#subjects.get(name) ?? { restedAt: at, held: undefined, omitted: 0 };
+    this.#subjects.set(name, subject);
+    if (subject.held) subject.omitted++;
+    subject.held = happened;
+    if (hasTurn(subject, at)) this.#release(subject, at);
+  }
+
+  /** Logs the held lines whose turn has come. Must be called regularly. */
+  tick(): void {
+    if (this.#subjects.size === 0) return;
+    const now = this.#clock.monotonic();
+    for (const [name, subject] of this.#subjects) {
+      if (hasTurn(subject, now)) this.#release(subject, now);
+      if (subject.restedAt <= now) this.#subjects.delete(name);
+    }
+  }
+
+  /** Logs all held lines. Must be called when the node stops. */
+  flush(): void {
+    for (const subject of this.#subjects.values()) this.#release(subject, this.#clock.monotonic());
+  }
+
+  #release(subject: Subject, now: number): void {
+    const { held, omitted } = subject;
+    if (!held) return;
+    subject.restedAt = Math.max(subject.restedAt, now) + SUBJECT_INTERVAL_MS;
+    subject.held = undefined;
+    subject.omitted = 0;
+    const delayMs = Math.round(now - held.at);
+    const remarks = [
+      ...(delayMs > 0 ? [`${(delayMs / 1000).toFixed(1)} s ago`] : []),
+      ...(omitted > 0 ? [`lines left out before this one: ${omitted}`] : []),
+    ];
+    const message = remarks.length > 0 ? `${held.message} (${remarks.join('; ')})` : held.message;
+    const fields = { ...held.fields, ...(omitted > 0 && { omitted }) };
+    this.#log({ ...held, message, fields }, now);
+  }
+
+  #log(happened: Happened, loggedAt: number): void {
+    const { event, level, message, detail, fields } = happened;
+    const texts = { message: shortened(message), detail: detail && shortened(detail) };
+    const kept = { ...happened, ...texts, sequence: ++this.#sequence, loggedAt };
+    if (this.#kept.push(kept) > EVENTS_KEPT) this.#kept.shift();
+    this.#write({ event, level, message, detail, fields });
+  }
+}
+
+function hasTurn({ restedAt }: Subject, now: number): boolean {
+  return restedAt - now <= (SUBJECT_BURST - 1) * SUBJECT_INTERVAL_MS;
+}
+
+/** A slice would keep the whole text alive. */
+function shortened(text: string): string {
+  return text.length > KEPT_CHARS_MAX ? [...text.slice(0, KEPT_CHARS_MAX), '…'].join('') : text;
+}
