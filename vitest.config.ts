@@ -1,17 +1,20 @@
 import { join } from 'node:path';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 import { LongestFirst } from './test/sequencer.ts';
-import { IDLE_CGROUP, SIMULATION_TIMEOUT_MS } from './test/simulation-timeout.ts';
-import { filesOf, type Project } from './test/tiers.ts';
+import { filesOf, type Project, TIER } from './test/tiers.ts';
+import { IDLE_CGROUP, SIMULATION_TIMEOUT_MS, WAIT_MS_MAX } from './test/timeouts.ts';
 
-/** `npm test` asks for the quick tier. Vitest alone finds every file. */
-const { TESTS } = process.env;
-const TIER = TESTS === 'quick' || TESTS === 'all' ? TESTS : 'on-request';
-const REAL = { pool: 'forks', testTimeout: 120_000, hookTimeout: 60_000 } as const;
+/** These limits only end a test that hangs. A test has time for several waits, so that the one which fails can say what it waited for. */
+const PATIENT = {
+  testTimeout: 4 * WAIT_MS_MAX,
+  hookTimeout: 4 * WAIT_MS_MAX,
+  expect: { poll: { timeout: WAIT_MS_MAX } },
+} as const;
+const REAL = { pool: 'forks', ...PATIENT } as const;
 const SIMULATED = {
   pool: 'forks',
   isolate: false,
-  setupFiles: 'test/simulation-setup.ts',
+  setupFiles: ['test/setup.ts', 'test/simulation-setup.ts'] as string[],
   testTimeout: SIMULATION_TIMEOUT_MS,
   hookTimeout: SIMULATION_TIMEOUT_MS,
 } as const;
@@ -40,8 +43,7 @@ export default defineConfig({
     maxWorkers: '100%',
     sequence: { sequencer: LongestFirst },
     projects: [
-      // On a busy machine, a second of work takes several.
-      project('unit', { isolate: false, testTimeout: 20_000 }),
+      project('unit', { ...PATIENT, isolate: false, setupFiles: 'test/setup.ts' }),
       project('mit', SIMULATED),
       project('sim', SIMULATED),
       project('process', {

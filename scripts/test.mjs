@@ -1,11 +1,11 @@
-// `npm test`: the static checks and the quick tier of test/tiers.ts, or every test with TESTS=all. A failed step does not stop the later
-// ones. The last line is "N passed, N failed".
+// `npm test`: the static checks and the quick tier of test/tiers.ts, or the tier that TESTS names. A failed step does not stop the
+// later ones. The last line is "N passed, N failed".
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, relative } from 'node:path';
 import { BUILD, runLanes, runSteps, STATIC_CHECKS, vitestStep } from './steps.mjs';
 
-const TIER = process.env.TESTS === 'all' ? 'all' : 'quick';
+const TIER = ['all', 'release'].find((tier) => tier === process.env.TESTS) ?? 'quick';
 /** Further programs of Node.js, on which the tests of `ON_EVERY_NODE` are repeated. */
 const OTHER_NODES = process.env.OTHER_NODES?.split(delimiter).filter(Boolean) ?? [];
 /** What depends on the version of Node.js: sockets, files, threads, TLS, hashes and compression, and how real processes start and stop. */
@@ -29,6 +29,7 @@ const ERROR_LINES = 4;
 const ERROR_COLUMNS = 300;
 const REPORTS = 'node_modules/.cache/tests';
 const DURATIONS = `${REPORTS}/durations.txt`;
+const TIMINGS = `${REPORTS}/timings.txt`;
 /** With this control group, the simulations run beside the other steps, on idle processor time (test/simulation-setup.ts). */
 const { IDLE_CGROUP } = process.env;
 
@@ -46,7 +47,7 @@ const foreground = [
   })),
 ];
 const clients = { name: 'real clients', args: ['--import', 'tsx', 'test/clients/main.ts'] };
-if (TIER === 'all') foreground.push(clients);
+if (TIER === 'release') foreground.push(clients);
 const steps = [...foreground, simulations];
 
 rmSync(REPORTS, { recursive: true, force: true });
@@ -58,6 +59,7 @@ const failedSteps = [
 recordDurations(steps.flatMap(filesOf));
 
 const tests = steps.flatMap(testsOf);
+recordTimings(tests);
 const passed = tests.filter(({ status }) => status === 'passed');
 const skipped = tests.filter(({ status }) => status !== 'passed' && status !== 'failed');
 // A step can fail without a failed test: by a linter's finding, a file that does not load, or an unhandled error.
@@ -116,4 +118,14 @@ function recordDurations(files) {
   console.log(
     `the slowest files (${DURATIONS} has all):\n${lines.slice(0, SLOWEST_FILES).join('')}`,
   );
+}
+
+/** The real durations of test/support/timely.ts. Outside of the tier `release`, a missed one is only shown. */
+function recordTimings(all) {
+  const lines = all.flatMap(({ fullName, meta }) =>
+    (meta?.timings ?? []).map((timing) => `${timing}: ${fullName}\n`),
+  );
+  writeFileSync(TIMINGS, lines.join(''));
+  const missed = lines.filter((line) => line.startsWith('MISSED')).slice(0, SLOWEST_FILES);
+  if (missed.length > 0) console.log(`slow in real time (${TIMINGS} has all):\n${missed.join('')}`);
 }

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { beforeEach } from 'vitest';
 import { prepareRuntime, tuneRuntime } from '../src/platform/system/runtime.ts';
-import { IDLE_CGROUP, SIMULATION_TIMEOUT_MS } from './simulation-timeout.ts';
+import { IDLE_CGROUP, SIMULATION_TIMEOUT_MS } from './timeouts.ts';
 
 const worker = globalThis as { isPreparedForSimulation?: boolean };
 

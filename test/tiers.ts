@@ -2,9 +2,16 @@ import { readdirSync } from 'node:fs';
 
 /** The projects of vitest.config.ts, which say how a file is run. */
 export type Project = 'unit' | 'mit' | 'sim' | 'process' | 'alone';
-/** `npm test` runs the quick tier, which needs nothing but Node.js. `.ci/run` runs all files but those that are only run on request. */
+/**
+ * Each tier includes those before it. `npm test` runs `quick`, which needs nothing but Node.js. `.ci/run` runs `all`, which has every check
+ * of data and of stored formats. `.ci/release` runs `release`, which adds the long tests and asserts real durations.
+ */
 export type Tier = (typeof ORDER)[number];
-const ORDER = ['quick', 'all', 'on-request'] as const;
+const ORDER = ['quick', 'all', 'release', 'on-request'] as const;
+/** `npm test` names a tier. Vitest alone finds every file. */
+export const TIER: Tier = ORDER.find((tier) => tier === process.env['TESTS']) ?? 'on-request';
+/** Whether the machine is idle, so that real durations can be asserted (support/timely.ts). */
+export const IS_RELEASE = TIER === 'release';
 type Row = readonly [pattern: RegExp, project: Project, tier: Tier];
 
 /** Unit tests that take many seconds for large inputs or long random histories. */
@@ -31,7 +38,12 @@ const LONG_UNIT_TESTS = [
 
 /** The first row that matches decides. A pattern sees the path below test/, without `.test.ts`. */
 export const TIERS: readonly Row[] = [
+  [/^process\/(endurance|overload|slow-neighbours)\.alone$/, 'alone', 'release'],
   [/\.alone$/, 'alone', 'all'],
+  [/^deploy\/image\.process$/, 'process', 'release'],
+  [/^server\/library\/runners\.process$/, 'process', 'release'],
+  // The rolling upgrade from level 1. Its data and its messages are also checked by released-data and worlds/released.sim.
+  [/^process\/upgrade$/, 'process', 'release'],
   // Like the other sessions of OpenTofu (test/clients), it takes minutes and needs the provider for AWS.
   [/^process\/region-opentofu$/, 'process', 'on-request'],
 
@@ -73,9 +85,14 @@ export function rowOf(file: string): Row {
   );
 }
 
+/** Whether this run includes a tier, for the parts of a file that belong to a later tier than the file. */
+export function includesTier(tier: Tier, run = TIER): boolean {
+  return ORDER.indexOf(tier) <= ORDER.indexOf(run);
+}
+
 export function filesOf(project: Project, tier: Tier): string[] {
   return testFiles().filter((file) => {
     const [, itsProject, itsTier] = rowOf(file);
-    return itsProject === project && ORDER.indexOf(itsTier) <= ORDER.indexOf(tier);
+    return itsProject === project && includesTier(itsTier, tier);
   });
 }

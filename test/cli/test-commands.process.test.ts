@@ -47,7 +47,7 @@ beforeAll(async () => {
     join(directory, 'data'),
   ];
   dev = new FlotillaProcess(['dev', ...flags, '--tables', tables, '--log-requests']);
-  await until('dev is ready', () => dev.stdout.includes('Ctrl-C'), 60_000);
+  await until('dev is ready', () => dev.stdout.includes('Ctrl-C'));
 });
 afterEach(() => post({ kind: 'clear' }));
 afterAll(async () => {

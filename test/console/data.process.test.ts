@@ -18,7 +18,7 @@ let page: Page;
 
 beforeAll(async () => {
   [site, browser] = await Promise.all([Site.start(), launchBrowser()]);
-}, 120_000);
+});
 afterEach(() => tab.close());
 afterAll(() => Promise.all([browser.close(), site.cluster.stop()]));
 
@@ -298,15 +298,11 @@ test('the live view of a stream shows changes as they happen', async () => {
   await page.getByRole('radio', { name: 'From the oldest' }).check();
   // Writes reach the stream only once it is enabled, which may take longer than UpdateTable.
   let count = 0;
-  await until(
-    'a change is shown',
-    async () => {
-      const Item = keyed(MARKUP, { count: { N: `${count++}` } });
-      await site.call('PutItem', { TableName: 'watched', Item });
-      return (await page.getByText('Modify').count()) > 0;
-    },
-    60_000,
-  );
+  await until('a change is shown', async () => {
+    const Item = keyed(MARKUP, { count: { N: `${count++}` } });
+    await site.call('PutItem', { TableName: 'watched', Item });
+    return (await page.getByText('Modify').count()) > 0;
+  });
   await button(page, 'Pause').click();
   await isAccessible();
   await page.getByRole('row', { name: 'Modify' }).first().getByRole('button').click();
@@ -377,15 +373,11 @@ test('a table is restored from a backup and to a time', async () => {
     ] as const;
   };
   let second = 0;
-  await until(
-    'a whole second can be restored',
-    async () => {
-      const [from, to] = await span();
-      second = Math.ceil(from);
-      return from > 0 && to > second;
-    },
-    60_000,
-  );
+  await until('a whole second can be restored', async () => {
+    const [from, to] = await span();
+    second = Math.ceil(from);
+    return from > 0 && to > second;
+  });
   await site.call('PutItem', { TableName: 'kept', Item: keyed('late') });
   await button(page, 'Restore to a time').click();
   await page.getByRole('radio', { name: 'Earlier time' }).check();
@@ -448,7 +440,7 @@ describe('with --auth', () => {
   beforeAll(async () => {
     await site.table('guarded', keyed('a'));
     await site.protect('--console-hosts', INSECURE_HOST);
-  }, 120_000);
+  });
 
   test('a read-only key signs in over plain HTTP, cannot write, and ends when revoked', async () => {
     const created = await site.asRoot(

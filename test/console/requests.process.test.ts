@@ -248,11 +248,7 @@ test('the reader of a stream follows a split, and has each change once and in or
     body: JSON.stringify({ kind: 'split-shard', shard: tables[0].shards[0].id }),
   });
   expect(await split.json()).toMatchObject({ outcome: 'done' });
-  await until(
-    'the shard has children',
-    async () => (await stream()).Shards.length > before,
-    60_000,
-  );
+  await until('the shard has children', async () => (await stream()).Shards.length > before);
   await writeAll('2');
   await until('all changes are read', async () => {
     await poll();

@@ -31,7 +31,7 @@ const dev = new FlotillaProcess(['dev', '--data', data, ...ports]);
 const browser = await launchBrowser();
 try {
   await mkdir(directory, { recursive: true });
-  await until('the cluster is ready', () => dev.stdout.includes('/_flotilla/console/'), 60_000);
+  await until('the cluster is ready', () => dev.stdout.includes('/_flotilla/console/'));
   const tab = await openConsole(browser, `http://127.0.0.1:${consolePort}`);
   await itemScreens(tab);
   await tableScreens(tab);

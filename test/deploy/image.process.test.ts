@@ -64,11 +64,7 @@ test.runIf(canContain && imageNode)(
 
     const start = async () => {
       const started = cluster.startWith(node, [...args, '--audit-log', audit], program);
-      await until(
-        'it listens or exits',
-        () => !started.isRunning || /API is/.test(started.stderr),
-        60_000,
-      );
+      await until('it listens or exits', () => !started.isRunning || /API is/.test(started.stderr));
       expect(started.isRunning, started.stderr).toBe(true);
       await cluster.ready();
       return started;
@@ -98,5 +94,4 @@ test.runIf(canContain && imageNode)(
       expect(await cluster.lost(node, 'ships', written)).toEqual([]);
     }
   },
-  300_000,
 );

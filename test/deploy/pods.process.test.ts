@@ -103,7 +103,7 @@ test.skipIf(!canRun)(
       // Keys are refused until the level has risen.
       return code === 0 && /^ok +groups +all 4 .*\nok +levels.*\nok +certificates/.test(stdout);
     };
-    await until('the doctor finds the cluster healthy', isHealthy, 60_000);
+    await until('the doctor finds the cluster healthy', isHealthy);
     expect(
       await inPod('flotilla-0', ['keys', 'create', 'app', '--policy', 'read-write']).finished,
     ).toMatchObject({ code: 0 });

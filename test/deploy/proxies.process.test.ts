@@ -78,7 +78,6 @@ describe.each([
     until(
       'the next node may stop',
       async () => (await asRoot(node, 'doctor', '--checks', 'groups')).code === 0,
-      60_000,
     );
 
   function sdkAt(port: number, maxAttempts: number, servername = BALANCER): DynamoDB {
@@ -114,7 +113,7 @@ describe.each([
       async () => (await sdk.describeTable({ TableName })).Table?.TableStatus === 'ACTIVE',
     );
     sdk.destroy();
-  }, 120_000);
+  });
   afterAll(() => cluster.stop());
 
   /** Runs a proxy with nothing changed in its recipe but addresses and paths, and returns a client of it. */

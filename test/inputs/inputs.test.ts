@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
+import { IS_RELEASE } from '../tiers.ts';
 import { playRound, type Tally } from './round.ts';
 import { inMemory, type Server } from './servers.ts';
 
 async function tallyOf(server: Server): Promise<Tally> {
-  const tally: Tally = { answers: new Map(), wrong: [] };
+  const tally: Tally = { answers: new Map(), wrong: [], ...(!IS_RELEASE && { msMax: Infinity }) };
   await playRound(server, 1, 1_000, tally);
   return tally;
 }

@@ -26,6 +26,8 @@ const PARTS = new Parts();
 for (const { operation, request } of CASES) PARTS.add(operation, request);
 
 export interface Tally {
+  /** The time that an input may take on each node. The default is {@link MILLISECONDS_MAX}. */
+  readonly msMax?: number;
   /** The number of inputs by the name of their error, or under `accepted`. */
   readonly answers: Map<string, number>;
   /** Crashes, errors of the server and slow answers, in words. */
@@ -112,10 +114,10 @@ async function judge(
   server: Server,
   operation: string,
   body: Uint8Array,
-  { answers }: Tally,
+  { answers, msMax = MILLISECONDS_MAX }: Tally,
 ): Promise<string | undefined> {
   let leastMs = Number.POSITIVE_INFINITY;
-  for (let timing = 0; timing < TIMINGS && leastMs > MILLISECONDS_MAX; timing++) {
+  for (let timing = 0; timing < TIMINGS && (timing === 0 || leastMs > msMax); timing++) {
     const now = timing % 2 === 0 ? wallMs : processorMs;
     const began = now();
     const { status, error = 'accepted', body: answer } = await server.answer(operation, body);
@@ -124,5 +126,5 @@ async function judge(
     if (status >= 500) return `status ${status}: ${utf8Text(answer)}`;
     if (answer.length > 0) JSON.parse(utf8Text(answer));
   }
-  return leastMs > MILLISECONDS_MAX ? `${leastMs} ms of processor time` : undefined;
+  return leastMs > msMax ? `${leastMs} ms of processor time` : undefined;
 }

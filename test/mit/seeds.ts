@@ -1,22 +1,18 @@
 import { randomInt } from 'node:crypto';
 import { test } from 'vitest';
-import { SIMULATION_TIMEOUT_MS } from '../simulation-timeout.ts';
+import { IS_RELEASE } from '../tiers.ts';
+import { SIMULATION_TIMEOUT_MS } from '../timeouts.ts';
 
-const ALL = process.env['TESTS'] === 'all';
 /** Real time for one seed, at the very most, in milliseconds: a guard against a run that never ends. */
 const SEED_MS_MAX = 240_000;
-/** A fresh seed for every test would cost CI several minutes, so each run draws the tests that get one. */
-const FRESH_ONCE_IN = 5;
 
 /**
- * Returns the seeds of a randomised test. One is fixed, and with TESTS=all some tests also get a fresh one.
+ * Returns the seeds of a randomised test. One is fixed, and the tier `release` adds a fresh one.
  * `npm run test:mit -- --seeds N` selects N seeds instead, beginning at `--from`.
  */
 function seeds(): number[] {
   const { MIT_SEEDS: count, MIT_FROM: from = '1' } = process.env;
-  if (count === undefined) {
-    return ALL && randomInt(FRESH_ONCE_IN) === 0 ? [1, randomInt(1000, 2 ** 32)] : [1];
-  }
+  if (count === undefined) return IS_RELEASE ? [1, randomInt(1000, 2 ** 32)] : [1];
   return Array.from({ length: Number(count) }, (_, i) => Number(from) + i);
 }
 

@@ -187,7 +187,6 @@ for (const service of S3_SERVICES)
         await until(
           'the import ends',
           async () => (await described())?.ImportStatus !== 'IN_PROGRESS',
-          100_000,
         );
         return described();
       };
@@ -198,7 +197,7 @@ for (const service of S3_SERVICES)
       const arn = await begin('orders', 'exchange', 'day=1/');
       await cluster.process(node).end('SIGKILL');
       cluster.startNode(node);
-      await cluster.ready([node], 60_000);
+      await cluster.ready([node]);
       expect(await ended(arn)).toMatchObject({ ImportStatus: 'COMPLETED', ImportedItemCount: 60 });
       expect(await ended(await begin('none', 'gone', ''))).toMatchObject({
         FailureCode: 'S3NoSuchBucket',
@@ -211,13 +210,8 @@ for (const service of S3_SERVICES)
         TableName: 'orders',
         PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
       };
-      await until(
-        'the table can be restored',
-        async () =>
-          JSON.stringify(await client.updateContinuousBackups(recovery)).includes(
-            'LatestRestorable',
-          ),
-        100_000,
+      await until('the table can be restored', async () =>
+        JSON.stringify(await client.updateContinuousBackups(recovery)).includes('LatestRestorable'),
       );
       const aws = `aws() { command aws "$@" --endpoint-url ${url}; }\n`;
       const env = {
@@ -306,7 +300,7 @@ for (const service of S3_SERVICES)
           );
         };
         for (const name of ['accounts', 'transfers'])
-          await until(`${name} can be restored`, async () => (await latestOf(name)) > 0, 60_000);
+          await until(`${name} can be restored`, async () => (await latestOf(name)) > 0);
 
         const random = new SimRandom(44, 'drill');
         const transfers: {
@@ -356,13 +350,12 @@ for (const service of S3_SERVICES)
           await succeeds(`flotilla shards move ${id} --to ${(group % 3) + 1}`, envOf(url));
           await old.process(victim).end('SIGKILL');
           old.startNode(victim);
-          await old.ready([victim], 60_000);
+          await old.ready([victim]);
         }
         const faultsEnded = Math.max(Date.now(), began + 3_000);
         await until(
           'the archive has passed the faults',
           async () => (await latestOf('accounts')) > faultsEnded,
-          60_000,
         );
         const lostAt = Date.now();
         await old.stop();

@@ -10,8 +10,9 @@ import {
   plainRequest,
   render,
 } from '../server/http/mutations.ts';
+import { expectTimely } from '../support/timely.ts';
 import { type BadRequest, badRequest } from './bad-requests.ts';
-import { type ClusterNode, call, ProcessCluster } from './processes.ts';
+import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
 
 // Names of Object.prototype are dangerous where somebody assigns to them: here that throws (J1).
 process.env['NODE_OPTIONS'] = '--disable-proto=throw';
@@ -140,7 +141,7 @@ function expectKnownError(status: number, body: string, context: unknown): void 
 }
 
 test(`[B4] [J1] [J2] [J3] thousands of bad bodies each get DynamoDB’s error, others notice nothing (seed ${SEED})`, async () => {
-  const witness = await startRollbackDetector();
+  const bystander = await startBystander();
   const agent = new http.Agent({ keepAlive: true, maxSockets: 16 });
   const names = OPERATIONS.map(({ name }) => name).filter((name) => name !== 'DeleteTable');
   const statuses = new Map<number, number>();
@@ -159,12 +160,12 @@ test(`[B4] [J1] [J2] [J3] thousands of bad bodies each get DynamoDB’s error, o
   // Mutations that hit nothing, or hit everything, would prove little.
   expect(statuses.get(200)).toBeGreaterThan(0.1 * BODIES);
   expect(statuses.get(400)).toBeGreaterThan(0.4 * BODIES);
-  await witness.expectUntouched();
+  await bystander.expectUntouched();
   await expectAlive();
 });
 
 test(`[B3] [F13] [H2] thousands of bad streams each get an answer or an end, others notice nothing (seed ${SEED})`, async () => {
-  const witness = await startRollbackDetector();
+  const bystander = await startBystander();
   // Heads and bodies that do not go on, and clients that do not read, stay there all the time.
   const slow = Array.from({ length: 300 }, (_, i) => {
     const text = post('PutItem', `{"TableName":"targets","Item":"${'x'.repeat(50_000)}"}`);
@@ -203,25 +204,24 @@ test(`[B3] [F13] [H2] thousands of bad streams each get an answer or an end, oth
   await Promise.all(Array.from({ length: 16 }, lane));
   expect(answered).toBeGreaterThan(STREAMS / 2);
   for (const { socket } of [...slow, ...greedy]) socket.destroy();
-  await witness.expectUntouched();
+  await bystander.expectUntouched();
   await expectAlive();
 });
 
 test('[F44] 1 500 clients that come back at the same moment, again and again, are all served', async () => {
-  const witness = await startRollbackDetector();
-  const parameters = { TableName: 'ships', Key: { pk: { S: 'witness' } } };
+  const bystander = await startBystander();
+  const parameters = { TableName: 'ships', Key: { pk: { S: 'bystander' } } };
   const request = Buffer.from(post('GetItem', JSON.stringify(parameters)));
   for (let round = 0; round < 3; round++) {
     const streams = Array.from({ length: 1_500 }, () => openStream([request], false));
-    const end = performance.now() + 15_000;
-    const isWaiting = () => streams.filter(({ text }) => !/^HTTP\/1\.1 200 OK/.test(text())).length;
-    while (isWaiting() > 0 && performance.now() < end) {
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-    expect(isWaiting()).toBe(0);
+    const began = performance.now();
+    await until('all are served', () =>
+      streams.every(({ text }) => /^HTTP\/1\.1 200 OK/.test(text())),
+    );
+    expectTimely(performance.now() - began, 15_000, 'the time until all are served');
     for (const { socket } of streams) socket.destroy();
   }
-  await witness.expectUntouched();
+  await bystander.expectUntouched();
   await expectAlive();
 });
 
@@ -260,10 +260,10 @@ function sendBody({ operation, body }: BadRequest, agent: http.Agent) {
 }
 
 /** An ordinary client at work meanwhile: its item stays as it is, and its requests are as fast as they were, roughly. */
-async function startRollbackDetector() {
+async function startBystander() {
   const agent = new http.Agent({ keepAlive: true });
   const pids = cluster.nodes.map((node) => cluster.process(node).child.pid);
-  const Item = { pk: { S: 'witness' }, v: { S: 'untouched' }, n: { N: '42' } };
+  const Item = { pk: { S: 'bystander' }, v: { S: 'untouched' }, n: { N: '42' } };
   expect((await call(port, 'PutItem', { TableName: 'ships', Item }, agent)).status).toBe(200);
   const read = async () => {
     const start = performance.now();
@@ -291,8 +291,8 @@ async function startRollbackDetector() {
     expectUntouched: async () => {
       isWatching = false;
       expect(await watching).toBeUndefined();
-      expect(slowest).toBeLessThan(2_000);
-      expect(await medianOf()).toBeLessThan(3 * before + 20);
+      expectTimely(slowest, 2_000, 'the slowest read');
+      expectTimely(await medianOf(), 3 * before + 20, 'the median read afterwards');
       agent.destroy();
       expect(cluster.nodes.map((node) => cluster.process(node).child.pid)).toEqual(pids);
     },

@@ -2,10 +2,6 @@ import { afterEach, expect, test } from 'vitest';
 import { FaultyCluster } from './faulty-cluster.ts';
 import { call, until } from './processes.ts';
 
-interface Said {
-  readonly groups: readonly { readonly stopped: Readonly<Record<string, string>> }[];
-}
-
 let faulty: FaultyCluster;
 afterEach(() => faulty.cluster.stop());
 
@@ -13,8 +9,7 @@ test('[V7] a replica that meets a broken invariant stops alone, is reported, and
   faulty = await FaultyCluster.start();
   const { cluster, victim } = faulty;
   const stoppedBy = async (): Promise<string[]> => {
-    const answer = await fetch(`http://127.0.0.1:${victim.httpPort}/_flotilla/status`);
-    const { groups } = (await answer.json()) as Said;
+    const { groups } = await cluster.status(victim);
     return groups.flatMap(({ stopped }) => Object.values(stopped));
   };
   const writers = await faulty.load('before');
@@ -28,11 +23,7 @@ test('[V7] a replica that meets a broken invariant stops alone, is reported, and
   });
   await writers.goOn(200);
   faulty.inject({ kind: 'allow-replacement' });
-  await until(
-    'another replica is in its place',
-    async () => (await stoppedBy()).length === 0,
-    60_000,
-  );
+  await until('another replica is in its place', async () => (await stoppedBy()).length === 0);
   await writers.goOn(200);
   const { acknowledged } = await writers.stop();
   expect(cluster.process(victim).isRunning).toBe(true);

@@ -1,5 +1,4 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { type ClusterNode, call, FlotillaProcess, ProcessCluster, until } from './processes.ts';
 
 const CLIENTS = 16;
@@ -7,9 +6,8 @@ const CLIENTS = 16;
 const MOVE_MS_MAX = 180_000;
 const TEXT = { S: 'x'.repeat(150_000) };
 
-async function shardsOf({ httpPort }: ClusterNode) {
-  const response = await fetch(`http://127.0.0.1:${httpPort}/_flotilla/status?table=busy`);
-  return ((await response.json()) as ClusterStatus).tables[0]?.shards ?? [];
+async function shardsOf(cluster: ProcessCluster) {
+  return (await cluster.status(undefined, '?table=busy')).tables[0]?.shards ?? [];
 }
 
 test.each([
@@ -31,7 +29,7 @@ test.each([
       async () => (await call(httpPort, 'PutItem', put)).status === 200,
     );
   }
-  const shard = (await shardsOf(node)).find((one) => one.items > 0);
+  const shard = (await shardsOf(cluster)).find((one) => one.items > 0);
   if (!shard) throw new Error('no shard has items');
 
   let isOver = false;
@@ -73,7 +71,7 @@ test.each([
     ]);
     expect((await move.finished).code).toBe(0);
     const hasMoved = async () =>
-      (await shardsOf(node)).some(({ id, group }) => id === shard.id && group === to);
+      (await shardsOf(cluster)).some(({ id, group }) => id === shard.id && group === to);
     await expect.poll(hasMoved, { timeout: MOVE_MS_MAX, interval: 250 }).toBe(true);
   } finally {
     isOver = true;

@@ -17,9 +17,7 @@ test('[V1] the doctor copes with nodes of the released build, and with nodes tha
   for (const node of [n1, n2]) cluster.startNode(node);
   await cluster.ready();
   const says = (node: ClusterNode, pattern: RegExp) =>
-    expect
-      .poll(async () => (await flotilla(node, 'doctor')).stdout, { timeout: 30_000 })
-      .toMatch(pattern);
+    expect.poll(async () => (await flotilla(node, 'doctor')).stdout).toMatch(pattern);
   await says(n1, /ok +groups.*warning +levels.* on n3\..*skipped +clocks +n3 has an older build/s);
   await says(
     old,
@@ -86,7 +84,7 @@ test('[I7] the doctor has a node compare an index, which refuses positions that 
     ).toBe(400);
   }
   await expect
-    .poll(() => flotilla(node, 'doctor', '--checks', 'indexes'), { timeout: 30_000 })
+    .poll(() => flotilla(node, 'doctor', '--checks', 'indexes'))
     .toMatchObject({
       code: 0,
       stdout: expect.stringContaining(

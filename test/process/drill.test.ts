@@ -115,4 +115,4 @@ it('[P14, P15, P16] an encrypted store outlasts a missing key and a rotation, an
   expect(await shell(`flotilla backup verify --master-key ${key}`)).toContain(
     `backup ${lost}: DAMAGED\n  catalogue has no manifest for it`,
   );
-}, 120_000);
+});

@@ -53,7 +53,7 @@ test('[F4] a flipped bit in the engine of a node is named with file and key and 
     expect(await cluster.lost(node, 'loads', all)).toEqual([]);
   }
   // Its replicas begin anew, and a later start finds nothing wrong.
-  await until('the replicas count again', () => isWhole(first), 60_000);
+  await until('the replicas count again', () => isWhole(first));
   await stopCleanly(third);
   const later = cluster.startNode(third);
   await cluster.ready([third]);
@@ -68,10 +68,7 @@ async function stopCleanly(node: ClusterNode): Promise<void> {
 
 /** Every replica counts, and none is on its way. */
 async function isWhole(asked: ClusterNode): Promise<boolean> {
-  const answer = await fetch(`http://127.0.0.1:${asked.httpPort}/_flotilla/status`);
-  const { groups } = (await answer.json()) as {
-    groups: { quarantined: Record<string, string>; voters: string[]; changing: boolean }[];
-  };
+  const { groups } = await cluster.status(asked);
   return groups.every(
     ({ quarantined, voters, changing }) =>
       Object.keys(quarantined).length === 0 && voters.length === 3 && !changing,
@@ -97,10 +94,10 @@ test('[F4] [F8] [F17] an engine’s file that was cut or lost its head ends no p
     await cluster.process(third).end(damage === damages[0]?.[0] ? 'SIGTERM' : 'SIGKILL');
     writeFileSync(file, damage(readFileSync(file)));
     const again = cluster.startNode(third);
-    await cluster.ready([third], 60_000);
+    await cluster.ready([third]);
     expect(again.stderr).toMatch(words);
     expect(again.stderr).toContain('it is set aside');
-    await until('its replicas count again', () => isWhole(first), 60_000);
+    await until('its replicas count again', () => isWhole(first));
   }
   expect(await cluster.lost(third, 'loads', acknowledged)).toEqual([]);
 });

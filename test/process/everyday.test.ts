@@ -31,7 +31,6 @@ test('[C5] [O1] three nodes shrink to one by the commands of the manual', async 
     await until(
       `${node.name} is removed`,
       async () => (await nodes('remove', node.name)).code === 0,
-      60_000,
     );
     await until(`${node.name} ends`, () => !cluster.process(node).isRunning);
   }

@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from 'vitest';
+import { expectTimely } from '../support/timely.ts';
 import { type ClusterNode, ProcessCluster, until } from './processes.ts';
 import { Writers } from './writers.ts';
 
@@ -23,14 +24,13 @@ async function expectAll(acknowledged: ReadonlyMap<string, string>): Promise<voi
   }
 }
 
-/** More writes are acknowledged than now. */
 test('[F17] [D1] one process is killed while 64 connections write: no gap over 3 s, nothing acknowledged is lost', async () => {
   const writers = await writing();
   const [, victim] = cluster.nodes as [ClusterNode, ClusterNode];
   await cluster.process(victim).end('SIGKILL');
   await writers.goOn(2_000);
   const { acknowledged, longestGapMs } = await writers.stop(victim);
-  expect(longestGapMs).toBeLessThan(GAP_MS_MAX);
+  expectTimely(longestGapMs, GAP_MS_MAX);
   cluster.startNode(victim);
   await cluster.ready();
   await expectAll(acknowledged);
@@ -45,7 +45,7 @@ test('[F18] [R10] one process is stopped for 5 s while 64 connections write: no 
   cluster.process(victim).child.kill('SIGCONT');
   await writers.goOn(2_000);
   const { acknowledged, longestGapMs } = await writers.stop(victim);
-  expect(longestGapMs).toBeLessThan(GAP_MS_MAX);
+  expectTimely(longestGapMs, GAP_MS_MAX);
   await cluster.ready();
   await expectAll(acknowledged);
 });
@@ -60,7 +60,7 @@ test('[F2] [F20] all processes are killed at once: they serve within 5 s of thei
   await cluster.ready();
   const again = new Writers(cluster.nodes, 'loads', 3, 'after', { isRelentless: true });
   await until('a write through each node', () => again.count > 30);
-  expect(performance.now() - started).toBeLessThan(5_000);
+  expectTimely(performance.now() - started, 5_000, 'the time until they serve');
   await again.stop();
   await expectAll(acknowledged);
 });

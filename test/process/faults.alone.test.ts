@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { expectTimely } from '../support/timely.ts';
 import { FaultyCluster } from './faulty-cluster.ts';
 import { type ClusterNode, call, until } from './processes.ts';
 
@@ -8,14 +9,8 @@ beforeEach(async () => {
 });
 afterEach(() => faulty.cluster.stop());
 
-interface Group {
-  readonly id: number;
-  readonly leader: string;
-}
-
 async function groupsLedBy(node: ClusterNode, asked: ClusterNode): Promise<number> {
-  const response = await fetch(`http://127.0.0.1:${asked.httpPort}/_flotilla/status`);
-  const { groups } = (await response.json()) as { groups: Group[] };
+  const { groups } = await faulty.cluster.status(asked);
   return groups.filter(({ leader }) => leader === node.name).length;
 }
 
@@ -28,7 +23,7 @@ test('[F6] [L1] a write to the log that fails ends the process, which says why; 
   expect(stderr).toMatch(/log\/\S+: EIO/);
   await writers.goOn(500);
   const { acknowledged, longestGapMs } = await writers.stop(victim);
-  expect(longestGapMs).toBeLessThan(3_000);
+  expectTimely(longestGapMs, 3_000);
   faulty.startVictim();
   await cluster.ready();
   await faulty.expectAll(acknowledged);
@@ -38,6 +33,7 @@ test('[F9] [R8] [F45] a node whose disk takes 300 ms a write leads nothing, and 
   const { cluster, victim } = faulty;
   const writers = await faulty.load('k', { isRelentless: true });
   const [, other] = cluster.nodes as [ClusterNode, ClusterNode];
+  await cluster.untilFit();
   await until('the first node leads', async () => (await groupsLedBy(victim, other)) > 0);
   faulty.inject({ kind: 'slow-log', ms: 300 });
   await until('it leads nothing', async () => (await groupsLedBy(victim, other)) === 0);
@@ -49,7 +45,7 @@ test('[F9] [R8] [F45] a node whose disk takes 300 ms a write leads nothing, and 
   faulty.inject({ kind: 'slow-log', ms: 0 });
   await writers.goOn(500);
   const { acknowledged, longestGapMs } = await writers.stop();
-  expect(longestGapMs).toBeLessThan(4_000);
+  expectTimely(longestGapMs, 4_000);
   await faulty.expectAll(acknowledged);
 });
 
@@ -60,7 +56,7 @@ test('[F9] [R8] a disk that stalls for four seconds under a leader', async () =>
   faulty.inject({ kind: 'slow-log', ms: 0 });
   await writers.goOn(500);
   const { acknowledged, longestGapMs } = await writers.stop(faulty.victim);
-  expect(longestGapMs).toBeLessThan(3_000);
+  expectTimely(longestGapMs, 3_000);
   await faulty.expectAll(acknowledged);
 });
 
@@ -75,7 +71,7 @@ test('[F20] a node that dies again and again, each time in the middle of its wor
   }
   await writers.goOn(500);
   const { acknowledged, longestGapMs } = await writers.stop(victim);
-  expect(longestGapMs).toBeLessThan(3_000);
+  expectTimely(longestGapMs, 3_000);
   await faulty.expectAll(acknowledged);
   expect((await call(victim.httpPort, 'ListTables', {})).status).toBe(200);
 });

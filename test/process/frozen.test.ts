@@ -41,7 +41,7 @@ test.concurrent.for([
       '--processes',
       `${processes}`,
     ]).child.pid as number;
-    await cluster.ready([host], 60_000);
+    await cluster.ready([host]);
     await cluster.createTable(TABLE);
     const nodes = () =>
       processes === 1

@@ -1,7 +1,6 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, it } from 'vitest';
-import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { makeSmallFileSystem } from '../platform/lmdb/small-file-system.ts';
 import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
 
@@ -130,7 +129,7 @@ it.runIf(fileSystem).each([
       for (let i = 0; i < 50; i++) if ((await put(`after-${i}`)).status !== 200) return false;
       return true;
     };
-    await until('writes go on in every group', goesOn, 60_000);
+    await until('writes go on in every group', goesOn);
     expect(await goesOn()).toBe(true);
     expect((await put('after')).status).toBe(200);
     for (const node of cluster.nodes) expect(cluster.process(node).isRunning).toBe(true);
@@ -147,11 +146,8 @@ it.runIf(fileSystem)(
     cluster = await ProcessCluster.start(1);
     for (const name of ['first', 'second']) await cluster.createTable(name);
     const [node] = cluster.nodes as [ClusterNode];
-    const fullNodes = async () => {
-      const answer = await fetch(`http://127.0.0.1:${node.httpPort}/_flotilla/status`);
-      return ((await answer.json()) as ClusterStatus).nodes.filter(({ diskFull }) => diskFull)
-        .length;
-    };
+    const fullNodes = async () =>
+      (await cluster?.status())?.nodes.filter(({ diskFull }) => diskFull).length;
     const hasRoom = async () => (await fullNodes()) === 0;
     /** Writes until `most` items are there, or a full disk has refused one 50 times. Returns the number of items. */
     const write = async (TableName: string, most = Number.POSITIVE_INFINITY) => {
@@ -165,7 +161,7 @@ it.runIf(fileSystem)(
           if (/^The disk of node n\d is full/.test(String(body['message']))) refusals++;
           return refusals === 50;
         };
-        await until('the item is written, or the disk stays full', isDecided, 60_000);
+        await until('the item is written, or the disk stays full', isDecided);
         if (refusals === 50) return count;
       }
       return most;

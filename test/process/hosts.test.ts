@@ -113,7 +113,7 @@ test('[C14] [O3] of three hosts with two processes, one is killed just after the
   const [a, b, c] = hosts as [ClusterNode, ClusterNode, ClusterNode];
   const flags = ['--processes', '2', '--replace-after', '1s'];
   for (const host of hosts) start(host, flags);
-  await cluster.ready(hosts, TIMEOUT_MS);
+  await cluster.ready(hosts);
   await cluster.createTable('kept');
   const writers = new Writers(hosts, 'kept', 6, 'key');
   await untilStatus(b, ({ nodes }) => nodes.length === 6);
@@ -149,14 +149,14 @@ test('[C14] [O3] of three hosts with two processes, one is killed just after the
   expect(code).toBe(1);
   expect(stderr).toMatch(/^flotilla: .*was removed from cluster/m);
   expect(await cluster.lost(b, 'kept', acknowledged)).toEqual([]);
-}, 240_000);
+});
 
 test('[O3] [H5] a released directory grows to two processes, survives the death of one, and shrinks only when that one is removed', async () => {
   const { cluster, hosts, start } = await hostsOf(1, 3);
   const [host] = hosts as [ClusterNode];
   const released = [process.execPath, join(releasedTree(RELEASED[3]), 'dist/cli/main.js')];
   const old = start(host, [], released);
-  await cluster.ready(hosts, TIMEOUT_MS);
+  await cluster.ready(hosts);
   await cluster.createTable('kept');
   const items = new Map(Array.from({ length: 20 }, (_, i) => [`key ${i}`, `value ${i}`]));
   for (const [pk, v] of items)
@@ -208,9 +208,9 @@ test('[O3] [H5] a released directory grows to two processes, survives the death 
   expect(await last({})).toMatchObject({ outcome: 'malformed' });
   expect(await again.finished).toMatchObject({ code: 0 });
   start(host, []);
-  await cluster.ready(hosts, TIMEOUT_MS);
+  await cluster.ready(hosts);
   expect(await cluster.lost(host, 'kept', items)).toEqual([]);
-}, 240_000);
+});
 
 test('[O3] [O1] the processes share TLS, the listener for administration and the audit log, and stop together', async () => {
   const { hosts, start } = await hostsOf(1);
@@ -265,4 +265,4 @@ test('[O3] [O1] the processes share TLS, the listener for administration and the
   const verified = await new FlotillaProcess(['audit', 'verify', audit]).finished;
   expect(verified.code).toBe(0);
   expect(verified.stdout).toMatch(/process-2: Records 1 to \d+ are intact/);
-}, 240_000);
+});

@@ -28,7 +28,7 @@ test('[F8] [C7] a node that lacks a small file deletes nothing: it asks the othe
     lose(node, 'replicas');
     cluster.startNode(node);
   }
-  await cluster.ready(cluster.nodes, 60_000);
+  await cluster.ready();
   for (const node of cluster.nodes) {
     expect(await cluster.lost(node, TABLE, acknowledged)).toEqual([]);
   }
@@ -43,6 +43,6 @@ test('[F8] [C7] a node that lacks a small file deletes nothing: it asks the othe
   // The record is the same on every node.
   copyFileSync(join(first.directory, 'cluster'), join(third.directory, 'cluster'));
   cluster.startNode(third);
-  await cluster.ready(cluster.nodes, 60_000);
+  await cluster.ready();
   expect(await cluster.lost(third, TABLE, acknowledged)).toEqual([]);
 });

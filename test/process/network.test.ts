@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { expectTimely } from '../support/timely.ts';
 import type { Reported } from './clients.ts';
 import { hasNamespaces, Namespaces } from './namespaces.ts';
 import { FlotillaProcess, PROGRAM, until } from './processes.ts';
@@ -75,15 +76,14 @@ test.skipIf(!hasNamespaces)(
       cut(true);
       await pass(3);
       const before = written();
-      await pass(1);
-      expect(written()).toBeGreaterThan(before);
+      await until('writes go on during the cut', () => written() > before);
       cut(false);
       await pass(2);
     }
     clients.kill('SIGTERM');
     await until('all of it is read', () => reports.at(-1)?.lost !== undefined);
     expect(reports.at(-1)).toMatchObject({ failures: {}, lost: 0 });
-    expect(reports.at(-1)?.longestGapMs).toBeLessThan(GAP_MS_MAX);
+    expectTimely(reports.at(-1)?.longestGapMs ?? Number.NaN, GAP_MS_MAX);
     for (const node of nodes) expect(node.isRunning).toBe(true);
   },
 );

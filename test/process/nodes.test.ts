@@ -16,11 +16,6 @@ function ask(args: readonly string[], via: ClusterNode) {
   return new FlotillaProcess([...args, '--endpoint', `http://127.0.0.1:${via.httpPort}`]).finished;
 }
 
-async function statusOf(via: ClusterNode): Promise<ClusterStatus> {
-  const answer = await fetch(`http://127.0.0.1:${via.httpPort}/_flotilla/status`);
-  return (await answer.json()) as ClusterStatus;
-}
-
 /** How many replicas are on each node, those that come or are still to go included. */
 function replicas({ nodes, groups }: ClusterStatus): Record<string, number> {
   const on = (name: string) => groups.filter(({ lag }) => name in lag).length;
@@ -64,8 +59,8 @@ test('[C5] [C6] [C7] [F26] two join, one is drained and removed, one is killed a
     await until(
       `${node.name} has its share`,
       async () =>
-        isEven(await statusOf(n2), joined) &&
-        joined.length + 1 === (await statusOf(n2)).groups.length,
+        isEven(await cluster.status(n2), joined) &&
+        joined.length + 1 === (await cluster.status(n2)).groups.length,
       TIMEOUT_MS,
     );
   }
@@ -74,7 +69,11 @@ test('[C5] [C6] [C7] [F26] two join, one is drained and removed, one is killed a
   expect(early.code).toBe(1);
   expect(early.stderr).toMatch(/^flotilla: refused: node n1 holds replicas of groups .*\n$/);
   expect((await ask(['nodes', 'drain', 'n1'], n5)).code).toBe(0);
-  await until('n1 is empty', async () => replicas(await statusOf(n2))['n1'] === 0, TIMEOUT_MS);
+  await until(
+    'n1 is empty',
+    async () => replicas(await cluster.status(n2))['n1'] === 0,
+    TIMEOUT_MS,
+  );
   const listed = await ask(['nodes', 'list'], n4);
   expect(listed.stdout).toMatch(/^n1 +draining/m);
   expect((await ask(['nodes', 'remove', 'n1'], n4)).code).toBe(0);
@@ -91,7 +90,7 @@ test('[C5] [C6] [C7] [F26] two join, one is drained and removed, one is killed a
   await until(
     'n5 is replaced',
     async () => {
-      const status = await statusOf(n2);
+      const status = await cluster.status(n2);
       return replicas(status)['n5'] === 0 && isEven(status, ['n2', 'n3', 'n4']);
     },
     TIMEOUT_MS,
@@ -100,7 +99,7 @@ test('[C5] [C6] [C7] [F26] two join, one is drained and removed, one is killed a
   const { acknowledged } = await writers.stop();
   expect(await cluster.lost(n4, 'ships', acknowledged)).toEqual([]);
   expect(acknowledged.size).toBeGreaterThan(100);
-}, 300_000);
+});
 
 test('[C7] a directory that is empty needs a list or somebody to join, and not both', async () => {
   cluster = await ProcessCluster.create(1);
@@ -141,7 +140,7 @@ test('[C13] after a large delete, a node that is replaced as in the manual gives
   const writers = new Writers([n1, n2], 'ships', 2, 'w');
   cluster.nodeArguments = ['--join', `127.0.0.1:${n2.peerPort}`];
   cluster.startNode(n4, '');
-  await cluster.ready([n4], TIMEOUT_MS);
+  await cluster.ready([n4]);
   for (const command of [
     ['drain', 'n3', '--wait'],
     ['remove', 'n3'],
@@ -153,4 +152,4 @@ test('[C13] after a large delete, a node that is replaced as in the manual gives
   expect(await cluster.lost(n4, 'ships', acknowledged)).toEqual([]);
   expect((await cluster.process(n4).end('SIGTERM')).code).toBe(0);
   expect(sizeOf(n4)).toBeLessThan(sizeOf(n3) / 4);
-}, 180_000);
+});

@@ -1,6 +1,5 @@
 import { cp, rm } from 'node:fs/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { isWhole } from '../support/status.ts';
 import {
   type ClusterNode,
@@ -63,17 +62,10 @@ describe('a data directory and an older copy of it', () => {
     expect(status).toBeGreaterThanOrEqual(500);
 
     cluster.startNode(second);
-    await cluster.ready(cluster.nodes, 60_000);
-    await until(
-      'it votes again everywhere',
-      async () => {
-        const answer = await fetch(`http://127.0.0.1:${first.httpPort}/_flotilla/status`);
-        return isWhole((await answer.json()) as ClusterStatus);
-      },
-      60_000,
-    );
+    await cluster.ready();
+    await until('it votes again everywhere', async () => isWhole(await cluster.status(first)));
     await cluster.process(second).end('SIGKILL');
-    await cluster.ready([first, third], 60_000);
+    await cluster.ready([first, third]);
     expect(await cluster.lost(third, TABLE, acknowledged)).toEqual([]);
   });
 

@@ -7,6 +7,7 @@ import { ProcessCluster, until } from './processes.ts';
 
 const TABLE = 'crowded';
 const ITEMS = 500;
+const RECOVERY_MS_MAX = 20_000;
 const FILLED = { order: 'random', first: 0, count: ITEMS } as const;
 
 let cluster: ProcessCluster;
@@ -61,12 +62,16 @@ test('[F42] [S4] ten times the load for 5 s: retryable errors at most, nothing a
   }
   const drained = crowd.stop();
   const after = new TestLoad(TABLE, normal);
-  await until('latency is back', () => {
-    const window = after.seconds.slice(-2);
-    const { p50, p99 } = summaryOf(window);
-    const isBack = p50 <= 2 * before.p50 + 5 && p99 <= 2 * before.p99 + 100;
-    return window.length === 2 && isBack;
-  });
+  await until(
+    'latency is back',
+    () => {
+      const window = after.seconds.slice(-2);
+      const { p50, p99 } = summaryOf(window);
+      const isBack = p50 <= 2 * before.p50 + 5 && p99 <= 2 * before.p99 + 100;
+      return window.length === 2 && isBack;
+    },
+    RECOVERY_MS_MAX,
+  );
   await after.stop();
   await drained;
 

@@ -15,6 +15,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { includesTier } from '../tiers.ts';
 import { call, FlotillaProcess, freePorts, until } from './processes.ts';
 
 /** What people install, made of what is committed, and used outside of the repository. */
@@ -58,6 +59,10 @@ let root: string;
 let clone: string;
 /** Empty projects that have the package from there, by where it is from. */
 const projects = { tarball: '', 'git URL': '' };
+/** The installation from a git URL builds the package from nothing, which takes minutes. */
+const SOURCES = includesTier('release')
+  ? (['tarball', 'git URL'] as const)
+  : (['tarball'] as const);
 
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'flotilla-package-'));
@@ -71,7 +76,8 @@ beforeAll(async () => {
     const [tarball = 'none'] = (await readdir(root)).filter((name) => name.endsWith('.tgz'));
     return install('tarball', join(root, tarball));
   };
-  await Promise.all([pack(), install('git URL', `git+${pathToFileURL(clone)}`)]);
+  const url = `git+${pathToFileURL(clone)}`;
+  await Promise.all(SOURCES.map((from) => (from === 'tarball' ? pack() : install(from, url))));
 }, 900_000);
 afterAll(() => rm(root, { recursive: true, force: true }));
 
@@ -87,61 +93,55 @@ async function install(from: keyof typeof projects, spec: string): Promise<void>
   projects[from] = project;
 }
 
-test.each(['tarball', 'git URL'] as const)(
-  'the %s gives the library, with its types',
-  async (from) => {
-    const project = projects[from];
-    await writeFile(join(project, 'program.js'), PROGRAM);
-    expect(JSON.parse(await run(project, process.execPath, ['program.js']))).toEqual({
-      found: { status: 200, body: { Item: { name: { S: 'Vasa' }, guns: { N: '64' } } } },
-      exports: ['function', 'function'],
-    });
+test.each(SOURCES)('the %s gives the library, with its types', async (from) => {
+  const project = projects[from];
+  await writeFile(join(project, 'program.js'), PROGRAM);
+  expect(JSON.parse(await run(project, process.execPath, ['program.js']))).toEqual({
+    found: { status: 200, body: { Item: { name: { S: 'Vasa' }, guns: { N: '64' } } } },
+    exports: ['function', 'function'],
+  });
 
-    // The compiler has nothing to say of the first file, and one thing of the second.
-    await writeFile(join(project, 'typed.ts'), TYPED);
-    await writeFile(join(project, 'wrong.ts'), TYPED.replace('nodes: 1', "nodes: 'one'"));
-    const options = ['--noEmit', '--strict', '--module', 'nodenext', '--target', 'es2022'];
-    const checked = run(project, TSC, [...options, '--types', '', 'typed.ts', 'wrong.ts']);
-    await expect(checked).rejects.toMatchObject({
-      stdout: expect.stringMatching(
-        /^wrong\.ts.*Type 'string' is not assignable to type 'number'\.\n$/,
+  // The compiler has nothing to say of the first file, and one thing of the second.
+  await writeFile(join(project, 'typed.ts'), TYPED);
+  await writeFile(join(project, 'wrong.ts'), TYPED.replace('nodes: 1', "nodes: 'one'"));
+  const options = ['--noEmit', '--strict', '--module', 'nodenext', '--target', 'es2022'];
+  const checked = run(project, TSC, [...options, '--types', '', 'typed.ts', 'wrong.ts']);
+  await expect(checked).rejects.toMatchObject({
+    stdout: expect.stringMatching(
+      /^wrong\.ts.*Type 'string' is not assignable to type 'number'\.\n$/,
+    ),
+  });
+});
+
+test.each(SOURCES)('the %s gives the command and the console', async (from) => {
+  const project = projects[from];
+  expect(await run(project, 'npx', ['--no-install', 'flotilla', '--version'])).toMatch(
+    /^\d+\.\d+\.\d+\n$/,
+  );
+  const [http = 0, peer = 0] = await freePorts(2);
+  const node = new FlotillaProcess(
+    [
+      ...['start', '--node', 'a', '--data', join(project, 'data')],
+      ...['--http', `127.0.0.1:${http}`, '--peer', `127.0.0.1:${peer}`],
+      ...['--initial-cluster', `a=127.0.0.1:${peer}`],
+    ],
+    [join(project, 'node_modules/.bin/flotilla')],
+  );
+  try {
+    await until(`it answers; it said: ${node.stderr}`, () =>
+      call(http, 'ListTables', {}).then(
+        ({ status }) => status === 200,
+        () => false,
       ),
-    });
-  },
-);
-
-test.each(['tarball', 'git URL'] as const)(
-  'the %s gives the command and the console',
-  async (from) => {
-    const project = projects[from];
-    expect(await run(project, 'npx', ['--no-install', 'flotilla', '--version'])).toMatch(
-      /^\d+\.\d+\.\d+\n$/,
     );
-    const [http = 0, peer = 0] = await freePorts(2);
-    const node = new FlotillaProcess(
-      [
-        ...['start', '--node', 'a', '--data', join(project, 'data')],
-        ...['--http', `127.0.0.1:${http}`, '--peer', `127.0.0.1:${peer}`],
-        ...['--initial-cluster', `a=127.0.0.1:${peer}`],
-      ],
-      [join(project, 'node_modules/.bin/flotilla')],
-    );
-    try {
-      await until(`it answers; it said: ${node.stderr}`, () =>
-        call(http, 'ListTables', {}).then(
-          ({ status }) => status === 200,
-          () => false,
-        ),
-      );
-      const text = async (path: string) => (await fetch(`http://127.0.0.1:${http}${path}`)).text();
-      const script = /<script [^>]*src="([^"]+)"/.exec(await text('/_flotilla/console/'))?.[1];
-      expect(await text(script ?? '/')).toContain('Sign in to Flotilla');
-      expect(await text('/_flotilla/console/licenses.txt')).toMatch(/^preact \d/m);
-    } finally {
-      expect(await node.end('SIGTERM')).toMatchObject({ code: 0 });
-    }
-  },
-);
+    const text = async (path: string) => (await fetch(`http://127.0.0.1:${http}${path}`)).text();
+    const script = /<script [^>]*src="([^"]+)"/.exec(await text('/_flotilla/console/'))?.[1];
+    expect(await text(script ?? '/')).toContain('Sign in to Flotilla');
+    expect(await text('/_flotilla/console/licenses.txt')).toMatch(/^preact \d/m);
+  } finally {
+    expect(await node.end('SIGTERM')).toMatchObject({ code: 0 });
+  }
+});
 
 test.each(['mts', 'cts'])(
   'flotilla/client loads in a .%s file, with types and without the SDK',
@@ -155,7 +155,7 @@ test.each(['mts', 'cts'])(
   },
 );
 
-test.each(['tarball', 'git URL'] as const)(
+test.each(SOURCES)(
   '[SEC-P1] the %s installs few packages, all in their locked versions',
   async (from) => {
     const versionsIn = async (file: string) =>

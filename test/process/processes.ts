@@ -6,6 +6,8 @@ import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
+import { WAIT_MS_MAX } from '../timeouts.ts';
 
 export const PROGRAM = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 /** A call of a deprecated API terminates the process, so that a test fails before Node.js removes the API. */
@@ -19,7 +21,7 @@ const [POLL_MS_MIN, POLL_MS_MAX] = [20, 500];
 export async function until(
   what: string,
   condition: () => boolean | Promise<boolean>,
-  limitMs = 20_000,
+  limitMs = WAIT_MS_MAX,
 ): Promise<void> {
   const start = performance.now();
   for (let askedAt = start; !(await condition()); askedAt = performance.now()) {
@@ -241,18 +243,27 @@ export class ProcessCluster {
   }
 
   /** Every node, or those given, answers ListTables with 200. */
-  async ready(nodes: readonly ClusterNode[] = this.nodes, limitMs = 20_000): Promise<void> {
+  async ready(nodes: readonly ClusterNode[] = this.nodes): Promise<void> {
     for (const node of nodes) {
-      await until(
-        `${node.name} is ready; it said: ${this.process(node).stderr.slice(-2000)}`,
-        () =>
-          call(node.httpPort, 'ListTables', {}).then(
-            ({ status }) => status === 200,
-            () => false,
-          ),
-        limitMs,
+      await until(`${node.name} is ready; it said: ${this.process(node).stderr.slice(-2000)}`, () =>
+        call(node.httpPort, 'ListTables', {}).then(
+          ({ status }) => status === 200,
+          () => false,
+        ),
       );
     }
+  }
+
+  /** The status of the cluster as one node reports it, by default the first. `query` begins with `?`. */
+  async status(asked = this.nodes[0] as ClusterNode, query = ''): Promise<ClusterStatus> {
+    const response = await fetch(`http://127.0.0.1:${asked.httpPort}/_flotilla/status${query}`);
+    return (await response.json()) as ClusterStatus;
+  }
+
+  /** Waits until every node is fit to lead. After a stall of the shared disk or machine, none is for 30 s. */
+  untilFit(asked?: ClusterNode): Promise<void> {
+    const areFit = async () => (await this.status(asked)).nodes.every(({ unfit }) => !unfit);
+    return until('all nodes are fit to lead', areFit);
   }
 
   async createTable(name: string, sortKey = false): Promise<void> {

@@ -33,11 +33,7 @@ interface Said {
 }
 
 async function saidOf(node: ClusterNode, asked: ClusterNode): Promise<Said> {
-  const answer = await fetch(`http://127.0.0.1:${asked.httpPort}/_flotilla/status`);
-  const { nodes, groups } = (await answer.json()) as {
-    nodes: { name: string; damage: string[] }[];
-    groups: { quarantined: Record<string, string>; voters: string[]; learners: string[] }[];
-  };
+  const { nodes, groups } = await cluster.status(asked);
   return {
     quarantined: groups.map(({ quarantined }) => quarantined[node.name] ?? ''),
     damage: nodes.find(({ name }) => name === node.name)?.damage ?? [],
@@ -84,16 +80,12 @@ test('[L2] [F4] [R7] a flipped bit in the log is named and never served; what it
 
   // With a majority each group has another replica made there; where the damage was is said on.
   cluster.startNode(second);
-  await cluster.ready(cluster.nodes, 60_000);
-  await until(
-    'its replicas have begun anew',
-    async () => {
-      const { damage, isWhole } = await saidOf(third, first);
-      expect(damage.join()).toContain(words);
-      return isWhole;
-    },
-    60_000,
-  );
+  await cluster.ready();
+  await until('its replicas have begun anew', async () => {
+    const { damage, isWhole } = await saidOf(third, first);
+    expect(damage.join()).toContain(words);
+    return isWhole;
+  });
   const found = await cluster.scan(third, 'loads');
   for (const [key, value] of acknowledged) expect(found.get(key)?.['v']).toEqual({ S: value });
   const [key, value] = [...acknowledged].at(-1) as [string, string];
@@ -105,8 +97,8 @@ test('[L2] [F4] [R7] a flipped bit in the log is named and never served; what it
 
   // It counts again: with one of the others gone writes go on, and what was acknowledged is there.
   await cluster.process(second).end('SIGKILL');
-  await until('writes go on', async () => (await put('after')).status === 200, 60_000);
-  await cluster.ready([first, third], 60_000);
+  await until('writes go on', async () => (await put('after')).status === 200);
+  await cluster.ready([first, third]);
   const after = await cluster.scan(third, 'loads');
   expect(after.has('after')).toBe(true);
   for (const [key, value] of acknowledged) expect(after.get(key)?.['v']).toEqual({ S: value });

@@ -1,5 +1,4 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { type ClusterNode, call, FlotillaProcess, ProcessCluster, until } from './processes.ts';
 
 type Five = [ClusterNode, ClusterNode, ClusterNode, ClusterNode, ClusterNode];
@@ -9,12 +8,6 @@ const ITEMS = new Map(Array.from({ length: 500 }, (_, i) => [`k${i}`, `v${i}`]))
 
 function flotilla({ httpPort }: ClusterNode, ...args: string[]) {
   return new FlotillaProcess([...args, '--endpoint', `http://127.0.0.1:${httpPort}`]).finished;
-}
-
-async function statusOf({ httpPort }: ClusterNode): Promise<ClusterStatus> {
-  return (await (
-    await fetch(`http://127.0.0.1:${httpPort}/_flotilla/status`)
-  ).json()) as ClusterStatus;
 }
 
 async function fill({ httpPort }: ClusterNode, table: string): Promise<void> {
@@ -34,16 +27,16 @@ test('[C10] [C11] nodes forget keeps the items of a split that the controller ha
   onTestFinished(() => cluster.stop());
   const [n1, n2, n3, , n5] = cluster.nodes as Five;
   for (const node of cluster.nodes) cluster.startNode(node);
-  await cluster.ready(cluster.nodes, TIMEOUT_MS);
+  await cluster.ready();
   await cluster.createTable('ships');
   await fill(n5, 'ships');
   await until('n1 has all items', async () =>
-    (await statusOf(n5)).groups.every(({ lag }) => (lag['n1'] ?? 0) === 0),
+    (await cluster.status(n5)).groups.every(({ lag }) => (lag['n1'] ?? 0) === 0),
   );
 
   // Group 3 is on n3, n4 and n5, and keeps its majority.
   await cluster.process(n1).end('SIGTERM');
-  const shards = async () => (await statusOf(n5)).tables[0]?.shards ?? [];
+  const shards = async () => (await cluster.status(n5)).tables[0]?.shards ?? [];
   const shard = (await shards()).find(({ group }) => group === 3);
   expect((await flotilla(n5, 'shards', 'split', `${shard?.id}`)).code).toBe(0);
   await until('the shard is split', async () => (await shards()).length === 6, TIMEOUT_MS);

@@ -13,7 +13,7 @@ import { RELEASED, releasedTree } from '../support/released.ts';
 import { type SecuredRegion, securedPair } from './secured-regions.ts';
 
 const TableName = 'orders';
-const POLL = { timeout: 30_000, interval: 100 };
+const POLL = { interval: 100 };
 const HAS_AWS = spawnSync('which', ['aws']).status === 0;
 
 function blocksUnder(heading: string): string[] {

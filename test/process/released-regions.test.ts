@@ -17,7 +17,7 @@ import { ask, type Item } from '../fixtures/writer.ts';
 import { type ClusterNode, PROGRAM, ProcessCluster, until } from './processes.ts';
 
 const TOP_K = 100;
-const POLL = { timeout: 30_000, interval: 250 };
+const POLL = { interval: 250 };
 
 const idOf = ({ pk }: Item) => Number((pk as { S: string }).S);
 const sorted = (items: readonly Item[]) => items.toSorted((a, b) => idOf(a) - idOf(b));

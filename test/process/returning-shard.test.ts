@@ -18,9 +18,8 @@ let cluster: ProcessCluster;
 let first: ClusterNode;
 afterEach(() => cluster.stop());
 
-async function shards(): Promise<readonly Shard[]> {
-  const answer = await fetch(`http://127.0.0.1:${first.httpPort}/_flotilla/status`);
-  const { tables } = (await answer.json()) as { tables: { shards: Shard[] }[] };
+async function shards() {
+  const { tables } = await cluster.status(first);
   return tables[0]?.shards ?? [];
 }
 
@@ -34,10 +33,8 @@ async function ask(command: object): Promise<void> {
 }
 
 async function calm(what: string): Promise<void> {
-  await until(
-    what,
-    async () => (await shards()).every(({ movingTo, becomes }) => movingTo === 0 && becomes === ''),
-    60_000,
+  await until(what, async () =>
+    (await shards()).every(({ movingTo, becomes }) => movingTo === 0 && becomes === ''),
   );
 }
 
@@ -57,10 +54,8 @@ test('[K6] a half of a shard returns to a group that still deletes the whole, an
   const moved = (await shards()).find(({ items }) => items > 10) as Shard;
   const to = (moved.group % 3) + 1;
   await ask({ kind: 'move-shard', shard: moved.id, to });
-  await until(
-    'it has moved',
-    async () => (await shards()).some(({ id, group }) => id === moved.id && group === to),
-    60_000,
+  await until('it has moved', async () =>
+    (await shards()).some(({ id, group }) => id === moved.id && group === to),
   );
   const known = (await shards()).map(({ id }) => id);
   await ask({ kind: 'split-shard', shard: moved.id });

@@ -94,19 +94,6 @@ export class SdkClients {
   }
 }
 
-interface Said {
-  readonly level?: number;
-  readonly groups: readonly {
-    readonly leader: string;
-    readonly lag: Record<string, number | null>;
-  }[];
-}
-
-export async function statusOf(node: ClusterNode): Promise<Said> {
-  const answer = await fetch(`http://127.0.0.1:${node.httpPort}/_flotilla/status`);
-  return (await answer.json()) as Said;
-}
-
 /** As docs/upgrading.md says it: stop, start the other build, wait until it has caught up. */
 export async function replace(
   cluster: ProcessCluster,
@@ -121,7 +108,7 @@ export async function replace(
   cluster.startNode(node, undefined, program);
   await cluster.ready([node]);
   await until(`${node.name} has caught up`, async () => {
-    const { groups } = await statusOf(node);
+    const { groups } = await cluster.status(node);
     return groups.every(({ leader, lag }) => leader !== '' && (lag[node.name] ?? 99) < 20);
   });
   clients.in(node);

@@ -2,12 +2,12 @@ import net from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { notRetryable, summaryOf } from '../../bench/soak/load/summary.ts';
 import { anonymousMib } from '../../bench/soak/vitals.ts';
-import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { TestLoad } from './load.ts';
 import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
 
 const TABLE = 'shared';
 const ITEMS = 500;
+const RECOVERY_MS_MAX = 20_000;
 const FILLED = { order: 'random', first: 0, count: ITEMS } as const;
 
 let cluster: ProcessCluster;
@@ -23,21 +23,10 @@ async function lightLoad(nodes: readonly ClusterNode[]): Promise<TestLoad> {
   return new TestLoad(TABLE, { ...clients, work: 'mix', keys: FILLED, pace });
 }
 
-async function statusAt({ httpPort }: ClusterNode): Promise<ClusterStatus> {
-  const response = await fetch(`http://127.0.0.1:${httpPort}/_flotilla/status`);
-  return (await response.json()) as ClusterStatus;
-}
-
 /** Whether `node` leads any group; true while that is not known. */
 async function leads(asked: ClusterNode, node: ClusterNode): Promise<boolean> {
-  const { groups } = await statusAt(asked);
+  const { groups } = await cluster.status(asked);
   return groups.some(({ leader }) => leader === '' || leader === node.name);
-}
-
-/** Whether `node` leads a group that the others could take over. After a stall of the shared disk or machine, none does for 30 s. */
-async function canHandOver(node: ClusterNode): Promise<boolean> {
-  const { groups, nodes } = await statusAt(node);
-  return groups.some(({ leader }) => leader === node.name) && nodes.every(({ unfit }) => !unfit);
 }
 
 /** One pause of the machine delays a request on each of the 16 connections. The 99th percentile needs over 100 times as many requests. */
@@ -49,7 +38,8 @@ test('[F45] [R8] a node that stands still most of the time leaves leading to oth
   const [first, second, victim] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
   const load = await lightLoad([first, second]);
   const before = await load.go(3);
-  await until('it leads, and all nodes are fit to', () => canHandOver(victim), 60_000);
+  await cluster.untilFit();
+  await until('it leads', () => leads(victim, victim));
 
   // It runs for 100 ms, then it does not for 400: too short for an election, too long for whoever waits for it.
   const { child } = cluster.process(victim);
@@ -58,7 +48,7 @@ test('[F45] [R8] a node that stands still most of the time leaves leading to oth
     setTimeout(() => child.kill('SIGCONT'), 400);
   }, 500);
   try {
-    await until('it leads nothing', async () => !(await leads(first, victim)));
+    await until('it leads nothing', async () => !(await leads(first, victim)), RECOVERY_MS_MAX);
     await load.go(1);
     const during = await load.go(MEASURED_SECONDS);
     expect(during.p99).toBeLessThan(2 * before.p99 + 200);
@@ -99,11 +89,15 @@ test('[F13] [H2] [S4] clients that never read their answers neither fill the mem
   });
   let memory = 0;
   const from = load.seconds.length;
-  await until('the others are served although nobody reads', () => {
-    memory = Math.max(memory, anonymousMib(pid));
-    const last = load.seconds.at(-1);
-    return load.seconds.length > from + 3 && last !== undefined && last.successes > 150;
-  });
+  await until(
+    'the others are served although nobody reads',
+    () => {
+      memory = Math.max(memory, anonymousMib(pid));
+      const last = load.seconds.at(-1);
+      return load.seconds.length > from + 3 && last !== undefined && last.successes > 150;
+    },
+    RECOVERY_MS_MAX,
+  );
   for (const socket of deaf) socket.destroy();
   const after = await load.go(2);
   await load.stop();

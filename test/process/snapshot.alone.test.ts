@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
+import { expectTimely } from '../support/timely.ts';
 import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
 import { Writers } from './writers.ts';
 
@@ -66,7 +67,7 @@ test('[E3] [L3] a node that was away while the log was trimmed catches up by sna
   await until('every group has installed one', () => caughtUp() >= 3 || !back.isRunning, 120_000);
   expect(back.isRunning).toBe(true);
   const { acknowledged, failures, longestGapMs } = await writers.stop();
-  expect(longestGapMs).toBeLessThan(GAP_MS_MAX);
+  expectTimely(longestGapMs, GAP_MS_MAX);
   expect(acknowledged.size).toBeGreaterThan(100);
   expect(failures).toBe(0);
 

@@ -141,7 +141,7 @@ test('[Y1] [Y3] [Y4] a table that is rebuilt from its stream equals the table, a
     [],
     [],
   ]);
-}, 180_000);
+});
 
 /** Writes and deletes one item of 400 KB, and checks that records were trimmed for this reason. Resolves with the size of the rest. */
 async function overflow(writes: number, reason: RegExp): Promise<number> {
@@ -183,7 +183,7 @@ test('[Y5] items of 400 KB with both images exceed the budget: the retention shr
   cluster = await ProcessCluster.start(1, ['--stream-size', '8']);
   const bytes = await overflow(151, /deletes stream records early, since they exceed/);
   expect(bytes).toSatisfy((n: number) => n > 6 * MIB && n <= 8 * MIB);
-}, 60_000);
+});
 
 const fileSystem = makeSmallFileSystem('streams', 512);
 afterAll(() => fileSystem?.destroy());
@@ -195,5 +195,4 @@ test.runIf(fileSystem)(
     cluster = await ProcessCluster.start(1).finally(() => vi.unstubAllEnvs());
     await overflow(901, /deletes stream records early, since the disk of node \S+ is filling up/);
   },
-  120_000,
 );

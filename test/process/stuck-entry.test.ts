@@ -25,11 +25,7 @@ test('[V8] a stuck entry is logged, also during replay, and can be skipped', asy
   const [node] = cluster.nodes as [ClusterNode];
   const start = () => cluster.startNode(node, undefined, FAULTY);
   const killWhenStuck = async () => {
-    await until(
-      'the entry is logged',
-      () => cluster.process(node).stderr.includes('is stuck'),
-      60_000,
-    );
+    await until('the entry is logged', () => cluster.process(node).stderr.includes('is stuck'));
     const { stderr } = await cluster.process(node).end('SIGKILL');
     const [, entry = '', table] = STUCK.exec(stderr) ?? expect.unreachable(stderr);
     return { entry, table };

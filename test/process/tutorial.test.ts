@@ -72,7 +72,6 @@ test.skipIf(!works('aws', '--version'))(
     for (const shown of blocksOf('text')) expect(printed).toContain(shown);
     expect(printed).toMatch(/^n2 .*down/m);
   },
-  120_000,
 );
 
 describe('a sample program', { timeout: 300_000 }, () => {

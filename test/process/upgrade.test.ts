@@ -3,7 +3,7 @@ import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { releasedTree } from '../support/released.ts';
 import { type ClusterNode, PROGRAM, ProcessCluster, until } from './processes.ts';
-import { replace, SdkClients, statusOf, TABLE } from './rolling.ts';
+import { replace, SdkClients, TABLE } from './rolling.ts';
 
 let cluster: ProcessCluster;
 afterEach(() => cluster.stop());
@@ -21,12 +21,12 @@ test('[V2] [V4] [F32] a cluster of the released build is upgraded node by node u
 
   cluster.nodeArguments = ['--max-level', '1'];
   for (const node of cluster.nodes) await replace(cluster, node, kept, clients);
-  expect((await statusOf(cluster.nodes[0] as ClusterNode)).level).toBe(1);
+  expect((await cluster.status()).level).toBe(1);
   cluster.nodeArguments = [];
   for (const node of cluster.nodes) await replace(cluster, node, old, clients);
   for (const node of cluster.nodes) await replace(cluster, node, kept, clients);
   await until('the level rises', async () => {
-    const said = await Promise.all(cluster.nodes.map(statusOf));
+    const said = await Promise.all(cluster.nodes.map((node) => cluster.status(node)));
     return said.every(({ level }) => level === NEWEST_LEVEL);
   });
   await clients.goOn(200);

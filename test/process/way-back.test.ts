@@ -9,7 +9,7 @@ import { Writer } from '../fixtures/writer.ts';
 import { RELEASED, type ReleasedLevel, releasedTree } from '../support/released.ts';
 import { inCanonicalOrder } from '../support/unordered.ts';
 import { type ClusterNode, FlotillaProcess, PROGRAM, ProcessCluster, until } from './processes.ts';
-import { replace, SdkClients, statusOf, TABLE } from './rolling.ts';
+import { replace, SdkClients, TABLE } from './rolling.ts';
 import { Witness } from './witness.ts';
 
 const TRANSFERS_OF_A_STEP = 5;
@@ -95,7 +95,7 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes b
   await until('the items are rewritten', async () => {
     const metrics = nodes.map(({ httpPort }) => fetch(`http://127.0.0.1:${httpPort}/metrics`));
     const texts = await Promise.all(metrics.map(async (response) => (await response).text()));
-    const hasRun = (await Promise.all(nodes.map(statusOf))).some((status) =>
+    const hasRun = (await Promise.all(nodes.map((node) => cluster.status(node)))).some((status) =>
       JSON.stringify(status).includes('"rewrite"'),
     );
     return hasRun && texts.every((text) => text.includes('\nflotilla_shards_to_rewrite 0\n'));

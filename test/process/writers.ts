@@ -62,7 +62,7 @@ export class Writers {
   /** Resolves when so many more writes have been acknowledged. */
   goOn(more: number): Promise<void> {
     const wanted = this.count + more;
-    return this.pace.fullUntil(until('writes go on', () => this.count > wanted, 60_000));
+    return this.pace.fullUntil(until('writes go on', () => this.count > wanted));
   }
 
   /** `excluded`: its connections are not counted in the gaps, since nobody serves them while it is away. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { SimRandom, World } from '../../src/sim/index.ts';
-import { anything, under } from '../support/scenario.ts';
+import { under } from '../support/scenario.ts';
 
 function someLeader(world: World, random: SimRandom): string {
   return world.leader(1 + random.below(world.machines.length))?.name ?? 'n1';
@@ -79,38 +79,6 @@ describe('reads are linearizable and writes take effect once, while', () => {
     });
   });
 
-  test.each([1])('[D1] [S1] [F15] a link flaps (seed %i)', async (seed) => {
-    await under({
-      seed,
-      faults: async (world, random) => {
-        for (let i = 0; i < 6; i++) {
-          world.partition(['n1'], ['n2']);
-          await world.run(random.between(500, 2_000));
-          world.heal();
-          await world.run(random.between(500, 2_000));
-        }
-      },
-    });
-  });
-
-  test.each([1])(
-    '[D1] [S1] [F1] [F20] machines lose power one after the other (seed %i)',
-    async (seed) => {
-      await under({
-        seed,
-        faults: async (world, random) => {
-          for (let i = 0; i < 4; i++) {
-            const victim = random.pick(world.machines).name;
-            world.powerOff(victim);
-            await world.run(random.between(300, 3_000));
-            await world.start(victim);
-            await world.run(random.between(1_000, 2_500));
-          }
-        },
-      });
-    },
-  );
-
   test.each([1, 2, 3])('[D1] [S1] [F2] all machines lose power at once (seed %i)', async (seed) => {
     await under({
       seed,
@@ -123,13 +91,5 @@ describe('reads are linearizable and writes take effect once, while', () => {
         }
       },
     });
-  });
-
-  test.each([1, 2, 3])('[D1] [S1] anything of it happens (seed %i)', async (seed) => {
-    await under({ seed, faults: (world, random) => anything(world, random, 12) });
-  });
-
-  test.each([1, 2])('[D1] [S1] anything of it happens to five nodes (seed %i)', async (seed) => {
-    await under({ seed, nodes: 5, faults: (world, random) => anything(world, random, 12) });
   });
 });

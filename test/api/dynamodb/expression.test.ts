@@ -8,7 +8,7 @@ import { tokenize } from '../../../src/api/dynamodb/expression/tokens.ts';
 import { parseUpdate } from '../../../src/api/dynamodb/expression/update.ts';
 import { ApiError } from '../../../src/api/dynamodb/index.ts';
 import { parseAttributeValue } from '../../../src/state/item/index.ts';
-import { expectFastestRunWithin } from '../../support/fastest.ts';
+import { expectFastestRunWithin } from '../../support/timely.ts';
 
 const NAMES = { '#a': 'a', '#b': 'b', '#dotted': 'x.y[0]' };
 const VALUES = {

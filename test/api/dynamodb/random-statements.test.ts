@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { handle } from '../../../src/api/dynamodb/index.ts';
-import { expectFastestRunWithin } from '../../support/fastest.ts';
+import { expectFastestRunWithin } from '../../support/timely.ts';
 import { type Json, N, S, tableOf } from './helpers.ts';
 import { Statements } from './partiql-helpers.ts';
 import { randomStatement, randomWhere } from './partiql-random.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
-import { expectFastestRunWithin } from '../../support/fastest.ts';
+import { expectFastestRunWithin } from '../../support/timely.ts';
 import { S, TestApi } from './helpers.ts';
 
 let api: TestApi;

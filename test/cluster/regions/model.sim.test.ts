@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SIMULATION_TIMEOUT_MS } from '../../simulation-timeout.ts';
+import { SIMULATION_TIMEOUT_MS } from '../../timeouts.ts';
 import { History } from './model/history.ts';
 import { LEVEL_6_RULES, RULES, type Rule } from './model/rules.ts';
 

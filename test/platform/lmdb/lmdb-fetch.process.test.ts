@@ -129,7 +129,7 @@ describe.runIf(hasDisk)('an engine whose file is not in memory', () => {
     }));
     const missing = () => pages.filter(({ at, into }) => !read(into, into.length, at)).length;
     expect(missing()).toBeGreaterThan(0);
-    await expect.poll(missing, { timeout: 20_000 }).toBe(0);
+    await expect.poll(missing).toBe(0);
     const whole = readFileSync(file);
     expect(pages.every(({ at, into }) => into.equals(whole.subarray(at, at + into.length)))).toBe(
       true,

@@ -67,26 +67,18 @@ async function imported(name: string, S3KeyPrefix: string, more: Partial<ImportT
   expect(begun?.ProcessedSizeBytes).toBeUndefined();
   const described = async () =>
     (await client.describeImport({ ImportArn: begun?.ImportArn })).ImportTableDescription;
-  await until(
-    'the import ends',
-    async () => (await described())?.ImportStatus !== 'IN_PROGRESS',
-    100_000,
-  );
+  await until('the import ends', async () => (await described())?.ImportStatus !== 'IN_PROGRESS');
   return described();
 }
 
 async function exported(api: DynamoDB, name: string, more: Partial<ExportTableToPointInTimeInput>) {
-  await until(
-    'the table can be restored',
-    async () => {
-      const { ContinuousBackupsDescription: recovery } = await api.updateContinuousBackups({
-        TableName: name,
-        PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
-      });
-      return recovery?.PointInTimeRecoveryDescription?.LatestRestorableDateTime !== undefined;
-    },
-    100_000,
-  );
+  await until('the table can be restored', async () => {
+    const { ContinuousBackupsDescription: recovery } = await api.updateContinuousBackups({
+      TableName: name,
+      PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
+    });
+    return recovery?.PointInTimeRecoveryDescription?.LatestRestorableDateTime !== undefined;
+  });
   const { ExportDescription: begun } = await api.exportTableToPointInTime({
     TableArn: name,
     S3Bucket: 'exchange',
@@ -94,11 +86,7 @@ async function exported(api: DynamoDB, name: string, more: Partial<ExportTableTo
   });
   const described = async () =>
     (await api.describeExport({ ExportArn: begun?.ExportArn })).ExportDescription;
-  await until(
-    'the export ends',
-    async () => (await described())?.ExportStatus !== 'IN_PROGRESS',
-    100_000,
-  );
+  await until('the export ends', async () => (await described())?.ExportStatus !== 'IN_PROGRESS');
   return described();
 }
 

@@ -69,10 +69,8 @@ test('the period of recovery moves on, and the backup and the stream of a delete
     (await raw(cluster, 'DescribeContinuousBackups', { TableName })).ContinuousBackupsDescription
       .PointInTimeRecoveryDescription;
   await expect
-    .poll(
-      async () =>
-        period().then((one) => one.LatestRestorableDateTime > one.EarliestRestorableDateTime),
-      { timeout: 30_000 },
+    .poll(async () =>
+      period().then((one) => one.LatestRestorableDateTime > one.EarliestRestorableDateTime),
     )
     .toBe(true);
   const { EarliestRestorableDateTime: RestoreDateTime } = await period();
@@ -89,7 +87,7 @@ test('the period of recovery moves on, and the backup and the stream of a delete
     (await raw(cluster, 'ListBackups', { BackupType: 'SYSTEM' })).BackupSummaries.length,
     (await raw(cluster, 'ListStreams', {})).Streams.length,
   ];
-  await expect.poll(left, { timeout: 30_000 }).toEqual([1, 1]);
+  await expect.poll(left).toEqual([1, 1]);
   await cluster.advanceTime('34d');
   expect(await left()).toEqual([1, 0]);
   await cluster.advanceTime('2d');

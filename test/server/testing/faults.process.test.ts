@@ -203,7 +203,7 @@ test.each([
 test('latency holds its requests up until the rule is removed, and no others', async () => {
   const fault = await cluster.addFault({ fault: 'latency', operation: 'PutItem', ms: 600_000 });
   const puts = Array.from({ length: 40 }, (_, i) => put(`${i}`));
-  await expect.poll(() => fault.hits, { timeout: 20_000 }).toBe(40);
+  await expect.poll(() => fault.hits).toBe(40);
   expect(await read('0')).toBeUndefined();
   await fault.remove();
   await Promise.all(puts);
@@ -306,7 +306,7 @@ test('an index lags until it is released, while the table and its other index go
   await put('mars', { port: 'Kalmar' });
   const fault = await cluster.addFault({ fault: 'index-lag', table: TableName, index: 'by-port' });
   await put('vasa', { port: 'Stockholm', flag: 'se' });
-  await expect.poll(() => inIndex('flag'), { timeout: 20_000 }).toBe(1);
+  await expect.poll(() => inIndex('flag')).toBe(1);
   expect([await inIndex('port'), fault.hits]).toEqual([1, 1]);
   await fault.remove();
   expect(await inIndex('port')).toBe(2);
@@ -343,7 +343,7 @@ test('a table and an index stay in each phase of their creation', async () => {
   expect(await state()).toEqual(['CREATING', undefined, undefined, 'Requested resource not found']);
   expect((await raw(cluster, 'DeleteTable', ofNew)).__type).toMatch(/#ResourceInUseException$/);
   await cluster.advanceTime('1h');
-  await expect.poll(state, { timeout: 20_000 }).toEqual(['ACTIVE', undefined, undefined, 'ok']);
+  await expect.poll(state).toEqual(['ACTIVE', undefined, undefined, 'ok']);
 
   await raw(cluster, 'UpdateTable', {
     ...ofNew,
@@ -366,7 +366,7 @@ test('a table and an index stay in each phase of their creation', async () => {
   ]);
   expect((await state())[3]).toBe('ok');
   await cluster.advanceTime('1h');
-  await expect.poll(ofIndex, { timeout: 20_000 }).toEqual(['ACTIVE', 'ACTIVE', undefined, 'ok']);
+  await expect.poll(ofIndex).toEqual(['ACTIVE', 'ACTIVE', undefined, 'ok']);
 });
 
 test('requests are recorded with keys, errors, counts and capacity, and their responses stay as they are', async () => {

@@ -218,7 +218,7 @@ test('decreases of throughput are counted until the day ends', async () => {
     GlobalSecondaryIndexes: [{ ...indexOn('day'), ...units(9) }],
   });
   const described = async () => (await raw(cluster, 'DescribeTable', ofNew)).Table;
-  await expect.poll(described, { timeout: 20_000 }).toMatchObject({ TableStatus: 'ACTIVE' });
+  await expect.poll(described).toMatchObject({ TableStatus: 'ACTIVE' });
   const update = async (input: object) =>
     (await raw(cluster, 'UpdateTable', { ...ofNew, ...input })).TableDescription;
   const counts = (table: Body) =>

@@ -8,7 +8,7 @@ import {
   type Operand,
 } from '../../../src/state/item/index.ts';
 import { includesEach, includesText, textOfBytes } from '../../../src/state/item/search.ts';
-import { expectFastestRunWithin } from '../../support/fastest.ts';
+import { expectFastestRunWithin } from '../../support/timely.ts';
 import {
   condition as anyCondition,
   item as anyItem,

@@ -11,7 +11,7 @@ import {
   parseNumber,
   subtractNumbers,
 } from '../../../src/state/item/index.ts';
-import { expectFastestRunWithin } from '../../support/fastest.ts';
+import { expectFastestRunWithin } from '../../support/timely.ts';
 import { number, numberText, runs } from './arbitraries.ts';
 
 // The reference has enough digits to be exact for any two numbers in the range.

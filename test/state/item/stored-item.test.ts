@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes/index.ts';
 import { decodeStoredItem, encodeStoredItem, type Item } from '../../../src/state/item/index.ts';
-import { expectFastestRunWithin } from '../../support/fastest.ts';
+import { expectFastestRunWithin } from '../../support/timely.ts';
 import { AWKWARD_NAMES, item as anyItem, runs } from './arbitraries.ts';
 import { item, nested, textOf } from './build.ts';
 

@@ -22,7 +22,7 @@ async function dev(example: string, port: number, ...more: readonly string[]) {
   const flags = ['--nodes', '1', '--port', `${port}`, '--console-port', '0', ...more];
   const started = new FlotillaProcess([...words, file, ...flags]);
   onTestFinished(async () => void (await started.end('SIGTERM')));
-  await until('it is ready', () => isReadyAt(`http://127.0.0.1:${port}`), 60_000);
+  await until('it is ready', () => isReadyAt(`http://127.0.0.1:${port}`));
   return started;
 }
 
@@ -112,7 +112,7 @@ test('dev takes --tables and --items beside --template, and is ready although a 
     ...files,
   ]);
   onTestFinished(async () => void (await started.end('SIGTERM')));
-  await until('it warns', () => started.stderr.includes('NOT ALL TRIGGERS RUN'), 60_000);
+  await until('it warns', () => started.stderr.includes('NOT ALL TRIGGERS RUN'));
   const endpoint = `http://127.0.0.1:${port}`;
   expect((await fetch(`${endpoint}/readyz`)).status).toBe(200);
   expect((await call(port, 'Scan', { TableName: 'Ships' })).body).toMatchObject({ Count: 1 });
@@ -126,7 +126,7 @@ test('dev takes --tables and --items beside --template, and is ready although a 
     ]);
   await expect(awaitTriggers()).rejects.toThrow(/the function Bill: .*missing is not defined/);
   writeFileSync(join(directory, 'app.js'), 'exports.handler = async () => {};');
-  await until('it reloads', () => started.stdout.includes('is reloaded'), 60_000);
+  await until('it reloads', () => started.stdout.includes('is reloaded'));
   await awaitTriggers();
 });
 
@@ -160,7 +160,7 @@ test('the layers of a service are loaded, and an old SDK v3 in one causes a warn
   const started = new FlotillaProcess([...flags, '--template', join(directory, 'service')]);
   onTestFinished(async () => void (await started.end('SIGTERM')));
   const isLoaded = (minor: number) => started.stderr.includes(`loaded 3.${minor}.0`);
-  await until('both are loaded', () => [427, 428].every(isLoaded), 60_000);
+  await until('both are loaded', () => [427, 428].every(isLoaded));
   expect(started.stderr.match(/MAY USE THE REAL AWS.*/g)).toEqual([
     expect.stringContaining('client-dynamodb 3.427.0'),
   ]);

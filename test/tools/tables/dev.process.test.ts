@@ -17,7 +17,7 @@ function dev(port: number, ...more: readonly string[]): FlotillaProcess {
 }
 
 function whenReady(port: number): Promise<void> {
-  return until('the node is ready', () => isReadyAt(`http://127.0.0.1:${port}`), 60_000);
+  return until('the node is ready', () => isReadyAt(`http://127.0.0.1:${port}`));
 }
 
 function fileWith(tables: unknown): string {

@@ -70,7 +70,7 @@ function shows(command: FlotillaProcess, fits: (status: TableStatus) => boolean)
     const status = statusIn(command);
     return status !== undefined && fits(status);
   };
-  return until(`a status with ${fits}`, hasShown, 60_000);
+  return until(`a status with ${fits}`, hasShown);
 }
 
 const put = (client: ApiClient, TableName: string, id: string, more: Typed = {}) =>

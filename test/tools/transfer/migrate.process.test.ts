@@ -16,7 +16,7 @@ async function expectEqual(scene: MigrationScene): Promise<void> {
 }
 
 function follows({ migration }: Run): Promise<void> {
-  return until('the end of the copy', () => migration.status[0]?.phase === 'following', 60_000);
+  return until('the end of the copy', () => migration.status[0]?.phase === 'following');
 }
 
 async function copy(scene: MigrationScene): Promise<void> {
@@ -117,7 +117,7 @@ describe.concurrent('a source with streams like those of DynamoDB', () => {
     const before = lag();
     release();
     expect(before).toBeGreaterThanOrEqual(7_200);
-    await until('a small lag', () => lag() < 3_600, 60_000);
+    await until('a small lag', () => lag() < 3_600);
     run.kill();
     await run.ended;
   });
@@ -185,7 +185,7 @@ describe.concurrent('the switch', () => {
     await scene.put('lasting', inSeconds(86_400));
     await scene.put('brief', inSeconds(3));
     expect(await scene.finish()).toEqual({ code: 0 });
-    await until('the expiry', async () => !(await scene.items())[1].has('brief'), 60_000);
+    await until('the expiry', async () => !(await scene.items())[1].has('brief'));
     expect(await scene.finish()).toEqual({ code: 0 });
     await scene.remove('lasting');
     expect(await scene.finish()).toEqual({
@@ -231,7 +231,7 @@ describe.concurrent('items that no put can write', () => {
     };
     const following = scene.start();
     await follows(following);
-    await until('the index', isBuilt, 60_000);
+    await until('the index', isBuilt);
     following.kill();
     await following.ended;
     await update(scene, 'number', 'SET fresh = :v REMOVE stale', { S: 'y' });

@@ -8,7 +8,7 @@ import {
   type TriggerOptions,
 } from '../../../src/index.ts';
 
-export const POLL = { timeout: 30_000, interval: 20 };
+export const POLL = { interval: 20 };
 
 export function definitionOf(TableName: string) {
   return {
