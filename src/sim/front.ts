@@ -1,6 +1,7 @@
 import { type Api, type Arrival, type Front, requestPipeline } from '../api/admission/index.ts';
 import type { ApiRequest, ApiResponse } from '../api/dynamodb/index.ts';
 import type { Budgets } from '../base/budgets/index.ts';
+import type { Monitor } from '../base/monitor/index.ts';
 import type { Clock } from '../base/ports/index.ts';
 
 /** A request on a connection of its own. */
@@ -19,7 +20,14 @@ const FRONT: Front<SimRequest> = {
 };
 
 /** Puts the server's admission in front of an API. Virtual time does not pass while code runs, so the process counts as idle. */
-export function admitted(api: Api, clock: Clock, budgets: Budgets): Api {
+export function admitted(
+  api: Api,
+  clock: Clock,
+  budgets: Budgets,
+  monitor?: Pick<Monitor, 'admissionRefusals'>,
+): Api {
+  const counters = { connections: 0, overloadRefusals: 0 };
+  if (monitor) monitor.admissionRefusals = () => counters.overloadRefusals;
   const admission = requestPipeline({
     front: FRONT,
     api,
@@ -30,7 +38,7 @@ export function admitted(api: Api, clock: Clock, budgets: Budgets): Api {
       after: (delayMs, callback) => void clock.after(delayMs, callback),
       idleMs: () => clock.monotonic(),
     },
-    counters: { connections: 0, overloadRefusals: 0 },
+    counters,
     budgets,
   });
   return (request) =>

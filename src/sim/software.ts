@@ -32,10 +32,10 @@ export const PRESENT: Software = {
   level: NEWEST_LEVEL,
   openService,
   handle,
-  openApi(serve, { router: database, backups, globalTables, calls }, address, clock) {
+  openApi(serve, { node, router: database, backups, globalTables, calls }, address, clock) {
     const batchReads = new BatchReads(budgetsOf().batchReads);
     const context = { backups, globalTables, calls, database, address, batchReads };
-    return admitted((request) => serve(request, context), clock, budgetsOf());
+    return admitted((request) => serve(request, context), clock, budgetsOf(), node.monitor);
   },
   StartError,
   errors: { BackupRefusal, DiskError, EngineDamagedError, StartError, StoreError },

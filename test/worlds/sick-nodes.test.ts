@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { checkNodes } from '../../src/server/doctor/cluster-checks.ts';
-import type { World, WorldOptions } from '../../src/sim/index.ts';
+import type { Machine, World, WorldOptions } from '../../src/sim/index.ts';
 import { Workload } from '../support/workload.ts';
 import {
   createTable,
@@ -174,6 +174,48 @@ describe('a lone outlier', () => {
       ['n2 distant'],
       true,
     ]);
+  });
+});
+
+describe('while all nodes are on probation after a common pause', () => {
+  async function afterPause(seed: number, options: Partial<WorldOptions> = {}) {
+    const scene = await underLoad(seed, options);
+    const { world } = scene;
+    for (const { name } of world.machines) world.pause(name);
+    await world.run(1_500);
+    for (const { name } of world.machines) world.resume(name);
+    await world.run(500);
+    expect(verdicts(world)).toEqual(['n1 stalled', 'n2 stalled', 'n3 stalled']);
+    expect(leads(world, scene.sick)).toBe(true);
+    return scene;
+  }
+
+  test.each<[string, number, number, Fault]>([
+    ['a disk that hangs', 1, 2_000, (world, name) => world.machine(name).stallDisk(60_000)],
+    ['a disk that hangs', 2, 2_000, (world, name) => world.machine(name).stallDisk(60_000)],
+    ['a disk that hangs', 3, 2_000, (world, name) => world.machine(name).stallDisk(60_000)],
+    ['200 ms of delay', 1, 5_000, (world, name) => delay(world, name, 100)],
+  ])('[R8] a node with %s (seed %i) leads nothing after %i ms', async (_, seed, ms, fault) => {
+    const { world, workload, sick, healthy } = await afterPause(seed);
+    fault(world, sick);
+    await world.run(ms);
+    expect(leads(world, sick)).toBe(false);
+    const before = terms(world, healthy[0]);
+    await workload.stop();
+    await world.run(10_000);
+    expect([terms(world, healthy[0]), leads(world, sick)]).toEqual([before, false]);
+  });
+
+  test.each<[string, (machine: Machine) => unknown]>([
+    ['nothing else happens', () => {}],
+    ['all disks hang', (machine) => machine.stallDisk(8_000)],
+    ['all disks are slow', (machine) => Object.assign(machine, { diskLatencyMs: [150, 400] })],
+  ])('[R12] no leader changes if %s', async (_, fault) => {
+    const { world } = await afterPause(4);
+    const before = terms(world);
+    world.machines.forEach(fault);
+    await world.run(20_000);
+    expect(terms(world)).toEqual(before);
   });
 });
 

@@ -1,3 +1,4 @@
+import { invariant } from '../../base/invariant/index.ts';
 import type { RequestClass } from './classes.ts';
 import type { Arrival, EventLoop, Responder, Response } from './types.ts';
 
@@ -115,6 +116,7 @@ export class ConcurrencyLimiter {
       if (isCounted) {
         cohort.weight -= weight;
         cohort.requests--;
+        invariant(cohort.weight >= 0 && cohort.requests >= 0, 'a request was released twice');
       }
       isCounted = false;
       this.#onAnswer();

@@ -1,3 +1,5 @@
+import { OVERLOAD_COOLDOWN_MS } from '../../base/budgets/index.ts';
+import { invariant } from '../../base/invariant/index.ts';
 import { ApiError, errorResponse } from '../dynamodb/index.ts';
 import type { RequestClass } from './classes.ts';
 import { ConcurrencyLimiter, type LimiterOptions } from './concurrency-limiter.ts';
@@ -12,8 +14,6 @@ import {
 
 /** In an overload, the queue still takes what the node serves in this time. Otherwise clients that it can serve would keep it overloaded. */
 const PLANNED_MS = 800;
-/** The overload is over when nothing was refused for this long. */
-const COOLDOWN_MS = 5_000;
 /** When the listener closes, no request waits longer, so that all get their responses before it gives up (H5). */
 const CLOSING_MS = 1_000;
 
@@ -123,6 +123,7 @@ export class Lane<Request extends Arrival> {
     if (this.#lastOf.get(request.source) === first) this.#lastOf.delete(request.source);
     this.#length--;
     this.#bytes -= request.body.length + REQUEST_OVERHEAD_BYTES;
+    invariant(this.#length >= 0 && this.#bytes >= 0, 'a queue has given up more than it took');
     if (isTooLate) {
       this.#countRefusal(now);
       responder.respond(OVERLOADED);
@@ -145,7 +146,7 @@ export class Lane<Request extends Arrival> {
   }
 
   #countRefusal(now: number): void {
-    if (this.#class.adaptsToOverload) this.#overloadedUntil = now + COOLDOWN_MS;
+    if (this.#class.adaptsToOverload) this.#overloadedUntil = now + OVERLOAD_COOLDOWN_MS;
     this.#counters.overloadRefusals++;
   }
 }

@@ -2,3 +2,6 @@
 export function backoffMs(failures: number, firstMs: number, maxMs: number): number {
   return Math.min(firstMs * 2 ** failures, maxMs);
 }
+
+/** An overload is over when nothing was refused for this long, in milliseconds. */
+export const OVERLOAD_COOLDOWN_MS = 5_000;

@@ -6,7 +6,7 @@
  * state, so nodes may differ.
  */
 export { BackgroundBudget, ITEM_COST_BYTES, type Priority } from './background.ts';
-export { backoffMs } from './backoff.ts';
+export { backoffMs, OVERLOAD_COOLDOWN_MS } from './backoff.ts';
 export { type Budgets, budgetsOf, DEFAULT_MEMORY_LIMIT, MEMORY_LIMIT_MIN } from './memory.ts';
 export { Semaphore } from './semaphore.ts';
 export { TokenBucket } from './token-bucket.ts';

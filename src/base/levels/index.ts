@@ -117,6 +117,12 @@ export const FEATURES = {
     6,
     'regions share encryption and warm throughput, and the last replica drops its overrides',
   ],
+
+  standings: [
+    7,
+    'nodes announce that they stop, and a failing leader hands over to nodes that are on probation',
+  ],
+  events: [7, '`flotilla events` and `doctor --bundle` include the other nodes'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -93,6 +93,12 @@ export class EventLog {
     if (hasTurn(subject, at)) this.#release(subject, at);
   }
 
+  /** Whether a line of the subject would be logged at once. */
+  hasTurn(name: string): boolean {
+    const subject = this.#subjects.get(name);
+    return !subject || hasTurn(subject, this.#clock.monotonic());
+  }
+
   /** Logs the held lines whose turn has come. Must be called regularly. */
   tick(): void {
     if (this.#subjects.size === 0) return;

@@ -7,7 +7,7 @@
  */
 
 export type { ArchiveReport, DamagedBackup } from './backups.ts';
-export { EVENT_LEVELS, type EventLevel, type EventName } from './event-kinds.ts';
+export { EVENT_LEVELS, type EventLevel, type EventName, isOfTopology } from './event-kinds.ts';
 export {
   EVENTS_KEPT,
   type EventFields,

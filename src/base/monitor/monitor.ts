@@ -75,6 +75,8 @@ export interface IndexReadCounts {
 export class Monitor {
   /** How often requests of this node were refused for lack of a resource, by the reason. */
   readonly refusals = new Map<string, number>();
+  /** How many requests admission has refused. Set by what puts admission in front of the node. */
+  admissionRefusals: () => number = () => 0;
   readonly indexReads: IndexReadCounts = { waits: 0, timeouts: 0 };
   /** How often the node has closed its connections after a freeze (S9). */
   fences = 0;

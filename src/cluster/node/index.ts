@@ -8,12 +8,13 @@
  * harms nothing (C7). Replicas exist only where the controller's records have them (C6). Memory for unsent messages is bounded.
  *
  * Begin with `node.ts`, which runs the parts that `parts.ts` puts together. `records/` has the small files of the data directory,
- * `hosting/` runs the replicas, `data/` serves reads and proposals, `controller/` serves the map, `status/` reports, `repair/` finds
+ * `hosting/` runs the replicas, `data/` serves reads and proposals, `controller/` serves the map, `status/` reports, `events/` logs what happens, `repair/` finds
  * and repairs bad replicas, and `members/` forms and joins the cluster and moves replicas. Each has the definitions of the RPC
  * services that it handles, and `rpc/` carries them between nodes.
  */
 
 export type { PeerAddress } from '../wire/index.ts';
+export { reachesMajority } from './hosting/majority.ts';
 export { Node, type NodeStartOptions } from './node.ts';
 export type { NodeLimits } from './options.ts';
 export { folderOfProcess, foreignNames, processOfFolder } from './records/fresh-volume.ts';

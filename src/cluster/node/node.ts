@@ -307,6 +307,7 @@ export class Node {
 
   /** Hands over the leadership of all groups, and keeps serving. */
   handOver = async (): Promise<void> => {
+    this.#parts.peers.sendStanding('stopping');
     if (this.#options.handsOver?.() ?? true) await this.#parts.leaders.stepAside();
   };
 
@@ -380,7 +381,7 @@ export class Node {
     await peers.close();
     await rollbacks.write().catch(() => {});
     await log.close();
-    this.monitor.events.flush();
+    this.#parts.events.flush();
   }
 
   /** Closes everything that a failed start has opened. */
@@ -485,7 +486,7 @@ export class Node {
       leaders.balance();
       this.#listeners.tell();
     }
-    this.monitor.events.tick();
+    this.#parts.events.tick(this.#serving && !this.#stopping);
     const waiting = formation.waitingFor();
     if (waiting.length > 0 && this.#ticks % WAITING_NOTICE_TICKS === 10) {
       this.#options.notice(`waits for ${waiting.join(', ')} to form the cluster`);

@@ -17,6 +17,7 @@ import { ControllerService } from './controller/controller-service.ts';
 import { CapacityMeter } from './data/capacity-meter.ts';
 import { DataService } from './data/data-service.ts';
 import { GROUP, GroupRequests } from './data/group-requests.ts';
+import { NodeEvents } from './events/node-events.ts';
 import { giveUp } from './give-up.ts';
 import { DiskSpaceMonitor } from './hosting/disk-space-monitor.ts';
 import { Health } from './hosting/health.ts';
@@ -72,11 +73,12 @@ export class Parts {
   readonly repair: Repair;
   readonly leaders: Leaders;
   readonly diskSpace: DiskSpaceMonitor;
+  readonly events: NodeEvents;
   readonly #options: NodeOptions;
   readonly #owner: Owner;
 
   constructor(options: NodeOptions, states: ReplicaStates, opened: OpenedDirectory, owner: Owner) {
-    const { identity, clock, engine, notice, background, buggify = NEVER } = options;
+    const { identity, clock, engine, monitor, background, buggify = NEVER } = options;
     const { log, lineage, rollbacks } = opened;
     const { map, isStopped, afterApply, onFormed } = owner;
     const self = identity.name;
@@ -111,6 +113,7 @@ export class Parts {
     options.monitor.vectorCache = () => this.vectors.report();
     this.replicas = this.#newReplicas(opened, priorities);
     const { replicas, rpc } = this;
+    this.events = new NodeEvents({ self, clock, monitor, peers, replicas });
     const shared = {
       rpc,
       peers,
@@ -157,7 +160,7 @@ export class Parts {
       replicas,
       peers,
       nodes,
-      notice,
+      events: monitor.events,
       buggify,
     });
     this.repair = new Repair({
@@ -213,17 +216,28 @@ export class Parts {
               'they are of different builds, and do not talk to each other',
           ),
         onUp: (hello) => {
+          this.events.peers.onUp(hello);
           this.members.formation.onUp(hello);
           this.repair.faults.onHello(hello);
           this.wakes.onChange(hello.name);
         },
-        onSilent: (name) => this.wakes.onChange(name),
-        onSuspicion: (name, isSuspect) =>
-          isSuspect ? this.wakes.onSuspect(name) : this.wakes.onChange(name),
+        onSilent: (name) => {
+          this.events.peers.onSuspect(name, 'it has sent nothing for a second');
+          this.wakes.onChange(name);
+        },
+        onSuspicion: (name, isSuspect) => {
+          if (!isSuspect) return this.wakes.onChange(name);
+          this.events.peers.onSuspect(name, 'it has not answered for half a second');
+          this.wakes.onSuspect(name);
+        },
         onRaft: (group, message) => this.replicas.get(group)?.step(message),
         onRequest: (from, service, payload, respond) =>
           this.rpc.onRequest(from, service, payload, respond),
-        onDown: (name, refused) => this.wakes.onDown(name, refused),
+        onClosed: (link) => this.events.peers.onClosed(link),
+        onDown: (name, refused) => {
+          if (refused) this.events.peers.onRefused(name);
+          this.wakes.onDown(name, refused);
+        },
       },
     });
   }
@@ -235,7 +249,8 @@ export class Parts {
     // The other processes of this host were frozen, too. They must get a hello before this node passes on their requests.
     const hostOf = hostsIn(this.#owner.map().nodes);
     for (const name of this.peers.up()) {
-      if (name !== hello.name && hostOf(name) === hostOf(this.rpc.self)) this.peers.reconnect(name);
+      if (name !== hello.name && hostOf(name) === hostOf(this.rpc.self))
+        this.peers.reconnect(name, 'this host was frozen');
     }
     return undefined;
   }
@@ -258,7 +273,10 @@ export class Parts {
           if (node !== undefined) this.peers.sendRaft(node, group, message);
         },
         onLeading: owner.onLeading,
-        onLeader: owner.onLeader,
+        onLeader: (group) => {
+          this.events.leaders.onLeader(group);
+          owner.onLeader(group);
+        },
       }),
       schedule: (replica) => {
         owner.watcher()?.onReplica(replica);

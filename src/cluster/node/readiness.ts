@@ -11,7 +11,7 @@ import type { Health } from './hosting/health.ts';
 import type { Replicas } from './hosting/replicas.ts';
 
 /** Requests wait for an election, so that a node stays ready for this long without leaders. */
-const ELECTION_MS = 3_000;
+export const ELECTION_MS = 3_000;
 
 export interface ReadinessOptions {
   readonly self: NodeName;

@@ -12,7 +12,7 @@ export interface BulkOptions {
   onHello(hello: Hello): PeerRejection | undefined;
   onQueued(): void;
   /** The connection is closed or could not be opened. */
-  onDown(): void;
+  onDown(cause: string): void;
   readonly buggify: Buggify;
 }
 
@@ -25,12 +25,12 @@ export function dialBulk(options: BulkOptions): Link {
   const connection = network.connect(address, {
     onOpen: () => {},
     onData: (chunk) => link.onData(chunk),
-    onClose: () => link.onClose(false),
+    onClose: (reason) => link.onClose(reason),
   });
   const handler = {
     onHello: options.onHello,
     onQueued: options.onQueued,
-    onDown: options.onDown,
+    onDown: (_: boolean, cause: string) => options.onDown(cause),
     // On a bulk stream, the peer only answers requests.
     onRaft: () => {},
     onRequest: () => {},

@@ -21,5 +21,5 @@ export {
 export type { Responder } from './link.ts';
 export { TURNS_PER_TRIP } from './link-probe.ts';
 export type { DiskState } from './peer-reports.ts';
-export { type PeerReply, Peers } from './peers.ts';
+export { type ClosedLink, type PeerReply, Peers } from './peers.ts';
 export { Relay } from './relay.ts';

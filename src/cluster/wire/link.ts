@@ -25,6 +25,7 @@ import {
   REPLY,
   REQUEST,
   SICKNESS,
+  STANDING,
 } from './message-kinds.ts';
 import { PeerReports } from './peer-reports.ts';
 import { PendingRequests } from './pending-requests.ts';
@@ -56,6 +57,12 @@ const DEFERRABLE: ReadonlySet<Message['type']> = new Set([
   'read-index-response',
 ]);
 
+const CLOSED_BY_PEER = {
+  closed: 'the other side has closed it',
+  failed: 'it was reset, or has failed',
+  refused: 'no process listens there',
+} as const;
+
 /** The delay of a message that the simulator makes late, in milliseconds. */
 const LATE_MS = 30;
 
@@ -78,8 +85,8 @@ export interface LinkHandler {
   newestReplica(): ReplicaId;
   /** Called with the same two values of the peer. */
   onPosition(position: number, newestReplica: ReplicaId): void;
-  /** The connection is closed or could not be opened. `refused` is true if no process listens there. */
-  onDown(refused: boolean): void;
+  /** The connection is closed or could not be opened. `refused` is true if no process listens there. `cause` is for the operator. */
+  onDown(refused: boolean, cause: string): void;
   /** The peer has sent nothing for {@link SILENCE_MS}. */
   onSilent(): void;
   /** The link has become suspect, or works again. */
@@ -120,6 +127,9 @@ export class Link {
   #tickedAt: number;
   #sentSinceTick = false;
   #silent = false;
+  #hasHeard = false;
+  /** Why this node has refused the hello of the peer, which then closes the connection. */
+  #refusal: string | undefined;
   #closed = false;
   #sentPosition = -1;
   /** The idle time after which a bulk stream is closed, in milliseconds. Undefined for a main stream. */
@@ -144,6 +154,11 @@ export class Link {
   /** The hello of the peer, once it has arrived. */
   get peer(): Hello | undefined {
     return this.#peer;
+  }
+
+  /** Whether anything has arrived. A connection without data may only have tested whether the port is open. */
+  get hasHeard(): boolean {
+    return this.#hasHeard;
   }
 
   /** Whether the handshake is complete and the peer is responsive. */
@@ -246,6 +261,7 @@ export class Link {
   onData(chunk: Uint8Array): void {
     this.#heardAt = this.#clock.monotonic();
     this.#silent = false;
+    this.#hasHeard = true;
     this.#probe?.onData();
     this.#followProbe();
     try {
@@ -258,7 +274,7 @@ export class Link {
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
       if (error instanceof OtherProtocolError) this.#handler.onOtherProtocol(error.version);
-      this.close();
+      this.close(`it has delivered malformed data (${error.message})`);
     }
   }
 
@@ -275,15 +291,16 @@ export class Link {
     const silentMs = now - this.#heardAt - (late ? LINK_TICK_MS : 0);
     // The main stream decides whether the peer is reachable.
     if (this.#idleMs !== undefined) {
-      if (silentMs > this.#idleMs) this.close();
+      if (silentMs > this.#idleMs) this.close('it is idle');
       else this.#requests.failExpired(now);
       return;
     }
     this.reports.tick();
     if (!this.#sentSinceTick && this.#peer) this.#send();
     this.#sentSinceTick = false;
-    if (silentMs > (this.#isSuspect ? SUSPECT_GIVE_UP_MS : GIVE_UP_MS)) {
-      this.close();
+    const giveUpMs = this.#isSuspect ? SUSPECT_GIVE_UP_MS : GIVE_UP_MS;
+    if (silentMs > giveUpMs) {
+      this.close(`nothing has arrived for ${giveUpMs / 1000} s`);
     } else if (silentMs > SILENCE_MS && !this.#silent) {
       this.#silent = true;
       this.#requests.failAll();
@@ -309,26 +326,26 @@ export class Link {
     if (isSuspect) this.#requests.failWatched();
   }
 
-  /** May be called more than once. */
-  close(): void {
+  /** May be called more than once. The first cause is logged. */
+  close(cause: string): void {
     this.#connection.close();
-    this.#onGone(false);
+    this.#onGone(false, cause);
   }
 
   /** Either side has closed the connection. */
-  onClose(refused: boolean): void {
-    this.#onGone(refused);
+  onClose(reason: keyof typeof CLOSED_BY_PEER): void {
+    this.#onGone(reason === 'refused', CLOSED_BY_PEER[reason]);
   }
 
   get #isCongested(): boolean {
     return this.#connection.bufferedBytes + this.#writer.length > UNSENT_BYTES_MAX;
   }
 
-  #onGone(refused: boolean): void {
+  #onGone(refused: boolean, cause: string): void {
     if (this.#closed) return;
     this.#closed = true;
     this.#requests.failAll();
-    this.#handler.onDown(refused);
+    this.#handler.onDown(refused, this.#refusal ?? cause);
   }
 
   #add(kind: number, write: (writer: ByteWriter) => void): void {
@@ -389,7 +406,7 @@ export class Link {
     // Data that is in flight when a connection breaks can be lost without notice.
     if (this.#peer && this.#buggify('link: lose a frame')) return;
     this.#connection.send([frame]);
-    if (this.#peer && this.#buggify('link: break the connection')) this.close();
+    if (this.#peer && this.#buggify('link: break the connection')) this.close('a simulated fault');
   }
 
   #receive(reader: ByteReader, clusterId: string): void {
@@ -433,6 +450,7 @@ export class Link {
         break;
       case HEALTH:
       case SICKNESS:
+      case STANDING:
       case DISK_STATE:
       case JOURNAL_ROOM:
         this.reports.receive(kind, reader);
@@ -447,8 +465,9 @@ export class Link {
 
   #onHandshake(kind: number, content: Uint8Array): void {
     if (kind === REFUSAL) {
-      this.#handler.onRefusal(readRefusal(content));
-      this.close();
+      const refusal = readRefusal(content);
+      this.#handler.onRefusal(refusal);
+      this.close(`the other side refuses this node: ${refusal.reason}`);
       return;
     }
     const hello = readHello(content);
@@ -460,6 +479,7 @@ export class Link {
       // The side that has dialed closes the stream first, so that no request is sent on a closed stream.
       if (hello.stream === 'bulk') this.#idleMs = 2 * BULK_IDLE_MS;
     } else {
+      this.#refusal = `this node refuses the other side: ${refusal.reason}`;
       this.#add(REFUSAL, (writer) => writer.raw(utf8(JSON.stringify(refusal))));
       this.flush();
       // The other side closes the connection when it has read the reason. Until then, its other messages are ignored.

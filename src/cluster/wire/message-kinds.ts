@@ -18,3 +18,5 @@ export const JOURNAL_ROOM = 11;
 export const PROBE = 12;
 /** Whether the sender is sick. It is sent only to peers that know the feature `sickness-reports`. */
 export const SICKNESS = 13;
+/** Whether the sender is recovering or stopping. It is sent only to peers that know the feature `standings`. */
+export const STANDING = 14;

@@ -1,13 +1,25 @@
 import { type ByteReader, type ByteWriter, MalformedError } from '../../base/bytes/index.ts';
 import { supports } from '../../base/levels/index.ts';
 import { type Hello, newestLevelOf } from './hello.ts';
-import { DISK_STATE, HEALTH, JOURNAL_ROOM, SICKNESS } from './message-kinds.ts';
+import { DISK_STATE, HEALTH, JOURNAL_ROOM, SICKNESS, STANDING } from './message-kinds.ts';
 
 /** In the order of their codes. Builds before level 4 know the first two. `crowded`: a burst of writes would fill the disk (Q1). */
 const DISK_STATES = ['roomy', 'full', 'crowded'] as const;
 export type DiskState = (typeof DISK_STATES)[number];
 
-type ReportKind = typeof HEALTH | typeof SICKNESS | typeof DISK_STATE | typeof JOURNAL_ROOM;
+/**
+ * In the order of their codes. `recovering`: the node is on probation, but its fault is over (R8). `stopping`: it is about to close its
+ * links on purpose.
+ */
+const STANDINGS = ['usual', 'recovering', 'stopping'] as const;
+export type Standing = (typeof STANDINGS)[number];
+
+type ReportKind =
+  | typeof STANDING
+  | typeof HEALTH
+  | typeof SICKNESS
+  | typeof DISK_STATE
+  | typeof JOURNAL_ROOM;
 type SendReport = (kind: ReportKind, write: (writer: ByteWriter) => void) => void;
 
 /**
@@ -21,6 +33,9 @@ export class PeerReports {
   #isSick = false;
   /** Undefined until this node has been sick. */
   #sentSickness: boolean | undefined;
+  #standing: Standing = 'usual';
+  /** Undefined until this node has had another standing than the usual one. */
+  #sentStanding: Standing | undefined;
   #diskState: DiskState = 'roomy';
   #journalRoom: number | undefined;
   /** Undefined until this node has run low on disk space. */
@@ -39,6 +54,10 @@ export class PeerReports {
   /** Whether the peer has reported a lasting fault of its own, as opposed to being busy or catching up. */
   get isSick(): boolean {
     return this.#isSick;
+  }
+
+  get standing(): Standing {
+    return this.#standing;
   }
 
   /** The peer's last report about its disk (L4). */
@@ -62,6 +81,13 @@ export class PeerReports {
     this.#send(SICKNESS, (writer) => writer.boolean(isSick));
   }
 
+  sendStanding(standing: Standing): void {
+    const peer = this.#peer();
+    if (!peer || !supports(newestLevelOf(peer), 'standings')) return;
+    this.#sentStanding = standing;
+    this.#send(STANDING, (writer) => writer.u8(STANDINGS.indexOf(standing)));
+  }
+
   sendDiskState(state: DiskState): void {
     const peer = this.#peer();
     if (!peer?.levels) return;
@@ -79,6 +105,7 @@ export class PeerReports {
   /** Resends the reports of faults. A peer that missed the end of a full disk would refuse writes forever. */
   tick(): void {
     if (this.#sentSickness !== undefined) this.sendSickness(this.#sentSickness);
+    if (this.#sentStanding !== undefined) this.sendStanding(this.#sentStanding);
     if (this.#sentDiskState !== undefined) this.sendDiskState(this.#sentDiskState);
   }
 
@@ -90,6 +117,12 @@ export class PeerReports {
       case SICKNESS:
         this.#isSick = reader.boolean();
         break;
+      case STANDING: {
+        const standing = STANDINGS[reader.u8()];
+        if (standing === undefined) throw new MalformedError('unknown standing');
+        this.#standing = standing;
+        break;
+      }
       case DISK_STATE: {
         const state = DISK_STATES[reader.u8()];
         if (state === undefined) throw new MalformedError('unknown state of a disk');

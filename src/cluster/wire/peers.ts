@@ -16,7 +16,7 @@ import { dialBulk } from './bulk.ts';
 import { NO_CLUSTER } from './frame.ts';
 import type { Hello, PeerRejection, Stream } from './hello.ts';
 import { LINK_TICK_MS, Link, type LinkHandler, type Responder } from './link.ts';
-import type { DiskState } from './peer-reports.ts';
+import type { DiskState, Standing } from './peer-reports.ts';
 import { SendQueue } from './send-queue.ts';
 
 const MISSED = {
@@ -25,6 +25,8 @@ const MISSED = {
   closed: 'it does not answer',
 } as const;
 const NO_HELLO = 'what listens there is not the --peer address of a node';
+const REMOVED = 'it is not a member of the cluster any more';
+const MAIN_CHANGED = 'the main connection has ended';
 const REDIAL_MIN_MS = 100;
 const REDIAL_MAX_MS = 1_000;
 /**
@@ -47,6 +49,17 @@ const CALL_TICKS = 12;
  * executed. With `down` and `congested`, the request was not sent.
  */
 export type PeerReply = ByteReader | 'down' | 'congested' | undefined;
+
+export interface ClosedLink {
+  /** Undefined if the other side has dialed, and has not been accepted. */
+  readonly peer: string | undefined;
+  /** Only with the `main` link is the peer lost. A link is in its `handshake` until the hello of the other side is accepted. */
+  readonly role: 'main' | 'replaced' | 'bulk' | 'handshake';
+  /** For the operator. */
+  readonly cause: string;
+  /** Whether the peer has stopped in good order, or is no member any more. */
+  readonly isPlanned: boolean;
+}
 
 export interface PeersHandler {
   /** Called for each hello. Returns a refusal if the peer must not connect. */
@@ -71,6 +84,8 @@ export interface PeersHandler {
   onSuspicion?(name: string, isSuspect: boolean): void;
   /** The connection to a peer is lost. `refused` is true if no process listens at its address, which means that it has exited (R10). */
   onDown(name: string, refused: boolean): void;
+  /** Called for every link that closes while this node runs, before `onDown`. */
+  onClosed?(link: ClosedLink): void;
 }
 
 export interface PeersOptions {
@@ -119,6 +134,7 @@ export class Peers {
   #closed = false;
   #fit = true;
   #isSick = false;
+  #standing: Standing = 'usual';
   #diskState: DiskState = 'roomy';
   #journalRoom: number | undefined;
 
@@ -142,7 +158,7 @@ export class Peers {
     for (const name of this.#addresses.names) {
       if (peers.some((peer) => peer.name === name)) continue;
       this.#addresses.remove(name);
-      this.#links.get(name)?.close();
+      this.#links.get(name)?.close(REMOVED);
     }
     for (const peer of peers) {
       const { name } = peer;
@@ -215,12 +231,15 @@ export class Peers {
 
   /** Closes the connections to all peers whose hello would be refused now. */
   dropRefused(judge: (hello: Hello) => PeerRejection | undefined): void {
-    for (const link of [...this.#open]) if (link.peer && judge(link.peer)) link.close();
+    for (const link of [...this.#open]) {
+      const refusal = link.peer && judge(link.peer);
+      if (refusal) link.close(`this node refuses the other side: ${refusal.reason}`);
+    }
   }
 
   /** Closes the connection to a peer, which is then opened again. */
-  reconnect(name: string): void {
-    this.#links.get(name)?.close();
+  reconnect(name: string, cause: string): void {
+    this.#links.get(name)?.close(cause);
   }
 
   /** The hello of a connected peer. */
@@ -239,6 +258,19 @@ export class Peers {
   sendHealth(canLead: boolean): void {
     this.#fit = canLead;
     for (const link of this.#links.values()) link.reports.sendHealth(canLead);
+  }
+
+  /** Whether the peer is connected, and declines to lead only because it is on probation. */
+  isRecovering(name: string): boolean {
+    const link = this.#links.get(name);
+    return link?.isUp === true && !link.isSuspect && link.reports.standing === 'recovering';
+  }
+
+  /** Tells all peers the standing of this node, including those that connect later. `stopping` is final. */
+  sendStanding(standing: Standing): void {
+    if (standing === this.#standing || this.#standing === 'stopping') return;
+    this.#standing = standing;
+    for (const link of this.#links.values()) link.reports.sendStanding(standing);
   }
 
   /** See `PeerReports.isSick`. */
@@ -306,7 +338,7 @@ export class Peers {
     this.#closed = true;
     this.#ticker?.cancel();
     for (const link of this.#open) link.flush();
-    for (const link of [...this.#open]) link.close();
+    for (const link of [...this.#open]) link.close('this node stops');
     await this.#listener?.close();
   }
 
@@ -356,8 +388,9 @@ export class Peers {
       hello: hello(),
       onHello: (greeting) => notExpected(name, greeting) ?? handler.onHello(greeting),
       onQueued,
-      onDown: () => {
+      onDown: (cause) => {
         this.#open.delete(link);
+        this.#onClosed({ peer: name, role: 'bulk', cause, isPlanned: false });
         if (this.#bulk.get(name) === link) this.#bulk.delete(name);
       },
       buggify,
@@ -381,7 +414,7 @@ export class Peers {
       onClose: (reason) => {
         timeout.cancel();
         if (!link?.peer) this.#missed.set(address, link ? NO_HELLO : MISSED[reason]);
-        if (link) link.onClose(reason === 'refused');
+        if (link) link.onClose(reason);
         else if (name !== undefined) this.#onDown(name, reason === 'refused');
       },
     });
@@ -396,12 +429,13 @@ export class Peers {
     const link = this.#makeLink(connection, undefined);
     // A node sends its hello at once. The connection that has waited longest is the least likely to be one.
     const [oldest] = this.#handshaking;
-    if (this.#handshaking.size === HANDSHAKING_MAX) oldest?.close();
+    if (this.#handshaking.size === HANDSHAKING_MAX)
+      oldest?.close('too many connections wait for their handshakes');
     this.#handshaking.add(link);
     return {
       onOpen: () => link.sendHello(this.#options.hello()),
       onData: (chunk) => link.onData(chunk),
-      onClose: () => link.onClose(false),
+      onClose: (reason) => link.onClose(reason === 'refused' ? 'failed' : reason),
     };
   }
 
@@ -421,8 +455,8 @@ export class Peers {
         if (greeting.stream === 'bulk') return undefined;
         const older = this.#links.get(name);
         this.#links.set(name, link);
-        if (older && older !== link) older.close();
-        this.#bulk.get(name)?.close();
+        if (older && older !== link) older.close('a newer one has replaced it');
+        this.#bulk.get(name)?.close(MAIN_CHANGED);
         this.#redials.delete(name);
         this.#tries.delete(name);
         this.#otherProtocols.delete(name);
@@ -431,6 +465,7 @@ export class Peers {
           if (this.#links.get(greeting.name) !== link) return;
           if (!this.#fit) link.reports.sendHealth(false);
           if (this.#isSick) link.reports.sendSickness(true);
+          if (this.#standing !== 'usual') link.reports.sendStanding(this.#standing);
           if (this.#diskState !== 'roomy') link.reports.sendDiskState(this.#diskState);
           if (this.#journalRoom !== undefined) link.reports.sendJournalRoom(this.#journalRoom);
           handler.onUp(greeting);
@@ -456,9 +491,10 @@ export class Peers {
       onRequest: (service, payload, respond) => {
         if (name !== undefined) handler.onRequest(name, service, payload, respond);
       },
-      onDown: (refused) => {
+      onDown: (refused, cause) => {
         this.#open.delete(link);
         this.#handshaking.delete(link);
+        if (name !== undefined || link.hasHeard) this.#onClosed(this.#closedOf(link, name, cause));
         if (name === undefined) return;
         const current = this.#links.get(name);
         if (current === link) this.#links.delete(name);
@@ -499,9 +535,25 @@ export class Peers {
     this.#options.handler.onOtherProtocol(name, version);
   }
 
+  #closedOf(link: Link, peer: string | undefined, cause: string): ClosedLink {
+    const isStopped = link.reports.standing === 'stopping';
+    const isMain = peer !== undefined && this.#links.get(peer) === link;
+    const spare = link.peer?.stream === 'bulk' ? 'bulk' : 'replaced';
+    return {
+      peer,
+      role: isMain ? 'main' : link.peer ? spare : 'handshake',
+      cause: isStopped ? 'that node was told to stop' : cause,
+      isPlanned: isStopped || cause === REMOVED,
+    };
+  }
+
+  #onClosed(link: ClosedLink): void {
+    if (!this.#closed) this.#options.handler.onClosed?.(link);
+  }
+
   #onDown(name: string, refused: boolean): void {
     if (this.#closed) return;
-    this.#bulk.get(name)?.close();
+    this.#bulk.get(name)?.close(MAIN_CHANGED);
     this.#options.handler.onDown(name, refused);
     // The node that dials does so only after a pause, for which the election of new leaders should not wait.
     if (!refused && !this.#redials.has(name)) this.#knock(name);

@@ -1,4 +1,4 @@
-import { eventText } from '../../base/monitor/index.ts';
+import { eventText, isOfTopology } from '../../base/monitor/index.ts';
 import { wait } from '../../base/ports/index.ts';
 import type { JobProgress } from '../../cluster/jobs/index.ts';
 import { isError, nodeClock } from '../../platform/system/index.ts';
@@ -89,7 +89,10 @@ export class Member {
       wrapNetwork: (network) => this.isolation.wrap(network),
       notice,
       warn: () => {},
-      logEvent: (event) => notice(eventText(event)),
+      logEvent: (event) => {
+        // The owner of a local cluster starts, stops and isolates the nodes, and need not be told.
+        if (!isOfTopology(event.event)) notice(eventText(event));
+      },
       refuse: (reason) => fail(new Error(reason)),
       fatal: fail,
     }).catch((error: unknown) => {

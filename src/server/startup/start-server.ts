@@ -107,6 +107,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       reports: shared?.reports,
     };
     const counters = new HttpCounters(node.monitor.slowRequests);
+    node.monitor.admissionRefusals = () => counters.overloadRefusals;
     opened.push(sampleHistory(node.monitor, counters));
     const parts = { administration, health, counters, connections, tls, authentication, audit };
     const listeners = await startListeners(options, service, {

@@ -100,7 +100,7 @@ describe('a link', () => {
     const second = ask(a, 'two');
     a.deliver(b);
     b.deliver(a);
-    a.link.close();
+    a.link.close('a test');
     expect([first, second]).toEqual([['re one'], ['re two']]);
   });
 
@@ -108,8 +108,8 @@ describe('a link', () => {
     const { a, b } = pair();
     const waits = ask(a, 'silence');
     a.deliver(b);
-    a.link.onClose(false);
-    a.link.close();
+    a.link.onClose('closed');
+    a.link.close('a test');
     expect(waits).toEqual([undefined]);
     expect(a.events.filter((event) => event === 'down')).toHaveLength(1);
     expect(a.link.isUp).toBe(false);

@@ -23,6 +23,8 @@ const LINKS_INTERVAL_MS = 130;
 /** A fault is persistent if it has recurred for `LASTING_MS`, with no gap as long as `EPISODE_GAP_MS`. */
 const LASTING_MS = 6_000;
 const EPISODE_GAP_MS = 4_000;
+/** A fault that has lasted or recurred for this long is more than an incident that all nodes may have had, in milliseconds. */
+const ACUTE_MS = DISK_STALL_MS;
 
 export interface Trouble {
   /**
@@ -44,6 +46,12 @@ export interface Verdict extends Trouble {
 /** With any other fault, a node either forwards requests as well as its peers would, or is still the closest to its clients. */
 const SICKNESSES: ReadonlySet<Trouble['kind']> = new Set(['slow', 'cut-off', 'stalled', 'disk']);
 const DISK_FULL: Trouble = { kind: 'full', reason: 'the disk is full' };
+
+/** A fault that has not ended, and for how long it has lasted or recurred. */
+interface Episode {
+  readonly kind: Trouble['kind'];
+  readonly ms: number;
+}
 
 export interface HealthSensors {
   /** See `LinkHealth`. */
@@ -85,6 +93,7 @@ export class Health {
   #windowFrom: number | undefined;
   #windowWrites = 0;
   #shortStalls: number[] = [];
+  #tickedAt = 0;
   #troubleAt = -Infinity;
   #verdict: Verdict | undefined;
   #verdictAt = 0;
@@ -125,8 +134,34 @@ export class Health {
     return this.#verdict;
   }
 
+  /**
+   * Whether a fault of this node goes on, so that even a node on probation is a better leader. Stalls must be persistent for that, since
+   * they hit the nodes of a crowded machine in turn. This is the result of the last tick.
+   */
+  get isFailing(): boolean {
+    return this.#present().some(
+      ({ kind, ms }) =>
+        (SICKNESSES.has(kind) || kind === 'full') &&
+        ms >= (kind === 'stalled' ? LASTING_MS : ACUTE_MS),
+    );
+  }
+
+  /** Whether the node is on probation for faults that are over. A single stall is over as soon as it is noticed. */
+  get isRecovering(): boolean {
+    const isOver = ({ kind, ms }: Episode) => ms === 0 && (kind === 'stalled' || kind === 'busy');
+    return !this.isWell && this.#present().every(isOver);
+  }
+
+  #present(): Episode[] {
+    if (this.isWell) return [];
+    return [...this.#episodes]
+      .filter(([, { at }]) => this.#tickedAt - at < EPISODE_GAP_MS)
+      .map(([kind, { since, at }]) => ({ kind, ms: at - since }));
+  }
+
   /** `lateMs` says how much later the tick came than it should have. Returns the reason if the node has just become unfit to lead. */
   tick(now: number, lateMs: number): string | undefined {
+    this.#tickedAt = now;
     const unfit = this.#trouble(now, lateMs);
     if (unfit) this.#unfitAt = now;
     const { isDiskFull } = this.#states;

@@ -1,3 +1,4 @@
+import type { EventLog } from '../../../base/monitor/index.ts';
 import { type Buggify, type Clock, wait } from '../../../base/ports/index.ts';
 import type { GroupId, NodeName } from '../../../state/controller/index.ts';
 import type { ReplicaStates } from '../../../storage/engine/index.ts';
@@ -33,10 +34,13 @@ export interface LeadersOptions {
   readonly health: Health;
   readonly states: ReplicaStates;
   readonly replicas: Replicas;
-  readonly peers: Pick<Peers, 'canLead' | 'sendHealth' | 'sendSickness'>;
+  readonly peers: Pick<
+    Peers,
+    'canLead' | 'isRecovering' | 'sendHealth' | 'sendSickness' | 'sendStanding'
+  >;
   /** All nodes of the cluster. */
   readonly nodes: () => readonly NodeName[];
-  readonly notice: (text: string) => void;
+  readonly events: EventLog;
   readonly buggify: Buggify;
 }
 
@@ -48,6 +52,10 @@ export class Leaders {
   readonly #health: Health;
   #ticks = 0;
   #stepDownAt = 0;
+  /** The number of ticks in a row in which the node has been failing. */
+  #failingTicks = 0;
+  /** The kind and the severity of the fault that was logged last. */
+  #logged: string | undefined;
   #goes = false;
   /** The last value sent to the other nodes: whether they may hand groups over to this one. */
   #isOffered = true;
@@ -62,16 +70,20 @@ export class Leaders {
    * Called with each tick of the node, which was at `at` and `lateMs` late. A node that cannot keep up hands its groups over for a while.
    */
   tick(at: number, lateMs: number): void {
-    const { peers, nodes, notice } = this.#options;
+    const { peers, nodes } = this.#options;
     this.#ticks++;
     const trouble = this.#health.tick(at, lateMs);
     if (this.#catchesUp) this.#catchesUpAt = at;
-    const isOffered = this.#health.isWell && at - this.#catchesUpAt >= CATCH_UP_HOLD_MS;
+    const isCaughtUp = at - this.#catchesUpAt >= CATCH_UP_HOLD_MS;
+    const isOffered = this.#health.isWell && isCaughtUp;
     if (isOffered !== this.#isOffered && !this.#goes) peers.sendHealth(isOffered);
     this.#isOffered = isOffered;
     peers.sendSickness(this.#health.verdict?.isSick === true);
+    peers.sendStanding(isCaughtUp && this.#health.isRecovering ? 'recovering' : 'usual');
+    this.#logVerdict();
+    this.#failingTicks = this.#health.isFailing ? this.#failingTicks + 1 : 0;
+    if (this.#failingTicks === STEP_DOWN_TICKS) this.balance();
     if (trouble !== undefined) {
-      notice(`others shall lead for a while: ${trouble}`);
       // An outlier has been compared with the others already.
       this.#stepDownAt =
         this.#ticks + (this.#health.verdict?.kind === 'slow' ? 0 : STEP_DOWN_TICKS);
@@ -84,21 +96,27 @@ export class Leaders {
 
   /**
    * Hands each group over to the replica that should lead it, as soon as that one has caught up. Without this, the leaders would gather on
-   * the nodes that did not restart. A node that is not fit to lead hands over to any replica on a node that is.
+   * the nodes that did not restart. A node that is not fit to lead hands over to any replica on a node that is. If there is none, one
+   * whose fault goes on hands over to a node that is only on probation.
    */
   balance(): void {
     if (this.#goes) return;
-    const { self, replicas, buggify } = this.#options;
+    const { self, replicas, peers, buggify } = this.#options;
     for (const replica of replicas.all()) {
       if (!replica.isLeader) continue;
       const preferred = replicas.preferredLeader(replica.group);
       const stays = this.#keeps(replica.group) && !buggify('node: lead elsewhere');
       const candidates = stays ? [preferred] : replicas.members(replica.group);
-      const next = candidates.find((id) => {
-        const node = id === undefined ? undefined : replicas.nodeOf(replica.group, id);
-        if (id === undefined || node === undefined || node === self) return false;
-        return this.#canLead(node) && replica.isCaughtUp(id);
-      });
+      const find = (mayLead: (node: NodeName) => boolean) =>
+        candidates.find((id) => {
+          const node = id === undefined ? undefined : replicas.nodeOf(replica.group, id);
+          if (id === undefined || node === undefined || node === self) return false;
+          return mayLead(node) && replica.isCaughtUp(id);
+        });
+      const isUrgent = !stays && this.#failingTicks >= STEP_DOWN_TICKS;
+      const next =
+        find((node) => this.#canLead(node)) ??
+        (isUrgent ? find((node) => peers.isRecovering(node)) : undefined);
       if (next !== undefined) replica.transferLeader(next);
     }
   }
@@ -115,6 +133,25 @@ export class Leaders {
     while (led.some((replica) => replica.isLeader) && clock.monotonic() < until) {
       await wait(clock, POLL_MS);
     }
+  }
+
+  /** A node that is unfit already logs a fault of another kind, too, and one that has become a sickness. */
+  #logVerdict(): void {
+    const { verdict } = this.#health;
+    const state = verdict && `${verdict.kind} ${verdict.isSick}`;
+    if (state === this.#logged) return;
+    this.#logged = state;
+    const { events } = this.#options;
+    const subject = 'fitness';
+    if (!verdict) {
+      events.record('node-fit', 'this node is fit to lead again', { subject });
+      return;
+    }
+    const { kind, reason, isSick } = verdict;
+    const options = { fields: { kind }, subject };
+    if (isSick)
+      events.record('node-sick', `this node is sick, since its fault persists: ${reason}`, options);
+    else events.record('node-unfit', `others shall lead for a while: ${reason}`, options);
   }
 
   get #catchesUp(): boolean {

@@ -1,3 +1,4 @@
+import type { EventLog } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import {
   type ClusterMap,
@@ -7,6 +8,7 @@ import {
 } from '../../../state/controller/index.ts';
 import type { Replica } from '../../group/index.ts';
 import type { Peers } from '../../wire/index.ts';
+import { seconds } from '../events/words.ts';
 import type { ControllerReplica, Replicas } from '../hosting/replicas.ts';
 import type { NodeOptions } from '../options.ts';
 
@@ -24,7 +26,7 @@ const POLL_MS = 500;
 const STALL_MS = 2_000;
 
 export interface PlacerOptions {
-  readonly node: Pick<NodeOptions, 'identity' | 'clock' | 'replaceAfterMs' | 'fatal'>;
+  readonly node: Pick<NodeOptions, 'identity' | 'clock' | 'replaceAfterMs' | 'monitor' | 'fatal'>;
   readonly replicas: Pick<Replicas, 'controller'>;
   readonly peers: Pick<Peers, 'isUp'>;
   /** Whether any node can reach this one. */
@@ -47,6 +49,9 @@ export class Placer {
   readonly #fatal: (error: unknown) => void;
   readonly #replaceAfterMs: number;
   readonly #heardAt = new Map<NodeName, number>();
+  readonly #events: EventLog;
+  /** The dead nodes that have been logged. */
+  #replaced: readonly NodeName[] = [];
   #polledAt = -Infinity;
   #term = 0;
   #isBusy = false;
@@ -63,6 +68,7 @@ export class Placer {
     this.#isUp = (name) => name === identity.name || peers.isUp(name);
     this.#isHeard = isHeard;
     this.#fatal = fatal;
+    this.#events = node.monitor.events;
     this.#replaceAfterMs = replaceAfterMs;
   }
 
@@ -97,6 +103,7 @@ export class Placer {
     const dead = down.filter(
       (name) => now - (this.#heardAt.get(name) ?? now) >= this.#replaceAfterMs,
     );
+    this.#replaced = this.#replaced.filter((name) => dead.includes(name));
     if (this.#isBusy || (down.length === 0 && map === this.#evenMap)) return;
     if (nextSteps(map, { down, dead }).length === 0) {
       if (down.length === 0) this.#evenMap = map;
@@ -119,6 +126,12 @@ export class Placer {
       this.#isBusy = false;
       return;
     }
+    for (const peer of dead.filter((name) => !this.#replaced.includes(name))) {
+      const away = seconds(now - (this.#heardAt.get(peer) ?? now));
+      const message = `${peer} has been unreachable for ${away}: other nodes take its replicas where they can`;
+      this.#events.record('member-dead', message, { fields: { peer } });
+    }
+    this.#replaced = dead;
     replica.propose(encodeControllerCommand({ kind: 'place', down, dead }), () => {
       this.#isBusy = false;
     });

@@ -1,11 +1,5 @@
-import type { Node } from '../../../cluster/node/index.ts';
-import {
-  countHosts,
-  type GroupRecord,
-  holdersOf,
-  hostsIn,
-  type NodeName,
-} from '../../../state/controller/index.ts';
+import { type Node, reachesMajority } from '../../../cluster/node/index.ts';
+import { countHosts, hostsIn, type NodeName } from '../../../state/controller/index.ts';
 import { expiryMetrics } from './expiry-metrics.ts';
 import { jobMetrics } from './job-metrics.ts';
 import { gauge, histogram, type Metric } from './metric.ts';
@@ -54,7 +48,7 @@ function clusterMetrics(node: Node): readonly Metric[] {
     .filter(({ name }) => (isOnlyHost ? name !== self : hostOf(name) !== hostOf(self)))
     .map(({ name }) => ({ labels: { peer: name }, value: Number(reaches(node, name)) }));
   const majorities = replicas.roster.groups.flatMap((group) => {
-    const has = reachesMajority(node, group);
+    const has = reachesMajority(node, group, (name) => reaches(node, name));
     return has === undefined ? [] : { labels: { group: `${group.id}` }, value: Number(has) };
   });
   const terms = Array.from(replicas.all(), ({ group, term }) => ({
@@ -80,21 +74,8 @@ function clusterMetrics(node: Node): readonly Metric[] {
   ];
 }
 
-function reaches(node: Node, name: NodeName | undefined): boolean {
-  return name !== undefined && node.levelOf(name) !== undefined;
-}
-
-/** Only a replica knows the voters. Other nodes report a group only if they reach none of its replicas. */
-function reachesMajority(node: Node, group: GroupRecord): boolean | undefined {
-  const config = node.replicas.get(group.id)?.raft.config;
-  if (!config || config.incoming.length === 0) {
-    const others = holdersOf(group).filter((name) => name !== node.self);
-    return others.some((name) => reaches(node, name)) ? undefined : false;
-  }
-  return [config.incoming, config.outgoing].every((voters) => {
-    const reached = voters.filter(({ id }) => reaches(node, node.replicas.nodeOf(group.id, id)));
-    return voters.length === 0 || 2 * reached.length > voters.length;
-  });
+function reaches(node: Node, name: NodeName): boolean {
+  return node.levelOf(name) !== undefined;
 }
 
 function machineMetrics({ monitor, diskSpace }: Node): readonly Metric[] {
