@@ -76,6 +76,9 @@ async function bundleClient(at) {
     entryPoints: [at('tools/failover/index.js')],
     absWorkingDir: at('.'),
     plugins: [onlyUsed],
+    // All names stay, for stack traces.
+    minifyWhitespace: true,
+    lineLimit: 160,
   };
   await bundle({ ...common, format: 'esm', outfile: at('client.mjs') });
   await bundle({ ...common, format: 'cjs', outfile: at('client.cjs') });

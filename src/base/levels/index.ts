@@ -123,6 +123,7 @@ export const FEATURES = {
     'nodes announce that they stop, and a failing leader hands over to nodes that are on probation',
   ],
   events: [7, '`flotilla events` and `doctor --bundle` include the other nodes'],
+  'process-ids': [7, 'clients tell a cluster from a copy of its data directories'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

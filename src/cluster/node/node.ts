@@ -340,6 +340,12 @@ export class Node {
     return hello && newestLevelOf(hello);
   }
 
+  /** The random id of this node's process or that of a connected peer. It is not stored, so that a copy of the disk has another one (FO2). */
+  processOf(node: NodeName): string | undefined {
+    if (node === this.self) return this.#parts.members.formation.run;
+    return this.#parts.peers.hello(node)?.run;
+  }
+
   async prepareLevel(node: NodeName, level: FeatureLevel): Promise<boolean> {
     return (await this.#parts.rpc.ask(node, PREPARE_LEVEL, level)) ?? false;
   }

@@ -8,11 +8,24 @@ const DOMAINS = [
   ['us-isof-', 'csp.hci.ic.gov'],
 ] as const;
 
-const DUAL_STACK_DOMAINS = ['api.aws', 'api.amazonwebservices.com.cn', 'api.amazonwebservices.eu'];
+const DUAL_STACK_DOMAINS = [
+  'api.aws',
+  'api.amazonwebservices.com.cn',
+  'api.amazonwebservices.eu',
+  'api.aws.ic.gov',
+  'api.aws.scloud',
+  'api.cloud-aws.adc-e.uk',
+  'api.aws.hci.ic.gov',
+];
+const ALL_DOMAINS = [
+  'amazonaws.com',
+  ...DOMAINS.map(([, domain]) => domain),
+  ...DUAL_STACK_DOMAINS,
+];
 
-/** The usual hosts of DynamoDB and its streams, and those for FIPS, for one account and for a VPC endpoint. */
+/** The usual hosts of DynamoDB, its streams and its vector search, and those for FIPS, for one account and for a VPC endpoint. */
 const DYNAMODB_HOST =
-  /^(?:(?:streams[.-]|vpce-[a-z\d-]+\.)?dynamodb(?:-fips)?|\d{12}\.ddb)\.([^.]+)\.(?:vpce\.)?(.+)$/;
+  /^(?:(?:vpce-[a-z\d-]+\.)?(?:streams[.-]|search-)?dynamodb(?:-fips)?|([^.]+)\.(?:search-)?ddb)\.([^.]+)\.(?:vpce\.)?(.+)$/;
 
 /** The hosts of S3, also with IPv6. */
 const S3_HOST =
@@ -34,9 +47,18 @@ export function awsHost(service: 's3' | 'dynamodb' | 'streams.dynamodb', region:
 /** Undefined unless the URL is DynamoDB's own. Load balancers and instances have names in AWS's domains, too, and may lead to anyone. */
 export function dynamoDbRegionOf(endpoint: string): string | undefined {
   const { protocol, hostname } = new URL(endpoint);
-  const [, region = '', domain = ''] = DYNAMODB_HOST.exec(hostname) ?? [];
+  const [, account, region = '', domain = ''] = DYNAMODB_HOST.exec(hostname) ?? [];
+  if (account !== undefined && !/^\d{12}$/.test(account)) return undefined;
   const isOfAws = domain === domainOf(region) || DUAL_STACK_DOMAINS.includes(domain);
   return protocol === 'https:' && isAwsRegion(region) && isOfAws ? region : undefined;
+}
+
+/**
+ * Whether the endpoint rules of an SDK can yield this host. They take any label as a region or an account, so this does not suffice for
+ * sending credentials there.
+ */
+export function isDynamoDbHost(hostname: string): boolean {
+  return ALL_DOMAINS.includes(DYNAMODB_HOST.exec(hostname)?.[3] ?? '');
 }
 
 export function isS3OfAws({ hostname }: URL): boolean {

@@ -14,4 +14,11 @@ export {
   type Recipient,
   renewed,
 } from './credentials.ts';
-export { awsHost, domainOf, dynamoDbRegionOf, isAwsRegion, isS3OfAws } from './hosts.ts';
+export {
+  awsHost,
+  domainOf,
+  dynamoDbRegionOf,
+  isAwsRegion,
+  isDynamoDbHost,
+  isS3OfAws,
+} from './hosts.ts';

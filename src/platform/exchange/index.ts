@@ -6,7 +6,7 @@
  */
 import http from 'node:http';
 import https from 'node:https';
-import { clearTimeout, setTimeout } from '../timers/index.ts';
+import { clearTimeout, setImmediate, setTimeout } from '../timers/index.ts';
 import { proxyFor } from './proxy.ts';
 import { tunnelAgent } from './tunnel-agent.ts';
 
@@ -36,6 +36,7 @@ export interface Response extends Head {
 export function exchange(wanted: Request): Promise<Response> {
   const { url, body, timeoutMs, bytesMax, ...options } = wanted;
   let timer: NodeJS.Timeout | undefined;
+  let isSettled = false;
   return new Promise<Response>((resolve, reject) => {
     const request = moduleFor(url).request(url, options, (message) => {
       const head = { status: message.statusCode ?? 0, headers: message.headers };
@@ -44,11 +45,17 @@ export function exchange(wanted: Request): Promise<Response> {
     });
     request.on('error', reject).end(body);
     if (timeoutMs === undefined) return;
-    timer = setTimeout(() => {
+    const giveUp = () => {
+      if (isSettled) return;
       reject(new Error(`timed out after ${timeoutMs / 1000} s`));
       request.destroy();
-    }, timeoutMs);
-  }).finally(() => clearTimeout(timer));
+    };
+    // After a suspension of this process, timers run before sockets are read, and the response may be waiting there.
+    timer = setTimeout(() => setImmediate(giveUp), timeoutMs);
+  }).finally(() => {
+    isSettled = true;
+    clearTimeout(timer);
+  });
 }
 
 /** Keeps the connections to this URL open between requests. */

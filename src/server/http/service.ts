@@ -42,7 +42,8 @@ export interface Service {
 
 /** The inputs of node discovery for clients. */
 export interface Discovery {
-  readonly node: Pick<Node, 'record' | 'isFit' | 'levelOf'> & {
+  readonly node: Pick<Node, 'record' | 'isFit' | 'levelOf' | 'processOf'> & {
+    readonly clusterClock: Pick<Node['clusterClock'], 'remembered'>;
     readonly map: Pick<Node['map'], 'number' | 'clusterId' | 'level' | 'nodes'>;
   };
   /** Whether callers without a key may see their addresses. */

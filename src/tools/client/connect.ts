@@ -23,7 +23,10 @@ import { REQUEST_ID_PREFIX } from './node-list.ts';
 import { Standby } from './standby.ts';
 import { pause, reasonOf } from './waiting.ts';
 
-/** A node gives up a request after 8 s. */
+/**
+ * A node gives up a request 8 s after it has begun it. In an overload, admission may hold it for 8 s before that, so an attempt that times
+ * out may still run. That is safe, since its retry has the same invocation id (S1, S8).
+ */
 const TIMEOUT_MS = 12_000;
 /** A cluster without authentication takes any key. */
 const ANY_KEY = { accessKeyId: 'local', secretAccessKey: 'local' };
@@ -61,6 +64,8 @@ export function connect(options: Endpoint): Required<Transport> {
   const { region, streamsEndpoint, source } = completed(options);
   const tables = connectionsTo(endpoint, ca);
   const streams = streamsEndpoint === undefined ? tables : connectionsTo(streamsEndpoint, ca);
+  // A node never serves a connection on its fast path again once that has carried a probe.
+  const probes = connectionsTo(endpoint, ca);
   let standby: Standby | undefined;
   let isClosed = false;
   const mayFailOver = options.failover && streams === tables && !dynamoDbRegionOf(endpoint);
@@ -86,7 +91,7 @@ export function connect(options: Endpoint): Required<Transport> {
     new Standby(tables.url, async (url, signal) => {
       if (isClosed) throw new Unreachable('the client is closed');
       const probe = { method: 'GET', url, headers: {}, body: Buffer.alloc(0) };
-      return sendSigned(probe, credentials, tables, signal);
+      return sendSigned(probe, credentials, probes, signal);
     });
   const sendWith = (credentials: Credentials, ...[target, text, id, attempt]: Parameters<Send>) => {
     const connections = target.startsWith('DynamoDBStreams') ? streams : tables;
@@ -111,7 +116,7 @@ export function connect(options: Endpoint): Required<Transport> {
     },
     close() {
       isClosed = true;
-      for (const { agent } of [tables, streams])
+      for (const { agent } of [tables, streams, probes])
         void Promise.resolve(agent).then((one) => one.destroy());
     },
   };

@@ -10,9 +10,16 @@
  */
 
 export { TRIGGER_AGENT } from './api-client.ts';
+export { attemptHeader, expiryOf } from './attempt-header.ts';
 export { clientOn, connect, type Endpoint } from './connect.ts';
-export { type ListedNode, NODES_PATH, type NodeList, REQUEST_ID_PREFIX } from './node-list.ts';
-export { BACKGROUND_TIMERS, NodePool, type Timers } from './node-pool.ts';
+export {
+  type ListedNode,
+  NODE_LIST_BYTES_MAX,
+  NODES_PATH,
+  type NodeList,
+  REQUEST_ID_PREFIX,
+} from './node-list.ts';
+export { NodePool } from './node-pool.ts';
 export { PENALTY, type PoolMember } from './pool-member.ts';
 export * from './portable.ts';
 export {
@@ -21,4 +28,12 @@ export {
   type RegionAccess,
   RegionEndpoints,
 } from './region-endpoints.ts';
+export {
+  afterResponses,
+  BACKGROUND_TIMERS,
+  elapsedMs,
+  type Moment,
+  momentOf,
+  type Timers,
+} from './timers.ts';
 export { pause, reasonOf, within } from './waiting.ts';

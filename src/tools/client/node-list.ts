@@ -3,6 +3,8 @@ import { jsonIn } from './api-client.ts';
 export const NODES_PATH = '/_flotilla/nodes';
 /** The request ids of a node that serves {@link NODES_PATH} begin with this, so that a client need not ask other services for it. */
 export const REQUEST_ID_PREFIX = 'FLOTILLA';
+/** A longer response is no list. This has room for several thousand processes. */
+export const NODE_LIST_BYTES_MAX = 1024 * 1024;
 
 export interface ListedNode {
   readonly name: string;
@@ -22,14 +24,32 @@ export interface NodeList {
   /** Whether the caller may have several attempts of a write in flight (S8). */
   readonly hedgeWrites: boolean;
   readonly nodes: readonly ListedNode[];
+  /** The random id of the process that responds, which is not stored (FO2). Nodes of 0.4.0 send neither this nor the members below. */
+  readonly process?: string | undefined;
+  /** The ids of the processes to which it is connected. */
+  readonly peers?: readonly string[];
+  /** The names of the connected nodes whose builds may not name their processes. */
+  readonly olderPeers?: readonly string[];
+  /** The cluster's time in milliseconds since the Unix epoch, if the node knows it (FO1). */
+  readonly time?: number | undefined;
 }
 
 /** Returns undefined if the text is anything else, such as the error of an older build or of another service. */
 export function parseNodeList(text: string): NodeList | undefined {
   const list: Partial<Record<keyof NodeList, unknown>> = Object(jsonIn(text));
-  const { cluster, node, nodes } = list;
-  const hasNames = typeof cluster === 'string' && typeof node === 'string';
-  return hasNames && Array.isArray(nodes) && nodes.every(isNode) ? (list as NodeList) : undefined;
+  const { cluster, node, nodes, process = '', peers = [], olderPeers = [], time = 0 } = list;
+  const isList =
+    areStrings([cluster, node, process]) &&
+    areStrings(peers) &&
+    areStrings(olderPeers) &&
+    Number.isFinite(time) &&
+    Array.isArray(nodes) &&
+    nodes.every(isNode);
+  return isList ? (list as NodeList) : undefined;
+}
+
+function areStrings(values: unknown): boolean {
+  return Array.isArray(values) && values.every((value) => typeof value === 'string');
 }
 
 function isNode(value: unknown): boolean {

@@ -1,9 +1,12 @@
-import { clearTimeout, performance, setTimeout } from '../../platform/timers/index.ts';
 import { NODES_PATH, type NodeList, parseNodeList } from './node-list.ts';
 import { PENALTY, PoolMember } from './pool-member.ts';
+import { nextFounder, RunningCluster } from './running-cluster.ts';
+import { afterResponses, elapsedMs, type Moment, momentOf, type Timers } from './timers.ts';
 
 /** How often all members are probed while there are calls: as a rule, while one has failed, and if none has ever listed nodes. */
 const REFRESH_MS = { usual: 5_000, troubled: 1_000, unsupported: 30_000 };
+/** A list is trusted for this long. While a pool is idle or its process is suspended, another cluster may take over an address. */
+const VERIFIED_MS = 2 * REFRESH_MS.usual;
 /** Overdue requests cause a burst of quick rounds of probes, and then rounds at the sustained interval. */
 const ROUNDS = { gapMs: 45, burst: 20, sustainedMs: 250 };
 /** A suspect is compared with this many other members. */
@@ -15,33 +18,23 @@ const PROBE_TIMEOUT_MS = 2_000;
  */
 const LAG = { slackShare: 1 / 5, avoidedMs: 1_500 };
 
-export interface Timers {
-  /** A monotonic time in milliseconds. */
-  now(): number;
-  /** Returns a function that cancels the timer. */
-  after(ms: number, callback: () => void): () => void;
-}
-
-/** These timers keep no process alive. */
-export const BACKGROUND_TIMERS: Timers = {
-  now: performance.now,
-  after(ms, callback) {
-    const timer = setTimeout(callback, ms).unref();
-    return () => clearTimeout(timer);
-  },
-};
-
 export interface PoolOptions {
-  /** The first seed that has listed its nodes determines the cluster. */
+  /** The first seed that has listed its nodes determines the cluster; see `nextFounder`. */
   readonly seeds: readonly URL[];
-  /** Sends a signed GET. Rejects if there is no response, or when the signal is aborted. */
-  readonly get: (url: URL, signal: AbortSignal) => Promise<{ status: number; text: string }>;
+  /** Sends a signed GET for the member whose URL is `endpoint`. Rejects if there is no response, or when the signal is aborted. */
+  readonly get: (
+    url: URL,
+    signal: AbortSignal,
+    endpoint: URL,
+  ) => Promise<{ status: number; text: string }>;
   /** A member is slow if its probe takes this much longer than three times that of the fastest one. */
   readonly slackMs: number;
   readonly timers: Timers;
   /** Only the seeds are contacted, whichever cluster they belong to. */
   readonly seedsOnly?: boolean;
 }
+
+type Exclusion = (member: PoolMember) => boolean;
 
 /**
  * Discovers the nodes of a cluster, and tracks which of them should get requests.
@@ -56,9 +49,14 @@ export class NodePool {
   readonly #members = new Map<string, PoolMember>();
   readonly #suspects = new Set<PoolMember>();
   #usable: readonly PoolMember[];
+  /** The callbacks that wait for the end of a probe. */
+  readonly #waiting: (() => void)[] = [];
+  #cluster: RunningCluster | undefined;
   #list: NodeList | undefined;
+  /** The last time that the cluster has shown, and when it was asked for it. */
+  #clock: { readonly time: number; readonly at: Moment } | undefined;
   #listedUrls: ReadonlySet<string> = new Set();
-  #refreshedAt = Number.NEGATIVE_INFINITY;
+  #refreshedAt: Moment | undefined;
   #roundAt = Number.NEGATIVE_INFINITY;
   #roundTokens = ROUNDS.burst;
   #turn = 0;
@@ -69,7 +67,7 @@ export class NodePool {
     this.#usable = [...this.#members.values()];
   }
 
-  /** The seeds, and the discovered addresses at which a node of the same cluster has responded. It is never empty. */
+  /** The members at which a node of the same running cluster has responded, and the seeds that are not known to lead elsewhere. It always has a seed. */
   get members(): readonly PoolMember[] {
     return this.#usable;
   }
@@ -85,22 +83,45 @@ export class NodePool {
     return 2 * nodes.filter((member) => now < member.probationEnd).length > nodes.length;
   }
 
+  /** The cluster's time at a recent moment. Undefined if no node has lately shown it. */
+  clusterTimeAt(moment: Moment): number | undefined {
+    if (!this.#clock) return undefined;
+    const now = momentOf(this.#options.timers);
+    const ageMs = elapsedMs(this.#clock.at, now);
+    return ageMs < VERIFIED_MS ? this.#clock.time + ageMs - elapsedMs(moment, now) : undefined;
+  }
+
   /** Must be called for each request. Probes all members in the background if that is due. */
   refresh(): void {
-    const now = this.#options.timers.now();
+    const now = momentOf(this.#options.timers);
     const isTroubled = this.#usable.some(
-      (member) => now < member.probationEnd && !this.#hasLeft(member),
+      (member) => now.monotonic < member.probationEnd && !this.#hasLeft(member),
     );
     const interval = REFRESH_MS[isTroubled ? 'troubled' : this.#list ? 'usual' : 'unsupported'];
-    if (now - this.#refreshedAt < interval) return;
+    if (this.#refreshedAt && elapsedMs(this.#refreshedAt, now) < interval) return;
     this.#refreshedAt = now;
     this.#probeAll([...this.#members.values()]);
   }
 
-  /** Takes the best members in turn. Returns undefined if all are excluded. */
-  choose(isExcluded: (member: PoolMember) => boolean = () => false): PoolMember | undefined {
-    const now = this.#options.timers.now();
-    const ranked = this.#ranked(now).filter((member) => !isExcluded(member));
+  /**
+   * Calls back when it is time to {@link choose}, which is usually at once. After a quiet period only the seeds can be chosen until the others
+   * have answered a probe, which is worth waiting for if no seed works.
+   */
+  whenVerified(callback: () => void, isExcluded: Exclusion = () => false): void {
+    const now = momentOf(this.#options.timers);
+    const candidates = this.#usable.filter((member) => !isExcluded(member));
+    const isGood = (one: PoolMember) =>
+      isVerified(one, now) && one.penalty(now.monotonic) < PENALTY.unready;
+    const isAwaited = (one: PoolMember) => one.probe && one.state === 'up' && !isVerified(one, now);
+    if (candidates.some(isGood) || !candidates.some(isAwaited)) callback();
+    else this.#waiting.push(() => this.whenVerified(callback, isExcluded));
+  }
+
+  /** Takes the best members in turn. Returns undefined only if the seeds are excluded. */
+  choose(isExcluded: Exclusion = () => false): PoolMember | undefined {
+    const moment = momentOf(this.#options.timers);
+    const now = moment.monotonic;
+    const ranked = this.#ranked(now).filter((one) => isVerified(one, moment) && !isExcluded(one));
     const least = ranked[0]?.penalty(now);
     // Probation alone never concentrates the load on fewer than half of the nodes.
     const half = ranked.filter((member) => this.#countsAsNode(member)).length / 2;
@@ -139,15 +160,6 @@ export class NodePool {
     );
   }
 
-  /** After a stall of this process, timers run before sockets are read. The second timer lets waiting responses in. */
-  #afterResponses(ms: number, callback: () => void): () => void {
-    const { timers } = this.#options;
-    let cancel = timers.after(ms, () => {
-      cancel = timers.after(2, callback);
-    });
-    return () => cancel();
-  }
-
   #ranked(now: number): PoolMember[] {
     const remaining = (member: PoolMember) => Math.max(0, member.probationEnd - now);
     return this.#usable.toSorted(
@@ -157,18 +169,19 @@ export class NodePool {
 
   #probeAll(members: readonly PoolMember[], suspects: readonly PoolMember[] = []): void {
     const { timers, slackMs } = this.#options;
-    const sentAt = timers.now();
+    const sent = momentOf(timers);
+    const sentAt = sent.monotonic;
     let isFirst = true;
     const onResponse = () => {
       if (!isFirst) return;
       isFirst = false;
       const after = (ms: number, judge: () => void) =>
-        this.#afterResponses(ms + 2 * (timers.now() - sentAt), judge);
+        afterResponses(timers, ms + 2 * (timers.now() - sentAt), judge);
       after(slackMs, () => this.#failLateProbes(sentAt));
       if (suspects.length > 0)
         after(LAG.slackShare * slackMs, () => this.#avoidLagging(suspects, sentAt));
     };
-    for (const member of members) if (!member.probe) void this.#probe(member, sentAt, onResponse);
+    for (const member of members) if (!member.probe) void this.#probe(member, sent, onResponse);
   }
 
   #avoidLagging(suspects: readonly PoolMember[], sentBy: number): void {
@@ -186,48 +199,103 @@ export class NodePool {
     }
   }
 
-  async #probe(member: PoolMember, sentAt: number, onResponse: () => void): Promise<void> {
-    const { timers, get, slackMs } = this.#options;
-    const probe = { sentAt, isLate: false };
+  async #probe(member: PoolMember, sent: Moment, onResponse: () => void): Promise<void> {
+    const { timers } = this.#options;
+    const probe = { sentAt: sent.monotonic, isLate: false };
     member.probe = probe;
-    const timeout = new AbortController();
-    const cancel = this.#afterResponses(slackMs + PROBE_TIMEOUT_MS, () => timeout.abort());
-    const url = new URL(member.url);
-    url.pathname = url.pathname.replace(/\/?$/, NODES_PATH);
-    const response = await get(url, timeout.signal).catch(() => undefined);
-    cancel();
+    const response = await this.#askForList(member.url);
     member.probe = undefined;
-    if (!response || response.status >= 500) return member.fail('down', timers.now());
-    member.state = probe.isLate ? 'slow' : 'up';
-    member.list = parseNodeList(response.text);
-    this.#learnFrom(member);
-    if (this.#usable.includes(member)) onResponse();
+    if (!response || response.status >= 500) {
+      member.fail('down', timers.now());
+      this.#review();
+    } else {
+      member.state = probe.isLate ? 'slow' : 'up';
+      member.status = response.status;
+      member.list = parseNodeList(response.text);
+      if (member.list) member.listedAt = sent;
+      this.#review(member);
+      // The response has waited through a suspension of this process.
+      if (elapsedMs(sent, momentOf(timers)) >= VERIFIED_MS) this.#probeAll([member]);
+      else if (this.#usable.includes(member)) onResponse();
+    }
+    for (const callback of this.#waiting.splice(0)) callback();
   }
 
-  #learnFrom(source: PoolMember): void {
-    const { list } = source;
-    const home = [...this.#members.values()].find((member) => member.isSeed && member.list);
-    const cluster = (home?.list ?? this.#list)?.cluster;
-    source.isReady = !list || isReadyIn(list, list.node);
-    // Without its name, no later list could correct what its peers have reported.
-    if (!list) source.isReadyForPeers = true;
-    if (list && list.cluster === cluster) {
-      // An unhealthy node may have a stale map, and mistakes its own broken links for failures of the others.
-      const isReliable = source.isReady && source.state === 'up';
-      if (isReliable || this.#list?.cluster !== cluster) this.#adopt(list, source.url.protocol);
-      for (const member of isReliable ? this.#members.values() : []) {
-        if (member.list && !member.isSameNode(source))
-          member.isReadyForPeers = isReadyIn(list, member.list.node);
-      }
+  /** Resolves with undefined if there is no response in time, also if `get` ignores its signal. */
+  #askForList(endpoint: URL): Promise<Awaited<ReturnType<PoolOptions['get']>> | undefined> {
+    const { timers, get, slackMs } = this.#options;
+    const url = new URL(endpoint);
+    url.pathname = url.pathname.replace(/\/?$/, NODES_PATH);
+    return new Promise((resolve) => {
+      const timeout = new AbortController();
+      const cancel = afterResponses(timers, slackMs + PROBE_TIMEOUT_MS, () => {
+        timeout.abort();
+        resolve(undefined);
+      });
+      void get(url, timeout.signal, endpoint)
+        .then(resolve, () => resolve(undefined))
+        .finally(cancel);
+    });
+  }
+
+  /** Decides anew which members are used. `source` is the one that has just responded. */
+  #review(source?: PoolMember): void {
+    if (source?.list) source.isReady = isReadyIn(source.list, source.list.node);
+    this.#followCluster();
+    if (source && this.#cluster?.includes(source)) this.#learnFrom(source);
+    const members = [...this.#members.values()];
+    for (const member of members.filter(({ list }) => !list)) {
+      member.isReady = this.#mayLackList(member);
+      // Without its name, no later list could correct what its peers have reported.
+      member.isReadyForPeers = true;
     }
-    const usable = [...this.#members.values()].filter((member) =>
-      member.list && !this.#options.seedsOnly ? member.list.cluster === cluster : member.isSeed,
-    );
+    const usable = members.filter((member) => this.#isUsable(member));
+    if (!usable.some(({ isSeed }) => isSeed)) usable.unshift(members[0] as PoolMember);
     const byNode = new Map(usable.map((member) => [member.list?.node, member]));
     for (const member of usable.filter(hasOwnAddress)) byNode.set(member.list?.node, member);
     for (const member of usable)
       member.isAlias = member.list !== undefined && byNode.get(member.list.node) !== member;
     this.#usable = usable;
+  }
+
+  #followCluster(): void {
+    const members = [...this.#members.values()];
+    this.#cluster?.update(members);
+    const founder = nextFounder(this.#cluster, members);
+    if (!founder?.list) return;
+    this.#cluster = new RunningCluster(founder, founder.list);
+    this.#cluster.update(members);
+    this.#clock = undefined;
+    this.#adopt(founder.list, founder.url.protocol);
+  }
+
+  #learnFrom(source: PoolMember): void {
+    const { list, listedAt } = source;
+    // An unhealthy node may have a stale map, and mistakes its own broken links for failures of the others.
+    if (!list || !listedAt || !source.isReady || source.state !== 'up') return;
+    this.#adopt(list, source.url.protocol);
+    if (list.time !== undefined) this.#clock = { time: list.time, at: listedAt };
+    for (const member of this.#members.values()) {
+      if (member.list && !member.isSameNode(source))
+        member.isReadyForPeers = isReadyIn(list, member.list.node);
+    }
+  }
+
+  /**
+   * Whether a seed without a list counts as ready (FO3). Once another one has listed the cluster, this one refuses the client or is another
+   * service, unless it runs a build without discovery. Those cannot join a cluster whose level allows hedged writes.
+   */
+  #mayLackList({ status }: PoolMember): boolean {
+    if (status === undefined || !this.#list) return true;
+    return status === 404 && !this.hedgesWrites;
+  }
+
+  #isUsable(member: PoolMember): boolean {
+    const { list, isSeed, isReady } = member;
+    if (!list || this.#options.seedsOnly) return isSeed;
+    // A node that has just restarted cannot show where it belongs.
+    const mayBelong = isSeed && !isReady && list.cluster === this.#cluster?.id;
+    return mayBelong || this.#cluster?.includes(member) === true;
   }
 
   #adopt(list: NodeList, protocol: string): void {
@@ -243,6 +311,12 @@ export class NodePool {
     for (const member of added) this.#members.set(member.url.href, member);
     this.#probeAll(added);
   }
+}
+
+/** A discovered address may lead to another process after a failure or a quiet period, so it gets no calls until it has answered a probe (FO2). */
+function isVerified({ isSeed, state, listedAt }: PoolMember, now: Moment): boolean {
+  if (isSeed) return true;
+  return state !== 'down' && listedAt !== undefined && elapsedMs(listedAt, now) < VERIFIED_MS;
 }
 
 function isReadyIn({ nodes }: NodeList, node: string): boolean {

@@ -1,4 +1,5 @@
 import type { NodeList } from './node-list.ts';
+import type { Moment } from './timers.ts';
 
 /** A member gets only probes for this long after a failure. The time doubles while failures keep coming. */
 const PROBATION_MS_FIRST = 5_000;
@@ -14,6 +15,10 @@ export class PoolMember {
   readonly isSeed: boolean;
   /** Its last response to a probe. */
   list: NodeList | undefined;
+  /** The status of that response. */
+  status: number | undefined;
+  /** When the last probe was sent that got a list. */
+  listedAt: Moment | undefined;
   /** Whether it is a load balancer or a second name for a node that is also reached by its own address. */
   isAlias = false;
   isReady = true;

@@ -1,6 +1,9 @@
-import type { Timers } from './node-pool.ts';
+import { afterResponses, type Timers } from './timers.ts';
 
-/** A node gives up a request after 8 s. */
+/**
+ * A node gives up a request 8 s after it has begun it. In an overload, admission may hold a request of the API for 8 s before that, so a
+ * timeout does not mean that the request has ended. Callers treat its outcome as unknown.
+ */
 const IDLE_MS = 12_000;
 /** The slowest line that is waited for has 128 kbit/s. A node reads a request for a minute at most. */
 const BYTES_PER_MS_MIN = 16;
@@ -19,11 +22,11 @@ interface Pending {
  * earlier request is answered. Later requests do not count, since they could hide a dead connection for ever.
  */
 export class ProgressTimeouts {
-  readonly #timers: Timers;
+  readonly #timers: Pick<Timers, 'after'>;
   /** Oldest first. */
   readonly #pending: Pending[] = [];
 
-  constructor(timers: Timers) {
+  constructor(timers: Pick<Timers, 'after'>) {
     this.#timers = timers;
   }
 
@@ -37,7 +40,7 @@ export class ProgressTimeouts {
     let cancel = () => {};
     const restart = () => {
       cancel();
-      cancel = this.#timers.after(limitMs, () =>
+      cancel = afterResponses(this.#timers, limitMs, () =>
         timeout.abort(new Error(`timed out after ${Math.round(limitMs / 1000)} s`)),
       );
     };

@@ -4,9 +4,10 @@ import { type Credentials, signedHeaders } from '../../platform/sigv4/index.ts';
 import { RealDate } from '../../platform/timers/index.ts';
 import { apiHeaders, type Send } from './api-client.ts';
 import { Unreachable } from './errors.ts';
-import { NodePool, BACKGROUND_TIMERS as TIMERS } from './node-pool.ts';
+import { NodePool } from './node-pool.ts';
 import type { PoolMember } from './pool-member.ts';
 import { ProgressTimeouts } from './progress-timeouts.ts';
+import { BACKGROUND_TIMERS as TIMERS } from './timers.ts';
 import { reasonOf } from './waiting.ts';
 import { watchedAttempt, works } from './watched-attempt.ts';
 

@@ -1,5 +1,6 @@
-import { BACKGROUND_TIMERS, NodePool, type PoolOptions, type Timers } from './node-pool.ts';
+import { NodePool, type PoolOptions } from './node-pool.ts';
 import type { PoolMember } from './pool-member.ts';
+import { BACKGROUND_TIMERS, type Timers } from './timers.ts';
 import { watchedAttempt, works } from './watched-attempt.ts';
 
 /** Tools care for throughput and not for latency, so they leave a node only when it is clearly gone. */
@@ -27,6 +28,7 @@ export class Standby {
   ): Promise<Response> {
     if (isProxy(this.#given)) return attempt(this.#given.url);
     this.#pool.refresh();
+    await new Promise<void>((resolve) => this.#pool.whenVerified(resolve));
     const watch = {
       pool: this.#pool,
       timers: this.#timers,
@@ -39,7 +41,7 @@ export class Standby {
   #choose(): PoolMember {
     const given = this.#given;
     if (works(given) && this.#timers.now() >= given.probationEnd) this.#current = given;
-    else if (!works(this.#current) || !this.#pool.members.includes(this.#current))
+    else if (!works(this.#current) || !this.#pool.choose((member) => member !== this.#current))
       this.#current = this.#pool.choose((member) => !works(member)) ?? given;
     return this.#current;
   }

@@ -1,5 +1,6 @@
-import type { NodePool, Timers } from './node-pool.ts';
+import type { NodePool } from './node-pool.ts';
 import type { PoolMember } from './pool-member.ts';
+import { afterResponses, type Timers } from './timers.ts';
 
 export interface Watch {
   readonly pool: NodePool;
@@ -23,9 +24,9 @@ export async function watchedAttempt<Response extends { readonly status: number 
   const watch = () => {
     if (!works(member) && hasAlternative()) return abandon.abort();
     pool.suspect(member);
-    cancel = timers.after(intervalMs, watch);
+    cancel = afterResponses(timers, intervalMs, watch);
   };
-  let cancel = timers.after(intervalMs, watch);
+  let cancel = afterResponses(timers, intervalMs, watch);
   try {
     const response = await attempt(member.url, abandon.signal);
     if (response.status >= 500) pool.suspect(member);

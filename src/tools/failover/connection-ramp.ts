@@ -18,7 +18,7 @@ const IDLE_MS = 60_000;
  * The pool is the application's, so its size is inferred: a request that gets a response leaves an idle connection.
  */
 export class ConnectionRamp {
-  readonly #timers: Timers;
+  readonly #timers: Pick<Timers, 'now' | 'after'>;
   readonly #waiting = new Set<() => void>();
   /** When each idle connection was last used, oldest first. */
   readonly #idle: number[] = [];
@@ -28,7 +28,7 @@ export class ConnectionRamp {
   #progressAt = 0;
   #hasTimer = false;
 
-  constructor(timers: Timers) {
+  constructor(timers: Pick<Timers, 'now' | 'after'>) {
     this.#timers = timers;
   }
 

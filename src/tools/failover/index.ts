@@ -2,26 +2,12 @@
  * `flotilla/client`: discovery, failover and hedged requests for a client of the AWS SDK for JavaScript v3.
  *
  * It is one middleware between the SDK's retries and its signing. All attempts of a call have the same body and invocation id, and numbers
- * from one counter, so that a write takes effect once (S1, S8). Requests for DynamoDB itself pass unchanged.
+ * from one counter, so that a write takes effect once (S1, S8). A write whose response the cluster may have forgotten is not sent again (FO1).
+ * Requests for DynamoDB itself pass unchanged (FO4).
  */
-import { dynamoDbRegionOf } from '../../platform/aws/index.ts';
-import { BACKGROUND_TIMERS, NodePool } from '../client/index.ts';
-import { operationKind } from './classify.ts';
-import { HedgePolicy } from './hedge-policy.ts';
-import { Prober } from './prober.ts';
-import { type Call, type Routing, race } from './race.ts';
-import {
-  endpointOf,
-  type Next,
-  type SdkClient,
-  type SdkConfig,
-  type SdkRequest,
-  sendAttempt,
-  withAttemptControl,
-} from './sdk.ts';
-
-/** See `PoolOptions`. It is below TCP's shortest retransmission timeout, so that a lost packet is noticed. */
-const SLACK_MS = 100;
+import { BACKGROUND_TIMERS } from '../client/index.ts';
+import { addFailover } from './middleware.ts';
+import type { SdkClient } from './sdk.ts';
 
 // The exported types must import nothing, because the build also uses their declarations for `require`.
 export interface FailoverOptions {
@@ -39,14 +25,7 @@ export function withFailover<
   const { config, middlewareStack }: Partial<SdkClient> = Object(client);
   if (!config?.requestHandler || !middlewareStack)
     throw new TypeError('withFailover needs a client of the AWS SDK for JavaScript v3');
-  middlewareStack.addRelativeTo(middlewareFor(config, seedsOf(options)), {
-    name: 'flotillaFailoverMiddleware',
-    relation: 'before',
-    // Newer SDKs keep this name as an alias of their httpSigningMiddleware.
-    toMiddleware: 'awsAuthMiddleware',
-    override: true,
-  });
-  config.requestHandler = withAttemptControl(config.requestHandler);
+  addFailover({ config, middlewareStack }, seedsOf(options), BACKGROUND_TIMERS);
   return client;
 }
 
@@ -58,45 +37,4 @@ function seedsOf({ endpoints = [] }: FailoverOptions): URL[] {
       `an endpoint must be http://HOST:PORT or https://HOST:PORT, not ${endpoint}`,
     );
   });
-}
-
-function middlewareFor(config: SdkConfig, seeds: readonly URL[]): (next: Next) => Next {
-  // The SDK resolves the endpoint for each call, and passes the same request to each of its retries.
-  const routings = new Map<string, Routing | undefined>();
-  const calls = new WeakMap<SdkRequest, Call>();
-  return (next) => (args) => {
-    const { request } = args;
-    const endpoint = endpointOf(request);
-    if (!routings.has(endpoint)) routings.set(endpoint, routingFor(config, endpoint, seeds));
-    const routing = routings.get(endpoint);
-    if (!routing) return next(args);
-    const call = calls.get(request) ?? callOf(request);
-    calls.set(request, call);
-    return race(routing, call, (url, number, abort) =>
-      sendAttempt(next, args, { url, number, abort }),
-    );
-  };
-}
-
-function callOf({ headers }: SdkRequest): Call {
-  const kind = operationKind(headers['x-amz-target'] ?? headers['X-Amz-Target'] ?? '');
-  // A custom retry strategy may send no invocation id, without which each copy of a write would count.
-  return { kind: kind === 'read' || headers['amz-sdk-invocation-id'] ? kind : 'other', tried: [] };
-}
-
-/** Returns undefined for DynamoDB itself. */
-function routingFor(
-  config: SdkConfig,
-  endpoint: string,
-  seeds: readonly URL[],
-): Routing | undefined {
-  if (dynamoDbRegionOf(endpoint) !== undefined) return undefined;
-  const timers = BACKGROUND_TIMERS;
-  const pool = new NodePool({
-    seeds: [new URL(endpoint), ...seeds],
-    get: new Prober(config).get,
-    slackMs: SLACK_MS,
-    timers,
-  });
-  return { pool, hedges: new HedgePolicy(), timers };
 }

@@ -1,13 +1,25 @@
-import { type NodePool, PENALTY, type PoolMember, type Timers } from '../client/index.ts';
-import { errorKind, type OperationKind } from './classify.ts';
+import {
+  afterResponses,
+  elapsedMs,
+  momentOf,
+  type NodePool,
+  PENALTY,
+  type PoolMember,
+  type Timers,
+} from '../client/index.ts';
+import { AGE_MS_MAX, type Call, type Sending } from './call.ts';
+import { type ErrorKind, errorKind, OutcomeUnknownError } from './classify.ts';
 import type { HedgePolicy } from './hedge-policy.ts';
-import { AttemptAbort } from './sdk.ts';
+import { AttemptAbort, type Outgoing } from './sdk.ts';
 
 /** How often a request without a response is polled. */
 const WATCH_MS = 50;
 /** Its node is probed after the delay for hedges, but no later than this. */
 const SUSPECT_MS_MAX = 150;
-/** A node ends a request after 8 s, so that an older attempt is lost. */
+/**
+ * An older attempt is given up if there is a further sign that it is lost. It may still run, since admission and router each allow it 8 s,
+ * so that it counts as one that may have taken effect.
+ */
 const ABANDON_MS = 10_000;
 /** Copies would add to the load of a congested cluster, so a slow node must then be silent for this long. */
 const SILENT_MS = 500;
@@ -21,22 +33,12 @@ export interface Routing {
   readonly timers: Timers;
 }
 
-/** One call of the application, through all retries of the SDK. */
-export interface Call {
-  readonly kind: OperationKind;
-  /** The member to which each attempt went. Its length is the attempt counter. */
-  readonly tried: PoolMember[];
-}
+export type SendAttempt<T> = (attempt: Outgoing) => Promise<T>;
 
-/** Sends the attempt with this number. The controller aborts it. */
-export type SendAttempt<T> = (url: URL, number: number, abort: AttemptAbort) => Promise<T>;
-
-interface Attempt {
+interface Attempt<T = unknown> extends Sending {
   readonly member: PoolMember;
-  readonly number: number;
-  readonly sentAt: number;
   readonly abort: AttemptAbort;
-  readonly response: Promise<unknown>;
+  readonly response: Promise<T>;
 }
 
 /** Sends a request, and copies of it as needed. Settles with the first final response, or with an error when nothing is in flight any more. */
@@ -61,6 +63,7 @@ class Race<T> {
   /** The error to report if no attempt gets a final response. */
   #failure: { readonly error: unknown; readonly mayHaveRun: boolean } | undefined;
   #nextCopyAt = Number.NEGATIVE_INFINITY;
+  #rejections = 0;
   #cancelWatch: (() => void) | undefined;
 
   constructor(routing: Routing, call: Call, caller: Caller<T>) {
@@ -70,17 +73,41 @@ class Race<T> {
   }
 
   start(): void {
-    const { pool, timers } = this.#routing;
+    const { pool } = this.#routing;
     pool.refresh();
-    const last = this.#call.tried.at(-1);
-    const other = last && this.#choose([last], PENALTY.unready);
-    this.#send(other ?? (pool.choose() as PoolMember));
-    this.#cancelWatch = timers.after(WATCH_MS, () => this.#watch());
+    pool.whenVerified(() => {
+      const { last, wasAbandoned } = this.#call;
+      const ageMsMax = AGE_MS_MAX[wasAbandoned ? 'copy' : 'retry'];
+      const ageMs = this.#ageMs(this.#oldest);
+      if (ageMs > ageMsMax) return this.#caller.reject(new OutcomeUnknownError(ageMs));
+      const other = last && this.#choose([last], PENALTY.unready);
+      this.#send(other ?? (pool.choose() as PoolMember), ageMsMax);
+      this.#watchLater();
+    });
   }
 
-  get #mayCopy(): boolean {
+  get #isCopyable(): boolean {
     const { kind } = this.#call;
-    return kind === 'read' || (kind !== 'other' && this.#routing.pool.hedgesWrites);
+    if (kind === 'write' || kind === 'batch') return this.#routing.pool.hedgesWrites;
+    return kind === 'read';
+  }
+
+  /** The first attempt that may have changed something. The cluster remembers its response only for a limited time (FO1). */
+  get #oldest(): Sending | undefined {
+    const { kind, undecided } = this.#call;
+    if (kind === 'read') return undefined;
+    const [first] = this.#inFlight;
+    return first && first.number < (undecided?.number ?? Number.POSITIVE_INFINITY)
+      ? first
+      : undecided;
+  }
+
+  #ageMs(attempt: Sending | undefined): number {
+    return attempt ? elapsedMs(attempt.sent, momentOf(this.#routing.timers)) : 0;
+  }
+
+  get #isTooOldToCopy(): boolean {
+    return this.#ageMs(this.#oldest) > AGE_MS_MAX.copy;
   }
 
   #choose(avoided: readonly PoolMember[], penaltyBelow: number): PoolMember | undefined {
@@ -91,15 +118,30 @@ class Race<T> {
     );
   }
 
-  #send(member: PoolMember): void {
-    const number = this.#call.tried.push(member);
+  /** No check in this process can rule out a suspension right after it, so the node also learns when the attempt expires. */
+  #dispatch(member: PoolMember, oldest: Sending | undefined, ageMsMax: number): Attempt<T> {
+    const { pool, timers } = this.#routing;
+    const call = this.#call;
+    const number = ++call.attempts;
+    call.last = member;
     const abort = new AttemptAbort();
-    const sentAt = this.#routing.timers.now();
-    const response = this.#caller.send(member.url, number, abort);
-    const attempt = { member, number, sentAt, abort, response };
+    const sent = momentOf(timers);
+    if (oldest) oldest.clusterTime ??= pool.clusterTimeAt(oldest.sent);
+    const expires = oldest?.clusterTime === undefined ? undefined : oldest.clusterTime + ageMsMax;
+    const checkAge = () => {
+      const ageMs = this.#ageMs(oldest);
+      if (ageMs > ageMsMax) throw new OutcomeUnknownError(ageMs);
+    };
+    const clusterTime = call.kind === 'read' ? undefined : pool.clusterTimeAt(sent);
+    const response = this.#caller.send({ url: member.url, number, abort, expires, checkAge });
+    return { member, number, sent, clusterTime, abort, response };
+  }
+
+  #send(member: PoolMember, ageMsMax = AGE_MS_MAX.copy): void {
+    const attempt = this.#dispatch(member, this.#oldest, ageMsMax);
     this.#attempts.push(attempt);
     this.#inFlight.add(attempt);
-    response.then(
+    attempt.response.then(
       (value) => {
         if (!this.#inFlight.delete(attempt)) return;
         this.#finish(attempt, true);
@@ -118,42 +160,67 @@ class Race<T> {
       this.#caller.reject(error);
       return;
     }
+    const mayHaveRun = kind === 'lost' || kind === 'server';
+    const call = this.#call;
+    if (mayHaveRun && attempt.number < (call.undecided?.number ?? Number.POSITIVE_INFINITY)) {
+      const { number, sent, clusterTime } = attempt;
+      call.undecided = { number, sent, clusterTime };
+    }
     // An error that says that nothing was done must not hide an attempt that may have taken effect.
-    if (!this.#failure?.mayHaveRun)
-      this.#failure = { error, mayHaveRun: kind === 'lost' || kind === 'server' };
+    if (!this.#failure?.mayHaveRun) this.#failure = { error, mayHaveRun };
     if (kind === 'unsent' || kind === 'lost') attempt.member.fail('down', timers.now());
     else this.#nextCopyAt = timers.now() + (WATCH_MS / 4) * 2 ** this.#attempts.length;
     if (kind !== 'retryable') pool.suspect(attempt.member);
-    if (this.#inFlight.size > 0) return;
-    const movesOn = kind === 'unsent' || (kind === 'lost' && this.#mayCopy);
-    const next =
-      movesOn &&
-      this.#attempts.length < ATTEMPTS_MAX &&
-      pool.choose((member) => this.#attempts.some((one) => one.member === member));
-    if (next) {
-      this.#send(next);
+    if (kind === 'rejected') this.#rejections++;
+    if (this.#inFlight.size === 0) this.#moveOn(kind, this.#failure.error);
+  }
+
+  /** Sends the request to the next node after an error of this kind, or leaves the error to the SDK. */
+  #moveOn(kind: ErrorKind, error: unknown): void {
+    const { pool } = this.#routing;
+    const giveUp = () => {
+      this.#cancelWatch?.();
+      this.#caller.reject(error);
+    };
+    // Wrong credentials must not multiply the requests, so a rejected one goes only to one more node, which has accepted a probe.
+    const isRejected = kind === 'rejected' && this.#rejections === 1;
+    const movesOn = kind === 'unsent' || isRejected || (kind === 'lost' && this.#isCopyable);
+    if (!movesOn || this.#attempts.length >= ATTEMPTS_MAX) {
+      giveUp();
       return;
     }
-    this.#cancelWatch?.();
-    this.#caller.reject(this.#failure.error);
+    const isExcluded = (member: PoolMember) =>
+      (isRejected && !member.list) || this.#attempts.some((one) => one.member === member);
+    pool.whenVerified(() => {
+      const next = !this.#isTooOldToCopy && pool.choose(isExcluded);
+      if (next) this.#send(next);
+      else giveUp();
+    }, isExcluded);
+  }
+
+  #watchLater(): void {
+    this.#cancelWatch = afterResponses(this.#routing.timers, WATCH_MS, () => this.#watch());
   }
 
   #watch(): void {
     const { pool, hedges, timers } = this.#routing;
     const now = timers.now();
-    this.#cancelWatch = timers.after(WATCH_MS, () => this.#watch());
-    for (const attempt of this.#inFlight) {
-      const { member, sentAt, abort } = attempt;
-      if (now - sentAt >= Math.min(hedges.delayMs, SUSPECT_MS_MAX)) pool.suspect(member);
-      const isHopeless = member.state === 'down' || (this.#failure && this.#mayCopy);
-      if (now - sentAt < ABANDON_MS || !isHopeless || pool.members.length < 2) continue;
+    this.#watchLater();
+    for (const attempt of [...this.#inFlight]) {
+      const { member, sent, abort } = attempt;
+      const waitedMs = now - sent.monotonic;
+      if (waitedMs >= Math.min(hedges.delayMs, SUSPECT_MS_MAX)) pool.suspect(member);
+      const isHopeless = member.state === 'down' || (this.#failure && this.#isCopyable);
+      if (waitedMs < ABANDON_MS || !isHopeless) continue;
+      if (pool.members.length < 2 || this.#call.kind === 'anonymous') continue;
       const error = new Error(`${member.url.origin} has not responded in ${ABANDON_MS / 1000} s`);
+      this.#call.wasAbandoned = true;
       // The SDK retries errors of this name.
       this.#onError(attempt, Object.assign(error, { name: 'TimeoutError' }));
       abort.abort();
     }
     if (this.#inFlight.size === 0 || this.#attempts.length >= ATTEMPTS_MAX) return;
-    if (!this.#mayCopy || now < this.#nextCopyAt) return;
+    if (!this.#isCopyable || this.#isTooOldToCopy || now < this.#nextCopyAt) return;
     const target = this.#failoverTarget(now) ?? this.#hedgeTarget(now);
     if (target) this.#send(target);
   }
@@ -167,10 +234,10 @@ class Race<T> {
     return this.#choose(members, least < PENALTY.slow ? PENALTY.unready : PENALTY.slow);
   }
 
-  #penaltyOf({ member, sentAt }: Attempt, now: number): number {
+  #penaltyOf({ member, sent }: Attempt, now: number): number {
     if (!this.#routing.pool.isCongested) {
       // A node that answers probes again may still have lost the packets of an earlier request.
-      return member.failedAt > sentAt ? PENALTY.slow : member.penalty(now);
+      return member.failedAt > sent.monotonic ? PENALTY.slow : member.penalty(now);
     }
     const isSilent = now - (member.probe?.sentAt ?? now) >= SILENT_MS;
     return member.penalty(now) - (member.state === 'slow' && !isSilent ? PENALTY.slow : 0);
@@ -178,9 +245,9 @@ class Race<T> {
 
   #hedgeTarget(now: number): PoolMember | undefined {
     const { hedges } = this.#routing;
-    const { member, sentAt } = this.#attempts[0] as Attempt;
-    if (this.#call.kind === 'batch' || this.#call.tried.length > 1) return undefined;
-    if (now - sentAt < hedges.delayMs || !hedges.hasBudget) return undefined;
+    const { member, sent } = this.#attempts[0] as Attempt;
+    if (this.#call.kind === 'batch' || this.#call.attempts > 1) return undefined;
+    if (now - sent.monotonic < hedges.delayMs || !hedges.hasBudget) return undefined;
     const target = this.#choose([member], PENALTY.probation);
     if (target) hedges.spend();
     return target;
@@ -190,15 +257,17 @@ class Race<T> {
   #finish(winner: Attempt, isRemembered: boolean): void {
     const { hedges, timers } = this.#routing;
     this.#cancelWatch?.();
-    hedges.record(timers.now() - winner.sentAt);
+    hedges.record(timers.now() - winner.sent.monotonic);
     for (const { abort } of this.#inFlight) if (abort.isQueued) abort.abort();
     const losers = this.#attempts.filter(
       (attempt) => attempt !== winner && !attempt.abort.isQueued,
     );
     const { kind } = this.#call;
-    if (kind === 'write' && isRemembered && winner.number === 1 && losers.length > 0)
-      void this.#fenceCopies(winner.member, losers);
-    else if (kind === 'read' || (kind === 'write' && isRemembered))
+    // The copies of an old write may still wait for their connections, and must not leave now.
+    const mayLinger = kind === 'write' && isRemembered && this.#ageMs(winner) <= AGE_MS_MAX.copy;
+    if (mayLinger && winner.number === 1 && losers.length > 0)
+      void this.#fenceCopies(winner, losers);
+    else if (kind === 'read' || mayLinger)
       for (const attempt of this.#inFlight) void this.#getsOutcome(attempt);
     else for (const { abort } of this.#inFlight) abort.abort();
     this.#inFlight.clear();
@@ -208,18 +277,14 @@ class Race<T> {
    * The cluster refuses late attempts only of calls in which a retry has got the outcome (S8). If the first attempt has won and its copies
    * are stuck in transit, one more attempt therefore fetches the remembered response.
    */
-  async #fenceCopies(winner: PoolMember, copies: readonly Attempt[]): Promise<void> {
+  async #fenceCopies(winner: Attempt, copies: readonly Attempt[]): Promise<void> {
     const outcomes = await Promise.all(copies.map((copy) => this.#getsOutcome(copy)));
-    if (outcomes.includes(true)) return;
-    // A process that was suspended meanwhile would itself send a late attempt.
-    if (this.#routing.timers.now() - (copies[0] as Attempt).sentAt > 2 * ABANDON_MS) return;
-    const abort = new AttemptAbort();
-    const response = this.#caller.send(winner.url, this.#call.tried.push(winner), abort);
-    await this.#getsOutcome({ abort, response });
+    if (outcomes.includes(true) || this.#ageMs(winner) > AGE_MS_MAX.copy) return;
+    await this.#getsOutcome(this.#dispatch(winner.member, winner, AGE_MS_MAX.copy));
   }
 
-  #getsOutcome({ abort, response }: Pick<Attempt, 'abort' | 'response'>): Promise<boolean> {
-    const cancel = this.#routing.timers.after(LINGER_MS, () => abort.abort());
+  #getsOutcome({ abort, response }: Attempt): Promise<boolean> {
+    const cancel = afterResponses(this.#routing.timers, LINGER_MS, () => abort.abort());
     return response
       .then(
         () => true,

@@ -1,5 +1,5 @@
 // The parts of the AWS SDK for JavaScript v3 that the middleware uses. They are described here, since the SDK is the application's.
-import { BACKGROUND_TIMERS } from '../client/index.ts';
+import { attemptHeader, type Timers } from '../client/index.ts';
 import { ConnectionRamp } from './connection-ramp.ts';
 
 /**
@@ -13,8 +13,29 @@ export class AttemptAbort extends AbortController {
   isQueued = false;
 }
 
-interface AttemptControl {
+/** An attempt, as the race hands it to the SDK. */
+export interface Outgoing {
+  readonly url: URL;
+  readonly number: number;
   readonly abort: AttemptAbort;
+  /** The cluster's time from which nodes must refuse it (FO1). */
+  readonly expires: number | undefined;
+  /** Throws if it has become too late to send it. */
+  readonly checkAge: () => void;
+}
+
+/** See `NodeClocks`. */
+interface Clocks {
+  dateFor(endpoint: URL): Date;
+  correct(endpoint: URL, signedAt: Date, status: number, dateHeader?: string): boolean;
+}
+
+interface AttemptControl {
+  readonly attempt: Outgoing;
+  readonly clocks: Clocks;
+  signedAt: Date | undefined;
+  /** Whether its response has shown that it was signed with a wrong time. */
+  wasSkewed: boolean;
   /** These are called when the attempt has ended, including the body of its response. */
   readonly cleanups: (() => void)[];
 }
@@ -35,15 +56,20 @@ interface RequestHandler {
   handle(
     request: SdkRequest,
     options?: { readonly abortSignal?: AbortSignal },
-  ): Promise<{ response: { statusCode: number; body: unknown } }>;
+  ): Promise<{
+    response: { statusCode: number; headers?: Readonly<Record<string, string>>; body: unknown };
+  }>;
+}
+
+interface Signer {
+  sign(request: SdkRequest, options: { signingDate: Date }): Promise<SdkRequest>;
 }
 
 export interface SdkConfig {
   requestHandler: RequestHandler;
   readonly systemClockOffset?: number;
-  signer(): Promise<{
-    sign(request: SdkRequest, options: { signingDate: Date }): Promise<SdkRequest>;
-  }>;
+  disableClockSkewCorrection?(): Promise<boolean>;
+  signer: (authScheme?: unknown) => Promise<Signer>;
   streamCollector(body: unknown): Promise<Uint8Array>;
 }
 
@@ -68,66 +94,110 @@ export function locationOf({ protocol, hostname, port, pathname }: URL) {
 export async function sendAttempt(
   next: Next,
   args: Parameters<Next>[0],
-  { url, number, abort }: { url: URL; number: number; abort: AttemptAbort },
+  attempt: Outgoing,
+  clocks: Clocks,
 ): Promise<unknown> {
-  const control: AttemptControl = { abort, cleanups: [] };
+  const { url, number, expires } = attempt;
+  const control: AttemptControl = {
+    attempt,
+    clocks,
+    signedAt: undefined,
+    wasSkewed: false,
+    cleanups: [],
+  };
   const headers = {
     ...args.request.headers,
     host: url.host,
-    'amz-sdk-request': `attempt=${number}`,
+    'amz-sdk-request': attemptHeader(number, expires),
     [ATTEMPT]: control,
   };
   const request: SdkRequest = Object.create(Object.getPrototypeOf(args.request));
   Object.assign(request, args.request, locationOf(url), { headers });
   try {
     return await next({ ...args, request });
+  } catch (error) {
+    // The SDK retries an error with this mark, but sets it only by its own offset.
+    if (control.wasSkewed) Object(Object(error).$metadata).clockSkewCorrected = true;
+    throw error;
   } finally {
     for (const cleanup of control.cleanups) cleanup();
   }
 }
 
-/** Lets single attempts be aborted, and ramps up TLS connections. The handler itself is not changed, since other clients may share it. */
-export function withAttemptControl(handler: RequestHandler): RequestHandler {
-  const ramps = new Map<string, ConnectionRamp>();
+/** Signs each attempt with the time of its node. */
+export function withAttemptDates(signerFor: SdkConfig['signer']): SdkConfig['signer'] {
+  return async (authScheme) => {
+    const signer = await signerFor(authScheme);
+    const sign: Signer['sign'] = (request, options) => {
+      // A signer also signs strings and events.
+      const control: AttemptControl | undefined = Object(request).headers?.[ATTEMPT];
+      if (!control) return signer.sign(request, options);
+      control.signedAt = control.clocks.dateFor(control.attempt.url);
+      return signer.sign(request, { ...options, signingDate: control.signedAt });
+    };
+    return overridden(signer, { sign });
+  };
+}
+
+/** Lets single attempts be aborted, and ramps up TLS connections. */
+export function withAttemptControl(handler: RequestHandler, timers: Timers): RequestHandler {
+  /** Keyed by the URLs of the pool's members, so that an entry ends with its member. */
+  const ramps = new WeakMap<URL, ConnectionRamp>();
   const queued = new Set<AttemptAbort>();
   const destroy = () => {
     for (const attempt of queued) attempt.abort();
     handler.destroy?.();
   };
-  const rampFor = (endpoint: string) => {
-    const ramp = ramps.get(endpoint) ?? new ConnectionRamp(BACKGROUND_TIMERS);
+  const rampFor = (endpoint: URL) => {
+    const ramp = ramps.get(endpoint) ?? new ConnectionRamp(timers);
     ramps.set(endpoint, ramp);
     return ramp;
   };
+  const send = async (control: AttemptControl, ...args: Parameters<RequestHandler['handle']>) => {
+    const { attempt, clocks, signedAt } = control;
+    // Credentials and a connection may have taken any time, and so may a suspension.
+    attempt.checkAge();
+    const result = await handler.handle(...args);
+    const { statusCode, headers } = result.response;
+    if (signedAt)
+      control.wasSkewed = clocks.correct(attempt.url, signedAt, statusCode, headers?.['date']);
+    return result;
+  };
   const handle: RequestHandler['handle'] = async (request, options) => {
     const control = request.headers[ATTEMPT];
+    if (!control) return handler.handle(request, options);
     delete request.headers[ATTEMPT];
     const outer = options?.abortSignal;
     // The signals of the SDK's deprecated AbortController take no listeners.
-    if (!control || (outer && (outer.aborted || !('addEventListener' in outer))))
-      return handler.handle(request, options);
-    const forward = () => control.abort.abort(outer?.reason);
+    if (outer && (outer.aborted || !('addEventListener' in outer)))
+      return send(control, request, options);
+    const { abort, url } = control.attempt;
+    const forward = () => abort.abort(outer?.reason);
     outer?.addEventListener('abort', forward);
     control.cleanups.push(() => outer?.removeEventListener('abort', forward));
-    const abortSignal = control.abort.signal;
+    const abortSignal = abort.signal;
     let hasResponse = false;
     if (request.protocol === 'https:') {
-      const ramp = rampFor(endpointOf(request));
-      queued.add(control.abort);
-      control.abort.isQueued = true;
+      const ramp = rampFor(url);
+      queued.add(abort);
+      abort.isQueued = true;
       if (await ramp.acquire(abortSignal)) control.cleanups.push(() => ramp.release(hasResponse));
-      control.abort.isQueued = false;
-      queued.delete(control.abort);
+      abort.isQueued = false;
+      queued.delete(abort);
     }
     // The handler rejects an aborted request with the SDK's own error.
-    const result = await handler.handle(request, { ...options, abortSignal });
+    const result = await send(control, request, { ...options, abortSignal });
     hasResponse = true;
     return result;
   };
-  return new Proxy(handler, {
+  return overridden(handler, { handle, destroy });
+}
+
+/** The object itself is not changed, since other clients may share it. */
+function overridden<Target extends object>(original: Target, methods: Partial<Target>): Target {
+  return new Proxy(original, {
     get(target, name) {
-      if (name === 'handle') return handle;
-      if (name === 'destroy') return destroy;
+      if (Object.hasOwn(methods, name)) return Reflect.get(methods, name);
       const value: unknown = Reflect.get(target, name);
       return typeof value === 'function' ? value.bind(target) : value;
     },

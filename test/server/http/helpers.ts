@@ -57,7 +57,14 @@ export function discoveryOf(members: readonly Partial<MemberRecord>[]): Discover
   const usual = { name: 'n1', incarnation: '', http: 'node:8000', peer: 'node:7000', zone: '' };
   const nodes = members.map((member) => ({ ...usual, draining: false, group: 0, ...member }));
   const map = { number: 1, clusterId: 'aa', level: 6, nodes };
-  const node = { map, record: nodes[0] as MemberRecord, isFit: () => true, levelOf: () => 6 };
+  const node = {
+    map,
+    record: nodes[0] as MemberRecord,
+    isFit: () => true,
+    levelOf: () => 6,
+    processOf: (name: string) => `process of ${name}`,
+    clusterClock: { remembered: 1_000 },
+  };
   return { node, isPublic: true };
 }
 

@@ -6,7 +6,6 @@ function line(requests: number) {
   let now = 0;
   const timers = new Map<() => void, number>();
   const timeouts = new ProgressTimeouts({
-    now: () => now,
     after(ms, callback) {
       timers.set(callback, now + ms);
       return () => void timers.delete(callback);
@@ -26,7 +25,13 @@ function line(requests: number) {
     },
     timedOutAt(time: number): boolean[] {
       now = time;
-      for (const [callback, at] of timers) if (at <= now) callback();
+      const earlier = new Set(timers.keys());
+      // A timer that is due sets a short one, before which the responses are read.
+      for (const [callback, at] of timers) {
+        if (at > now && earlier.has(callback)) continue;
+        timers.delete(callback);
+        callback();
+      }
       return sent.map(({ signal }) => signal.aborted);
     },
   };

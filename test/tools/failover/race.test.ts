@@ -1,9 +1,14 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { CLASSES } from '../../../src/api/admission/classes.ts';
+import { FENCE_MS } from '../../../src/cluster/router/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../src/cluster/router/retry-state.ts';
+import { RETRY_WINDOW_MS } from '../../../src/state/store/retries/idempotency-store.ts';
 import { type NodeList, NodePool, type Timers } from '../../../src/tools/client/index.ts';
 import { Standby } from '../../../src/tools/client/standby.ts';
+import { type Call, REMEMBERED_MS, TRANSIT_MS } from '../../../src/tools/failover/call.ts';
 import type { OperationKind } from '../../../src/tools/failover/classify.ts';
 import { HedgePolicy } from '../../../src/tools/failover/hedge-policy.ts';
-import { type Call, type Routing, race } from '../../../src/tools/failover/race.ts';
+import { type Routing, race } from '../../../src/tools/failover/race.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -11,6 +16,7 @@ afterEach(() => void vi.useRealTimers());
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 const timers: Timers = {
   now: () => Date.now(),
+  wall: () => Date.now(),
   after(ms, callback) {
     const timer = setTimeout(callback, ms);
     return () => clearTimeout(timer);
@@ -37,6 +43,8 @@ class ScriptedNode {
   isDead = false;
   ready = true;
   listsNodes = true;
+  /** The status of a response to a probe that has no list. */
+  status = 404;
   error: Error | undefined;
   /** The time of the network, which probes take too, and the further time of a request. */
   linkMs = () => 1;
@@ -66,8 +74,8 @@ class Scene {
 
   readonly get = async (url: URL, signal: AbortSignal) => {
     this.probes++;
-    const { cluster, listsNodes } = await this.#reach(url, signal);
-    if (!listsNodes) return { status: 404, text: '' };
+    const { cluster, listsNodes, status } = await this.#reach(url, signal);
+    if (!listsNodes) return { status, text: '' };
     const nodes = NAMES.map((name) => ({
       name,
       address: `${name}:8000`,
@@ -93,8 +101,8 @@ class Scene {
     return { status: 200, by: url.hostname };
   };
 
-  call(call: Call = { kind: 'write', tried: [] }) {
-    return race(this.routing, call, (url, number, { signal }) => {
+  call(call: Call = { kind: 'write', attempts: 0 }) {
+    return race(this.routing, call, ({ url, number, abort: { signal } }) => {
       this.sent.push(`${url.hostname}${number}`);
       return this.serve(url, signal);
     });
@@ -106,7 +114,7 @@ class Scene {
     const waits = Array<number>(calls).fill(NEVER);
     for (let i = 0; i < calls; i++) {
       const began = Date.now();
-      this.call({ kind, tried: [] }).then(
+      this.call({ kind, attempts: 0 }).then(
         () => {
           waits[i] = Date.now() - began;
         },
@@ -202,7 +210,8 @@ describe('seeds that have left the cluster', () => {
 });
 
 test('a seed that is rolled back to a build without discovery returns to use', async () => {
-  const scene = new Scene(['a', 'b']);
+  // Such a build cannot join a cluster whose level allows hedged writes.
+  const scene = Object.assign(new Scene(['a', 'b']), { hedgeWrites: false });
   scene.nodes.b.ready = false;
   await scene.load(30);
   await pass(5_000);
@@ -256,7 +265,7 @@ test.each([
 test('a call that gets no copy goes back to the SDK, whose retry has another node and the next number', async () => {
   const scene = new Scene(['a', 'b']);
   scene.nodes.a.linkMs = () => NEVER;
-  const call: Call = { kind: 'other', tried: [] };
+  const call: Call = { kind: 'other', attempts: 0 };
   const [error] = await Promise.all([scene.call(call).catch((e: unknown) => e), pass(10_100)]);
   expect(error).toMatchObject({ name: 'TimeoutError' });
   await Promise.all([scene.call(call), pass(10)]);
@@ -323,6 +332,101 @@ test('nodes that are not ready are the last resort', async () => {
   expect(scene.count(/^b/)).toBe(0);
   for (const node of [scene.nodes.a, scene.nodes.c]) node.isDead = true;
   expect(await scene.load(20)).toBeLessThan(20);
+});
+
+describe('in the life of an application', () => {
+  /** Lets a round of probes happen, and returns the nodes that then get calls. */
+  async function usedBy(scene: Scene): Promise<string> {
+    await pass(5_000);
+    await scene.load(1);
+    await scene.load(12);
+    return NAMES.filter((name) => scene.count(new RegExp(`^${name}`)) > 0).join('');
+  }
+
+  test.each([400, 403, 404, 200])(
+    '[FO3] a seed that answers probes with %i and no list is the last resort',
+    async (status) => {
+      const scene = new Scene([...NAMES]);
+      Object.assign(scene.nodes.a, { listsNodes: false, status });
+      expect(await usedBy(scene)).toBe('bc');
+      for (const node of [scene.nodes.b, scene.nodes.c]) node.isDead = true;
+      expect(await scene.load(5)).toBeLessThan(20);
+    },
+  );
+
+  test('[FO3] a call that one node rejects goes to another, and wrong credentials cost no further request', async () => {
+    const scene = new Scene([...NAMES]);
+    const error = Object.assign(new Error('unknown'), { name: 'UnrecognizedClientException' });
+    await scene.load(1);
+    scene.nodes.a.error = error;
+    expect(await scene.load(3)).toBeLessThan(20);
+    for (const node of Object.values(scene.nodes))
+      Object.assign(node, { error, listsNodes: false, status: 400 });
+    await usedBy(scene);
+    expect(scene.sent.length).toBe(12);
+  });
+
+  test.each([
+    ['abc', 'a', 'bc'],
+    ['abc', 'b', 'ac'],
+    ['abc', 'abc', 'abc'],
+    ['a', 'a', 'a'],
+  ])(
+    '[FO2] with the seeds %s, of which %s change their cluster, calls go to %s',
+    async (seeds, changed, used) => {
+      const scene = new Scene([...seeds]);
+      expect(await usedBy(scene)).toBe('abc');
+      for (const name of changed) scene.nodes[name as 'a'].cluster = 'theirs';
+      expect(await usedBy(scene)).toBe(used);
+    },
+  );
+
+  test('[FO2] the first seed is followed to a new cluster once the other seeds are gone', async () => {
+    const scene = new Scene([...NAMES]);
+    await usedBy(scene);
+    scene.nodes.a.cluster = 'theirs';
+    for (const node of [scene.nodes.b, scene.nodes.c]) node.isDead = true;
+    expect(await usedBy(scene)).toBe('a');
+  });
+
+  test('[FO2] the first call after an hour waits for probes, and goes to no address that has changed its cluster', async () => {
+    const scene = new Scene();
+    await scene.load(3);
+    scene.nodes.a.isDead = true;
+    scene.nodes.b.cluster = 'theirs';
+    for (const node of [scene.nodes.b, scene.nodes.c]) node.linkMs = () => 5;
+    for (let i = 0; i < 2; i++) {
+      await pass(3_600_000);
+      expect(await scene.load(1)).toBeLessThan(20);
+      expect(scene.count(/^b/)).toBe(0);
+    }
+  });
+
+  test('a probe that ignores its timeout does not end the probes of its node', async () => {
+    const get = vi.fn(() => new Promise<never>(() => {}));
+    const pool = new NodePool({ seeds: [urlOf('a')], get, slackMs: 100, timers });
+    for (let i = 0; i < 2; i++) {
+      pool.refresh();
+      await pass(31_000);
+    }
+    expect(get).toHaveBeenCalledTimes(2);
+  });
+});
+
+test('a write without an invocation id is not given up, since its retry would count again', async () => {
+  const scene = new Scene(['a', 'b']);
+  scene.nodes.a.linkMs = () => 15_000;
+  const [{ by }] = await Promise.all([
+    scene.call({ kind: 'anonymous', attempts: 0 }),
+    pass(16_000),
+  ]);
+  expect([by, scene.sent]).toEqual(['a', ['a1']]);
+});
+
+test('[FO1] the ages up to which writes are sent again follow from the times of the server', () => {
+  expect(REMEMBERED_MS.usual).toBe(RETRY_WINDOW_MS);
+  const admissionMs = Math.max(...Object.values(CLASSES).map(({ waitMsMax }) => waitMsMax));
+  expect(TRANSIT_MS).toBeGreaterThanOrEqual(FENCE_MS + admissionMs + REQUEST_TIMEOUT_MS);
 });
 
 describe('a tool', () => {

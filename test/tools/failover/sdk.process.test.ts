@@ -1,12 +1,14 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { getEventListeners, once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { Agent, createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
-import { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { DynamoDB, SearchVectorsCommand } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, startCluster } from '../../../src/index.ts';
+import { exchange } from '../../../src/platform/exchange/index.ts';
+import { SKEW_MS, timeRefusal } from '../../../src/server/auth/time-refusal.ts';
 import { clientOn, connect } from '../../../src/tools/client/index.ts';
 import { withFailover } from '../../../src/tools/failover/index.ts';
 import { freePorts } from '../../process/processes.ts';
@@ -21,14 +23,18 @@ const output = async (program: string, ...args: string[]) =>
 /** Another implementation of the API. It responds to each request with `{}`, unless it is silent. */
 async function otherService(isSilent = false) {
   const requests: string[] = [];
-  const server = createServer(({ method = '' }, response) => {
+  const service = await serving(({ method = '' }, response) => {
     requests.push(method);
     if (!isSilent) response.end('{}');
-  }).listen(0, '127.0.0.1');
+  });
+  return { ...service, requests };
+}
+
+async function serving(listener: RequestListener) {
+  const server = createServer(listener).listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => server.close().closeAllConnections());
-  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { server, requests, endpoint };
+  return { server, endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
 
 test('another service is asked once for its nodes by the middleware, and never by the tools', async () => {
@@ -41,16 +47,162 @@ test('another service is asked once for its nodes by the middleware, and never b
   expect(requests.sort()).toEqual(['GET', 'POST', 'POST', 'POST']);
 });
 
-test('requests for DynamoDB itself pass unchanged', async () => {
-  const hosts: string[] = [];
-  // This handler opens no connection.
-  const handle = async ({ hostname }: { hostname: string }) => {
-    hosts.push(hostname);
-    return { response: { statusCode: 200, headers: {}, body: Buffer.from('{}') } };
+test('[FO4] requests for every host of the endpoint rules pass unchanged', async () => {
+  const regions = [
+    ...[
+      'eu-west-1',
+      'cn-north-1',
+      'us-gov-west-1',
+      'eusc-de-east-1',
+      'us-iso-east-1',
+      'us-isob-east-1',
+    ],
+    ...['eu-isoe-west-1', 'us-isof-south-1', 'aws-global', 'aws-cn-global', 'somewhere'],
+  ];
+  const hosts = new Set<string>();
+  /** The requests of two calls, and their errors. The handler opens no connection. */
+  const requestsOf = async (options: object, wrap: (sdk: DynamoDB) => DynamoDB) => {
+    const seen: string[] = [];
+    const handle = async ({ method, hostname }: { method: string; hostname: string }) => {
+      seen.push(`${method} ${hostname}`);
+      hosts.add(hostname);
+      return { response: { statusCode: 200, headers: {}, body: Buffer.from('{}') } };
+    };
+    const sdk = wrap(new DynamoDB({ ...ANY, ...options, requestHandler: { handle } }));
+    const note = ({ message }: Error) => seen.push(message);
+    await sdk.listTables({}).catch(note);
+    await sdk.send(new SearchVectorsCommand({ TableName: 'Ships' } as never)).catch(note);
+    return seen;
   };
-  const sdk = new DynamoDB({ ...ANY, region: 'eu-west-1', requestHandler: { handle } });
-  await withFailover(sdk, { endpoints: ['http://127.0.0.1:1'] }).listTables({});
-  expect(hosts).toEqual(['dynamodb.eu-west-1.amazonaws.com']);
+  const variants = [
+    {},
+    { useFipsEndpoint: true },
+    { useDualstackEndpoint: true },
+    { useFipsEndpoint: true, useDualstackEndpoint: true },
+    { credentials: { ...ANY.credentials, accountId: '123456789012' } },
+    { credentials: { ...ANY.credentials, accountId: 'any-label' }, useDualstackEndpoint: true },
+  ];
+  for (const region of regions) {
+    for (const variant of variants) {
+      const options = { region, ...variant, ignoreConfiguredEndpointUrls: true };
+      expect(
+        await requestsOf(options, (sdk) =>
+          withFailover(sdk, { endpoints: ['http://127.0.0.1:1'] }),
+        ),
+      ).toEqual(await requestsOf(options, (sdk) => sdk));
+    }
+  }
+  // A new SDK may bring further hosts or partitions, which these calls must then reach.
+  const rules = readFileSync(
+    'node_modules/@aws-sdk/client-dynamodb/dist-es/endpoint/bdd.js',
+    'utf8',
+  );
+  const templates = [...rules.matchAll(/"https:\/\/([^"]+\})"/g)].map(([, host = '']) => host);
+  expect(templates.length).toBeGreaterThanOrEqual(12);
+  for (const template of templates) {
+    const pattern = new RegExp(`^${template.replaceAll(/\{.*?\}/g, '.+')}$`);
+    expect(
+      [...hosts].some((host) => pattern.test(host)),
+      template,
+    ).toBe(true);
+  }
+});
+
+test('[S1] a retry keeps its number if a middleware clones the request', async () => {
+  const numbers: unknown[] = [];
+  const { endpoint } = await serving(({ method, headers }, response) => {
+    if (method === 'POST' && numbers.push(headers['amz-sdk-request']) < 3)
+      response.statusCode = 500;
+    response.end('{}');
+  });
+  const sdk = withFailover(new DynamoDB({ ...ANY, endpoint }));
+  sdk.middlewareStack.add(
+    (next) => (args) => next({ ...args, request: Object(args.request).clone() }),
+    // This is between the retry step and signing.
+    { step: 'finalizeRequest', priority: 'high' },
+  );
+  await sdk.deleteItem({ TableName: 'Ships', Key: {} });
+  expect(numbers).toEqual(['attempt=1', 'attempt=2', 'attempt=3']);
+});
+
+test('[FO3] each node gets signatures of its own time', async () => {
+  const accepted: number[] = [];
+  const nodeAt = (offsetMs: number) =>
+    serving(({ method, headers }, response) => {
+      const now = Date.now() + offsetMs;
+      const signed = String(headers['x-amz-date']).replace(
+        /(....)(..)(..)T(..)(..)/,
+        '$1-$2-$3T$4:$5:',
+      );
+      response.setHeader('date', new Date(now).toUTCString());
+      if (timeRefusal(Date.parse(signed), SKEW_MS, now)) {
+        response.writeHead(400).end('{"__type":"InvalidSignatureException"}');
+        return;
+      }
+      if (method === 'POST') accepted.push(offsetMs);
+      response.end('{}');
+    });
+  const [{ endpoint }, other] = [await nodeAt(3_600_000), await nodeAt(0)];
+  const sdk = withFailover(new DynamoDB({ ...ANY, endpoint }), { endpoints: [other.endpoint] });
+  const attempts = [];
+  for (let i = 0; i < 20; i++) attempts.push((await sdk.listTables({})).$metadata.attempts);
+  expect(attempts.filter((count) => count !== 1).length).toBeLessThanOrEqual(1);
+  expect(accepted).toContain(0);
+});
+
+test.each([
+  ['the SDK', undefined],
+  ['the SDK with a custom agent', { httpAgent: new (class extends Agent {})({ keepAlive: true }) }],
+  ['a tool', undefined],
+])('no call of %s uses a connection that has carried a probe', async (client, requestHandler) => {
+  const probed = new Set<object>();
+  let [calls, inherited] = [0, 0];
+  const { endpoint } = await serving(({ method, socket }, response) => {
+    if (method === 'GET') probed.add(socket);
+    else if (probed.has(socket)) inherited++;
+    response.setHeader('x-amzn-requestid', 'FLOTILLA0').end('{}');
+  });
+  const sdk = withFailover(
+    new DynamoDB({ ...ANY, endpoint, ...(requestHandler && { requestHandler }) }),
+  );
+  const tool = clientOn(connect({ endpoint, failover: true }), { pauseMsFirst: 1, pauseMsMax: 1 });
+  const call = () => (client === 'a tool' ? tool.call('ListTables', {}) : sdk.listTables({}));
+  while (calls < 3) {
+    if (probed.size > 0) calls++;
+    await Promise.all([call(), call(), call(), call()]);
+  }
+  expect(inherited).toBe(0);
+});
+
+test('an endless response to a probe is cut off', async () => {
+  let bytes = 0;
+  const chunk = Buffer.alloc(64 * 1024, ' ');
+  const { endpoint, server } = await serving(({ method }, response) => {
+    if (method === 'POST') return void response.end('{}');
+    const write = () => {
+      bytes += chunk.length;
+      response.write(chunk, (error) => error ?? setImmediate(write));
+    };
+    response.on('close', () => server.emit('cut'));
+    write();
+  });
+  await Promise.all([
+    once(server, 'cut'),
+    withFailover(new DynamoDB({ ...ANY, endpoint })).listTables({}),
+  ]);
+  // The kernel's buffers take some megabytes.
+  expect(bytes).toBeLessThan(32 * 1024 * 1024);
+});
+
+test('[FO1] a tool reads a response that has waited through a stall before it gives up', async () => {
+  const timeoutMs = 1_000;
+  const stall = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, timeoutMs);
+  const { endpoint } = await serving((_, response) =>
+    response.end('{}', () => setImmediate(stall)),
+  );
+  expect(await exchange({ method: 'GET', url: new URL(endpoint), timeoutMs })).toMatchObject({
+    status: 200,
+  });
 });
 
 test('calls over TLS wait for a connection, and are not sent once the client is destroyed', async () => {

@@ -1,5 +1,5 @@
 import type { ApiRequest } from '../../../api/dynamodb/index.ts';
-import { TRIGGER_AGENT } from '../../../tools/client/index.ts';
+import { expiryOf, TRIGGER_AGENT } from '../../../tools/client/index.ts';
 import { errorReply, JSON_TYPE } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { Service } from '../service.ts';
@@ -13,6 +13,10 @@ const JSON_TYPES = [JSON_TYPE, 'application/x-amz-json-1.1', 'application/json']
  * an X-Amz-Target (W1).
  */
 const FORM_TYPE = 'application/x-www-form-urlencoded';
+const EXPIRED = errorReply(
+  'InternalServerError',
+  'This attempt has expired, and was not executed. An earlier attempt of its call may have taken effect',
+);
 
 /** Handles a request of the DynamoDB API. The response has the content type of the request. */
 export function callApi(request: HttpRequest, api: Service): HttpReply | Promise<HttpReply> {
@@ -25,6 +29,7 @@ export function callApi(request: HttpRequest, api: Service): HttpReply | Promise
     return errorReply('UnknownOperationException', message, 404);
   }
   const { invocationId, attempt } = invocationOf(request);
+  if (attempt !== undefined && hasExpired(attempt, api)) return EXPIRED;
   const { body, caller, source, onBackoff } = request;
   // Without a signature the query does not count, since any page could send it (W1).
   const target = caller ? targetOf(request) : request.header('x-amz-target');
@@ -38,6 +43,12 @@ export function callApi(request: HttpRequest, api: Service): HttpReply | Promise
       : api.handle(asked);
   if (!isJson || type === JSON_TYPE) return answer;
   return answer.then((response) => ({ ...response, contentType: type }));
+}
+
+/** `flotilla/client` gives its copies and retries an expiry, since it may be suspended between deciding on one and sending it (FO1). */
+function hasExpired(attempt: string, { discovery }: Service): boolean {
+  const expires = expiryOf(attempt);
+  return expires !== undefined && (discovery?.node.clusterClock.remembered ?? 0) > expires;
 }
 
 /**

@@ -31,7 +31,24 @@ export function listNodes(request: HttpRequest, service: Service): HttpReply {
     node: record.host ?? record.name,
     hedgeWrites: supports(map.level, 'late-attempts') && !isForwarded,
     nodes: machinesOf(discovery, service),
+    ...processesOf(discovery),
+    // The tests of a local cluster move its clock, which would make their retries expire.
+    time: service.tests ? undefined : discovery.node.clusterClock.remembered,
   } satisfies NodeList);
+}
+
+/** By these, clients tell the nodes of this cluster from those that run on a copy of its data directories (FO2). */
+function processesOf({ node }: Discovery): Pick<NodeList, 'process' | 'peers' | 'olderPeers'> {
+  const others = node.map.nodes.filter(({ name }) => name !== node.record.name);
+  const older = others.filter(({ name }) => {
+    const level = node.levelOf(name);
+    return level !== undefined && !supports(level, 'process-ids');
+  });
+  return {
+    process: node.processOf(node.record.name),
+    peers: others.flatMap(({ name }) => node.processOf(name) ?? []),
+    olderPeers: [...new Set(older.map(({ host, name }) => host ?? name))],
+  };
 }
 
 /** `GET /localnodes`, for ScyllaDB's client libraries. They add one port to all hosts, so nodes with another port are left out. */

@@ -1,0 +1,57 @@
+import { clearTimeout, performance, RealDate, setTimeout } from '../../platform/timers/index.ts';
+
+/** The port through which clients reach time. */
+export interface Timers {
+  /** A monotonic time in milliseconds. */
+  now(): number;
+  /** The time of day in milliseconds since the Unix epoch. */
+  wall(): number;
+  /** Returns a function that cancels the timer. */
+  after(ms: number, callback: () => void): () => void;
+}
+
+/** These timers keep no process alive. */
+export const BACKGROUND_TIMERS: Timers = {
+  now: performance.now,
+  wall: RealDate.now,
+  after(ms, callback) {
+    const timer = setTimeout(callback, ms).unref();
+    return () => clearTimeout(timer);
+  },
+};
+
+/** A reading of both clocks. */
+export interface Moment {
+  readonly monotonic: number;
+  readonly wall: number;
+}
+
+export function momentOf(timers: Timers): Moment {
+  return { monotonic: timers.now(), wall: timers.wall() };
+}
+
+/**
+ * The time between two moments, which errs on the long side. The monotonic clock stops while a machine is suspended, and the time of day
+ * may be set back.
+ */
+export function elapsedMs(from: Moment, to: Moment): number {
+  return Math.max(to.monotonic - from.monotonic, to.wall - from.wall);
+}
+
+/** Node.js reads its sockets before it runs a timer of this length that another timer has set. */
+const READ_MS = 2;
+
+/**
+ * A timer for giving up on a response. After a stall or a suspension of this process, timers run before sockets are read, so a second timer
+ * lets the waiting responses in first.
+ */
+export function afterResponses(
+  timers: Pick<Timers, 'after'>,
+  ms: number,
+  callback: () => void,
+): () => void {
+  let cancel = timers.after(ms, () => {
+    cancel = timers.after(READ_MS, callback);
+  });
+  return () => cancel();
+}

@@ -1,0 +1,71 @@
+import type { Moment, PoolMember } from '../client/index.ts';
+import { type OperationKind, operationKind } from './classify.ts';
+import type { SdkRequest } from './sdk.ts';
+
+/** How long a cluster remembers the response to a write: as a rule, and under the highest load (S1). */
+export const REMEMBERED_MS = { usual: 150_000, least: 60_000 };
+/** An attempt may wait for 8 s each in a frozen node's socket, in admission, and for its group. */
+export const TRANSIT_MS = 3 * 8_000;
+/**
+ * The age of a write up to which it is sent again (FO1). A copy is this client's own doing, so it must be safe under any load. A retry that
+ * the SDK would also make alone is refused only when it would most likely count twice.
+ */
+export const AGE_MS_MAX = {
+  copy: REMEMBERED_MS.least - TRANSIT_MS,
+  retry: REMEMBERED_MS.usual - TRANSIT_MS,
+};
+
+/** The SDK does not say when it gives up a call, so the oldest failed calls are forgotten above this number. */
+const FAILED_CALLS_MAX = 10_000;
+
+/** When an attempt was sent. */
+export interface Sending {
+  readonly number: number;
+  readonly sent: Moment;
+  /** The same moment on the cluster's clock, if the pool knows that. */
+  clusterTime: number | undefined;
+}
+
+/** One call of the application, through all retries of the SDK. */
+export interface Call {
+  readonly kind: OperationKind;
+  /** The number of the last attempt. */
+  attempts: number;
+  /** The member to which that attempt went. */
+  last?: PoolMember;
+  /** The first attempt that has failed, and may have taken effect nevertheless. */
+  undecided?: Sending;
+  /** Whether this client has given up an attempt, so that the SDK alone might not have retried. */
+  wasAbandoned?: boolean;
+}
+
+/**
+ * Recognizes the retries of a call by their invocation id. The request objects would not do, since a middleware of the application may
+ * clone them.
+ */
+export class Calls {
+  /** The calls that the SDK may retry, oldest first. */
+  readonly #failed = new Map<string, Call>();
+
+  /** Runs one try of the SDK. */
+  async try<T>({ headers }: SdkRequest, work: (call: Call) => Promise<T>): Promise<T> {
+    const id = headers['amz-sdk-invocation-id'] ?? '';
+    const number = Number(/attempt=(\d+)/.exec(headers['amz-sdk-request'] ?? '')?.[1] ?? 0);
+    const known = number === 1 ? undefined : this.#failed.get(id);
+    this.#failed.delete(id);
+    const kind = operationKind(headers['x-amz-target'] ?? headers['X-Amz-Target'] ?? '');
+    const call = known ?? {
+      // A custom retry strategy may send no invocation id.
+      kind: kind === 'read' || id ? kind : 'anonymous',
+      attempts: Math.max(0, number - 1),
+    };
+    try {
+      return await work(call);
+    } catch (error) {
+      if (id) this.#failed.set(id, call);
+      if (this.#failed.size > FAILED_CALLS_MAX)
+        this.#failed.delete(this.#failed.keys().next().value as string);
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,63 @@
+import { isDynamoDbHost } from '../../platform/aws/index.ts';
+import { NodePool, type Timers } from '../client/index.ts';
+import { Calls } from './call.ts';
+import { HedgePolicy } from './hedge-policy.ts';
+import { NodeClocks } from './node-clocks.ts';
+import { Prober } from './prober.ts';
+import { type Routing, race } from './race.ts';
+import {
+  endpointOf,
+  type Next,
+  type SdkClient,
+  type SdkConfig,
+  sendAttempt,
+  withAttemptControl,
+  withAttemptDates,
+} from './sdk.ts';
+
+/** See `PoolOptions`. It is below TCP's shortest retransmission timeout, so that a lost packet is noticed. */
+const SLACK_MS = 100;
+
+/** Adds failover to a client. It reaches time only through `timers`, and the network only as the client's request handler does. */
+export function addFailover(
+  { config, middlewareStack }: SdkClient,
+  seeds: readonly URL[],
+  timers: Timers,
+): void {
+  middlewareStack.addRelativeTo(middlewareFor(config, seeds, timers), {
+    name: 'flotillaFailoverMiddleware',
+    relation: 'before',
+    // Newer SDKs keep this name as an alias of their httpSigningMiddleware.
+    toMiddleware: 'awsAuthMiddleware',
+    override: true,
+  });
+  config.requestHandler = withAttemptControl(config.requestHandler, timers);
+  config.signer = withAttemptDates(config.signer);
+}
+
+function middlewareFor(
+  config: SdkConfig,
+  seeds: readonly URL[],
+  timers: Timers,
+): (next: Next) => Next {
+  const routingFor = (endpoint: string) => {
+    const clocks = new NodeClocks(config, timers);
+    const { get } = new Prober(config, clocks);
+    const all = [new URL(endpoint), ...seeds];
+    const pool = new NodePool({ seeds: all, get, slackMs: SLACK_MS, timers });
+    return { pool, hedges: new HedgePolicy(), timers, clocks };
+  };
+  // The SDK resolves the endpoint for each call.
+  const routings = new Map<string, Routing & { readonly clocks: NodeClocks }>();
+  const calls = new Calls();
+  return (next) => (args) => {
+    const { request } = args;
+    if (isDynamoDbHost(request.hostname)) return next(args);
+    const endpoint = endpointOf(request);
+    const routing = routings.get(endpoint) ?? routingFor(endpoint);
+    routings.set(endpoint, routing);
+    return calls.try(request, (call) =>
+      race(routing, call, (attempt) => sendAttempt(next, args, attempt, routing.clocks)),
+    );
+  };
+}
