@@ -1,6 +1,7 @@
 import { BACKUP_MUTANTS } from './backups.ts';
 import { COMPACT_MUTANTS } from './compact-items.ts';
 import { EXPIRY_MUTANTS } from './expiry.ts';
+import { FAILOVER_MUTANTS } from './failover.ts';
 import { LATE_ATTEMPT_MUTANTS } from './late-attempts.ts';
 import type { Mutant } from './mutant.ts';
 import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
@@ -784,6 +785,7 @@ export const MUTANTS: readonly Mutant[] = [
     to: 'isRescued ? 0 : missed',
   },
   ...LATE_ATTEMPT_MUTANTS,
+  ...FAILOVER_MUTANTS,
   ...EXPIRY_MUTANTS,
   ...COMPACT_MUTANTS,
   ...VECTOR_MUTANTS,

@@ -1,0 +1,57 @@
+import type { Mutant } from './mutant.ts';
+
+const file = 'test/worlds/failover-client.test.ts';
+const ALL_FAULTS = { file, name: 'under all faults' };
+
+/** Mistakes of the failover client, and of what nodes do for it. */
+export const FAILOVER_MUTANTS: readonly Mutant[] = [
+  {
+    // This is what 0.4.0 did.
+    name: 'a client that wakes copies writes of any age before it reads their responses',
+    rule: 'FO1',
+    file: 'tools/failover/race.ts',
+    from: 'this.#cancelWatch = afterResponses(this.#routing.timers, WATCH_MS, () => this.#watch());',
+    to: 'AGE_MS_MAX.copy = Infinity; this.#cancelWatch = this.#routing.timers.after(WATCH_MS, () => this.#watch());',
+    test: ALL_FAULTS,
+  },
+  {
+    name: 'a client lets the SDK retry a write of any age',
+    rule: 'FO1',
+    file: 'tools/failover/call.ts',
+    from: 'retry: REMEMBERED_MS.usual - TRANSIT_MS,',
+    to: 'retry: Infinity,',
+    test: ALL_FAULTS,
+  },
+  {
+    name: 'a client measures the age of a write by the monotonic clock alone',
+    rule: 'FO1',
+    file: 'tools/client/timers.ts',
+    from: ', to.wall - from.wall)',
+    to: ')',
+    test: { file, name: 'gives up a write whose response is lost' },
+  },
+  {
+    name: 'a node executes an attempt that has expired',
+    rule: 'FO1',
+    file: 'server/http/handlers/api.ts',
+    from: 'if (attempt !== undefined && hasExpired(attempt, api)) return EXPIRED;',
+    to: '',
+    test: ALL_FAULTS,
+  },
+  {
+    name: 'a client takes every node with its cluster id for its own',
+    rule: 'FO2',
+    file: 'tools/client/running-cluster.ts',
+    from: 'return processesIn(list).some((id) => this.#processes.has(id));',
+    to: 'return true;',
+    test: ALL_FAULTS,
+  },
+  {
+    name: 'a client signs for all nodes with the one offset of the SDK',
+    rule: 'FO3',
+    file: 'tools/failover/middleware.ts',
+    from: 'config.signer = withAttemptDates(config.signer);',
+    to: '',
+    test: { file, name: 'no call fails while the clock' },
+  },
+];

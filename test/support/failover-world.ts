@@ -1,0 +1,308 @@
+import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
+import { SKEW_MS, timeRefusal } from '../../src/server/auth/time-refusal.ts';
+import { callApi } from '../../src/server/http/handlers/api.ts';
+import { listNodes } from '../../src/server/http/handlers/nodes.ts';
+import {
+  errorReply,
+  Health,
+  type HttpReply,
+  type HttpRequest,
+} from '../../src/server/http/index.ts';
+import type { Service } from '../../src/server/http/service.ts';
+import {
+  type Machine,
+  type SimProcess,
+  SimRandom,
+  type World,
+  type WorldOptions,
+} from '../../src/sim/index.ts';
+import { Requests } from '../../src/sim/run/requests.ts';
+import { addFailover } from '../../src/tools/failover/middleware.ts';
+import { releasedExports } from './released-software.ts';
+import {
+  type SdkOptions,
+  type SimulatedRequest,
+  type SimulatedResponse,
+  SimulatedSdk,
+} from './simulated-sdk.ts';
+import { createTable, formedWorld, makeWorld } from './world.ts';
+
+// Applications with the real failover client in front of simulated clusters. Their requests reach the server's own handlers for the API
+// and for the list of nodes. Of `--auth`, only the check of a signature's time is made.
+
+const TableName = 'Calls';
+const HANDLERS = { callApi, listNodes };
+
+/** What stands still while an application is suspended: only its process, also the monotonic clock, or all clocks of its machine. */
+export const SUSPENSIONS = ['process', 'monotonic clock', 'all clocks'] as const;
+export type Suspension = (typeof SUSPENSIONS)[number];
+
+/** A write to an item of its own. An update adds 1. A put writes 1, and somebody else writes 2 as soon as it has taken effect. */
+interface Write {
+  readonly key: string;
+  readonly operation: 'PutItem' | 'UpdateItem';
+  readonly cluster: World;
+  outcome: string | undefined;
+  overwritten?: Promise<unknown>;
+}
+
+export interface ApplicationOptions extends SdkOptions {
+  /** `host:port` of its endpoint, and of further seeds. */
+  readonly seeds: readonly string[];
+  /** The cluster that it means. The default is the original. */
+  readonly cluster?: World;
+  /** Replaces this build's failover client. */
+  readonly install?: (sdk: SimulatedSdk, seeds: readonly URL[]) => void;
+}
+
+export class FailoverWorld {
+  readonly world: World;
+  readonly random: SimRandom;
+  /** The processes behind each `host:port`, of which a random one takes a request. Nothing listens at other addresses. */
+  readonly addresses = new Map<string, readonly Machine[]>();
+  /** Requests to these addresses get no response. */
+  readonly silent = new Set<string>();
+  readonly writes = new Map<string, Write>();
+  readonly #clusters: World[];
+  readonly #seed: number;
+  readonly #options: Partial<WorldOptions>;
+  #olderHandlers = HANDLERS;
+
+  private constructor(world: World, seed: number, options: Partial<WorldOptions>) {
+    this.world = world;
+    this.random = new SimRandom(seed, 'applications');
+    this.#clusters = [world];
+    this.#seed = seed;
+    this.#options = options;
+    this.#publish(world, 8000);
+  }
+
+  /** Old machines must run 0.4.0. */
+  static async start(seed: number, options: Partial<WorldOptions> = {}): Promise<FailoverWorld> {
+    const world = await formedWorld(seed, { groups: 1, ...options });
+    await world.until(() => world.machines.every(({ node }) => (node?.map.level ?? 0) >= 6));
+    await createTable(world, TableName);
+    await world.run(2_000);
+    const scene = new FailoverWorld(world, seed, options);
+    const modules = ['server/http/handlers/api.js', 'server/http/handlers/nodes.js'];
+    if (options.released) scene.#olderHandlers = await releasedExports(6, ...modules);
+    return scene;
+  }
+
+  /** Starts a cluster on copies of all disks. It has a network of its own, and is published on port 9000 of the same hosts. */
+  async copy(isOld = false): Promise<World> {
+    const region = { time: this.world.time, regions: undefined };
+    const copy = makeWorld(this.#seed + 1_000_000, { ...this.#options, region, beginsOld: isOld });
+    for (const machine of copy.machines) machine.restore(this.world.machine(machine.name).backup());
+    copy.checks.end();
+    await copy.start();
+    await copy.until(() => copy.machines.every(({ node }) => node?.isReady));
+    this.#clusters.push(copy);
+    this.#publish(copy, 9000);
+    return copy;
+  }
+
+  #publish({ machines }: World, port: number): void {
+    for (const { first } of machines)
+      this.addresses.set(
+        `${first}:${port}`,
+        machines.filter((other) => other.first === first),
+      );
+  }
+
+  application(options: ApplicationOptions): Application {
+    return new Application(this, options);
+  }
+
+  /** Lets a node handle a request that has arrived. `respond` gets the code of an error if the connection fails. */
+  serve(request: SimulatedRequest, respond: (response: SimulatedResponse | string) => void): void {
+    const address = `${request.hostname}:${request.port}`;
+    if (this.silent.has(address)) return;
+    const running = this.addresses.get(address)?.filter(({ api }) => api) ?? [];
+    if (running.length === 0) {
+      respond('ECONNREFUSED');
+      return;
+    }
+    const machine = this.random.pick(running);
+    const { process, node, api, fence } = machine;
+    if (!process || !node || !api) throw new Error(`${machine.name} serves without a node`);
+    const stopObserving = this.world.time.observe(() => {
+      if (process.isAlive) return;
+      stopObserving();
+      respond('ECONNRESET');
+    });
+    const { headers, method, body } = request;
+    const source = { address: '', isSecure: false, isFenced: fence?.register() };
+    const given = {
+      header: (name: string) => headers[name],
+      body,
+      source,
+    } as unknown as HttpRequest;
+    const health = new Health(() => node.isReady);
+    const service = {
+      handle: api,
+      discovery: { node, isPublic: true },
+      health,
+    } as unknown as Service;
+    const handlers = machine.runs === this.#options.released ? this.#olderHandlers : HANDLERS;
+    const reply = ({ status, body: bytes }: HttpReply) => {
+      stopObserving();
+      if (status === 200 && body) this.#overwrite(body);
+      const date = new Date(process.clock.wall()).toUTCString();
+      respond({ statusCode: status, headers: { date }, body: bytes });
+    };
+    process.schedule('io', 0, () => {
+      const signedAt = Date.parse(headers['x-amz-date'] ?? '');
+      const refusal = timeRefusal(signedAt, SKEW_MS, process.clock.wall());
+      if (refusal) reply(errorReply(refusal.error, refusal.message));
+      else if (method === 'GET') reply(withSharedPorts(handlers.listNodes(given, service)));
+      else void Promise.resolve(handlers.callApi(given, service)).then(reply);
+    });
+  }
+
+  #overwrite(body: Uint8Array): void {
+    const write = this.writes.get(JSON.parse(utf8Text(body)).Item?.pk.S);
+    if (!write) return;
+    const Item = { pk: { S: write.key }, n: { N: '2' } };
+    write.overwritten ??= new Requests(write.cluster).bodyOf(
+      'PutItem',
+      { TableName, Item },
+      this.random,
+    );
+  }
+
+  /** The broken promises, in words. All clusters must be working. */
+  async violations(): Promise<string[]> {
+    const { world, writes } = this;
+    await world.settle(Promise.all([...writes.values()].map(async (one) => one.overwritten)));
+    const found: string[] = [];
+    for (const cluster of this.#clusters) {
+      type Page = { Items: { pk: { S: string }; n: { N: string } }[]; LastEvaluatedKey?: object };
+      const values = new Map<string, number>();
+      let ExclusiveStartKey: object | undefined;
+      do {
+        const scan = { TableName, ConsistentRead: true, ExclusiveStartKey };
+        const page = await world.settle(
+          new Requests(cluster).bodyOf<Page>('Scan', scan, this.random),
+        );
+        for (const { pk, n } of page.Items) values.set(pk.S, Number(n.N));
+        ExclusiveStartKey = page.LastEvaluatedKey;
+      } while (ExclusiveStartKey);
+      for (const write of writes.values()) {
+        const fault = faultOf(write, values.get(write.key), cluster);
+        if (fault) found.push(`${fault}: ${write.key}`);
+      }
+    }
+    return found;
+  }
+}
+
+/** The simulator gives each process of a host an address of its own, such as `n1.2:8000`, where a server has one for all. */
+function withSharedPorts(reply: HttpReply): HttpReply {
+  return { ...reply, body: utf8(utf8Text(reply.body).replaceAll(/\.\d:8000/g, ':8000')) };
+}
+
+function faultOf(write: Write, value: number | undefined, cluster: World): string | undefined {
+  if (write.cluster !== cluster)
+    return value === undefined ? undefined : '[FO2] a write has reached the other cluster';
+  if (value === undefined)
+    return write.outcome === 'done' ? 'an acknowledged write is missing' : undefined;
+  if (write.operation === 'UpdateItem')
+    return value > 1 ? '[FO1] an update has counted twice' : undefined;
+  return write.overwritten && value !== 2 ? '[FO1] a newer put was undone' : undefined;
+}
+
+export class Application {
+  /** The address of each attempt of a write. */
+  readonly sent: string[] = [];
+  /** Called when an attempt is handed to the kernel, after all checks of the client. */
+  onSend: ((request: SimulatedRequest) => void) | undefined;
+  /** What happens to the response to a write. By default it arrives. */
+  fateOf: (request: SimulatedRequest) => 'arrives' | 'reset' | 'lost' = () => 'arrives';
+  wallErrorMs = 0;
+  readonly #scene: FailoverWorld;
+  readonly #process: SimProcess;
+  readonly #sdk: SimulatedSdk;
+  readonly #cluster: World;
+
+  constructor(scene: FailoverWorld, options: ApplicationOptions) {
+    const { world, random } = scene;
+    const [endpoint, ...seeds] = options.seeds.map((address) => new URL(`http://${address}`));
+    this.#scene = scene;
+    this.#cluster = options.cluster ?? world;
+    this.#process = world.time.process('application', { wallErrorMs: () => this.wallErrorMs });
+    this.#sdk = new SimulatedSdk(this.#process, this.#transmit, endpoint as URL, random, options);
+    if (options.install) options.install(this.#sdk, seeds);
+    else addFailover(this.#sdk, seeds, this.#sdk.timers);
+  }
+
+  get isSuspended(): boolean {
+    return this.#process.isPaused;
+  }
+
+  suspend(kind: Suspension, ms: number): void {
+    if (this.isSuspended) return;
+    if (kind === 'process') this.#process.pause();
+    else this.#process.suspend();
+    this.#scene.world.time.after(ms, () => {
+      if (kind === 'all clocks') this.wallErrorMs -= ms;
+      this.#process.resume();
+    });
+  }
+
+  /** Makes a call after this time on the application's clock. Resolves with `done` or the name of its error. */
+  async write(afterMs = 0): Promise<string> {
+    await new Promise<void>((resolve) => this.#process.clock.after(afterMs, resolve));
+    const { writes } = this.#scene;
+    const key = `call ${writes.size}`;
+    const operation = writes.size % 2 === 0 ? 'UpdateItem' : 'PutItem';
+    const write: Write = { key, operation, cluster: this.#cluster, outcome: undefined };
+    writes.set(key, write);
+    const [pk, n] = [{ S: key }, { N: '1' }];
+    const input =
+      operation === 'PutItem'
+        ? { Item: { pk, n } }
+        : { Key: { pk }, UpdateExpression: 'ADD n :n', ExpressionAttributeValues: { ':n': n } };
+    write.outcome = await this.#sdk.call(operation, { TableName, ...input }).then(
+      () => 'done',
+      (error: Error & { code?: string }) => error.code ?? error.name,
+    );
+    return write.outcome;
+  }
+
+  /** Makes calls at an interval, and lets time pass until they have ended. Resolves with their different outcomes. */
+  async load(calls: number, intervalMs = 20): Promise<string[]> {
+    this.sent.length = 0;
+    const outcomes = Array.from({ length: calls }, (_, i) => this.write(i * intervalMs));
+    return [...new Set(await this.#scene.world.settle(Promise.all(outcomes), 3_600_000))];
+  }
+
+  /** The addresses that have got writes since the last load began. */
+  get used(): string[] {
+    return [...new Set(this.sent)].sort();
+  }
+
+  readonly #transmit = (request: SimulatedRequest, signal: AbortSignal | undefined) =>
+    new Promise<SimulatedResponse>((resolve, reject) => {
+      const { world, random } = this.#scene;
+      const abort = () => reject(Object.assign(new Error('aborted'), { name: 'AbortError' }));
+      if (signal?.aborted) return abort();
+      signal?.addEventListener('abort', abort);
+      const isWrite = request.method === 'POST';
+      if (isWrite) this.sent.push(`${request.hostname}:${request.port}`);
+      if (isWrite) this.onSend?.(request);
+      const respond = (response: SimulatedResponse | string) => {
+        const fate = isWrite ? this.fateOf(request) : 'arrives';
+        if (fate === 'lost') return;
+        const received = fate === 'reset' ? 'ECONNRESET' : response;
+        this.#process.schedule('io', random.between(0.2, 1), () => {
+          if (typeof received !== 'string') resolve(received);
+          else reject(Object.assign(new Error(received), { code: received }));
+        });
+      };
+      // The request leaves when the process runs, which may be after a suspension.
+      this.#process.schedule('timer', 0, () =>
+        world.time.after(random.between(0.2, 1), () => this.#scene.serve(request, respond)),
+      );
+    });
+}

@@ -1,0 +1,312 @@
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { World, WorldOptions } from '../../src/sim/index.ts';
+import type { Timers } from '../../src/tools/client/index.ts';
+import {
+  type Application,
+  type ApplicationOptions,
+  FailoverWorld,
+  SUSPENSIONS,
+} from '../support/failover-world.ts';
+import { releasedExports, releasedSoftware } from '../support/released-software.ts';
+import type { SimulatedRequest } from '../support/simulated-sdk.ts';
+
+/** `CLIENT_WORLDS=200 npx vitest run worlds/failover-client` tries more seeds, from `CLIENT_SEED` on. */
+const WORLDS = Number(process.env['CLIENT_WORLDS'] ?? 2);
+const FIRST_SEED = Number(process.env['CLIENT_SEED'] ?? 1);
+
+/** The cluster has forgotten all responses after this time. */
+const SUSPENDED_MS = 200_000;
+const HOUR_MS = 3_600_000;
+const ALL = ['n1:8000', 'n2:8000', 'n3:8000'];
+const COPIES = ['n1:9000', 'n2:9000', 'n3:9000'];
+const FIRST = ['n1:8000'];
+
+const isFirst = ({ headers }: SimulatedRequest) => headers['amz-sdk-request'] === 'attempt=1';
+
+async function ofRelease(): Promise<Partial<WorldOptions>> {
+  return { released: await releasedSoftware(6), beginsOld: true };
+}
+
+/** The client of 0.4.0 has one set of timers for the process, so a test can have one application with it. */
+async function releasedClient(): Promise<NonNullable<ApplicationOptions['install']>> {
+  const { withFailover, BACKGROUND_TIMERS } = await releasedExports<{
+    withFailover: (client: object) => void;
+    BACKGROUND_TIMERS: Timers;
+  }>(6, 'tools/failover/index.js', 'tools/client/index.js');
+  const real = { ...BACKGROUND_TIMERS };
+  onTestFinished(() => void Object.assign(BACKGROUND_TIMERS, real));
+  return ({ config, middlewareStack, timers }) => {
+    Object.assign(BACKGROUND_TIMERS, timers);
+    // It signs probes with the real date.
+    const { signer } = config;
+    config.signer = async () => ({
+      sign: async (request) =>
+        (await signer()).sign(request, { signingDate: new Date(timers.wall()) }),
+    });
+    withFailover({ config, middlewareStack });
+  };
+}
+
+async function restart(world: World, ...names: readonly string[]): Promise<void> {
+  const all = names.flatMap((name) => world.hostMates(name));
+  for (const name of all) world.kill(name);
+  await world.start(...all);
+  await untilReady(world);
+}
+
+function untilReady(world: World): Promise<void> {
+  return world.until(() =>
+    world.machines.every(({ isRunning, node }) => !isRunning || node?.isReady),
+  );
+}
+
+/** The addresses that an application uses once every probation has ended. All its calls must succeed meanwhile. */
+async function usedAtRest(application: Application): Promise<string[]> {
+  expect(await application.load(24, 2_000)).toEqual(['done']);
+  expect(await application.load(12)).toEqual(['done']);
+  return application.used;
+}
+
+describe('a suspended application', () => {
+  /** Each 100 calls pay for a hedge. It is then suspended with two writes in flight. */
+  async function suspendInFlight(scene: FailoverWorld, application: Application) {
+    await application.load(200, 1);
+    scene.world.time.after(0.1, () => application.suspend('process', SUSPENDED_MS));
+    return application.load(2, 0);
+  }
+
+  test('[FO1] reads the responses in its sockets, and sends nothing again', async () => {
+    const scene = await FailoverWorld.start(1);
+    const application = scene.application({ seeds: FIRST });
+    const outcomes = await suspendInFlight(scene, application);
+    expect(await scene.violations()).toEqual([]);
+    expect([outcomes, application.sent.length]).toEqual([['done'], 2]);
+  });
+
+  test('[FO1] repeated its writes with the client of 0.4.0, which otherwise works with this build', async () => {
+    const scene = await FailoverWorld.start(1);
+    const application = scene.application({ seeds: FIRST, install: await releasedClient() });
+    await application.load(12);
+    expect(application.used).toEqual(ALL);
+    await suspendInFlight(scene, application);
+    await scene.world.run(1_000);
+    expect(await scene.violations()).toEqual([
+      '[FO1] an update has counted twice: call 212',
+      '[FO1] a newer put was undone: call 213',
+    ]);
+  });
+
+  /** For each way to lose a response, an application that is suspended as soon as its write has taken effect. */
+  async function withLostResponses(
+    scene: FailoverWorld,
+    kinds: readonly (typeof SUSPENSIONS)[number][],
+  ) {
+    const ways = [
+      { fate: 'reset', requestTimeoutMs: undefined },
+      { fate: 'lost', requestTimeoutMs: 3_500 },
+    ] as const;
+    const outcomes = [];
+    for (const kind of kinds) {
+      for (const { fate, requestTimeoutMs } of ways) {
+        const application = scene.application({ seeds: FIRST, requestTimeoutMs, clones: true });
+        await application.load(6);
+        application.fateOf = (request) => {
+          if (!isFirst(request)) return 'arrives';
+          application.suspend(kind, SUSPENDED_MS);
+          return fate;
+        };
+        outcomes.push(application.write());
+      }
+    }
+    return scene.world.settle(Promise.all(outcomes), HOUR_MS);
+  }
+
+  test('[FO1] gives up a write whose response is lost, also with nodes of 0.4.0', async () => {
+    const scene = await FailoverWorld.start(2, await ofRelease());
+    const outcomes = await withLostResponses(scene, ['process', 'monotonic clock']);
+    expect(await scene.violations()).toEqual([]);
+    expect(new Set(outcomes)).toEqual(new Set(['OutcomeUnknownError']));
+  });
+
+  test('[FO1] has an attempt refused that it cannot know to be late', async () => {
+    const scene = await FailoverWorld.start(3);
+    const late = [0, 1].map(() => scene.application({ seeds: FIRST }));
+    for (const application of late) await application.load(6);
+    for (const application of late) {
+      application.fateOf = (request) => (isFirst(request) ? 'reset' : 'arrives');
+      application.onSend = (request) =>
+        isFirst(request) || application.suspend('process', SUSPENDED_MS);
+    }
+    const afterCheck = Promise.all(late.map((application) => application.write()));
+    const withoutClocks = await withLostResponses(scene, ['all clocks']);
+    await scene.world.settle(afterCheck);
+    expect(await scene.violations()).toEqual([]);
+    expect(withoutClocks).toEqual(['InternalServerError', 'InternalServerError']);
+  });
+});
+
+describe('a copy of the data directories', () => {
+  test('[FO2] gets all writes of its own applications, and none at an address that it takes over', async () => {
+    const scene = await FailoverWorld.start(4);
+    const { world, addresses } = scene;
+    const staging = scene.application({ seeds: ['n1:9000'], cluster: await scene.copy() });
+    expect(await staging.load(30)).toEqual(['done']);
+    expect(staging.used).toEqual(['n1:9000']);
+
+    const [idle, busy] = [scene.application({ seeds: FIRST }), scene.application({ seeds: ALL })];
+    for (const application of [idle, busy]) await application.load(12);
+    world.kill('n3');
+    await busy.load(12);
+    addresses.set('n3:8000', addresses.get('n3:9000') ?? []);
+    await world.run(10_000);
+    for (const application of [idle, busy]) {
+      expect(await application.load(12)).toEqual(['done']);
+      expect(application.used).toEqual(ALL.slice(0, 2));
+    }
+    expect(await scene.violations()).toEqual([]);
+  });
+
+  test('[FO2] of a node of 0.4.0 gets all its writes, before and after it is upgraded', async () => {
+    const scene = await FailoverWorld.start(5, { ...(await ofRelease()), nodes: 1 });
+    const cluster = await scene.copy(true);
+    const staging = scene.application({ seeds: ['n1:9000'], cluster });
+    expect(await usedAtRest(staging)).toEqual(['n1:9000']);
+    cluster.machine('n1').isOld = false;
+    await restart(cluster, 'n1');
+    expect(await usedAtRest(staging)).toEqual(['n1:9000']);
+    expect(await scene.violations()).toEqual([]);
+  });
+
+  test('[FO2] that runs this build is not mistaken for its original of 0.4.0', async () => {
+    const scene = await FailoverWorld.start(6, await ofRelease());
+    const staging = scene.application({ seeds: ['n1:9000'], cluster: await scene.copy() });
+    expect(await staging.load(30)).toEqual(['done']);
+    expect(staging.used).toEqual(['n1:9000']);
+  });
+});
+
+describe('discovery goes on', () => {
+  test('[FO2] through restarts of hosts with several processes, of all at once, and without the seed', async () => {
+    const scene = await FailoverWorld.start(7, { processes: [2, 2, 1] });
+    const { world } = scene;
+    const application = scene.application({ seeds: FIRST });
+    const reachesAll = async () => {
+      await world.run(31_000);
+      expect(await application.load(12)).toEqual(['done']);
+      return application.used;
+    };
+    expect(await reachesAll()).toEqual(ALL);
+    await restart(world, 'n1', 'n2', 'n3');
+    expect(await reachesAll()).toEqual(ALL);
+    scene.addresses.delete('n1:8000');
+    await restart(world, 'n2');
+    expect(await reachesAll()).toEqual(ALL);
+    await restart(world, 'n1', 'n2', 'n3');
+    expect(await reachesAll()).toEqual(expect.arrayContaining(ALL.slice(1)));
+  });
+
+  test('[FO2] through an upgrade from 0.4.0, whether the seed is first or last', async () => {
+    const scene = await FailoverWorld.start(8, await ofRelease());
+    const applications = ['n1:8000', 'n3:8000'].map((seed) => scene.application({ seeds: [seed] }));
+    for (const name of [undefined, 'n1', 'n2', 'n3']) {
+      if (name) scene.world.machine(name).isOld = false;
+      if (name) await restart(scene.world, name);
+      await scene.world.run(31_000);
+      for (const application of applications) {
+        expect(await application.load(12)).toEqual(['done']);
+        expect(application.used, `after the upgrade of ${name}`).toEqual(ALL);
+      }
+    }
+  });
+});
+
+test('[FO3] no call fails while the clock of a seed or of the application is an hour off, or is corrected', async () => {
+  const scene = await FailoverWorld.start(9);
+  const applications = [ALL, ALL.toReversed()].map((seeds) => scene.application({ seeds }));
+  for (const [nodeMs, ownMs] of [
+    [HOUR_MS, 0],
+    [0, 0],
+    [-HOUR_MS, HOUR_MS],
+  ] as const) {
+    scene.world.machine('n1').wallErrorMs = nodeMs;
+    for (const application of applications) {
+      application.wallErrorMs = ownMs;
+      expect(await application.load(30, 100)).toEqual(['done']);
+    }
+  }
+  expect(await scene.violations()).toEqual([]);
+});
+
+const SEEDS = Array.from({ length: WORLDS }, (_, i) => FIRST_SEED + i);
+
+test.each(SEEDS)(
+  '[FO1] [FO2] [FO3] each call takes effect at most once under all faults, seed %i',
+  async (seed) => {
+    const scene = await FailoverWorld.start(seed, {
+      processes: seed % 4 === 0 ? [2, 1, 1] : undefined,
+    });
+    const { world, random, silent } = scene;
+    const copy = await scene.copy();
+    let hasFaults = true;
+    const applications = Array.from({ length: 8 }, (_, i) => {
+      const addresses = i % 4 === 3 ? COPIES : ALL;
+      return scene.application({
+        seeds: random.once(2) ? addresses : [random.pick(addresses)],
+        cluster: addresses === COPIES ? copy : world,
+        requestTimeoutMs: random.once(2) ? undefined : 3_500,
+        clones: random.once(2),
+      });
+    });
+    for (const application of applications) {
+      await application.load(6);
+      let suspensions = 1;
+      const maySuspend = (oneIn: number) => {
+        if (!hasFaults || !random.once(oneIn)) return;
+        const isLong = suspensions-- > 0;
+        application.suspend(
+          random.pick(SUSPENSIONS),
+          isLong ? SUSPENDED_MS : random.between(100, 2_000),
+        );
+      };
+      application.onSend = (request) => maySuspend(isFirst(request) ? 60 : 6);
+      application.fateOf = () => {
+        maySuspend(60);
+        return hasFaults && random.once(8) ? 'reset' : 'arrives';
+      };
+    }
+    for (const application of applications)
+      for (let i = 0; i < 60; i++) void application.write(random.between(0, 20_000));
+
+    const mishap = async () => {
+      const cluster = random.pick([world, world, copy]);
+      const { first } = random.pick(cluster.machines);
+      const address = `${first}:${cluster === world ? 8000 : 9000}`;
+      const lasting = () => world.run(random.between(500, 4_000));
+      const kind = random.pick(['restart', 'silence', 'clock', 'own clock']);
+      if (kind === 'restart') await restart(cluster, first);
+      if (kind === 'silence') silent.add(address);
+      if (kind === 'own clock')
+        random.pick(applications).wallErrorMs += random.pick([-HOUR_MS, HOUR_MS]);
+      const mates = cluster.hostMates(first).map((name) => cluster.machine(name));
+      const errorMs = kind === 'clock' ? random.pick([-HOUR_MS, HOUR_MS]) : 0;
+      for (const machine of mates) machine.wallErrorMs = errorMs;
+      await lasting();
+      for (const machine of mates) machine.wallErrorMs = 0;
+      silent.clear();
+    };
+    for (const end = world.time.now + 15_000; world.time.now < end; ) await mishap();
+    await world.run(SUSPENDED_MS + 30_000);
+    hasFaults = false;
+    await world.until(() => applications.every(({ isSuspended }) => !isSuspended), HOUR_MS);
+    // A call without a timeout waits for ever at a silent address if it may not be copied, as it does with the SDK alone.
+    await world.time.runUntil(
+      () => [...scene.writes.values()].every(({ outcome }) => outcome),
+      30_000,
+    );
+    for (const application of applications) expect(await application.load(3)).toEqual(['done']);
+    const [violation] = await scene.violations();
+    expect(violation, `seed ${seed}: ${violation}`).toBeUndefined();
+    const done = [...scene.writes.values()].filter(({ outcome }) => outcome === 'done');
+    expect(done.length).toBeGreaterThan(scene.writes.size / 2);
+  },
+);
