@@ -2,7 +2,8 @@ import json, os, unittest, urllib.request
 import boto3
 
 ENDPOINT = os.environ["AWS_ENDPOINT_URL"]
-ships = boto3.resource("dynamodb", endpoint_url=ENDPOINT).Table("ships-test")
+session = boto3.Session("any", "any", region_name="local")
+ships = session.resource("dynamodb", endpoint_url=ENDPOINT).Table("ships-test")
 
 
 def control(kind=None, **members):

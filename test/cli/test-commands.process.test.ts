@@ -107,9 +107,6 @@ test.runIf(hasBoto)('the example for Python passes', async () => {
   await writeFile(file, blockWith('test-failures.md', 'import boto3'));
   const env = {
     AWS_ENDPOINT_URL: endpoint,
-    AWS_DEFAULT_REGION: 'local',
-    AWS_ACCESS_KEY_ID: 'any',
-    AWS_SECRET_ACCESS_KEY: 'any',
     AWS_EC2_METADATA_DISABLED: 'true',
   };
   const { stderr } = await promisify(execFile)(PYTHON, ['-m', 'unittest'], { cwd: directory, env });

@@ -1,5 +1,10 @@
-"""The fixture `flotilla`: one cluster with the template's tables and triggers, which is reset after each test."""
+"""The fixture `flotilla`: one cluster with the template's tables and triggers, which is reset after each test.
+
+Every DynamoDB client of boto3 points at this cluster and has dummy keys, whatever the shell's variables and ~/.aws say.
+"""
+import inspect
 import json
+import os
 import socket
 import subprocess
 import time
@@ -8,18 +13,54 @@ import urllib.request
 from pathlib import Path
 
 import boto3
+import botocore.session
 import pytest
 
 PROJECT = Path(__file__).parent.parent
 COMMAND = "flotilla dev --memory --nodes 1 --console-port 0 --template template.yaml --items tests/items.json"
 START_SECONDS = 60
+# The port is reserved until the cluster starts.
+RESERVED = socket.create_server(("127.0.0.1", 0))
+PORT = RESERVED.getsockname()[1]
+ENDPOINT = f"http://127.0.0.1:{PORT}"
+
+
+def point_boto3_at_flotilla():
+    for name in [name for name in os.environ if name.startswith(("AWS_", "FLOTILLA_"))]:
+        del os.environ[name]
+    os.environ.update(
+        AWS_ENDPOINT_URL_DYNAMODB=ENDPOINT,
+        AWS_ENDPOINT_URL_DYNAMODB_STREAMS=ENDPOINT,
+        AWS_ACCESS_KEY_ID="any",
+        AWS_SECRET_ACCESS_KEY="any",
+        AWS_DEFAULT_REGION="local",
+        AWS_CONFIG_FILE=os.devnull,
+        AWS_SHARED_CREDENTIALS_FILE=os.devnull,
+        AWS_EC2_METADATA_DISABLED="true",
+        no_proxy="127.0.0.1," + os.environ.get("no_proxy", os.environ.get("NO_PROXY", "")),
+    )
+    boto3.DEFAULT_SESSION = None
+
+    # botocore before 1.31 ignores the variables for endpoints.
+    create_client = botocore.session.Session.create_client
+
+    def with_endpoint(*args, **kwargs):
+        given = inspect.signature(create_client).bind(*args, **kwargs).arguments
+        if given["service_name"] in ("dynamodb", "dynamodbstreams") and not given.get("endpoint_url"):
+            given["endpoint_url"] = ENDPOINT
+        return create_client(**given)
+
+    botocore.session.Session.create_client = with_endpoint
+
+
+# Applications often create their clients when they are imported, which happens before any fixture runs.
+point_boto3_at_flotilla()
 
 
 class Flotilla:
     def __init__(self, endpoint):
         self.endpoint = endpoint
-        session = boto3.Session("any", "any", region_name="local")
-        self.table = session.resource("dynamodb", endpoint_url=endpoint).Table
+        self.table = boto3.resource("dynamodb").Table
 
     def add_fault(self, fault, **rule):
         self.control("add-fault", rule={"fault": fault, **rule})
@@ -56,11 +97,10 @@ class Flotilla:
 
 @pytest.fixture(scope="session")
 def flotilla_cluster():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        port = probe.getsockname()[1]
-    with subprocess.Popen([*COMMAND.split(), "--port", str(port)], cwd=PROJECT) as process:
+    RESERVED.close()
+    with subprocess.Popen([*COMMAND.split(), "--port", str(PORT)], cwd=PROJECT) as process:
         try:
-            cluster = Flotilla(f"http://127.0.0.1:{port}")
+            cluster = Flotilla(ENDPOINT)
             cluster.await_ready(process)
             cluster.await_triggers()  # Raises if a handler cannot be loaded.
             yield cluster

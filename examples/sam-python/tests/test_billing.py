@@ -1,5 +1,10 @@
 import time
 
+import boto3
+
+# An application would create its client like this.
+client = boto3.client("dynamodb")
+
 
 def ids(table):
     return sorted(item["id"] for item in table.scan(ConsistentRead=True)["Items"])
@@ -24,3 +29,9 @@ def test_each_test_begins_with_the_seed_items(flotilla):
     state = flotilla.control()
     assert (state["faults"], state["aheadMs"]) == ([], 0)
     assert ids(flotilla.table("invoices")) == ["first"]
+
+
+def test_a_client_without_options_uses_the_cluster(flotilla):
+    assert client.meta.endpoint_url == flotilla.endpoint
+    assert boto3.Session().get_credentials().access_key == "any"
+    assert client.list_tables()["TableNames"] == ["invoices", "orders"]

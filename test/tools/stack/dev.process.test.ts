@@ -77,6 +77,7 @@ test('the example for Serverless Framework goes on after a restart where it stop
 });
 
 test.runIf(hasPython)('the example for Python passes its tests with pytest', async () => {
+  const [port] = await freePorts(1);
   const bin = projectWith({});
   symlinkSync(PROGRAM, join(bin, 'flotilla'));
   symlinkSync(process.execPath, join(bin, 'node'));
@@ -85,10 +86,21 @@ test.runIf(hasPython)('the example for Python passes its tests with pytest', asy
     ['-B', '-m', 'pytest', '-p', 'no:cacheprovider'],
     {
       cwd: join(EXAMPLES, 'sam-python'),
-      env: { PATH: `${bin}:/usr/bin`, AWS_EC2_METADATA_DISABLED: 'true' },
+      // The shell of a developer, whose variables must not matter. Nothing listens on the port.
+      env: {
+        PATH: `${bin}:/usr/bin`,
+        AWS_EC2_METADATA_DISABLED: 'true',
+        AWS_PROFILE: 'production',
+        AWS_ACCESS_KEY_ID: 'of-the-shell',
+        AWS_SECRET_ACCESS_KEY: 'of-the-shell',
+        AWS_MAX_ATTEMPTS: '1',
+        AWS_ENDPOINT_URL_DYNAMODB: `http://127.0.0.1:${port}`,
+        http_proxy: `http://127.0.0.1:${port}`,
+        FLOTILLA_AUTH: 'true',
+      },
     },
   ).catch((failed: { stdout: string }) => failed);
-  expect(stdout).toContain('= 3 passed');
+  expect(stdout).toContain('= 4 passed');
   expect(stdout).not.toContain('ERROR');
 });
 
