@@ -1,4 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
+import http from 'node:http';
 import https from 'node:https';
 import { dirname, join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
@@ -8,6 +9,7 @@ import { retryingClient } from '../../src/tools/transfer/retrying-client.ts';
 import { Pace } from '../process/pace.ts';
 import {
   type ClusterNode,
+  call,
   FlotillaProcess,
   freePorts,
   ProcessCluster,
@@ -23,6 +25,9 @@ const BALANCER = 'db.example.com';
 const NAMES = ['a', 'b', 'c'];
 const TableName = 'counters';
 const WRITERS = 6;
+/** systemd gives a service this soft limit on open files, and each connection through a proxy takes two. */
+const AS_SERVICE = ['sh', '-c', 'ulimit -S -n 1024 && exec "$@"', 'sh'];
+const CONNECTIONS = 800;
 
 interface Proxy {
   readonly program: string;
@@ -126,7 +131,7 @@ describe.each([
       .replace(/(bind|listen) (\*:)?8000/, `$1 127.0.0.1:${port}`)
       .replace(/\S+\/ca\.crt/, secret('ca.crt'));
     writeFileSync(file, text);
-    const running = new FlotillaProcess(proxy.argumentsFor(file), [proxy.program]);
+    const running = new FlotillaProcess(proxy.argumentsFor(file), [...AS_SERVICE, proxy.program]);
     const sdk = sdkAt(port, maxAttempts);
     onTestFinished(async () => {
       sdk.destroy();
@@ -136,7 +141,7 @@ describe.each([
       expect(running.isRunning, running.stderr).toBe(true);
       return sdk.listTables({}).then(Boolean, () => false);
     });
-    return sdk;
+    return Object.assign(sdk, { port });
   }
 
   const increment = (sdk: DynamoDB, pk: string, padding = '') =>
@@ -219,6 +224,24 @@ describe.each([
         expect(relay.marked).toHaveLength(2);
       },
     );
+
+    if (!isProtected)
+      test.runIf(isInstalled(program))(
+        `${CONNECTIONS} connections are served at once`,
+        async () => {
+          const { port } = await clientThrough(proxy, nodePorts(), 1);
+          const agents = Array.from(
+            { length: CONNECTIONS },
+            () => new http.Agent({ keepAlive: true }),
+          );
+          onTestFinished(() => {
+            for (const agent of agents) agent.destroy();
+          });
+          for (const agent of agents) await call(port, 'DescribeLimits', {}, agent);
+          const open = agents.filter(({ freeSockets }) => Object.keys(freeSockets).length > 0);
+          expect(open.length).toBeGreaterThanOrEqual(CONNECTIONS - 1);
+        },
+      );
 
     // One cluster is enough for this.
     if (!isProtected) return;

@@ -39,3 +39,7 @@ test.runIf(canContain)(
     expect(toml).toContain(`# audit-log = "${auditDirectory()}"`);
   },
 );
+
+test('[O3] the unit leaves a process that the kernel kills for lack of memory to its supervisor', () => {
+  expect(readFileSync('deploy/systemd/flotilla.service', 'utf8')).toMatch(/^OOMPolicy=continue$/m);
+});
