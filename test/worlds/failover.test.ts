@@ -128,6 +128,16 @@ describe('fail-over', () => {
     expect(world.failures).toEqual([]);
   });
 
+  test('[F2] [F20] all nodes are killed at once, and serve within five seconds of their start', async () => {
+    const workload = await underLoad(1, async (world) => {
+      for (const { name } of world.machines) world.kill(name);
+      world.launch();
+      await world.until(() => world.isReady, 5_000);
+      await world.run(1_000);
+    });
+    expect(workload.slowestOf(['n1', 'n2', 'n3'])).toBeLessThan(5_000);
+  });
+
   test('[F20] leaders spread over the nodes again after a restart', async () => {
     const world = await formedWorld(6);
     world.kill('n1');

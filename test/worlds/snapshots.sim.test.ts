@@ -70,6 +70,7 @@ describe('a follower behind the compaction point', () => {
         10_000,
       );
       await workload.stop();
+      expect(workload.slowestOf(['n1', 'n2'])).toBeLessThan(3_000);
       await world.until(() => areCaughtUp(world));
       expect(differences(world)).toEqual([]);
       expect(await workload.faults()).toEqual([]);
