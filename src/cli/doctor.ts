@@ -9,7 +9,7 @@ import {
   checkIndex,
   checkStatus,
   type Finding,
-  NO_MAP,
+  noMapFinding,
   ok,
   problem,
   type Scan,
@@ -65,7 +65,7 @@ async function* examine(options: DoctorOptions): AsyncIterable<CheckFinding> {
   const checks = options.checks ?? CHECKS;
   const holes = checks.includes('shards') || undefined;
   const status = await fetchStatus(options.endpoint, { limit: 0, holes });
-  if (status.configNumber === 0) return yield NO_MAP;
+  if (status.configNumber === 0) return yield noMapFinding(status);
   yield* checkStatus(await withKeys(status, options.endpoint), checks);
   if (!checks.includes('indexes')) return;
   for await (const finding of checkIndexes(status, options)) yield { check: 'indexes', ...finding };

@@ -3,3 +3,8 @@ export function fail(reason: string): never {
   console.error(`flotilla: ${reason}`);
   process.exit(1);
 }
+
+/** The exit code of a node that was told to stop. One that has lost its data directory has made nothing durable. */
+export function exitCodeOf({ node }: { node: { lostDirectory: string | undefined } }): number {
+  return node.lostDirectory === undefined ? 0 : 1;
+}

@@ -5,7 +5,7 @@ import {
   StartError,
   startServer,
 } from '../server/startup/index.ts';
-import { fail } from './fail.ts';
+import { exitCodeOf, fail } from './fail.ts';
 import { type NodeLog, openLog } from './node-log.ts';
 import { planProcesses } from './processes/plan.ts';
 import { handleSignals } from './signals.ts';
@@ -63,7 +63,7 @@ async function runNode(settings: NodeSettings, log: NodeLog): Promise<void> {
   });
   tuneRuntime();
   handleSignals(log, {
-    stop: () => void server.stop().then(() => process.exit(0), fatal),
+    stop: () => void server.stop().then(() => process.exit(exitCodeOf(server)), fatal),
     reloadTls: (settings.tls ?? settings.peers) && (() => void server.reloadTls()),
   });
   announce(settings, log);

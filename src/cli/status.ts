@@ -138,7 +138,7 @@ function summary({ tables, totals, next }: ClusterStatus): string[] {
 
 function render(cluster: ClusterStatus): string {
   if (cluster.configNumber === 0)
-    return 'the node has no map yet: the cluster is being formed, or the node waits for it';
+    return `the node has no map yet: ${cluster.waiting ? `it ${cluster.waiting.message}` : 'the cluster is being formed, or the node waits for it'}`;
   const bold = (text: string) => styled('bold', text);
   const state = (text: string, good: string) => styled(text === good ? 'green' : 'red', text);
   const hosts = hostColumn(cluster.nodes);

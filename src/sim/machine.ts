@@ -140,6 +140,7 @@ export class Machine {
   #engine: MemoryEngine;
   #process: SimProcess | undefined;
   #starts = 0;
+  #isRemoved = false;
   #runs: Software;
   #diskFreeAt = 0;
 
@@ -250,6 +251,7 @@ export class Machine {
     }: { join?: readonly string[]; initialGroups?: number | undefined } = {},
   ): Promise<void> {
     if (this.isRunning) throw new Error(`${this.name} runs already`);
+    if (this.#isRemoved) this.wipe();
     const { name, time, network, seed, limits, buggify = NEVER, clockRate = 1 } = this.#options;
     const { zone = '', processOf, replaceAfterMs } = this.#options;
     const life = `${name}, process ${++this.#starts}`;
@@ -366,8 +368,15 @@ export class Machine {
   /** Replaces the data directory by an empty one. The process must not run. */
   wipe(): void {
     if (this.isRunning) throw new Error(`${this.name} runs`);
+    this.#isRemoved = false;
     this.#disk = this.#newDisk();
     this.#engine = this.#newEngine();
+  }
+
+  /** Deletes the data directory under the running process, which keeps its open files. The next process finds an empty directory. */
+  removeDirectory(): void {
+    this.#disk.loseAll();
+    this.#isRemoved = true;
   }
 
   /** Makes a backup of the whole machine. */

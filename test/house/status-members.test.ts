@@ -17,6 +17,7 @@ const TABLES = [
     membersOf<ClusterStatus>()(
       'cluster',
       'configNumber',
+      'waiting',
       'level',
       'backgroundLimit',
       'leaderZone',
@@ -44,6 +45,8 @@ const TABLES = [
       'peer',
       'state',
       'diskFull',
+      'mistakes',
+      'lostDirectory',
       'unfit',
       'receiving',
       'drain',

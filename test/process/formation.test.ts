@@ -1,6 +1,8 @@
-import { rm } from 'node:fs/promises';
+import { spawnSync } from 'node:child_process';
+import { rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
+import { type ClusterNode, call, doctorAt, PROGRAM, ProcessCluster, until } from './processes.ts';
 
 const clusters: ProcessCluster[] = [];
 afterEach(async () => {
@@ -76,3 +78,59 @@ test('[C7] a node alone says whom it waits for', async () => {
   const { code } = await process.end('SIGTERM');
   expect(code).toBe(0);
 });
+
+test('[C7] a node that once ran alone warns that it ignores --join, and fails the doctor', async () => {
+  const cluster = await made(ProcessCluster.create(2));
+  const [node, other] = cluster.nodes as [ClusterNode, ClusterNode];
+  cluster.startNode(node, `n1=127.0.0.1:${node.peerPort}`);
+  await cluster.ready([node]);
+  expect(await doctorAt(node)).toMatchObject({ code: 0 });
+  for (const option of [
+    ['--join', `127.0.0.1:${other.peerPort}`],
+    ['--initial-cluster', cluster.initialCluster],
+  ]) {
+    await cluster.process(node).end('SIGTERM');
+    const started = cluster.startWith(node, [...cluster.argumentsOf(node, ''), ...option]);
+    await cluster.ready([node]);
+    const warning = expect.stringContaining(`n1 ignores ${option[0]}: its data directory holds`);
+    expect(started.stderr).toEqual(warning);
+    expect(await doctorAt(node)).toMatchObject({ code: 1, stdout: warning });
+  }
+  // The option is no mistake any more once the cluster has had another node.
+  cluster.startWith(other, [
+    ...cluster.argumentsOf(other, ''),
+    '--join',
+    `127.0.0.1:${node.peerPort}`,
+  ]);
+  await cluster.ready();
+  await until('the doctor is content', async () => (await doctorAt(node)).code === 0);
+});
+
+test.runIf(spawnSync('unshare', ['--mount', 'true']).status === 0)(
+  '[C7] a node whose own name resolves to 127.0.1.1 names that address in its log and to the doctor',
+  async () => {
+    const cluster = await made(ProcessCluster.create(2));
+    const [node, other] = cluster.nodes as [ClusterNode, ClusterNode];
+    const hosts = join(dirname(node.directory), 'hosts');
+    await writeFile(hosts, '127.0.1.1 db1\n127.0.0.2 db2\n');
+    const withHosts = [
+      'unshare',
+      '--mount',
+      'sh',
+      '-c',
+      'mount --bind "$0" /etc/hosts && exec "$@"',
+      hosts,
+    ];
+    const [own, others] = [`db1:${node.peerPort}`, `db2:${other.peerPort}`];
+    const args = [...cluster.argumentsOf(node, `n1=${own},n2=${others}`), '--peer', own];
+    const started = cluster.startWith(node, args, [...withHosts, process.execPath, PROGRAM]);
+    await until('it says why it waits', () =>
+      started.stderr.includes(`${others}: no process listens`),
+    );
+    const cause = `only on 127.0.1.1:${node.peerPort}, because the host of --peer ${own} resolves to`;
+    expect(started.stderr).toContain(cause);
+    const { code, stdout } = await doctorAt(node);
+    expect(code).toBe(1);
+    for (const part of ['waits for n2', cause, '/etc/hosts']) expect(stdout).toContain(part);
+  },
+);

@@ -174,6 +174,13 @@ export interface ClusterNode {
   readonly directory: string;
 }
 
+/** Runs those checks of `flotilla doctor` that do not depend on the state of this machine. */
+export function doctorAt({ httpPort }: ClusterNode): Promise<Finished> {
+  const endpoint = `http://127.0.0.1:${httpPort}`;
+  return new FlotillaProcess(['doctor', '--checks', 'nodes,groups', '--endpoint', endpoint])
+    .finished;
+}
+
 /** Real processes on loopback ports, each with a data directory of its own. */
 export class ProcessCluster {
   readonly nodes: readonly ClusterNode[];

@@ -31,6 +31,7 @@ const WITH_CONDITIONS: readonly Group[] = [
   { faults: ['suspend'], seed: 3, minutes: 5 },
   // Both need all other nodes to be running.
   { faults: ['restore', 'double', 'clock-jump'], minutes: 1 },
+  { faults: ['remove-directory', 'kill'] },
   // A leader reads its log only for a follower that is behind.
   {
     faults: ['misread', 'partition', 'pause'],

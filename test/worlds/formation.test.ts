@@ -50,7 +50,9 @@ describe('formation', () => {
     await world.start('n1', 'n3');
     await world.run(5_000);
     expect(world.machines.some(isFormed)).toBe(false);
-    expect(world.machine('n1').notices.at(-1)).toBe('waits for n2 to form the cluster');
+    expect(world.machine('n1').notices.at(-1)).toMatch(
+      /^waits for n2 to form the cluster \(n2:7000: /,
+    );
     await world.start('n2');
     await world.until(() => world.isReady, 5_000);
   });

@@ -8,6 +8,8 @@ import type { BatchReads } from './plan/batch-reads.ts';
 
 /** Everything that the requests of one endpoint share. */
 export interface ApiContext {
+  /** Why the node refuses all changes. Undefined if it accepts them. */
+  readonly writeObstacle?: () => string | undefined;
   readonly database: Database;
   /** Without it, the endpoint behaves like that of a node without a backup store. */
   readonly backups?: Backups | undefined;

@@ -96,6 +96,9 @@ function respond(
   try {
     if (access === undefined) throw new ApiError('UnknownOperationException', 'Unknown operation');
     if (operation === undefined) throw notBuilt(`The operation ${name}`);
+    const obstacle = mayChange ? context.writeObstacle?.() : undefined;
+    if (obstacle !== undefined)
+      throw new ApiError('InternalServerError', `Nothing was changed, because ${obstacle}`);
     // The level decides whether a retry is remembered, and whether any attempt on a table names its call (S8). The first attempt of a
     // write has its token at every level, and need not wait.
     if (

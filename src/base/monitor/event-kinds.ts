@@ -38,6 +38,7 @@ const OF_TOPOLOGY = {
 export const EVENT_LEVELS = {
   ...OF_TOPOLOGY,
   'node-started': 'info',
+  'node-misconfigured': 'warning',
   'node-frozen': 'warning',
   'node-rolled-back': 'warning',
   'node-unfit': 'warning',
@@ -49,6 +50,9 @@ export const EVENT_LEVELS = {
   'shard-lost': 'warning',
   'disk-full': 'warning',
   'disk-freed': 'info',
+  'directory-lost': 'warning',
+  'directory-redundant': 'warning',
+  'directory-error': 'warning',
   'replica-stopped': 'warning',
   'replica-differs': 'warning',
   'shard-recopied': 'info',

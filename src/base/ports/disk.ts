@@ -51,6 +51,11 @@ export interface Disk {
   list(directory: string): Promise<readonly string[]>;
   /** Rejects if this cannot be determined, since a file that cannot be accessed may exist. */
   exists(path: string): Promise<boolean>;
+  /**
+   * Returns a text that differs for any other file that may take the path, as long as this one is open. Rejects with `not-found`. Without this
+   * method, a node does not notice that its files are deleted while it runs.
+   */
+  markOf?(path: string): Promise<string>;
   /** Creates the directory and its parents. Does nothing if it exists. */
   makeDirectory(path: string): Promise<void>;
   /** Replaces the target atomically. Durable only after `syncDirectory`. */

@@ -3,6 +3,7 @@ import { FENCE_MS } from '../../cluster/router/index.ts';
 import { prepareRuntime, tuneRuntime } from '../../platform/system/index.ts';
 import type { AcceptShared, ProcessReport, SharedPort } from '../../server/http/index.ts';
 import { type Server, StartError, startServer } from '../../server/startup/index.ts';
+import { exitCodeOf } from '../fail.ts';
 import { type NodeLog, openLog } from '../node-log.ts';
 import {
   announceApi,
@@ -176,7 +177,7 @@ export class Supervised {
     if (this.#isStopping || !this.#running) return;
     this.#isStopping = true;
     const { server, log } = this.#running;
-    server.stop(isWatched).then(() => process.exit(0), log.fatal);
+    server.stop(isWatched).then(() => process.exit(exitCodeOf(server)), log.fatal);
     tell({ kind: 'state', state: server.state() });
   }
 }

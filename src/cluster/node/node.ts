@@ -33,10 +33,12 @@ import { type OpenedDirectory, openDirectory } from './opening.ts';
 import { type NodeOptions, type NodeWatcher, stateSizes } from './options.ts';
 import { recordOf } from './own-record.ts';
 import { Parts } from './parts.ts';
+import { DirectoryGuard } from './records/directory-guard.ts';
 import { type ClusterRecord, levelOf } from './records/identity.ts';
 import { clearWrongStates, type QuarantineRecord } from './records/quarantine.ts';
 import { firstRoster } from './records/roster.ts';
 import type { RescueHost } from './repair/forget.ts';
+import { lossText, outliveDirectory } from './repair/lost-directory.ts';
 import { collectHistory } from './status/history.ts';
 import { collectStatus, collectWeights, type StatusPage } from './status/reports.ts';
 import type { ClusterStatus } from './status/status.ts';
@@ -72,6 +74,7 @@ export class Node {
   readonly #leaderListeners: ((group: GroupId) => void)[] = [];
   readonly #options: NodeOptions;
   readonly #parts: Parts;
+  readonly #guard: DirectoryGuard;
   #quarantine: readonly QuarantineRecord[];
   readonly #listeners: Listeners;
   readonly #ticker: Ticker;
@@ -89,7 +92,9 @@ export class Node {
   #stopped = false;
 
   /** Rejects if the node cannot listen on the address for other nodes. */
-  static async start(options: NodeStartOptions): Promise<Node> {
+  static async start(given: NodeStartOptions): Promise<Node> {
+    const guard = new DirectoryGuard(given.disk, given.fatal);
+    const options = { ...given, disk: guard.disk, fatal: guard.fatal };
     const { engine, random, identity, limits = {} } = options;
     const sizes = stateSizes(limits, budgetsOf(options.memoryLimit));
     const states = openReplicaStates(engine, {
@@ -99,7 +104,7 @@ export class Node {
     });
     const opened = await openDirectory(options, states);
     const { cluster, roster, isRosterLost } = opened;
-    const node = new Node(options, states, opened);
+    const node = new Node(options, states, opened, guard);
     options.onCreated?.(node);
     if (cluster) node.replicas.know(roster, isRosterLost);
     try {
@@ -118,7 +123,10 @@ export class Node {
     const { peers } = this.#parts;
     const { membership, formation } = this.#parts.members;
     const { peer, initialCluster } = this.#options;
+    await this.#watchDirectory();
     await peers.start(peer);
+    for (const { message, advice } of this.#parts.members.mistakes())
+      this.monitor.events.record('node-misconfigured', `${message}. ${advice}`);
     if (isMember) {
       membership.follow();
       await this.#serve();
@@ -132,12 +140,36 @@ export class Node {
     this.#ticker.start();
   }
 
-  private constructor(options: NodeOptions, states: ReplicaStates, opened: OpenedDirectory) {
+  #watchDirectory(): Promise<void> {
+    const { log, replicas, members } = this.#parts;
+    const node = this.#options;
+    const status = () => this.status({ limit: 0 });
+    const options = { node, self: this.self, replicas, status, isStopping: () => this.#stopping };
+    return this.#guard.watch({
+      log,
+      engineFile: node.engineFile,
+      records: () => (members.formation.record ? ['identity', 'cluster'] : ['identity']),
+      onLost: (loss) => void outliveDirectory(options, loss).catch(node.fatal),
+      onError: (error) =>
+        this.monitor.events.record('directory-error', 'the node runs on without its directory', {
+          detail: error instanceof Error ? error.message : String(error),
+          subject: 'directory',
+        }),
+    });
+  }
+
+  private constructor(
+    options: NodeOptions,
+    states: ReplicaStates,
+    opened: OpenedDirectory,
+    guard: DirectoryGuard,
+  ) {
     const { identity, clock, random } = options;
     this.self = identity.name;
     this.monitor = options.monitor;
     this.background = options.background;
     this.#options = options;
+    this.#guard = guard;
     this.#listeners = new Listeners(clock);
     this.#quarantine = opened.inQuarantine;
     this.#ticker = new Ticker(clock, random, (lateMs) => this.#onTick(lateMs));
@@ -146,6 +178,7 @@ export class Node {
       watcher: () => this.watcher,
       isServing: () => this.#serving,
       isStopped: () => this.#stopped,
+      loss: () => guard.loss,
       onFormed: (record) => this.#onFormed(record),
       onLeading: () => this.#onLeading(),
       onLeader: (group) => {
@@ -285,6 +318,12 @@ export class Node {
     return this.#serving && this.#parts.readiness.isReady;
   }
 
+  /** Says which file the node has lost while it ran (L6). Undefined as long as its directory is intact. */
+  get lostDirectory(): string | undefined {
+    const { loss } = this.#guard;
+    return loss === undefined ? undefined : lossText(this.self, loss);
+  }
+
   /** See `Readiness`. */
   get isCutOff(): boolean {
     return this.#parts.readiness.isCutOff;
@@ -350,9 +389,18 @@ export class Node {
     return (await this.#parts.rpc.ask(node, PREPARE_LEVEL, level)) ?? false;
   }
 
-  status(page: StatusPage = {}): Promise<ClusterStatus> {
+  async status(page: StatusPage = {}): Promise<ClusterStatus> {
     const { clock, thresholds } = this.#options;
-    return collectStatus(this.#map, this.#parts.rpc, page, clock, thresholds?.splitBytes);
+    const status = await collectStatus(
+      this.#map,
+      this.#parts.rpc,
+      page,
+      clock,
+      thresholds?.splitBytes,
+    );
+    if (status.configNumber > 0) return status;
+    const mistakes = this.#parts.members.mistakes();
+    return { ...status, waiting: { message: this.#waitingText(), mistakes } };
   }
 
   history = (ms: number) => collectHistory(this, this.#parts.rpc, ms);
@@ -381,9 +429,9 @@ export class Node {
     await this.handOver();
     this.#stopped = true;
     this.#ticker.stop();
-    await Promise.all([...replicas.all()].map((replica) => replica.flush()));
-    await replicas.close();
-    await this.#opening;
+    const { lost } = this.#guard;
+    await Promise.race([Promise.all([...replicas.all()].map((replica) => replica.flush())), lost]);
+    await Promise.race([replicas.close().then(() => this.#opening), lost]);
     await peers.close();
     await rollbacks.write().catch(() => {});
     await log.close();
@@ -467,12 +515,34 @@ export class Node {
     }
   }
 
+  /** Says which nodes a node without a map waits for, and why it does not reach them. */
+  #waitingText(): string {
+    const { peers, members } = this.#parts;
+    const { initialCluster, join = [], peer } = this.#options;
+    const missing = members.formation.waitingFor();
+    const listed = initialCluster.filter(({ name }) => missing.includes(name));
+    const addresses = [...listed.map(({ address }) => address), ...join].filter(
+      (one) => one !== peer,
+    );
+    const causes = addresses.flatMap((address) => {
+      const reason = peers.missed(address);
+      return reason === undefined ? [] : `${address}: ${reason}`;
+    });
+    const what =
+      missing.length > 0
+        ? `${missing.join(', ')} to form the cluster`
+        : 'a map from the controller';
+    const mistakes = members.mistakes().map(({ message }) => `. ${message}`);
+    return `waits for ${what}${causes.length > 0 ? ` (${causes.join('; ')})` : ''}${mistakes.join('')}`;
+  }
+
   #onTick(lateMs: number): void {
     const { leaders, wakes, replicas, controller, data } = this.#parts;
     const { formation } = this.#parts.members;
     const { readiness, repair, rollbacks } = this.#parts;
     const { placer } = this.#parts.members;
     this.#ticks++;
+    this.#guard.tick(this.#ticker.at);
     this.#parts.peers.tickProbes(lateMs);
     leaders.tick(this.#ticker.at, lateMs);
     this.diskSpace.tick();
@@ -493,9 +563,7 @@ export class Node {
       this.#listeners.tell();
     }
     this.#parts.events.tick(this.#serving && !this.#stopping);
-    const waiting = formation.waitingFor();
-    if (waiting.length > 0 && this.#ticks % WAITING_NOTICE_TICKS === 10) {
-      this.#options.notice(`waits for ${waiting.join(', ')} to form the cluster`);
-    }
+    if (formation.waitingFor().length > 0 && this.#ticks % WAITING_NOTICE_TICKS === 10)
+      this.#options.notice(this.#waitingText());
   }
 }

@@ -78,6 +78,8 @@ export interface NodeOptions {
   /** The addresses of the DynamoDB endpoint and of the listener for nodes, as `host:port`, where others reach them. */
   readonly http: string;
   readonly peer: string;
+  /** The loopback address to which `peer` is bound, if other machines are probably meant to reach it. */
+  readonly boundLoopback?: string | undefined;
   readonly zone: string;
   /** Set for the further nodes of a machine that runs several. Such a node can only join a cluster. */
   readonly processOf?: HostName | undefined;
@@ -100,6 +102,8 @@ export interface NodeOptions {
   readonly disk: Disk;
   readonly watchdog?: Watchdog | undefined;
   readonly engine: Engine;
+  /** The path of the engine's file on `disk`, if it is there. */
+  readonly engineFile?: string | undefined;
   readonly monitor: Monitor;
   readonly background: BackgroundBudget;
   /** The memory from which all budgets derive, in bytes: see budgets/. */

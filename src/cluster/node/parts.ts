@@ -34,6 +34,7 @@ import { Readiness } from './readiness.ts';
 import type { ClusterRecord } from './records/identity.ts';
 import { withoutWrong } from './records/quarantine.ts';
 import type { RollbackDetector } from './records/rollback-detector.ts';
+import { mustIgnore, mustNotSend } from './repair/lost-directory.ts';
 import { Repair } from './repair/repair.ts';
 import { replicaHost } from './replica-host.ts';
 import { RELAYED, Rpc } from './rpc/rpc.ts';
@@ -46,6 +47,8 @@ export interface Owner {
   readonly watcher: () => NodeWatcher | undefined;
   readonly isServing: () => boolean;
   readonly isStopped: () => boolean;
+  /** See `DirectoryGuard`. */
+  readonly loss: () => string | undefined;
   readonly onFormed: (record: ClusterRecord) => void;
   readonly onLeading: () => void;
   readonly onLeader: (group: GroupId) => void;
@@ -128,7 +131,7 @@ export class Parts {
     const { testSettings, processorMs } = options;
     const isLocal = testSettings !== undefined;
     const links = isLocal ? undefined : new LinkHealth(self, peers, () => map().nodes);
-    const health = new Health(log, states, { links, processorMs });
+    const health = new Health(log, states, { links, processorMs, loss: owner.loss });
     this.health = health;
     this.readiness = new Readiness({ self, clock, peers, replicas, health, map, isLocal });
     this.wakes = new Wakes(replicas);
@@ -179,7 +182,14 @@ export class Parts {
     const { rpc, peers } = this;
     const { monitor } = this.#options;
     const level = this.members.levels.supported[1];
-    const reporter = { self: rpc.self, level, monitor, peers, map: this.#owner.map };
+    const reporter = {
+      self: rpc.self,
+      level,
+      monitor,
+      peers,
+      map: this.#owner.map,
+      loss: this.#owner.loss,
+    };
     this.groupRequests.serve(this.data);
     this.controllerRequests.serve(this.controller);
     this.repair.serve();
@@ -230,7 +240,10 @@ export class Parts {
           this.events.peers.onSuspect(name, 'it has not answered for half a second');
           this.wakes.onSuspect(name);
         },
-        onRaft: (group, message) => this.replicas.get(group)?.step(message),
+        onRaft: (group, message) => {
+          if (this.#owner.loss() !== undefined && mustIgnore(message)) return;
+          this.replicas.get(group)?.step(message);
+        },
         onRequest: (from, service, payload, respond) =>
           this.rpc.onRequest(from, service, payload, respond),
         onClosed: (link) => this.events.peers.onClosed(link),
@@ -268,6 +281,7 @@ export class Parts {
         ...snapshotRequests(this.rpc),
         nodeOf: (group, replica) => this.replicas.nodeOf(group, replica),
         send: (group, message) => {
+          if (owner.loss() !== undefined && mustNotSend(message)) return;
           owner.watcher()?.onMessage(group, message);
           const node = this.replicas.nodeOf(group, message.to);
           if (node !== undefined) this.peers.sendRaft(node, group, message);

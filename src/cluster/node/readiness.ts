@@ -18,7 +18,7 @@ export interface ReadinessOptions {
   readonly clock: Clock;
   readonly peers: Pick<Peers, 'isUp' | 'canLead'>;
   readonly replicas: Replicas;
-  readonly health: Pick<Health, 'verdict'>;
+  readonly health: Pick<Health, 'verdict' | 'isLost'>;
   readonly map: () => ClusterMap;
   /** See `NodeOptions.testSettings`. */
   readonly isLocal: boolean;
@@ -47,7 +47,9 @@ export class Readiness {
   get isReady(): boolean {
     this.tick();
     const isLed = this.#options.clock.monotonic() - this.#ledAt < ELECTION_MS;
-    return isLed && this.#reachesMajority && this.#sickness === undefined;
+    return (
+      isLed && this.#reachesMajority && !this.#options.health.isLost && this.#sickness === undefined
+    );
   }
 
   /** Whether the node has lost the majority and all leaders for longer than an election takes, as of the last tick. */

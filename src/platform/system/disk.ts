@@ -63,6 +63,15 @@ export function nodeDisk(root: string, system = HERE): Disk {
           return false;
         },
       ),
+    markOf: (path) =>
+      fs.promises.stat(full(path), { bigint: true }).then(
+        ({ dev, ino }) => `${dev} ${ino}`,
+        (error: unknown) => {
+          // A file has taken the place of a directory on the path.
+          if (codeOf(error) === 'ENOTDIR') throw new DiskError('not-found', `${path}: ENOTDIR`);
+          throw diskError(path, error);
+        },
+      ),
     makeDirectory: (path) =>
       attempt(path, async () => {
         await fs.promises.mkdir(full(path), { recursive: true, mode: 0o700 });

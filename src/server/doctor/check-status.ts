@@ -35,14 +35,17 @@ const OF_STATUS = {
   regions: checkRegions,
 };
 
-/** The only finding for a status whose `configNumber` is 0. */
-export const NO_MAP: CheckFinding = {
-  check: 'nodes',
-  ...problem(
-    'the node that was asked has no map of a cluster yet',
-    'Start the other nodes. Its log says which ones it waits for.',
-  ),
-};
+/** The only finding for a status whose `configNumber` is 0. Builds before 0.5.0 do not say what they wait for. */
+export function noMapFinding({ waiting }: ClusterStatus): CheckFinding {
+  const message = 'the node that was asked has no map of a cluster yet';
+  const advice =
+    waiting?.mistakes[0]?.advice ??
+    'Start the other nodes. If they run, ask them too: each must listen on the address that the others have for it.';
+  return {
+    check: 'nodes',
+    ...problem(waiting ? `${message}: it ${waiting.message}` : message, advice),
+  };
+}
 
 /** Runs those of the checks that need nothing but the status. The check of shards needs one with `holes`. */
 export function checkStatus(

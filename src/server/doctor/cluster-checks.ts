@@ -20,8 +20,9 @@ const REMEDIES = {
 
 export function checkNodes({ nodes }: ClusterStatus): readonly Finding[] {
   const findings = nodes.flatMap((node) => {
-    const { state, peer } = node;
-    if (state === 'up') return unfitness(node);
+    const { state, peer, lostDirectory } = node;
+    if (lostDirectory !== undefined) return lossOf(node.name, lostDirectory);
+    if (state === 'up') return [...mistakesOf(node, nodes), ...unfitness(node)];
     // A host whose nodes are all in the same state is named once.
     const ofHost = nodes.filter((other) => hostOf(other) === hostOf(node));
     const isWhole = ofHost.length > 1 && ofHost.every((other) => other.state === state);
@@ -39,6 +40,27 @@ export function checkNodes({ nodes }: ClusterStatus): readonly Finding[] {
         );
   });
   return orOk(findings, `${nodes.length} of ${nodes.length} are up`);
+}
+
+/** Nodes that listen on loopback addresses and still reach each other are on one machine, as their operator wants. */
+function mistakesOf(
+  { mistakes = [] }: ClusterStatus['nodes'][number],
+  nodes: ClusterStatus['nodes'],
+): Finding[] {
+  const isLoopback = ({ kind }: { readonly kind: string }) => kind === 'loopback-peer';
+  const isOneMachine =
+    new Set(nodes.map(hostOf)).size > 1 && nodes.every((node) => node.mistakes?.some(isLoopback));
+  return mistakes.flatMap((one) => {
+    if (!isLoopback(one)) return problem(one.message, one.advice);
+    return isOneMachine ? [] : warning(one.message, one.advice);
+  });
+}
+
+function lossOf(name: string, loss: string): Finding {
+  return problem(
+    `${name} has lost its data directory, and takes no writes: ${loss}`,
+    'Do not stop it yet: its open files may be the last copy. See "The directory of a running node is deleted" in docs/repair.md.',
+  );
 }
 
 /** Reports a persistent fault of a node. A transient one needs no action, and the check of the disks reports a full one. */
@@ -116,7 +138,7 @@ function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undef
   if (voters.length >= VOTERS_WANTED) return undefined;
   return warning(
     `only ${voters.length} of ${VOTERS_WANTED} replicas`,
-    `Add ${unitOf(nodes)}s with --join. Until then, the loss of one ${unitOf(nodes)} stops the group.`,
+    `Start further ${unitOf(nodes)}s with --join and empty directories. Until then, the loss of one ${unitOf(nodes)} stops the group.`,
   );
 }
 

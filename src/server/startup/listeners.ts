@@ -69,6 +69,7 @@ export async function startListeners(
     address: options.http,
     place: options.place,
     batchReads: new BatchReads(budgets.batchReads),
+    writeObstacle: () => node.lostDirectory,
     isAudited: audit !== undefined,
   };
   const common = {

@@ -18,6 +18,7 @@ import {
   ownMetrics,
 } from '../http/index.ts';
 import { type Stores, storesOf } from './backup-store.ts';
+import { boundLoopback } from './bound-loopback.ts';
 import { checkAddresses, checkClusterOptions, connectionsMax } from './checks.ts';
 import { sampleHistory } from './history-sampler.ts';
 import { HostWatch } from './host-watch.ts';
@@ -99,7 +100,8 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     const authentication =
       masterKey &&
       (await import('./authentication.ts')).authenticationOf(masterKey, service.client, options);
-    const trouble = () => options.notReady?.() ?? authentication?.trouble() ?? node.sickness;
+    const trouble = () =>
+      node.lostDirectory ?? options.notReady?.() ?? authentication?.trouble() ?? node.sickness;
     const health = new Health(() => node.isReady, trouble);
     const administration = {
       ...administrationOf(service, tls, audit),
@@ -191,6 +193,8 @@ async function openOn(
   };
   return openService(ports, {
     ...options,
+    boundLoopback: await boundLoopback(options),
+    engineFile: storage.engineFile,
     directoryMarks: storage.directoryMarks,
     limits: { ...storage.limits, ...options.limits },
   });

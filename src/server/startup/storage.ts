@@ -9,7 +9,7 @@ import {
   refuseForeign,
   StartError,
 } from '../../cluster/node/index.ts';
-import { openLmdb } from '../../platform/lmdb/index.ts';
+import { DATA_FILE, openLmdb } from '../../platform/lmdb/index.ts';
 import {
   type DirectoryLock,
   DirectoryLockedError,
@@ -23,6 +23,8 @@ import { MemoryStorage } from './memory-storage.ts';
 import type { ServerOptions } from './options.ts';
 import { reasonOf } from './system-errors.ts';
 
+const ENGINE_DIRECTORY = 'engine';
+
 /** Where a node keeps its data. */
 export interface Storage {
   readonly disk: Disk;
@@ -30,6 +32,8 @@ export interface Storage {
   readonly lock: DirectoryLock | undefined;
   readonly limits: NodeLimits;
   openEngine(): Promise<Engine>;
+  /** See `NodeOptions`. */
+  readonly engineFile?: string;
   /** See `JobOptions`. */
   readonly directoryMarks?: () => string | undefined;
 }
@@ -71,7 +75,7 @@ async function openDirectory(
   const lock = await lockDirectory(directory, notice);
   const disk = wrapDisk?.(nodeDisk(directory)) ?? nodeDisk(directory);
   const openEngine = () =>
-    openLmdb(join(directory, 'engine'), {
+    openLmdb(join(directory, ENGINE_DIRECTORY), {
       notice,
       watchdog: watchdog?.data,
       diskShare: 1 / (shared?.processes ?? 1),
@@ -81,7 +85,15 @@ async function openDirectory(
         await quarantineAll(disk, name, found);
       },
     });
-  return { disk, lock, limits: {}, openEngine, directoryMarks: () => marksOf(directory) };
+  const engineFile = `${ENGINE_DIRECTORY}/${DATA_FILE}`;
+  return {
+    disk,
+    lock,
+    limits: {},
+    openEngine,
+    engineFile,
+    directoryMarks: () => marksOf(directory),
+  };
 }
 
 /** The root of a file system has the same inode on every disk, and files are replaced. The folder of the log is made once. */

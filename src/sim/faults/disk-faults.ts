@@ -1,4 +1,4 @@
-import { FIRST_LEVEL } from '../../base/levels/index.ts';
+import { FIRST_LEVEL, NEWEST_LEVEL } from '../../base/levels/index.ts';
 import { SECTOR_BYTES, type Transfer } from '../../storage/engine/index.ts';
 import type { Backup, Machine } from '../machine.ts';
 import { canDoWithout } from './operator.ts';
@@ -190,6 +190,13 @@ export const DAMAGE = {
   wipe: ({ world, machine, name }) => {
     if (machine.isRunning) world.powerOff(name);
     machine.wipe();
+    return true;
+  },
+
+  /** An operator deletes the directory of a running node (L6). Released builds do not notice that. */
+  'remove-directory': ({ machine }) => {
+    if (!isUp(machine) || machine.runs.level < NEWEST_LEVEL) return false;
+    machine.removeDirectory();
     return true;
   },
 } as const satisfies Readonly<Record<string, Fault>>;

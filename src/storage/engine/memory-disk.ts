@@ -57,6 +57,8 @@ export class MemoryDisk implements Disk {
   #stableNames = new Map<string, Inode>();
   #directories = new Set<string>(['']);
   #nameChanges: NameChange[] = [];
+  readonly #marks = new WeakMap<Inode, string>();
+  #lastMark = 0;
   #epoch = 0;
   #held: (() => void)[] | undefined;
   #inFlight = new Set<PendingWrite>();
@@ -81,6 +83,7 @@ export class MemoryDisk implements Disk {
       open: (path, options) => alive(() => this.open(path, options)),
       list: (directory) => alive(() => this.list(directory)),
       exists: (path) => alive(() => this.exists(path)),
+      markOf: (path) => alive(() => this.markOf(path)),
       makeDirectory: (path) => alive(() => this.makeDirectory(path)),
       rename: (from, to) => alive(() => this.rename(from, to)),
       remove: (path) => alive(() => this.remove(path)),
@@ -160,6 +163,13 @@ export class MemoryDisk implements Disk {
     this.#stableNames.delete(path);
   }
 
+  /** Drops all files and directories, as `rm -rf` does. Files that are open can still be used. */
+  loseAll(): void {
+    for (const path of this.paths()) this.lose(path);
+    this.#nameChanges = [];
+    this.#directories.clear();
+  }
+
   /** Replaces a file with its content from another time or another disk (F28). */
   restore(path: string, bytes: Uint8Array): void {
     const inode = new Inode();
@@ -226,6 +236,14 @@ export class MemoryDisk implements Disk {
       { kind: 'read', path },
       () => this.#names.has(path) || this.#directories.has(path),
     );
+  }
+
+  /** It completes at once, like a lookup in the cache of an operating system. */
+  markOf(path: string): Promise<string> {
+    const inode = this.#names.get(path);
+    if (!inode) return Promise.reject(notFound(path));
+    if (!this.#marks.has(inode)) this.#marks.set(inode, `${++this.#lastMark}`);
+    return Promise.resolve(this.#marks.get(inode) as string);
   }
 
   /** Directories are durable at once. Losing one is equivalent to losing its files, which is simulated. */

@@ -42,6 +42,10 @@ export class SegmentSupply {
     return this.#spares.length > 0;
   }
 
+  get spareNames(): readonly SegmentName[] {
+    return this.#spares.map(({ name }) => name);
+  }
+
   /** Whether the disk had no space for a spare segment. `look` finds out when it has. */
   get isDiskFull(): boolean {
     return this.#isDiskFull;

@@ -66,6 +66,7 @@ export interface OpenSegments {
  */
 export class WriteAheadLog {
   readonly #options: LogOptions;
+  readonly #files: SegmentFiles;
   readonly #segmentBytes: number;
   readonly #segmentsMax: number;
   readonly #batchBytesMax: number;
@@ -98,6 +99,8 @@ export class WriteAheadLog {
   #tending = false;
   #isDiskTight = false;
   #state: 'open' | 'closing' | 'dead' = 'open';
+  /** Set by `halt`, until the files are closed. */
+  #isHalted = false;
   #whenIdle: (() => void)[] = [];
 
   /** Use `openLog` instead. */
@@ -108,6 +111,7 @@ export class WriteAheadLog {
     options: LogOptions,
   ) {
     this.#options = options;
+    this.#files = files;
     this.#segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;
     this.#segmentsMax = options.segmentsMax ?? SEGMENTS_MAX;
     this.#buggify = options.buggify ?? NEVER;
@@ -162,6 +166,13 @@ export class WriteAheadLog {
     return this.#segments.length;
   }
 
+  /** The paths of all segments that the log needs, and whether it has each of them open. */
+  get files(): ReadonlyMap<string, boolean> {
+    const open = [this.#active.name, ...this.#supply.spareNames];
+    const names = [...this.#segments, ...open];
+    return new Map(names.map((name) => [this.#files.path(name), open.includes(name)]));
+  }
+
   /**
    * Whether there is free space besides the reserve. If the disk is full or slow, there may not be. Then entries must be refused (L4),
    * but hard states can still be written. It becomes true again without a restart, when a segment is reused or `tick` finds free space on
@@ -199,7 +210,7 @@ export class WriteAheadLog {
 
   /** Whether there is space for this many bytes. The part `spared` of the last segment must remain free. */
   #hasRoomFor(bytes: number, spared: number): boolean {
-    if (this.#refused) return false;
+    if (this.#refused || this.#isHalted) return false;
     const { capacity } = this.#active;
     const left = capacity - this.#offset - this.#queuedBytes;
     return this.#supply.hasSpare || left - bytes > capacity * spared;
@@ -313,6 +324,17 @@ export class WriteAheadLog {
     return kept ? (this.#live.get(replica)?.lastBefore(kept.generation) ?? 0) : 0;
   }
 
+  /** Ends all writing for good, since the files are lost (L6). No further `done` is called, and the log has no room from now on. */
+  halt(): void {
+    this.#isHalted = true;
+    this.#state = 'dead';
+    this.#queue = [];
+    this.#queuedBytes = 0;
+    if (this.#writing) this.#options.writeTimes?.end();
+    this.#writing = undefined;
+    this.#notifyIdle();
+  }
+
   /** Writes everything that is queued and closes the files. If the disk is full, the rest is dropped. It was never durable. */
   async close(): Promise<void> {
     if (this.#state === 'open') this.#state = 'closing';
@@ -320,8 +342,9 @@ export class WriteAheadLog {
     while (this.#state === 'closing' && !this.#isStuck && (this.#isBusy || this.#tending)) {
       await new Promise<void>((resolve) => this.#whenIdle.push(resolve));
     }
-    if (this.#state === 'dead') return;
+    if (this.#state === 'dead' && !this.#isHalted) return;
     this.#state = 'dead';
+    this.#isHalted = false;
     await this.#active.file.close();
     await this.#supply.close();
   }

@@ -195,6 +195,19 @@ test('reset deletes more tables than one page lists', async () => {
   expect((await client.listTables({})).TableNames).toEqual([]);
 });
 
+test('[L6] a cluster whose directory is deleted refuses writes, and can still be stopped', async () => {
+  const directory = join(newDirectory(), 'data');
+  const notices: string[] = [];
+  const cluster = await started({ ...SEEDED, directory, notice: (line) => notices.push(line) });
+  rmSync(join(directory, 'n1'), { recursive: true, maxRetries: 5 });
+  // A node in a process of its own would exit now.
+  await expect.poll(() => notices.join()).toContain('the node has failed: node n1 has lost');
+  const put = clientOf(cluster, 1).putItem({ TableName, Item: { id: { S: 'late' } } });
+  await expect(put).rejects.toThrow('Nothing was changed, because node n1 has lost its data');
+  rmSync(directory, { recursive: true, maxRetries: 5 });
+  await cluster.stop();
+});
+
 test('a directory keeps its tables and items, and a table that differs is reported', async () => {
   const options = { ...SEEDED, nodes: 1, directory: newDirectory() };
   const notices: string[] = [];

@@ -60,6 +60,8 @@ export interface HealthSensors {
     | undefined;
   /** See `NodeOptions`. */
   readonly processorMs?: (() => number) | undefined;
+  /** See `DirectoryGuard`. */
+  readonly loss?: () => string | undefined;
 }
 
 /** The part of `ReplicaStates` that is needed here. */
@@ -84,6 +86,7 @@ export class Health {
   readonly #states: StatesView;
   readonly #links: HealthSensors['links'];
   readonly #load: OwnLoad;
+  readonly #loss: () => string | undefined;
   /** The number of the write that was in flight at the last tick. -1: there was none. */
   #writing = -1;
   #writingSince = 0;
@@ -108,12 +111,18 @@ export class Health {
   constructor(
     log: Pick<WriteAheadLog, 'inFlight' | 'writes' | 'isFull'>,
     states: StatesView,
-    { links, processorMs }: HealthSensors = {},
+    { links, processorMs, loss = () => undefined }: HealthSensors = {},
   ) {
+    this.#loss = loss;
     this.#links = links;
     this.#load = new OwnLoad(processorMs);
     this.#log = log;
     this.#states = states;
+  }
+
+  /** Whether the node has lost its data directory. It never becomes fit again (L6). */
+  get isLost(): boolean {
+    return this.#loss() !== undefined;
   }
 
   /** The result of the last tick. */
@@ -178,6 +187,7 @@ export class Health {
   }
 
   #trouble(now: number, lateMs: number): Trouble | undefined {
+    if (this.isLost) return { kind: 'disk', reason: `its data directory is lost: ${this.#loss()}` };
     this.#load.tick(now, lateMs);
     const ofLinks = this.#linkTrouble(now);
     const stall = this.#loopTrouble(now, lateMs);
@@ -197,7 +207,7 @@ export class Health {
     const excessMs = last ? Math.max(0, now - last.at - EPISODE_GAP_MS) : 0;
     const since = last && excessMs <= Math.max(0, lateMs) ? last.since + excessMs : now;
     this.#episodes.set(trouble.kind, { since, at: now });
-    const isLasting = now - since >= LASTING_MS;
+    const isLasting = now - since >= LASTING_MS || this.isLost;
     const verdict = { ...trouble, isLasting, isSick: isLasting && SICKNESSES.has(trouble.kind) };
     // A persistent fault stays the verdict through its probation, unless a worse one follows.
     if (

@@ -36,7 +36,7 @@ export interface LeadersOptions {
   readonly replicas: Replicas;
   readonly peers: Pick<
     Peers,
-    'canLead' | 'isRecovering' | 'sendHealth' | 'sendSickness' | 'sendStanding'
+    'canLead' | 'isUp' | 'isSick' | 'isRecovering' | 'sendHealth' | 'sendSickness' | 'sendStanding'
   >;
   /** All nodes of the cluster. */
   readonly nodes: () => readonly NodeName[];
@@ -91,7 +91,8 @@ export class Leaders {
     if (this.#ticks !== this.#stepDownAt || this.#goes) return;
     // If only free space is lacking, `balance` decides for each group.
     if (this.#health.lacksRoomMs !== undefined) return;
-    if (nodes().some((name) => peers.canLead(name))) this.#stepDown();
+    if (this.#health.isLost) this.#stepDownAfterLoss();
+    else if (nodes().some((name) => peers.canLead(name))) this.#stepDown();
   }
 
   /**
@@ -100,7 +101,8 @@ export class Leaders {
    * whose fault goes on hands over to a node that is only on probation.
    */
   balance(): void {
-    if (this.#goes) return;
+    if (this.#health.isLost) this.#stepDownAfterLoss();
+    if (this.#goes || this.#health.isLost) return;
     const { self, replicas, peers, buggify } = this.#options;
     for (const replica of replicas.all()) {
       if (!replica.isLeader) continue;
@@ -167,6 +169,19 @@ export class Leaders {
   #stepDown(): void {
     for (const replica of this.#options.replicas.all()) {
       if (replica.isLeader && replica.hasPeers) replica.stepDown();
+    }
+  }
+
+  /** This node does not vote any more. It keeps a group whose other members could not elect a leader, so that the group can be read (L6). */
+  #stepDownAfterLoss(): void {
+    const { self, replicas, peers } = this.#options;
+    for (const replica of replicas.all()) {
+      if (!replica.isLeader) continue;
+      const nodes = replicas.members(replica.group).map((id) => replicas.nodeOf(replica.group, id));
+      const intact = nodes.filter(
+        (node) => node && node !== self && peers.isUp(node) && !peers.isSick(node),
+      );
+      if (2 * intact.length > nodes.length) replica.stepDown();
     }
   }
 

@@ -11,6 +11,7 @@ import type { PeerService, Rpc } from '../rpc/rpc.ts';
 import { Formation } from './formation.ts';
 import { Levels, PREPARE_LEVEL } from './levels.ts';
 import { Membership, type MembershipOptions } from './membership.ts';
+import { optionMistakes } from './option-mistakes.ts';
 import { Placer } from './placer.ts';
 import { connectedClock } from './wall-time.ts';
 
@@ -65,6 +66,7 @@ export function assembleMembers(
   return {
     levels,
     formation,
+    mistakes: () => optionMistakes(node, formation.record, replicas.roster),
     clusterClock: connectedClock(rpc, peers, node.clock, map),
     membership: new Membership({ node, self, peers, askController, formation, replicas, log }),
     placer: new Placer({ node, replicas, peers, isHeard: (name) => rpc.isHeard(name) }),

@@ -118,6 +118,6 @@ function decode(bytes: Uint8Array): unknown {
   return JSON.parse(utf8Text(json));
 }
 
-function copyOf(path: string): string {
+export function copyOf(path: string): string {
   return `${path}.copy`;
 }

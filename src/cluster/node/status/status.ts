@@ -23,6 +23,7 @@ import type { LockCounts } from '../data/lock-queue.ts';
 import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
 import type { Health, Verdict } from '../hosting/health.ts';
 import type { DataReplica, Replicas } from '../hosting/replicas.ts';
+import type { OptionMistake } from '../members/option-mistakes.ts';
 import { quarantineText } from '../records/quarantine.ts';
 import { json, trailing } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';
@@ -37,7 +38,9 @@ export interface NodeStatus {
   readonly damage: readonly string[];
   /** The highest level that it knows. Undefined from the level 1 build, which does not report it. */
   readonly level?: FeatureLevel;
+  readonly mistakes?: readonly OptionMistake[];
   readonly diskFull?: boolean;
+  readonly lostDirectory?: string | undefined;
   readonly unfit?: Verdict | undefined;
   readonly vitals?: Vitals;
   readonly unreached?: readonly NodeName[];
@@ -84,6 +87,8 @@ export interface NodeStatus {
 export interface ClusterStatus {
   readonly cluster: string;
   readonly configNumber: number;
+  /** Only set while the node that was asked has no map: what it waits for, and the mistakes in its options. */
+  readonly waiting?: { readonly message: string; readonly mistakes: readonly OptionMistake[] };
   /** The level of the cluster, which all of its nodes know. */
   readonly level: FeatureLevel;
   /** The operator's limit for the background work of each node, in bytes per second. Undefined if there is none. */
@@ -113,6 +118,10 @@ export interface ClusterStatus {
     readonly level: FeatureLevel | null;
     /** Whether its disk has no more free space than the reserve for deletes. */
     readonly diskFull: boolean;
+    /** Undefined if its options have none. */
+    readonly mistakes?: readonly OptionMistake[] | undefined;
+    /** Which of its files was deleted or replaced while it ran. Undefined as long as its data directory is intact. */
+    readonly lostDirectory?: string | undefined;
     /** Why it is ineligible for leadership. Undefined if it has had no fault for 30 s. */
     readonly unfit?: Verdict | undefined;
     /** The members to which it has no connection. Undefined if it reports none. */
@@ -209,6 +218,7 @@ interface ReportedParts {
   readonly data: DataService;
   readonly diskSpace: DiskSpaceMonitor;
   readonly health: Health;
+  readonly members: { mistakes(): readonly OptionMistake[] };
 }
 
 interface Reporter {
@@ -217,19 +227,20 @@ interface Reporter {
   readonly monitor: Monitor;
   readonly peers: { isUp(node: NodeName): boolean };
   readonly map: () => ClusterMap;
+  readonly loss: () => string | undefined;
 }
 
 /** The report has the shards of these tables; by default those of all. */
 export function nodeStatus(
-  { replicas, data, diskSpace, health }: ReportedParts,
-  { self, level, monitor, peers, map }: Reporter,
+  { replicas, data, diskSpace, health, members }: ReportedParts,
+  { self, level, monitor, peers, map, loss }: Reporter,
   tables?: readonly TableId[],
 ): NodeStatus {
   const groups = [...replicas.all()].map((replica) => {
     const { config } = replica.raft;
     const { commit, followers } = replica.status;
-    const nodesOf = (members: readonly { readonly id: number }[]) =>
-      members.flatMap(({ id }) => replicas.nodeOf(replica.group, id) ?? []);
+    const nodesOf = (some: readonly { readonly id: number }[]) =>
+      some.flatMap(({ id }) => replicas.nodeOf(replica.group, id) ?? []);
     const needSnapshots = followers
       .filter(({ state }) => state === 'snapshot')
       .flatMap((one) => nodesOf([one]).map((node) => [node, one.snapshotIndex] as const));
@@ -243,7 +254,7 @@ export function nodeStatus(
       learners: nodesOf(config.learners),
       ...(needSnapshots.length > 0 && { needSnapshots: Object.fromEntries(needSnapshots) }),
       changing: replicas.isChanging(replica.group),
-      quarantined: reasonOf(replicas, replica),
+      quarantined: loss() === undefined ? reasonOf(replicas, replica) : 'without its files',
       behindSeconds: Object.fromEntries(
         replica.behind.flatMap(({ id, ms }) => {
           const node = replicas.nodeOf(replica.group, id);
@@ -257,12 +268,15 @@ export function nodeStatus(
   const unreached = map().nodes.flatMap(({ name }) =>
     name === self || peers.isUp(name) ? [] : name,
   );
+  const mistakes = members.mistakes();
   return {
     groups,
+    ...(mistakes.length > 0 && { mistakes }),
     damage: replicas.damage,
     level,
     stopped,
     diskFull: diskSpace.isFull,
+    lostDirectory: loss(),
     unfit: health.verdict,
     transactions: { ...data.locks.counts },
     vitals: monitor.vitals(),
@@ -489,6 +503,8 @@ export function clusterStatus(
       damage: reports.get(name)?.damage ?? [],
       level: levelIn(reports.get(name)),
       diskFull: reports.get(name)?.diskFull ?? false,
+      mistakes: reports.get(name)?.mistakes,
+      lostDirectory: reports.get(name)?.lostDirectory,
       unfit: reports.get(name)?.unfit,
       unreached: reports.get(name)?.unreached,
       receiving: copies.to(name),

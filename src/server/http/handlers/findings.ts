@@ -1,5 +1,5 @@
 import type { ClusterStatus } from '../../../cluster/node/index.ts';
-import { CHECKS, checkStatus, NO_MAP } from '../../doctor/index.ts';
+import { CHECKS, checkStatus, noMapFinding } from '../../doctor/index.ts';
 import { jsonReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { AdminService } from '../service.ts';
@@ -10,7 +10,7 @@ export async function findings(
   { administration }: AdminService,
 ): Promise<HttpReply> {
   const status = (await administration.status({ limit: 0, holes: true })) as ClusterStatus;
-  const found = status.configNumber > 0 ? checkStatus(status, CHECKS) : [NO_MAP];
+  const found = status.configNumber > 0 ? checkStatus(status, CHECKS) : [noMapFinding(status)];
   const healthy = found.every(({ state }) => state !== 'problem');
   return jsonReply(200, { healthy, findings: found });
 }

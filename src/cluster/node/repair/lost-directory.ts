@@ -1,0 +1,99 @@
+import { wait } from '../../../base/ports/index.ts';
+import type { Message } from '../../../raft/index.ts';
+import type { GroupId, NodeName } from '../../../state/controller/index.ts';
+import type { Replicas } from '../hosting/replicas.ts';
+import type { NodeOptions } from '../options.ts';
+import { FILE_CHECK_MS } from '../records/directory-guard.ts';
+import type { ClusterStatus } from '../status/status.ts';
+
+/** The others must hold the data in this many checks in a row. One command may have deleted their directories, too, and they have to notice it. */
+const CONFIRMATIONS = 5;
+
+/** These messages promise something about the disk, or begin an election that this node could not take part in. */
+const PROMISES: ReadonlySet<Message['type']> = new Set([
+  'append-response',
+  'vote-request',
+  'vote-response',
+  'pre-vote-request',
+  'pre-vote-response',
+  'timeout-now',
+]);
+
+/** Whether a node without its directory must not send the message. It may still hand over its groups. */
+export function mustNotSend({ type }: Message): boolean {
+  return type !== 'timeout-now' && PROMISES.has(type);
+}
+
+/** Whether a node without its directory must ignore the message, which would only take the leader from a group that can still be read. */
+export function mustIgnore({ type }: Message): boolean {
+  return type !== 'append-response' && PROMISES.has(type);
+}
+
+/** Why the node refuses writes and is not ready. */
+export function lossText(node: NodeName, loss: string): string {
+  return `node ${node} has lost its data directory: ${loss}`;
+}
+
+export interface LostDirectoryOptions {
+  readonly node: Pick<NodeOptions, 'clock' | 'monitor' | 'refuse' | 'initialCluster'>;
+  readonly self: NodeName;
+  readonly replicas: Pick<Replicas, 'all' | 'broken'>;
+  readonly status: () => Promise<ClusterStatus>;
+  readonly isStopping: () => boolean;
+}
+
+/**
+ * Keeps a node whose directory is lost running for as long as its open files may be the last copy of some data (L6). Its leaders serve reads
+ * meanwhile, so that an operator can export the tables. When other nodes hold all data, it closes its replicas, and exits if that is safe.
+ */
+export async function outliveDirectory(options: LostDirectoryOptions, loss: string): Promise<void> {
+  const { node, self, replicas, status, isStopping } = options;
+  const { events } = node.monitor;
+  const text = lossText(self, loss);
+  events.record(
+    'directory-lost',
+    `${text}. It acknowledges no writes and casts no votes. Do not stop it before other nodes or an export have its data (docs/repair.md)`,
+  );
+  let cluster: ClusterStatus | undefined;
+  for (let confirmed = 0; confirmed < CONFIRMATIONS; ) {
+    await wait(node.clock, FILE_CHECK_MS);
+    if (isStopping()) return;
+    cluster = await status();
+    const groups = [...replicas.all(), ...replicas.broken.map(({ replica }) => replica)];
+    const { groups: reported } = cluster;
+    confirmed = groups.every(({ group }) => isHeldByOthers(group, reported)) ? confirmed + 1 : 0;
+  }
+  if (isStopping()) return;
+  // Leaders would otherwise throttle writes for a follower that responds and never catches up.
+  for (const replica of replicas.all()) replica.close();
+  const held = `${text}. Other nodes hold its data: replace it (docs/repair.md)`;
+  if (wouldFormCluster(options, cluster?.nodes ?? [])) {
+    const reason =
+      'It keeps running, since a restart with its --initial-cluster would form an empty cluster';
+    events.record('directory-redundant', `${held}. ${reason}`);
+  } else {
+    events.record('directory-redundant', held);
+    node.refuse(held);
+  }
+}
+
+/** The status lists the replicas of a node without its directory as quarantined. A leader of the others has every committed entry. */
+function isHeldByOthers(id: GroupId, groups: ClusterStatus['groups']): boolean {
+  const group = groups.find((one) => one.id === id);
+  if (!group || group.changing) return false;
+  const { voters, leader, lag, quarantined } = group;
+  const intact = voters.filter(
+    (node) => typeof lag[node] === 'number' && !Object.hasOwn(quarantined, node),
+  );
+  return intact.includes(leader) && 2 * intact.length > voters.length;
+}
+
+/** Whether a supervisor that restarts this node could form a new cluster. One intact node of the list is enough to prevent that. */
+function wouldFormCluster(
+  { node: { initialCluster } }: LostDirectoryOptions,
+  nodes: ClusterStatus['nodes'],
+): boolean {
+  const isIntact = (name: NodeName) =>
+    nodes.some((one) => one.name === name && one.state !== 'down' && !one.lostDirectory);
+  return initialCluster.length > 0 && !initialCluster.some(({ name }) => isIntact(name));
+}
