@@ -2,6 +2,7 @@ import type { Mutant } from './mutant.ts';
 
 const STORE = 'test/state/store/regions.test.ts';
 const DISASTERS = 'test/worlds/region-disasters.test.ts';
+const SURVIVOR = 'test/worlds/region-survivor.test.ts';
 const WORLDS = 'test/worlds/global-tables.test.ts';
 
 /** A random world of three regions takes seconds. Mistakes that only few of them show have a test instead. */
@@ -149,6 +150,22 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     file: 'cluster/regions/feed-survey.ts',
     from: 'this.confirms(feed, this)',
     to: 'feed > 0',
+  },
+  {
+    name: 'regions: a replica yields to a lower ballot',
+    test: { file: SURVIVOR, name: 'under lost and repeated messages' },
+    rule: 'U11',
+    file: 'state/controller/regions/survivor.ts',
+    from: '!isHigher(ballot, promise.ballot)',
+    to: 'false',
+  },
+  {
+    name: 'regions: a replica yields to a request without a ballot',
+    test: { file: SURVIVOR, name: 'runs 0.4.0' },
+    rule: 'U11',
+    file: 'state/controller/regions/survivor.ts',
+    from: ': isRecent(promise.time, now);',
+    to: ': false;',
   },
   {
     name: 'regions: an early expiry is taken',

@@ -1,11 +1,13 @@
 import { supports } from '../../base/levels/index.ts';
-import { type RegionFailure, wait } from '../../base/ports/index.ts';
+import { wait } from '../../base/ports/index.ts';
 import {
   type ControllerCommand,
   dependentOf,
   isDraining,
   lookupOf,
+  mergedMembers,
   ownMember,
+  type PeerDeletion,
   type ReplicaMember,
   type ReplicaOverride,
   recordWith,
@@ -23,17 +25,16 @@ import {
   type OldNodes,
   type Origin,
 } from '../router/index.ts';
+import { askToDelete } from './delete-request.ts';
 import { drainFeeds } from './feed-survey.ts';
-import type { Response } from './messages.ts';
 import { needsOperator, type RegionLinks } from './region-links.ts';
 import { replicaSpecOf } from './table-shapes.ts';
 
 /** For how long a request waits for a replica to be complete or gone. */
 const DRAIN_MS = 3_000;
+/** The same for a peer's request. Its sender must not time out, since it would consider this region unreachable. */
+const PEER_DRAIN_MS = 1_000;
 const POLL_MS = 50;
-/** A request to delete a replica is repeated if it fails quickly, since one endpoint may be a load balancer. */
-const DELETE_ATTEMPTS = 3;
-const DELETE_RETRY_MS = 1_000;
 
 /** `needed`: the replica has data that another region lacks, and is kept. */
 export type DeleteReplicaOutcome =
@@ -43,12 +44,13 @@ export type DeleteReplicaOutcome =
 /**
  * - `exists`: the other region has a table of this name.
  * - `protected`: the replica is protected against deletion.
+ * - `outvoted`: the replica is not deleted, since this one is being deleted, or since other regions are deleting replicas at the same time.
  * - `kept`: the other region answers, but does not accept this one's request to delete its replica.
  * - `refused`: the other region has refused, and `unavailable`: a region has not answered. In that case the outcome is unknown.
  */
 export type ReplicaOutcome =
   | { readonly kind: 'done'; readonly table: Table }
-  | { readonly kind: 'exists' | 'protected' | 'no-table' }
+  | { readonly kind: 'exists' | 'protected' | 'outvoted' | 'no-table' }
   | { readonly kind: 'refused' | 'kept' | 'unavailable'; readonly reason: string }
   | OldNodes;
 
@@ -103,46 +105,48 @@ export class GlobalTables {
 
   /** Deletes the replica of another region. If that cannot be reached, it is only removed, and keeps its table when it returns. */
   async remove(table: Table, member: ReplicaMember): Promise<ReplicaOutcome> {
-    const response = await this.#askToDelete(table, member);
+    const response = await askToDelete(this.#client, this.#links, table, member);
     const { kind, reason = kind } = response;
     // A region that the operator has taken out of the peers is not asked, and counts as unreachable.
     if (needsOperator(response) && this.peers.includes(member.region))
-      return { kind: 'kept', reason };
-    if (kind === 'protected') return { kind };
-    if (kind === 'busy') return { kind: 'unavailable', reason };
-    if (kind === 'draining') {
-      const outcome = await this.change(table, { ...member, state: 'leaving', isDeleting: true });
+      return this.#notDeleted(table, member, { kind: 'kept', reason });
+    if (kind === 'protected' || kind === 'outvoted')
+      return this.#notDeleted(table, member, { kind });
+    if (kind === 'busy') return this.#notDeleted(table, member, { kind: 'unavailable', reason });
+    const isLeaving = kind === 'draining';
+    const members: ReplicaMember[] = [
+      isLeaving
+        ? { ...member, state: 'leaving', isDeleting: true }
+        : { ...member, state: 'removed' },
+    ];
+    const outcome = await this.#record(
+      table,
+      isLeaving ? { members } : { members, dismissed: member.region, isForced: kind !== 'done' },
+    );
+    if (isLeaving)
       await this.#waitWhile(table, (now) =>
         now.replication?.peers.find(({ uuid }) => uuid === member.uuid),
       );
-      return outcome;
-    }
-    return this.#record(table, {
-      members: [{ ...member, state: 'removed' }],
-      dismissed: member.region,
-      isForced: kind !== 'done',
-    });
+    if (outcome.kind !== 'no-table' || (!isLeaving && kind !== 'done')) return outcome;
+    // The request has taken effect, although this replica has been deleted since.
+    const known = replicationOf(table, this.region);
+    const replication = { ...known, members: mergedMembers(known.members, members) };
+    return { kind: 'done', table: { ...table, replication } };
   }
 
-  async #askToDelete(
-    table: Table,
-    { region, uuid: to }: ReplicaMember,
-  ): Promise<Response | RegionFailure> {
-    const { clock } = this.#client;
-    const until = clock.monotonic() + DELETE_RETRY_MS;
-    let refusal: Response | RegionFailure | undefined;
-    for (let attempt = 1; ; attempt++) {
-      const body = { kind: 'delete', to, time: this.#client.timeOfDay() } as const;
-      const response = await this.#links.request(
-        region,
-        table,
-        replicationOf(table, this.region),
-        body,
-      );
-      if (needsOperator(response)) refusal = response;
-      else if (response.kind !== 'unreachable') return response;
-      if (attempt === DELETE_ATTEMPTS || clock.monotonic() >= until) return refusal ?? response;
-    }
+  /** Lets clients delete this replica again. If that fails, they may do so when the request has expired. */
+  async #notDeleted(
+    { id }: Table,
+    { uuid }: ReplicaMember,
+    outcome: ReplicaOutcome,
+  ): Promise<ReplicaOutcome> {
+    if (supports(this.#client.cluster.map.level, 'deletion-ballots'))
+      await new ControllerClient(this.#client).command({
+        kind: 'deletion-refused',
+        table: id,
+        peer: uuid,
+      });
+    return outcome;
   }
 
   /** Records a later state of a member, and its overrides of the shared settings. */
@@ -205,13 +209,18 @@ export class GlobalTables {
   }
 
   /** Deletes the replica of this region. The outcome has a table that is still draining if its peers do not confirm its writes soon (U9). */
-  async deleteOwn(table: Table, origin?: Origin, waitMs = DRAIN_MS): Promise<DeleteReplicaOutcome> {
+  async deleteOwn(
+    table: Table,
+    origin?: Origin,
+    byPeer?: PeerDeletion,
+  ): Promise<DeleteReplicaOutcome> {
     const mayGo = visibleStatus(table) === 'ACTIVE' && !table.spec.deletionProtection;
     const reason = mayGo ? await this.#obstacleTo(table) : undefined;
     if (reason !== undefined) return { kind: 'needed', reason };
-    const outcome = await this.#catalogue.deleteTable(table, origin);
+    const outcome = await this.#catalogue.deleteTable(table, origin, byPeer);
     if (outcome.kind !== 'deleting') return outcome;
     if (!isDraining(outcome.table)) this.#links.announceRemoval(table);
+    const waitMs = byPeer ? PEER_DRAIN_MS : DRAIN_MS;
     await Promise.race([this.#catalogue.settled(outcome.table), wait(this.#client.clock, waitMs)]);
     const now = recordWith(this.#client.cluster.map.tables, table.id);
     if (now?.status !== 'ACTIVE')

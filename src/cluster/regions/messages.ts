@@ -7,6 +7,7 @@ import {
   utf8,
   utf8Text,
 } from '../../base/bytes/index.ts';
+import { type FeatureLevel, supports } from '../../base/levels/index.ts';
 import type { Timestamp } from '../../base/ports/index.ts';
 import {
   boolean,
@@ -22,6 +23,7 @@ import {
   text,
 } from '../../base/schema/index.ts';
 import {
+  type Ballot,
   isNewerSetting,
   MEMBER_STATES,
   NO_TIMESTAMP,
@@ -44,12 +46,30 @@ import {
  *     version, u8 · length of the head · head, JSON · changes (sent-changes.ts) · crc32c of everything before, u32
  *
  * Version 2 needs level 6 in both regions. It adds `status`, the response `draining`, `isDeleting` of members, the time of `delete` and two
- * shared settings. A sender falls back to version 1 whenever it is refused. Changes are the same in both, and always have version 1.
+ * shared settings. Version 3 needs level 7. It adds `stay`, the ballot of `delete` and the response `outvoted`. A message has the lowest
+ * version that says all of it, and its sender falls back to a lower one whenever it is refused. Changes always have version 1.
  */
-export type MessageVersion = 1 | 2;
+export type MessageVersion = 1 | 2 | 3;
 
-/** The reason with which level 5 refuses version 2. */
-export const ONLY_VERSION_1 = 'this region knows only messages of version 1';
+/** The reasons with which a region refuses a message, by the newest version that it knows. Senders compare them. */
+export const ONLY_VERSION = {
+  1: 'this region knows only messages of version 1',
+  2: 'this region knows only messages of versions 1 and 2',
+  3: 'this region knows only messages of versions 1 to 3',
+} as const;
+
+export function newestVersion(level: FeatureLevel): MessageVersion {
+  if (supports(level, 'deletion-ballots')) return 3;
+  return supports(level, 'region-messages') ? 2 : 1;
+}
+
+/** The version in which a cluster of this level first sends the message. */
+export function versionFor(level: FeatureLevel, body: Body): MessageVersion {
+  if (body.kind === 'changes') return 1;
+  const newest = newestVersion(level);
+  return newest === 3 && body.kind !== 'stay' && body.kind !== 'delete' ? 2 : newest;
+}
+
 const CHECKSUM_BYTES = 4;
 
 /** The names of both regions and of the table, and the ids of the global table and of the sending member. */
@@ -71,7 +91,14 @@ export type Body =
   | ({ readonly kind: 'report'; readonly to: string } & Members &
       Pick<ReplicaReport, 'delivered' | 'complete' | 'heard'>)
   /** Asks the member to delete its table. */
-  | { readonly kind: 'delete'; readonly to: string; readonly time?: number | undefined }
+  | {
+      readonly kind: 'delete';
+      readonly to: string;
+      readonly time?: number | undefined;
+      readonly ballot?: Ballot | undefined;
+    }
+  /** Asks the member to promise the ballot, since the sender is being deleted itself. */
+  | { readonly kind: 'stay'; readonly to: string; readonly ballot: Ballot }
   /** Asks for the member's time and for the timestamp of its TTL setting. */
   | { readonly kind: 'status'; readonly to: string };
 
@@ -92,6 +119,7 @@ const RESPONSES = [
   'busy',
   'invalid',
   'draining',
+  'outvoted',
 ] as const;
 
 /**
@@ -99,6 +127,7 @@ const RESPONSES = [
  * - `exists`: a table has the name of the new replica. `protected`: the replica is protected against deletion.
  * - `busy`: the message should be sent again. `invalid`: that would not help.
  * - `draining`: the replica is being deleted, and leaves when its writes are confirmed.
+ * - `outvoted`: the replica is not deleted, since it has promised a higher ballot, or since no other replica would stay.
  */
 export interface Response {
   readonly kind: (typeof RESPONSES)[number];
@@ -107,6 +136,8 @@ export interface Response {
   readonly uuid?: string | undefined;
   /** For `status`: the timestamp of the shared setting for time to live. */
   readonly expiry?: Timestamp | undefined;
+  /** For `outvoted`: the round of the highest ballot that the replica has promised. */
+  readonly round?: number | undefined;
   /** The receiver's time, in milliseconds since the Unix epoch. */
   readonly time?: number | undefined;
 }
@@ -130,6 +161,8 @@ const member = record<ReplicaMember>({
   isDeleting: optional(boolean),
   restartedAt,
 });
+const round = integer(0, TIMESTAMP_MAX);
+const ballot = record<Ballot>({ round, by: memberId });
 const MEMBERS = {
   members: refine(
     listOf(member, 1, 10_000),
@@ -150,7 +183,13 @@ const BODIES: { readonly [Kind in Body['kind']]: Shape<Extract<Body, { kind: Kin
     heard: timestamp,
     ...MEMBERS,
   }),
-  delete: record({ kind: oneOf('delete'), to: memberId, time: optional(integer(0)) }),
+  delete: record({
+    kind: oneOf('delete'),
+    to: memberId,
+    time: optional(integer(0)),
+    ballot: optional(ballot),
+  }),
+  stay: record({ kind: oneOf('stay'), to: memberId, ballot }),
   status: record({ kind: oneOf('status'), to: memberId }),
 };
 const kindOfBody = oneOf(...(Object.keys(BODIES) as Body['kind'][]));
@@ -170,11 +209,13 @@ const response = record<Response>({
   reason: optional(text(/^.{0,2000}$/s)),
   uuid: optional(memberId),
   expiry: optional(timestamp),
+  round: optional(round),
   time: optional(integer(0)),
 });
 
 function inVersion(version: MessageVersion, body: Body): Body {
-  if (version === 2) return body;
+  if (version === 3) return body;
+  if (version === 2) return body.kind === 'delete' ? { ...body, ballot: undefined } : body;
   if (!('members' in body))
     return { kind: body.kind === 'delete' ? 'delete' : 'changes', to: body.to };
   const members = body.members.map(({ isDeleting: _, ...member }) => member);
@@ -196,8 +237,7 @@ export function encodeMessage({ version = 1, address, body, changes }: Message):
 /** The bytes of the changes are views. Throws `MalformedError`. */
 export function decodeMessage(bytes: Uint8Array): Message {
   const [version] = bytes;
-  if (version !== 1 && version !== 2)
-    throw new MalformedError('this region knows only messages of versions 1 and 2');
+  if (version !== 1 && version !== 2 && version !== 3) throw new MalformedError(ONLY_VERSION[3]);
   const end = bytes.length - CHECKSUM_BYTES;
   if (end < 1 || readU32(bytes, end) !== crc32c(bytes.subarray(0, end)))
     throw new MalformedError('the message fails its checksum');

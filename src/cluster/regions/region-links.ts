@@ -1,6 +1,5 @@
 import { backoffMs } from '../../base/budgets/index.ts';
 import { MalformedError } from '../../base/bytes/index.ts';
-import { supports } from '../../base/levels/index.ts';
 import { type RegionFailure, type Regions, wait } from '../../base/ports/index.ts';
 import {
   type ReplicaMember,
@@ -15,8 +14,9 @@ import {
   decodeResponse,
   encodeMessage,
   type Message,
-  ONLY_VERSION_1,
+  ONLY_VERSION,
   type Response,
+  versionFor,
 } from './messages.ts';
 import { PeerClocks } from './peer-clocks.ts';
 import { reportFor } from './reports.ts';
@@ -190,17 +190,13 @@ export class RegionLinks {
         isUnserved: true,
       };
     const address = { sender, receiver, table: spec.name, id, from, sponsor, restartedAt };
-    const isNewer =
-      body.kind !== 'changes' && supports(this.#client.cluster.map.level, 'region-messages');
-    const response = await this.#exchange(regions, {
-      version: isNewer ? 2 : 1,
-      address,
-      body,
-      changes,
-    });
-    return isNewer && response.reason === ONLY_VERSION_1
-      ? this.#exchange(regions, { address, body, changes })
-      : response;
+    for (let version = versionFor(this.#client.cluster.map.level, body); ; ) {
+      const response = await this.#exchange(regions, { version, address, body, changes });
+      const older = ([1, 2] as const).find((one) => response.reason === ONLY_VERSION[one]);
+      // No older version can express a promise.
+      if (older === undefined || older >= version || body.kind === 'stay') return response;
+      version = older;
+    }
   }
 
   async #exchange(regions: Regions, message: Message): Promise<Response | RegionFailure> {

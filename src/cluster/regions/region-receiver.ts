@@ -3,12 +3,14 @@ import { supports } from '../../base/levels/index.ts';
 import { CLOCK_ERROR_MS } from '../../base/ports/index.ts';
 import {
   type ClusterMap,
+  DELETE_VALID_MS,
   expiryTimestampOf,
   isDraining,
   lookupOf,
   membershipOfSender,
   mergedMembers,
   mergedSettings,
+  outlasts,
   restartOf,
   stateOf,
   type Table,
@@ -22,7 +24,8 @@ import {
   decodeMessage,
   encodeResponse,
   type Message,
-  ONLY_VERSION_1,
+  newestVersion,
+  ONLY_VERSION,
   type Response,
 } from './messages.ts';
 import { answerRecovery } from './recovery.ts';
@@ -30,8 +33,6 @@ import type { RegionLinks } from './region-links.ts';
 import { receivedChange } from './sent-changes.ts';
 import { tableSpecOf } from './table-shapes.ts';
 
-/** The sender of a deletion must not time out, since it would consider this region unreachable. */
-const DELETE_WAIT_MS = 1_000;
 const DONE: Response = { kind: 'done' };
 const STARTING: Response = { kind: 'busy', reason: 'the node that has answered is starting' };
 const NO_CONTROLLER: Response = { kind: 'busy', reason: 'the controller does not answer' };
@@ -90,7 +91,7 @@ export class RegionReceiver {
   }
 
   async #answer(
-    { version, address, body, changes }: Message,
+    { version = 1, address, body, changes }: Message,
     origin: Origin | undefined,
   ): Promise<Response> {
     const { regions } = this.#links;
@@ -102,7 +103,7 @@ export class RegionReceiver {
     // This must not wait, since a sender that times out considers the region unreachable.
     if (!this.#client.checkLevel()) return STARTING;
     const { level } = this.#client.cluster.map;
-    if (version === 2 && !supports(level, 'region-messages')) return invalid(ONLY_VERSION_1);
+    if (version > newestVersion(level)) return invalid(ONLY_VERSION[newestVersion(level)]);
     if (!supports(level, 'global-tables'))
       return {
         kind: body.kind === 'create' ? 'invalid' : 'busy',
@@ -118,7 +119,8 @@ export class RegionReceiver {
     if (body.kind === 'report') return this.#receiveReport(table, address, body);
     const feed = table.replication?.peers.find(({ uuid }) => uuid === address.from)?.feed;
     if (feed === undefined) return NOT_YET;
-    if (body.kind === 'delete') return this.#delete(table, body.time, origin);
+    if (body.kind === 'delete') return this.#delete(table, body, origin);
+    if (body.kind === 'stay') return this.#stay(table, body);
     if (body.kind === 'status') return { kind: 'done', expiry: expiryTimestampOf(table) };
     const reason = await applyChanges(
       this.#client,
@@ -182,10 +184,22 @@ export class RegionReceiver {
     return outcome?.kind === 'done' ? DONE : NO_CONTROLLER;
   }
 
-  /** Only version 2 has a time. A sender of version 1 would remove a replica that is draining, so it is asked to retry. */
+  async #stay({ id }: Table, { ballot }: Body & { kind: 'stay' }): Promise<Response> {
+    const time = this.#client.timeOfDay();
+    const outcome = await this.#controller.command({
+      kind: 'promise-to-stay',
+      table: id,
+      ballot,
+      time,
+    });
+    if (outcome?.kind === 'done') return DONE;
+    return outcome ? { kind: 'busy', reason: 'it is being created or deleted' } : NO_CONTROLLER;
+  }
+
+  /** Version 1 has no time. A sender of version 1 would remove a replica that is draining, so it is asked to retry. */
   async #delete(
     table: Table,
-    time: number | undefined,
+    { time, ballot }: Body & { kind: 'delete' },
     origin: Origin | undefined,
   ): Promise<Response> {
     const draining: Response = {
@@ -194,12 +208,26 @@ export class RegionReceiver {
     };
     if (isDraining(table)) return draining;
     const delayMs = this.#links.regions?.local?.delayMs ?? 0;
-    if (time !== undefined && this.#client.timeOfDay() - time > 2 * CLOCK_ERROR_MS + delayMs)
+    if (time !== undefined && this.#client.timeOfDay() - time > DELETE_VALID_MS + delayMs)
       return {
         kind: 'busy',
         reason: 'the request is late, or the clocks of the two regions differ',
       };
-    const outcome = await this.#tables.deleteOwn(table, origin, DELETE_WAIT_MS);
+    const refusalBy = (known: Table): Response | undefined =>
+      outlasts(known, { ballot }, this.#client.timeOfDay())
+        ? {
+            kind: ballot ? 'outvoted' : 'busy',
+            reason: 'it must stay, since other replicas are being deleted',
+            round: ballot && known.replication?.promise?.ballot.round,
+          }
+        : undefined;
+    // The controller decides this again, but only from level 7 on.
+    const refusal = refusalBy(table);
+    if (refusal) return refusal;
+    const outcome = await this.#tables.deleteOwn(table, origin, { ballot });
+    if (outcome.kind === 'busy' && isDraining(outcome.table)) return draining;
+    const outvoted = outcome.kind === 'busy' && refusalBy(outcome.table);
+    if (outvoted) return outvoted;
     if (outcome.kind === 'deleting') return isDraining(outcome.table) ? draining : DONE;
     if (outcome.kind === 'no-table') return DONE;
     if (outcome.kind === 'protected') return { kind: 'protected' };
@@ -215,6 +243,7 @@ const RESTARTED: Response = { kind: 'busy', reason: 'it knows a later start of t
 
 function intentOf({ body, changes }: Message, table: Table | undefined): Intent {
   if (body.kind === 'create' || body.kind === 'delete') return body.kind;
+  if (body.kind === 'stay') return 'settings';
   if (body.kind !== 'report') return changes.length > 0 ? 'write' : 'read';
   const { members = [], shared = [] } = table?.replication ?? {};
   const merged = [mergedMembers(members, body.members), mergedSettings(shared, body.shared)];

@@ -11,6 +11,7 @@ import {
   type Insights,
   lookupOf,
   type NamedKey,
+  type PeerDeletion,
   type Stream,
   type Table,
   type TableId,
@@ -79,11 +80,16 @@ export class ClusterCatalogue implements Catalogue {
     throw new InvariantError(`create-table was answered with ${outcome.kind}`);
   }
 
-  async deleteTable(table: Table, origin?: Origin): Promise<DeleteTableOutcome> {
+  async deleteTable(
+    table: Table,
+    origin?: Origin,
+    byPeer?: PeerDeletion,
+  ): Promise<DeleteTableOutcome> {
     const command = {
       kind: 'delete-table',
       table: table.id,
       deletion: this.#uuid(),
+      byPeer,
       time: this.#client.timeOfDay(),
     } as const;
     const outcome = await this.#controller.command(command, origin);

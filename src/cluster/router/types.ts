@@ -5,6 +5,7 @@ import type {
   Insights,
   NamedKey,
   NodeName,
+  PeerDeletion,
   SegmentRecord,
   Stream,
   Table,
@@ -243,7 +244,7 @@ export interface Streams {
 export interface Catalogue {
   createTable(spec: TableSpec, origin?: Origin): Promise<CreateTableOutcome>;
   /** Deletes only this table, even if another one has its name by now. */
-  deleteTable(table: Table, origin?: Origin): Promise<DeleteTableOutcome>;
+  deleteTable(table: Table, origin?: Origin, byPeer?: PeerDeletion): Promise<DeleteTableOutcome>;
   /**
    * Changes settings of a table, and the throughput of global indexes by their names. `clear` names
    * the settings that the table no longer has.

@@ -8,6 +8,7 @@ import type { Host } from '../virtual-time.ts';
 import type { WorldOptions } from '../world.ts';
 import { itemsIn, unlikeItsSearch, unlikeItsStream } from './derived-check.ts';
 import { LocalFaults, REPLACE_AFTER_MS } from './local-faults.ts';
+import { deletedEachOther } from './mutual-deletion.ts';
 import { LIFE_SECONDS_MAX, RegionClients, TABLE } from './region-clients.ts';
 import { REGIONS, RegionOperator } from './region-operator.ts';
 import { RegionWorlds } from './region-worlds.ts';
@@ -156,9 +157,11 @@ class RegionRun {
       this.#disturb();
     await time.settle(this.#heal(), REST_MS_MAX);
     const faults = [...(await this.#progress.overdue()), ...(await this.#comeToRest())];
-    return faults.length > 0
-      ? faults
-      : expiredEarly(regions, [...this.#clients.regions], this.#random);
+    if (faults.length > 0) return faults;
+    const members = [...this.#clients.regions];
+    return this.#random.once(2)
+      ? expiredEarly(regions, members, this.#random)
+      : deletedEachOther(regions, TABLE, members, this.#random);
   }
 
   /** Ends all faults. A change of members that is in progress may still cut its region off. */

@@ -38,6 +38,7 @@ import {
   removeReplica,
 } from './regions/replicas.ts';
 import { followSettings } from './regions/shared-settings.ts';
+import { deletionRefused, promiseToStay } from './regions/survivor.ts';
 import {
   alterTable,
   createTable,
@@ -104,6 +105,8 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'advance-replicas': { decide: advanceReplicas, feature: 'global-tables' },
   'begin-copy': { decide: beginCopy, feature: 'global-tables' },
   'range-copied': { decide: rangeCopied, feature: 'global-tables' },
+  'promise-to-stay': { decide: promiseToStay, feature: 'deletion-ballots' },
+  'deletion-refused': { decide: deletionRefused, feature: 'deletion-ballots' },
   'replica-drained': { decide: replicaDrained, feature: 'replica-drain' },
   'abandon-replica': { decide: abandonReplica, feature: 'replica-drain' },
   'remove-replica': { decide: removeReplica, feature: 'unsent-writes' },

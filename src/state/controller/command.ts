@@ -14,6 +14,7 @@ import type {
   TransferJob,
 } from './backups/backup-types.ts';
 import type { ReplicaCommand } from './regions/replica-commands.ts';
+import type { PeerDeletion } from './regions/replication-types.ts';
 import type {
   ClockLag,
   ConfigNumber,
@@ -94,7 +95,13 @@ type UntimedCommand =
    * Deletes a table. `deletion` is a random token of the request. The table is named by its id, so that a repeated command does not
    * delete a new table with the same name.
    */
-  | { readonly kind: 'delete-table'; readonly table: TableId; readonly deletion: string }
+  | {
+      readonly kind: 'delete-table';
+      readonly table: TableId;
+      readonly deletion: string;
+      /** Set if another region asks for it. It has no effect below level 7. */
+      readonly byPeer?: PeerDeletion | undefined;
+    }
   /** Sets tags of a table and removes others by their keys. */
   | {
       readonly kind: 'tag-table';

@@ -144,9 +144,11 @@ export {
 } from './regions/members.ts';
 export { membershipOfSender, replicationOf, replicationSettingsOf } from './regions/replicas.ts';
 export {
+  type Ballot,
   type IndexOverride,
   MEMBER_STATES,
   NO_TIMESTAMP,
+  type PeerDeletion,
   type ReadOverride,
   type ReplicaMember,
   type ReplicaOverride,
@@ -166,6 +168,7 @@ export {
   sharedIndexesOf,
   sharedValue,
 } from './regions/shared-settings.ts';
+export { DELETE_VALID_MS, outlasts, survivorsOf } from './regions/survivor.ts';
 export { findShard, groupsInUse, successors, TAGS_MAX } from './tables/catalogue.ts';
 export { hasLag } from './tables/clock-lags.ts';
 export {

@@ -286,6 +286,11 @@ function changed(outcome: ReplicaOutcome, table: Table, name: string): Table {
       throw validationError(
         `The replica in ${name} cannot be deleted as it is currently protected against deletion. Disable deletion protection first.`,
       );
+    case 'outvoted':
+      throw new ApiError(
+        'ResourceInUseException',
+        `Attempt to change a resource which is still in use: The replica in ${name} was not deleted, since other replicas of ${table.spec.name} are being deleted, and one must stay.`,
+      );
     case 'refused':
       throw validationError(`Region ${name} has refused the replica: ${outcome.reason}`);
     case 'kept':

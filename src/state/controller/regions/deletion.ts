@@ -7,11 +7,12 @@ import { changed } from '../tables/indexes.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { Table } from '../types.ts';
 import { dependentOf, isDraining, isJoining, mergedMembers, viewOf } from './members.ts';
+import { isDeletingPeer, outlasts } from './survivor.ts';
 
 // A replica is deleted in two steps: it drains its feeds, and then is deleted like any table (U9).
 
 export function deleteOrDrain(state: ControllerState, command: Command<'delete-table'>): Change {
-  const { deletion } = command;
+  const { deletion, byPeer, time = 0 } = command;
   const table = recordWith(state.map.tables, command.table);
   const replication = table?.replication;
   if (!replication || table.status !== 'ACTIVE' || !supports(state.map.level, 'replica-drain'))
@@ -19,6 +20,9 @@ export function deleteOrDrain(state: ControllerState, command: Command<'delete-t
   const isRepeated = table.deletion === deletion;
   if (isDraining(table) && isRepeated) return { outcome: { kind: 'deleting', table } };
   if (isDraining(table) || isRepeated || dependentOf(table))
+    return { outcome: { kind: 'busy', table } };
+  const mustStay = byPeer ? outlasts(table, byPeer, time) : isDeletingPeer(table, time);
+  if (mustStay && supports(state.map.level, 'deletion-ballots'))
     return { outcome: { kind: 'busy', table } };
   const change = deleteTable(state, command);
   if (change.outcome.kind !== 'deleting' || replication.peers.length === 0 || isJoining(table))

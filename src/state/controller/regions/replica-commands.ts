@@ -2,6 +2,7 @@ import type { Timestamp } from '../../../base/ports/index.ts';
 import type { HashRange } from '../backups/backup-types.ts';
 import type { TableSpec } from '../types.ts';
 import type {
+  Ballot,
   ReplicaMember,
   ReplicaOverride,
   ReplicaProgress,
@@ -53,6 +54,16 @@ export type ReplicaCommand =
       /** The closed timestamp of the shard before the range was read. It has no effect below level 6. */
       readonly closed?: Timestamp | undefined;
     } & HashRange)
+  /** Precedes a request to delete another replica. It is refused as `busy` unless this replica is complete and stays. */
+  | {
+      readonly kind: 'promise-to-stay';
+      readonly table: number;
+      readonly ballot: Ballot;
+      /** The uuid of the other replica, if this region sends the request. */
+      readonly awaits?: string | undefined;
+    }
+  /** The replica with the uuid `peer` has refused that request, so that clients may delete this one again. */
+  | { readonly kind: 'deletion-refused'; readonly table: number; readonly peer: string }
   /** Ends the deletion of a replica whose peers had confirmed all its writes under this view of the members. */
   | { readonly kind: 'replica-drained'; readonly table: number; readonly view: string }
   /** Ends it at an operator's request, which loses the unconfirmed writes. */

@@ -72,6 +72,27 @@ export interface LostPeer {
   readonly time: number;
 }
 
+/** Orders the requests to delete replicas: by `round`, and then by the uuid of the member that sends the request. */
+export interface Ballot {
+  readonly round: number;
+  readonly by: string;
+}
+
+/** The request of a peer to delete this replica. A region below level 7 sends no ballot. */
+export interface PeerDeletion {
+  readonly ballot?: Ballot | undefined;
+}
+
+/** A replica has promised to outlast the deletion of another one. See survivor.ts. */
+export interface StayPromise {
+  /** The highest ballot that it has promised. */
+  readonly ballot: Ballot;
+  /** The time of its last promise, in milliseconds since the Unix epoch. */
+  readonly time: number;
+  /** The uuid of the member that a client of this region has asked to delete, unless that member has refused. */
+  readonly awaits?: string | undefined;
+}
+
 /** A setting that all replicas have in common. The higher timestamp wins, and then the greater value. */
 export interface SharedSetting {
   readonly name: string;
@@ -93,6 +114,8 @@ export interface TableReplication {
   readonly lost?: readonly LostPeer[] | undefined;
   /** Only set from level 6 on. */
   readonly retention?: TombstoneRetention | undefined;
+  /** Only set from level 7 on. */
+  readonly promise?: StayPromise | undefined;
   /** The closed timestamp; see `ReplicationSettings` in store/. It and the next two never decrease. */
   readonly sealed: Timestamp;
   readonly floor: Timestamp;
