@@ -57,6 +57,7 @@ export const EVENT_LEVELS = {
   'replica-differs': 'warning',
   'shard-recopied': 'info',
   'shard-differs': 'warning',
+  'message-dropped': 'warning',
   'job-failed': 'warning',
   'stream-trimmed': 'warning',
   'store-failed': 'warning',

@@ -244,6 +244,12 @@ export class Parts {
           if (this.#owner.loss() !== undefined && mustIgnore(message)) return;
           this.replicas.get(group)?.step(message);
         },
+        onTooLarge: (peer, bytes) =>
+          options.monitor.events.record(
+            'message-dropped',
+            `a message of ${bytes} bytes for ${peer} fits into no frame, so that its request fails`,
+            { fields: { peer, bytes }, subject: `messages for ${peer}` },
+          ),
         onRequest: (from, service, payload, respond) =>
           this.rpc.onRequest(from, service, payload, respond),
         onClosed: (link) => this.events.peers.onClosed(link),

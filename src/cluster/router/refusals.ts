@@ -41,6 +41,11 @@ const MESSAGES = {
   unspecified: 'The cluster is busy.',
 } satisfies Record<Exclude<RefusalReason, 'index-behind' | 'disk-full'>, string>;
 
+const TOO_LARGE: Failure = {
+  kind: 'too-large',
+  message: 'The values of the request exceed 32 MB when their numbers are written out.',
+};
+
 /** Turns refusals into the failures that clients get, and counts them by their reasons. */
 export class Refusals {
   readonly #counts: Map<string, number>;
@@ -52,7 +57,7 @@ export class Refusals {
   of(reply: OverloadReply): Failure {
     switch (reply.kind) {
       case 'overloaded':
-        return this.because(reply.reason ?? 'unspecified');
+        return reply.isTooLarge ? TOO_LARGE : this.because(reply.reason ?? 'unspecified');
       case 'disk-full':
         return this.#count(reply.kind, `The disk of node ${reply.node} is full.`);
       case 'index-behind':

@@ -42,6 +42,7 @@ import type {
  *   maximum that it has on demand, and nothing was done. Only with `--enforce-throughput`.
  * - `conflict`: a transaction has kept the item locked for too long, and nothing was done.
  * - `no-table`: the table does not exist, or was deleted.
+ * - `too-large`: the request cannot be sent to another node, and nothing was done.
  */
 export interface Failure {
   readonly kind:
@@ -50,7 +51,8 @@ export interface Failure {
     | 'over-provisioned'
     | 'over-maximum'
     | 'conflict'
-    | 'no-table';
+    | 'no-table'
+    | 'too-large';
   readonly message: string;
 }
 

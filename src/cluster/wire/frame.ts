@@ -16,13 +16,16 @@ export const FRAME_HEADER_BYTES = 24;
 /** The maximum size of a body, in bytes. Senders complete a frame much earlier (see {@link FrameWriter.isFull}). */
 export const FRAME_BODY_BYTES_MAX = 32 * 1024 * 1024;
 const FULL_BYTES = 4 * 1024 * 1024;
+/** The maximum size of a message. The rest of a body is for the short messages that a link adds when it sends a frame. */
+export const MESSAGE_BYTES_MAX = FRAME_BODY_BYTES_MAX - 1024;
+const FIRST_BUFFER_BYTES = 64 * 1024;
 
 /** The cluster id of a node that has not joined a cluster. Ids have 16 hexadecimal digits. */
 export const NO_CLUSTER = '0000000000000000';
 
 /** Collects messages and makes one frame of them. */
 export class FrameWriter {
-  readonly #writer = new ByteWriter(64 * 1024);
+  #writer = new ByteWriter(FIRST_BUFFER_BYTES);
   /** The position of the message that was started last. */
   #start = 0;
   // The cluster id, and its two words in the header.
@@ -46,6 +49,18 @@ export class FrameWriter {
   /** Whether the frame is so large that it should be sent before the turn ends. */
   get isFull(): boolean {
     return this.#writer.length >= FULL_BYTES;
+  }
+
+  /** Whether the frame must not be sent as it is, since its receiver might close the connection. */
+  get isOverfull(): boolean {
+    return this.#writer.length - FRAME_HEADER_BYTES - 4 > MESSAGE_BYTES_MAX;
+  }
+
+  /** Removes the last message, and returns it. The frame keeps the earlier ones. */
+  takeLast(): Uint8Array {
+    const bytes = this.#writer.view();
+    this.#writer = new ByteWriter(FIRST_BUFFER_BYTES).raw(bytes.subarray(0, this.#start));
+    return bytes.subarray(this.#start + 4);
   }
 
   /** Starts a message. Everything that is written until {@link end} belongs to it, and the receiver gets exactly these bytes. */
@@ -83,6 +98,8 @@ export class FrameWriter {
   }
 
   #clear(): void {
+    // A link must not keep the memory of an unusually large frame.
+    if (this.#writer.length > 2 * FULL_BYTES) this.#writer = new ByteWriter(FIRST_BUFFER_BYTES);
     this.#writer.reset();
     for (let i = 0; i < FRAME_HEADER_BYTES; i += 4) this.#writer.u32(0);
   }

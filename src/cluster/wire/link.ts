@@ -8,7 +8,13 @@ import type {
   Quiesce,
   ReplicaId,
 } from '../../raft/index.ts';
-import { FrameReader, FrameWriter, NO_CLUSTER, OtherProtocolError } from './frame.ts';
+import {
+  FrameReader,
+  FrameWriter,
+  MESSAGE_BYTES_MAX,
+  NO_CLUSTER,
+  OtherProtocolError,
+} from './frame.ts';
 import { type Hello, newestLevelOf, type PeerRejection, readHello, readRefusal } from './hello.ts';
 import { LinkProbe } from './link-probe.ts';
 import {
@@ -28,7 +34,7 @@ import {
   STANDING,
 } from './message-kinds.ts';
 import { PeerReports } from './peer-reports.ts';
-import { PendingRequests } from './pending-requests.ts';
+import { type LinkReply, PendingRequests } from './pending-requests.ts';
 import { readRaftMessage, writeRaftMessage } from './raft-codec.ts';
 
 /** The interval at which links check the time, in milliseconds. */
@@ -91,6 +97,8 @@ export interface LinkHandler {
   onSilent(): void;
   /** The link has become suspect, or works again. */
   onSuspicion?(isSuspect: boolean): void;
+  /** A message of this many bytes fits into no frame, and was dropped (N2). */
+  onTooLarge?(bytes: number): void;
   /** There is something to send. `flush` must be called at the end of the turn. */
   onQueued(): void;
 }
@@ -235,7 +243,7 @@ export class Link {
     service: number,
     write: (writer: ByteWriter) => void,
     timeoutMs: number,
-    settle: (reply: ByteReader | undefined) => void,
+    settle: (reply: LinkReply) => void,
     isWatched = false,
   ): boolean {
     if (this.#isCongested) return false;
@@ -245,7 +253,8 @@ export class Link {
       settle,
     });
     if (isWatched) this.#probe?.watch();
-    this.#add(REQUEST, (writer) => write(writer.varint(id).u8(service)));
+    if (!this.#add(REQUEST, (writer) => write(writer.varint(id).u8(service))))
+      this.#requests.failTooLarge(id);
     return true;
   }
 
@@ -348,10 +357,11 @@ export class Link {
     this.#handler.onDown(refused, this.#refusal ?? cause);
   }
 
-  #add(kind: number, write: (writer: ByteWriter) => void): void {
+  /** Returns false if the message was dropped for its size. */
+  #add(kind: number, write: (writer: ByteWriter) => void): boolean {
     this.#count();
     write(this.#begin(kind));
-    this.#end();
+    return this.#end();
   }
 
   #count(): void {
@@ -363,9 +373,25 @@ export class Link {
     return this.#writer.begin().u8(kind);
   }
 
-  #end(): void {
+  #end(): boolean {
     this.#writer.end();
+    if (this.#writer.isOverfull) return this.#sendLastAlone();
     if (this.#writer.isFull) this.#send();
+    return true;
+  }
+
+  /** The receiver closes the connection at a frame that is too large, which would fail all other messages, too (N2). */
+  #sendLastAlone(): boolean {
+    const message = this.#writer.takeLast();
+    if (message.length > MESSAGE_BYTES_MAX) {
+      this.#handler.onTooLarge?.(message.length);
+      return false;
+    }
+    this.#send();
+    this.#writer.begin().raw(message);
+    this.#writer.end();
+    this.#send();
+    return true;
   }
 
   /** Sends the heartbeats of all groups as one message, which costs less than one for each. */

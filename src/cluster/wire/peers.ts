@@ -46,9 +46,9 @@ const CALL_TICKS = 12;
 
 /**
  * The response to a request, as a view that is valid within the call. It is undefined if it is not known whether the request was
- * executed. With `down` and `congested`, the request was not sent.
+ * executed. With `down`, `congested` and `too-large`, the request was not sent.
  */
-export type PeerReply = ByteReader | 'down' | 'congested' | undefined;
+export type PeerReply = ByteReader | 'down' | 'congested' | 'too-large' | undefined;
 
 export interface ClosedLink {
   /** Undefined if the other side has dialed, and has not been accepted. */
@@ -82,6 +82,8 @@ export interface PeersHandler {
   onSilent(name: string): void;
   /** The link to a peer has become suspect, or works again (R11). */
   onSuspicion?(name: string, isSuspect: boolean): void;
+  /** A message for a peer fits into no frame, and was dropped (N2). */
+  onTooLarge?(name: string, bytes: number): void;
   /** The connection to a peer is lost. `refused` is true if no process listens at its address, which means that it has exited (R10). */
   onDown(name: string, refused: boolean): void;
   /** Called for every link that closes while this node runs, before `onDown`. */
@@ -485,6 +487,7 @@ export class Peers {
         if (name !== undefined && this.#links.get(name) === link)
           handler.onSuspicion?.(name, isSuspect);
       },
+      onTooLarge: (bytes) => handler.onTooLarge?.(name ?? 'a peer', bytes),
       onRefusal: (refusal) => handler.onRefusal(name ?? 'a peer', refusal),
       onOtherProtocol: (version) => this.#onOtherProtocol(name ?? 'a peer', version),
       onRaft: (group, message) => handler.onRaft(group, message),

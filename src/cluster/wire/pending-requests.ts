@@ -1,11 +1,13 @@
 import type { ByteReader } from '../../base/bytes/index.ts';
 import { SequenceMap } from '../../base/collections/index.ts';
 
+/** Undefined: it is not known whether the request was executed. `too-large`: it fits into no frame, and was not sent. */
+export type LinkReply = ByteReader | 'too-large' | undefined;
+
 interface PendingRequest {
   readonly expiresAt: number;
   readonly isWatched: boolean;
-  /** Called with undefined if it is not known whether the request was executed. */
-  readonly settle: (reply: ByteReader | undefined) => void;
+  readonly settle: (reply: LinkReply) => void;
 }
 
 /** The requests in flight on one link, by id. A request leaves the table when its response arrives or when it fails. */
@@ -30,6 +32,10 @@ export class PendingRequests {
       request.settle(undefined);
       throw error;
     }
+  }
+
+  failTooLarge(id: number): void {
+    this.#requests.take(id)?.settle('too-large');
   }
 
   failAll(): void {

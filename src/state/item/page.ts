@@ -16,6 +16,13 @@ import { projector } from './project.ts';
 import { sizeOfItem } from './size.ts';
 import type { Item } from './value.ts';
 import { ITEM_STEPS_MAX, PAGE_STEPS_MAX, STEPS } from './work.ts';
+import { JSON_BYTES_MAX } from './write.ts';
+
+/**
+ * A page also ends with the item that takes its JSON to this length, so that it fits into a frame (N2). Only numbers such as `1E-125`,
+ * whose JSON has forty times their size, can reach it: 1 MB of any other values has less than 10 MB.
+ */
+const PAGE_JSON_BYTES_MAX = 3 * JSON_BYTES_MAX;
 
 /**
  * Collects one page of a Query or Scan. The caller passes each item of the range to `add` in the order of the page, until it
@@ -34,6 +41,7 @@ export class PageCollector {
   #entryOf: ((item: Item) => Item) | undefined;
   #returnedOf: ((item: StoredItem) => Uint8Array) | undefined;
   #convertedBytes = 0;
+  #jsonBytes = 0;
   #steps = 0;
   #isRefused = false;
   #count = 0;
@@ -70,7 +78,8 @@ export class PageCollector {
     const { limit, maxBytes, budget = PAGE_STEPS_MAX } = this.#operation;
     this.#scannedCount += 1;
     this.#take(stored);
-    if (this.#isRefused || this.#steps >= budget) return 'full';
+    if (this.#isRefused || this.#steps >= budget || this.#jsonBytes >= PAGE_JSON_BYTES_MAX)
+      return 'full';
     return this.#scannedCount >= limit || this.#bytesRead >= maxBytes ? 'full' : 'more';
   }
 
@@ -98,12 +107,16 @@ export class PageCollector {
     if (this.#operation.countOnly) return;
     if (this.#packed) {
       this.#convertedBytes = Math.max(this.#convertedBytes, this.#packed.add(stored));
+      this.#jsonBytes += jsonLengthOf(stored);
     } else if (stored instanceof CompactItem) {
       const written = this.#items.addCompact(stored, this.#returned);
       this.#convertedBytes = Math.max(this.#convertedBytes, written);
+      this.#jsonBytes += written;
     } else {
       this.#returnedOf ??= returnedItems(this.#operation.projection);
-      this.#items.addJson(this.#returnedOf(stored));
+      const json = this.#returnedOf(stored);
+      this.#items.addJson(json);
+      this.#jsonBytes += json.length;
     }
   }
 

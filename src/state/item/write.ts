@@ -15,7 +15,7 @@ import type { Item } from './value.ts';
 import { ITEM_STEPS_MAX, type Meter, tooMuchWork } from './work.ts';
 
 /** A number such as 1E125 counts as 2 bytes and is sent with all its digits, so that updates could grow an item to 17 MB of JSON. */
-const JSON_BYTES_MAX = 4 * 1024 * 1024;
+export const JSON_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The effect of a write on the stored item. */
 export type WriteEffect =

@@ -59,7 +59,12 @@ export type GroupReply =
   | { readonly kind: 'not-leader'; readonly leader: string }
   | { readonly kind: 'wrong-shard' }
   /** The request was refused early, and nothing was done (S4). The reason is sent only in clusters of level 4 or higher. */
-  | { readonly kind: 'overloaded'; readonly reason?: OverloadReason }
+  | {
+      readonly kind: 'overloaded';
+      readonly reason?: OverloadReason;
+      /** The request fits into no frame. Only its own node says so, so that this is never sent. */
+      readonly isTooLarge?: true;
+    }
   /** The request was refused early because this global index has to apply many changes first (I6). Only in clusters of level 2 or higher. */
   | { readonly kind: 'index-behind'; readonly index: string }
   /** The request was refused early because the disk of this node is full. Only in clusters of level 2 or higher. */

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { ByteReader } from '../../../src/base/bytes/index.ts';
 import type { Connection } from '../../../src/base/ports/index.ts';
-import { NO_CLUSTER } from '../../../src/cluster/wire/frame.ts';
+import { FRAME_BODY_BYTES_MAX, NO_CLUSTER } from '../../../src/cluster/wire/frame.ts';
 import type { Hello, PeerRejection } from '../../../src/cluster/wire/hello.ts';
 import { Link, type LinkHandler } from '../../../src/cluster/wire/link.ts';
+import type { LinkReply } from '../../../src/cluster/wire/pending-requests.ts';
 import { nodeHost } from '../../../src/platform/system/index.ts';
 import type { Message } from '../../../src/raft/index.ts';
 import { VirtualTime } from '../../../src/sim/index.ts';
@@ -45,10 +45,12 @@ class Side {
       onRequest: (service, payload, respond) => {
         const text = payload.text();
         this.events.push(`request ${service} ${text}`);
-        if (text !== 'silence') respond((writer) => writer.text(`re ${text}`));
+        if (text === 'flood') respond((writer) => writer.raw(new Uint8Array(FRAME_BODY_BYTES_MAX)));
+        else if (text !== 'silence') respond((writer) => writer.text(`re ${text}`));
       },
       onDown: (refused) => this.events.push(refused ? 'down, refused' : 'down'),
       onSilent: () => this.events.push('silent'),
+      onTooLarge: () => this.events.push('too large'),
       onQueued: () => {},
     };
     this.link = new Link(time.process(name).clock, this.connection, clusterId, handler);
@@ -78,7 +80,8 @@ function pair(clusterB = CLUSTER) {
 
 function ask(side: Side, text: string, timeoutMs = 5_000): (string | undefined)[] {
   const answers: (string | undefined)[] = [];
-  const settle = (reply: ByteReader | undefined) => answers.push(reply?.text());
+  const settle = (reply: LinkReply) =>
+    answers.push(typeof reply === 'object' ? reply.text() : reply);
   const taken = side.link.request(7, (writer) => writer.text(text), timeoutMs, settle);
   return taken ? answers : ['congested'];
 }
@@ -252,7 +255,7 @@ describe('a link', () => {
       (writer) => writer.text('one'),
       5_000,
       (reply) => {
-        if (reply) reply.raw(1_000);
+        if (typeof reply === 'object') reply.raw(1_000);
         answers.push(undefined);
       },
     );
@@ -271,5 +274,53 @@ describe('a link', () => {
     a.link.sendRaft(1, HEARTBEAT);
     a.deliver(b);
     expect(b.events).toEqual(['down']);
+  });
+});
+
+describe('[N2] large messages', () => {
+  /** Sends a request of about this many bytes. Its outcome is appended to the list. */
+  function ask({ link }: Side, bytes: number, outcomes: unknown[]): void {
+    link.request(
+      1,
+      (writer) => writer.text(`${bytes}`).raw(new Uint8Array(bytes)),
+      1_000,
+      (reply) => outcomes.push(typeof reply === 'object' ? reply.text() : reply),
+    );
+  }
+
+  test('one that fits into a frame only by itself arrives after the earlier ones', () => {
+    const { a, b } = pair();
+    const sizes = [3_000_000, FRAME_BODY_BYTES_MAX - 2_000, 1];
+    const outcomes: unknown[] = [];
+    for (const bytes of sizes) ask(a, bytes, outcomes);
+    a.deliver(b);
+    b.deliver(a);
+    expect(outcomes).toEqual(sizes.map((bytes) => `re ${bytes}`));
+  });
+
+  test('a request that fits into no frame fails alone', () => {
+    const { a, b } = pair();
+    const outcomes: unknown[] = [];
+    for (const bytes of [1, FRAME_BODY_BYTES_MAX, 2]) ask(a, bytes, outcomes);
+    a.deliver(b);
+    b.deliver(a);
+    expect(outcomes).toEqual(['too-large', 're 1', 're 2']);
+    expect(a.events).toContain('too large');
+  });
+
+  test('a response that fits into no frame is dropped alone', () => {
+    const { a, b } = pair();
+    const outcomes: unknown[] = [];
+    a.link.request(
+      1,
+      (writer) => writer.text('flood'),
+      1_000,
+      (reply) => outcomes.push(reply),
+    );
+    ask(a, 1, outcomes);
+    a.deliver(b);
+    b.deliver(a);
+    expect(outcomes).toEqual(['re 1']);
+    expect([a.link.isUp, b.events.includes('too large')]).toEqual([true, true]);
   });
 });

@@ -159,6 +159,8 @@ export function failureError(failure: Failure): ApiError {
       return new ApiError('TransactionConflictException', failure.message);
     case 'no-table':
       return new TableGoneError();
+    case 'too-large':
+      return validationError(failure.message);
   }
 }
 

@@ -50,6 +50,7 @@ export class GroupRequests {
       this.#rpc.send(node, endpoint, write, timeoutMs, (reply) => {
         if (reply === 'down') resolve(NO_LEADER);
         else if (reply === 'congested') resolve({ kind: 'overloaded', reason: 'network' });
+        else if (reply === 'too-large') resolve({ kind: 'overloaded', isTooLarge: true });
         else resolve(reply ? readGroupReply(reply) : { kind: 'unknown' });
       });
     });
