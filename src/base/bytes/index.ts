@@ -20,7 +20,14 @@ export { Crc32cBatch } from './crc32c-batch.ts';
 export { type Encoding, encodingOf, nameOfCharacter, UNDECODABLE, unitAt } from './encodings.ts';
 export { type Hash64, hash32, hash64, mix128, murmur3, murmur3In, state128 } from './hash.ts';
 export { ByteReader, MalformedError } from './reader.ts';
-export { allocateBytes, allocateKey, copyBytes, SMALL_BYTES_MAX } from './slab.ts';
+export {
+  allocateBytes,
+  allocateKey,
+  copyBytes,
+  IN_HEAP_BYTES_MAX,
+  ownedBytes,
+  SMALL_BYTES_MAX,
+} from './slab.ts';
 export { byteLengthUtf8, characterCodes, utf8, utf8Into, utf8Text, utf8TextIn } from './utf8.ts';
 export { dataViewOf, hexU32, readU32, readU64, writeU32, writeU64 } from './words.ts';
 export { ByteWriter } from './writer.ts';

@@ -8,7 +8,7 @@
  *     0 · 04 · replica u32 · piece u32   a piece of a flush that has yet to take effect (flush.ts)
  *     0 · 05 · replica u32    the commit marker of these pieces: space u32 · applied index u64 · applied term u64 · parts u32 · pieces of each, u32
  */
-import { allocateBytes, ByteReader, ByteWriter } from '../../base/bytes/index.ts';
+import { allocateBytes, ByteReader, ByteWriter, ownedBytes } from '../../base/bytes/index.ts';
 import type { Write } from './engine.ts';
 import { MAX_KEY_BYTES } from './limits.ts';
 
@@ -103,7 +103,7 @@ export function decodeSpace(value: Uint8Array): number {
 }
 
 export function spacePrefix(space: number): Uint8Array {
-  return encodeSpace(space);
+  return ownedBytes(encodeSpace(space));
 }
 
 /** Returns `key` with the prefix of its space in front. */

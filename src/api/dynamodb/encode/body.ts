@@ -1,4 +1,4 @@
-import { concatBytes, utf8 } from '../../../base/bytes/index.ts';
+import { concatBytes, ownedBytes, utf8 } from '../../../base/bytes/index.ts';
 import type { JsonList } from '../../../state/item/index.ts';
 
 /**
@@ -75,7 +75,8 @@ function openingsOf(name: string): Openings {
   if (known === undefined) {
     const text = `${JSON.stringify(name)}:`;
     known = { first: utf8(`{${text}`), later: utf8(`,${text}`) };
-    if (openings.size < OPENINGS_MAX) openings.set(name, known);
+    if (openings.size < OPENINGS_MAX)
+      openings.set(name, { first: ownedBytes(known.first), later: ownedBytes(known.later) });
   }
   return known;
 }

@@ -1,4 +1,3 @@
-import { copyBytes } from '../../../base/bytes/index.ts';
 import type { StoredItem } from '../operation.ts';
 import type { Layout } from './layout.ts';
 import { unpack } from './unpack.ts';
@@ -39,7 +38,7 @@ export function jsonLengthOf(item: StoredItem): number {
 
 /** A copy in the same form, for an item that is kept for longer than the bytes that it was read from (E8). */
 export function copyOfItem(item: StoredItem): StoredItem {
-  if (!(item instanceof CompactItem)) return { json: copyBytes(item.json), size: item.size };
-  const { size, jsonLength, layout, bytes, start } = item;
-  return new CompactItem(size, jsonLength, layout.detached(), copyBytes(bytes, start));
+  if (!(item instanceof CompactItem)) return { json: new Uint8Array(item.json), size: item.size };
+  const { size, jsonLength, layout, values } = item;
+  return new CompactItem(size, jsonLength, layout.detached(), new Uint8Array(values));
 }

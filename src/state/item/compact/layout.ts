@@ -4,9 +4,13 @@ import { afterVarint, damaged, varintAt } from './format.ts';
 /** The names of one map: for each of them, where it begins and where it ends in the bytes of the layout. */
 export type Shape = readonly number[];
 
+let layouts = 0;
+
 /** The names of an item (format.ts). Items can share one layout. A shape is only parsed when it is needed. */
 export class Layout {
   readonly bytes: Uint8Array;
+  /** Identifies this object for those that outlive it, since its bytes may be a view into a larger buffer (E8). It is never 0. */
+  readonly serial = ++layouts;
   /** Where the shapes that were passed so far begin, and where the last of them ends. */
   readonly #starts = [0];
   readonly #shapes: (Shape | undefined)[] = [];

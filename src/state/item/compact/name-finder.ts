@@ -1,4 +1,10 @@
-import { utf8, utf8Text, utf8TextIn } from '../../../base/bytes/index.ts';
+import {
+  IN_HEAP_BYTES_MAX,
+  ownedBytes,
+  utf8,
+  utf8Text,
+  utf8TextIn,
+} from '../../../base/bytes/index.ts';
 import { escaped } from '../stored-item.ts';
 
 /** Up to this many names are compared one by one. More are looked up. */
@@ -18,7 +24,7 @@ export class NameFinder<T> {
 
   constructor(entries: readonly (readonly [name: string, value: T])[]) {
     if (entries.length <= COMPARED_NAMES_MAX) {
-      this.#few = entries.map(([name, value]) => ({ name, bytes: storedName(name), value }));
+      this.#few = entries.map(([name, value]) => ({ name, bytes: ownName(name), value }));
       return;
     }
     this.#byText = new Map();
@@ -37,6 +43,14 @@ export class NameFinder<T> {
     }
     return undefined;
   }
+}
+
+/** A finder may live as long as its table (E8). Short plain names are in V8's heap already. */
+function ownName(name: string): Uint8Array {
+  const bytes = storedName(name);
+  return bytes.length === name.length && bytes.length <= IN_HEAP_BYTES_MAX
+    ? bytes
+    : ownedBytes(bytes);
 }
 
 export function storedName(name: string): Uint8Array {

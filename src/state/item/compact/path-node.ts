@@ -28,8 +28,8 @@ export class PathNode {
   readonly #tree: PathTree<true>;
   #names: NameFinder<PathNode> | undefined;
   #elements: readonly PathNode[] | undefined;
-  /** The shape that `#members` were matched with. Items that share a layout have the same object. */
-  #layout: Layout | undefined;
+  /** The serial of the layout and the shape that `#members` were matched with. Items that share a layout have the same object. */
+  #layout = 0;
   #shape = 0;
   #members = NONE;
   #byRank: readonly PathNode[] | undefined;
@@ -77,7 +77,7 @@ export class PathNode {
     start: number,
     end: number,
   ): readonly PathNode[] {
-    if (layout !== this.#layout || shape !== this.#shape) this.#match(layout, shape);
+    if (layout.serial !== this.#layout || shape !== this.#shape) this.#match(layout, shape);
     let at = start;
     let passed = 0;
     for (const member of this.#members) {
@@ -105,7 +105,7 @@ export class PathNode {
 
   /** Compares names in place and stops at the last wanted one, so that a layout which only one item has costs little. */
   #match(layout: Layout, shape: number): void {
-    this.#layout = undefined;
+    this.#layout = 0;
     this.#names ??= this.#finder();
     const { bytes } = layout;
     const members: PathNode[] = [];
@@ -125,7 +125,7 @@ export class PathNode {
     }
     if (members.length < wanted || this.#members.length < wanted) this.#byRank = undefined;
     this.#members = members;
-    this.#layout = layout;
+    this.#layout = layout.serial;
     this.#shape = shape;
   }
 

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, type Hash64 } from '../../../base/bytes/index.ts';
+import { ByteReader, ByteWriter, type Hash64, ownedBytes } from '../../../base/bytes/index.ts';
 import { SequenceMap } from '../../../base/collections/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
@@ -171,7 +171,8 @@ export class Sessions {
     }
     this.#forgetAnswered(session, tag.lowestUnanswered);
     session.deadlineMax = Math.max(session.deadlineMax, tag.deadline);
-    const answer = { table, hash, result, rank: session.nextRank++ };
+    // The last response of a router stays until its next command for this group (E8).
+    const answer = { table, hash, result: ownedBytes(result), rank: session.nextRank++ };
     invariant(tag.sequence >= session.lowestUnanswered, 'an answer comes after its release');
     invariant(!session.answers.has(tag.sequence), 'a command was evaluated twice');
     session.answers.set(tag.sequence, answer);

@@ -1,4 +1,10 @@
-import { ByteReader, ByteWriter, equalBytes, nameOf } from '../../../base/bytes/index.ts';
+import {
+  ByteReader,
+  ByteWriter,
+  equalBytes,
+  nameOf,
+  ownedBytes,
+} from '../../../base/bytes/index.ts';
 import { InvariantError } from '../../../base/invariant/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
@@ -96,7 +102,13 @@ export class Ledger {
   }
 
   /** Adds a record, or replaces the one with its id. */
-  put(record: ItemRecord): void {
+  put(given: ItemRecord): void {
+    // The last record of a router stays until its next transaction in this group (E8).
+    const { outcome } = given.vote;
+    const record =
+      outcome.length > 0
+        ? { ...given, vote: { ...given.vote, outcome: ownedBytes(outcome) } }
+        : given;
     const { router, sequence, position } = record.id;
     const { attempts, floor } = this.#of(router);
     if (!record.attempt && sequence < floor) {

@@ -1,4 +1,4 @@
-import { type ByteReader, type ByteWriter, copyBytes, nameOf } from '../../../base/bytes/index.ts';
+import { type ByteReader, type ByteWriter, nameOf } from '../../../base/bytes/index.ts';
 import {
   copyOfItem,
   inForm,
@@ -65,7 +65,7 @@ export function lockOf(
 ): Lock {
   const item = effect?.kind === 'put' ? effect.item : undefined;
   return {
-    key: copyBytes(key),
+    key: new Uint8Array(key),
     name: nameOf(key),
     effect: item
       ? { kind: 'put', item: copyOfItem(isCompact ? item : inForm(item, false)) }
@@ -118,7 +118,7 @@ export function readRecord(reader: ByteReader): ItemRecord {
     vote.kind === 'prepared'
       ? lockOf(reader.bytes(), readEffect(reader), readRequestToken(reader))
       : undefined;
-  return { id, place, vote: { ...vote, outcome: copyBytes(vote.outcome) }, attempt, lock };
+  return { id, place, vote: { ...vote, outcome: new Uint8Array(vote.outcome) }, attempt, lock };
 }
 
 function readEffect(reader: ByteReader): WriteEffect | undefined {
