@@ -101,6 +101,11 @@ export class ClusterClient {
     return this.cluster.clusterClock?.now() ?? Math.floor(this.clock.wall());
   }
 
+  /** Resolves after the event loop has served whatever else is ready. */
+  nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.clock.endOfTurn(resolve, 2));
+  }
+
   /** The newest map that this node has seen. */
   get routing(): RoutingTable {
     const { map } = this.cluster;

@@ -82,7 +82,7 @@ export class Router extends ClusterCatalogue implements Database {
   }
 
   nextTurn(): Promise<void> {
-    return new Promise((resolve) => this.#client.clock.endOfTurn(resolve, 2));
+    return this.#client.nextTurn();
   }
 
   findTable(name: string, gone?: TableId): Table | Promise<Table | Failure> {

@@ -14,8 +14,8 @@ const MAX_DIGITS = 38;
 const MIN_EXPONENT = -130;
 const MAX_EXPONENT = 125;
 
-// A canonical text of this length has at most 15 digits. Different texts of this kind are different doubles.
-const SHORT = 15;
+/** A canonical text of this length has at most 15 digits. Different texts of this kind are different doubles. */
+export const SHORT = 15;
 
 /** The canonical form of prices and of the elements of embeddings. */
 const FRACTION = /^-?(?:0|[1-9]\d*)\.\d*[1-9]$/;

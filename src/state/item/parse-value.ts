@@ -2,7 +2,7 @@ import { byteLengthUtf8, compareBytes } from '../../base/bytes/index.ts';
 import { decodeBase64, encodeBase64 } from './base64.ts';
 import { MAX_VALUE_LEVELS } from './compare.ts';
 import { parseNumber, type Reading } from './number.ts';
-import { sortedSet, textOrder } from './sets.ts';
+import { sortedNumbers, sortedSet, textOrder } from './sets.ts';
 import { MAX_ATTRIBUTE_NAME_BYTES } from './size.ts';
 import { wellFormed } from './text.ts';
 import type { AttributeValue, Item } from './value.ts';
@@ -201,7 +201,7 @@ class ValueParser {
       return this.#invalid(`${INVALID}An number set  may not be empty`);
     }
     const numbers = members.map((member) => this.#number(member));
-    const value = sortedSet(numbers, textOrder('NS'));
+    const value = sortedNumbers(numbers);
     if (value) return { type: 'NS', value };
     const message = 'Input collection contains duplicates';
     return this.#invalid(this.#reading === 'older' ? message : `${INVALID}${message}.`);

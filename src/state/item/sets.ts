@@ -1,5 +1,5 @@
 import { compareBytes } from '../../base/bytes/index.ts';
-import { compareNumbers } from './number.ts';
+import { compareNumbers, SHORT } from './number.ts';
 import { compareText } from './text.ts';
 import type { AttributeValue } from './value.ts';
 
@@ -18,6 +18,35 @@ export function sortedSet<T>(members: readonly T[], order: Order<T>): readonly T
     if (order(sorted[i - 1] as T, sorted[i] as T) === 0) return undefined;
   }
   return sorted;
+}
+
+/** Fewer numbers are sorted sooner as texts, since their doubles would need a buffer. */
+const DOUBLES_MIN = 64;
+
+/** Like `sortedSet`, for canonical numbers. Many short ones are sorted several times faster as doubles. */
+export function sortedNumbers(members: readonly string[]): readonly string[] | undefined {
+  if (members.length < DOUBLES_MIN || members.some(({ length }) => length > SHORT))
+    return sortedSet(members, compareNumbers);
+  const values = new Float64Array(members.length);
+  for (let i = 0; i < values.length; i++) values[i] = Number(members[i]);
+  const ordered = values.toSorted();
+  const sorted = members.map(() => '');
+  for (let i = 0; i < values.length; i++) {
+    const place = firstNotBelow(ordered, values[i] as number);
+    if (sorted[place] !== '') return undefined;
+    sorted[place] = members[i] as string;
+  }
+  return sorted;
+}
+
+function firstNotBelow(ordered: Float64Array, value: number): number {
+  let low = 0;
+  for (let high = ordered.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if ((ordered[middle] as number) < value) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 /** Returns undefined if the sets have different types. */

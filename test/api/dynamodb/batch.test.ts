@@ -269,7 +269,7 @@ test('an answer has at most 16 MB; what is beyond is left to be asked for again'
 
 test.each([
   { bytes: 100, turns: [0, 0, 0] },
-  { bytes: 300_000, turns: [4, 5, 6] },
+  { bytes: 300_000, turns: [7, 8, 9] },
 ])(
   '[E9] only large items are encoded and written each in its own turn ($bytes bytes)',
   async ({ bytes, turns }) => {

@@ -1,5 +1,6 @@
 import { afterString } from '../../../state/item/index.ts';
 import { serializationError } from '../errors.ts';
+import { refuseExcess } from './request-limits.ts';
 
 /**
  * Deeper than any request that could be valid (an item nests 32 levels, each two deep in JSON), and
@@ -24,12 +25,15 @@ export function isObject(json: unknown): json is JsonObject {
 /**
  * Parses the body of a request, which must be a JSON object. If a name is given twice, the last
  * value counts. `__proto__` and the like are ordinary names (J1): JSON.parse makes them own
- * properties, and these objects are never copied by assignment. Throws SerializationException.
+ * properties, and these objects are never copied by assignment. Throws SerializationException, or
+ * ValidationException beyond the limits of request-limits.ts. A part of a request has the `depth`
+ * at which it lies there.
  */
-export function parseBody(body: Uint8Array): JsonObject {
-  if (isDeeperThan(body, JSON_DEPTH_MAX)) {
+export function parseBody(body: Uint8Array, depth = 0): JsonObject {
+  if (isDeeperThan(body, JSON_DEPTH_MAX - depth)) {
     throw serializationError(`The request is nested deeper than ${JSON_DEPTH_MAX} levels`);
   }
+  refuseExcess(body);
   const text = textOf(body);
   let json: unknown;
   try {

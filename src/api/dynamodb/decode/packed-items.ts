@@ -29,12 +29,16 @@ const [OPEN_BRACKET, CLOSE_BRACKET, OPEN_BRACE, CLOSE_BRACE] = [0x5b, 0x5d, 0x7b
  * Like {@link parseBody}, but the items go from the request's bytes straight into the compact form, and are `ItemView`s in the result.
  * Undefined: something is invalid or unusual, and `parseBody` has to read the whole request, so that all errors come from there.
  */
-export function parseBodyWithItems(body: Uint8Array, places: ItemPlaces): JsonObject | undefined {
+export function parseBodyWithItems(
+  body: Uint8Array,
+  places: ItemPlaces,
+  depth = 0,
+): JsonObject | undefined {
   const items: CompactItem[] = [];
   const rest = withoutItems(body, places, items);
   if (!rest) return undefined;
   try {
-    const json = parseBody(rest);
+    const json = parseBody(rest, depth);
     putBack(json, places.path, 0, items);
     return json;
   } catch (error) {

@@ -23,6 +23,21 @@ export interface Shape<T> {
   readonly fields?: ReadonlyMap<string, FieldState>;
   /** Set for the input of an operation that puts items. */
   readonly items?: ItemPlaces;
+  /** Set for the input of a batch or transaction whose members may be large. */
+  readonly members?: MemberPlaces;
+}
+
+/** Where a request has its members. Other objects at the same depth must be unknown to the operation. */
+export interface MemberPlaces {
+  /** The path to the members. `*` stands for all members of a list or map, and is the last step. */
+  readonly path: readonly string[];
+  /** The shape that the list of the members was declared with. */
+  readonly shape: BatchMember<unknown>;
+}
+
+/** The shape of a member that may have been decoded before its request (members.ts). */
+export interface BatchMember<T> extends Shape<T> {
+  readonly mayBeDecoded: true;
 }
 
 /**

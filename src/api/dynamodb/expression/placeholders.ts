@@ -6,6 +6,7 @@ import {
   sizeOfValue,
 } from '../../../state/item/index.ts';
 import { accept, refuseFaulty } from '../decode/attributes.ts';
+import { HASHED_LENGTH_MAX, LONG_NAMES_MAX, tooManyLongNames } from '../decode/request-limits.ts';
 import { validationError } from '../errors.ts';
 import { isPlaceholder } from './tokens.ts';
 
@@ -106,8 +107,10 @@ function refuseUnused(parameter: string, unused: ReadonlySet<string>): void {
 
 function checkNames(names: Names, wording: Wording): void {
   if (names.size === 0) throw validationError('ExpressionAttributeNames must not be empty');
+  let longNames = 0;
   for (const [key, name] of names) {
     checkKey('ExpressionAttributeNames', key, '#');
+    if (name.length > HASHED_LENGTH_MAX && ++longNames > LONG_NAMES_MAX) throw tooManyLongNames();
     if (name === '') {
       throw validationError(
         `ExpressionAttributeNames contains invalid value: Empty attribute name for key ${key}`,

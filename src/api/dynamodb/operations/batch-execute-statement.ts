@@ -2,6 +2,7 @@ import type { ClientAttempt } from '../../../cluster/router/index.ts';
 import { memberAttempt } from '../../../cluster/router/index.ts';
 import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
+import { batchMember } from '../decode/members.ts';
 import type { Decoded } from '../decode/shape.ts';
 import { JsonBody } from '../encode/body.ts';
 import { memberError } from '../encode/member-error.ts';
@@ -14,6 +15,7 @@ import {
   type RefusedStatement,
 } from '../partiql/single-item.ts';
 import { BatchCapacity, refuseDuplicates } from '../plan/batch.ts';
+import { BatchTurns } from '../plan/batch-turns.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { withTable } from '../plan/table.ts';
 import { operation } from './operation.ts';
@@ -27,19 +29,26 @@ import {
 
 const STATEMENTS_MAX = 25;
 
-const batchStatement = structure('BatchStatementRequest', {
-  ReturnValuesOnConditionCheckFailure: onConditionFailure,
-  Statement: statement,
-  Parameters: statementValues,
-  ConsistentRead: consistentRead,
-});
+const batchStatement = batchMember(
+  structure('BatchStatementRequest', {
+    ReturnValuesOnConditionCheckFailure: onConditionFailure,
+    Statement: statement,
+    Parameters: statementValues,
+    ConsistentRead: consistentRead,
+  }),
+);
 
 type BatchStatement = Decoded<typeof batchStatement>;
 
-const input = structure('BatchExecuteStatementInput', {
+const whole = structure('BatchExecuteStatementInput', {
   ReturnConsumedCapacity: optional(returnConsumedCapacity),
   Statements: required(list(batchStatement, { min: 1, max: STATEMENTS_MAX })),
 });
+
+const input: typeof whole = {
+  ...whole,
+  members: { path: ['Statements', '*'], shape: batchStatement },
+};
 
 /** A parsed statement, with its action and its item. */
 interface Understood {
@@ -58,8 +67,9 @@ export const batchExecuteStatement = operation(
   input,
   async ({ Statements: statements, ReturnConsumedCapacity: asked }, call) => {
     const retry = attemptOf(call);
-    const understood = await Promise.all(
-      statements.map((member) => understand(call, member).catch(apiErrorOf)),
+    const turns = new BatchTurns(call);
+    const understood = await turns.map(statements, (member) =>
+      understand(call, member).catch(apiErrorOf),
     );
     refuseMixed(understood);
     refuseDuplicates(
@@ -67,10 +77,8 @@ export const batchExecuteStatement = operation(
         !(one instanceof ApiError) && one.plan.kind === 'ready' ? [one.plan] : [],
       ),
     );
-    const outcomes = await Promise.all(
-      understood.map((one, i) =>
-        run(call, one, statements[i] as BatchStatement, retry && memberAttempt(retry, i)),
-      ),
+    const outcomes = await turns.map(understood, (one, i) =>
+      run(call, one, statements[i] as BatchStatement, retry && memberAttempt(retry, i)),
     );
     refuseIfAllHaveToRetry(outcomes);
 

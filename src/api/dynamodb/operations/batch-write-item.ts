@@ -19,6 +19,7 @@ import { authorizeWrite } from '../access/items.ts';
 import type { Call } from '../call.ts';
 import { accept, attributeMap } from '../decode/attributes.ts';
 import { list, map, optional, required, structure } from '../decode/collections.ts';
+import { batchMember } from '../decode/members.ts';
 import type { Decoded } from '../decode/shape.ts';
 import { tableNameKeys } from '../decode/table-name.ts';
 import { JsonBody } from '../encode/body.ts';
@@ -35,10 +36,12 @@ import { returnConsumedCapacity, returnItemCollectionMetrics } from './parameter
 
 const WRITES_MAX = 25;
 
-const writeRequest = structure('WriteRequest', {
-  PutRequest: optional(structure('PutRequest', { Item: required(attributeMap('older')) })),
-  DeleteRequest: optional(structure('DeleteRequest', { Key: required(attributeMap('older')) })),
-});
+const writeRequest = batchMember(
+  structure('WriteRequest', {
+    PutRequest: optional(structure('PutRequest', { Item: required(attributeMap('older')) })),
+    DeleteRequest: optional(structure('DeleteRequest', { Key: required(attributeMap('older')) })),
+  }),
+);
 
 type WriteRequest = Decoded<typeof writeRequest>;
 
@@ -63,6 +66,7 @@ const whole = structure('BatchWriteItemInput', {
 /** The requests are checked only if the other parameters are right. */
 const input: typeof whole = {
   ...whole,
+  members: { path: ['RequestItems', '*', '*'], shape: writeRequest },
   items: { path: ['RequestItems', '*', '*', 'PutRequest'], reading: 'older' },
   check(value, path, violations) {
     answers.check(value, path, violations);
@@ -93,7 +97,7 @@ export const batchWriteItem = operation('BatchWriteItem', input, async (paramete
   const plans = new Map<string, readonly Planned[]>();
   let count = 0;
   for (const [tableName, requests] of parameters.RequestItems) {
-    plans.set(tableName, await turns.map(requests, plan));
+    plans.set(tableName, await turns.each(requests, plan));
     count += requests.length;
   }
   if (count > WRITES_MAX) {

@@ -2,9 +2,12 @@ import type { Table } from '../../../state/controller/index.ts';
 import { sizeOfValue } from '../../../state/item/index.ts';
 import { authorizeStatement } from '../access/statements.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
+import { batchMember } from '../decode/members.ts';
 import { type Decoded, string } from '../decode/shape.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { requestOf, type StatementRequest } from '../partiql/requests.ts';
+import { BatchTurns } from '../plan/batch-turns.ts';
+import { attemptOf } from '../plan/retry-token.ts';
 import { tableNotFound, withTables } from '../plan/table.ts';
 import { identityOf } from '../transactions/identity.ts';
 import {
@@ -20,51 +23,69 @@ import { operation } from './operation.ts';
 import { returnConsumedCapacity } from './parameters.ts';
 import { onConditionFailure, statement, statementValues } from './statement-parameters.ts';
 
-const member = structure('ParameterizedStatement', {
-  Statement: statement,
-  Parameters: statementValues,
-  ReturnValuesOnConditionCheckFailure: onConditionFailure,
-});
+const member = batchMember(
+  structure('ParameterizedStatement', {
+    Statement: statement,
+    Parameters: statementValues,
+    ReturnValuesOnConditionCheckFailure: onConditionFailure,
+  }),
+);
 
-const input = structure('ExecuteTransactionInput', {
+const whole = structure('ExecuteTransactionInput', {
   ClientRequestToken: optional(string({ min: 1, max: TOKEN_LENGTH_MAX })),
   ReturnConsumedCapacity: optional(returnConsumedCapacity),
   TransactStatements: required(list(member, { min: 1, max: ACTIONS_MAX })),
 });
+
+const input: typeof whole = {
+  ...whole,
+  members: { path: ['TransactStatements', '*'], shape: member },
+};
 
 interface Parsed {
   readonly request: StatementRequest;
   readonly returnsOld: boolean;
 }
 
-export const executeTransaction = operation('ExecuteTransaction', input, (parameters, call) => {
-  const { TransactStatements: statements, ReturnConsumedCapacity: asked } = parameters;
-  const parsed = statements.map(
-    (one, i): Parsed => ({
-      request: atPosition(i, () => requestOf(one.Statement, one.Parameters, 'transaction')),
-      returnsOld: one.ReturnValuesOnConditionCheckFailure === 'ALL_OLD',
-    }),
-  );
-  refuseTooLarge(statements.map(sizeOf));
-  const identity = identityOf(call, parameters.ClientRequestToken, parsed);
-  const names = new Set(parsed.map(({ request }) => request.target.table));
-  const run = async (tables: ReadonlyMap<string, Table>) => {
-    for (const { request, returnsOld } of parsed) {
-      const table = tables.get(request.target.table);
-      if (table) authorizeStatement(call, request, table, returnsOld);
-    }
-    const members = plan(parsed, tables);
-    const gets = members.filter((one) => 'shown' in one);
-    if (gets.length > 0) return runGets(call, gets, asked);
-    const actions = members.filter((one) => 'action' in one);
-    return (await runWrites(call, actions, identity, asked)).member('Responses', []).finish();
-  };
-  return withTables(call, [...names], run, 'may be missing');
-});
+export const executeTransaction = operation(
+  'ExecuteTransaction',
+  input,
+  async (parameters, call) => {
+    const { TransactStatements: statements, ReturnConsumedCapacity: asked } = parameters;
+    const attempt = attemptOf(call);
+    const turns = new BatchTurns(call);
+    const parsed = await turns.each(
+      statements,
+      (one, i): Parsed => ({
+        request: atPosition(i, () => requestOf(one.Statement, one.Parameters, 'transaction')),
+        returnsOld: one.ReturnValuesOnConditionCheckFailure === 'ALL_OLD',
+      }),
+    );
+    refuseTooLarge(await turns.each(statements, sizeOf));
+    const identity = await identityOf(call, attempt, parameters.ClientRequestToken, parsed, turns);
+    const names = new Set(parsed.map(({ request }) => request.target.table));
+    const run = async (tables: ReadonlyMap<string, Table>) => {
+      for (const { request, returnsOld } of parsed) {
+        const table = tables.get(request.target.table);
+        if (table) authorizeStatement(call, request, table, returnsOld);
+      }
+      const members = await plan(parsed, tables, turns);
+      const gets = members.filter((one) => 'shown' in one);
+      if (gets.length > 0) return runGets(call, gets, asked);
+      const actions = members.filter((one) => 'action' in one);
+      return (await runWrites(call, actions, identity, asked)).member('Responses', []).finish();
+    };
+    return withTables(call, [...names], run, 'may be missing');
+  },
+);
 
-/** A table that is missing cancels the transaction, after all errors of the statements. Throws an ApiError. */
-function plan(parsed: readonly Parsed[], tables: ReadonlyMap<string, Table>) {
-  const members = parsed.map(({ request, returnsOld }, i) => {
+/** A table that is missing cancels the transaction, after all errors of the statements. Rejects with an ApiError. */
+async function plan(
+  parsed: readonly Parsed[],
+  tables: ReadonlyMap<string, Table>,
+  turns: BatchTurns,
+) {
+  const members = await turns.each(parsed, ({ request, returnsOld }, i) => {
     const table = tables.get(request.target.table);
     return table ? atPosition(i, () => planStatement(request, table, returnsOld)) : tableNotFound();
   });

@@ -1,7 +1,9 @@
 import type { Call } from '../call.ts';
-import { parseBody } from '../decode/json.ts';
+import { type JsonObject, parseBody } from '../decode/json.ts';
+import { parseBodyInTurns } from '../decode/members.ts';
 import { parseBodyWithItems } from '../decode/packed-items.ts';
-import type { FieldState, Shape } from '../decode/shape.ts';
+import type { FieldState, MemberPlaces, Shape } from '../decode/shape.ts';
+import { isLargeBatch } from '../plan/batch-turns.ts';
 import { Violations } from '../validate/violations.ts';
 
 /** One operation of the API. */
@@ -23,21 +25,32 @@ export function operation<I>(
   input: Shape<I>,
   run: (input: I, call: Call) => Promise<Uint8Array>,
 ): Operation {
-  const { fields: parameters = new Map() } = input;
+  const { fields: parameters = new Map(), items, members } = input;
   const reportsCapacity = parameters.has('ReturnConsumedCapacity');
-  const answer = (call: Call) => {
-    const given = parametersOf(input, call.body);
+  const proceed = (json: JsonObject, call: Call) => {
+    const given = parametersOf(input, json);
     if (call.caller && reportsCapacity) {
       const { ReturnConsumedCapacity: asked } = given as { ReturnConsumedCapacity?: string };
       call.returnConsumedCapacity = asked ?? 'NONE';
     }
     return run(given, call);
   };
+  const inTurns = async (original: Call, places: MemberPlaces) => {
+    const call = { ...original, body: new Uint8Array(original.body) };
+    const json = await parseBodyInTurns(call.body, places, items, () => call.database.nextTurn());
+    const answered = proceed(json, call);
+    call.body = new Uint8Array();
+    return answered;
+  };
+  const answer = (call: Call) => {
+    const { body } = call;
+    if (members && isLargeBatch(call)) return inTurns(call, members);
+    return proceed((items && parseBodyWithItems(body, items)) ?? parseBody(body), call);
+  };
   return { name, parameters, answer };
 }
 
-function parametersOf<I>(input: Shape<I>, body: Uint8Array): I {
-  const json = (input.items && parseBodyWithItems(body, input.items)) ?? parseBody(body);
+function parametersOf<I>(input: Shape<I>, json: JsonObject): I {
   const parameters = input.decode(json, 'field');
   const violations = new Violations();
   input.check(parameters, '', violations);

@@ -2,9 +2,12 @@ import { TRANSACTION_BYTES_MAX } from '../../../cluster/router/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
 import { authorizeWrite } from '../access/items.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
-import { string } from '../decode/shape.ts';
+import { batchMember } from '../decode/members.ts';
+import { type Decoded, string } from '../decode/shape.ts';
 import { refuseRepeated } from '../expression/placeholders.ts';
+import { BatchTurns } from '../plan/batch-turns.ts';
 import { itemCollections } from '../plan/item-collections.ts';
+import { attemptOf } from '../plan/retry-token.ts';
 import { withTables } from '../plan/table.ts';
 import { meaningOf, parseAction, planAction, transactWriteItem } from '../transactions/actions.ts';
 import { identityOf } from '../transactions/identity.ts';
@@ -29,7 +32,7 @@ const requestToken: ReturnType<typeof string> = {
   },
 };
 
-const member: typeof transactWriteItem = {
+const member = batchMember<Decoded<typeof transactWriteItem>>({
   ...transactWriteItem,
   check(value, path, violations) {
     transactWriteItem.check(value, path, violations);
@@ -37,7 +40,7 @@ const member: typeof transactWriteItem = {
     const rule = 'TransactWriteRequest should contain Delete or Put or Update or ConditionCheck';
     violations.add('', 'transactItems', rule);
   },
-};
+});
 
 const whole = structure('TransactWriteItemsInput', {
   ClientRequestToken: optional(requestToken),
@@ -48,7 +51,11 @@ const whole = structure('TransactWriteItemsInput', {
   ),
 });
 
-const input: typeof whole = { ...whole, items: { path: ['TransactItems', '*', 'Put'] } };
+const input: typeof whole = {
+  ...whole,
+  members: { path: ['TransactItems', '*'], shape: member },
+  items: { path: ['TransactItems', '*', 'Put'] },
+};
 
 const ACTIONS = {
   put: 'PutItem',
@@ -58,32 +65,46 @@ const ACTIONS = {
   get: 'GetItem',
 } as const;
 
-export const transactWriteItems = operation('TransactWriteItems', input, (parameters, call) => {
-  const parsed = parameters.TransactItems.map(parseAction);
-  refuseTooLarge(parsed.map(({ size }) => size));
-  const repeatedBytes = parsed.reduce((sum, one) => sum + one.repeatedBytes, 0);
-  refuseRepeated(repeatedBytes, TRANSACTION_BYTES_MAX);
-  const identity = identityOf(call, parameters.ClientRequestToken, parsed.map(meaningOf));
-  const names = new Set(parsed.map(({ tableName }) => tableName));
-  return withTables(call, [...names], async (tables) => {
-    for (const { tableName, attributes, action } of parsed) {
-      authorizeWrite(
-        call,
-        ACTIONS[action.kind],
-        tables.get(tableName) as Table,
-        attributes,
-        action.kind === 'get' ? {} : action,
+export const transactWriteItems = operation(
+  'TransactWriteItems',
+  input,
+  async (parameters, call) => {
+    const attempt = attemptOf(call);
+    const turns = new BatchTurns(call);
+    const parsed = await turns.each(parameters.TransactItems, parseAction);
+    refuseTooLarge(parsed.map(({ size }) => size));
+    const repeatedBytes = parsed.reduce((sum, one) => sum + one.repeatedBytes, 0);
+    refuseRepeated(repeatedBytes, TRANSACTION_BYTES_MAX);
+    const identity = await identityOf(
+      call,
+      attempt,
+      parameters.ClientRequestToken,
+      parsed.map(meaningOf),
+      turns,
+    );
+    const names = new Set(parsed.map(({ tableName }) => tableName));
+    return withTables(call, [...names], async (tables) => {
+      for (const { tableName, attributes, action } of parsed) {
+        authorizeWrite(
+          call,
+          ACTIONS[action.kind],
+          tables.get(tableName) as Table,
+          attributes,
+          action.kind === 'get' ? {} : action,
+        );
+      }
+      const actions = allFitting(
+        parsed.map((one) => planAction(one, tables.get(one.tableName) as Table)),
       );
-    }
-    const actions = allFitting(
-      parsed.map((one) => planAction(one, tables.get(one.tableName) as Table)),
-    );
-    const body = await runWrites(call, actions, identity, parameters.ReturnConsumedCapacity);
-    const { ReturnItemCollectionMetrics: asked } = parameters;
-    if (asked !== 'SIZE') return body.finish();
-    const written = actions.flatMap(({ table, key, action }) =>
-      action.kind === 'check' ? [] : { table, key, tableName: table.spec.name },
-    );
-    return body.raw('ItemCollectionMetrics', await itemCollections(call, asked, written)).finish();
-  });
-});
+      const body = await runWrites(call, actions, identity, parameters.ReturnConsumedCapacity);
+      const { ReturnItemCollectionMetrics: asked } = parameters;
+      if (asked !== 'SIZE') return body.finish();
+      const written = actions.flatMap(({ table, key, action }) =>
+        action.kind === 'check' ? [] : { table, key, tableName: table.spec.name },
+      );
+      return body
+        .raw('ItemCollectionMetrics', await itemCollections(call, asked, written))
+        .finish();
+    });
+  },
+);

@@ -4,6 +4,10 @@ import type { Call } from '../call.ts';
 /** A batch with a longer body takes several milliseconds to encode, and as many to send. Bytes. */
 const LARGE_BYTES = 512 * 1024;
 
+export function isLargeBatch({ body }: Call): boolean {
+  return body.length > LARGE_BYTES;
+}
+
 /** Gives each member of a large batch its own turn of the event loop, so that other requests are served in between (E9). */
 export class BatchTurns {
   readonly #call: Call;
@@ -12,7 +16,7 @@ export class BatchTurns {
   /** Must be called before the operation has returned its promise, since the body is gone afterwards. */
   constructor(call: Call) {
     this.#call = call;
-    if (call.body.length > LARGE_BYTES) this.#last = Promise.resolve();
+    if (isLargeBatch(call)) this.#last = Promise.resolve();
   }
 
   /** Does the work for all members at once, unless the batch is large. */
@@ -22,6 +26,20 @@ export class BatchTurns {
   ): Promise<Result[]> {
     if (!this.#last) return work(members);
     return (await this.map(members, (member) => work([member]))).flat() as Result[];
+  }
+
+  /** Does the work for one member after the other, and stops at the first that throws. */
+  async each<Member, Result>(
+    members: readonly Member[],
+    work: (member: Member, i: number) => Result,
+  ): Promise<Result[]> {
+    if (!this.#last) return members.map(work);
+    const results: Result[] = [];
+    for (const [i, member] of members.entries()) {
+      await this.#call.database.nextTurn();
+      results.push(work(member, i));
+    }
+    return results;
   }
 
   /** Begins the work for the members in their order, without waiting for the end of one before the next. */

@@ -1,25 +1,27 @@
 import { mix128, state128, utf8 } from '../../../base/bytes/index.ts';
 import {
+  type ClientAttempt,
   FINGERPRINT_BYTES,
   type TransactionIdentity,
   tokenOf,
 } from '../../../cluster/router/index.ts';
 import { ItemView } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
-import { attemptOf } from '../plan/retry-token.ts';
+import type { BatchTurns } from '../plan/batch-turns.ts';
 
 const TEXT_LENGTH_MAX = 16 * 1024;
 
 /**
- * Identifies a transaction across retries (T7). `meaning` is what its parameters were parsed into, so that the order of members and
- * the names of placeholders make no difference. Must be called before the operation has returned its promise.
+ * Identifies a transaction across retries (T7). `meanings` are what its members were parsed into, so that the order of members and
+ * the names of placeholders make no difference.
  */
-export function identityOf(
+export async function identityOf(
   call: Call,
+  attempt: ClientAttempt | undefined,
   requestToken: string | undefined,
-  meaning: unknown,
-): TransactionIdentity {
-  const attempt = attemptOf(call);
+  meanings: readonly unknown[],
+  turns: BatchTurns,
+): Promise<TransactionIdentity> {
   const caller = call.caller?.name;
   const retry = attempt?.isRetry && attempt.token;
   if (requestToken === undefined) {
@@ -33,7 +35,11 @@ export function identityOf(
   const state = state128();
   mix128(state, utf8(`${call.operation} ${requestToken}`));
   const id = tokenOf(state);
-  mix128(state, utf8(textOf(meaning, state)));
+  let text = '(';
+  await turns.each(meanings, (meaning) => {
+    text = shortened(text + textOf(meaning, state), state);
+  });
+  mix128(state, utf8(`${text})`));
   const whole = tokenOf(state);
   // Without an invocation id, a repeat cannot be distinguished from a new call with the same token.
   return {

@@ -37,7 +37,7 @@ import type {
 import { asSent } from '../write-request.ts';
 import { refusalIn, writtenIn } from './answers.ts';
 import { AttemptBook } from './attempt-book.ts';
-import { askPlaces } from './places.ts';
+import { askPlaces, MESSAGE_BYTES } from './places.ts';
 import { Preparation, type TransactionItem } from './preparation.ts';
 import { isOneMoment, isUnchanged, readRound } from './read-round.ts';
 import { SeenTokens } from './seen-tokens.ts';
@@ -82,13 +82,22 @@ export class Coordinator {
     const { map } = this.#memory.client.routing;
     if (token && this.#tokens.isMismatch(token, caller, now, map)) return { kind: 'mismatch' };
     const refersBack = supports(map.level, 'work-budget');
-    const items = actions.map((one, i) => {
+    const items: TransactionItem[] = [];
+    let turnBytes = 0;
+    for (const [i, one] of actions.entries()) {
+      // Encoding all actions of a large transaction would take too long for one turn (E9).
+      if (turnBytes > MESSAGE_BYTES) {
+        turnBytes = 0;
+        await this.#memory.client.nextTurn();
+      }
       const action =
         one.action.kind === 'put'
           ? asSent(one.action, this.#memory, 'compact-changes')
           : one.action;
-      return itemOf(one, i, encodeAction(action, refersBack), savedBytesOf(action));
-    });
+      const item = itemOf(one, i, encodeAction(action, refersBack), savedBytesOf(action));
+      items.push(item);
+      turnBytes += item.bytes;
+    }
     const reasons = items.map(({ bytes }) =>
       bytes > COMMAND_BYTES_MAX ? COMMAND_TOO_LARGE : undefined,
     );

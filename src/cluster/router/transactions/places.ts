@@ -47,7 +47,7 @@ export const SINGLY: Verdict<'singly'> = { kind: 'answer', answer: 'singly' };
 const DIVIDED: Verdict<'divided'> = { kind: 'answer', answer: 'divided' };
 
 /** A message has more than one item only up to this size. */
-const MESSAGE_BYTES = 512 * 1024;
+export const MESSAGE_BYTES = 512 * 1024;
 
 /** Asks all groups at once, and follows each item wherever its shard goes. Resolves when all have responded, or at the deadline. */
 export async function askPlaces<Item extends Placed>(
@@ -56,8 +56,18 @@ export async function askPlaces<Item extends Placed>(
   question: Question<Item>,
   onBackoff?: OnBackoff,
 ): Promise<void> {
+  let turn: Promise<void> | undefined;
+  let turnBytes = 0;
   await Promise.all(
     messagesOf(client.routing, items).map(async (some) => {
+      // A leader decodes each message as it arrives, so that the large ones of a transaction take a turn each (E9).
+      const bytes = some.reduce((sum, item) => sum + item.bytes, 0);
+      if (turnBytes > 0 && turnBytes + bytes > MESSAGE_BYTES) {
+        turn = Promise.resolve(turn).then(() => client.nextTurn());
+        turnBytes = 0;
+      }
+      turnBytes += bytes;
+      if (turn) await turn;
       const request = new PlacesRequest(client, some, question);
       const attempts = client.begin(question.until);
       const end = await client.run<GroupReply, End>(request, 'done', attempts, onBackoff);

@@ -1,11 +1,13 @@
-import { utf8, utf8Text } from '../../../base/bytes/index.ts';
+import { utf8, utf8TextIn } from '../../../base/bytes/index.ts';
 import { MAX_VALUE_LEVELS } from '../compare.ts';
 import { afterBlanks } from '../json-strings.ts';
 import type { Reading } from '../number.ts';
 import type { StoredItem } from '../operation.ts';
 import { parseAttributeValue } from '../parse-value.ts';
+import { sortedNumbers } from '../sets.ts';
 import { CONTAINER_BYTES, ELEMENT_BYTES, MAX_ATTRIBUTE_NAME_BYTES, sizeOfValue } from '../size.ts';
 import { unescaped, valueText } from '../stored-item.ts';
+import type { AttributeValue } from '../value.ts';
 import { CompactItem, jsonLengthOf } from './compact-item.ts';
 import {
   afterVarint,
@@ -104,6 +106,16 @@ const [TRUE_WORD, FALSE_WORD] = [utf8('true'), utf8('false')];
 
 const writer = new CompactWriter();
 const text = new InputText();
+
+/** Undefined if the set is invalid. Numbers have been checked and made canonical when they were read. */
+function setOf(letter: number, members: string[], reading?: Reading): AttributeValue | undefined {
+  if (letter === N) {
+    const value = sortedNumbers(members);
+    return value && { type: 'NS', value };
+  }
+  const set = parseAttributeValue(letter === S ? { SS: members } : { BS: members }, reading);
+  return set.ok ? set.value : undefined;
+}
 
 /**
  * Parses the JSON of an item, and passes its parts to the writer. With a `reading`, the JSON comes from a client, and is checked, measured
@@ -228,14 +240,14 @@ class Packer {
       at = this.#past(members.length === 0 ? OPEN_BRACKET : COMMA, at);
       if (at >= 0) at = this.#text(letter, at);
       if (at < 0) return MALFORMED;
-      members.push(unescaped(utf8Text(text.bytes.subarray(text.start, text.end))));
+      const member = utf8TextIn(text.bytes, text.start, text.end);
+      members.push(letter === N ? member : unescaped(member));
       at = this.#skip(at);
     } while (this.#json[at] !== CLOSE_BRACKET);
-    const given = letter === S ? { SS: members } : letter === N ? { NS: members } : { BS: members };
-    const set = parseAttributeValue(given, this.#reading);
-    if (!set.ok) return MALFORMED;
-    this.size += sizeOfValue(set.value);
-    return new Packer(utf8(valueText(set.value)), 0).value(0, 1) < 0 ? MALFORMED : at + 1;
+    const set = setOf(letter, members, this.#reading);
+    if (!set) return MALFORMED;
+    this.size += sizeOfValue(set);
+    return new Packer(utf8(valueText(set)), 0).value(0, 1) < 0 ? MALFORMED : at + 1;
   }
 
   /** Reads a boolean or a null, with its type. */

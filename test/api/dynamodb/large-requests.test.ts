@@ -1,0 +1,160 @@
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { type Json, N, S, TestApi } from './helpers.ts';
+
+let api: TestApi;
+beforeEach(async () => {
+  api = new TestApi();
+  await api.table('tab', 'pk:S');
+});
+afterEach(() => vi.restoreAllMocks());
+
+const times = <T>(length: number, make: (i: number) => T) =>
+  Array.from({ length }, (_, i) => make(i));
+const named = (count: number, value: unknown, prefix = '') =>
+  Object.fromEntries(
+    times(count, (i) => [`${prefix}${i.toString(36).padStart(4, 'a')}.${i}`, value]),
+  );
+const LONG = 'n'.repeat(16_400);
+const TableName = 'tab';
+
+describe('[B4] maps and lists without a bound of their own', () => {
+  const Key = { pk: S('a') };
+  const NOT_NULL = { ComparisonOperator: 'NOT_NULL' };
+  const IN = { ComparisonOperator: 'IN', AttributeValueList: times(50_002, N) };
+
+  test.each<[string, string, () => Json, RegExp]>([
+    [
+      'UpdateItem',
+      'AttributeUpdates',
+      () => ({ Key, AttributeUpdates: named(150_001, {}) }),
+      /150000 members/,
+    ],
+    ['Scan', 'ScanFilter', () => ({ ScanFilter: named(193, NOT_NULL, LONG) }), /192 names/],
+    [
+      'DeleteItem',
+      'Expected',
+      () => ({ Key, Expected: named(193, NOT_NULL, 'é'.repeat(16_400)) }),
+      /192 names/,
+    ],
+    ['Query', 'QueryFilter', () => ({ QueryFilter: named(3, IN) }), /150000 elements/],
+    [
+      'PutItem',
+      'Item',
+      () => ({ Item: { ...Key, m: { M: named(193, N(1), LONG) } } }),
+      /192 names/,
+    ],
+    ['UntagResource', 'TagKeys', () => ({ TagKeys: times(150_001, String) }), /150000 elements/],
+    [
+      'BatchWriteItem',
+      'RequestItems',
+      () => ({ RequestItems: { tab: times(200_000, () => 0) } }),
+      /150000 elements/,
+    ],
+  ])('%s is refused before its %s are parsed', async (operation, _, input, message) => {
+    const parse = vi.spyOn(JSON, 'parse');
+    expect(await api.invalid(operation, { TableName, ...input() })).toMatch(message);
+    expect(parse.mock.calls.some(([text]) => text.length > 300_000)).toBe(false);
+  });
+
+  test('long names are also limited as the values of placeholders', async () => {
+    const ExpressionAttributeNames = Object.fromEntries(times(193, (i) => [`#${i}`, LONG + i]));
+    const ProjectionExpression = Object.keys(ExpressionAttributeNames).join();
+    const input = { TableName, ProjectionExpression, ExpressionAttributeNames };
+    expect(await api.invalid('Scan', input)).toMatch(/192 names/);
+  });
+
+  test('names count by their characters, and the lists of an item do not count', async () => {
+    await api.ok('Scan', { TableName, ScanFilter: named(193, NOT_NULL, 'é'.repeat(9_000)) });
+    const Value = { L: times(160_000, () => S('')) };
+    await api.ok('UpdateItem', { TableName, Key, AttributeUpdates: { list: { Value } } });
+  });
+});
+
+describe('[E9] a large batch or transaction', () => {
+  const MEMBERS = 12;
+  const NUMBERS = 2_500;
+  // Numbers of this length are sorted as texts, which the test can watch.
+  const set = { NS: times(NUMBERS, (i) => `${(i * 7919) % 100_003}.00000000000001`) };
+  const itemOf = (i: number) => ({ pk: S(`k${i}`), set });
+  const insert = (i: number) => ({
+    Statement: `INSERT INTO tab VALUE {'pk': 'k${i}', 'set': ?}`,
+    Parameters: [set],
+  });
+  const update = (i: number) => ({
+    TableName,
+    Key: { pk: S(`k${i}`) },
+    UpdateExpression: 'SET #s = :s',
+    ExpressionAttributeNames: { '#s': 'set' },
+    ExpressionAttributeValues: { ':s': set },
+  });
+  const puts = () => times<unknown>(MEMBERS, (i) => ({ PutRequest: { Item: itemOf(i) } }));
+
+  test.each<[string, Json]>([
+    ['BatchWriteItem', { RequestItems: { tab: puts() } }],
+    [
+      'TransactWriteItems',
+      {
+        ClientRequestToken: 't',
+        TransactItems: times(MEMBERS, (i) =>
+          i % 2 ? { Put: { TableName, Item: itemOf(i) } } : { Update: update(i) },
+        ),
+      },
+    ],
+    ['ExecuteTransaction', { ClientRequestToken: 't', TransactStatements: times(MEMBERS, insert) }],
+    ['BatchExecuteStatement', { Statements: times(MEMBERS, insert) }],
+  ])('%s sorts the set of one member in a turn', async (operation, input) => {
+    const turns = vi.spyOn(api.database, 'nextTurn').mock;
+    const { sort } = Array.prototype;
+    const sortedIn: number[] = [];
+    vi.spyOn(Array.prototype, 'sort').mockImplementation(function (this: unknown[], order) {
+      const isGiven = this.length === NUMBERS && this[1] === set.NS[1];
+      if (isGiven) sortedIn.push(turns.calls.length);
+      return sort.call(this, order);
+    });
+    await api.ok(operation, input);
+    expect(sortedIn).toEqual(times(MEMBERS, (i) => i));
+    const { Items } = await api.ok('Scan', { TableName });
+    const NS = set.NS.toSorted((a, b) => Number(a) - Number(b));
+    expect(Items).toMatchObject(times(MEMBERS, () => ({ set: { NS } })));
+  });
+
+  test.each<[string, (members: unknown[]) => Json]>([
+    ['a member of a wrong type', (tab) => ({ RequestItems: { tab: [...tab, 0] } })],
+    ['a member like a stand-in', (tab) => ({ RequestItems: { tab: [...tab, { at: 0 }] } })],
+    ['a list among the members', (tab) => ({ RequestItems: { tab: [[{ at: 0 }], ...tab] } })],
+    ['a map of members', (tab) => ({ RequestItems: { tab: { ...tab } } })],
+    [
+      'an earlier wrong parameter',
+      (tab) => ({ ReturnConsumedCapacity: 1, RequestItems: { tab: [...tab, { PutRequest: [] }] } }),
+    ],
+    [
+      'a later wrong parameter',
+      (tab) => ({ RequestItems: { tab: [...tab, { PutRequest: [] }] }, ReturnConsumedCapacity: 1 }),
+    ],
+    [
+      'an invalid value',
+      (tab) => ({
+        RequestItems: { tab: [...tab, { PutRequest: { Item: { v: { NS: ['1', '1.0'] } } } }] },
+      }),
+    ],
+    [
+      'an unknown parameter',
+      (tab) => ({ Other: [[{ PutRequest: 1 }]], RequestItems: { tab: [null, ...tab] } }),
+    ],
+  ])('with %s, it gets the response of a small one', async (_, request) => {
+    const small = [{ PutRequest: { Item: { pk: S('k') } } }];
+    expect(await api.call('BatchWriteItem', request(puts()))).toEqual(
+      await api.call('BatchWriteItem', request(small)),
+    );
+  });
+
+  test('each member has the limit of long names for itself', async () => {
+    const Statements = times(9, (i) => ({
+      Statement: `INSERT INTO tab VALUE {'pk': 'k${i}', 'm': ?}`,
+      Parameters: [{ M: named(24, N(1), LONG) }],
+    }));
+    expect(await api.ok('BatchExecuteStatement', { Statements })).toEqual({
+      Responses: times(9, () => ({ TableName })),
+    });
+  });
+});

@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest';
+import { SimRandom } from '../../../src/sim/index.ts';
+import { compareNumbers, parseNumber } from '../../../src/state/item/number.ts';
+import { sortedNumbers } from '../../../src/state/item/sets.ts';
+
+test.each([3, 6, 15, 30])(
+  'a large set of numbers with up to %i digits is in their order, and has none twice',
+  (digits) => {
+    const random = new SimRandom(digits, 'numbers');
+    const draw = () => {
+      const text = Array.from({ length: 1 + random.below(digits) }, () => random.below(10)).join(
+        '',
+      );
+      const number = parseNumber(`${random.pick(['', '-'])}${text}E${random.below(12) - 8}`);
+      return number.ok ? number.canonical : '0';
+    };
+    const members = [...new Set(Array.from({ length: 500 }, draw))];
+    expect(sortedNumbers(members)).toEqual(members.toSorted(compareNumbers));
+    expect(sortedNumbers([...members, random.pick(members)])).toBeUndefined();
+  },
+);
