@@ -19,6 +19,7 @@ import {
   withKey,
 } from '../server/doctor/index.ts';
 import { asking } from './arguments.ts';
+import { writeBundle } from './bundle.ts';
 import { ask, fetchStatus } from './endpoint.ts';
 import { send } from './send.ts';
 import { styled } from './style.ts';
@@ -26,6 +27,7 @@ import { styled } from './style.ts';
 interface DoctorOptions {
   readonly endpoint: string;
   readonly json?: boolean;
+  readonly bundle?: string;
   readonly checks?: readonly CheckName[];
   readonly table?: string;
   readonly allItems?: boolean;
@@ -40,14 +42,19 @@ const COLOURS = { ok: 'green', skipped: 'dim', warning: 'yellow', problem: 'red'
 const STATE_WIDTH = 9;
 const CHECK_WIDTH = 14;
 
-export function addDoctor(program: Command): void {
+export function addDoctor(program: Command, version: string): void {
   asking(program.command('doctor'))
     .description('check a cluster and say what to do; the exit code is 1 if there is a problem')
     .option('--json', 'print JSON')
     .option('--checks <list>', `only some of ${CHECKS.join(',')}`, checkNames)
     .option('--table <name>', 'compare only the indexes of this table')
     .option('--all-items', `compare whole indexes, and not only ${ITEMS_COMPARED} items of each`)
-    .action(doctor);
+    .option('--bundle <file>', 'also write what a bug report needs, without secrets or items')
+    .action(async (options: DoctorOptions) => {
+      if (options.bundle !== undefined)
+        await writeBundle(options.bundle, options.endpoint, version);
+      await doctor(options);
+    });
 }
 
 async function doctor(options: DoctorOptions): Promise<void> {

@@ -20,11 +20,11 @@ export async function fetchStatus(endpoint: string, page: StatusPage = {}): Prom
   );
   const answer: Partial<ClusterStatus> = Object(jsonIn(text));
   if (status >= 300 || !answer.nodes) fail(`${endpoint} answers ${status}: ${text}`);
-  return complete(answer as ClusterStatus);
+  return completeStatus(answer as ClusterStatus);
 }
 
 /** Adds what a node of the level 1 build does not report, because during an upgrade any node may be asked. */
-function complete(status: ClusterStatus): ClusterStatus {
+export function completeStatus(status: ClusterStatus): ClusterStatus {
   const { level = 1, nodes, groups } = status;
   return {
     ...status,

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { Option } from 'commander';
 import { DEFAULT_PLACE } from '../api/policy/index.ts';
+import { EVENTS_LIMIT_MAX } from '../base/monitor/index.ts';
 import {
   address,
   asking,
@@ -33,6 +34,7 @@ import { addAuditCommand, addAuditFlags } from './audit.ts';
 import { addBackupCommands } from './backup-commands.ts';
 import { addCertsCommand } from './certs/command.ts';
 import { addDoctor } from './doctor.ts';
+import { events } from './events.ts';
 import { joinGroup, leaveGroups, listGroups } from './groups.ts';
 import { addKeysCommands } from './keys-commands.ts';
 import {
@@ -320,7 +322,23 @@ asking(program.command('status'))
   .option('--after <name>', 'list the tables whose names come after this one')
   .action(status);
 
-addDoctor(program);
+asking(program.command('events'))
+  .description('show what has happened to the nodes of a cluster, in one order')
+  .option('--json', 'print JSON; with --follow, one event on each line')
+  .option('-f, --follow', 'keep printing new events until Ctrl-C')
+  .option('--since <duration>', 'only the events of the last 90s, 5m or 1h', duration)
+  .option('--node <list>', 'only the events that these nodes have logged', names)
+  .option('--event <list>', 'only these kinds, such as peer-lost,leader-changed', names)
+  .option('--warnings', 'only warnings')
+  .option(
+    '--limit <number>',
+    'at most this many of the newest events',
+    wholeNumber(0, EVENTS_LIMIT_MAX),
+    200,
+  )
+  .action(events);
+
+addDoctor(program, version);
 
 const groups = program.command('groups').description('Raft groups, which hold the shards');
 asking(groups.command('list'))

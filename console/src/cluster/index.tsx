@@ -6,6 +6,7 @@ import { Button, Card, EmptyState, Loading, Page, Tabs } from '../ui/index.ts';
 import { Activity } from './activity.tsx';
 import { Charts } from './charts/charts.tsx';
 import { Doctor } from './doctor.tsx';
+import { Events } from './events.tsx';
 import { Failover } from './failover/failover.tsx';
 import { HealthBadge, Outage } from './health.tsx';
 import { Jobs } from './jobs.tsx';
@@ -25,6 +26,7 @@ const TABS = [
   ['charts', 'Charts'],
   ['shards', 'Shards'],
   ['activity', 'Activity'],
+  ['events', 'Events'],
   ['jobs', 'Jobs'],
   ['doctor', 'Doctor'],
   ['keys', 'Access keys'],
@@ -79,6 +81,7 @@ export function ClusterScreen() {
         {tab === 'shards' &&
           withStatus((all) => <Shards status={all.status} onChanged={loaded.reload} />)}
         {tab === 'activity' && withStatus((all) => <Activity status={all.status} />)}
+        {tab === 'events' && <Events nodes={status?.nodes.map(({ name }) => name) ?? []} />}
         {tab === 'jobs' && withStatus((all) => <Jobs {...all} />)}
         {tab === 'doctor' && <Doctor />}
         {tab === 'keys' && <Keys />}

@@ -3,6 +3,8 @@ import { EVENT_LEVELS, type EventLevel, type EventName } from './event-kinds.ts'
 
 /** The number of events that a node keeps in memory. */
 export const EVENTS_KEPT = 1_000;
+/** A request for the events of a cluster gets at most as many as ten nodes keep. */
+export const EVENTS_LIMIT_MAX = 10 * EVENTS_KEPT;
 /** A subject may have this many lines at once, and then one in each interval. */
 export const SUBJECT_BURST = 10;
 export const SUBJECT_INTERVAL_MS = 10_000;

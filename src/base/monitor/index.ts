@@ -10,6 +10,7 @@ export type { ArchiveReport, DamagedBackup } from './backups.ts';
 export { EVENT_LEVELS, type EventLevel, type EventName, isOfTopology } from './event-kinds.ts';
 export {
   EVENTS_KEPT,
+  EVENTS_LIMIT_MAX,
   type EventFields,
   EventLog,
   eventText,
@@ -27,6 +28,7 @@ export {
   type IndexReadCounts,
   type JobReport,
   Monitor,
+  type NodeProfile,
   type Vitals,
 } from './monitor.ts';
 export { type RegionReport, regionsIn, worstByRegion } from './regions.ts';

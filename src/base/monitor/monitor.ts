@@ -71,6 +71,15 @@ export interface IndexReadCounts {
   timeouts: number;
 }
 
+/** What a process contributes to a bug report. It has no secret, and nothing of an item. */
+export interface NodeProfile {
+  readonly version: string;
+  readonly runtime: Readonly<Record<string, string | number>>;
+  readonly options: Readonly<Record<string, unknown>>;
+  /** The lines of Prometheus' text format, without comments. */
+  readonly metrics: readonly string[];
+}
+
 /** All measurements of one node. */
 export class Monitor {
   /** How often requests of this node were refused for lack of a resource, by the reason. */
@@ -88,6 +97,8 @@ export class Monitor {
   /** Set by the job that deletes the tombstones of global tables. */
   tombstones: () => number = () => 0;
   vectorCache: () => VectorCacheReport | undefined = () => undefined;
+  /** Set by the server when it has started. */
+  profile: (() => Promise<NodeProfile>) | undefined;
   readonly events: EventLog;
   readonly history: History;
   readonly hotKeys: HotKeys;

@@ -39,6 +39,7 @@ import { clearWrongStates, type QuarantineRecord } from './records/quarantine.ts
 import { firstRoster } from './records/roster.ts';
 import type { RescueHost } from './repair/forget.ts';
 import { lossText, outliveDirectory } from './repair/lost-directory.ts';
+import type { Diagnostics } from './status/diagnostics.ts';
 import { collectHistory } from './status/history.ts';
 import { collectStatus, collectWeights, type StatusPage } from './status/reports.ts';
 import type { ClusterStatus } from './status/status.ts';
@@ -66,6 +67,7 @@ export interface NodeStartOptions extends NodeOptions {
 export class Node {
   readonly self: NodeName;
   readonly diskSpace: DiskSpaceMonitor;
+  readonly diagnostics: Diagnostics;
   readonly monitor: Monitor;
   readonly background: BackgroundBudget;
   readonly clusterClock: ClusterClock;
@@ -186,6 +188,7 @@ export class Node {
       },
       afterApply: (replicas) => this.#afterApply(replicas),
     });
+    this.diagnostics = this.#parts.diagnostics;
     this.diskSpace = this.#parts.diskSpace;
     this.clusterClock = this.#parts.members.clusterClock;
     this.monitor.events.clusterTime = () => this.clusterClock.remembered;

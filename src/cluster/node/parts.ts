@@ -38,6 +38,7 @@ import { mustIgnore, mustNotSend } from './repair/lost-directory.ts';
 import { Repair } from './repair/repair.ts';
 import { replicaHost } from './replica-host.ts';
 import { RELAYED, Rpc } from './rpc/rpc.ts';
+import { Diagnostics } from './status/diagnostics.ts';
 import { HISTORY } from './status/history.ts';
 import { nodeStatus, STATUS } from './status/status.ts';
 
@@ -77,6 +78,7 @@ export class Parts {
   readonly leaders: Leaders;
   readonly diskSpace: DiskSpaceMonitor;
   readonly events: NodeEvents;
+  readonly diagnostics: Diagnostics;
   readonly #options: NodeOptions;
   readonly #owner: Owner;
 
@@ -128,6 +130,7 @@ export class Parts {
     serveSnapshots(rpc, replicas, owner.isServing);
     this.members = assembleMembers(options, opened, { ...shared, onFormed });
     const { clusterClock, formation, levels } = this.members;
+    this.diagnostics = new Diagnostics(options, { rpc, peers, replicas, members: this.members });
     const { testSettings, processorMs } = options;
     const isLocal = testSettings !== undefined;
     const links = isLocal ? undefined : new LinkHealth(self, peers, () => map().nodes);

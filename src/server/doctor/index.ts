@@ -4,6 +4,8 @@
  * In: the status of a cluster, and for indexes a function that compares one slice. Out: findings, each with a remedy if it needs one.
  * Promised: a check changes nothing, and accepts the status of a build of any level.
  */
+
+export { ABSENCES } from './absences.ts';
 export {
   backupTroubles,
   failureText,
@@ -11,6 +13,7 @@ export {
   isRecent,
 } from './backup-troubles.ts';
 export { type CheckFinding, checkStatus, noMapFinding } from './check-status.ts';
+export { type Bundle, bundleOf, type Fetched } from './bundle.ts';
 export { CHECKS, type CheckName, type Finding, ok, problem, skipped, warning } from './finding.ts';
 export { type CompareSlice, checkIndex } from './index-checks.ts';
 export { type Scan, type ScanPage, withKey } from './partition-checks.ts';

@@ -30,6 +30,7 @@ export type {
   LoadState,
   NodeAction,
 } from './console/dev-controls.ts';
+export { ownPackage } from './console/package.ts';
 export { CONSOLE_PATH } from './console/paths.ts';
 export type { Authentication } from './guard.ts';
 export type { CommandAnswer } from './handlers/commands.ts';
@@ -39,7 +40,7 @@ export { MESSAGE_TYPE } from './handlers/regions.ts';
 export { Health } from './health.ts';
 export { type CertificateInfo, certificateMetrics } from './metrics/certificate-metrics.ts';
 export { HttpCounters } from './metrics/counters.ts';
-export type { Metric } from './metrics/metric.ts';
+export { exposition, type Metric } from './metrics/metric.ts';
 export { nodeMetrics } from './metrics/node-metrics.ts';
 export type { ProcessReport } from './metrics/process-reports.ts';
 export { isLoopback } from './origins.ts';

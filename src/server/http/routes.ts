@@ -10,6 +10,7 @@ import { callApi } from './handlers/api.ts';
 import { changeBackups, listBackups } from './handlers/backups.ts';
 import { command } from './handlers/commands.ts';
 import { devCommand, devState } from './handlers/dev.ts';
+import { events, profiles } from './handlers/events.ts';
 import { findings } from './handlers/findings.ts';
 import { alive, ready, root } from './handlers/health.ts';
 import { history } from './handlers/history.ts';
@@ -98,6 +99,8 @@ export const ROUTES: readonly Route[] = [
   { path: '/_flotilla/status', method: 'GET', ...admin('GetStatus'), handler: status },
   { path: '/_flotilla/history', method: 'GET', ...admin('GetStatus'), handler: history },
   { path: '/_flotilla/findings', method: 'GET', ...admin('GetStatus'), handler: findings },
+  { path: '/_flotilla/events', method: 'GET', ...admin('GetStatus'), handler: events },
+  { path: '/_flotilla/profiles', method: 'GET', ...admin('GetMetrics'), handler: profiles },
   { path: '/_flotilla/commands', method: 'POST', ...admin('ChangeCluster'), handler: command },
   { path: '/_flotilla/indexes', method: 'GET', ...admin('CheckIndexes'), handler: listIndexes },
   { path: '/_flotilla/indexes', method: 'POST', ...admin('CheckIndexes'), handler: compareIndex },

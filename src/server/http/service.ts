@@ -95,6 +95,7 @@ export interface Administration {
   readonly keys?: KeyCommands | undefined;
   readonly backups?: Pick<BackupAdministration, 'list' | 'progress' | 'run'>;
   readonly indexes?: Pick<IndexCheck, 'list' | 'compare'>;
+  readonly diagnostics?: Pick<Node['diagnostics'], 'nodes' | 'events' | 'profiles'>;
   /** A document to be sent as JSON. */
   status(page: StatusPage): Promise<unknown>;
   /** The samples of the last `ms`, as a document to be sent as JSON. */

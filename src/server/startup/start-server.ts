@@ -25,6 +25,7 @@ import { HostWatch } from './host-watch.ts';
 import { startListeners } from './listeners.ts';
 import type { ServerOptions } from './options.ts';
 import { PeerConnections } from './peer-regions.ts';
+import { profileOf } from './profile.ts';
 import { loadProtection, type Protection } from './protection.ts';
 import { openStorage, type Storage } from './storage.ts';
 import type { ServerTls } from './tls.ts';
@@ -110,6 +111,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     };
     const counters = new HttpCounters(node.monitor.slowRequests);
     node.monitor.admissionRefusals = () => counters.overloadRefusals;
+    node.monitor.profile = async () => profileOf(options, ownMetrics({ administration, counters }));
     opened.push(sampleHistory(node.monitor, counters));
     const parts = { administration, health, counters, connections, tls, authentication, audit };
     const listeners = await startListeners(options, service, {
@@ -208,6 +210,7 @@ function administrationOf(
 ): Administration {
   return {
     status: (page) => administration.status(page),
+    diagnostics: node.diagnostics,
     history: (ms) => node.history(ms),
     metrics: () => [
       ...nodeMetrics(node),

@@ -289,7 +289,8 @@ export class Archiver {
       others.push(position);
     }
     this.#node.monitor.backups.gaps += losses.length;
-    for (const loss of losses) events.record('archive-gap', loss);
+    for (const loss of losses)
+      events.record('archive-gap', 'point-in-time recovery has a gap', { detail: loss });
     if (losses.length > 0 || !before.head) this.#expedite(QUICK_ROUNDS);
     return true;
   }

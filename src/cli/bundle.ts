@@ -1,0 +1,79 @@
+import { writeFileSync } from 'node:fs';
+import { EVENTS_LIMIT_MAX } from '../base/monitor/index.ts';
+import type {
+  ClusterEvents,
+  ClusterHistory,
+  ClusterProfiles,
+  ClusterStatus,
+} from '../cluster/node/index.ts';
+import { bundleOf, type Fetched } from '../server/doctor/index.ts';
+import { jsonIn } from '../tools/client/portable.ts';
+import { completeStatus } from './endpoint.ts';
+import { fail } from './fail.ts';
+import { send } from './send.ts';
+
+const TABLES_MAX = 1_000;
+
+/**
+ * `flotilla doctor --bundle`: writes the file, also if parts of it cannot be fetched, and says which. If the node gives no status, the
+ * process then exits.
+ */
+export async function writeBundle(file: string, endpoint: string, version: string): Promise<void> {
+  const { origin } = new URL(endpoint);
+  const fetch = <T>(path: string) => fetchPart<T>(endpoint, path);
+  const [status, events, history, profiles] = await Promise.all([
+    fetch<ClusterStatus>(`/_flotilla/status?limit=${TABLES_MAX}&holes=true`),
+    fetch<ClusterEvents>(`/_flotilla/events?limit=${EVENTS_LIMIT_MAX}`),
+    fetch<ClusterHistory>('/_flotilla/history'),
+    fetch<ClusterProfiles>('/_flotilla/profiles'),
+  ]);
+  const complete = 'value' in status ? { value: completeStatus(status.value) } : status;
+  const bundle = bundleOf({ status: complete, events, history, profiles });
+  const document = {
+    format: 1,
+    writtenAt: new Date().toISOString(),
+    writtenBy: { version, node: process.version, platform: process.platform },
+    endpoint: origin,
+    ...bundle,
+    ...('failure' in profiles &&
+      'value' in status && { metricsOfEndpoint: await metricsOf(endpoint) }),
+  };
+  try {
+    writeFileSync(file, `${JSON.stringify(document, undefined, 1)}\n`, { mode: 0o600 });
+  } catch (error) {
+    fail(`cannot write the bundle: ${(error as Error).message}`);
+  }
+  console.error(
+    `wrote ${file}, which names nodes, addresses, tables and attributes, but has no secrets or items`,
+  );
+  for (const line of bundle.missing) console.error(`it lacks ${line}`);
+  if ('failure' in status)
+    fail(`there is no status: ${status.failure}. Try another node with --endpoint.`);
+}
+
+/** The text of a failure is not passed on, since it may quote the request. */
+async function fetchPart<T>(endpoint: string, path: string): Promise<Fetched<T>> {
+  const { origin } = new URL(endpoint);
+  try {
+    const { status, text } = await send(new URL(path, endpoint));
+    const value = jsonIn(text);
+    if (status === 200 && Array.isArray(Object(value).nodes)) return { value: value as T };
+    if (status === 404)
+      return { failure: `${origin} runs an older build, or does not serve administration` };
+    if (status === 403)
+      return {
+        failure: `${origin} needs a key that allows flotilla:GetStatus and flotilla:GetMetrics`,
+      };
+    return { failure: `${origin} has not answered as a node does (status ${status})` };
+  } catch (error) {
+    const { code, name } = error as NodeJS.ErrnoException;
+    return { failure: `no node answers at ${origin} (${typeof code === 'string' ? code : name})` };
+  }
+}
+
+/** A node of an older build gives only its own metrics. */
+async function metricsOf(endpoint: string): Promise<readonly string[] | undefined> {
+  const answer = await send(new URL('/metrics', endpoint)).catch(() => undefined);
+  if (answer?.status !== 200) return undefined;
+  return answer.text.split('\n').filter((line) => /^(flotilla|process)_/.test(line));
+}

@@ -1,0 +1,112 @@
+import { setTimeout } from 'node:timers/promises';
+import { EVENTS_LIMIT_MAX, eventText } from '../base/monitor/index.ts';
+import type { ClusterEvent, ClusterEvents } from '../cluster/node/index.ts';
+import { ABSENCES } from '../server/doctor/index.ts';
+import { jsonIn } from '../tools/client/portable.ts';
+import { ask } from './endpoint.ts';
+import { EventFollower } from './event-follower.ts';
+import { fail } from './fail.ts';
+import { send } from './send.ts';
+import { styled } from './style.ts';
+
+export interface EventsOptions {
+  readonly endpoint: string;
+  readonly json?: boolean;
+  readonly follow?: boolean;
+  /** Milliseconds. */
+  readonly since?: number;
+  readonly node?: readonly string[];
+  readonly event?: readonly string[];
+  readonly warnings?: boolean;
+  readonly limit: number;
+}
+
+const FOLLOW_MS = 1_000;
+const LEVEL_WIDTH = 'warning'.length;
+
+/** `flotilla events`: prints the recent events of all nodes, and names on stderr the nodes whose events are missing. */
+export async function events(options: EventsOptions): Promise<void> {
+  const { endpoint, since, limit, json, follow } = options;
+  const askedAt = performance.now();
+  const { status, text } = await ask(endpoint, pathOf(options, since, limit));
+  if (status === 404)
+    fail(`${endpoint} has no events: it ${ABSENCES.older}, or does not serve administration`);
+  const first = eventsIn(status, text) ?? fail(`${endpoint} answers ${status}: ${text.trim()}`);
+  if (json && !follow) return console.log(JSON.stringify(first));
+  if (first.more > 0) note(`${first.more} older events are not shown: raise --limit`);
+  const follower = new EventFollower(since === undefined ? undefined : askedAt - since);
+  print(follower.take(first, askedAt), first, options);
+  const missing = missingIn(first);
+  for (const line of missing) note(line);
+  if (follow) await keepFollowing(follower, missing, options);
+}
+
+/** A failure is reported once, and ends nothing, since the node may only be restarting. */
+async function keepFollowing(
+  follower: EventFollower,
+  noted: readonly string[],
+  options: EventsOptions,
+): Promise<never> {
+  const { endpoint } = options;
+  for (let before = noted; ; ) {
+    await setTimeout(FOLLOW_MS);
+    const askedAt = performance.now();
+    const ms = askedAt - follower.wantedFrom;
+    const path = pathOf(options, Number.isFinite(ms) ? ms : undefined, EVENTS_LIMIT_MAX);
+    const answer = await send(new URL(path, endpoint)).catch(() => undefined);
+    if (answer?.status === 400 || answer?.status === 403)
+      fail(`${endpoint} answers ${answer.status}: ${answer.text.trim()}`);
+    const found = answer && eventsIn(answer.status, answer.text);
+    if (found) print(follower.take(found, askedAt), found, options);
+    const missing = found ? missingIn(found) : [`${endpoint} gives no events; trying again`];
+    for (const line of missing) if (!before.includes(line)) note(line);
+    before = missing;
+  }
+}
+
+function pathOf(
+  { node, event, warnings }: EventsOptions,
+  ms: number | undefined,
+  limit: number,
+): string {
+  const query = new URLSearchParams({
+    limit: `${limit}`,
+    ...(ms !== undefined && { seconds: `${Math.ceil(ms / 1000)}` }),
+    ...(node && { node: node.join() }),
+    ...(event && { event: event.join() }),
+    ...(warnings && { level: 'warning' }),
+  });
+  return `/_flotilla/events?${query}`;
+}
+
+function eventsIn(status: number, text: string): ClusterEvents | undefined {
+  const answer: Partial<ClusterEvents> = Object(jsonIn(text));
+  return status === 200 && answer.events && answer.nodes ? (answer as ClusterEvents) : undefined;
+}
+
+function missingIn({ nodes }: ClusterEvents): string[] {
+  return nodes.flatMap(({ name, state }) =>
+    state === 'up' ? [] : `the events of ${name} are missing: it ${ABSENCES[state]}`,
+  );
+}
+
+function print(
+  shown: readonly ClusterEvent[],
+  { nodes }: ClusterEvents,
+  { json }: EventsOptions,
+): void {
+  const width = Math.max(...nodes.map(({ name }) => name.length));
+  for (const event of shown) console.log(json ? JSON.stringify(event) : render(event, width));
+}
+
+function render(event: ClusterEvent, nodeWidth: number): string {
+  const { time, node, level } = event;
+  // The text of an error may come from anywhere, and goes to a terminal.
+  const text = eventText(event).replaceAll(/\p{Cc}/gu, ' ');
+  const mark = styled(level === 'warning' ? 'yellow' : 'dim', level.padEnd(LEVEL_WIDTH));
+  return `${styled('dim', new Date(time).toISOString())}  ${node.padEnd(nodeWidth)}  ${mark}  ${text}`;
+}
+
+function note(text: string): void {
+  console.error(`flotilla: ${text}`);
+}

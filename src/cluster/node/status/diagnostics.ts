@@ -1,0 +1,64 @@
+import type { NodeName } from '../../../state/controller/index.ts';
+import { newestLevelOf, type Peers } from '../../wire/index.ts';
+import type { Replicas } from '../hosting/replicas.ts';
+import type { Members } from '../members/members.ts';
+import type { NodeOptions } from '../options.ts';
+import type { Rpc } from '../rpc/rpc.ts';
+import {
+  type ClusterEvents,
+  collectEvents,
+  EVENTS,
+  type EventFilter,
+  ownEvents,
+} from './events.ts';
+import { type ClusterProfiles, collectProfiles, PROFILE } from './profiles.ts';
+
+interface Sources {
+  readonly rpc: Rpc;
+  readonly peers: Peers;
+  readonly replicas: Replicas;
+  readonly members: Members;
+}
+
+/** Serves and collects events and profiles. They are needed most when the cluster is broken, so that nothing here waits for a group. */
+export class Diagnostics {
+  readonly #options: NodeOptions;
+  readonly #sources: Sources;
+
+  constructor(options: NodeOptions, sources: Sources) {
+    const { monitor } = options;
+    const { rpc, members } = sources;
+    this.#options = options;
+    this.#sources = sources;
+    rpc.serve(EVENTS, (filter) =>
+      ownEvents(monitor.events, members.formation.hello().run ?? '', this.#asker, filter),
+    );
+    // A report must not stop the node, whatever goes wrong in it.
+    rpc.serve(PROFILE, async () => (await monitor.profile?.().catch(() => null)) ?? null);
+  }
+
+  /** The members of the cluster, or those that are to form it. */
+  nodes(): readonly NodeName[] {
+    const { rpc, replicas } = this.#sources;
+    const { nodes } = replicas.roster;
+    const known = nodes.length > 0 ? nodes : this.#options.initialCluster;
+    return [...new Set([...known.map(({ name }) => name), rpc.self])];
+  }
+
+  events(filter: EventFilter, nodes = this.nodes()): Promise<ClusterEvents> {
+    return collectEvents(this.#asker, nodes, filter);
+  }
+
+  profiles(): Promise<ClusterProfiles> {
+    return collectProfiles(this.#asker, this.nodes());
+  }
+
+  get #asker() {
+    const { rpc, peers, members } = this.#sources;
+    const levelOf = (node: NodeName) => {
+      const hello = peers.hello(node);
+      return hello && newestLevelOf(hello);
+    };
+    return { rpc, levelOf, clock: this.#options.clock, clusterClock: members.clusterClock };
+  }
+}

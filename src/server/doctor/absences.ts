@@ -1,0 +1,8 @@
+import type { Absence } from '../../cluster/node/index.ts';
+
+/** Why a node has contributed nothing to the events or to a bundle. Each text follows the name of the node. */
+export const ABSENCES: Readonly<Record<Absence, string>> = {
+  down: 'cannot be reached from the node that was asked',
+  slow: 'has not answered in time',
+  older: 'runs a build before 0.5.0, or with a --max-level below 7',
+};
