@@ -295,6 +295,14 @@ describe('with flotilla dev', () => {
     expect(await alone.page.evaluate('document.documentElement.scrollWidth')).toBe(390);
     await alone.go('#/cluster/doctor');
     await alone.page.getByText('no majority without n1, n2').waitFor();
+    await alone.go('#/cluster/events');
+    await alone.page.getByText('The events of 2 nodes are missing').waitFor();
+    await alone.page.getByText('node n3 listens for nodes').waitFor();
+    await alone.page.getByText('Warnings', { exact: true }).click();
+    await alone.page.getByText('node n3 listens for nodes').waitFor({ state: 'detached' });
+    await alone.page.getByText('this node reaches no majority of groups').first().waitFor();
+    expect(await axeViolations(alone.page)).toEqual([]);
+    expect(await alone.page.evaluate('document.documentElement.scrollWidth')).toBe(390);
     await alone.close();
 
     await click('Restart n1');

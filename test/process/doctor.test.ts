@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { releasedTree } from '../support/released.ts';
 import { type ClusterNode, call, FlotillaProcess, ProcessCluster, until } from './processes.ts';
@@ -22,6 +22,13 @@ test('[V1] the doctor copes with nodes of the released build, and with nodes tha
   await says(
     old,
     /ok +nodes.*skipped +disks.*skipped +indexes +the node that was asked has an older/s,
+  );
+
+  expect((await flotilla(n1, 'events')).stderr).toContain('n3 are missing: it runs a build before');
+  expect((await flotilla(old, 'events')).stderr).toContain('has no events: it runs a build before');
+  const bundle = join(dirname(old.directory), 'bundle.json');
+  expect((await flotilla(old, 'doctor', '--bundle', bundle)).stderr).toMatch(
+    /^wrote .*it lacks the events.* runs an older build/s,
   );
 
   // The request waits for a majority until the doctor has missed it, which takes a second.

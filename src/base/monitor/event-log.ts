@@ -41,7 +41,8 @@ export interface KeptEvent extends NodeEvent {
   /** When it happened and when it was logged, by the monotonic clock. */
   readonly at: number;
   readonly loggedAt: number;
-  /** When it happened by the cluster's clock. Undefined if the node did not know that time yet. */
+  /** When it happened by the node's wall clock, and by the cluster's clock if the node knew that time already. */
+  readonly wall: number;
   readonly clusterTime: number | undefined;
 }
 
@@ -63,13 +64,13 @@ export function eventText({ message, detail }: Pick<NodeEvent, 'message' | 'deta
 export class EventLog {
   /** Set by the node. */
   clusterTime: () => number | undefined = () => undefined;
-  readonly #clock: Pick<Clock, 'monotonic'>;
+  readonly #clock: Pick<Clock, 'monotonic' | 'wall'>;
   readonly #write: (event: NodeEvent) => void;
   readonly #kept: KeptEvent[] = [];
   readonly #subjects = new Map<string, Subject>();
   #sequence = 0;
 
-  constructor(clock: Pick<Clock, 'monotonic'>, write: (event: NodeEvent) => void) {
+  constructor(clock: Pick<Clock, 'monotonic' | 'wall'>, write: (event: NodeEvent) => void) {
     this.#clock = clock;
     this.#write = write;
   }
@@ -83,7 +84,8 @@ export class EventLog {
     const { fields = {}, detail, subject: name } = options;
     const at = this.#clock.monotonic();
     const level = EVENT_LEVELS[event];
-    const happened = { event, level, message, detail, fields, at, clusterTime: this.clusterTime() };
+    const times = { at, wall: this.#clock.wall(), clusterTime: this.clusterTime() };
+    const happened = { event, level, message, detail, fields, ...times };
     if (name === undefined) {
       this.#log(happened, at);
       return;

@@ -158,6 +158,8 @@ describe('the origin', () => {
         `${CONSOLE}settings`,
         STATUS,
         '/_flotilla/history',
+        '/_flotilla/events',
+        '/_flotilla/profiles',
         '/metrics',
       ]) {
         const { status, text } = await send(path, { ...headers, host: 'Rebound.example:8000' });

@@ -64,7 +64,7 @@ export interface ClusterEvents {
 }
 
 interface Clocks {
-  readonly clock: Pick<Clock, 'monotonic'>;
+  readonly clock: Pick<Clock, 'monotonic' | 'wall'>;
   readonly clusterClock: Pick<ClusterClock, 'now' | 'remembered'>;
 }
 
@@ -75,13 +75,17 @@ export function ownEvents(
   filter: EventFilter,
 ): OwnEvents {
   const [now, clusterNow] = [clock.monotonic(), clusterClock.remembered];
+  const wallGapOf = ({ wall, at }: { wall: number; at: number }) => clock.wall() - wall - (now - at);
+  const hasWallGap = log.kept.some((event) => wallGapOf(event) > JUMP_MS);
   const found: OwnEvents['events'][number][] = [];
   let missedMs = 0;
   let keptMs = 0;
-  for (const { at, loggedAt, clusterTime, ...event } of log.kept.toReversed()) {
-    // The monotonic clock stands still while the machine is suspended, which the cluster's clock reveals.
+  for (const { at, loggedAt, wall, clusterTime, ...event } of log.kept.toReversed()) {
+    // The monotonic clock stands still while the machine is suspended, which the cluster's clock reveals. A wall clock that shows
+    // the gap does so sooner, and tells which events came after it.
     if (clusterNow !== undefined && clusterTime !== undefined) {
-      const gapMs = clusterNow - clusterTime - (now - at);
+      const clusterGapMs = clusterNow - clusterTime - (now - at);
+      const gapMs = hasWallGap ? Math.min(clusterGapMs, wallGapOf({ wall, at })) : clusterGapMs;
       if (gapMs > missedMs + JUMP_MS) missedMs = gapMs;
     }
     keptMs = now - at + missedMs;
