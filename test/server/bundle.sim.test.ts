@@ -64,7 +64,7 @@ test('[O6] a bundle has no text of an error, no segment and no whole hash, and k
     profiles: { failure: 'no answer' },
   };
   const bundle = bundleOf({ ...others, status: { value: poisoned(status) } });
-  const leaks = new RegExp(`.{60}(${CANARY}|${HASH}|${SEGMENT}|undefined)`, "g");
+  const leaks = new RegExp(`.{60}(${CANARY}|${HASH}|${SEGMENT}|undefined)`, 'g');
   expect(JSON.stringify(bundle).match(leaks)).toBeNull();
   expect(bundle.events?.events.at(-1)?.detail).toBe('StoreError: ENOSPC: (left out)');
   expect(bundle.findings?.map(({ message }) => message).join()).toMatch(

@@ -10,7 +10,9 @@ import {
 function setUp() {
   let now = 0;
   const lines: NodeEvent[] = [];
-  const events = new EventLog({ monotonic: () => now, wall: () => now }, (event) => lines.push(event));
+  const events = new EventLog({ monotonic: () => now, wall: () => now }, (event) =>
+    lines.push(event),
+  );
   const pass = (ms: number) => {
     for (const until = now + ms; now < until; events.tick()) now += 100;
   };

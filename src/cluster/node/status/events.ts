@@ -75,7 +75,8 @@ export function ownEvents(
   filter: EventFilter,
 ): OwnEvents {
   const [now, clusterNow] = [clock.monotonic(), clusterClock.remembered];
-  const wallGapOf = ({ wall, at }: { wall: number; at: number }) => clock.wall() - wall - (now - at);
+  const wallGapOf = ({ wall, at }: { wall: number; at: number }) =>
+    clock.wall() - wall - (now - at);
   const hasWallGap = log.kept.some((event) => wallGapOf(event) > JUMP_MS);
   const found: OwnEvents['events'][number][] = [];
   let missedMs = 0;
