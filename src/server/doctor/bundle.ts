@@ -5,7 +5,7 @@ import type {
   ClusterStatus,
 } from '../../cluster/node/index.ts';
 import { ABSENCES } from './absences.ts';
-import { type CheckFinding, checkStatus, NO_MAP } from './check-status.ts';
+import { type CheckFinding, checkStatus, noMapFinding } from './check-status.ts';
 import { CHECKS } from './finding.ts';
 import { redactedEvents, redactedStatus } from './redaction.ts';
 
@@ -39,7 +39,7 @@ const TITLES: Readonly<Record<keyof BundleParts, string>> = {
 };
 
 const LEFT_OUT = [
-  'secrets, the paths of files, and everything in a URL but its origin',
+  'secrets, and everything in a URL but its origin',
   'the keys and values of items, the segments of hot keys, and all but the first digits of hashes',
   'the texts of errors, which may quote keys: the logs and `flotilla status --json` have them',
   'the comparison of indexes, whose findings name keys',
@@ -56,7 +56,9 @@ export function bundleOf(parts: BundleParts): Bundle {
     // The findings quote the status, so that they are made from the redacted one.
     findings:
       status &&
-      (status.configNumber > 0 ? checkStatus({ ...status, tables: [] }, CHECKS) : [NO_MAP]),
+      (status.configNumber > 0
+        ? checkStatus({ ...status, tables: [] }, CHECKS)
+        : [noMapFinding(status)]),
     status,
     events: events && redactedEvents(events),
     nodes: fetched(parts.profiles)?.nodes,

@@ -11,6 +11,11 @@ const PROGRESS = { backups: [], restores: [], failures: [], transfers: [], trans
 const administration: Administration = {
   status: () => Promise.resolve({ cluster: 'aa' }),
   history: () => Promise.resolve({}),
+  diagnostics: {
+    nodes: () => ['n1'],
+    events: () => Promise.resolve({ events: [], more: 0, nodes: [] }),
+    profiles: () => Promise.resolve({ nodes: [] }),
+  },
   metrics: () => [],
   command: () => Promise.resolve({ kind: 'done' }),
   backups: {
@@ -99,6 +104,18 @@ describe.each(ROUTES.map((route) => [`${route.method} ${route.path}`, route] as 
     });
   },
 );
+
+test.each([
+  'seconds=-1',
+  'seconds=1e99',
+  'limit=10001',
+  'level=error',
+  'node=n2',
+  'event=constructor',
+])('a request for events with %s is refused', async (query) => {
+  const asked = { ...request('GET', '/_flotilla/events'), query };
+  expect((await dispatched(asked, NODE)).status).toBe(400);
+});
 
 test('each path has one route for a method', () => {
   const names = ROUTES.map(({ method, path }) => `${method} ${path}`);
