@@ -54,6 +54,7 @@ test.skipIf(!hasLoopback6).each([[[]], [['--memory']]])(
       }
       expect(dev.stdout).toContain(`the API is not on [::1]:${second}, too: the port is in use`);
       expect(dev.stdout).not.toContain(`[::1]:${first}`);
+      expect(dev.stdout).not.toMatch(/is connected|is the leader/);
     } finally {
       expect(await dev.end('SIGTERM')).toMatchObject({ code: 0 });
       await new Promise((resolve) => taken.close(resolve));

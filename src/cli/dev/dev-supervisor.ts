@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { type Place, placeOf } from '../../api/policy/index.ts';
+import { isOfTopology } from '../../base/monitor/index.ts';
 import type { DevNodeState, NodeAction } from '../../server/http/index.ts';
 import {
   LOCAL_ARCHIVE_MS,
@@ -115,7 +116,10 @@ export class DevSupervisor implements DevNodes {
   #spawn(node: LocalNode): void {
     const role = { kind: 'dev', notReady: this.#hasTables ? undefined : TABLES_PENDING } as const;
     const child: Child = new Child(this.#settingsOf(node), role, {
-      onLog: (line) => show(node, textOf(line)),
+      onLog: (line) => {
+        const text = textOf(line);
+        if (text !== undefined) show(node, text);
+      },
       onMessage: (message) => {
         const { kind } = message;
         if (kind === 'state') this.#onReady(node, child);
@@ -184,11 +188,12 @@ function show({ name }: LocalNode, text: string): void {
   say(`${styled('cyan', name)} ${text}`);
 }
 
-/** The human-readable part of a log line. */
-function textOf(line: string): string {
-  type Logged = { level: number; msg?: string; err?: { message: string } };
+/** The human-readable part of a log line. Undefined for the news of connections, leaders and moves, which `flotilla events` shows. */
+function textOf(line: string): string | undefined {
+  type Logged = { level: number; event?: string; msg?: string; err?: { message: string } };
   try {
-    const { level, msg = line, err } = JSON.parse(line) as Logged;
+    const { level, event = '', msg = line, err } = JSON.parse(line) as Logged;
+    if (level <= 30 && isOfTopology(event)) return undefined;
     return level > 30 && err ? `${msg}: ${err.message}` : msg;
   } catch {
     // This line is not from the log, but from Node.js or a library.
