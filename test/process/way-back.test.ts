@@ -18,8 +18,8 @@ function programOf(level: ReleasedLevel): string[] {
   return [process.execPath, join(releasedTree(RELEASED[level]), 'dist/cli/main.js')];
 }
 
-test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes back to 0.2.0 from --max-level 4 and to 0.3.0 from --max-level 5, and is upgraded for good, with all that was written in its tables, its stream and its archive', async () => {
-  const [old, last] = [programOf(4), programOf(5)];
+test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes back to each release from its --max-level, and is upgraded for good, with all that was written in its tables, its stream and its archive', async () => {
+  const [old, middle, last] = [programOf(4), programOf(5), programOf(6)];
   const present = [process.execPath, PROGRAM];
   const cluster = await ProcessCluster.create();
   onTestFinished(() => cluster.stop());
@@ -102,6 +102,11 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes b
   });
 
   // 0.3.0 has to read the compact items that the present build wrote.
+  await replaceAll(middle, [], second);
+  await checkAll(middle);
+
+  await replaceAll(present, ['--max-level', '6']);
+  await untilLevel(6);
   await replaceAll(last, [], second);
   await checkAll(last);
 
@@ -115,7 +120,7 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes b
   await Promise.all([witness.checkStream(clients), witness.checkRestores()]);
 
   await cluster.process(first).end('SIGTERM');
-  for (const build of [old, last]) {
+  for (const build of [old, middle, last]) {
     const refused = await cluster.startNode(first, undefined, build).finished;
     expect(refused.code).toBe(1);
     expect(refused.stderr).toMatch(

@@ -1,0 +1,59 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import { Era } from '../fixtures/era.ts';
+import { itemsOf, levelOf } from '../fixtures/kept.ts';
+import {
+  CARGO,
+  CARGO_ITEMS,
+  IMPORTED,
+  IMPORTED_ROWS,
+  INDEX,
+  importOf,
+  indexOf,
+  LOGBOOK,
+  limitBackground,
+  sendRetriedCalls,
+  startMidway,
+  tagsOfLogbook,
+  unpackMidway,
+} from '../fixtures/midway.ts';
+import type { Item } from '../fixtures/writer.ts';
+import { type ClusterNode, PROGRAM, ProcessCluster, until } from './processes.ts';
+import { recordsOf } from './recorded.ts';
+
+/** After this time, the responses to the retried calls are forgotten, and only their tokens are left. */
+const LATER_MS = 3_600_000;
+
+const byKey = (items: readonly Item[]) =>
+  Object.fromEntries(items.map((item) => [(item['pk'] as { S: string }).S, item]));
+
+test('[V1] [S8] [Y1] a cluster of 0.4.0 that was killed finishes its import and its backfill, has its stream, and remembers its retried calls', async () => {
+  const cluster = await ProcessCluster.create();
+  onTestFinished(() => cluster.stop());
+  const [first, second] = cluster.nodes as [ClusterNode, ClusterNode];
+  const { endedAt, importArn, stream, records } = unpackMidway(6, cluster);
+  await startMidway(cluster, new Era(PROGRAM, endedAt + LATER_MS));
+  await until('the level has risen', async () => (await levelOf(first)) === NEWEST_LEVEL);
+  await limitBackground(first, null);
+
+  const byId = (all: typeof records) => Object.fromEntries(all.map((one) => [one.eventID, one]));
+  expect(byId(await recordsOf(second, stream))).toEqual(byId(records));
+
+  await sendRetriedCalls(second, 1);
+  const isNew = { state: { S: 'new' } };
+  expect(byKey(await itemsOf(first, LOGBOOK))).toMatchObject({
+    ...{ put: isNew, a: isNew, b: isNew, c: isNew },
+    counter: { n: { N: '1' } },
+  });
+  expect(await tagsOfLogbook(first)).toEqual([{ Key: 'state', Value: 'new' }]);
+
+  await until('the index is active', async () => (await indexOf(first)).IndexStatus === 'ACTIVE');
+  expect(byKey(await itemsOf(first, CARGO))).toEqual(byKey(CARGO_ITEMS));
+  expect(byKey(await itemsOf(first, CARGO, INDEX))).toEqual(byKey(CARGO_ITEMS));
+
+  const described = () => importOf(first, importArn);
+  await until('the import ends', async () => (await described()).ImportStatus !== 'IN_PROGRESS');
+  const ended = await described();
+  expect(ended.ImportStatus, JSON.stringify(ended)).toBe('COMPLETED');
+  expect(byKey(await itemsOf(first, IMPORTED))).toEqual(byKey(IMPORTED_ROWS));
+});
