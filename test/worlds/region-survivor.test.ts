@@ -82,6 +82,21 @@ describe('[U11] regions that delete each other at once', () => {
     expect(await survivors(regions)).toEqual(['east']);
   });
 
+  // Seed 61 of the test below: the call got a ResourceNotFoundException, although it had deleted a replica.
+  test('a region that is gone before it has a response says that the outcome is unknown', async () => {
+    const regions = await pair(THREE);
+    const { worlds } = regions;
+    const isDeleting = () => regions.table('west')?.deletion !== undefined;
+    worlds.latencyMs = [400, 400];
+    const own = deletion(regions, 'east', 'east');
+    await regions.pass(100);
+    const other = deletion(regions, 'east', 'west');
+    await regions.until(() => !regions.table('east') || isDeleting());
+    worlds.cut('west', 'east');
+    await regions.until(isDeleting);
+    expect(await outcomes(regions, own, other)).toEqual(['done', 'InternalServerError']);
+  });
+
   test.each([1_000, DELETE_VALID_MS + 1_000])(
     'a request from before a crash comes %i ms after its region was deleted',
     async (lateMs) => {

@@ -127,8 +127,10 @@ export class GlobalTables {
       await this.#waitWhile(table, (now) =>
         now.replication?.peers.find(({ uuid }) => uuid === member.uuid),
       );
-    if (outcome.kind !== 'no-table' || (!isLeaving && kind !== 'done')) return outcome;
-    // The request has taken effect, although this replica has been deleted since.
+    if (outcome.kind !== 'no-table') return outcome;
+    // This replica has been deleted since the request was sent, which must not pass for a refusal.
+    if (kind === 'unreachable') return { kind: 'unavailable', reason };
+    if (!isLeaving && kind !== 'done') return outcome;
     const known = replicationOf(table, this.region);
     const replication = { ...known, members: mergedMembers(known.members, members) };
     return { kind: 'done', table: { ...table, replication } };
