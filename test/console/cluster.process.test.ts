@@ -298,7 +298,7 @@ describe('with flotilla dev', () => {
     await alone.go('#/cluster/events');
     await alone.page.getByText('The events of 2 nodes are missing').waitFor();
     await alone.page.getByText('node n3 listens for nodes').waitFor();
-    await alone.page.getByText('Warnings', { exact: true }).click();
+    await alone.page.getByRole('radio', { name: 'Warnings' }).check();
     await alone.page.getByText('node n3 listens for nodes').waitFor({ state: 'detached' });
     await alone.page.getByText('this node reaches no majority of groups').first().waitFor();
     expect(await axeViolations(alone.page)).toEqual([]);

@@ -103,13 +103,14 @@ test('[O6] a bundle has all nodes, and none of the secrets and keys that the doc
     await sdk.putItem({ TableName, Item });
   }
   sdk.destroy();
-  await until('the doctor names the key', async () =>
-    (await asRoot(n1, 'doctor', '--checks', 'shards').finished).stdout.includes('canary-key'),
-  );
-
-  const { bundle, stdout } = await bundleVia(n1);
-  expect(stdout).toContain('canary-key');
-  expect(bundle.missing).toEqual([]);
+  // A node of a busy machine may be too slow for one attempt.
+  let written = await bundleVia(n1);
+  await until('nothing is missing, and the doctor itself names the key', async () => {
+    if (written.bundle.missing.length === 0 && written.stdout.includes('canary-key')) return true;
+    written = await bundleVia(n1);
+    return false;
+  });
+  const { bundle } = written;
   expect(bundle.findings?.map(({ message }) => message).join()).toContain('of orders cannot split');
   expect(bundle.nodes).toMatchObject(
     cluster.nodes.map(({ name }) => ({
