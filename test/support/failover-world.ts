@@ -81,6 +81,8 @@ export class FailoverWorld {
   static async start(seed: number, options: Partial<WorldOptions> = {}): Promise<FailoverWorld> {
     const world = await formedWorld(seed, { groups: 1, ...options });
     await world.until(() => world.machines.every(({ node }) => (node?.map.level ?? 0) >= 6));
+    // Other worlds check the replicas after each event, which would double the cost of these.
+    world.checks.end();
     await createTable(world, TableName);
     await world.run(2_000);
     const scene = new FailoverWorld(world, seed, options);

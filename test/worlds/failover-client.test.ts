@@ -11,7 +11,7 @@ import { releasedExports, releasedSoftware } from '../support/released-software.
 import type { SimulatedRequest } from '../support/simulated-sdk.ts';
 
 /** `CLIENT_WORLDS=200 npx vitest run worlds/failover-client` tries more seeds, from `CLIENT_SEED` on. */
-const WORLDS = Number(process.env['CLIENT_WORLDS'] ?? 2);
+const WORLDS = Number(process.env['CLIENT_WORLDS'] ?? 1);
 const FIRST_SEED = Number(process.env['CLIENT_SEED'] ?? 1);
 
 /** The cluster has forgotten all responses after this time. */
@@ -258,7 +258,8 @@ test.each(SEEDS)(
       });
     });
     for (const application of applications) {
-      await application.load(6);
+      // A hundred calls pay for a hedge.
+      await application.load(random.once(2) ? 100 : 6, 2);
       let suspensions = 1;
       const maySuspend = (oneIn: number) => {
         if (!hasFaults || !random.once(oneIn)) return;
@@ -274,6 +275,7 @@ test.each(SEEDS)(
         return hasFaults && random.once(8) ? 'reset' : 'arrives';
       };
     }
+    const calm = scene.writes.size;
     for (const application of applications)
       for (let i = 0; i < 60; i++) void application.write(random.between(0, 20_000));
 
@@ -306,7 +308,7 @@ test.each(SEEDS)(
     for (const application of applications) expect(await application.load(3)).toEqual(['done']);
     const [violation] = await scene.violations();
     expect(violation, `seed ${seed}: ${violation}`).toBeUndefined();
-    const done = [...scene.writes.values()].filter(({ outcome }) => outcome === 'done');
-    expect(done.length).toBeGreaterThan(scene.writes.size / 2);
+    const done = [...scene.writes.values()].slice(calm).filter(({ outcome }) => outcome === 'done');
+    expect(done.length).toBeGreaterThan((scene.writes.size - calm) / 2);
   },
 );

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { cpSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -36,12 +36,14 @@ const client = withFailover(new DynamoDB({ ...${JSON.stringify(ANY)}, endpoint: 
 const TableName = '${TableName}';
 const each = (work) => Promise.all(Array.from({ length: ${WRITES} }, (_, i) => work({ S: 'k' + i }, i)));
 // Each 100 calls pay for a hedge, and a refused call is the cheapest.
-for (let i = 0; i < 10 * ${WRITES}; i++) await each(() => client.getItem({}).catch(() => {}));
+for (let i = 0; i < 25; i++) await each(() => client.getItem({}).catch(() => {}));
 let [written, repeated] = [0, 0];
-subscribe('http.client.request.start', ({ request }) => {
-  if (request.method !== 'POST') return;
+client.middlewareStack.add((next) => (args) => {
   if (written === ${WRITES}) repeated++;
-  else if (request.getHeader('amz-sdk-request') === 'attempt=1') request.on('finish', () => {
+  return next(args);
+}, { step: 'deserialize' });
+subscribe('http.client.request.start', ({ request }) => {
+  if (request.getHeader('amz-sdk-request') === 'attempt=1') request.on('finish', () => {
     if (++written < ${WRITES}) return;
     console.log('stops');
     process.kill(process.pid, 'SIGSTOP');
@@ -82,6 +84,7 @@ test('[FO1] an application that wakes from SIGSTOP repeats none of its writes', 
   const application = new FlotillaProcess([`http://127.0.0.1:${port}`], program);
   onTestFinished(() => void application.child.kill('SIGKILL'));
   await until('it stops', () => application.stdout !== '' || !application.isRunning, 90_000);
+  expect(application.isRunning, application.stderr).toBe(true);
   await until(
     'its writes are there',
     async () => Object.keys(await valuesAt(port)).length === WRITES,
@@ -121,7 +124,7 @@ test('[FO2] a copy of a volume that is published on another port gets all writes
   onTestFinished(async () => void (await copy.end('SIGKILL')));
   for (const at of [node.httpPort, httpPort])
     await until('both are ready', () => isReadyAt(`http://127.0.0.1:${at}`));
-  const published = createServer(async (request, response) => {
+  const forward = async (request: IncomingMessage, response: ServerResponse) => {
     const { method, url: path, headers } = request;
     const answer = await exchange({
       method: method ?? '',
@@ -132,6 +135,9 @@ test('[FO2] a copy of a volume that is published on another port gets all writes
     response
       .writeHead(answer.status)
       .end(answer.body.toString().replaceAll(`:${httpPort}"`, `:${node.httpPort}"`));
+  };
+  const published = createServer((request, response) => {
+    forward(request, response).catch(() => response.destroy());
   }).listen(0, '127.0.0.1');
   await once(published, 'listening');
   onTestFinished(() => published.close().closeAllConnections());

@@ -11,6 +11,7 @@ import { exchange } from '../../../src/platform/exchange/index.ts';
 import { SKEW_MS, timeRefusal } from '../../../src/server/auth/time-refusal.ts';
 import { clientOn, connect } from '../../../src/tools/client/index.ts';
 import { withFailover } from '../../../src/tools/failover/index.ts';
+import type { Next, SdkClient } from '../../../src/tools/failover/sdk.ts';
 import { freePorts } from '../../process/processes.ts';
 import { blockWith } from '../../support/manual.ts';
 
@@ -116,11 +117,10 @@ test('[S1] a retry keeps its number if a middleware clones the request', async (
     response.end('{}');
   });
   const sdk = withFailover(new DynamoDB({ ...ANY, endpoint }));
-  sdk.middlewareStack.add(
-    (next) => (args) => next({ ...args, request: Object(args.request).clone() }),
-    // This is between the retry step and signing.
-    { step: 'finalizeRequest', priority: 'high' },
-  );
+  const clone = (next: Next) => (args: Parameters<Next>[0]) =>
+    next({ ...args, request: Object(args.request).clone() });
+  const { middlewareStack }: SdkClient = Object(sdk);
+  middlewareStack.addRelativeTo(clone, { relation: 'after', toMiddleware: 'retryMiddleware' });
   await sdk.deleteItem({ TableName: 'Ships', Key: {} });
   expect(numbers).toEqual(['attempt=1', 'attempt=2', 'attempt=3']);
 });
@@ -169,7 +169,8 @@ test.each([
   const call = () => (client === 'a tool' ? tool.call('ListTables', {}) : sdk.listTables({}));
   while (calls < 3) {
     if (probed.size > 0) calls++;
-    await Promise.all([call(), call(), call(), call()]);
+    // A growing number of calls takes every connection that is free.
+    await Promise.all(Array.from({ length: 1 + 4 * calls }, call));
   }
   expect(inherited).toBe(0);
 });
