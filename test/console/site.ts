@@ -12,7 +12,6 @@ import {
 
 export type Wire = Record<string, unknown>;
 
-const START_MS_MAX = 60_000;
 
 export class Site {
   readonly cluster: ProcessCluster;
@@ -40,8 +39,8 @@ export class Site {
       return ((await response.json()) as { level: number }).level;
     };
     const hasRisen = async () => (await level().catch(() => 0)) === NEWEST_LEVEL;
-    await until('the level has risen', hasRisen, START_MS_MAX);
-    await site.cluster.ready(undefined, START_MS_MAX);
+    await until('the level has risen', hasRisen);
+    await site.cluster.ready();
     return site;
   }
 
@@ -53,7 +52,7 @@ export class Site {
     ]);
     const protection = ['--auth', '--master-key', this.#master, ...more];
     this.cluster.startWith(this.#node, [...this.cluster.argumentsOf(this.#node), ...protection]);
-    await until('the node is ready', () => isReadyAt(this.origin), START_MS_MAX);
+    await until('the node is ready', () => isReadyAt(this.origin));
   }
 
   /** Runs a command of a protected node, and returns its output. */
