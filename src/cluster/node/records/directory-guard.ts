@@ -105,11 +105,13 @@ export class DirectoryGuard {
     for (const [path, isOpen] of filesOf(files)) {
       const known = this.#marks.get(path);
       const mark = await this.#markOf(path);
+      const isGone = mark === null;
+      const isOther = Boolean(mark && known && mark !== known);
       // The log may have released or closed the segment meanwhile.
-      const isStillOpen = filesOf(files).get(path);
-      if (mark === null && isStillOpen !== undefined) return `the file ${path} is gone`;
+      const isStillOpen = isGone || isOther ? filesOf(files).get(path) : isOpen;
+      if (isGone && isStillOpen !== undefined) return `the file ${path} is gone`;
       // Some file systems keep the number of an inode only while its file is open.
-      if (mark && known && mark !== known && isStillOpen) return `the file ${path} was replaced`;
+      if (isOther && isStillOpen) return `the file ${path} was replaced`;
       const first = known ?? mark;
       if (isOpen && first) marks.set(path, first);
     }
