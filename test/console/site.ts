@@ -12,7 +12,6 @@ import {
 
 export type Wire = Record<string, unknown>;
 
-
 export class Site {
   readonly cluster: ProcessCluster;
   readonly port: number;
