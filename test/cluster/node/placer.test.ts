@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { Monitor } from '../../../src/base/monitor/index.ts';
 import { Placer, type PlacerOptions } from '../../../src/cluster/node/members/placer.ts';
 import { nodeHost } from '../../../src/platform/system/index.ts';
 import { VirtualTime } from '../../../src/sim/index.ts';
@@ -28,8 +29,9 @@ async function leader({ isHeard = false } = {}) {
   const fatal = (error: unknown) => {
     throw error;
   };
+  const monitor = new Monitor(clock);
   const placer = new Placer({
-    node: { identity: { name: 'n1' }, clock, fatal, replaceAfterMs: REPLACE_AFTER_MS },
+    node: { identity: { name: 'n1' }, clock, monitor, fatal, replaceAfterMs: REPLACE_AFTER_MS },
     replicas: { controller: { replica, machine } },
     peers: { isUp: (name: string) => name !== 'n4' },
     isHeard: () => Promise.resolve(isHeard),
