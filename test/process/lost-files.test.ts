@@ -128,5 +128,23 @@ test('[L6] one of three nodes exits after its directory is deleted, and the next
   );
   const put = await call(third.httpPort, 'PutItem', { TableName: TABLE, Item: { pk: { S: 'k' } } });
   expect(put.status).not.toBe(200);
-  expect(cluster.process(second).isRunning).toBe(true);
+
+  // Now its open files are the last copy, and no group has a leader.
+  await cluster.process(third).end('SIGKILL');
+  const hasNoLeader = async () =>
+    (await cluster.status(second)).groups.every(({ leader }) => leader === '');
+  await until('the leaders have stepped down', hasNoLeader);
+  const endpoint = `http://127.0.0.1:${second.httpPort}`;
+  const exported = await new FlotillaProcess([
+    'export',
+    TABLE,
+    '--eventual',
+    '--patience=60s',
+    '--endpoint',
+    endpoint,
+  ]).finished;
+  expect(exported.code, exported.stderr).toBe(0);
+  expect([...acknowledged.keys()].filter((key) => !exported.stdout.includes(`"${key}"`))).toEqual(
+    [],
+  );
 });

@@ -99,6 +99,7 @@ export function addTransferCommands(program: Command): void {
         '--verbatim',
         'write CSV for programs: no byte order mark, and no apostrophes before text',
       )
+      .option('--eventual', 'read with eventual consistency, which also works without a majority')
       .option(...SEGMENTS),
   ).action(lazily(async () => (await import('./export.ts')).exportTable));
 

@@ -13,7 +13,7 @@ const FORMATS_BY_EXTENSION = new Map<string, ExportOptions['format']>([
 
 interface ExportFlags
   extends ClusterFlags,
-    Pick<ExportOptions, 'columns' | 'delimiter' | 'segments'> {
+    Pick<ExportOptions, 'columns' | 'delimiter' | 'segments' | 'eventual'> {
   readonly output?: string;
   readonly format?: ExportOptions['format'];
   readonly verbatim?: boolean;

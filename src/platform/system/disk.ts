@@ -252,5 +252,8 @@ async function attempt<T>(path: string, work: () => Promise<T>): Promise<T> {
 
 function diskError(path: string, error: unknown): DiskError {
   const code = codeOf(error);
-  return new DiskError(CODES.get(code) ?? 'failed', `${path}: ${code || String(error)}`);
+  return new DiskError(
+    CODES.get(code) ?? 'failed',
+    `${path || 'the data directory'}: ${code || String(error)}`,
+  );
 }

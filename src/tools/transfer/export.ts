@@ -39,6 +39,8 @@ export interface ExportOptions {
   readonly output: string | undefined;
   readonly isCompressed: boolean;
   readonly segments: number;
+  /** Whether the scan is eventually consistent. It then needs no leader, and waits for no transaction. */
+  readonly eventual?: boolean | undefined;
   /** The columns of a CSV file. By default, every attribute gets a column. */
   readonly columns?: readonly string[] | undefined;
   readonly delimiter?: string | undefined;
@@ -46,7 +48,7 @@ export interface ExportOptions {
   readonly notice: (message: string) => void;
 }
 
-/** Writes the items of a consistent scan to a file. */
+/** Writes the items of a scan to a file. */
 export class Export {
   /** `expected` is the table's own count, which may be hours old. */
   readonly status = { items: 0, expected: 0, bytes: 0 };
@@ -62,8 +64,11 @@ export class Export {
   }
 
   async run(): Promise<void> {
-    const { table: name, format, output, isCompressed, notice } = this.#options;
-    const table = await Table.find(this.#client, name);
+    const { table: name, format, output, isCompressed, eventual, notice } = this.#options;
+    const table =
+      eventual && format !== 'aws'
+        ? Table.undescribed(this.#client, name)
+        : await Table.find(this.#client, name);
     if (!table) throw new Error(`there is no table ${name}`);
     this.status.expected = Number(table.description['ItemCount'] ?? 0);
     if (format === 'aws') return this.#toDirectory(table);
@@ -80,7 +85,8 @@ export class Export {
   }
 
   async *#itemsOf(table: Table): AsyncGenerator<Item> {
-    for await (const page of pagesOf(table, startOfScan(this.#options.segments))) {
+    const { segments, eventual } = this.#options;
+    for await (const page of pagesOf(table, startOfScan(segments), { ConsistentRead: !eventual })) {
       for (const typed of page.items) {
         const item = itemOf(typed);
         this.#note(item);

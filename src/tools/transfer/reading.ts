@@ -19,7 +19,7 @@ export function startOfScan(segments: number): Cursor[] {
   return Array.from({ length: segments }, () => 'start');
 }
 
-/** Scans a table consistently, with one segment for each cursor. Each segment reads one page ahead. */
+/** Scans a table with one segment for each cursor, and consistently unless `input` says otherwise. Each segment reads one page ahead. */
 export async function* pagesOf(
   table: Table,
   cursors: readonly Cursor[],
@@ -32,7 +32,7 @@ export async function* pagesOf(
     const ExclusiveStartKey = cursor === 'start' ? undefined : cursor;
     const place = { Segment: segment, TotalSegments: cursors.length, ExclusiveStartKey };
     const scan = (more?: object) =>
-      table.call('Scan', { ...input, ...place, ...more, ConsistentRead: true });
+      table.call('Scan', { ConsistentRead: true, ...input, ...place, ...more });
     const page = (limit ? limit.scan(scan) : scan()).then(
       ({ Items, LastEvaluatedKey: last }): Page => ({
         segment,

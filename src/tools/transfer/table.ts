@@ -40,6 +40,11 @@ export class Table {
     }
   }
 
+  /** For reads while the cluster cannot describe its tables, as without a majority. The keys of such a table are not known. */
+  static undescribed(client: ApiClient, name: string): Table {
+    return new Table(client, name, {});
+  }
+
   static async create(client: ApiClient, input: Members): Promise<Table> {
     const name = String(input['TableName']);
     await client.call('CreateTable', input).catch((error: unknown) => {
