@@ -15,8 +15,8 @@ import { send } from './send.ts';
 const TABLES_MAX = 1_000;
 
 /**
- * `flotilla doctor --bundle`: writes the file, also if parts of it cannot be fetched, and says which. If the node gives no status, the
- * process then exits.
+ * `flotilla doctor --bundle`: writes the file, also if parts of it cannot be fetched, and says which. The exit code is then 1. If the
+ * node gives no status, the process exits at once.
  */
 export async function writeBundle(file: string, endpoint: string, version: string): Promise<void> {
   const { origin } = new URL(endpoint);
@@ -46,7 +46,8 @@ export async function writeBundle(file: string, endpoint: string, version: strin
   console.error(
     `wrote ${file}, which names nodes, addresses, tables and attributes, but has no secrets or items`,
   );
-  for (const line of bundle.missing) console.error(`it lacks ${line}`);
+  for (const line of bundle.missing) console.error(`it lacks, wholly or in part, ${line}`);
+  if (bundle.missing.length > 0) process.exitCode = 1;
   if ('failure' in status)
     fail(`there is no status: ${status.failure}. Try another node with --endpoint.`);
 }
@@ -60,6 +61,8 @@ async function fetchPart<T>(endpoint: string, path: string): Promise<Fetched<T>>
     if (status === 200 && Array.isArray(Object(value).nodes)) return { value: value as T };
     if (status === 404)
       return { failure: `${origin} runs an older build, or does not serve administration` };
+    if (status === 403 && /Signature (expired|not yet current)/.test(text))
+      return { failure: `the clock of ${origin} differs too much from that of this machine` };
     if (status === 403)
       return {
         failure: `${origin} needs a key that allows flotilla:GetStatus and flotilla:GetMetrics`,

@@ -24,7 +24,7 @@ export interface EventsOptions {
 const FOLLOW_MS = 1_000;
 const LEVEL_WIDTH = 'warning'.length;
 
-/** `flotilla events`: prints the recent events of all nodes, and names on stderr the nodes whose events are missing. */
+/** `flotilla events`: prints the recent events of all nodes, and names on stderr the nodes whose events are missing. Its exit code is then 1. */
 export async function events(options: EventsOptions): Promise<void> {
   const { endpoint, since, limit, json, follow } = options;
   const askedAt = performance.now();
@@ -32,13 +32,16 @@ export async function events(options: EventsOptions): Promise<void> {
   if (status === 404)
     fail(`${endpoint} has no events: it ${ABSENCES.older}, or does not serve administration`);
   const first = eventsIn(status, text) ?? fail(`${endpoint} answers ${status}: ${text.trim()}`);
-  if (json && !follow) return console.log(JSON.stringify(first));
-  if (first.more > 0) note(`${first.more} older events are not shown: raise --limit`);
+  const isDocument = json && !follow;
+  if (first.more > 0 && !isDocument)
+    note(`${first.more} older events are not shown: raise --limit`);
   const follower = new EventFollower(since === undefined ? undefined : askedAt - since);
-  print(follower.take(first, askedAt), first, options);
+  if (isDocument) console.log(JSON.stringify(first));
+  else print(follower.take(first, askedAt), first, options);
   const missing = missingIn(first);
   for (const line of missing) note(line);
   if (follow) await keepFollowing(follower, missing, options);
+  if (missing.length > 0) process.exitCode = 1;
 }
 
 /** A failure is reported once, and ends nothing, since the node may only be restarting. */

@@ -24,11 +24,14 @@ test('[V1] the doctor copes with nodes of the released build, and with nodes tha
     /ok +nodes.*skipped +disks.*skipped +indexes +the node that was asked has an older/s,
   );
 
-  expect((await flotilla(n1, 'events')).stderr).toContain('n3 are missing: it runs a build before');
+  for (const flags of [[], ['--json']]) {
+    const stderr = expect.stringContaining('n3 are missing: it runs a build before');
+    expect(await flotilla(n1, 'events', ...flags)).toMatchObject({ code: 1, stderr });
+  }
   expect((await flotilla(old, 'events')).stderr).toContain('has no events: it runs a build before');
   const bundle = join(dirname(old.directory), 'bundle.json');
   expect((await flotilla(old, 'doctor', '--bundle', bundle)).stderr).toMatch(
-    /^wrote .*it lacks the events.* runs an older build/s,
+    /^wrote .*it lacks, wholly or in part, the events.* runs an older build/s,
   );
 
   // The request waits for a majority until the doctor has missed it, which takes a second.

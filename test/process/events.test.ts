@@ -174,7 +174,7 @@ test('[O6] without a majority a bundle says what is missing, and without any nod
   expect(bundle.missing).toEqual(
     ['n2', 'n3'].map((name) => expect.stringMatching(`the events.*: ${name} cannot be reached`)),
   );
-  expect(stderr).toContain(`it lacks ${bundle.missing[0]}`);
+  expect(stderr).toContain(`it lacks, wholly or in part, ${bundle.missing[0]}`);
   expect(bundle.events?.events.map(({ event }) => event)).toContain('majority-lost');
   expect(bundle.findings?.map(({ message }) => message).join()).toContain('no majority');
   expect(bundle.nodes?.map(({ state }) => state)).toEqual(['up', 'down', 'down']);

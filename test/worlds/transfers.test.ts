@@ -288,6 +288,8 @@ describe('imports', () => {
     );
     expect(await one.scan('copy')).toEqual(expected);
     expect(await one.scan('copy', 'by-v')).toEqual(expected);
+    const logged = () => world.machines.flatMap(({ notices }) => notices).join('\n');
+    await world.until(() => logged().includes('of table copy has failed: 2 of 502 rows'));
     const folder = `transfers/${mapOf(world).clusterId}`;
     expect(textUnder(`${folder}/errors/`).match(/"line":\d+/g)).toEqual(['"line":301', '"line":1']);
     await world.until(() => textUnder(`${folder}/work/`) === '', 200_000);

@@ -1,7 +1,7 @@
 import { Semaphore } from '../../../base/budgets/index.ts';
 import { MissingKeyError, StoreError } from '../../../base/ports/index.ts';
 import type { ClusterMap, Table, TransferJob } from '../../../state/controller/index.ts';
-import { recordWith, storeIdOf, transfersOf } from '../../../state/controller/index.ts';
+import { BAD_ROWS, recordWith, storeIdOf, transfersOf } from '../../../state/controller/index.ts';
 import {
   DamagedError,
   isId,
@@ -105,12 +105,12 @@ export class TransferReconciler {
     const { code, message, cause } = failure;
     const time = this.#node.clusterClock.now();
     await task.advance({ end: { time, status: 'FAILED', failure: { code, message } } });
-    const { kind, id, tableName } = task.job;
-    this.#context.events.record(
-      `${kind}-failed`,
-      `the ${kind} ${id} of table ${tableName} has failed`,
-      { fields: { error: code }, detail: cause instanceof Error ? cause.message : message },
-    );
+    this.#logFailure(task.job, code, cause instanceof Error ? cause.message : message);
+  }
+
+  #logFailure({ kind, id, tableName }: TransferJob, code: string, detail: string): void {
+    const message = `the ${kind} ${id} of table ${tableName} has failed`;
+    this.#context.events.record(`${kind}-failed`, message, { fields: { error: code }, detail });
   }
 
   #failureOf({ id, checkpoint }: TransferJob, error: unknown): TransferError | undefined {
@@ -151,6 +151,10 @@ export class TransferReconciler {
       kind: 'transfer-recorded',
       id: job.id,
     });
+    // The controller itself decides on this end. Its message quotes the bad rows, which do not belong in a log.
+    if (job.end?.failure?.code !== BAD_ROWS) return;
+    const { errors, items } = job.counts;
+    this.#logFailure(job, BAD_ROWS, `${errors} of ${items} rows are not valid`);
   }
 
   /** Deletes the folders of jobs that are not in the map, and old records. */
