@@ -20,7 +20,8 @@ PROJECT = Path(__file__).parent.parent
 COMMAND = "flotilla dev --memory --nodes 1 --console-port 0 --template template.yaml --items tests/items.json"
 START_SECONDS = 60
 # The port is reserved until the cluster starts.
-RESERVED = socket.create_server(("127.0.0.1", 0))
+RESERVED = socket.socket()
+RESERVED.bind(("127.0.0.1", 0))
 PORT = RESERVED.getsockname()[1]
 ENDPOINT = f"http://127.0.0.1:{PORT}"
 

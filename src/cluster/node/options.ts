@@ -80,6 +80,8 @@ export interface NodeOptions {
   readonly peer: string;
   /** The loopback address to which `peer` is bound, if other machines are probably meant to reach it. */
   readonly boundLoopback?: string | undefined;
+  /** Whether two addresses are spellings of one. By default, they must be equal. */
+  readonly isSameAddress?: (a: string, b: string) => boolean;
   readonly zone: string;
   /** Set for the further nodes of a machine that runs several. Such a node can only join a cluster. */
   readonly processOf?: HostName | undefined;

@@ -20,3 +20,12 @@ export async function boundLoopback({
   const bound = found && `${found.family === 6 ? `[${found.address}]` : found.address}:${port}`;
   return bound && isLoopback(bound) ? bound : undefined;
 }
+
+/** Whether another spelling stands for the address `peer`, as `localhost` does for 127.0.0.1, or a short name for a fully qualified one. */
+export function isSameAddress(peer: string, other: string): boolean {
+  const [a, b] = [splitAddress(peer.toLowerCase()), splitAddress(other.toLowerCase())];
+  const isShortFor = (short: string, long: string) => `${long}.`.startsWith(`${short}.`);
+  const isSameHost = isShortFor(a.host, b.host) || isShortFor(b.host, a.host);
+  const isLocalhost = [a.host, b.host].includes('localhost') && [peer, other].every(isLoopback);
+  return a.port === b.port && (isSameHost || isLocalhost);
+}

@@ -18,12 +18,12 @@ import {
   ownMetrics,
 } from '../http/index.ts';
 import { type Stores, storesOf } from './backup-store.ts';
-import { boundLoopback } from './bound-loopback.ts';
 import { checkAddresses, checkClusterOptions, connectionsMax } from './checks.ts';
 import { sampleHistory } from './history-sampler.ts';
 import { HostWatch } from './host-watch.ts';
 import { startListeners } from './listeners.ts';
 import type { ServerOptions } from './options.ts';
+import { boundLoopback, isSameAddress } from './own-address.ts';
 import { PeerConnections } from './peer-regions.ts';
 import { profileOf } from './profile.ts';
 import { loadProtection, type Protection } from './protection.ts';
@@ -196,6 +196,7 @@ async function openOn(
   return openService(ports, {
     ...options,
     boundLoopback: await boundLoopback(options),
+    isSameAddress,
     engineFile: storage.engineFile,
     directoryMarks: storage.directoryMarks,
     limits: { ...storage.limits, ...options.limits },

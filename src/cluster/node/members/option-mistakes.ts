@@ -12,7 +12,7 @@ export interface OptionMistake {
 
 type Options = Pick<
   NodeOptions,
-  'identity' | 'peer' | 'boundLoopback' | 'initialCluster' | 'join' | 'processOf'
+  'identity' | 'peer' | 'boundLoopback' | 'isSameAddress' | 'initialCluster' | 'join' | 'processOf'
 >;
 
 export function optionMistakes(
@@ -28,15 +28,25 @@ export function optionMistakes(
  * from a run alone, and the nodes that the options name belong to another cluster.
  */
 function separateCluster(
-  { identity: { name }, peer, initialCluster, join = [], processOf }: Options,
+  {
+    identity: { name },
+    peer,
+    initialCluster,
+    join = [],
+    processOf,
+    isSameAddress = Object.is,
+  }: Options,
   record: ClusterRecord | undefined,
   { nodes, removed }: Roster,
 ): OptionMistake[] {
-  const wasAlwaysAlone = removed.length === 0 && nodes.every((node) => hostOf(node) === name);
+  const isOfHost = (other: string) =>
+    other === name || other === nodeOfProcess(name, Number(other.slice(name.length + 1)));
+  const wasAlwaysAlone =
+    nodes.every((node) => hostOf(node) === name) && removed.every((node) => isOfHost(node.name));
   if (processOf !== undefined || record?.nodes.length !== 1 || !wasAlwaysAlone) return [];
-  const isOwn = (address: string) => address === peer || nodes.some((one) => one.peer === address);
-  const isOfHost = (other: string, i: number) => other === nodeOfProcess(name, i + 1);
-  const listsOthers = !initialCluster.every((one, i) => isOfHost(one.name, i));
+  const own = [peer, ...nodes.map((one) => one.peer)];
+  const isOwn = (address: string) => own.some((one) => isSameAddress(one, address));
+  const listsOthers = !initialCluster.every((one) => isOfHost(one.name));
   if (!listsOthers && join.every(isOwn)) return [];
   const option = listsOthers ? '--initial-cluster' : '--join';
   const message = `${name} ignores ${option}: its data directory holds a cluster of its own, ${record.clusterId}, from a run alone`;
