@@ -36,7 +36,7 @@ export { CompactItem, copyOfItem, jsonLengthOf } from './compact/compact-item.ts
 export { afterVarint, putVarint, varintAt, varintBytes } from './compact/format.ts';
 export { ItemView, storedFormOf } from './compact/item-view.ts';
 export { Layout } from './compact/layout.ts';
-export { inForm, pack, packInput } from './compact/pack.ts';
+export { inForm, PACKED_JSON_BYTES_MAX, pack, packInput } from './compact/pack.ts';
 export { compareValues, equalValues, MAX_VALUE_LEVELS } from './compare.ts';
 export { ConditionEvaluator, countIn, MAX_EXPRESSION_LEVELS } from './evaluate.ts';
 export type {
@@ -120,6 +120,8 @@ export {
   WRITE_UNIT_BYTES,
 } from './secondary-index.ts';
 export {
+  CONTAINER_BYTES,
+  ELEMENT_BYTES,
   fitsItemLimit,
   MAX_ATTRIBUTE_NAME_BYTES,
   MAX_ITEM_BYTES,

@@ -1,4 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { refuseExcess } from '../../../src/api/dynamodb/decode/request-limits.ts';
+import { utf8 } from '../../../src/base/bytes/index.ts';
 import { type Json, N, S, TestApi } from './helpers.ts';
 
 let api: TestApi;
@@ -67,6 +69,85 @@ describe('[B4] maps and lists without a bound of their own', () => {
     await api.ok('Scan', { TableName, ScanFilter: named(193, NOT_NULL, 'é'.repeat(9_000)) });
     const Value = { L: times(160_000, () => S('')) };
     await api.ok('UpdateItem', { TableName, Key, AttributeUpdates: { list: { Value } } });
+  });
+});
+
+describe('[B4] more values than items can hold', () => {
+  const ITEM_TOO_LARGE = /^Item size has exceeded the maximum allowed size$/;
+  const TOO_MANY = /at most 969200 bytes/;
+  const repeated = (count: number, text: string) => `${text},`.repeat(count - 1) + text;
+  const listOf = (type: string, count: number, text: string) =>
+    `{"${type}":[${repeated(count, text)}]}`;
+  const numbers = listOf('NS', 340_000, '"1E-125"');
+  const KEY = '"Key":{"pk":{"S":"a"}}';
+
+  async function expectRefusal(operation: string, parameters: string, message: RegExp) {
+    const parse = vi.spyOn(JSON, 'parse');
+    expect(await api.invalid(operation, `{"TableName":"tab",${parameters}}`)).toMatch(message);
+    expect(parse.mock.calls.some(([text]) => text.length > 300_000)).toBe(false);
+  }
+
+  test.each<[string, () => string]>([
+    ['a set of numbers', () => listOf('NS', 150_000, '"1E-125"')],
+    ['a set of strings', () => listOf('SS', 160_000, '"abcde"')],
+    ['a list of empty objects', () => listOf('L', 410_000, '{}')],
+    ['a list of numbers', () => listOf('L', 140_000, '{"N":"1"}')],
+    ['many small sets', () => listOf('L', 5_000, listOf('BS', 100, '"AA=="'))],
+    ['many small maps', () => listOf('L', 110_000, '{"M":{"abc":0}}')],
+    ['nested lists', () => listOf('L', 5_000, '['.repeat(100) + ']'.repeat(100))],
+    ['nested maps', () => listOf('L', 5_000, `${'{"M":'.repeat(100)}0${'}'.repeat(100)}`)],
+  ])('an item with %s is refused before it is parsed', (_, value) =>
+    expectRefusal('PutItem', `"Item":{"v":${value()}}`, ITEM_TOO_LARGE),
+  );
+
+  test.each<[string, string]>([
+    ['GetItem', '"Key":{"pk":@}'],
+    ['Scan', '"ExpressionAttributeValues":{":v":@}'],
+    ['Query', '"QueryFilter":{"v":{"AttributeValueList":[@]}}'],
+    ['UpdateItem', `${KEY},"AttributeUpdates":{"v":{"Value":@}}`],
+    ['BatchGetItem', '"RequestItems":{"tab":{"Keys":[{"pk":@}]}}'],
+    ['BatchWriteItem', '"RequestItems":{"tab":[{"DeleteRequest":{"Key":{"pk":@}}}]}'],
+    ['TransactWriteItems', '"TransactItems":[{"Update":{"ExpressionAttributeValues":{":v":@}}}]'],
+    ['ExecuteStatement', '"Parameters":[@]'],
+    ['BatchExecuteStatement', '"Statements":[{"Parameters":[@]}]'],
+    ['ListTables', '"Unknown":@'],
+  ])('%s with %s is refused before it is parsed', (operation, parameters) =>
+    expectRefusal(operation, parameters.replace('@', numbers), TOO_MANY),
+  );
+
+  test('the maps of a request count together', () => {
+    const updates = `"AttributeUpdates":{${repeated(149_000, '"abc":{"Action":"DELETE"}')}}`;
+    const expected = `"Expected":{${repeated(149_000, '"abc":{"Exists":false}')}}`;
+    return expectRefusal('UpdateItem', `${KEY},${updates},${expected}`, TOO_MANY);
+  });
+
+  test('a repeated Item is not packed again and again', () =>
+    expectRefusal(
+      'PutItem',
+      repeated(6, `"Item":{"v":${listOf('L', 60_000, '{"N":"1"}')}}`),
+      TOO_MANY,
+    ));
+
+  /** Each fills an item. The limits do not look for duplicates, so that members stand for others of their size. */
+  test.each<[string, () => string]>([
+    ['empty strings', () => listOf('L', 409_590, '{"S":""}')],
+    ['sets of an empty string', () => listOf('L', 409_590, '{"SS":[""]}')],
+    ['fields that are null', () => listOf('L', 204_790, '{"N":null,"L":null,"BOOL":true}')],
+    ['numbers', () => listOf('L', 136_530, '{"N":"1"}')],
+    ['empty lists', () => listOf('L', 102_390, '{"L":[]}')],
+    ['escaped names', () => listOf('L', 68_260, '{"M":{"\\u0001":{"\\u0053":""}}}')],
+    ['attributes named like types', () => listOf('L', 68_260, '{"M":{"N":{"S":""}}}')],
+    ['the largest set of binaries', () => listOf('BS', 158_548, '"AAAA"')],
+    ['the largest set of numbers', () => listOf('NS', 140_755, '"1"')],
+    ['small sets of binaries', () => listOf('L', 1_593, listOf('BS', 257, '"AA=="'))],
+  ])('an item of %s passes, with a condition on as much', (_, make) => {
+    const value = make();
+    refuseExcess(utf8(`{"Item":{"v":${value}},"Expected":{"v":{"Value":${value}}}}`));
+  });
+
+  test('AttributeUpdates may set all attributes of the widest item', () => {
+    const updates = repeated(143_000, '"abc":{"Action":"PUT","Value":{"S":""}}');
+    refuseExcess(utf8(`{${KEY},"AttributeUpdates":{${updates}}}`));
   });
 });
 

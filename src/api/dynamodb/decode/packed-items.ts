@@ -4,6 +4,7 @@ import {
   afterString,
   type CompactItem,
   ItemView,
+  PACKED_JSON_BYTES_MAX,
   packInput,
   type Reading,
 } from '../../../state/item/index.ts';
@@ -75,6 +76,8 @@ function withoutItems(
       isItem &&= body[i] === ITEM[i - name];
     }
     if (!isItem) continue;
+    // A valid request of this length has one item, or has been cut into its members. The limits of `parseBody` must see any other.
+    if (copied > 0 && at > PACKED_JSON_BYTES_MAX) return undefined;
     const standIn = STAND_INS[items.length];
     const packed = packInput(body, colon + 1, reading);
     if (!standIn || !packed) return undefined;
