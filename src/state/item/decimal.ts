@@ -74,11 +74,18 @@ export function lastExponent(decimal: Decimal): number {
 export function formatDecimal({ negative, digits, exponent }: Decimal): string {
   if (digits === '') return '0';
   const sign = negative ? '-' : '';
-  if (exponent < 0) return `${sign}0.${'0'.repeat(-exponent - 1)}${digits}`;
+  if (exponent < 0) return `${sign}0.${zeros(-exponent - 1)}${digits}`;
   const integerDigits = exponent + 1;
-  if (digits.length <= integerDigits)
-    return sign + digits + '0'.repeat(integerDigits - digits.length);
+  if (digits.length <= integerDigits) return sign + digits + zeros(integerDigits - digits.length);
   return `${sign}${digits.slice(0, integerDigits)}.${digits.slice(integerDigits)}`;
+}
+
+const ZEROS: string[] = [];
+
+/** `repeat` makes a tree of strings each time, which is most of the cost of a number such as 1E-125. */
+function zeros(count: number): string {
+  ZEROS[count] ??= '0'.repeat(count);
+  return ZEROS[count];
 }
 
 function skipDigits(text: string, from: number): number {

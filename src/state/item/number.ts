@@ -15,7 +15,7 @@ const MIN_EXPONENT = -130;
 const MAX_EXPONENT = 125;
 
 /** A canonical text of this length has at most 15 digits. Different texts of this kind are different doubles. */
-export const SHORT = 15;
+const SHORT = 15;
 
 /** The canonical form of prices and of the elements of embeddings. */
 const FRACTION = /^-?(?:0|[1-9]\d*)\.\d*[1-9]$/;
@@ -52,6 +52,8 @@ function notANumber(text: string, reading: Reading): NumberResult {
 
 /** Returns undefined if the exponent does not fit into this number of bits. Near the limits of 64 bits, it is rounded. */
 function exponentIn(written: string, bits: 32 | 64): number | undefined {
+  // Nine digits fit into 32 bits.
+  if (written.length <= 9) return Number(written) | 0;
   const digits = written.replace(/^[+-]?0*/, '');
   // 2^63 has 19 digits. Longer texts are not converted, since this takes more than linear time.
   if (digits.length > 19) return undefined;

@@ -1,5 +1,5 @@
 import { compareBytes } from '../../base/bytes/index.ts';
-import { compareNumbers, SHORT } from './number.ts';
+import { compareNumbers } from './number.ts';
 import { compareText } from './text.ts';
 import type { AttributeValue } from './value.ts';
 
@@ -23,17 +23,16 @@ export function sortedSet<T>(members: readonly T[], order: Order<T>): readonly T
 /** Fewer numbers are sorted sooner as texts, since their doubles would need a buffer. */
 const DOUBLES_MIN = 64;
 
-/** Like `sortedSet`, for canonical numbers. Many short ones are sorted several times faster as doubles. */
+/** Like `sortedSet`, for canonical numbers. Many are sorted several times faster as doubles, which have their order unless two are rounded to one. */
 export function sortedNumbers(members: readonly string[]): readonly string[] | undefined {
-  if (members.length < DOUBLES_MIN || members.some(({ length }) => length > SHORT))
-    return sortedSet(members, compareNumbers);
+  if (members.length < DOUBLES_MIN) return sortedSet(members, compareNumbers);
   const values = new Float64Array(members.length);
   for (let i = 0; i < values.length; i++) values[i] = Number(members[i]);
   const ordered = values.toSorted();
   const sorted = members.map(() => '');
   for (let i = 0; i < values.length; i++) {
     const place = firstNotBelow(ordered, values[i] as number);
-    if (sorted[place] !== '') return undefined;
+    if (sorted[place] !== '') return sortedSet(members, compareNumbers);
     sorted[place] = members[i] as string;
   }
   return sorted;

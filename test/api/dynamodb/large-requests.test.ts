@@ -154,8 +154,8 @@ describe('[B4] more values than items can hold', () => {
 describe('[E9] a large batch or transaction', () => {
   const MEMBERS = 12;
   const NUMBERS = 2_500;
-  // Numbers of this length are sorted as texts, which the test can watch.
-  const set = { NS: times(NUMBERS, (i) => `${(i * 7919) % 100_003}.00000000000001`) };
+  // Numbers that are equal as doubles are sorted as texts, which the test can watch.
+  const set = { NS: times(NUMBERS, (i) => `1.${String((i * 7919) % 100_003).padStart(18, '0')}1`) };
   const itemOf = (i: number) => ({ pk: S(`k${i}`), set });
   const insert = (i: number) => ({
     Statement: `INSERT INTO tab VALUE {'pk': 'k${i}', 'set': ?}`,
@@ -195,7 +195,7 @@ describe('[E9] a large batch or transaction', () => {
     await api.ok(operation, input);
     expect(sortedIn).toEqual(times(MEMBERS, (i) => i));
     const { Items } = await api.ok('Scan', { TableName });
-    const NS = set.NS.toSorted((a, b) => Number(a) - Number(b));
+    const NS = set.NS.toSorted();
     expect(Items).toMatchObject(times(MEMBERS, () => ({ set: { NS } })));
   });
 

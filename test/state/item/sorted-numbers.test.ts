@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { SimRandom } from '../../../src/sim/index.ts';
 import { compareNumbers, parseNumber } from '../../../src/state/item/number.ts';
 import { sortedNumbers } from '../../../src/state/item/sets.ts';
@@ -19,3 +19,18 @@ test.each([3, 6, 15, 30])(
     expect(sortedNumbers([...members, random.pick(members)])).toBeUndefined();
   },
 );
+
+test.each([
+  ['are tiny', (i: number) => `${i}E-125`, false],
+  ['are huge', (i: number) => `-${i}E120`, false],
+  ['are equal as doubles', (i: number) => `1${String(i).padStart(30, '0')}`, true],
+])('numbers that %s are compared as texts only if doubles do not order them', (_, make, isText) => {
+  const ordered = Array.from({ length: 200 }, (_, i) => parseNumber(make(i + 1)))
+    .map((number) => (number.ok ? number.canonical : ''))
+    .sort(compareNumbers);
+  const sort = vi.spyOn(Array.prototype, 'sort');
+  const sorted = sortedNumbers(ordered.toReversed());
+  const sorts = sort.mock.calls.length;
+  sort.mockRestore();
+  expect([sorted, sorts > 0]).toEqual([ordered, isText]);
+});
