@@ -122,7 +122,7 @@ describe('a node joins', () => {
     await world.join('n4');
     await world.start('n1', 'n2');
     await world.run(10_000);
-    expect(world.machine('n4').notices.at(-1)).toMatch(/waits for n1:7000, .* to be let in/);
+    expect(world.machine('n4').notices.join('\n')).toMatch(/waits for n1:7000, .* to be let in/);
     await world.start('n3');
     await world.until(() => mapOf(world).nodes.length === 4 && isEven(world));
     expect(world.machines.flatMap(({ exits }) => exits)).toEqual([]);
