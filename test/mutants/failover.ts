@@ -47,6 +47,14 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     test: ALL_FAULTS,
   },
   {
+    name: 'a client stays with a first seed that is cut off from its peers',
+    rule: 'FO2',
+    file: 'tools/client/running-cluster.ts',
+    from: 'return !this.#hasWorked;',
+    to: 'return false;',
+    test: { file, name: 'if the first seed is cut off from its peers' },
+  },
+  {
     name: 'a client signs for all nodes with the one offset of the SDK',
     rule: 'FO3',
     file: 'tools/failover/middleware.ts',

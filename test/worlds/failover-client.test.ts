@@ -186,6 +186,22 @@ describe('a copy of the data directories', () => {
 });
 
 describe('discovery goes on', () => {
+  test('[FO2] if the first seed is cut off from its peers when the application starts', async () => {
+    const scene = await FailoverWorld.start(10);
+    const { world } = scene;
+    world.isolate('n1');
+    await world.run(10_000);
+    const single = scene.application({ seeds: FIRST, maxAttempts: 1 });
+    const several = Array.from({ length: 6 }, () => scene.application({ seeds: ALL }));
+    for (const application of several) expect(await application.load(3)).toEqual(['done']);
+    await single.load(3);
+    expect(single.used).toEqual(FIRST);
+    world.heal();
+    await untilReady(world);
+    expect(await usedAtRest(single)).toEqual(ALL);
+    expect(await scene.violations()).toEqual([]);
+  });
+
   test('[FO2] through restarts of hosts with several processes, of all at once, and without the seed', async () => {
     const scene = await FailoverWorld.start(7, { processes: [2, 2, 1] });
     const { world } = scene;

@@ -3,7 +3,7 @@ import { PENALTY, PoolMember } from './pool-member.ts';
 import { nextFounder, RunningCluster } from './running-cluster.ts';
 import { afterResponses, elapsedMs, type Moment, momentOf, type Timers } from './timers.ts';
 
-/** How often all members are probed while there are calls: as a rule, while one has failed, and if none has ever listed nodes. */
+/** How often all members are probed while there are calls: as a rule, while one has failed or none has worked yet, and if none has ever listed nodes. */
 const REFRESH_MS = { usual: 5_000, troubled: 1_000, unsupported: 30_000 };
 /** A list is trusted for this long. While a pool is idle or its process is suspended, another cluster may take over an address. */
 const VERIFIED_MS = 2 * REFRESH_MS.usual;
@@ -50,7 +50,7 @@ export class NodePool {
   readonly #suspects = new Set<PoolMember>();
   #usable: readonly PoolMember[];
   /** The callbacks that wait for the end of a probe. */
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiting = new Set<() => void>();
   #cluster: RunningCluster | undefined;
   #list: NodeList | undefined;
   /** The last time that the cluster has shown, and when it was asked for it. */
@@ -94,9 +94,9 @@ export class NodePool {
   /** Must be called for each request. Probes all members in the background if that is due. */
   refresh(): void {
     const now = momentOf(this.#options.timers);
-    const isTroubled = this.#usable.some(
-      (member) => now.monotonic < member.probationEnd && !this.#hasLeft(member),
-    );
+    const isTroubled =
+      this.#cluster?.isProvisional ||
+      this.#usable.some((member) => now.monotonic < member.probationEnd && !this.#hasLeft(member));
     const interval = REFRESH_MS[isTroubled ? 'troubled' : this.#list ? 'usual' : 'unsupported'];
     if (this.#refreshedAt && elapsedMs(this.#refreshedAt, now) < interval) return;
     this.#refreshedAt = now;
@@ -104,17 +104,31 @@ export class NodePool {
   }
 
   /**
-   * Calls back when it is time to {@link choose}, which is usually at once. After a quiet period only the seeds can be chosen until the others
-   * have answered a probe, which is worth waiting for if no seed works.
+   * Calls back when it is time to {@link choose}, which is usually at once. Otherwise it returns a function that cancels the wait. Probes keep
+   * no process alive, so the wait does.
    */
-  whenVerified(callback: () => void, isExcluded: Exclusion = () => false): void {
-    const now = momentOf(this.#options.timers);
-    const candidates = this.#usable.filter((member) => !isExcluded(member));
-    const isGood = (one: PoolMember) =>
-      isVerified(one, now) && one.penalty(now.monotonic) < PENALTY.unready;
-    const isAwaited = (one: PoolMember) => one.probe && one.state === 'up' && !isVerified(one, now);
-    if (candidates.some(isGood) || !candidates.some(isAwaited)) callback();
-    else this.#waiting.push(() => this.whenVerified(callback, isExcluded));
+  whenVerified(
+    callback: () => void,
+    isExcluded: Exclusion = () => false,
+  ): (() => void) | undefined {
+    const { timers } = this.#options;
+    const since = timers.now();
+    if (!this.#awaitsProbe(since, isExcluded)) {
+      callback();
+      return undefined;
+    }
+    const release = timers.keepAlive?.();
+    const cancel = () => {
+      this.#waiting.delete(check);
+      release?.();
+    };
+    const check = () => {
+      if (this.#awaitsProbe(since, isExcluded)) return;
+      cancel();
+      callback();
+    };
+    this.#waiting.add(check);
+    return cancel;
   }
 
   /** Takes the best members in turn. Returns undefined only if the seeds are excluded. */
@@ -146,6 +160,24 @@ export class NodePool {
     const suspects = [...this.#suspects];
     this.#probeAll([...suspects, ...others.slice(0, WITNESSES)], suspects);
     this.#suspects.clear();
+  }
+
+  /**
+   * After a quiet period only the seeds can be chosen until the others have answered a probe, which is worth waiting for if no seed works. If
+   * all that can be chosen are down, so is the probe of any other member. Later probes of those do not count, or the wait might never end.
+   */
+  #awaitsProbe(since: number, isExcluded: Exclusion): boolean {
+    const now = momentOf(this.#options.timers);
+    const candidates = this.#usable.filter((member) => !isExcluded(member));
+    const verified = candidates.filter((one) => isVerified(one, now));
+    if (verified.some((one) => one.penalty(now.monotonic) < PENALTY.unready)) return false;
+    if (candidates.some((one) => one.probe && one.state === 'up' && !verified.includes(one)))
+      return true;
+    if (verified.some(({ state }) => state !== 'down')) return false;
+    return [...this.#members.values()].some(
+      (one) =>
+        one.probe && one.probe.sentAt <= since && !verified.includes(one) && !isExcluded(one),
+    );
   }
 
   #countsAsNode(member: PoolMember): boolean {
@@ -218,7 +250,7 @@ export class NodePool {
       if (elapsedMs(sent, momentOf(timers)) >= VERIFIED_MS) this.#probeAll([member]);
       else if (this.#usable.includes(member)) onResponse();
     }
-    for (const callback of this.#waiting.splice(0)) callback();
+    for (const check of [...this.#waiting]) check();
   }
 
   /** Resolves with undefined if there is no response in time, also if `get` ignores its signal. */
@@ -293,8 +325,9 @@ export class NodePool {
   #isUsable(member: PoolMember): boolean {
     const { list, isSeed, isReady } = member;
     if (!list || this.#options.seedsOnly) return isSeed;
-    // A node that has just restarted cannot show where it belongs.
-    const mayBelong = isSeed && !isReady && list.cluster === this.#cluster?.id;
+    // A node that has just restarted cannot show where it belongs, and a provisional cluster rules out no seed.
+    const isOpen = !isReady || this.#cluster?.isProvisional === true;
+    const mayBelong = isSeed && isOpen && list.cluster === this.#cluster?.id;
     return mayBelong || this.#cluster?.includes(member) === true;
   }
 

@@ -22,6 +22,7 @@ export class RunningCluster {
   /** In the order in which they were last seen. */
   readonly #processes = new Set<string>();
   #hasIds: boolean;
+  #hasWorked = false;
 
   /** The cluster is the one in which the founder has written this list. */
   constructor(founder: PoolMember, list: NodeList) {
@@ -29,6 +30,11 @@ export class RunningCluster {
     this.#founder = founder;
     this.#hasIds = list.process !== undefined;
     this.#admit(founder, list);
+  }
+
+  /** Whether no member has been seen to work yet. The founder may then be cut off from its peers, and unable to vouch for them. */
+  get isProvisional(): boolean {
+    return !this.#hasWorked;
   }
 
   /** Whether the member belonged to this cluster at its last response. */
@@ -83,6 +89,7 @@ export class RunningCluster {
 
   #admit(member: PoolMember, list: NodeList): void {
     this.#current.add(member);
+    this.#hasWorked ||= worksWithPeers(member);
     const isKnown = this.#admitted.get(member) === list && this.#processes.has(list.process ?? '');
     this.#admitted.set(member, list);
     if (isKnown) return;
@@ -101,7 +108,7 @@ export class RunningCluster {
  * Returns the member whose cluster replaces the current one, or undefined if the pool stays where it is (FO2).
  *
  * The first seed decides, as it does for a client without a pool. Only if it leaves a cluster in which other seeds still respond does the
- * pool stay with those.
+ * pool stay with those. A provisional cluster gives way to any seed that works and has the same cluster id.
  */
 export function nextFounder(
   current: RunningCluster | undefined,
@@ -117,13 +124,23 @@ export function nextFounder(
       !current.includes(member) && (member.isReady || member.list?.cluster !== current.id),
   );
   if (first && outsiders.includes(first)) {
-    if (!current.hasIncluded(first) || !insiders.some(({ isSeed }) => isSeed)) return first;
+    const isCutOff = first.list?.cluster === current.id && !worksWithPeers(first);
+    const decides = !current.hasIncluded(first) && !isCutOff;
+    if (decides || !insiders.some(({ isSeed }) => isSeed)) return first;
   }
+  const namesakes = outsiders.filter(({ list }) => list?.cluster === current.id);
+  const working = namesakes.find((member) => member.isSeed && worksWithPeers(member));
+  if (working && current.isProvisional) return working;
   if (insiders.length > 0) return undefined;
   // All nodes have restarted, and the first seed is gone. A copy would have to take over most of their addresses to be mistaken for them.
-  const restarted = outsiders.filter(({ list }) => list?.cluster === current.id);
-  const former = restarted.filter((member) => current.hasIncluded(member));
-  return restarted.find(({ isSeed }) => isSeed) ?? former.find((one) => hasMajority(one, former));
+  const former = namesakes.filter((member) => current.hasIncluded(member));
+  return namesakes.find(({ isSeed }) => isSeed) ?? former.find((one) => hasMajority(one, former));
+}
+
+/** A node that has lost its peers stays ready for a moment, so it must also see another ready node, if there are others. */
+function worksWithPeers({ isReady, list }: PoolMember): boolean {
+  const others = list?.nodes.filter(({ name }) => name !== list.node) ?? [];
+  return isReady && (others.length === 0 || others.some(({ ready }) => ready));
 }
 
 /** Whether the members that are connected to this one are most of its cluster. */

@@ -8,14 +8,23 @@ export interface Timers {
   wall(): number;
   /** Returns a function that cancels the timer. */
   after(ms: number, callback: () => void): () => void;
+  /** Keeps the process alive until the returned function is called. Virtual time has no need for this. */
+  keepAlive?(): () => void;
 }
 
-/** These timers keep no process alive. */
+/** The longest delay that Node.js accepts. */
+const DELAY_MS_MAX = 2 ** 31 - 1;
+
+/** The timers of `after` keep no process alive. */
 export const BACKGROUND_TIMERS: Timers = {
   now: performance.now,
   wall: RealDate.now,
   after(ms, callback) {
     const timer = setTimeout(callback, ms).unref();
+    return () => clearTimeout(timer);
+  },
+  keepAlive() {
+    const timer = setTimeout(() => {}, DELAY_MS_MAX);
     return () => clearTimeout(timer);
   },
 };
