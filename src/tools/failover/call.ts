@@ -37,6 +37,13 @@ export interface Call {
   undecided?: Sending;
   /** Whether this client has given up an attempt, so that the SDK alone might not have retried. */
   wasAbandoned?: boolean;
+  /** Whether an attempt has ended with a server error, a lost connection or the SDK's timeout, after which the SDK alone would retry. */
+  hasFailed?: boolean;
+}
+
+/** A retry that only this client has caused counts as a copy (FO1). */
+export function retryAgeMsMax({ wasAbandoned, hasFailed }: Call): number {
+  return AGE_MS_MAX[wasAbandoned && !hasFailed ? 'copy' : 'retry'];
 }
 
 /**

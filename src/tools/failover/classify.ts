@@ -44,6 +44,11 @@ export class OutcomeUnknownError extends Error {
   }
 }
 
+/** The SDK gives this name to the error of an aborted call, and does not retry it. */
+export function abortError(message: string, cause?: unknown): Error {
+  return Object.assign(new Error(message, { cause }), { name: 'AbortError' });
+}
+
 const RETRYABLE =
   /^(Throttling|ProvisionedThroughputExceeded|(Request)?LimitExceeded|TransactionInProgress|TransactionConflict|ReplicatedWriteConflict)/;
 const REJECTED = /^(InvalidSignature|UnrecognizedClient|ExpiredToken)/;

@@ -15,7 +15,8 @@ const IDLE_MS = 60_000;
  * finds none free, and a handshake costs both sides several times as much as a request. A short delay would thus multiply the load, until
  * timeouts close connections as fast as they are opened.
  *
- * The pool is the application's, so its size is inferred: a request that gets a response leaves an idle connection.
+ * The pool is the application's, so its size is inferred: a request that gets a response leaves an idle connection. A request waits only
+ * while others are in flight, whose sockets keep the process alive.
  */
 export class ConnectionRamp {
   readonly #timers: Pick<Timers, 'now' | 'after'>;

@@ -6,6 +6,7 @@ import { NodeClocks } from './node-clocks.ts';
 import { Prober } from './prober.ts';
 import { type Routing, race } from './race.ts';
 import {
+  abortSignalOf,
   endpointOf,
   type Next,
   type SdkClient,
@@ -57,7 +58,12 @@ function middlewareFor(
     const routing = routings.get(endpoint) ?? routingFor(endpoint);
     routings.set(endpoint, routing);
     return calls.try(request, (call) =>
-      race(routing, call, (attempt) => sendAttempt(next, args, attempt, routing.clocks)),
+      race(
+        routing,
+        call,
+        (attempt) => sendAttempt(next, args, attempt, routing.clocks),
+        () => abortSignalOf(next, args),
+      ),
     );
   };
 }

@@ -7,8 +7,8 @@ import {
   type PoolMember,
   type Timers,
 } from '../client/index.ts';
-import { AGE_MS_MAX, type Call, type Sending } from './call.ts';
-import { type ErrorKind, errorKind, OutcomeUnknownError } from './classify.ts';
+import { AGE_MS_MAX, type Call, retryAgeMsMax, type Sending } from './call.ts';
+import { abortError, type ErrorKind, errorKind, OutcomeUnknownError } from './classify.ts';
 import type { HedgePolicy } from './hedge-policy.ts';
 import { AttemptAbort, type Outgoing } from './sdk.ts';
 
@@ -42,14 +42,21 @@ interface Attempt<T = unknown> extends Sending {
 }
 
 /** Sends a request, and copies of it as needed. Settles with the first final response, or with an error when nothing is in flight any more. */
-export function race<T>(routing: Routing, call: Call, send: SendAttempt<T>): Promise<T> {
+export function race<T>(
+  routing: Routing,
+  call: Call,
+  send: SendAttempt<T>,
+  abortSignal?: Caller<T>['abortSignal'],
+): Promise<T> {
   return new Promise((resolve, reject) =>
-    new Race(routing, call, { send, resolve, reject }).start(),
+    new Race(routing, call, { send, abortSignal, resolve, reject }).start(),
   );
 }
 
 interface Caller<T> {
   readonly send: SendAttempt<T>;
+  /** Finds the application's signal for the call, which costs a signature. */
+  readonly abortSignal: (() => Promise<AbortSignal | undefined>) | undefined;
   readonly resolve: (value: T) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -75,14 +82,37 @@ class Race<T> {
   start(): void {
     const { pool } = this.#routing;
     pool.refresh();
-    pool.whenVerified(() => {
-      const { last, wasAbandoned } = this.#call;
-      const ageMsMax = AGE_MS_MAX[wasAbandoned ? 'copy' : 'retry'];
+    this.#whenVerified(() => {
+      const { last } = this.#call;
+      const ageMsMax = retryAgeMsMax(this.#call);
       const ageMs = this.#ageMs(this.#oldest);
       if (ageMs > ageMsMax) return this.#caller.reject(new OutcomeUnknownError(ageMs));
       const other = last && this.#choose([last], PENALTY.unready);
       this.#send(other ?? (pool.choose() as PoolMember), ageMsMax);
       this.#watchLater();
+    });
+  }
+
+  /** No attempt is in flight during this wait, so the race itself must watch the application's signal. */
+  #whenVerified(proceed: () => void, isExcluded?: (member: PoolMember) => boolean): void {
+    let isOver = false;
+    let stopListening: (() => void) | undefined;
+    const cancel = this.#routing.pool.whenVerified(() => {
+      isOver = true;
+      stopListening?.();
+      proceed();
+    }, isExcluded);
+    if (!cancel) return;
+    void this.#caller.abortSignal?.().then((signal) => {
+      if (isOver || !signal) return;
+      const abort = () => {
+        cancel();
+        this.#cancelWatch?.();
+        this.#caller.reject(abortError('Request aborted', signal.reason));
+      };
+      if (signal.aborted) return abort();
+      signal.addEventListener('abort', abort, { once: true });
+      stopListening = () => signal.removeEventListener('abort', abort);
     });
   }
 
@@ -108,6 +138,13 @@ class Race<T> {
 
   get #isTooOldToCopy(): boolean {
     return this.#ageMs(this.#oldest) > AGE_MS_MAX.copy;
+  }
+
+  /** While its own doing would be all that forbids a retry, the client waits for the response, as the SDK alone does. */
+  get #mayAbandon(): boolean {
+    const { kind, hasFailed } = this.#call;
+    if (kind === 'anonymous') return false;
+    return hasFailed || !this.#isTooOldToCopy || this.#ageMs(this.#oldest) > AGE_MS_MAX.retry;
   }
 
   #choose(avoided: readonly PoolMember[], penaltyBelow: number): PoolMember | undefined {
@@ -151,7 +188,7 @@ class Race<T> {
     );
   }
 
-  #onError(attempt: Attempt, error: unknown): void {
+  #onError(attempt: Attempt, error: unknown, isAbandoned = false): void {
     if (!this.#inFlight.delete(attempt)) return;
     const { pool, timers } = this.#routing;
     const kind = errorKind(error);
@@ -162,6 +199,8 @@ class Race<T> {
     }
     const mayHaveRun = kind === 'lost' || kind === 'server';
     const call = this.#call;
+    if (isAbandoned) call.wasAbandoned = true;
+    else if (mayHaveRun) call.hasFailed = true;
     if (mayHaveRun && attempt.number < (call.undecided?.number ?? Number.POSITIVE_INFINITY)) {
       const { number, sent, clusterTime } = attempt;
       call.undecided = { number, sent, clusterTime };
@@ -191,7 +230,7 @@ class Race<T> {
     }
     const isExcluded = (member: PoolMember) =>
       (isRejected && !member.list) || this.#attempts.some((one) => one.member === member);
-    pool.whenVerified(() => {
+    this.#whenVerified(() => {
       const next = !this.#isTooOldToCopy && pool.choose(isExcluded);
       if (next) this.#send(next);
       else giveUp();
@@ -212,11 +251,10 @@ class Race<T> {
       if (waitedMs >= Math.min(hedges.delayMs, SUSPECT_MS_MAX)) pool.suspect(member);
       const isHopeless = member.state === 'down' || (this.#failure && this.#isCopyable);
       if (waitedMs < ABANDON_MS || !isHopeless) continue;
-      if (pool.members.length < 2 || this.#call.kind === 'anonymous') continue;
+      if (pool.members.length < 2 || !this.#mayAbandon) continue;
       const error = new Error(`${member.url.origin} has not responded in ${ABANDON_MS / 1000} s`);
-      this.#call.wasAbandoned = true;
       // The SDK retries errors of this name.
-      this.#onError(attempt, Object.assign(error, { name: 'TimeoutError' }));
+      this.#onError(attempt, Object.assign(error, { name: 'TimeoutError' }), true);
       abort.abort();
     }
     if (this.#inFlight.size === 0 || this.#attempts.length >= ATTEMPTS_MAX) return;

@@ -1,5 +1,6 @@
 // The parts of the AWS SDK for JavaScript v3 that the middleware uses. They are described here, since the SDK is the application's.
-import { attemptHeader, type Timers } from '../client/index.ts';
+import { attemptHeader, NODES_PATH, type Timers } from '../client/index.ts';
+import { abortError } from './classify.ts';
 import { ConnectionRamp } from './connection-ramp.ts';
 
 /**
@@ -7,6 +8,8 @@ import { ConnectionRamp } from './connection-ramp.ts';
  * ignores.
  */
 const ATTEMPT = Symbol('attempt');
+/** A request with this key is not sent, and only reports the signal of its call. */
+const ON_SIGNAL = Symbol('onSignal');
 
 export class AttemptAbort extends AbortController {
   /** Whether the attempt still waits for a connection, so that aborting it costs nothing. */
@@ -47,7 +50,11 @@ export interface SdkRequest {
   readonly port?: number | undefined;
   readonly path: string;
   readonly query: object;
-  readonly headers: { [name: string]: string; [ATTEMPT]?: AttemptControl };
+  readonly headers: {
+    [name: string]: string;
+    [ATTEMPT]?: AttemptControl;
+    [ON_SIGNAL]?: (signal: AbortSignal | undefined) => void;
+  };
 }
 
 interface RequestHandler {
@@ -111,8 +118,7 @@ export async function sendAttempt(
     'amz-sdk-request': attemptHeader(number, expires),
     [ATTEMPT]: control,
   };
-  const request: SdkRequest = Object.create(Object.getPrototypeOf(args.request));
-  Object.assign(request, args.request, locationOf(url), { headers });
+  const request = changed(args.request, { ...locationOf(url), headers });
   try {
     return await next({ ...args, request });
   } catch (error) {
@@ -122,6 +128,31 @@ export async function sendAttempt(
   } finally {
     for (const cleanup of control.cleanups) cleanup();
   }
+}
+
+/**
+ * The SDK shows the abort signal of a call only to the request handler, so a request is passed on that ends there. It has nothing of the
+ * call's operation, and would be harmless if a middleware of the application dropped its mark.
+ */
+export function abortSignalOf(
+  next: Next,
+  args: Parameters<Next>[0],
+): Promise<AbortSignal | undefined> {
+  return new Promise((resolve) => {
+    const headers = { host: args.request.headers['host'] ?? '', [ON_SIGNAL]: resolve };
+    const request = changed(args.request, {
+      method: 'GET',
+      path: NODES_PATH,
+      headers,
+      body: undefined,
+    });
+    const end = () => resolve(undefined);
+    next({ ...args, request }).then(end, end);
+  });
+}
+
+function changed(request: SdkRequest, changes: object): SdkRequest {
+  return Object.assign(Object.create(Object.getPrototypeOf(request)), request, changes);
 }
 
 /** Signs each attempt with the time of its node. */
@@ -164,13 +195,17 @@ export function withAttemptControl(handler: RequestHandler, timers: Timers): Req
     return result;
   };
   const handle: RequestHandler['handle'] = async (request, options) => {
-    const control = request.headers[ATTEMPT];
-    if (!control) return handler.handle(request, options);
-    delete request.headers[ATTEMPT];
+    const { [ATTEMPT]: control, [ON_SIGNAL]: onSignal } = request.headers;
     const outer = options?.abortSignal;
     // The signals of the SDK's deprecated AbortController take no listeners.
-    if (outer && (outer.aborted || !('addEventListener' in outer)))
-      return send(control, request, options);
+    const isDeprecated = outer && !('addEventListener' in outer);
+    if (onSignal) {
+      onSignal(isDeprecated ? undefined : outer);
+      throw abortError('flotilla/client does not send this request');
+    }
+    if (!control) return handler.handle(request, options);
+    delete request.headers[ATTEMPT];
+    if (outer?.aborted || isDeprecated) return send(control, request, options);
     const { abort, url } = control.attempt;
     const forward = () => abort.abort(outer?.reason);
     outer?.addEventListener('abort', forward);

@@ -26,6 +26,8 @@ const NEVER = 1e9;
 const NAMES = ['a', 'b', 'c'] as const;
 const REFUSED = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
 const THROTTLED = Object.assign(new Error('throttled'), { name: 'ThrottlingException' });
+const UNAVAILABLE = Object.assign(new Error('no majority'), { $metadata: { httpStatusCode: 500 } });
+const RESET = Object.assign(new Error('reset'), { code: 'ECONNRESET' });
 const urlOf = (name: string) => new URL(`http://${name}:8000`);
 
 function delay(ms: number, signal?: AbortSignal): Promise<void> {
@@ -43,6 +45,10 @@ class ScriptedNode {
   isDead = false;
   ready = true;
   listsNodes = true;
+  /** The id of its process, which a node of 0.4.0 does not name. */
+  process: string | undefined;
+  /** Whether it has no connection to its peers. */
+  isCut = false;
   /** The status of a response to a probe that has no list. */
   status = 404;
   error: Error | undefined;
@@ -74,13 +80,16 @@ class Scene {
 
   readonly get = async (url: URL, signal: AbortSignal) => {
     this.probes++;
-    const { cluster, listsNodes, status } = await this.#reach(url, signal);
+    const own = await this.#reach(url, signal);
+    const { cluster, listsNodes, status, process } = own;
     if (!listsNodes) return { status, text: '' };
+    const sees = (node: ScriptedNode) => node === own || !(node.isCut || own.isCut);
+    const peers = Object.values(this.nodes).filter((node) => !node.isDead && sees(node));
     const nodes = NAMES.map((name) => ({
       name,
       address: `${name}:8000`,
       zone: '',
-      ready: this.nodes[name].ready,
+      ready: this.nodes[name].ready && sees(this.nodes[name]),
     }));
     const { hedgeWrites } = this;
     const list: NodeList = {
@@ -90,6 +99,8 @@ class Scene {
       node: url.hostname,
       hedgeWrites,
       nodes,
+      process,
+      peers: peers.flatMap((node) => node.process ?? []),
     };
     return { status: 200, text: JSON.stringify(list) };
   };
@@ -124,6 +135,12 @@ class Scene {
     }
     await pass(1_000);
     return Math.max(...waits);
+  }
+
+  /** Gives each node a new process. */
+  restart(run: number): this {
+    for (const name of NAMES) this.nodes[name].process = `${name}${run}`;
+    return this;
   }
 
   count(pattern: RegExp): number {
@@ -402,6 +419,64 @@ describe('in the life of an application', () => {
     }
   });
 
+  test.each([false, true])(
+    '[FO2] other seeds replace a first one that is cut off at the start, if its readiness is %s',
+    async (ready) => {
+      const scene = new Scene([...NAMES]).restart(1);
+      Object.assign(scene.nodes.a, { isCut: true, ready });
+      expect(await usedBy(scene)).toBe('bc');
+      Object.assign(scene.nodes.a, { isCut: false, ready: true });
+      await usedBy(scene);
+      expect(await usedBy(scene)).toBe('abc');
+    },
+  );
+
+  test('[FO2] a single seed that is cut off at the start gets all calls, until a second after it rejoins', async () => {
+    const scene = new Scene().restart(1);
+    Object.assign(scene.nodes.a, { isCut: true, ready: false });
+    expect(await usedBy(scene)).toBe('a');
+    Object.assign(scene.nodes.a, { isCut: false, ready: true });
+    await scene.load(12);
+    expect(scene.count(/^[bc]/)).toBeGreaterThan(0);
+  });
+
+  test('[FO2] a cluster that has worked is not left for a copy at the address of a seed', async () => {
+    const scene = new Scene([...NAMES]).restart(1);
+    await usedBy(scene);
+    Object.assign(scene.nodes.a, { isCut: true, ready: false });
+    for (const name of ['b', 'c'] as const) scene.nodes[name].process = `copy of ${name}`;
+    expect(await usedBy(scene)).toBe('a');
+  });
+
+  test('[FO2] the first call after a restart of all nodes but the seed waits for their probes', async () => {
+    const scene = new Scene().restart(1);
+    await scene.load(3);
+    for (const node of Object.values(scene.nodes)) node.isDead = true;
+    await scene.load(1);
+    await pass(5_000);
+    const { b, c } = scene.restart(2).nodes;
+    for (const node of [b, c]) Object.assign(node, { isDead: false, linkMs: () => 30 });
+    expect(await scene.load(1)).toBeLessThan(100);
+  });
+
+  test('calls do not wait for one probe after another while all nodes are gone', async () => {
+    const scene = new Scene();
+    await scene.load(3);
+    const { pool } = scene.routing;
+    for (const node of Object.values(scene.nodes)) node.isDead = true;
+    await scene.load(1);
+    scene.nodes.b.linkMs = () => 1_500;
+    scene.nodes.c.linkMs = () => NEVER;
+    const proceed = vi.fn();
+    for (let i = 0; i < 3; i++) {
+      pool.refresh();
+      if (i === 0) pool.whenVerified(proceed);
+      expect(proceed).not.toHaveBeenCalled();
+      await pass(1_000);
+    }
+    expect(proceed).toHaveBeenCalledOnce();
+  });
+
   test('a probe that ignores its timeout does not end the probes of its node', async () => {
     const get = vi.fn(() => new Promise<never>(() => {}));
     const pool = new NodePool({ seeds: [urlOf('a')], get, slackMs: 100, timers });
@@ -421,6 +496,48 @@ test('a write without an invocation id is not given up, since its retry would co
     pass(16_000),
   ]);
   expect([by, scene.sent]).toEqual(['a', ['a1']]);
+});
+
+describe('a write whose first attempt the client has given up', () => {
+  /** Retries as the SDK does while `a` is silent and the others have a fault. Returns the name of the outcome. */
+  async function outcomeOf(fault: Partial<ScriptedNode>, outageMs: number): Promise<string> {
+    const scene = new Scene();
+    scene.routing.pool.refresh();
+    await pass(10);
+    const { a, b, c } = scene.nodes;
+    const endsAt = Date.now() + outageMs;
+    a.linkMs = () => NEVER;
+    for (const node of [b, c]) Object.assign(node, fault);
+    timers.after(outageMs, () => {
+      for (const node of Object.values(scene.nodes)) Object.assign(node, new ScriptedNode());
+    });
+    // A request that a silent node holds is served when the outage ends.
+    const serve = async (url: URL, signal: AbortSignal) => {
+      if (scene.nodes[url.hostname as 'a'].linkMs() === NEVER)
+        await delay(endsAt + 1 - Date.now(), signal);
+      return scene.serve(url, signal);
+    };
+    const call: Call = { kind: 'write', attempts: 0 };
+    const attempt = (): Promise<string> =>
+      race(scene.routing, call, ({ url, abort }) => serve(url, abort.signal)).then(
+        () => 'done',
+        ({ name }: Error) => (name === 'OutcomeUnknownError' ? name : delay(500).then(attempt)),
+      );
+    const [outcome] = await Promise.all([attempt(), pass(outageMs + 5_000)]);
+    expect(call.wasAbandoned).toBe(true);
+    return outcome;
+  }
+
+  test.each([
+    ['done', 50, 'server errors', { error: UNAVAILABLE }],
+    ['done', 50, 'lost connections', { error: RESET }],
+    ['done', 50, 'silence', { linkMs: () => NEVER }],
+    ['OutcomeUnknownError', 150, 'server errors', { error: UNAVAILABLE }],
+    ['OutcomeUnknownError', 150, 'silence', { linkMs: () => NEVER }],
+    ['OutcomeUnknownError', 50, 'throttling', { error: THROTTLED }],
+  ])('[FO1] ends as %s after %i s of %s', async (outcome, seconds, _, fault) => {
+    expect(await outcomeOf(fault, 1_000 * seconds)).toBe(outcome);
+  });
 });
 
 test('[FO1] the ages up to which writes are sent again follow from the times of the server', () => {

@@ -240,6 +240,57 @@ test('the application can abort a call', async () => {
   expect(getEventListeners(abort.signal, 'abort')).toEqual([]);
 });
 
+test.each([
+  ['keeps its process alive', "console.log('waiting')", 'waiting\nb\n'],
+  ['can be aborted', 'abort.abort()', 'AbortError\n'],
+])(
+  'a call that waits for a probe %s, and the idle client then lets it end',
+  async (_, whileWaiting, expected) => {
+    const nodes: object[] = [];
+    const held: (() => void)[] = [];
+    let isHolding = true;
+    // Once the application has set its clock ahead, the seed fails and the other node holds its probes.
+    const start = async (node: string) => {
+      const { endpoint } = await serving(({ method, headers, socket }, response) => {
+        const body = method === 'GET' ? { cluster: 'ours', node, nodes } : { TableNames: [node] };
+        const respond = () => void response.end(JSON.stringify(body));
+        const isLater = String(headers['x-amz-date']) > '3';
+        if (isLater && node === 'a') socket.destroy();
+        else if (isLater && isHolding) held.push(respond);
+        else respond();
+      });
+      nodes.push({ name: node, address: new URL(endpoint).host, ready: true });
+      return endpoint;
+    };
+    const options = { ...ANY, endpoint: await start('a'), maxAttempts: 1 };
+    await start('b');
+    const program = `
+    import { DynamoDB } from '@aws-sdk/client-dynamodb';
+    import { BACKGROUND_TIMERS } from './dist/tools/client/timers.js';
+    import { addFailover } from './dist/tools/failover/middleware.js';
+    let aheadMs = 0;
+    const sdk = new DynamoDB(${JSON.stringify(options)});
+    addFailover(sdk, [], { ...BACKGROUND_TIMERS, wall: () => Date.now() + aheadMs });
+    const abort = new AbortController();
+    const call = () => sdk.listTables({}, { abortSignal: abort.signal })
+      .then(({ TableNames }) => TableNames[0], ({ name }) => name);
+    while ((await call()) !== 'b');
+    aheadMs = Date.UTC(3001) - Date.now();
+    let timer;
+    sdk.middlewareStack.add((next) => (args) => next(args).catch((error) => {
+      timer ??= setTimeout(() => ${whileWaiting}).unref();
+      throw error;
+    }), { step: 'deserialize' });
+    console.log(await call());`;
+    const running = promisify(execFile)(process.execPath, ['--input-type=module', '-e', program]);
+    running.child.stdout?.once('data', () => {
+      isHolding = false;
+      for (const respond of held) respond();
+    });
+    expect((await running).stdout).toBe(expected);
+  },
+);
+
 test('probes do not wait for the connections of the SDK', async () => {
   const [first, second] = [await otherService(true), await otherService(true)];
   for (const { server } of [first, second])
