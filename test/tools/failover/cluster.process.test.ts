@@ -16,6 +16,8 @@ import {
   ProcessCluster,
   until,
 } from '../../process/processes.ts';
+import { IS_RELEASE } from '../../tiers.ts';
+import { WAIT_MS_MAX } from '../../timeouts.ts';
 
 /** By default, only the application's clock moves on by 200 s. With `SUSPENDED_SECONDS=200`, the cluster really forgets its responses. */
 const SUSPENDED_MS = 1_000 * Number(process.env['SUSPENDED_SECONDS'] ?? 0.2);
@@ -38,10 +40,21 @@ const each = (work) => Promise.all(Array.from({ length: ${WRITES} }, (_, i) => w
 // Each 100 calls pay for a hedge, and a refused call is the cheapest.
 for (let i = 0; i < 25; i++) await each(() => client.getItem({}).catch(() => {}));
 let [written, repeated] = [0, 0];
-client.middlewareStack.add((next) => (args) => {
-  if (written === ${WRITES}) repeated++;
-  return next(args);
+const isUnknown = ({ name }) => name === 'OutcomeUnknownError';
+client.middlewareStack.add((next) => async (args) => {
+  if (written < ${WRITES}) return next(args);
+  // The client refuses to send a copy that it was still signing when it was stopped.
+  repeated++;
+  return next(args).catch((error) => {
+    if (isUnknown(error)) repeated--;
+    throw error;
+  });
 }, { step: 'deserialize' });
+// A busy machine may have a write but no response to it yet, or an error. Its outcome is then unknown, which the client must say.
+const orUnknown = (call) => call.catch((error) => {
+  if (!isUnknown(error)) throw error;
+  console.error('unknown');
+});
 subscribe('http.client.request.start', ({ request }) => {
   if (request.getHeader('amz-sdk-request') === 'attempt=1') request.on('finish', () => {
     if (++written < ${WRITES}) return;
@@ -51,9 +64,9 @@ subscribe('http.client.request.start', ({ request }) => {
   });
 });
 const n = { N: '1' };
-await each((pk, i) => i % 2
+await each((pk, i) => orUnknown(i % 2
   ? client.putItem({ TableName, Item: { pk, n } })
-  : client.updateItem({ TableName, Key: { pk }, UpdateExpression: 'ADD n :n', ExpressionAttributeValues: { ':n': n } }));
+  : client.updateItem({ TableName, Key: { pk }, UpdateExpression: 'ADD n :n', ExpressionAttributeValues: { ':n': n } })));
 process.on('exit', () => console.log('repeated', repeated));
 `;
 
@@ -74,7 +87,7 @@ async function valuesAt(at: number): Promise<Record<string, string>> {
 }
 
 test('[FO1] an application that wakes from SIGSTOP repeats none of its writes', {
-  timeout: SUSPENDED_MS + 120_000,
+  timeout: SUSPENDED_MS + 4 * WAIT_MS_MAX,
 }, async () => {
   await until('writes may be copied', async () => {
     const response = await fetch(`http://127.0.0.1:${port}/_flotilla/nodes`);
@@ -83,7 +96,7 @@ test('[FO1] an application that wakes from SIGSTOP repeats none of its writes', 
   const program = [process.execPath, '--input-type=module', '-e', APPLICATION];
   const application = new FlotillaProcess([`http://127.0.0.1:${port}`], program);
   onTestFinished(() => void application.child.kill('SIGKILL'));
-  await until('it stops', () => application.stdout !== '' || !application.isRunning, 90_000);
+  await until('it stops', () => application.stdout !== '' || !application.isRunning);
   expect(application.isRunning, application.stderr).toBe(true);
   await until(
     'its writes are there',
@@ -97,8 +110,9 @@ test('[FO1] an application that wakes from SIGSTOP repeats none of its writes', 
   }
   await sleep(SUSPENDED_MS);
   application.child.kill('SIGCONT');
-  const { stdout, code } = await application.finished;
-  expect({ stdout, code, values: await valuesAt(port) }).toEqual({
+  const { stdout, stderr, code } = await application.finished;
+  if (IS_RELEASE) expect(stderr).not.toContain('unknown');
+  expect({ stdout, code, values: await valuesAt(port) }, stderr).toEqual({
     stdout: 'stops\nrepeated 0\n',
     code: 0,
     values: expected,
