@@ -41,7 +41,8 @@ const simulations = {
 const foreground = [
   testStep('unit tests', '--project=unit'),
   testStep('tests on real processes', '--project=process', '--project=alone'),
-  ...OTHER_NODES.map((node) => ({
+  // CI has time only for the first of them, which is the oldest supported one.
+  ...OTHER_NODES.slice(0, TIER === 'release' ? undefined : 1).map((node) => ({
     ...testStep(`tests on Node.js ${versionOf(node)}`, ...ON_EVERY_NODE),
     node,
   })),

@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Cluster, startCluster } from '../../src/index.ts';
 import { blockWith } from '../support/manual.ts';
+import { includesTier } from '../tiers.ts';
 import { Shell } from '../tools/transfer/support.ts';
 import { call, freePorts, PROGRAM } from './processes.ts';
 
@@ -101,11 +102,13 @@ describe('a sample program', { timeout: 300_000 }, () => {
     expect(await output(PYTHON, '-c', sample('import boto3'))).toBe('6\n');
   });
 
-  test.skipIf(!hasGo)('in Go works as pasted', async () => {
-    const path = join(directory, 'ships.go');
-    writeFileSync(path, sample('package main'));
-    expect(await output('go', 'run', path)).toBe('6\n');
-  });
+  // Go compiles its SDK first, which takes a minute.
+  if (includesTier('release'))
+    test.skipIf(!hasGo)('in Go works as pasted', async () => {
+      const path = join(directory, 'ships.go');
+      writeFileSync(path, sample('package main'));
+      expect(await output('go', 'run', path)).toBe('6\n');
+    });
 
   test('copies a table to another endpoint', async () => {
     const [from = 0, to = 0] = clusters.map(portOf);
