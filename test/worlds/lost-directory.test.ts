@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { DiskError } from '../../src/base/ports/index.ts';
 import { checkGroups, checkNodes } from '../../src/server/doctor/cluster-checks.ts';
-import type { World } from '../../src/sim/index.ts';
+import type { World, WorldOptions } from '../../src/sim/index.ts';
 import type { Table } from '../../src/state/controller/index.ts';
+import { releasedSoftware } from '../support/released-software.ts';
 import { Workload } from '../support/workload.ts';
 import {
   createTable,
@@ -17,8 +18,8 @@ import {
 const NOTICED_MS = 1_500;
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
 
-async function filled(seed: number, nodes = 3) {
-  const world = await formedWorld(seed, { nodes });
+async function filled(seed: number, nodes = 3, more: Partial<WorldOptions> = {}) {
+  const world = await formedWorld(seed, { nodes, ...more });
   const table = await createTable(world, 'tab');
   for (const key of KEYS) await world.settle(put(routerOf(world, 'n1'), table, key, 'before'));
   return { world, table };
@@ -113,6 +114,13 @@ describe('[L6] the directory of a running node is deleted', () => {
       expectRunning(world);
     },
   );
+
+  test('0.4.0 kept acknowledging writes', async () => {
+    const { world, table } = await filled(1, 1, { software: await releasedSoftware(6) });
+    world.machine('n1').removeDirectory();
+    await world.run(NOTICED_MS);
+    expect(await acknowledged(world, table, 'n1')).toBe(KEYS.length);
+  });
 
   test('the node casts no vote, and does not exit while another node is down', async () => {
     const { world, table } = await filled(1);
