@@ -15,7 +15,7 @@ function isSeparate({ peer = '10.0.0.1:7000', join = [], list = [], removed = []
   const options = { identity: self, peer, join, initialCluster, isSameAddress };
   const roster = {
     number: 1,
-    nodes: [self],
+    nodes: [{ ...self, draining: false, group: 1 }],
     removed: removed.map((name) => ({ name, incarnation: name })),
     groups: [],
   };
