@@ -12,7 +12,7 @@ let used = 0;
 /**
  * Returns a new array of zeros. Small arrays share the buffer of a slab. A buffer for each would cost about a microsecond for its
  * allocation and for garbage collection. A slab is kept until its last array is released. Therefore, this is meant for data that is
- * created in large numbers and released at about the same time, such as entries, messages and responses. Whoever keeps such an
+ * created in large numbers and released at about the same time, such as entries, messages and responses. Code that keeps such an
  * array for longer needs {@link ownedBytes}.
  */
 export function allocateBytes(length: number): Uint8Array {
