@@ -118,7 +118,8 @@ spec:
             # The pod's own /etc/hosts has this name, so that the node need not wait for DNS to listen.
             - name: FLOTILLA_PEER
               value: $(FLOTILLA_NODE).flotilla-peers.flotilla.svc.cluster.local:7000
-            # Clients are told the name above. Those outside of Kubernetes need one for each pod, which the certificate has, too.
+            # Clients are told the name above.
+            # Those outside of Kubernetes need a name for each pod, which the certificate has, too.
             # - name: FLOTILLA_ADVERTISE_HTTP
             #   value: $(FLOTILLA_NODE).db.example.com
             # With these, commands under `kubectl exec` need no options.
