@@ -11,7 +11,6 @@ import (
 	"net"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -20,7 +19,11 @@ var (
 	routing = flag.String("route", "none", "none, or where consistent reads are routed: leader or replicas")
 )
 
-const throttledPause = 100 * time.Millisecond
+const (
+	throttledPause = 100 * time.Millisecond
+	// The default of maxSockets in the SDK for JavaScript.
+	sdkSocketsMax = 50
+)
 
 var (
 	contentLength = []byte("content-length:")
@@ -29,11 +32,12 @@ var (
 	pageEnd   = []byte(`"LastEvaluatedKey":{"pk":{"S":"`)
 )
 
-// A node has the connections that no client uses, as the agent of an SDK does.
+// A node has a fixed number of connections, and further requests wait for one, as in the agent of an SDK. They are used in turn, so that
+// the first requests open all of them.
 type node struct {
 	address string
-	lock    sync.Mutex
-	idle    []*connection
+	// A connection that is not open yet is nil.
+	idle chan *connection
 }
 
 type connection struct {
@@ -41,23 +45,36 @@ type connection struct {
 	reader *bufio.Reader
 }
 
-func (n *node) take() (*connection, error) {
-	n.lock.Lock()
-	if last := len(n.idle) - 1; last >= 0 {
-		defer n.lock.Unlock()
-		taken := n.idle[last]
-		n.idle = n.idle[:last]
-		return taken, nil
+func newNode(address string, connections int) *node {
+	n := &node{address, make(chan *connection, connections)}
+	for i := 0; i < connections; i++ {
+		n.idle <- nil
 	}
-	n.lock.Unlock()
-	socket, err := net.Dial("tcp", n.address)
-	return &connection{socket, bufio.NewReader(socket)}, err
+	return n
 }
 
-func (n *node) giveBack(c *connection) {
-	n.lock.Lock()
-	defer n.lock.Unlock()
-	n.idle = append(n.idle, c)
+func (n *node) take() (*connection, error) {
+	if c := <-n.idle; c != nil {
+		return c, nil
+	}
+	socket, err := net.Dial("tcp", n.address)
+	if err != nil {
+		n.idle <- nil
+		return nil, err
+	}
+	return &connection{socket, bufio.NewReader(socket)}, nil
+}
+
+// connectionsPerNode is enough for the clients that stay with a node. Routed requests come to a node unevenly, and get what an SDK allows.
+func connectionsPerNode(nodes int) int {
+	share := (*clients + nodes - 1) / nodes
+	if *routing == "none" || share > sdkSocketsMax {
+		return share
+	}
+	if *clients < sdkSocketsMax {
+		return *clients
+	}
+	return sdkSocketsMax
 }
 
 type dynamodb struct {
@@ -73,7 +90,7 @@ type dynamodb struct {
 func connect() func(int, *source) store {
 	var nodes []*node
 	for _, address := range endpoints() {
-		nodes = append(nodes, &node{address: address})
+		nodes = append(nodes, newNode(address, connectionsPerNode(len(endpoints()))))
 	}
 	var routes *router
 	if *routing != "none" {
@@ -123,9 +140,10 @@ func (d *dynamodb) call(operation, key string, needsLeader bool) error {
 	isSuccess, err := d.exchange(c)
 	if err != nil {
 		c.socket.Close()
+		to.idle <- nil
 		return err
 	}
-	to.giveBack(c)
+	to.idle <- c
 	if !isSuccess {
 		return fmt.Errorf("%s failed: %s", operation, d.response)
 	}
