@@ -5,7 +5,7 @@
 import type { Sample } from './harness/comparison.ts';
 import { enter, processorGroup } from './harness/control-group.ts';
 import { counts, someOf } from './harness/options.ts';
-import { childrenSeconds, processorSeconds } from './harness/proc.ts';
+import { childrenSeconds, processorSeconds, quiet } from './harness/proc.ts';
 import { requireTools } from './harness/processes.ts';
 import { median } from './harness/ratios.ts';
 import { inRounds, warmUp } from './harness/rounds.ts';
@@ -22,8 +22,8 @@ import type { System } from './systems/system.ts';
 
 /** With Kubernetes' period of 100 ms, a node would stand still for most of a tick of Raft. */
 const PERIOD_MS = 20;
-/** A process that has been idle is slow at first, and a limited one takes long to accept connections, so each load begins unmeasured. */
-const LEAD_SECONDS = 2;
+/** The requests of all clients begin at the same moment, so each load begins unmeasured. */
+const LEAD_SECONDS = 1;
 /** V8 drops compiled code while a cluster waits for its turn, and a limited node would need a minute to get it back. */
 const STAYS_WARM = ['--no-memory-reducer', '--no-flush-bytecode'];
 /** The least and the desired ratios of the largest size: to the smallest one, and to stock SDKs. */
@@ -44,8 +44,8 @@ const run = new Run({
     keys: 10_000,
     size: 256,
     ...TIMING,
-    seconds: 3,
-    'warm-up': 60,
+    seconds: 4,
+    'warm-up': 90,
     ...SERVERS,
     data: '/dev/shm',
     ...PUBLISH,
@@ -83,9 +83,12 @@ if (!options['no-etcd']) {
 
 // A node that is limited would take minutes to compile its code.
 for (const one of subjects.filter(({ name }) => name === STOCK || name === ROUTED)) {
-  const action = options.actions.includes('put') ? 'mix' : 'get';
-  await warmUp(one.system, options['warm-up'], () => load(one, action, 1));
+  await warmUp(one.system, options['warm-up'], async () => {
+    for (const action of options.actions) await load(one, action, 0.5);
+  });
 }
+// What the warm-up has left would stall a limited node for long enough to lose its groups.
+for (const { system } of subjects) await quiet(system.pids);
 for (const pid of new Set(subjects.flatMap(({ system }) => system.pids)))
   enter(processorGroup(`${pid}`, options.percent / 100, PERIOD_MS), pid);
 

@@ -201,8 +201,10 @@ func main() {
 	}
 	work := newWorkload(*workName)
 	time.AfterFunc(*lead+*duration+responseTimeout, func() { must(fmt.Errorf("the system does not answer")) })
-	// This opens the connections, and finds the routes, before the clock starts.
-	together(all, func(c *client) { must(c.store.read(keyOf(c.first), true)) })
+	// This finds the routes and opens the connections before the clock starts. With routing, there are more connections than clients.
+	for i := 0; i < 2; i++ {
+		together(all, func(c *client) { must(c.store.read(keyOf(c.first), true)) })
+	}
 	start := time.Now().Add(*lead)
 	if *rate > 0 {
 		openLoop(all, work, start)
