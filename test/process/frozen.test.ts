@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'vitest';
-import { FENCE_MS } from '../../src/cluster/router/index.ts';
+import { FENCE_MS } from '../../src/base/timing/index.ts';
 import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
 
 const TABLE = 'frozen';

@@ -12,7 +12,7 @@ import { beginSession, endSession, session } from './session.ts';
 import { type Signer, type SignIn, signedHeaders, signerOf } from './sign.ts';
 
 const BASE = '/_flotilla/console';
-/** A node answers within 8 s, if only with an error. */
+/** A node answers sooner, if only with an error, even if it is overloaded and has just started. */
 const TIMEOUT_MS = 30_000;
 const CLOCK_TOLERANCE_MS = 60_000;
 const BAD_KEY = ['UnrecognizedClientException', 'ExpiredTokenException'];

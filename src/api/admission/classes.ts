@@ -1,3 +1,4 @@
+import { ADMISSION_WAIT_MS } from '../../base/timing/index.ts';
 import { operationOf } from '../dynamodb/index.ts';
 
 /** The limits of the requests that share a queue. Times are in milliseconds. */
@@ -31,7 +32,7 @@ const SINGLE: RequestClass = {
   countedMs: 2_000,
   burst: 2048,
   lateMs: 1_000,
-  waitMsMax: 8_000,
+  waitMsMax: ADMISSION_WAIT_MS,
   adaptsToOverload: true,
   responseBytes: 0,
 };

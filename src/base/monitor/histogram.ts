@@ -1,4 +1,4 @@
-/** The upper bounds of the buckets. A request ends after 8 s at the latest. */
+/** The upper bounds of the buckets. The last one is above the router's timeout. A request that has waited elsewhere may exceed it. */
 export const BUCKETS_MS: readonly number[] = [
   0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 10_000,
 ];

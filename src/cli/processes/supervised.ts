@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { FENCE_MS } from '../../cluster/router/index.ts';
+import { FENCE_MS } from '../../base/timing/index.ts';
 import { prepareRuntime, tuneRuntime } from '../../platform/system/index.ts';
 import type { AcceptShared, ProcessReport, SharedPort } from '../../server/http/index.ts';
 import { type Server, StartError, startServer } from '../../server/startup/index.ts';

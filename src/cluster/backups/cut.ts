@@ -1,14 +1,10 @@
 import { wait } from '../../base/ports/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../base/timing/index.ts';
 import type { BackupJob, ClusterMap, Command, GroupId } from '../../state/controller/index.ts';
 import { copiesOfCut } from '../../state/controller/index.ts';
 import type { CutShardsCommand, CutTable, DataCommand } from '../../state/store/index.ts';
 import { decodeResult, encodeCommand } from '../../state/store/index.ts';
-import {
-  type ClusterClient,
-  ControllerClient,
-  type Origin,
-  REQUEST_TIMEOUT_MS,
-} from '../router/index.ts';
+import { type ClusterClient, ControllerClient, type Origin } from '../router/index.ts';
 import { randomHex } from './folder.ts';
 
 /** The backoff after a failed attempt. It doubles, so that writes are not blocked repeatedly. */

@@ -22,5 +22,4 @@ export { Replica } from './replica.ts';
 export type { PieceReply, PieceRequest } from './snapshot-pieces.ts';
 export { SnapshotWork } from './snapshot-work.ts';
 export type { Applied, StateMachine } from './state-machine.ts';
-export { TICK_MS } from './tuning.ts';
 export type { ProposalResult } from './waiters.ts';

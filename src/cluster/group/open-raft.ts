@@ -1,12 +1,11 @@
 import { utf8Text } from '../../base/bytes/index.ts';
+import { ELECTION_TICKS, HEARTBEAT_TICKS } from '../../base/timing/index.ts';
 import { type Config, Raft } from '../../raft/index.ts';
 import { CONFIG_KEY } from './compaction.ts';
 import type { ReplicaLimits, ReplicaOptions } from './options.ts';
 import { reconcile } from './reconcile.ts';
 import {
   APPEND_BYTES_MAX,
-  ELECTION_TICKS,
-  HEARTBEAT_TICKS,
   INFLIGHT_BYTES_MAX,
   INFLIGHT_PER_SEGMENT,
   QUIESCE_TICKS,

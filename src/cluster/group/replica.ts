@@ -1,5 +1,6 @@
 import { InvariantError } from '../../base/invariant/index.ts';
 import { DiskError } from '../../base/ports/index.ts';
+import { ELECTION_TICKS } from '../../base/timing/index.ts';
 import type {
   Config,
   Index,
@@ -34,7 +35,6 @@ import { ProposalLimits } from './proposal-limits.ts';
 import { isSnapshotAwaited } from './retention.ts';
 import type { PieceRequest } from './snapshot-pieces.ts';
 import { Snapshots } from './snapshots.ts';
-import { ELECTION_TICKS } from './tuning.ts';
 import { type ProposalResult, Proposals, Reads } from './waiters.ts';
 import { writeSteps } from './write-steps.ts';
 

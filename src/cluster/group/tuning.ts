@@ -1,9 +1,7 @@
-// The timing and the message sizes with which every replica runs Raft.
+// The timing and the message sizes with which every replica runs Raft, apart from the timeouts in base/timing/.
 
-/** The length of a tick, in milliseconds. A leader sends five heartbeats a second, and is presumed dead after 1 to 1.5 seconds (R10). */
-export const TICK_MS = 100;
-export const ELECTION_TICKS = 10;
-export const HEARTBEAT_TICKS = 2;
+import { ELECTION_TICKS } from '../../base/timing/index.ts';
+
 /** For this long after a start, a preferred leader does not wait for its election timeout. Its peers may start a little later. */
 export const EARLY_CAMPAIGN_TICKS = 3 * ELECTION_TICKS;
 /** A group that has had nothing to do for a second sleeps. Waking it costs a few messages. */

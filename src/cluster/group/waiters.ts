@@ -1,4 +1,5 @@
 import { SequenceMap } from '../../base/collections/index.ts';
+import { ATTEMPT_MS, TICK_MS } from '../../base/timing/index.ts';
 import type { Index, Term } from '../../raft/index.ts';
 
 /**
@@ -13,7 +14,7 @@ export type ProposalResult =
   | { readonly kind: 'not-leader' | 'overloaded' | 'unknown' };
 
 /** A proposal that is not applied after this many ticks is answered with `unknown`, since a full or stalled disk may never recover. */
-const PROPOSAL_TICKS_MAX = 30;
+const PROPOSAL_TICKS_MAX = ATTEMPT_MS / TICK_MS;
 
 interface Proposal {
   readonly term: Term;

@@ -1,7 +1,8 @@
 import type { Clock } from '../../base/ports/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../base/timing/index.ts';
 import type { Vote } from '../../state/store/index.ts';
 import { type Attempt, encodeCommand, type ItemRecord } from '../../state/store/index.ts';
-import { REQUEST_TIMEOUT_MS, TransactionResolver } from '../router/index.ts';
+import { TransactionResolver } from '../router/index.ts';
 import type { JobContext } from './job-context.ts';
 import type { JobRunner } from './job-runner.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/ports/index.ts';
+import { LEADERLESS_MS } from '../../base/timing/index.ts';
 import {
   type ClusterMap,
   type HostName,
@@ -9,9 +10,6 @@ import {
 import type { Peers } from '../wire/index.ts';
 import type { Health } from './hosting/health.ts';
 import type { Replicas } from './hosting/replicas.ts';
-
-/** Requests wait for an election, so that a node stays ready for this long without leaders. */
-export const ELECTION_MS = 3_000;
 
 export interface ReadinessOptions {
   readonly self: NodeName;
@@ -46,7 +44,7 @@ export class Readiness {
 
   get isReady(): boolean {
     this.tick();
-    const isLed = this.#options.clock.monotonic() - this.#ledAt < ELECTION_MS;
+    const isLed = this.#options.clock.monotonic() - this.#ledAt < LEADERLESS_MS;
     return (
       isLed && this.#reachesMajority && !this.#options.health.isLost && this.#sickness === undefined
     );
@@ -77,7 +75,7 @@ export class Readiness {
     }
     if (balance >= 0) this.#ledAt = now;
     if (isLocal) return;
-    this.#isCutOff = now - this.#anyLedAt >= ELECTION_MS && !this.#reachesMajority;
+    this.#isCutOff = now - this.#anyLedAt >= LEADERLESS_MS && !this.#reachesMajority;
     const { verdict } = health;
     const isSpared = verdict?.isSick && this.#mostHostsHave((name) => peers.canLead(name));
     this.#sickness = isSpared ? verdict.reason : undefined;

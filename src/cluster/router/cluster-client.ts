@@ -7,6 +7,7 @@ import {
   type Random,
   type TestSettings,
 } from '../../base/ports/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../base/timing/index.ts';
 import {
   type ClusterMap,
   CONTROLLER_GROUP,
@@ -30,7 +31,7 @@ import {
   type Unknown,
   type Verdict,
 } from './retried-request.ts';
-import { REQUEST_TIMEOUT_MS, RetryState } from './retry-state.ts';
+import { RetryState } from './retry-state.ts';
 import { RoutingTable } from './routing-table.ts';
 import { SeenTimestamps } from './seen-timestamps.ts';
 import type { OnBackoff, Origin } from './types.ts';

@@ -1,8 +1,6 @@
 import type { Clock } from '../../base/ports/index.ts';
-import { REQUEST_TIMEOUT_MS } from './retry-state.ts';
+import { FENCE_MS } from '../../base/timing/index.ts';
 
-/** A process that has missed more than this may have requests whose clients have long since retried elsewhere. */
-export const FENCE_MS = REQUEST_TIMEOUT_MS;
 const POLL_MS = 500;
 
 /**

@@ -1,23 +1,8 @@
 import { backoffMs } from '../../base/budgets/index.ts';
 import type { Random } from '../../base/ports/index.ts';
+import { ATTEMPT_MS, REQUEST_TIMEOUT_MS } from '../../base/timing/index.ts';
 import type { GroupId, NodeName } from '../../state/controller/index.ts';
 import type { RequestTime } from './request-time.ts';
-
-/**
- * The timeout of a request, including all of its attempts. The client gets a
- * retryable error.
- */
-export const REQUEST_TIMEOUT_MS = 8_000;
-
-/** A write waits this long for items that transactions have locked, in milliseconds. Then the client learns of the conflict (T6). */
-export const LOCK_TIMEOUT_MS = 5_000;
-
-/**
- * The time limit of one attempt, in milliseconds. The transport notices within about a second that
- * a node has died or stalled. So this limit matters only for a node that is connected but does not
- * answer.
- */
-const TRY_TIMEOUT_MS = 3_000;
 
 /** The maximum number of consecutive retries without backoff. */
 const IMMEDIATE_RETRIES_MAX = 3;
@@ -63,7 +48,7 @@ export class RetryState {
   }
 
   get tryTimeoutMs(): number {
-    return Math.min(TRY_TIMEOUT_MS, Math.max(1, this.remainingMs));
+    return Math.min(ATTEMPT_MS, Math.max(1, this.remainingMs));
   }
 
   /** Chooses the node for the next attempt, because a reply has named it as the leader. */

@@ -1,5 +1,6 @@
 import { InvariantError } from '../../base/invariant/index.ts';
 import { type Feature, supports } from '../../base/levels/index.ts';
+import { LOCK_TIMEOUT_MS, WRITE_STALL_TIMEOUT_MS } from '../../base/timing/index.ts';
 import type {
   ClusterMap,
   GroupId,
@@ -23,7 +24,7 @@ import {
 } from '../../state/store/index.ts';
 import { type Done, PendingWrite } from './pending-write.ts';
 import { AGAIN, AT_ONCE, type RetriedRequest, STALE, type Verdict } from './retried-request.ts';
-import { LOCK_TIMEOUT_MS, type RetryState } from './retry-state.ts';
+import type { RetryState } from './retry-state.ts';
 import {
   COMMAND_BYTES_MAX,
   COMMAND_TOO_LARGE,
@@ -37,9 +38,6 @@ import {
   WRITE_OVERHEAD_BYTES,
 } from './shard-request.ts';
 import type { Failure } from './types.ts';
-
-/** A write is sent again for this long while the records of streams and archives wait for a flush (Y5), in milliseconds. */
-const WRITE_STALL_TIMEOUT_MS = 5_500;
 
 type TooLarge = typeof COMMAND_TOO_LARGE;
 

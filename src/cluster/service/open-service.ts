@@ -1,6 +1,7 @@
 import { BackgroundBudget, budgetsOf } from '../../base/budgets/index.ts';
 import { eventText, type HostVitals, Monitor, type NodeEvent } from '../../base/monitor/index.ts';
 import type { BackupStore, Regions, TestSettings } from '../../base/ports/index.ts';
+import { assertDeadlineOrder } from '../../base/timing/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
 import { Backups, type TransferPorts } from '../backups/index.ts';
 import { type CatchUp, type JobOptions, startJobs } from '../jobs/index.ts';
@@ -66,6 +67,7 @@ export async function openService(
   { openEngine, host, store, transfers, regions, testSettings, ...ports }: ServicePorts,
   { name, waitForIndexes, streamShards, logEvent, ...options }: ServiceOptions,
 ): Promise<Service> {
+  assertDeadlineOrder();
   const { clock, random, disk, buggify } = ports;
   const isLocal = testSettings !== undefined;
   const identity = await openIdentity(disk, random, name, options.maxLevel);

@@ -1,6 +1,12 @@
 import { type ByteReader, type ByteWriter, MalformedError, utf8 } from '../../base/bytes/index.ts';
 import { supports } from '../../base/levels/index.ts';
 import { type Buggify, type Clock, type Connection, NEVER } from '../../base/ports/index.ts';
+import {
+  KEEP_ALIVE_MS,
+  LINK_SILENCE_MS,
+  LINK_TIMEOUT_MS,
+  SUSPECT_LINK_TIMEOUT_MS,
+} from '../../base/timing/index.ts';
 import type {
   Heartbeat,
   HeartbeatResponse,
@@ -37,14 +43,6 @@ import { PeerReports } from './peer-reports.ts';
 import { type LinkReply, PendingRequests } from './pending-requests.ts';
 import { readRaftMessage, writeRaftMessage } from './raft-codec.ts';
 
-/** The interval at which links check the time, in milliseconds. */
-export const LINK_TICK_MS = 250;
-/** A peer that has sent nothing for this long counts as silent, and requests to it fail. This is four keep-alives. */
-const SILENCE_MS = 1_000;
-/** After this long without data, in milliseconds, the connection is closed, since it may be half open. */
-const GIVE_UP_MS = 5_000;
-/** The timeout for a suspect link. After a longer cut, a new connection works sooner than TCP's next retransmission on the old one. */
-const SUSPECT_GIVE_UP_MS = 2_000;
 /** A bulk stream is closed if nothing arrived on it for this long, in milliseconds. The next request opens another one. */
 const BULK_IDLE_MS = 10_000;
 /**
@@ -93,7 +91,7 @@ export interface LinkHandler {
   onPosition(position: number, newestReplica: ReplicaId): void;
   /** The connection is closed or could not be opened. `refused` is true if no process listens there. `cause` is for the operator. */
   onDown(refused: boolean, cause: string): void;
-  /** The peer has sent nothing for {@link SILENCE_MS}. */
+  /** The peer has sent nothing for {@link LINK_SILENCE_MS}. */
   onSilent(): void;
   /** The link has become suspect, or works again. */
   onSuspicion?(isSuspect: boolean): void;
@@ -287,17 +285,17 @@ export class Link {
     }
   }
 
-  /** Must be called every {@link LINK_TICK_MS}. Sends keep-alives, and checks how long the peer has been silent. */
+  /** Must be called every {@link KEEP_ALIVE_MS}. Sends keep-alives, and checks how long the peer has been silent. */
   tick(): void {
     const now = this.#clock.monotonic();
     // A late tick shows that this process was stalled, and data of the peer may wait in the socket (R10). Therefore, the stall
     // counts as a single tick, and this tick does not count yet. A node that stalls repeatedly still notices lost peers after the
     // same number of ticks.
-    const stallMs = now - this.#tickedAt - LINK_TICK_MS;
-    const late = stallMs > LINK_TICK_MS;
+    const stallMs = now - this.#tickedAt - KEEP_ALIVE_MS;
+    const late = stallMs > KEEP_ALIVE_MS;
     this.#tickedAt = now;
     if (late) this.#heardAt = Math.min(now, this.#heardAt + stallMs);
-    const silentMs = now - this.#heardAt - (late ? LINK_TICK_MS : 0);
+    const silentMs = now - this.#heardAt - (late ? KEEP_ALIVE_MS : 0);
     // The main stream decides whether the peer is reachable.
     if (this.#idleMs !== undefined) {
       if (silentMs > this.#idleMs) this.close('it is idle');
@@ -307,10 +305,10 @@ export class Link {
     this.reports.tick();
     if (!this.#sentSinceTick && this.#peer) this.#send();
     this.#sentSinceTick = false;
-    const giveUpMs = this.#isSuspect ? SUSPECT_GIVE_UP_MS : GIVE_UP_MS;
+    const giveUpMs = this.#isSuspect ? SUSPECT_LINK_TIMEOUT_MS : LINK_TIMEOUT_MS;
     if (silentMs > giveUpMs) {
       this.close(`nothing has arrived for ${giveUpMs / 1000} s`);
-    } else if (silentMs > SILENCE_MS && !this.#silent) {
+    } else if (silentMs > LINK_SILENCE_MS && !this.#silent) {
       this.#silent = true;
       this.#requests.failAll();
       this.#handler.onSilent();

@@ -10,12 +10,13 @@ import type {
   Random,
   Timer,
 } from '../../base/ports/index.ts';
+import { KEEP_ALIVE_MS } from '../../base/timing/index.ts';
 import type { Message, ReplicaId } from '../../raft/index.ts';
 import { AddressBook, type PeerAddress } from './address-book.ts';
 import { dialBulk } from './bulk.ts';
 import { NO_CLUSTER } from './frame.ts';
 import type { Hello, PeerRejection, Stream } from './hello.ts';
-import { LINK_TICK_MS, Link, type LinkHandler, type Responder } from './link.ts';
+import { Link, type LinkHandler, type Responder } from './link.ts';
 import type { DiskState, Standing } from './peer-reports.ts';
 import { SendQueue } from './send-queue.ts';
 
@@ -349,7 +350,7 @@ export class Peers {
   }
 
   #tick(): void {
-    this.#ticker = this.#options.clock.after(LINK_TICK_MS, () => {
+    this.#ticker = this.#options.clock.after(KEEP_ALIVE_MS, () => {
       for (const link of [...this.#open]) link.tick();
       const isTime = this.#ticks++ % CALL_TICKS === CALL_TICKS / 3;
       if (isTime) this.callOnAll();

@@ -1,7 +1,7 @@
 import type { ApiRequest, ApiResponse } from '../../api/dynamodb/index.ts';
 import { hexU32, utf8, utf8Text } from '../../base/bytes/index.ts';
 import { FIRST_LEVEL, supports } from '../../base/levels/index.ts';
-import { FENCE_MS } from '../../cluster/router/index.ts';
+import { FENCE_MS } from '../../base/timing/index.ts';
 import type { AnsweredBy } from '../check/own-writes.ts';
 import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';

@@ -1,10 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { compareBytes } from '../../../src/base/bytes/index.ts';
-import {
-  ClusterClient,
-  REQUEST_TIMEOUT_MS,
-  RoutingTable,
-} from '../../../src/cluster/router/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../src/base/timing/index.ts';
+import { ClusterClient, RoutingTable } from '../../../src/cluster/router/index.ts';
 import { SimRandom } from '../../../src/sim/index.ts';
 import type { Table } from '../../../src/state/controller/index.ts';
 import {

@@ -1,5 +1,6 @@
 import { BackgroundBudget } from '../../../src/base/budgets/index.ts';
 import { type Disk, NEVER } from '../../../src/base/ports/index.ts';
+import { TICK_MS } from '../../../src/base/timing/index.ts';
 import {
   Priorities,
   Replica,
@@ -7,7 +8,6 @@ import {
   readRecovered,
   SnapshotWork,
   type StateMachine,
-  TICK_MS,
 } from '../../../src/cluster/group/index.ts';
 import { Turn } from '../../../src/cluster/node/hosting/turn.ts';
 import type { Config, Member, Message } from '../../../src/raft/index.ts';

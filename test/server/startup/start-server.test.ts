@@ -3,7 +3,7 @@ import { createServer, type Server as NetServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { TICK_MS } from '../../../src/cluster/group/index.ts';
+import { TICK_MS } from '../../../src/base/timing/index.ts';
 import {
   MemoryStorage,
   type ServerOptions,

@@ -1,7 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { CLASSES } from '../../../src/api/admission/classes.ts';
-import { FENCE_MS } from '../../../src/cluster/router/index.ts';
-import { REQUEST_TIMEOUT_MS } from '../../../src/cluster/router/retry-state.ts';
+import { FENCE_MS, REQUEST_TIMEOUT_MS } from '../../../src/base/timing/index.ts';
 import { RETRY_WINDOW_MS } from '../../../src/state/store/retries/idempotency-store.ts';
 import { type NodeList, NodePool, type Timers } from '../../../src/tools/client/index.ts';
 import { Standby } from '../../../src/tools/client/standby.ts';

@@ -1,5 +1,6 @@
 import { Semaphore } from '../../../base/budgets/index.ts';
 import { supports } from '../../../base/levels/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import type { BackupJob, ClusterMap, Command, Table } from '../../../state/controller/index.ts';
 import {
   backupsOf,
@@ -20,7 +21,6 @@ import {
   isId,
   putBase,
 } from '../../backups/index.ts';
-import { REQUEST_TIMEOUT_MS } from '../../router/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import { Garbage } from './garbage.ts';

@@ -1,19 +1,18 @@
 import type { Clock } from '../../../base/ports/index.ts';
+import { ATTEMPT_MS } from '../../../base/timing/index.ts';
 import type { Blocked, GroupReply } from '../../../state/store/index.ts';
 
-/** The maximum time for which a query blocks. The sender's attempt has timed out by then. */
-const BLOCKED_MS_MAX = 3_000;
 /** A blocked query is also polled at this interval, since its shard may have moved or the leadership may be lost. */
 const POLL_MS = 25;
 
-/** Calls `step` again until it has a reply, at most once a turn. */
+/** Calls `step` again until it has a reply, at most once a turn, or until the sender's attempt has timed out. */
 export function whileBlocked(
   clock: Clock,
   blocked: Blocked,
   step: () => GroupReply | Blocked | 'more',
   reply: (reply: GroupReply) => void,
 ): void {
-  const until = clock.monotonic() + BLOCKED_MS_MAX;
+  const until = clock.monotonic() + ATTEMPT_MS;
   let isLooking = false;
   const look = () => {
     const outcome = step();

@@ -1,5 +1,6 @@
 import { nameOf } from '../../../base/bytes/index.ts';
 import type { Buggify, Clock, Timer } from '../../../base/ports/index.ts';
+import { LOCK_QUEUE_MS } from '../../../base/timing/index.ts';
 import type { StoragePlace } from '../../../state/item/index.ts';
 import {
   type Attempt,
@@ -17,8 +18,6 @@ import {
 } from '../../../state/store/index.ts';
 import type { Replica } from '../../group/index.ts';
 
-/** A request is answered with `locked` after this time, in milliseconds. Its router asks again, and a transaction keeps its place by its age. */
-const WAIT_MS = 1_000;
 /**
  * A transaction that blocks a request for this long is pushed, which means that its outcome is forced. The first time is for one that an
  * older transaction waits for: every deadlock has such a pair. The second one is for a router that may be gone.
@@ -276,10 +275,10 @@ export class LockQueue {
   #stays({ since, bytes, reply }: Waiter, mayGo: boolean, go: () => void): boolean {
     const { clock, replica } = this.#options;
     if (replica.isClosed) reply({ kind: 'not-leader', leader: '' });
-    else if (clock.monotonic() >= since + WAIT_MS) reply({ kind: 'locked' });
+    else if (clock.monotonic() >= since + LOCK_QUEUE_MS) reply({ kind: 'locked' });
     else if (mayGo) go();
     else {
-      this.#wakeAt(since + WAIT_MS);
+      this.#wakeAt(since + LOCK_QUEUE_MS);
       return true;
     }
     this.#bytes -= bytes;

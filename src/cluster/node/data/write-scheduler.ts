@@ -1,5 +1,6 @@
 import { invariant } from '../../../base/invariant/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
+import { WRITE_QUEUE_MS } from '../../../base/timing/index.ts';
 import type { Work } from '../../../storage/engine/index.ts';
 import { FairQueue } from './fair-queue.ts';
 import { WINDOW_MAX, WorkWindow } from './work-window.ts';
@@ -12,8 +13,6 @@ const SHARES_MAX = 2 * WINDOW_MAX;
 const EXPENSIVE = 8 * 1024;
 /** If the first write of a table has waited for this long, further ones are refused at once. */
 const LATE_MS = 1_000;
-/** No write waits longer. Its router gives an attempt 3 s, and cannot tell afterwards that nothing was done. */
-const WAIT_MS_MAX = 1_500;
 const POLL_MS = 20;
 /** The number of idle tables that stay in the map. If a group has one write at a time, V8 would make a new hash table for each. */
 const TABLES_KEPT = 16;
@@ -183,7 +182,7 @@ export class WriteScheduler {
     invariant(first, 'a table without waiting writes has a turn');
     const { write, since } = first;
     if (write.isRefused()) return this.#leave(table, write);
-    if (now - since >= WAIT_MS_MAX) {
+    if (now - since >= WRITE_QUEUE_MS) {
       write.throttle(since <= this.#heldAt);
       return this.#leave(table, write);
     }

@@ -1,12 +1,12 @@
 import type { EventLog, EventName } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
+import { LEADERLESS_MS } from '../../../base/timing/index.ts';
 import type { NodeName } from '../../../state/controller/index.ts';
 import type { ClosedLink, Hello, Peers } from '../../wire/index.ts';
-import { ELECTION_MS } from '../readiness.ts';
 import { seconds } from './words.ts';
 
 /** Nodes that are started or stopped together may be this far apart, in milliseconds, before a warning is logged. */
-export const ABSENCE_MS = 3 * ELECTION_MS;
+export const ABSENCE_MS = 3 * LEADERLESS_MS;
 
 interface Peer {
   /** `awaited`: it has never been connected. `left`: the link was closed on purpose. `down`: its process is gone. */

@@ -1,3 +1,4 @@
+import { ELECTION_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import type { WriteAheadLog } from '../../../storage/log/index.ts';
 import { OwnLoad } from './own-load.ts';
 
@@ -9,10 +10,8 @@ const DISK_STALL_MS = 500;
 /** How long writes to the log may take on average, over a window in which there was always one in flight. */
 const SLOW_WRITE_MS = 100;
 const WINDOW_MS = 2_000;
-/**
- * An event loop that was blocked for this long was most likely noticed by the followers, because it is their shortest election timeout.
- */
-const LOOP_STALL_MS = 1_000;
+/** An event loop that was blocked for this long was most likely noticed by the followers. */
+const LOOP_STALL_MS = ELECTION_TIMEOUT_MS;
 /** Shorter stalls count if there are several within `RECOVERY_MS`, because together they delay clients as much. */
 const SHORT_STALL_MS = 300;
 const SHORT_STALLS_MAX = 3;

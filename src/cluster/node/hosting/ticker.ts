@@ -1,5 +1,5 @@
 import type { Clock, Random, Timer } from '../../../base/ports/index.ts';
-import { TICK_MS } from '../../group/index.ts';
+import { TICK_MS } from '../../../base/timing/index.ts';
 
 /** The range of a tick's length, as a fraction of `TICK_MS`: a tick takes from 0.8 to 1.2 of it. */
 const TICK_JITTER = 0.4;

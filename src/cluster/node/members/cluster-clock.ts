@@ -1,4 +1,5 @@
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS, type Clock } from '../../../base/ports/index.ts';
+import { LINK_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import type { ClockLag, HostName, NodeName } from '../../../state/controller/index.ts';
 
 /** Each node reads the clocks of at most this many others, so that the number of messages grows only linearly with the cluster. */
@@ -14,8 +15,6 @@ const SETTLE_MS = 4_000;
 /** The maximum time after a start for which work that needs the time waits for the first clock readings. */
 const FIRST_READINGS_MS = 2_000;
 
-/** A peer's time must be further ahead than this to show a freeze, in milliseconds. Peers keep their connections through shorter ones. */
-const HIDDEN_FREEZE_MS = 5_000;
 /** After a freeze, the time of the peer that has revealed it is used until the readings have caught up. */
 const CATCH_UP_MS = 2 * READING_LIFE_MS;
 
@@ -135,7 +134,8 @@ export class ClusterClock {
     const { clock } = this.#options;
     const own = this.announced;
     if (!this.onMissed || peerTime === undefined || own === undefined) return false;
-    if (peerTime - own <= HIDDEN_FREEZE_MS || isNear(clock.wall(), peerTime)) return false;
+    // Peers keep their connections through a shorter freeze.
+    if (peerTime - own <= LINK_TIMEOUT_MS || isNear(clock.wall(), peerTime)) return false;
     const at = clock.monotonic();
     this.#peerAhead = { offset: peerTime - at, at };
     this.onMissed(peerTime - own);

@@ -1,6 +1,7 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import { wait } from '../../../base/ports/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import {
   type Action,
   CompactItem,
@@ -16,7 +17,6 @@ import {
   TOO_LARGE,
   TRANSACTION_BYTES_MAX,
 } from '../../../state/store/index.ts';
-import { REQUEST_TIMEOUT_MS } from '../retry-state.ts';
 import {
   COMMAND_BYTES_MAX,
   COMMAND_TOO_LARGE,

@@ -1,4 +1,5 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
+import { LOCK_TIMEOUT_MS, REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import { type GroupId, type NodeName, recordWith } from '../../../state/controller/index.ts';
 import {
   type Attempt,
@@ -12,7 +13,7 @@ import {
 } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import { AGAIN, AT_ONCE, STALE, type Verdict } from '../retried-request.ts';
-import { LOCK_TIMEOUT_MS, REQUEST_TIMEOUT_MS, type RetryState } from '../retry-state.ts';
+import type { RetryState } from '../retry-state.ts';
 import { judgeRefusal, type RouterMemory } from '../shard-request.ts';
 import type { Failure, TransactionIdentity } from '../types.ts';
 import type { AttemptBook } from './attempt-book.ts';

@@ -1,5 +1,6 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
 import type { Timer } from '../../../base/ports/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import type { GroupId, NodeName } from '../../../state/controller/index.ts';
 import type { StoragePlace } from '../../../state/item/index.ts';
 import {
@@ -18,7 +19,7 @@ import {
 import type { ClusterClient } from '../cluster-client.ts';
 import type { OwnWrites } from '../own-writes.ts';
 import { AGAIN, STALE, type Verdict } from '../retried-request.ts';
-import { REQUEST_TIMEOUT_MS, type RetryState } from '../retry-state.ts';
+import type { RetryState } from '../retry-state.ts';
 import { judgeRefusal } from '../shard-request.ts';
 import type { Written } from '../types.ts';
 import { writtenIn } from './answers.ts';

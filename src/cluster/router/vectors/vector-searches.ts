@@ -1,7 +1,7 @@
 import { Semaphore } from '../../../base/budgets/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import { SEARCH_BYTES_MAX, SEARCH_PART_MS } from '../../../state/store/index.ts';
 import { onlyHash } from '../page-parts.ts';
-import { REQUEST_TIMEOUT_MS } from '../retry-state.ts';
 import type { RouterMemory } from '../shard-request.ts';
 import type { Failure, Hits } from '../types.ts';
 import { SearchQueue } from './search-queue.ts';

@@ -1,5 +1,6 @@
 import { afterKey, compareBytes, equalBytes } from '../../../base/bytes/index.ts';
 import { wait } from '../../../base/ports/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
 import {
   type AttributeValue,
@@ -22,7 +23,6 @@ import {
 import {
   type ClusterClient,
   type Page,
-  REQUEST_TIMEOUT_MS,
   type Router,
   readRound,
   type SeenItem,

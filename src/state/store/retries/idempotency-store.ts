@@ -6,7 +6,9 @@ import {
   readU32,
   toHex,
 } from '../../../base/bytes/index.ts';
+import { invariant } from '../../../base/invariant/index.ts';
 import { type FeatureLevel, FIRST_LEVEL, supports } from '../../../base/levels/index.ts';
+import { TRANSIT_MS } from '../../../base/timing/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import { BLOCK_BYTES } from '../block-stream.ts';
@@ -54,6 +56,7 @@ const RULES: Rules = {
   bytesMax: 32 * 1024 * 1024,
   windowMinMs: 60_000,
 };
+invariant(TRANSIT_MS < RULES.windowMinMs, 'a response must outlast the transit of a retry');
 
 /** One kind of remembered responses: where they are, and for how long. */
 export interface RetryKind {

@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter, type Hash64, ownedBytes } from '../../../base/bytes/index.ts';
 import { SequenceMap } from '../../../base/collections/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import { CachedRecords } from '../cached-records.ts';
@@ -8,6 +9,10 @@ import { SESSION_RANGE, SESSION_TIME_KEY, sessionKey } from '../keys.ts';
 
 /** A deadline may lie at most this far ahead, and a session is kept this long after its last deadline, in milliseconds. */
 export const DEADLINE_AHEAD_MAX_MS = 60_000;
+invariant(
+  REQUEST_TIMEOUT_MS < DEADLINE_AHEAD_MAX_MS,
+  'a group must accept the deadline of a new request',
+);
 
 /**
  * The size of all remembered responses, by session and by retry token together, in bytes. A command that finds no room is refused, and no
