@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { ROUTE_HEADER } from '../../base/hints/index.ts';
+import { TOOL_TIMEOUT_MS } from '../../base/timing/index.ts';
 import {
   awsCredentials,
   awsHost,
@@ -25,11 +26,6 @@ import { KeyRouter, type RoutePlan } from './routes/key-router.ts';
 import { Standby } from './standby.ts';
 import { pause, reasonOf } from './waiting.ts';
 
-/**
- * A node gives up a request 8 s after it has begun it. In an overload, admission may hold it for 8 s before that, so an attempt that times
- * out may still run. That is safe, since its retry has the same invocation id (S1, S8).
- */
-const TIMEOUT_MS = 12_000;
 /** A cluster without authentication takes any key. */
 const ANY_KEY = { accessKeyId: 'local', secretAccessKey: 'local' };
 
@@ -62,7 +58,7 @@ export function clientOn(transport: Transport, retries: Retries): ApiClient {
 
 /** Sends signed requests over connections that are kept open. */
 export function connect(options: Endpoint): Required<Transport> {
-  const { endpoint, ca, userAgent, timeoutMs = TIMEOUT_MS } = options;
+  const { endpoint, ca, userAgent, timeoutMs = TOOL_TIMEOUT_MS } = options;
   const { region, streamsEndpoint, source } = completed(options);
   const tables = connectionsTo(endpoint, ca);
   const streams = streamsEndpoint === undefined ? tables : connectionsTo(streamsEndpoint, ca);

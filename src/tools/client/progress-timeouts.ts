@@ -1,10 +1,6 @@
+import { TOOL_TIMEOUT_MS } from '../../base/timing/index.ts';
 import { afterResponses, type Timers } from './timers.ts';
 
-/**
- * A node gives up a request 8 s after it has begun it. In an overload, admission may hold a request of the API for 8 s before that, so a
- * timeout does not mean that the request has ended. Callers treat its outcome as unknown.
- */
-const IDLE_MS = 12_000;
 /** The slowest line that is waited for has 128 kbit/s. A node reads a request for a minute at most. */
 const BYTES_PER_MS_MIN = 16;
 const TRANSFER_MS_MAX = 60_000;
@@ -36,7 +32,7 @@ export class ProgressTimeouts {
   ): Promise<Result> {
     const timeout = new AbortController();
     const ahead = this.#pending.reduce((sum, one) => sum + one.bytes, bytes);
-    const limitMs = IDLE_MS + Math.min(ahead / BYTES_PER_MS_MIN, TRANSFER_MS_MAX);
+    const limitMs = TOOL_TIMEOUT_MS + Math.min(ahead / BYTES_PER_MS_MIN, TRANSFER_MS_MAX);
     let cancel = () => {};
     const restart = () => {
       cancel();

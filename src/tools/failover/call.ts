@@ -1,11 +1,10 @@
+import { TRANSIT_MS } from '../../base/timing/index.ts';
 import type { Affinity, Moment, PoolMember } from '../client/index.ts';
 import { type OperationKind, operationKind } from './classify.ts';
 import { type SdkRequest, targetOf } from './sdk.ts';
 
 /** How long a cluster remembers the response to a write: as a rule, and under the highest load (S1). */
 export const REMEMBERED_MS = { usual: 150_000, least: 60_000 };
-/** An attempt may wait for 8 s each in a frozen node's socket, in admission, and for its group. */
-export const TRANSIT_MS = 3 * 8_000;
 /**
  * The age of a write up to which it is sent again (FO1). A copy is this client's own doing, so it must be safe under any load. A retry that
  * the SDK would also make alone is refused only when it would most likely count twice.

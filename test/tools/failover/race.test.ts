@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { CLASSES } from '../../../src/api/admission/classes.ts';
-import { FENCE_MS, REQUEST_TIMEOUT_MS } from '../../../src/base/timing/index.ts';
+import { FENCE_MS, REQUEST_TIMEOUT_MS, TRANSIT_MS } from '../../../src/base/timing/index.ts';
 import { RETRY_WINDOW_MS } from '../../../src/state/store/retries/idempotency-store.ts';
 import { type NodeList, NodePool, type Timers } from '../../../src/tools/client/index.ts';
 import { Standby } from '../../../src/tools/client/standby.ts';
-import { type Call, REMEMBERED_MS, TRANSIT_MS } from '../../../src/tools/failover/call.ts';
+import { type Call, REMEMBERED_MS } from '../../../src/tools/failover/call.ts';
 import type { OperationKind } from '../../../src/tools/failover/classify.ts';
 import { HedgePolicy } from '../../../src/tools/failover/hedge-policy.ts';
 import { type Routing, race } from '../../../src/tools/failover/race.ts';
