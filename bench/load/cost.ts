@@ -1,4 +1,3 @@
-import type { Sample } from '../harness/comparison.ts';
 import { childrenSeconds, processorSeconds, quiet } from '../harness/proc.ts';
 import { type Figures, rate } from './figures.ts';
 
@@ -26,7 +25,7 @@ export async function withCost(
   };
 }
 
-export function sampleOf(measured: Measured): Sample {
+export function sampleOf(measured: Measured): Record<string, number> {
   const { p50, p99, cpu, errors } = measured;
   return { 'a second': rate(measured), 'p50 ms': p50, 'p99 ms': p99, µs: cpu, errors };
 }

@@ -1,3 +1,4 @@
+import { invariant } from '../../base/invariant/index.ts';
 import { type EventLoop, REQUEST_OVERHEAD_BYTES, type Response } from './types.ts';
 
 /** The number of throttling errors that each step sends without delay. That is 2000 a second, which take about a twentieth of a core. */
@@ -63,6 +64,7 @@ export class ThrottleDelay {
     if (due.length > 0) this.#awaitStep();
     for (const { send, bytes } of due) {
       this.#bytes -= bytes;
+      invariant(this.#bytes >= 0, 'more refusals were sent than were held');
       send();
     }
   }

@@ -16,10 +16,10 @@ export { NAMED_POLICIES, namedPolicyOf, withoutWiderActions } from './named-poli
 export { DEFAULT_PLACE, PLACE_FORMS, type Place, placeOf, REGION } from './place.ts';
 export { BUCKET_ARN } from './resources.ts';
 export {
+  type AccessDecision,
   denialMessage,
   KEPT,
   mayAdminister,
   type Rights,
   rightsOf,
-  type Verdict,
 } from './rights.ts';

@@ -5,7 +5,7 @@ import type { Statement } from './document.ts';
 import { BudgetSpentError, EvaluationBudget } from './evaluation-budget.ts';
 import { PolicyCache } from './policy-cache.ts';
 
-export type Verdict =
+export type AccessDecision =
   | 'allowed'
   | 'denied-by-key'
   | 'denied-by-session'
@@ -15,7 +15,7 @@ export type Verdict =
   | 'too-costly';
 
 /** The verdict of the policies on one action of one caller on one resource. It is a function if conditions have a part in it. */
-export type Rights = Verdict | ((facts: Facts, budget?: EvaluationBudget) => Verdict);
+export type Rights = AccessDecision | ((facts: Facts, budget?: EvaluationBudget) => AccessDecision);
 
 type Policy = readonly Statement[];
 
@@ -87,7 +87,7 @@ function readsOfUpdates(statements: Policy, budget: EvaluationBudget): Policy {
 }
 
 function rightsBy(key: Policy, table: Policy, sessions: readonly Policy[]): Rights {
-  const decide = (facts: Facts, budget = new EvaluationBudget()): Verdict => {
+  const decide = (facts: Facts, budget = new EvaluationBudget()): AccessDecision => {
     try {
       if (denies(key, facts, budget)) return 'denied-by-key';
       if (denies(table, facts, budget)) return 'denied-by-table';
@@ -106,7 +106,7 @@ function rightsBy(key: Policy, table: Policy, sessions: readonly Policy[]): Righ
   return hasConditions ? decide : decide({});
 }
 
-function tooCostly(error: unknown): Verdict {
+function tooCostly(error: unknown): AccessDecision {
   if (error instanceof BudgetSpentError) return 'too-costly';
   throw error;
 }
@@ -142,7 +142,7 @@ export function denialMessage(
   { name }: Caller,
   action: string,
   resource: string,
-  verdict: Exclude<Verdict, 'allowed'>,
+  verdict: Exclude<AccessDecision, 'allowed'>,
   account?: string,
 ): string {
   const reason = {

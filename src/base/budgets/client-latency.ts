@@ -20,7 +20,7 @@ const STUCK_MS = 1_000;
 
 /** The worst comes first. `unsure`: requests were slow, but too few of them to tell that from chance. */
 const VERDICTS = ['delayed', 'unsure', 'well', 'idle'] as const;
-type Verdict = (typeof VERDICTS)[number];
+type LatencyState = (typeof VERDICTS)[number];
 
 /** The requests of one kind, of which one is timed at a time. */
 class Probe {
@@ -34,7 +34,12 @@ class Probe {
   #excessMs = 0;
   #judgedAt = 0;
 
-  judge({ factor, slackMs }: Tolerance, isCalm: boolean, now: number, windowMs: number): Verdict {
+  judge(
+    { factor, slackMs }: Tolerance,
+    isCalm: boolean,
+    now: number,
+    windowMs: number,
+  ): LatencyState {
     const { beganAt, count, sumMs } = this;
     const pendingMs = beganAt === undefined ? 0 : now - beganAt;
     if (pendingMs > STUCK_MS) this.beganAt = undefined;
@@ -98,7 +103,7 @@ export class ClientLatency {
    * Judges the requests since the last call, which was `windowMs` ago. `isCalm`: there was no more background work than the minimum, so
    * they show the usual time.
    */
-  judge(tolerance: Tolerance, isCalm: boolean, now: number, windowMs: number): Verdict {
+  judge(tolerance: Tolerance, isCalm: boolean, now: number, windowMs: number): LatencyState {
     const verdicts = Object.values(this.#probes).map((probe) =>
       probe.judge(tolerance, isCalm, now, windowMs),
     );

@@ -1,4 +1,4 @@
-/** The upper bounds of the buckets. The last one is above the router's timeout. A request that has waited elsewhere may exceed it. */
+/** The upper bounds of the buckets. The last one is above the router's timeout, since requests are timed after their admission. */
 export const BUCKETS_MS: readonly number[] = [
   0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 10_000,
 ];

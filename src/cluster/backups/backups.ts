@@ -5,7 +5,6 @@ import {
   fromMs,
   StoreError,
   toMs,
-  wait,
 } from '../../base/ports/index.ts';
 import {
   type BackupJob,
@@ -28,6 +27,7 @@ import {
 import {
   type ClusterClient,
   ControllerClient,
+  mapSettled,
   newUuid,
   type Origin,
   oldNodesOf,
@@ -94,9 +94,6 @@ export interface FoundBackup extends BackupEntry {
 /** The reason of a backup's failure after which its files are deleted at once, even if it has a manifest. */
 export const CANCELLED = 'it was cancelled';
 
-/** The maximum time that a request waits for its change. A slower change continues after the response. */
-const WAIT_MS_MAX = 3_000;
-const POLL_MS = 5;
 /** A backup of the whole cluster begins again if one of its tables is deleted while its header is written. */
 const CREATE_ATTEMPTS = 4;
 const SHARDS_MAX = 1_024;
@@ -238,15 +235,8 @@ export class Backups {
 
   /** Resolves when the map of this node fulfils the condition, or after a few seconds. */
   async settled(isDone: (map: ClusterMap) => boolean): Promise<void> {
-    const { cluster, clock } = this.client;
     await this.client.refreshMap();
-    const began = clock.monotonic();
-    for (
-      let ms = 0;
-      ms < WAIT_MS_MAX && !cluster.isStopped && !isDone(cluster.map);
-      ms = clock.monotonic() - began
-    )
-      await wait(clock, Math.max(POLL_MS, ms / 8));
+    await mapSettled(this.client, isDone);
   }
 
   /** The tables of the backups that concern this cluster, oldest first. */

@@ -20,7 +20,7 @@ import type { DataService } from './data/data-service.ts';
 import { ledGroups, quarantinedMembers, settledGroups } from './data/led-groups.ts';
 import { giveUp } from './give-up.ts';
 import type { DiskSpaceMonitor } from './hosting/disk-space-monitor.ts';
-import type { Verdict } from './hosting/health.ts';
+import type { NodeHealth } from './hosting/health.ts';
 import type { Replicas } from './hosting/replicas.ts';
 import { Ticker } from './hosting/ticker.ts';
 import { Listeners } from './listeners.ts';
@@ -352,7 +352,7 @@ export class Node {
   }
 
   /** Why the node is unfit to lead. Undefined if it is healthy. */
-  get verdict(): Verdict | undefined {
+  get verdict(): NodeHealth | undefined {
     return this.#parts.health.verdict;
   }
 
@@ -532,7 +532,6 @@ export class Node {
     }
   }
 
-  /** Says which nodes a node without a map waits for, and why it does not reach them. */
   #onTick(lateMs: number): void {
     const { leaders, wakes, replicas, controller, data } = this.#parts;
     const { formation } = this.#parts.members;
@@ -550,7 +549,7 @@ export class Node {
     if (this.#serving && !this.#stopping) {
       readiness.tick();
       repair.tick();
-      placer.tick();
+      placer.tick(lateMs);
       rollbacks.tick(() => replicas.roster.nodes.map(({ incarnation }) => incarnation));
     }
     if (this.#ticks % CLOCK_TICKS === 0 || !this.clusterClock.isSet) this.clusterClock.tick();

@@ -28,7 +28,7 @@ const BACKOFF_MS = 50;
 const BACKOFF_MS_MAX = 2_000;
 
 /** The failure and backoff state of a feed on this node. */
-export interface Trouble {
+export interface FeedTrouble {
   readonly failure: Response | RegionFailure;
   readonly failures: number;
   /** The monotonic time of the next attempt. */
@@ -43,7 +43,7 @@ export class RegionLinks {
   /** The number of jumps of those clocks that a restart has been announced for. */
   announcedJumps = 0;
   readonly #client: ClusterClient;
-  readonly #troubles = new Map<number, Trouble>();
+  readonly #troubles = new Map<number, FeedTrouble>();
   readonly #windows = new Map<string, SendWindow>();
 
   constructor(client: ClusterClient, regions: Regions | undefined) {
@@ -53,7 +53,7 @@ export class RegionLinks {
   }
 
   /** Undefined unless the last message of the feed has failed. */
-  troubleOf(feed: number): Trouble | undefined {
+  troubleOf(feed: number): FeedTrouble | undefined {
     return this.#troubles.get(feed);
   }
 

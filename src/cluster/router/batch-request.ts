@@ -9,7 +9,7 @@ import type {
   WriteHead,
 } from '../../state/store/index.ts';
 import type { Done } from './pending-write.ts';
-import type { Verdict } from './retried-request.ts';
+import type { RetryDecision } from './retried-request.ts';
 import type { RetryState } from './retry-state.ts';
 import type { RouterMemory } from './shard-request.ts';
 import type { BatchWrite, Failure } from './types.ts';
@@ -43,7 +43,7 @@ export class BatchRequest extends SessionWrite<BatchOutcome> {
     }));
   }
 
-  override judge(reply: GroupReply, attempts: RetryState): Verdict<BatchOutcome | Failure> {
+  override judge(reply: GroupReply, attempts: RetryState): RetryDecision<BatchOutcome | Failure> {
     if (this.isUncertain || !this.#mayPassAlone(reply)) return super.judge(reply, attempts);
     return { kind: 'answer', answer: ALL_ALONE };
   }

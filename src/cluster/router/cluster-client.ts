@@ -27,9 +27,9 @@ import {
   AGAIN,
   AT_ONCE,
   type RetriedRequest,
+  type RetryDecision,
   STALE,
   type Unknown,
-  type Verdict,
 } from './retried-request.ts';
 import { RetryState } from './retry-state.ts';
 import { RoutingTable } from './routing-table.ts';
@@ -238,7 +238,10 @@ export class ClusterClient {
   /**
    * Sends one attempt to the leader of the group. `leaders.learn` must be called with the reply.
    */
-  sendToLeader(request: GroupRequest, attempts: RetryState): Promise<GroupReply> | Verdict<never> {
+  sendToLeader(
+    request: GroupRequest,
+    attempts: RetryState,
+  ): Promise<GroupReply> | RetryDecision<never> {
     const { group } = request;
     const node = this.leaders.next(group, this.routing.replicas(group), attempts);
     return this.sendTo(node, request, attempts);
@@ -249,7 +252,7 @@ export class ClusterClient {
     node: NodeName | undefined,
     request: GroupRequest,
     attempts: RetryState,
-  ): Promise<GroupReply> | Verdict<never> {
+  ): Promise<GroupReply> | RetryDecision<never> {
     if (node === undefined) return STALE;
     return this.cluster.askGroup(node, request, attempts.tryTimeoutMs);
   }
@@ -298,10 +301,10 @@ export class ClusterClient {
 
   #askLeader<Reply extends GroupReply | ControllerReply>(
     group: GroupId,
-    send: (attempts: RetryState) => Promise<Reply> | Verdict<never>,
+    send: (attempts: RetryState) => Promise<Reply> | RetryDecision<never>,
     origin?: Origin,
   ): Promise<Reply | undefined> {
-    const judge = (reply: Reply | Unknown, attempts: RetryState): Verdict<Reply> => {
+    const judge = (reply: Reply | Unknown, attempts: RetryState): RetryDecision<Reply> => {
       this.leaders.learn(group, reply, attempts);
       switch (reply.kind) {
         case 'not-leader':

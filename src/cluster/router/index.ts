@@ -31,6 +31,7 @@ export { oldNodesOf } from './old-nodes.ts';
 export { Router } from './router.ts';
 export { RoutingTable } from './routing-table.ts';
 export { COMMAND_BYTES_MAX, COMMAND_TOO_LARGE, SUPERSEDED, UNAVAILABLE } from './shard-request.ts';
+export { mapSettled } from './table-settled.ts';
 export { isUnchanged, readRound, type SeenItem } from './transactions/read-round.ts';
 export { TransactionResolver } from './transactions/transaction-resolver.ts';
 export type {

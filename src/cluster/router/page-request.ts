@@ -6,7 +6,7 @@ import type { GroupReply } from '../../state/store/index.ts';
 import type { IndexWait } from './indexes/index-waits.ts';
 import { onlyHash, type PagePart, type Piece, pieceFor } from './page-parts.ts';
 import { ReplicaRead } from './replica-read.ts';
-import { type RetriedRequest, STALE, type Verdict } from './retried-request.ts';
+import { type RetriedRequest, type RetryDecision, STALE } from './retried-request.ts';
 import type { RetryState } from './retry-state.ts';
 import { judgeMap, judgeRefusal, type RouterMemory } from './shard-request.ts';
 import type { Failure } from './types.ts';
@@ -33,7 +33,7 @@ export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failur
     this.#read = new ReplicaRead(memory, consistent, wait);
   }
 
-  send(attempts: RetryState): Promise<GroupReply> | Verdict<never> {
+  send(attempts: RetryState): Promise<GroupReply> | RetryDecision<never> {
     const piece = pieceFor(this.#memory.client.routing, this.#table.id, this.#operation, attempts);
     this.#piece = piece;
     if (!piece) return STALE;
@@ -57,7 +57,7 @@ export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failur
     return client.sendTo(replica, request, attempts);
   }
 
-  judge(reply: GroupReply, attempts: RetryState): Verdict<PagePart | Failure> {
+  judge(reply: GroupReply, attempts: RetryState): RetryDecision<PagePart | Failure> {
     this.#read.hear(reply, attempts);
     if (reply.kind !== 'page') return judgeRefusal(this.#memory.client, reply);
     if (!this.#piece) throw new InvariantError('a page that was not asked for was answered');
@@ -69,7 +69,7 @@ export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failur
     return this.#memory.client.refusals.because('no-leader');
   }
 
-  judgeMap(map: ClusterMap): Verdict<Failure> {
+  judgeMap(map: ClusterMap): RetryDecision<Failure> {
     return judgeMap(map, this.#table);
   }
 }

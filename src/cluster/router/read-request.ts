@@ -2,7 +2,7 @@ import type { ClusterMap, Table } from '../../state/controller/index.ts';
 import { type ItemKey, storageKey } from '../../state/item/index.ts';
 import type { GroupReply } from '../../state/store/index.ts';
 import { ReplicaRead } from './replica-read.ts';
-import { type RetriedRequest, STALE, type Verdict } from './retried-request.ts';
+import { type RetriedRequest, type RetryDecision, STALE } from './retried-request.ts';
 import type { RetryState } from './retry-state.ts';
 import { judgeMap, judgeRefusal, type RouterMemory, shardOf } from './shard-request.ts';
 import type { Failure, Found } from './types.ts';
@@ -23,7 +23,7 @@ export class ReadRequest implements RetriedRequest<GroupReply, Found | Failure> 
     this.#read = new ReplicaRead(memory, consistent);
   }
 
-  send(attempts: RetryState): Promise<GroupReply> | Verdict<never> {
+  send(attempts: RetryState): Promise<GroupReply> | RetryDecision<never> {
     const { client } = this.#memory;
     const shard = shardOf(client, this.#table, this.#key, attempts);
     if (!shard) return STALE;
@@ -36,7 +36,7 @@ export class ReadRequest implements RetriedRequest<GroupReply, Found | Failure> 
     return client.sendTo(read.replica, request, attempts);
   }
 
-  judge(reply: GroupReply, attempts: RetryState): Verdict<Found | Failure> {
+  judge(reply: GroupReply, attempts: RetryState): RetryDecision<Found | Failure> {
     this.#read.hear(reply, attempts);
     if (reply.kind !== 'item') return judgeRefusal(this.#memory.client, reply);
     return { kind: 'answer', answer: { kind: 'found', item: reply.item } };
@@ -46,7 +46,7 @@ export class ReadRequest implements RetriedRequest<GroupReply, Found | Failure> 
     return this.#memory.client.refusals.because('no-leader');
   }
 
-  judgeMap(map: ClusterMap): Verdict<Failure> {
+  judgeMap(map: ClusterMap): RetryDecision<Failure> {
     return judgeMap(map, this.#table);
   }
 }

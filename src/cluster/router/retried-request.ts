@@ -2,7 +2,7 @@ import type { ClusterMap } from '../../state/controller/index.ts';
 import type { RetryState } from './retry-state.ts';
 
 /** The consequence of the reply to one attempt of a request. */
-export type Verdict<Answer> =
+export type RetryDecision<Answer> =
   /** The request is done. */
   | { readonly kind: 'answer'; readonly answer: Answer }
   /** Nothing was done, and the next attempt has a better chance: it follows without a pause. */
@@ -15,9 +15,9 @@ export type Verdict<Answer> =
    */
   | { readonly kind: 'stale' };
 
-export const AT_ONCE: Verdict<never> = { kind: 'at-once' };
-export const AGAIN: Verdict<never> = { kind: 'again' };
-export const STALE: Verdict<never> = { kind: 'stale' };
+export const AT_ONCE: RetryDecision<never> = { kind: 'at-once' };
+export const AGAIN: RetryDecision<never> = { kind: 'again' };
+export const STALE: RetryDecision<never> = { kind: 'stale' };
 
 /** No reply came, so that the attempt may have taken effect or not. */
 export interface Unknown {
@@ -30,14 +30,14 @@ export interface RetriedRequest<Reply, Answer> {
    * Sends the next attempt. Returns a verdict instead if there is nothing to send or no node to
    * ask.
    */
-  send(attempts: RetryState): Promise<Reply> | Verdict<Answer>;
+  send(attempts: RetryState): Promise<Reply> | RetryDecision<Answer>;
   /** Interprets the reply to the last attempt. */
-  judge(reply: Reply | Unknown, attempts: RetryState): Verdict<Answer>;
+  judge(reply: Reply | Unknown, attempts: RetryState): RetryDecision<Answer>;
   /**
    * Interprets a new map after the verdict `stale`. Only requests for shards need it: such a
    * request ends if its table is gone, and is sent again otherwise.
    */
-  judgeMap?(map: ClusterMap): Verdict<Answer>;
+  judgeMap?(map: ClusterMap): RetryDecision<Answer>;
   /**
    * The response if too many requests are in backoff already. Without this method the request always waits, which is for those that their
    * senders bound.

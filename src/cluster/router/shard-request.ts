@@ -12,7 +12,7 @@ import type { ClusterClient } from './cluster-client.ts';
 import type { GroupSessions } from './group-session.ts';
 import type { OwnWrites } from './own-writes.ts';
 import type { ResponseRelease } from './response-release.ts';
-import { AGAIN, AT_ONCE, STALE, type Unknown, type Verdict } from './retried-request.ts';
+import { AGAIN, AT_ONCE, type RetryDecision, STALE, type Unknown } from './retried-request.ts';
 import type { RetryState } from './retry-state.ts';
 import type { Failure } from './types.ts';
 
@@ -77,7 +77,7 @@ export function shardOf(
 export function judgeRefusal(
   { refusals }: ClusterClient,
   reply: GroupReply | Unknown,
-): Verdict<Failure> {
+): RetryDecision<Failure> {
   switch (reply.kind) {
     case 'not-leader':
       return reply.leader === '' ? AGAIN : AT_ONCE;
@@ -97,7 +97,7 @@ export function judgeRefusal(
 }
 
 /** See `RetriedRequest.judgeMap`. */
-export function judgeMap(map: ClusterMap, table: Table): Verdict<Failure> {
+export function judgeMap(map: ClusterMap, table: Table): RetryDecision<Failure> {
   const record = recordWith(map.tables, table.id);
   return record && visibleStatus(record) === 'ACTIVE'
     ? AGAIN

@@ -23,7 +23,13 @@ import {
   type WriteHead,
 } from '../../state/store/index.ts';
 import { type Done, PendingWrite } from './pending-write.ts';
-import { AGAIN, AT_ONCE, type RetriedRequest, STALE, type Verdict } from './retried-request.ts';
+import {
+  AGAIN,
+  AT_ONCE,
+  type RetriedRequest,
+  type RetryDecision,
+  STALE,
+} from './retried-request.ts';
 import type { RetryState } from './retry-state.ts';
 import {
   COMMAND_BYTES_MAX,
@@ -67,7 +73,7 @@ export abstract class SessionWrite<Outcome>
     this.#retry = retry;
   }
 
-  send(attempts: RetryState): Promise<GroupReply> | Verdict<TooLarge> {
+  send(attempts: RetryState): Promise<GroupReply> | RetryDecision<TooLarge> {
     const { client, sessions } = this.#memory;
     const shard = shardOf(client, this.#table, this.#key, attempts);
     if (!shard) return STALE;
@@ -83,7 +89,7 @@ export abstract class SessionWrite<Outcome>
     return client.sendToLeader({ kind: 'propose', group, command }, attempts);
   }
 
-  judge(reply: GroupReply, attempts: RetryState): Verdict<Outcome | Failure> {
+  judge(reply: GroupReply, attempts: RetryState): RetryDecision<Outcome | Failure> {
     const pending = this.#pending;
     if (!pending)
       throw new InvariantError(`a write that was not sent was answered with ${reply.kind}`);
@@ -110,7 +116,7 @@ export abstract class SessionWrite<Outcome>
     }
   }
 
-  judgeMap(map: ClusterMap): Verdict<Failure> {
+  judgeMap(map: ClusterMap): RetryDecision<Failure> {
     return judgeMap(map, this.#table);
   }
 
@@ -182,7 +188,7 @@ export abstract class SessionWrite<Outcome>
     pending: PendingWrite,
     result: Uint8Array,
     attempts: RetryState,
-  ): Verdict<Outcome | Failure> {
+  ): RetryDecision<Outcome | Failure> {
     const judged = pending.judge(result);
     switch (judged.kind) {
       case 'done':
@@ -270,7 +276,7 @@ export function asSent(
 }
 
 /** The error may state that nothing was done only if no earlier attempt may have taken effect. */
-function overloaded({ isUncertain }: PendingWrite, answer: Failure): Verdict<Failure> {
+function overloaded({ isUncertain }: PendingWrite, answer: Failure): RetryDecision<Failure> {
   return isUncertain ? AGAIN : { kind: 'answer', answer };
 }
 

@@ -28,7 +28,7 @@ interface Signer extends KnownSigner {
 
 const BASIC = 'Basic ';
 
-export type Verdict = Caller | AuthFailure;
+export type AuthOutcome = Caller | AuthFailure;
 
 /** Checks signatures. */
 export class Authenticator {
@@ -53,7 +53,7 @@ export class Authenticator {
    * Returns undefined if the verdict could be different with the newest map: then call {@link identifyLater}. With `takesPassword`, the
    * key id and the secret may also come as HTTP Basic authentication.
    */
-  identify(request: SignedRequest, takesPassword = false): Verdict | undefined {
+  identify(request: SignedRequest, takesPassword = false): AuthOutcome | undefined {
     const now = this.#clock.wall();
     const verdict = this.#judge(request, takesPassword, now);
     if (verdict === UNKNOWN_KEY) return undefined;
@@ -61,7 +61,7 @@ export class Authenticator {
   }
 
   /** Does the same for requests that have come together and take no password. It reads the clock and the keys only once. */
-  identifyAll(requests: readonly (SignedRequest & { verdict: Verdict | undefined })[]): void {
+  identifyAll(requests: readonly (SignedRequest & { verdict: AuthOutcome | undefined })[]): void {
     const now = this.#clock.wall();
     if (requests.length === 0 || !this.#map.admit(now)) return;
     this.#updateKeys();
@@ -72,7 +72,7 @@ export class Authenticator {
   }
 
   /** The body of the request must stay valid until the promise is settled. */
-  identifyLater(request: SignedRequest, takesPassword = false): Promise<Verdict> {
+  identifyLater(request: SignedRequest, takesPassword = false): Promise<AuthOutcome> {
     return this.#withNewMap((now) => this.#judge(request, takesPassword, now));
   }
 
@@ -80,7 +80,7 @@ export class Authenticator {
    * Does the same for a request that is signed for another service than DynamoDB. Its signer is neither looked up nor remembered, so that
    * a signature for one service never counts for the other (A11).
    */
-  identifyFor(service: string, request: SignedRequest): Promise<Verdict> {
+  identifyFor(service: string, request: SignedRequest): Promise<AuthOutcome> {
     return this.#withNewMap((now) => {
       this.#updateKeys();
       const signed = readSigned(request, { region: this.#region, service });
@@ -95,7 +95,7 @@ export class Authenticator {
     });
   }
 
-  async #withNewMap(judge: (now: number) => Verdict): Promise<Verdict> {
+  async #withNewMap(judge: (now: number) => AuthOutcome): Promise<AuthOutcome> {
     if (!this.#map.admit(this.#clock.wall())) {
       await this.#map.latest;
       const early = judge(this.#clock.wall());
@@ -106,7 +106,7 @@ export class Authenticator {
     return verdict === UNKNOWN_KEY && !isNewest ? UNDECIDED : verdict;
   }
 
-  #judge(request: SignedRequest, takesPassword: boolean, now: number): Verdict {
+  #judge(request: SignedRequest, takesPassword: boolean, now: number): AuthOutcome {
     this.#updateKeys();
     return this.#byLatestSigner(request, now) ?? this.#byHeaders(request, takesPassword, now);
   }
@@ -117,7 +117,7 @@ export class Authenticator {
     this.#latest = undefined;
   }
 
-  #byLatestSigner({ plainHead, sentBody }: SignedRequest, now: number): Verdict | undefined {
+  #byLatestSigner({ plainHead, sentBody }: SignedRequest, now: number): AuthOutcome | undefined {
     const signer = this.#latest;
     const check = signer?.plainCheck;
     if (!plainHead || !check) return undefined;
@@ -125,7 +125,7 @@ export class Authenticator {
     return isProven ? verdictOn(signer.identity, true, now) : undefined;
   }
 
-  #byHeaders(request: SignedRequest, takesPassword: boolean, now: number): Verdict {
+  #byHeaders(request: SignedRequest, takesPassword: boolean, now: number): AuthOutcome {
     const header = request.headerValues('authorization') ?? '';
     if (takesPassword && header.startsWith(BASIC)) return this.#byPassword(header, now);
     const name = signerName(header, request);
@@ -164,7 +164,7 @@ export class Authenticator {
     time: string,
     signature: string,
     now: number,
-  ): Verdict {
+  ): AuthOutcome {
     const refusal =
       timeRefusal(timeOf(time), claim.lifeMs, now) ?? claimRefusal(request, claim, time);
     if (refusal) return refusal;
@@ -174,7 +174,7 @@ export class Authenticator {
     return verdictOn(identity, isSame(expected, signature), now);
   }
 
-  #byPassword(header: string, now: number): Verdict {
+  #byPassword(header: string, now: number): AuthOutcome {
     const [keyId = '', secret = ''] = Buffer.from(header.slice(BASIC.length), 'base64')
       .toString()
       .split(':');
@@ -216,7 +216,7 @@ function claimRefusal(
   return undefined;
 }
 
-function verdictOn(identity: Identity | AuthFailure, isProven: boolean, now: number): Verdict {
+function verdictOn(identity: Identity | AuthFailure, isProven: boolean, now: number): AuthOutcome {
   if (identity instanceof AuthFailure) return identity;
   if (!isProven) return MISMATCH;
   return now < identity.expiresAt ? identity.caller : EXPIRED;

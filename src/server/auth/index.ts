@@ -11,7 +11,7 @@
  */
 
 export { AuthFailure } from './auth-failure.ts';
-export { Authenticator, type Verdict } from './authenticator.ts';
+export { Authenticator, type AuthOutcome } from './authenticator.ts';
 export { type KeyAnswer, KeyCommands, type ListedKey } from './key-commands.ts';
 export { type KeyRequest, readKeyRequest } from './key-request.ts';
 export { KeyRing } from './key-ring.ts';

@@ -1,12 +1,12 @@
 import type { ClusterStatus } from '../../cluster/node/index.ts';
-import { backupTroubles, failureText, isoTime, isRecent, type Trouble } from './backup-troubles.ts';
+import { backupTroubles, failureText, isoTime, isRecent, type BackupTrouble } from './backup-troubles.ts';
 import { type Finding, orOk, problem, skipped, warning } from './finding.ts';
 
 /** The time that a file may take to become visible to another client of a network file system. */
 const VISIBLE_MS = 3_000;
 
 const PASSES = 'This passes by itself, and takes as long as a backup of the table.';
-const ADVICE: Readonly<Record<Trouble['kind'], string>> = {
+const ADVICE: Readonly<Record<BackupTrouble['kind'], string>> = {
   behind: 'Changes are kept in the journals until these are full. Remove the cause before that.',
   ahead:
     'One of the clocks is wrong. Until it is set, a restore to a time may bring another state than you expect.',

@@ -21,18 +21,18 @@ export function failureText({ kind, name, time, reason }: BackupFailure): string
   return `the ${kind === 'restore' ? 'restore of table' : kind} ${name} was given up at ${isoTime(time)}: ${reason}`;
 }
 
-export interface Trouble {
+export interface BackupTrouble {
   /** `first`: the table waits for its first base. `lost`: it could be restored before. */
   readonly kind: 'behind' | 'ahead' | 'first' | 'lost' | 'damaged';
   readonly text: string;
 }
 
 /** The archives that are behind or cannot be restored, and the backups that are damaged, in one line each. */
-export function backupTroubles({ nodes }: ClusterStatus, now = Date.now()): Trouble[] {
+export function backupTroubles({ nodes }: ClusterStatus, now = Date.now()): BackupTrouble[] {
   return nodes.flatMap(({ vitals }) => [
     ...(vitals?.archives ?? []).flatMap((report) => troubleOf(report, now) ?? []),
     ...(vitals?.damagedBackups ?? []).map(
-      ({ id, problem }): Trouble => ({
+      ({ id, problem }): BackupTrouble => ({
         kind: 'damaged',
         text: `the backup ${id} cannot be restored: ${problem}`,
       }),
@@ -43,7 +43,7 @@ export function backupTroubles({ nodes }: ClusterStatus, now = Date.now()): Trou
 function troubleOf(
   { table, completeAt, isRestorable, wasRestorable, obstacle }: ArchiveReport,
   now: number,
-): Trouble | undefined {
+): BackupTrouble | undefined {
   const lagMs = now - completeAt;
   const why = obstacle ? `: ${obstacle}` : '';
   const seconds = Math.round(Math.abs(lagMs) / 1000);

@@ -1,5 +1,5 @@
 import { mayAdminister } from '../../api/policy/index.ts';
-import { type Authenticator, AuthFailure, type Verdict } from '../auth/index.ts';
+import { type Authenticator, AuthFailure, type AuthOutcome } from '../auth/index.ts';
 import { errorReply } from './replies.ts';
 import type { HttpReply, HttpRequest } from './request.ts';
 
@@ -49,7 +49,7 @@ export function guarded(
   if (!authentication) return () => refuse(NO_MASTER_KEY);
   const { authenticator } = authentication;
 
-  const decide = (request: HttpRequest, verdict: Verdict) => {
+  const decide = (request: HttpRequest, verdict: AuthOutcome) => {
     if (verdict instanceof AuthFailure) return refuse(verdict);
     request.caller = verdict;
     if (action === undefined || mayAdminister(verdict, action, request.source))

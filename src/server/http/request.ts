@@ -2,7 +2,7 @@ import type { Trail } from '../../api/dynamodb/index.ts';
 import type { Caller, Source } from '../../api/policy/index.ts';
 import { ROUTE_HEADER } from '../../base/hints/index.ts';
 import type { SignedRequest } from '../../platform/sigv4/index.ts';
-import type { Verdict } from '../auth/index.ts';
+import type { AuthOutcome } from '../auth/index.ts';
 
 /**
  * The headers that can be read. If one is sent twice, its values are joined by `, ` or the first
@@ -43,7 +43,7 @@ export interface HttpRequest extends SignedRequest {
   /** Identifies the connection: all of its requests share this object. */
   readonly source: Source;
   /** The result of a check of the signature that was made a moment ago, without a wait in between. */
-  readonly verdict?: Verdict | undefined;
+  readonly verdict?: AuthOutcome | undefined;
   /** Set when the signature was checked. */
   caller: Caller | undefined;
   /** Set by admission. */

@@ -27,7 +27,7 @@ const NO_NEED = /^every group has its majority/;
 const NO_CONTROLLER = /of the controller (nothing is left|is damaged)/;
 const WAS_DONE = /^there is no node/;
 
-export interface Verdict {
+export interface RecoveryOutcome {
   /** False if the cluster cannot converge, since `nodes forget` was rightly refused. */
   readonly isRecovered: boolean;
   readonly wrong: readonly string[];
@@ -55,7 +55,7 @@ export class Disaster {
     this.#activity = new Activity(world, random, operator, (table) => this.#check.spare(table));
   }
 
-  async strike(): Promise<Verdict> {
+  async strike(): Promise<RecoveryOutcome> {
     const lost = await this.#lose();
     this.#check.beforeRecovery();
     const { outcome, isRepeated } = await this.#forget(lost);

@@ -4,9 +4,9 @@ import { ClusterClient } from '../../../src/cluster/router/index.ts';
 import { type Credentials, signedHeaders } from '../../../src/platform/sigv4/index.ts';
 import {
   AuthFailure,
+  type AuthOutcome,
   type KeyRequest,
   MasterKeys,
-  type Verdict,
 } from '../../../src/server/auth/index.ts';
 import { authenticationOf } from '../../../src/server/startup/authentication.ts';
 import { SimRandom, type World } from '../../../src/sim/index.ts';
@@ -49,7 +49,7 @@ export function on(world: World, name: string) {
       const verdict = await this.verdictOn(credentials);
       return verdict instanceof AuthFailure ? verdict.error : verdict.name;
     },
-    async verdictOn(credentials: Credentials): Promise<Verdict> {
+    async verdictOn(credentials: Credentials): Promise<AuthOutcome> {
       const [method, body] = ['POST', new Uint8Array()];
       const headers = signedHeaders(
         { method, url: new URL('http://node'), headers: {}, body },

@@ -1,5 +1,6 @@
 import type { TablePolicy, TableSpec } from '../../../state/controller/index.ts';
 import {
+  type AccessDecision,
   BUCKET_ARN,
   type BucketAction,
   type Caller,
@@ -11,7 +12,6 @@ import {
   mayAdminister,
   type Rights,
   rightsOf,
-  type Verdict,
 } from '../../policy/index.ts';
 import { defaultArn, shownArn } from '../arn.ts';
 import type { Call } from '../call.ts';
@@ -186,10 +186,10 @@ export function isAllowed(
 /** Each partition key is decided by itself, so that one which is allowed never carries others with it (Z2). */
 function decide(
   call: Call,
-  rights: Exclude<Rights, Verdict>,
+  rights: Exclude<Rights, AccessDecision>,
   table: Guarded,
   given: Facts = {},
-): Verdict {
+): AccessDecision {
   const { leadingKeys } = given;
   const facts: Facts = {
     source: call.source,
@@ -242,7 +242,7 @@ function denial(
   caller: Caller,
   action: string,
   resource: string,
-  verdict: Exclude<Verdict, 'allowed'>,
+  verdict: Exclude<AccessDecision, 'allowed'>,
 ): ApiError {
   if (trail) trail.denials++;
   return new ApiError(

@@ -25,7 +25,7 @@ const EPISODE_GAP_MS = 4_000;
 /** A fault that has lasted or recurred for this long is more than an incident that all nodes may have had, in milliseconds. */
 const ACUTE_MS = DISK_STALL_MS;
 
-export interface Trouble {
+export interface NodeTrouble {
   /**
    * - `slow`: the round trips have grown, because of the network or for lack of a processor. `distant`: they have always been long.
    * - `cut-off`: most links have failed.
@@ -36,26 +36,34 @@ export interface Trouble {
   readonly reason: string;
 }
 
-export interface Verdict extends Trouble {
+export interface NodeHealth extends NodeTrouble {
   readonly isLasting: boolean;
   /** Whether clients are better served by other nodes. */
   readonly isSick: boolean;
 }
 
 /** With any other fault, a node either forwards requests as well as its peers would, or is still the closest to its clients. */
-const SICKNESSES: ReadonlySet<Trouble['kind']> = new Set(['slow', 'cut-off', 'stalled', 'disk']);
-const DISK_FULL: Trouble = { kind: 'full', reason: 'the disk is full' };
+const SICKNESSES: ReadonlySet<NodeTrouble['kind']> = new Set([
+  'slow',
+  'cut-off',
+  'stalled',
+  'disk',
+]);
+const DISK_FULL: NodeTrouble = { kind: 'full', reason: 'the disk is full' };
 
 /** A fault that has not ended, and for how long it has lasted or recurred. */
 interface Episode {
-  readonly kind: Trouble['kind'];
+  readonly kind: NodeTrouble['kind'];
   readonly ms: number;
 }
 
 export interface HealthSensors {
   /** See `LinkHealth`. */
   readonly links?:
-    | { readonly isIsolated: boolean; trouble(now: number, workMs: number): Trouble | undefined }
+    | {
+        readonly isIsolated: boolean;
+        trouble(now: number, workMs: number): NodeTrouble | undefined;
+      }
     | undefined;
   /** See `NodeOptions`. */
   readonly processorMs?: (() => number) | undefined;
@@ -97,11 +105,14 @@ export class Health {
   #shortStalls: number[] = [];
   #tickedAt = 0;
   #troubleAt = -Infinity;
-  #verdict: Verdict | undefined;
+  #verdict: NodeHealth | undefined;
   #verdictAt = 0;
   #linksAt = -Infinity;
   /** When the last episode of each kind of fault began, and when it was last seen. */
-  readonly #episodes = new Map<Trouble['kind'], { readonly since: number; readonly at: number }>();
+  readonly #episodes = new Map<
+    NodeTrouble['kind'],
+    { readonly since: number; readonly at: number }
+  >();
   /** The last fault other than a disk on which only the reserve is left. */
   #unfitAt = -Infinity;
   #inReserveSince: number | undefined;
@@ -138,7 +149,7 @@ export class Health {
   }
 
   /** Why the node is unfit to lead, as of the last tick. Undefined if it is healthy. */
-  get verdict(): Verdict | undefined {
+  get verdict(): NodeHealth | undefined {
     return this.#verdict;
   }
 
@@ -185,7 +196,7 @@ export class Health {
     return wasWell ? trouble?.reason : undefined;
   }
 
-  #trouble(now: number, lateMs: number): Trouble | undefined {
+  #trouble(now: number, lateMs: number): NodeTrouble | undefined {
     if (this.isLost) return { kind: 'disk', reason: `its data directory is lost: ${this.#loss()}` };
     this.#load.tick(now, lateMs);
     const ofLinks = this.#linkTrouble(now);
@@ -199,7 +210,7 @@ export class Health {
     return ofEngine === undefined ? ofLinks : { kind: 'busy', reason: ofEngine };
   }
 
-  #note(trouble: Trouble, now: number, lateMs: number): void {
+  #note(trouble: NodeTrouble, now: number, lateMs: number): void {
     this.#troubleAt = now;
     const last = this.#episodes.get(trouble.kind);
     // A long stall continues an episode, but adds no more than a gap to it, so that a single one is not lasting.
@@ -219,7 +230,7 @@ export class Health {
     this.#verdictAt = now;
   }
 
-  #linkTrouble(now: number): Trouble | undefined {
+  #linkTrouble(now: number): NodeTrouble | undefined {
     if (now - this.#linksAt < LINKS_INTERVAL_MS) return undefined;
     this.#linksAt = now;
     return this.#links?.trouble(now, this.#load.delayMs);
@@ -274,6 +285,6 @@ export class Health {
   }
 }
 
-function severityOf({ isLasting, isSick }: Verdict): number {
+function severityOf({ isLasting, isSick }: NodeHealth): number {
   return Number(isLasting) + Number(isSick);
 }

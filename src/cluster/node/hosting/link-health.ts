@@ -5,7 +5,7 @@ import {
   type NodeRecord,
 } from '../../../state/controller/index.ts';
 import type { Peers } from '../../wire/index.ts';
-import type { Trouble } from './health.ts';
+import type { NodeTrouble } from './health.ts';
 
 /** A link is slow if its delay exceeds that of the peer's other links by this factor and margin. */
 const OUTLIER_FACTOR = 3;
@@ -56,7 +56,7 @@ export class LinkHealth {
   }
 
   /** Also updates what the probes tell the peers. `workMs` is the delay that the node's own work explains. */
-  trouble(now: number, workMs: number): Trouble | undefined {
+  trouble(now: number, workMs: number): NodeTrouble | undefined {
     const nodes = this.#nodes();
     const own = nodes.find(({ name }) => name === this.#self);
     if (!own) return undefined;

@@ -21,7 +21,7 @@ import type { Replica } from '../../group/index.ts';
 import type { DataService } from '../data/data-service.ts';
 import type { LockCounts } from '../data/lock-queue.ts';
 import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
-import type { Health, Verdict } from '../hosting/health.ts';
+import type { Health, NodeHealth } from '../hosting/health.ts';
 import type { DataReplica, Replicas } from '../hosting/replicas.ts';
 import type { OptionMistake } from '../members/option-mistakes.ts';
 import { quarantineText } from '../records/quarantine.ts';
@@ -42,7 +42,7 @@ export interface NodeStatus {
   readonly diskFull?: boolean;
   readonly lostDirectory?: string | undefined;
   readonly isRedundant?: true | undefined;
-  readonly unfit?: Verdict | undefined;
+  readonly unfit?: NodeHealth | undefined;
   readonly vitals?: Vitals;
   readonly unreached?: readonly NodeName[];
   readonly arrivals?: Arrivals;
@@ -128,7 +128,7 @@ export interface ClusterStatus {
     /** Set once such a node has seen that others hold all its data. */
     readonly isRedundant?: true | undefined;
     /** Why it is ineligible for leadership. Undefined if it has had no fault for 30 s. */
-    readonly unfit?: Verdict | undefined;
+    readonly unfit?: NodeHealth | undefined;
     /** The members to which it has no connection. Undefined if it reports none. */
     readonly unreached?: readonly NodeName[] | undefined;
     /** Undefined unless replicas are being copied to the node. */

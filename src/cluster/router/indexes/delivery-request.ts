@@ -4,7 +4,7 @@ import { type ClusterMap, recordWith, type TableId } from '../../../state/contro
 import { compareHash } from '../../../state/item/index.ts';
 import type { GroupReply } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
-import { AGAIN, type RetriedRequest, STALE, type Verdict } from '../retried-request.ts';
+import { AGAIN, type RetriedRequest, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import type { Route } from '../routing-table.ts';
 import { judgeRefusal } from '../shard-request.ts';
@@ -52,7 +52,7 @@ class DeliveryRequest implements RetriedRequest<GroupReply, Delivered> {
     this.#afterLocks = afterLocks;
   }
 
-  send(attempts: RetryState): Promise<GroupReply> | Verdict<never> {
+  send(attempts: RetryState): Promise<GroupReply> | RetryDecision<never> {
     const { routing } = this.#client;
     const [table, afterLocks] = [this.#table, this.#afterLocks];
     const present = routing.route(table, this.#hash);
@@ -65,7 +65,7 @@ class DeliveryRequest implements RetriedRequest<GroupReply, Delivered> {
     return this.#client.sendToLeader(request, attempts);
   }
 
-  judge(reply: GroupReply, attempts: RetryState): Verdict<Delivered> {
+  judge(reply: GroupReply, attempts: RetryState): RetryDecision<Delivered> {
     if (!this.#route) throw new InvariantError('a request that was not sent was answered');
     this.#client.leaders.learn(this.#route.shard.group, reply, attempts);
     if (reply.kind === 'delivered') return { kind: 'answer', answer: { end: this.#route.end } };
@@ -73,7 +73,7 @@ class DeliveryRequest implements RetriedRequest<GroupReply, Delivered> {
     return verdict.kind === 'answer' ? AGAIN : verdict;
   }
 
-  judgeMap({ tables }: ClusterMap): Verdict<Delivered> {
+  judgeMap({ tables }: ClusterMap): RetryDecision<Delivered> {
     const isThere = recordWith(tables, this.#table)?.status === 'ACTIVE';
     return isThere ? AGAIN : { kind: 'answer', answer: { end: undefined } };
   }

@@ -6,7 +6,13 @@ import {
 } from '../../../state/controller/index.ts';
 import type { GroupReply, GroupRequest, SegmentId } from '../../../state/store/index.ts';
 import { ReplicaRead } from '../replica-read.ts';
-import { AGAIN, AT_ONCE, type RetriedRequest, STALE, type Verdict } from '../retried-request.ts';
+import {
+  AGAIN,
+  AT_ONCE,
+  type RetriedRequest,
+  type RetryDecision,
+  STALE,
+} from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import { judgeRefusal, type RouterMemory } from '../shard-request.ts';
 import type { Failure } from '../types.ts';
@@ -66,7 +72,7 @@ export class SegmentRequest<Kind extends ReplyKind>
     this.#read = new ReplicaRead(memory, question.isConsistent || this.#isClosed);
   }
 
-  send(attempts: RetryState): Promise<GroupReply> | Verdict<never> {
+  send(attempts: RetryState): Promise<GroupReply> | RetryDecision<never> {
     const { shard, epoch, group } = this.#segment;
     const read = this.#read;
     read.turnTo({ group, movingTo: 0 }, undefined, attempts);
@@ -78,7 +84,7 @@ export class SegmentRequest<Kind extends ReplyKind>
     return this.#memory.client.sendTo(read.replica, request, attempts);
   }
 
-  judge(reply: GroupReply, attempts: RetryState): Verdict<SegmentAnswer<Kind>> {
+  judge(reply: GroupReply, attempts: RetryState): RetryDecision<SegmentAnswer<Kind>> {
     this.#read.hear(reply, attempts);
     if (reply.kind === 'wrong-shard') {
       this.#hasLeft = true;
@@ -96,7 +102,7 @@ export class SegmentRequest<Kind extends ReplyKind>
     return verdict;
   }
 
-  judgeMap({ streams = [], tables }: ClusterMap): Verdict<SegmentAnswer<Kind>> {
+  judgeMap({ streams = [], tables }: ClusterMap): RetryDecision<SegmentAnswer<Kind>> {
     const { shard, epoch } = this.#segment;
     const segment = recordWith(streams, this.#stream.id)?.segments.find(
       (one) => one.shard === shard && one.epoch === epoch,
@@ -119,7 +125,7 @@ export class SegmentRequest<Kind extends ReplyKind>
     return reply.kind === this.#question.kind;
   }
 
-  #answer(reply: Reply<Kind>): Verdict<SegmentAnswer<Kind>> {
+  #answer(reply: Reply<Kind>): RetryDecision<SegmentAnswer<Kind>> {
     return { kind: 'answer', answer: { ...reply, isClosed: this.#isClosed } };
   }
 }

@@ -7,7 +7,7 @@ import {
 import { compareHash, type StoragePlace } from '../../../state/item/index.ts';
 import type { GroupReply } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
-import { AGAIN, type RetriedRequest, STALE, type Verdict } from '../retried-request.ts';
+import { AGAIN, type RetriedRequest, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import type { RoutingTable } from '../routing-table.ts';
 import type { OnBackoff } from '../types.ts';
@@ -27,24 +27,24 @@ export interface Question<Item> {
     group: GroupId,
     items: readonly Item[],
     attempts: RetryState,
-  ): Promise<GroupReply> | Verdict<'done' | 'singly'>;
+  ): Promise<GroupReply> | RetryDecision<'done' | 'singly'>;
   /** Records the response. The verdict is `stale` only if the group itself has reported that it lacks some of the items. */
   judge(
     reply: GroupReply,
     group: GroupId,
     items: readonly Item[],
     attempts: RetryState,
-  ): Verdict<'done' | 'singly'>;
+  ): RetryDecision<'done' | 'singly'>;
   /** The items were deleted with their table, after all transactions on them were complete (T9). */
   gone(items: readonly Item[]): void;
 }
 
 type End = 'done' | 'divided' | 'singly';
 
-export const DONE: Verdict<'done'> = { kind: 'answer', answer: 'done' };
+export const DONE: RetryDecision<'done'> = { kind: 'answer', answer: 'done' };
 /** Retries each item of the message separately. */
-export const SINGLY: Verdict<'singly'> = { kind: 'answer', answer: 'singly' };
-const DIVIDED: Verdict<'divided'> = { kind: 'answer', answer: 'divided' };
+export const SINGLY: RetryDecision<'singly'> = { kind: 'answer', answer: 'singly' };
+const DIVIDED: RetryDecision<'divided'> = { kind: 'answer', answer: 'divided' };
 
 /** A message has more than one item only up to this size. */
 export const MESSAGE_BYTES = 512 * 1024;
@@ -137,7 +137,7 @@ class PlacesRequest<Item extends Placed> implements RetriedRequest<GroupReply, E
     this.#routing = client.routing;
   }
 
-  send(attempts: RetryState): Promise<GroupReply> | Verdict<End> {
+  send(attempts: RetryState): Promise<GroupReply> | RetryDecision<End> {
     const { routing } = this.#client;
     if (routing !== this.#routing && messagesOf(routing, this.#items).length > 1) return DIVIDED;
     this.#routing = routing;
@@ -150,18 +150,18 @@ class PlacesRequest<Item extends Placed> implements RetriedRequest<GroupReply, E
     return this.#question.send(this.#group, this.#items, attempts);
   }
 
-  judge(reply: GroupReply, attempts: RetryState): Verdict<End> {
+  judge(reply: GroupReply, attempts: RetryState): RetryDecision<End> {
     const verdict = this.#question.judge(reply, this.#group, this.#items, attempts);
     return verdict.kind === 'stale' && this.#destination?.kind === 'last' ? this.#gone() : verdict;
   }
 
-  judgeMap({ tables }: ClusterMap): Verdict<'done'> {
+  judgeMap({ tables }: ClusterMap): RetryDecision<'done'> {
     const destination = this.#destination;
     const isGone = destination?.kind === 'unknown' && !recordWith(tables, destination.table);
     return isGone ? this.#gone() : AGAIN;
   }
 
-  #gone(): Verdict<'done'> {
+  #gone(): RetryDecision<'done'> {
     this.#question.gone(this.#items);
     return DONE;
   }

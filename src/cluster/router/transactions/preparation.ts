@@ -12,7 +12,7 @@ import {
   voteOf,
 } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
-import { AGAIN, AT_ONCE, STALE, type Verdict } from '../retried-request.ts';
+import { AGAIN, AT_ONCE, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import { judgeRefusal, type RouterMemory } from '../shard-request.ts';
 import type { Failure, TransactionIdentity } from '../types.ts';
@@ -61,7 +61,7 @@ export class Preparation implements Question<TransactionItem> {
     group: GroupId,
     items: readonly TransactionItem[],
     attempts: RetryState,
-  ): Promise<GroupReply> | Verdict<'done' | 'singly'> {
+  ): Promise<GroupReply> | RetryDecision<'done' | 'singly'> {
     if (this.failure) return DONE;
     const { client, sessions } = this.#memory;
     if (client.buggify('router: a prepare comes late')) return AGAIN;
@@ -89,7 +89,7 @@ export class Preparation implements Question<TransactionItem> {
     group: GroupId,
     items: readonly TransactionItem[],
     attempts: RetryState,
-  ): Verdict<'done' | 'singly'> {
+  ): RetryDecision<'done' | 'singly'> {
     const { client, sessions, ownWrites } = this.#memory;
     client.leaders.learn(group, reply, attempts);
     this.#book.hear(group, reply, attempts);
@@ -130,7 +130,7 @@ export class Preparation implements Question<TransactionItem> {
     for (const { position } of items) this.votes[position] = vote;
   }
 
-  #fail(failure: Failure): Verdict<'done'> {
+  #fail(failure: Failure): RetryDecision<'done'> {
     this.failure ??= failure;
     return DONE;
   }

@@ -1,7 +1,7 @@
 import type { GroupId } from '../../../state/controller/index.ts';
 import type { GroupReply, ItemVersion, ItemVersions } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
-import { AGAIN, type Verdict } from '../retried-request.ts';
+import { AGAIN, type RetryDecision } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import { judgeRefusal, NO_TABLE, UNAVAILABLE } from '../shard-request.ts';
 import type { Failure } from '../types.ts';
@@ -23,7 +23,11 @@ export async function readRound(
 ): Promise<readonly SeenItem[] | Failure> {
   const seen = new Map<TransactionItem, SeenItem>();
   let failure = UNAVAILABLE;
-  const judgeOther = (reply: GroupReply, group: GroupId, attempts: RetryState): Verdict<'done'> => {
+  const judgeOther = (
+    reply: GroupReply,
+    group: GroupId,
+    attempts: RetryState,
+  ): RetryDecision<'done'> => {
     if (reply.kind === 'not-leader' && reply.leader !== '') {
       client.leaders.learn(group, reply, attempts);
     }

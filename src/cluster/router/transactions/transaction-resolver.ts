@@ -18,7 +18,7 @@ import {
 } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import type { OwnWrites } from '../own-writes.ts';
-import { AGAIN, STALE, type Verdict } from '../retried-request.ts';
+import { AGAIN, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import { judgeRefusal } from '../shard-request.ts';
 import type { Written } from '../types.ts';
@@ -183,7 +183,7 @@ export class TransactionResolver {
     group: GroupId,
     steps: readonly Step[],
     attempts: RetryState,
-  ): Verdict<'done'> {
+  ): RetryDecision<'done'> {
     this.#client.leaders.learn(group, reply, attempts);
     if (reply.kind !== 'result') {
       const verdict = judgeRefusal(this.#client, reply);

@@ -12,7 +12,7 @@ import {
 import type { IndexWait } from '../indexes/index-waits.ts';
 import { firstPiece, onlyHash, type Piece, pieceFor } from '../page-parts.ts';
 import { ReplicaRead } from '../replica-read.ts';
-import { type RetriedRequest, STALE, type Verdict } from '../retried-request.ts';
+import { type RetriedRequest, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import type { Route } from '../routing-table.ts';
 import { judgeMap, judgeRefusal, type RouterMemory, UNAVAILABLE } from '../shard-request.ts';
@@ -137,7 +137,7 @@ class PartRequest implements RetriedRequest<GroupReply, Part | Failure> {
     this.#read = new ReplicaRead(memory, false, wait, 'leader');
   }
 
-  send(attempts: RetryState): Promise<GroupReply> | Verdict<never> {
+  send(attempts: RetryState): Promise<GroupReply> | RetryDecision<never> {
     const { client } = this.#memory;
     const { id: table } = this.#index;
     const range = { from: this.#operation.from, to: this.#operation.to, reverse: false };
@@ -156,7 +156,7 @@ class PartRequest implements RetriedRequest<GroupReply, Part | Failure> {
     );
   }
 
-  judge(reply: GroupReply, attempts: RetryState): Verdict<Part | Failure> {
+  judge(reply: GroupReply, attempts: RetryState): RetryDecision<Part | Failure> {
     this.#read.hear(reply, attempts);
     if (reply.kind !== 'hits') return judgeRefusal(this.#memory.client, reply);
     if (!this.#piece) throw new InvariantError('a search that was not asked for was answered');
@@ -170,7 +170,7 @@ class PartRequest implements RetriedRequest<GroupReply, Part | Failure> {
     return this.#memory.client.refusals.because('no-leader');
   }
 
-  judgeMap(map: ClusterMap): Verdict<Failure> {
+  judgeMap(map: ClusterMap): RetryDecision<Failure> {
     return judgeMap(map, this.#index);
   }
 }

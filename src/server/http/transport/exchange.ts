@@ -2,7 +2,7 @@ import type { Caller, Source } from '../../../api/policy/index.ts';
 import { dataViewOf } from '../../../base/bytes/index.ts';
 import { InvariantError } from '../../../base/invariant/index.ts';
 import type { PlainHead } from '../../../platform/sigv4/index.ts';
-import type { Verdict } from '../../auth/index.ts';
+import type { AuthOutcome } from '../../auth/index.ts';
 import type { HeaderName, HttpReply, HttpRequest, RequestHandler, Responder } from '../request.ts';
 import { compressed, encodingFor, wantsCompression } from './compression.ts';
 import { headerIn, PLACES } from './head-parser.ts';
@@ -23,7 +23,7 @@ export class Exchange implements HttpRequest, Responder {
   /** Bytes that are taken from the budget until the response is written. */
   readonly charge: number;
   caller: Caller | undefined;
-  verdict: Verdict | undefined;
+  verdict: AuthOutcome | undefined;
   onBackoff: (() => void) | undefined;
   readonly #owner: ExchangeOwner;
   readonly #head: string;

@@ -40,7 +40,7 @@ export const RECOVERED = 0;
 export const DEFERRED = 2 ** 30;
 
 /** How a received change is handled. `cancel` drops a deferred expiry, and keeps its item. */
-type Verdict = 'install' | 'defer' | 'cancel' | 'ignore';
+type ChangeDecision = 'install' | 'defer' | 'cancel' | 'ignore';
 
 export const applyChanges: CommandKind<ApplyChangesCommand> = {
   kind: 'apply-changes',
@@ -86,7 +86,7 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
       const change = new ItemChange(received.key, place, shard, state);
       bytes += change.storedBytes;
       const isEarly = isEarlyExpiry(received, change.stored, shard.settings, now, group.layouts);
-      let verdict: Verdict = 'ignore';
+      let verdict: ChangeDecision = 'ignore';
       if (feed === DEFERRED)
         verdict = retryVerdict(received, change.stored, isEarly, shard.settings, state);
       else if (isNewer(received, change.stored, threshold, state, group.layouts))
@@ -135,7 +135,7 @@ function retryVerdict(
   isEarly: boolean,
   { replication }: ShardSettings,
   state: Reader,
-): Verdict {
+): ChangeDecision {
   const held = tombstoneOf(key, state);
   if (!held?.isDeferred || held.timestamp !== timestamp) return 'ignore';
   if (!isEarly) return 'install';

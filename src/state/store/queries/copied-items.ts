@@ -1,10 +1,11 @@
 import { afterKey, compareBytes, copyBytes, equalBytes } from '../../../base/bytes/index.ts';
-import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
+import { SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
 import { CompactItem, type StoredItem, tableEnd } from '../../item/index.ts';
 import { imageTable, inTable, spaceOf } from '../backups/cuts.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
-import { type Layouts, openStoredValue } from '../stored-value.ts';
+import { openStoredValue } from '../stored-value.ts';
+import { SLICE_BYTES, SLICE_KEYS, sliceOf } from './item-slice.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 /**
@@ -20,10 +21,6 @@ export interface CopiedSlice {
   /** No item has a change with a higher timestamp. */
   readonly stamp: number;
 }
-
-/** A slice is read and compressed at once, which should not take much longer than a request. */
-const SLICE_KEYS = 250;
-const SLICE_BYTES = 128 * 1024;
 
 /**
  * Reads some items of a shard from a storage key on.
@@ -61,7 +58,11 @@ export function copiedItems(
         }
       }
       const slices = rangesOf(shard, shards).map((range) =>
-        sliceOf(range, shard.table, sliceItems, state, layouts),
+        sliceOf(state, range, shard.table, sliceItems, (key, { bytes, start, end }) => {
+          const item = openStoredValue(bytes, layouts, start, end);
+          const json = item instanceof CompactItem ? item.json : copyBytes(item.json);
+          return [{ key, size: item.size, json }, json.length];
+        }),
       );
       const [next] = slices.flatMap((slice) => slice.next ?? []).sort(compareBytes);
       // The sort is stable, so that the saved image of an item follows its present value.
@@ -74,33 +75,6 @@ export function copiedItems(
       return { items, next, stamp: journal.stamp };
     },
   );
-}
-
-/** The beginning of a range, with the keys that its items have in `table`. */
-function sliceOf(
-  range: Range,
-  table: number,
-  keys: number,
-  state: Reader,
-  layouts: Layouts,
-): Omit<CopiedSlice, 'stamp'> {
-  const items: CopiedSlice['items'][number][] = [];
-  const keyOf = (engineKey: Uint8Array) => inTable(table, storageKeyOf(engineKey));
-  const cursor = state.range({ ...range, deletedMax: SLICE_DELETED_MAX });
-  try {
-    for (let bytes = 0; ; ) {
-      const record = cursor.lend();
-      if (!record) return { items, next: cursor.pausedAt && afterKey(keyOf(cursor.pausedAt)) };
-      const key = keyOf(record.key());
-      if (items.length >= keys || bytes >= SLICE_BYTES) return { items, next: key };
-      const item = openStoredValue(record.bytes, layouts, record.start, record.end);
-      const json = item instanceof CompactItem ? item.json : copyBytes(item.json);
-      items.push({ key, size: item.size, json });
-      bytes += key.length + json.length;
-    }
-  } finally {
-    cursor.close();
-  }
 }
 
 export interface FoundImages {

@@ -1,18 +1,12 @@
-import {
-  afterKey,
-  compareBytes,
-  copyBytes,
-  equalBytes,
-  nameOf,
-} from '../../../base/bytes/index.ts';
+import { compareBytes, copyBytes, equalBytes, nameOf } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
-import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
+import type { Range, Reader } from '../../../storage/engine/index.ts';
 import { inTable } from '../backups/cuts.ts';
-import { storageKeyOf } from '../keys.ts';
 import { isCollectable, tombstoneIn, tombstoneTable } from '../regions/tombstones.ts';
 import { type ReplicatedChange, type Version, versionOfItem } from '../regions/versions.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
 import { weightOf } from '../stored-value.ts';
+import { SLICE_BYTES, SLICE_KEYS, sliceOf } from './item-slice.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 export interface VersionSlice {
@@ -23,9 +17,6 @@ export interface VersionSlice {
   /** The size of what was read. */
   readonly bytes: number;
 }
-
-const SLICE_KEYS = 250;
-const SLICE_BYTES = 128 * 1024;
 
 /**
  * Reads the items and tombstones of a shard that are dated after a timestamp, from a storage key on. Undefined: the shard is not served with
@@ -44,14 +35,14 @@ export function versionsAfter(
       return undefined;
     const { table } = shard;
     const slices = [
-      sliceOf(
+      versionsIn(
         rangeOf(shards, shard, table, first),
         table,
         (value) => versionOfItem(value, layouts),
         sliceItems,
         state,
       ),
-      sliceOf(
+      versionsIn(
         rangeOf(shards, shard, tombstoneTable(table), first),
         table,
         tombstoneIn,
@@ -100,7 +91,7 @@ export function tombstonesFrom(id: number, first: Uint8Array): Query<TombstoneSl
     const settings = shard?.settings.replication;
     if (shard?.state !== 'serving' || !settings) return undefined;
     const range = rangeOf(shards, shard, tombstoneTable(shard.table), first);
-    const slice = sliceOf(range, shard.table, tombstoneIn, sliceItems, state);
+    const slice = versionsIn(range, shard.table, tombstoneIn, sliceItems, state);
     const changes = slice.changes.filter((one) => isCollectable(one, shard.settings));
     const deferred = slice.changes.filter((one) => one.isDeferred);
     return { ...slice, changes, deferred, kept: slice.changes.length - changes.length };
@@ -125,28 +116,16 @@ function aheadOf(
   };
 }
 
-/** The beginning of a range, with the keys that its items have in `table`. */
-function sliceOf(
+function versionsIn(
   range: Range,
   table: number,
   versionIn: (value: Uint8Array) => Version,
   keys: number,
   state: Reader,
 ): VersionSlice {
-  const changes: ReplicatedChange[] = [];
-  const keyOf = (engineKey: Uint8Array) => inTable(table, storageKeyOf(engineKey));
-  const cursor = state.range({ ...range, deletedMax: SLICE_DELETED_MAX });
-  try {
-    for (let bytes = 0; ; ) {
-      const pair = cursor.next();
-      if (!pair)
-        return { changes, next: cursor.pausedAt && afterKey(keyOf(cursor.pausedAt)), bytes };
-      const key = keyOf(pair.key);
-      if (changes.length >= keys || bytes >= SLICE_BYTES) return { changes, next: key, bytes };
-      changes.push({ key, ...versionIn(copyBytes(pair.value)) });
-      bytes += key.length + weightOf(pair.value);
-    }
-  } finally {
-    cursor.close();
-  }
+  const { items, next, bytes } = sliceOf(state, range, table, keys, (key, record) => {
+    const value = record.value();
+    return [{ key, ...versionIn(copyBytes(value)) }, weightOf(value)];
+  });
+  return { changes: items, next, bytes };
 }
