@@ -74,6 +74,7 @@ const TABLES = [
       'backupStore',
       'archives',
       'damagedBackups',
+      'scheduledBackup',
       'access',
       'vectorCache',
       'slowRequests',

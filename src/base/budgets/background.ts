@@ -105,6 +105,8 @@ interface Lane {
 export class BackgroundBudget {
   /** The operator's limit for `catchUp` and `bulk` together, in bytes per second. */
   limit: number;
+  /** What work with a deadline needs to finish in time, in bytes per second. It adds to the minimum of `bulk`, within the limit. */
+  deadlineRate = 0;
   readonly clients: ClientLatency;
   /** All bytes since the start. */
   readonly spent: Record<Counted, number> = { catchUp: 0, index: 0, bulk: 0 };
@@ -208,9 +210,10 @@ export class BackgroundBudget {
   }
 
   #minimum(priority: Pressing): number {
-    if (priority === 'deferrable') return MINIMUM_RATE.deferrable;
+    if (priority === 'deferrable') return MINIMUM_RATE.deferrable + this.deadlineRate;
     const { proposals, writes } = this.#last;
-    return MINIMUM_RATE[priority] + (priority === 'bulk' ? writes : PROPOSALS_FACTOR * proposals);
+    if (priority === 'bulk') return MINIMUM_RATE.bulk + writes + this.deadlineRate;
+    return MINIMUM_RATE[priority] + PROPOSALS_FACTOR * proposals;
   }
 
   #isActive(priority: Paced, now: number, withinMs = HOLD_MS): boolean {

@@ -28,7 +28,18 @@ export interface DamagedBackup {
   readonly problem: string;
 }
 
+/** A node's part of the scheduled backup in progress, or else of the next one. Its sizes are those of the budget for background work. */
+export interface ScheduledBackupReport {
+  readonly bytesLeft: number;
+  /** The time that there is for them until a further backup is due. It is negative if that is overdue. */
+  readonly withinMs: number;
+  /** How fast the node has copied while it did not wait for the budget. Null until it has copied enough to tell. */
+  readonly bytesPerSecondMax: number | null;
+}
+
 export interface BackupVitals {
+  /** Only with a schedule, on a node that has something to copy. */
+  readonly scheduledBackup?: ScheduledBackupReport | undefined;
   /** Only on a node that has a backup store. */
   readonly backupStore?: StoreReport | undefined;
   /** Only the controller's leader has these two. */
@@ -42,6 +53,7 @@ const REPORTS_MAX = 20;
 /** The findings of the backup jobs on this node. */
 export class BackupMonitor {
   store: StoreReport | undefined;
+  scheduled: ScheduledBackupReport | undefined;
   /** Empty unless the node leads the controller. */
   archives: readonly ArchiveReport[] = [];
   /** How often an archive has lost changes since the start. */
@@ -53,8 +65,9 @@ export class BackupMonitor {
 
   /** The report that is sent to other nodes. Empty members are left out. */
   report(): BackupVitals {
-    const { store, unclaimed, archives, damaged } = this;
+    const { store, unclaimed, archives, damaged, scheduled } = this;
     return {
+      ...(scheduled && { scheduledBackup: scheduled }),
       ...(store && { backupStore: { ...store, error: store.error ?? unclaimed ?? null } }),
       ...(archives.length > 0 && { archives: this.worstArchives() }),
       ...(damaged.length > 0 && { damagedBackups: damaged.slice(0, REPORTS_MAX) }),

@@ -10,6 +10,8 @@ import type { LedGroup } from './local-node.ts';
  * (E13).
  */
 export class ScanVerifier {
+  /** What it has cost in the budget for background work so far, in bytes. */
+  spent = 0;
   readonly #runner: JobRunner;
   readonly #priority: Priority;
   /** How far the scan is verified, as a key of the state. */
@@ -31,7 +33,10 @@ export class ScanVerifier {
     if (!read) return false;
     if (compareBytes(read.to, this.#below) > 0) {
       const from = compareBytes(read.from, this.#below) > 0 ? read.from : this.#below;
-      const pace = (bytes: number) => this.#runner.spend(this.#priority, bytes);
+      const pace = (bytes: number) => {
+        this.spent += bytes;
+        return this.#runner.spend(this.#priority, bytes);
+      };
       this.#below = await group.verify({ from, to: read.to }, pace);
     }
     return true;

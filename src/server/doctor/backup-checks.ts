@@ -1,9 +1,17 @@
 import type { ClusterStatus } from '../../cluster/node/index.ts';
-import { backupTroubles, failureText, isoTime, isRecent, type BackupTrouble } from './backup-troubles.ts';
+import {
+  type BackupTrouble,
+  backupTroubles,
+  failureText,
+  isoTime,
+  isRecent,
+} from './backup-troubles.ts';
 import { type Finding, orOk, problem, skipped, warning } from './finding.ts';
 
 /** The time that a file may take to become visible to another client of a network file system. */
 const VISIBLE_MS = 3_000;
+
+const MIB = 1024 * 1024;
 
 const PASSES = 'This passes by itself, and takes as long as a backup of the table.';
 const ADVICE: Readonly<Record<BackupTrouble['kind'], string>> = {
@@ -68,6 +76,7 @@ export function checkBackups(status: ClusterStatus, now = Date.now()): readonly 
           ),
         ]
       : []),
+    ...tooSlow(status),
     ...failures
       .filter((failure) => isRecent(failure, now))
       .map((failure) =>
@@ -83,4 +92,36 @@ export function checkBackups(status: ClusterStatus, now = Date.now()): readonly 
     findings,
     `the nodes can use the backup store ${first?.location}, and no backup or archive is behind or damaged`,
   );
+}
+
+/** Warns if a node cannot finish its part of a scheduled backup in time, and names the slowest such node. */
+function tooSlow({ nodes, backgroundLimit }: ClusterStatus): readonly Finding[] {
+  const limit = backgroundLimit ?? Number.POSITIVE_INFINITY;
+  const late = nodes.flatMap(({ name, vitals }) => {
+    if (!vitals?.scheduledBackup) return [];
+    const { bytesLeft, withinMs, bytesPerSecondMax } = vitals.scheduledBackup;
+    const rate = Math.min(limit, bytesPerSecondMax ?? limit);
+    const neededMs = (1000 * bytesLeft) / rate;
+    return neededMs > withinMs ? { name, rate, neededMs, withinMs } : [];
+  });
+  const [worst] = late.sort((a, b) => b.neededMs - a.neededMs);
+  if (!worst) return [];
+  const { name, rate, neededMs, withinMs } = worst;
+  const speed = `${Number((rate / MIB).toPrecision(2))} MiB/s`;
+  const why =
+    withinMs <= 0
+      ? `that has been due for ${seconds(-withinMs)}, and ${name} is still copying`
+      : `${name} needs about ${seconds(neededMs)} at ${speed}, and has ${seconds(withinMs)}`;
+  return [
+    warning(
+      `a scheduled backup cannot finish before the next one is due: ${why}`,
+      rate === backgroundLimit
+        ? 'Raise the limit with flotilla nodes limit, or schedule backups less often.'
+        : 'Schedule backups less often, use a faster store, or add nodes.',
+    ),
+  ];
+}
+
+function seconds(ms: number): string {
+  return `${Math.ceil(ms / 1000)} s`;
 }

@@ -15,6 +15,7 @@ import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 import { type RangeScan, RangeScanner } from '../range-scan.ts';
 import { ScanVerifier } from '../scan-verifier.ts';
+import { BackupDeadline } from './backup-deadline.ts';
 
 /** The maximum number of shards that a node copies concurrently. Each has up to three files in memory. */
 const SHARDS_MAX = 2;
@@ -24,16 +25,19 @@ export class TableCopier {
   readonly #node: LocalNode;
   readonly #context: JobContext;
   readonly #scanner: RangeScanner;
+  readonly #deadline: BackupDeadline;
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
     this.#scanner = new RangeScanner(node, context, SHARDS_MAX);
+    this.#deadline = new BackupDeadline(node, SHARDS_MAX);
   }
 
   run(changed?: readonly Table[]): void {
     const { backups, tables } = this.#node.map;
     if (!backups) return;
+    if (!changed) this.#deadline.plan();
     for (const table of changed ?? lookupOf(tables).changing()) {
       for (const copy of table.copies ?? []) {
         if (copy.kind === 'backup' && !copy.isCut) continue;
@@ -56,7 +60,7 @@ export class TableCopier {
   }
 
   #open(table: Table, copy: TableCopy, shard: ShardId, range: HashRange): RangeScan {
-    const { controller, backups, thresholds, runner } = this.#context;
+    const { controller, backups, thresholds, runner, clock } = this.#context;
     const folder = new DraftFolder(backups.catalogue.access, copy.folder);
     const writer = new RunWriter(folder, ownerOfCopy(copy), thresholds.backupFileBytes);
     const verifier = new ScanVerifier(runner, 'deferrable');
@@ -73,6 +77,7 @@ export class TableCopier {
     };
 
     const step: RangeScan['step'] = async (group, first) => {
+      const beganAt = clock.monotonic();
       const isWanted = this.#present(table.id, copy.id) !== undefined;
       if (isRefused || !isWanted || !(await isCurrent(group))) return undefined;
       const slice = await group.inSlices(copiedItems(shard, view, first));
@@ -80,7 +85,9 @@ export class TableCopier {
         await this.#giveUp(copy.id, `shard ${shard} of table ${table.spec.name} has lost its cut`);
       if (typeof slice !== 'object') return undefined;
       const { records, next } = wholePartitions(slice, range);
+      const [readAt, spentBefore] = [clock.monotonic(), verifier.spent];
       if (!(await verifier.verify(group, shard, first, next))) return undefined;
+      const verifiedAt = clock.monotonic();
       const [head] = records;
       invariant(
         !head || hashOf(head) >= (lastHash || range.hashStart),
@@ -90,13 +97,17 @@ export class TableCopier {
       stamp = Math.max(stamp, slice.stamp);
       const last = records.at(-1);
       if (last) lastHash = hashOf(last);
-      return {
-        next,
-        bytes: records.reduce(
-          (sum, { item }) => sum + ITEM_COST_BYTES + item.length,
-          ITEM_COST_BYTES,
-        ),
-      };
+      const bytes = records.reduce(
+        (sum, { item }) => sum + ITEM_COST_BYTES + item.length,
+        ITEM_COST_BYTES,
+      );
+      this.#deadline.record({
+        items: records.length,
+        bytes: records.reduce((sum, { size }) => sum + size, 0),
+        spent: bytes + verifier.spent - spentBefore,
+        ms: readAt - beganAt + clock.monotonic() - verifiedAt,
+      });
+      return { next, bytes };
     };
     const checkpoint: RangeScan['checkpoint'] = async ({ hashStart, hashEnd }, isInterrupted) => {
       // The files of a scan that has lost its leadership or its copy would probably be refused.
@@ -104,7 +115,9 @@ export class TableCopier {
       // The scan is in the middle of a large partition.
       if (hashEnd !== '' && lastHash >= hashEnd) return;
       const { records: items, size: bytes } = writer.totals;
+      const beganAt = clock.monotonic();
       const part = { hashStart, hashEnd, files: await writer.files(), items, bytes, stamp };
+      this.#deadline.record({ items: 0, bytes: 0, spent: 0, ms: clock.monotonic() - beganAt });
       folder.keep();
       const outcome = await controller.command({
         kind: 'part-copied',

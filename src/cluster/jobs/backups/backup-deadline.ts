@@ -1,0 +1,112 @@
+import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
+import {
+  backupsOf,
+  copiesOfCut,
+  type HashRange,
+  missingIn,
+  recordWith,
+  shareOf,
+  type TableId,
+  united,
+} from '../../../state/controller/index.ts';
+import type { LocalNode } from '../local-node.ts';
+
+/** A backup aims to be done after this part of its time. The rest is for wrong estimates, failures and the manifest. */
+const PLANNED_SHARE = 0.8;
+/** A backup that is behind its plan gets the rate that would finish it in this time, in milliseconds. */
+const OVERDUE_MS = 1_000;
+/** The speed of copies is known when they have worked for the shorter time. After the longer one, the older work counts half. */
+const MEASURED_MS = { min: 10_000, max: 600_000 };
+
+/** One step of a copy. */
+export interface CopyWork {
+  /** The number of its items, and their size by DynamoDB's rules. */
+  readonly items: number;
+  readonly bytes: number;
+  /** What it has cost in the budget for background work. */
+  readonly spent: number;
+  /** The time that it took, without its waits for the budget. */
+  readonly ms: number;
+}
+
+/**
+ * Gives a scheduled backup the minimum rate that finishes it before the next one is due (Q2), and reports what `doctor` needs to tell
+ * whether that is possible. Each node plans for the shards that it leads, and the plan is made anew from what is left. The rate therefore
+ * rises if the node gets more shards, or other work takes a part of the rate.
+ */
+export class BackupDeadline {
+  readonly #node: LocalNode;
+  readonly #shardsMax: number;
+  #measured = { size: 0, spent: 0, ms: 0 };
+
+  /** The node copies at most `shardsMax` shards at a time. */
+  constructor(node: LocalNode, shardsMax: number) {
+    this.#node = node;
+    this.#shardsMax = shardsMax;
+  }
+
+  record(work: CopyWork): void {
+    const { size, spent, ms } = this.#measured;
+    const kept = ms > MEASURED_MS.max ? 1 / 2 : 1;
+    this.#measured = {
+      size: kept * size + sizeOf(work),
+      spent: kept * spent + work.spent,
+      ms: kept * ms + work.ms,
+    };
+  }
+
+  /** Must be called every few seconds. */
+  plan(): void {
+    const { map, background, monitor, clusterClock } = this.#node;
+    const { schedule, jobs } = backupsOf(map);
+    background.deadlineRate = 0;
+    monitor.backups.scheduled = undefined;
+    if (!schedule) return;
+    const { cut, cutAt } = jobs.find(({ isScheduled }) => isScheduled) ?? {};
+    const { size, spent, ms } = this.#measured;
+    const sizes = this.#sizesLeft(cut);
+    // An item costs more than its size, since it is verified, and copied as JSON.
+    const cost = size > 0 ? spent / size : 1;
+    const bytesLeft = Math.ceil(cost * sizes.reduce((sum, one) => sum + one, 0));
+    if (bytesLeft === 0) return;
+    const withinMs = cutAt === undefined ? schedule.everyMs : schedule.dueAt - clusterClock.now();
+    if (cutAt !== undefined) {
+      const reserveMs = (1 - PLANNED_SHARE) * (schedule.dueAt - cutAt);
+      background.deadlineRate = (1000 * bytesLeft) / Math.max(withinMs - reserveMs, OVERDUE_MS);
+    }
+    const fastest = (1000 * spent * Math.min(sizes.length, this.#shardsMax)) / ms;
+    monitor.backups.scheduled = {
+      bytesLeft,
+      withinMs,
+      bytesPerSecondMax: ms < MEASURED_MS.min ? null : Math.ceil(fastest),
+    };
+  }
+
+  /** The size of what each shard that this node leads has yet to copy for a cut. Without a cut, it is that for the next backup. */
+  #sizesLeft(cut: number | undefined): number[] {
+    const { map } = this.#node;
+    const copies = cut === undefined ? undefined : copiesOfCut(map, cut);
+    const copied = new Map(copies?.map(({ table, copy }) => [table.id, united(copy.parts)]));
+    const doneIn = (id: TableId): readonly HashRange[] | undefined => {
+      if (copies) return copied.get(id);
+      const table = recordWith(map.tables, id);
+      return table?.status === 'ACTIVE' && table.indexOf === undefined ? [] : undefined;
+    };
+    const sizes: number[] = [];
+    for (const group of this.#node.led()) {
+      for (const shard of group.shards()) {
+        const done = shard.state === 'serving' && shard.items > 0 && doneIn(shard.table);
+        const missing = done && missingIn(shard, done);
+        if (!missing) continue;
+        const rest = shareOf([{ hashStart: missing.hashStart, hashEnd: shard.hashEnd }]);
+        // A range with a few large partitions may be too narrow to have a share.
+        sizes.push(sizeOf(shard) * (rest > 0 ? rest / shareOf([shard]) : 1));
+      }
+    }
+    return sizes;
+  }
+}
+
+function sizeOf({ items, bytes }: Pick<CopyWork, 'items' | 'bytes'>): number {
+  return ITEM_COST_BYTES * items + bytes;
+}

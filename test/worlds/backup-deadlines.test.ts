@@ -1,0 +1,104 @@
+import { expect, test } from 'vitest';
+import { ControllerClient } from '../../src/cluster/router/index.ts';
+import { Processors } from '../../src/sim/run/processors.ts';
+import { BackupWorld, findingsOf } from '../support/backups.ts';
+import { mapOf } from '../support/nodes.ts';
+import { nodeOf } from '../support/world.ts';
+
+const MIB = 1024 * 1024;
+const EVERY_MS = 20_000;
+const TOO_SLOW = /^warning: a scheduled backup cannot finish before the next one is due: n\d needs/;
+
+/** One node with 8 MiB of items, which take over half a minute at the minimum rate of deferrable work. */
+async function started() {
+  const one = await BackupWorld.start(1, {
+    nodes: 1,
+    diskLatencyMs: [10, 12],
+    thresholds: { backupFileBytes: MIB / 16 },
+    limits: { logSegmentBytes: 8 * MIB },
+  });
+  const { world } = one;
+  await one.create('large');
+  await one.fill('large', 256, 'x'.repeat(32 * 1024));
+  const controller = new ControllerClient(one.backups.client);
+  const schedule = () => mapOf(world).backups?.schedule;
+  return {
+    one,
+    world,
+    limit: (bytesPerSecond: number | null) =>
+      world.settle(controller.command({ kind: 'limit-background', bytesPerSecond })),
+    /** Resolves with the time at which the second backup is due, once the first one has its cut. */
+    async schedule(everyMs = EVERY_MS) {
+      const time = one.backups.now();
+      const every = { everyMs, keep: 2 };
+      await world.settle(controller.command({ kind: 'schedule-backups', request: 'r', schedule: every, time }));
+      await world.until(() => (schedule()?.dueAt ?? 0) > time, 5_000);
+      return time + everyMs;
+    },
+    untilComplete: () => world.until(() => mapOf(world).backups?.jobs.length === 0, 300_000),
+  };
+}
+
+/** Lets work take time, and begins a client that writes without a pause. Returns the outcomes of its writes so far. */
+async function keepBusy(one: BackupWorld): Promise<readonly unknown[]> {
+  new Processors(one.world, 10).begin();
+  const outcomes: unknown[] = [];
+  const put = { TableName: 'large', Item: { pk: { S: 'busy' } } };
+  void (async () => {
+    for (;;) outcomes.push(await one.ask('PutItem', put));
+  })();
+  await one.world.run(2_000);
+  return outcomes;
+}
+
+test('[Q2] beside a load that never pauses, a scheduled backup takes most of its time, and is done before the next one is due', async () => {
+  const { one, world, schedule, untilComplete } = await started();
+  const outcomes = await keepBusy(one);
+  const dueAt = await schedule();
+  await world.run(EVERY_MS / 2);
+  expect(await findingsOf(one)).toEqual([expect.stringMatching(/^ok/)]);
+  await untilComplete();
+  expect(dueAt - one.backups.now()).toBeGreaterThan(0);
+  expect(dueAt - one.backups.now()).toBeLessThan(EVERY_MS / 2);
+  expect(outcomes.filter((outcome) => typeof outcome === 'string')).toEqual([]);
+  await world.run(2_500);
+  expect(nodeOf(world, 'n1').background.deadlineRate).toBe(0);
+});
+
+test('[Q2] the limit of an operator holds, and doctor says beforehand that a backup cannot finish', async () => {
+  const { one, world, schedule, limit, untilComplete } = await started();
+  const { background } = nodeOf(world, 'n1');
+  await keepBusy(one);
+  await limit(MIB / 4);
+  const dueAt = await schedule();
+  const [spent, since] = [background.spent.bulk, world.time.now];
+  await world.run(EVERY_MS / 4);
+  expect(await findingsOf(one)).toEqual([expect.stringMatching(TOO_SLOW)]);
+  expect(background.spent.bulk - spent).toBeLessThan(
+    (MIB / 4) * ((world.time.now - since) / 1000 + 2),
+  );
+
+  await limit(null);
+  await untilComplete();
+  expect(one.backups.now()).toBeLessThan(dueAt);
+  await world.run(2_500);
+  expect(await findingsOf(one)).toEqual([expect.stringMatching(/^ok/)]);
+  // No backup is in progress now.
+  await limit(MIB / 4);
+  expect(mapOf(world).backups?.jobs).toEqual([]);
+  expect(await findingsOf(one)).toEqual([expect.stringMatching(TOO_SLOW)]);
+});
+
+test('[Q2] doctor says beforehand that the store is too slow for the schedule', async () => {
+  const { one, world, schedule } = await started();
+  await keepBusy(one);
+  const dueAt = await schedule();
+  one.store.mood = 'slow';
+  // The node must first have copied for ten seconds.
+  await world.run((3 * EVERY_MS) / 4);
+  expect(await findingsOf(one)).toEqual([expect.stringMatching(TOO_SLOW)]);
+  expect(one.backups.now()).toBeLessThan(dueAt);
+  await world.run(EVERY_MS / 2);
+  expect(mapOf(world).backups?.schedule?.dueAt).toBe(dueAt);
+  expect(await findingsOf(one)).toEqual([expect.stringMatching(/has been due for \d s/)]);
+});
