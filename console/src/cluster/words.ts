@@ -1,5 +1,6 @@
 // The forms in which the cluster's screens write numbers and names.
-import { formatCount } from '../format.ts';
+import type { JobPace } from '../../../src/state/controller/index.ts';
+import { counted, formatBytes, formatCount } from '../format.ts';
 
 const LIST = new Intl.ListFormat('en-GB');
 const CLOCK = new Intl.DateTimeFormat('en', { timeStyle: 'medium', hourCycle: 'h23' });
@@ -42,4 +43,13 @@ export function formatClock(ms: number): string {
 
 export function formatShare(share: number): string {
   return `${Math.floor(100 * share)} %`;
+}
+
+/** A further sentence, which is empty while the pace is not known. */
+export function paceText(pace: JobPace | undefined): string {
+  if (!pace) return '';
+  const { bytesPerSecond, rowsPerSecond, secondsLeft } = pace;
+  const bytes = bytesPerSecond === undefined ? '' : ` at ${formatBytes(bytesPerSecond)}/s`;
+  const rows = rowsPerSecond === undefined ? '' : ` at ${counted(rowsPerSecond, 'row')} a second`;
+  return ` This takes about ${formatSeconds(secondsLeft)} more${bytes}${rows}.`;
 }

@@ -1,6 +1,6 @@
 import { counted, formatBytes } from '../format.ts';
 import type { NodeStatus, Snapshot, TableStatus } from './status.ts';
-import { formatSeconds, formatShare } from './words.ts';
+import { formatSeconds, formatShare, paceText } from './words.ts';
 
 export interface Work {
   readonly title: string;
@@ -23,19 +23,20 @@ export function workOf({ status, changing }: Snapshot): readonly Work[] {
   const filled = new Set([...restores, ...transfers].map(({ table }) => table));
   return [
     ...status.nodes.flatMap(copiesOf),
-    ...backups.map(({ id, name, done }) => ({
+    ...backups.map(({ id, name, done, pace }) => ({
       title: `Taking the backup ${name}`,
-      detail: id,
+      detail: `Its id is ${id}.${paceText(pace)}`,
       done,
     })),
-    ...restores.map(({ table, done }) => ({
+    ...restores.map(({ table, done, pace }) => ({
       title: `Restoring ${table}`,
-      detail: done < 1 ? 'The items are being loaded.' : 'The indexes are being filled.',
+      detail:
+        done < 1 ? `The items are being loaded.${paceText(pace)}` : 'The indexes are being filled.',
       done,
     })),
-    ...transfers.map(({ kind, id, table, phase, counts, done }) => ({
+    ...transfers.map(({ kind, id, table, phase, counts, done, pace }) => ({
       title: `${kind === 'export' ? 'Exporting' : 'Importing'} ${table}`,
-      detail: `${PHASES[phase]} It has ${counted(counts.items, 'item')} so far (${id}).`,
+      detail: `${PHASES[phase]} It has ${counted(counts.items, 'item')} so far (${id}).${paceText(pace)}`,
       done: phase === 'waiting' || phase === 'indexing' ? undefined : done,
     })),
     ...changing.filter(({ name }) => !filled.has(name)).flatMap(changesOf),
