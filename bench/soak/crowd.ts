@@ -36,10 +36,10 @@ export function separateCores({ cluster, loader }: Stage, ...others: LoadProcess
 
 /** Clients that send at a rate, without regard to the responses. */
 export function crowdLoad(stage: Stage, work: Work, keys: Keys, perSecond: number): Load {
-  const { depth } = stage.options;
+  const { depth, isSdk } = stage.options;
   const usable = (perSecond * UNUSED_SECONDS) / Math.min(depth, OPEN_BATCH);
   const connections = Math.ceil(Math.min(CROWD_CONNECTIONS_MAX, CROWD_REQUESTS / depth, usable));
-  return stage.load(work, keys, { kind: 'open', perSecond, depth }, connections);
+  return { ...stage.load(work, keys, { kind: 'open', perSecond, depth }, connections), isSdk };
 }
 
 export function peakRequestsOf(work: Work): number {

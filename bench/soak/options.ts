@@ -41,7 +41,8 @@ npm run soak -- SCENARIO [options]
   steady      full-speed writes for --minutes 10
   overload    ten times the load that the cluster can bear, then a normal one
   saturation  twice that load, for each --work put,get (or batch, batchGet); in both, a connection has up to --depth 16 requests under way
-  storm       9900 clients of one node try again without backing off, for each --work
+  storm       9900 clients of one node try again without backing off, for each --work; with --sdk, the clients of these three
+              scenarios have one request each, and time out and retry as SDKs do
   reconnect   2000 clients come back at once after all nodes were restarted
   shard-move  the largest shard, a third of --items 768000 or less, moves to another group under load; --size 4096 makes
               that as much as a shard holds before it splits: 1 GiB
@@ -171,6 +172,8 @@ export interface Options {
   readonly share: number;
   /** The unanswered requests of one connection in an overload. SDKs have one. */
   readonly depth: number;
+  /** Whether the clients of an overload time out and retry as SDKs do. */
+  readonly isSdk: boolean;
   readonly works: readonly Work[];
   readonly seconds: number;
   readonly valueBytes: number;
@@ -220,7 +223,8 @@ export function readOptions(): Options {
       values['device-reads'] === undefined ? undefined : positive(values['device-reads']),
     minutes: positive(values.minutes),
     connections: positive(values.connections),
-    depth: positive(values.depth),
+    depth: values.sdk ? 1 : positive(values.depth),
+    isSdk: values.sdk,
     works: values.work.split(',').map(work),
     share: positive(values.share ?? String(scenario === 'endurance' ? 1 / 3 : 0.5)),
     seconds: positive(values.seconds ?? String(SECONDS[scenario])),
@@ -254,6 +258,7 @@ function parse() {
     minutes: { type: 'string', default: '10' },
     connections: { type: 'string', default: '64' },
     depth: { type: 'string', default: '16' },
+    sdk: { type: 'boolean', default: false },
     work: { type: 'string', default: 'put,get' },
     share: { type: 'string' },
     seconds: { type: 'string' },

@@ -12,7 +12,7 @@ const SETTLE_SECONDS = 5;
 const STOP_MS = 1_200;
 
 /**
- * One node has as many clients as it accepts. Like SDKs, they have one request each in progress. Unlike SDKs, they do not back
+ * One node has as many clients as it accepts. Like SDKs, they have one request each in progress. Without `--sdk`, they do not back
  * off, so that their retries alone could keep up the overload.
  */
 export async function storm(stage: Stage): Promise<void> {
@@ -22,7 +22,10 @@ export async function storm(stage: Stage): Promise<void> {
   const node = cluster.nodes[0] as SoakNode;
   separateCores(stage);
   for (const work of options.works) {
-    const clients = (count: number) => stage.load(work, keys, { kind: 'full' }, count, [node.port]);
+    const clients = (count: number) => ({
+      ...stage.load(work, keys, { kind: 'full' }, count, [node.port]),
+      isSdk: options.isSdk,
+    });
     const peak = async (from: number) =>
       measure(await stage.play('peak', clients(peakRequestsOf(work)), from), from, options.seconds);
     const before = await peak(WARM_UP_SECONDS);

@@ -4,9 +4,14 @@ import type { Budgets } from '../base/budgets/index.ts';
 import type { Monitor } from '../base/monitor/index.ts';
 import type { Clock } from '../base/ports/index.ts';
 
+/** A request whose sender learns when it begins. */
+export interface WatchedRequest extends ApiRequest {
+  readonly onAdmitted?: () => void;
+}
+
 /** A request on a connection of its own. */
 interface SimRequest extends Arrival {
-  readonly request: ApiRequest;
+  readonly request: WatchedRequest;
   readonly reject: (error: unknown) => void;
 }
 
@@ -15,8 +20,10 @@ const FRONT: Front<SimRequest> = {
   targetOf: ({ request }) => request.target,
   serve:
     (api) =>
-    ({ request, reject, onBackoff }, responder) =>
-      void api({ ...request, onBackoff }).then((response) => responder.respond(response), reject),
+    ({ request, reject, onBackoff }, responder) => {
+      request.onAdmitted?.();
+      api({ ...request, onBackoff }).then((response) => responder.respond(response), reject);
+    },
 };
 
 /** Puts the server's admission in front of an API. Virtual time does not pass while code runs, so the process counts as idle. */

@@ -1,14 +1,12 @@
 import { randomUUID } from 'node:crypto';
+import {
+  type Retryable,
+  retryableAs,
+  SDK_TIMEOUT_MS,
+  SdkRetries,
+} from '../../../src/sim/run/sdk-retries.ts';
 import type { Endpoints } from './endpoints.ts';
 import { type Reply, Wire } from './wire.ts';
-
-// These are the values of the standard retry mode of the AWS SDK for JavaScript v3: `StandardRetryStrategy` of @smithy/util-retry.
-const ATTEMPTS = 3;
-const BASE_MS = 100;
-const THROTTLED_BASE_MS = 500;
-
-const THROTTLED =
-  /^400 (ThrottlingException|ProvisionedThroughputExceededException|RequestLimitExceeded)$/;
 
 /** The result of a request, as a user of the SDK sees it. */
 export type Ending =
@@ -23,6 +21,7 @@ export class SdkClient {
   readonly #endpoints: Endpoints;
   readonly #index: number;
   readonly #onFailedTry: (why: string) => void;
+  readonly #retries = new SdkRetries(Math.random);
   #wire: Wire | undefined;
   #moves = 0;
 
@@ -35,23 +34,23 @@ export class SdkClient {
   /** Sends one request. Never rejects. There must be only one at a time. */
   async send(operation: string, parameters: object): Promise<Ending> {
     const invocationId = randomUUID();
-    for (let attempt = 0; ; attempt++) {
-      const bytes = this.#endpoints.access.call(operation, parameters, invocationId, attempt + 1);
+    let failure: Retryable | undefined;
+    for (let attempt = 1; ; attempt++) {
+      const bytes = this.#endpoints.access.call(operation, parameters, invocationId, attempt);
       const reply = await this.#try(bytes);
       if (typeof reply === 'object' && reply.status === 200) {
+        this.#retries.succeeded(failure);
         return { kind: 'answered', body: reply.body };
       }
-      const why = typeof reply === 'string' ? reply : `${reply.status} ${errorName(reply.body)}`;
-      const isThrottled = THROTTLED.test(why);
-      if (typeof reply === 'object' && reply.status < 500 && !isThrottled) {
-        return { kind: 'refused', name: errorName(reply.body) };
-      }
+      const name = typeof reply === 'string' ? reply : errorName(reply.body);
+      failure = typeof reply === 'string' ? 'transient' : retryableAs(reply.status, name);
+      if (!failure) return { kind: 'refused', name };
+      const why = typeof reply === 'string' ? reply : `${reply.status} ${name}`;
       this.#onFailedTry(why);
       this.#moves++;
-      if (attempt + 1 === ATTEMPTS) return { kind: 'failed', why };
-      const base = isThrottled ? THROTTLED_BASE_MS : BASE_MS;
-      const delay = Math.random() * base * 2 ** attempt;
-      await new Promise((resolve) => setTimeout(resolve, delay));
+      const pauseMs = this.#retries.pauseAfter(attempt, failure);
+      if (pauseMs === undefined) return { kind: 'failed', why };
+      await new Promise((resolve) => setTimeout(resolve, pauseMs));
     }
   }
 
@@ -66,7 +65,12 @@ export class SdkClient {
       this.#wire?.close();
       this.#wire = new Wire(port, ca);
     }
-    return this.#wire.request(bytes).catch((error: Error) => error.message);
+    const wire = this.#wire;
+    const timer = setTimeout(() => wire.close(new Error('timeout')), SDK_TIMEOUT_MS);
+    return wire
+      .request(bytes)
+      .catch((error: Error) => error.message)
+      .finally(() => clearTimeout(timer));
   }
 }
 

@@ -39,8 +39,8 @@ export class Wire {
     });
   }
 
-  close(): void {
-    this.#socket?.destroy();
+  close(error?: Error): void {
+    this.#socket?.destroy(error);
   }
 
   #connect(): Socket {

@@ -10,6 +10,7 @@ interface Address {
 }
 
 const CONNECT_AGAIN_MS = 50;
+const ATTEMPT = 'amz-sdk-request: attempt=';
 /** All connections read into the same buffer, because a response is not used after its callback has returned. */
 const READ_BYTES = 256 * 1024;
 const readBuffer = Buffer.allocUnsafe(READ_BYTES);
@@ -43,6 +44,8 @@ export class Connection {
   nextAt = 0;
   lastSuccessAt = 0;
   isServed = false;
+  /** The number of the last attempt of the last request. */
+  attempt = 1;
 
   readonly #owner: ConnectionOwner;
   readonly #maker: RequestMaker;
@@ -64,6 +67,11 @@ export class Connection {
   #isClosed = false;
   /** The node has announced the end of the socket, so that its end is no failure. */
   #isRetired = false;
+  /** The end of the last request in the slots, and when it was sent. */
+  #end = 0;
+  #sentAt = 0;
+  /** The state of its next attempt. `due`: it waits for the socket. */
+  #retry: 'pausing' | 'due' | undefined;
 
   constructor(
     index: number,
@@ -85,12 +93,12 @@ export class Connection {
   }
 
   get unanswered(): number {
-    return this.#unanswered;
+    return this.#retry ? 1 : this.#unanswered;
   }
 
   /** The number of requests that it can take now. */
   get room(): number {
-    return this.#isConnected ? this.#depth - this.#unanswered : 0;
+    return this.#isConnected ? this.#depth - this.unanswered : 0;
   }
 
   /** Sends one request. There must be room. */
@@ -116,9 +124,33 @@ export class Connection {
     this.#socket?.write(this.#slots.subarray(start, end));
   }
 
+  /** Sends the last request again after a pause, as the next attempt of its call. The depth must be 1. There is no room meanwhile. */
+  repeat(pauseMs: number): void {
+    this.#retry = 'pausing';
+    setTimeout(() => {
+      this.#retry = 'due';
+      this.#resend();
+    }, pauseMs);
+  }
+
+  /** Breaks the connection if its last request was sent before this time and has no response. */
+  timeOut(before: number): void {
+    if (this.#unanswered > 0 && this.#sentAt < before) this.#socket?.destroy(new Error('timeout'));
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#socket?.destroy();
+  }
+
+  #resend(): void {
+    if (this.#retry !== 'due' || !this.#isConnected || this.#isClosed) return;
+    this.#retry = undefined;
+    this.#unanswered++;
+    this.#sentAt = performance.now();
+    const request = this.#slots.subarray(0, this.#end);
+    request.write(`${++this.attempt}`, request.indexOf(ATTEMPT) + ATTEMPT.length);
+    this.#socket?.write(request);
   }
 
   #take(kind: Kind, key: number, dueAt: number): number {
@@ -127,13 +159,20 @@ export class Connection {
     this.#kinds[slot] = kind;
     this.#keys[slot] = key;
     this.#dueAt[slot] = dueAt;
+    this.#sentAt = dueAt;
+    this.attempt = 1;
     this.#unanswered++;
     return slot;
   }
 
   #fill(slot: number): number {
     const kind = this.#kinds[slot] as Kind;
-    return this.#maker[kind](this.#slots, slot * this.#maker.sizeMax, this.#keys[slot] as number);
+    this.#end = this.#maker[kind](
+      this.#slots,
+      slot * this.#maker.sizeMax,
+      this.#keys[slot] as number,
+    );
+    return this.#end;
   }
 
   #answered(status: number, body: Buffer): void {
@@ -162,6 +201,7 @@ export class Connection {
     let reason = 'connection closed';
     socket.once('connect', () => {
       this.#isConnected = true;
+      this.#resend();
       this.#owner.connected(this);
     });
     socket.on('error', (error: NodeJS.ErrnoException) => {

@@ -45,6 +45,8 @@ export interface Load {
   readonly work: Work;
   readonly keys: Keys;
   readonly pace: Pace;
+  /** Requests time out and are retried as in the SDK. A latency then includes the retries. An open loop needs the depth 1. */
+  readonly isSdk?: boolean;
 }
 
 /** The results of one second of a load. */

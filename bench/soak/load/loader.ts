@@ -2,11 +2,14 @@
  * A load generator on raw sockets. A request takes it only some microseconds and almost no memory, so that it hardly influences the nodes
  * that it measures on the same machine.
  */
+
+import { retryableAs } from '../../../src/sim/run/sdk-retries.ts';
 import type { Acknowledged } from './acknowledged.ts';
 import { Connection, type ConnectionOwner, type Kind } from './connection.ts';
 import { Histogram } from './histogram.ts';
 import type { Load, Second } from './load.ts';
 import { BATCH_ITEMS, RequestMaker } from './request-maker.ts';
+import { SdkCalls } from './sdk-calls.ts';
 
 const TICK_MS = 1;
 const SECOND_MS = 1000;
@@ -29,6 +32,7 @@ export class Loader implements ConnectionOwner {
   readonly #acknowledged: Acknowledged;
   readonly #onSecond: (second: Second) => void;
   readonly #connections: Connection[];
+  readonly #sdk: SdkCalls | undefined;
   readonly #ticker: NodeJS.Timeout | undefined;
   readonly #seconds: NodeJS.Timeout;
   readonly #beganAt = performance.now();
@@ -77,6 +81,7 @@ export class Loader implements ConnectionOwner {
     });
     this.#end = end;
     const depth = pace.kind === 'open' ? pace.depth : 1;
+    if (load.isSdk && depth > 1) throw new Error('an SDK has one request on a connection');
     this.#connections = Array.from({ length: load.connections }, (_, i) => {
       const port = load.ports[i % load.ports.length] as number;
       const connection = new Connection(
@@ -90,6 +95,7 @@ export class Loader implements ConnectionOwner {
       connection.nextAt = this.#beganAt + (i * this.#periodMs) / load.connections;
       return connection;
     });
+    if (load.isSdk) this.#sdk = new SdkCalls(this.#connections);
     if (pace.kind !== 'full') this.#ticker = setInterval(() => this.#tick(), TICK_MS);
     this.#seconds = setInterval(() => this.#report(), SECOND_MS);
     if (this.#keysLeft === 0) this.#finish();
@@ -123,6 +129,7 @@ export class Loader implements ConnectionOwner {
     this.#isStopping = true;
     clearInterval(this.#ticker);
     clearInterval(this.#seconds);
+    this.#sdk?.close();
     const unanswered = this.#unanswered();
     if (unanswered > 0) this.#failures['never answered'] = unanswered;
     for (const connection of this.#connections) connection.close();
@@ -235,12 +242,15 @@ export class Loader implements ConnectionOwner {
   ): void {
     const now = performance.now();
     const fault = this.#faultOf(kind, key, status, body);
+    if (status === 200) this.#sdk?.succeeded(connection);
     if (fault === undefined) {
       this.#succeeded(connection, now);
       this.#histogram.add((now - dueAt) * 1000);
       if (this.#load.keys.order !== 'random') this.#done(kind, key);
     } else {
       this.#failed(fault);
+      if (status !== 200 && this.#sdk?.retries(connection, retryableAs(status, errorName(body))))
+        return;
       // Repeating the read would not bring back a lost value.
       if (fault === WRONG_VALUE && this.#load.keys.order !== 'random') this.#done(kind, key);
       else this.#repeat(kind, key);
@@ -279,9 +289,9 @@ export class Loader implements ConnectionOwner {
     if (this.#keysLeft === 0 && !this.#isStopping) this.#finish();
   }
 
-  lost(_: Connection, kind: Kind, key: number): void {
+  lost(connection: Connection, kind: Kind, key: number): void {
     this.#failed('connection lost before the answer');
-    this.#repeat(kind, key);
+    if (!this.#sdk?.retries(connection, 'transient')) this.#repeat(kind, key);
   }
 
   #repeat(kind: Kind, key: number): void {

@@ -7,6 +7,8 @@ const STEP_MS = 50;
 /** A refusal is not held for longer than a request may wait in an overload. */
 const HELD_MS_MAX = 1_000;
 
+type Timers = Pick<EventLoop, 'monotonic' | 'after'>;
+
 interface Held {
   readonly send: () => void;
   readonly since: number;
@@ -23,7 +25,7 @@ export function isThrottling({ error }: Response): boolean {
  * try again at once would take all of the processor, and so keep up the overload. While its refusal is held, a client sends nothing.
  */
 export class ThrottleDelay {
-  readonly #loop: EventLoop;
+  readonly #loop: Timers;
   readonly #bytesMax: number;
   /** Oldest first. */
   readonly #held: Held[] = [];
@@ -31,7 +33,7 @@ export class ThrottleDelay {
   #sentInStep = 0;
   #hasTimer = false;
 
-  constructor(loop: EventLoop, bytesMax: number) {
+  constructor(loop: Timers, bytesMax: number) {
     this.#bytesMax = bytesMax;
     this.#loop = loop;
   }

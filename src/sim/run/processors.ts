@@ -47,6 +47,12 @@ export class Processors {
     };
   }
 
+  /** Lets a process whose work takes time use its processor for something else, such as HTTP. */
+  spend(process: SimProcess, ms: number): void {
+    const processor = this.#processors.get(process);
+    if (processor) processor.otherMs += ms;
+  }
+
   /** A node that has just joined has no replica yet, and is watched from its first one on. A process has one `Processor` at a time. */
   #watch(process: SimProcess): Processor | undefined {
     if (process.busyMs) return undefined;
@@ -62,6 +68,7 @@ export class Processors {
 }
 
 class Processor {
+  otherMs = 0;
   readonly #time: World['time'];
   readonly #process: SimProcess;
   readonly #workMs: () => number;
@@ -73,9 +80,9 @@ class Processor {
   constructor(time: World['time'], process: SimProcess, workMs: () => number) {
     this.#time = time;
     this.#process = process;
-    this.#workMs = workMs;
+    this.#workMs = () => workMs() + this.otherMs;
     this.#chargedMs = workMs();
-    process.busyMs = () => this.#aheadMs + workMs() - this.#chargedMs;
+    process.busyMs = () => this.#aheadMs + this.#workMs() - this.#chargedMs;
   }
 
   /** The end of another fault may resume the process early. Its clock must not go back then. */

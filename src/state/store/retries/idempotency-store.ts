@@ -26,7 +26,7 @@ import { RETRY_TOKEN_BYTES, type RetryToken } from './retry-token.ts';
  * How long responses are remembered. The rules depend on the level of the group, and times are milliseconds of session time.
  *
  * Level 2 allows for slow SDKs: boto3 waits a minute for a response, .NET a hundred seconds, and both pause for up to half a minute before
- * they try again.
+ * they try again. That covers one such wait. A call whose next attempts do not arrive either needs a shorter timeout (docs/clients.md).
  */
 interface Rules {
   /** A response is remembered for at least this long after its command took effect, or after the last attempt that got it again. */
