@@ -31,7 +31,9 @@ async function started() {
     async schedule(everyMs = EVERY_MS) {
       const time = one.backups.now();
       const every = { everyMs, keep: 2 };
-      await world.settle(controller.command({ kind: 'schedule-backups', request: 'r', schedule: every, time }));
+      await world.settle(
+        controller.command({ kind: 'schedule-backups', request: 'r', schedule: every, time }),
+      );
       await world.until(() => (schedule()?.dueAt ?? 0) > time, 5_000);
       return time + everyMs;
     },
