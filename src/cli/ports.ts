@@ -1,5 +1,6 @@
+import { isUnspecified } from '../base/addresses/index.ts';
 import { splitAddress } from '../platform/system/index.ts';
-import { isUnspecified, type ServerOptions } from '../server/startup/index.ts';
+import type { ServerOptions } from '../server/startup/index.ts';
 
 // The ports of a host and its processes. All functions are pure.
 

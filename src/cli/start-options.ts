@@ -1,7 +1,8 @@
 import { type Place, placeOf } from '../api/policy/index.ts';
+import { isLoopback } from '../base/addresses/index.ts';
 import type { EntryName } from '../cluster/group/index.ts';
 import { splitAddress } from '../platform/system/index.ts';
-import { CONSOLE_PATH, isLoopback } from '../server/http/index.ts';
+import { CONSOLE_PATH } from '../server/http/index.ts';
 import { advertisedOf, type ServerOptions } from '../server/startup/index.ts';
 import { withGroupBytes } from '../state/controller/index.ts';
 import type { Advertised } from './arguments.ts';

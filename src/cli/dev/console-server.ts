@@ -1,7 +1,7 @@
 import { ApiError, errorResponse } from '../../api/dynamodb/index.ts';
+import { reachedAt } from '../../base/addresses/index.ts';
 import { codeOf, nodeRandom } from '../../platform/system/index.ts';
 import { CONSOLE_PATH, startHttpServer } from '../../server/http/index.ts';
-import { reachedAt } from '../../server/library/index.ts';
 import { Controls } from './controls.ts';
 import { Forwarder } from './forwarder.ts';
 import type { DevNodes } from './nodes.ts';

@@ -43,7 +43,6 @@ export { HttpCounters } from './metrics/counters.ts';
 export { exposition, type Metric } from './metrics/metric.ts';
 export { nodeMetrics } from './metrics/node-metrics.ts';
 export type { ProcessReport } from './metrics/process-reports.ts';
-export { isLoopback } from './origins.ts';
 export { errorReply } from './replies.ts';
 export type { HeaderName, HttpReply, HttpRequest, RequestHandler, Responder } from './request.ts';
 export { type HttpServer, type HttpServerOptions, startHttpServer } from './server.ts';

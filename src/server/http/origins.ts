@@ -1,8 +1,6 @@
 import { isIP } from 'node:net';
+import { hostIn, isLoopback, isUnspecified } from '../../base/addresses/index.ts';
 import type { HttpRequest } from './request.ts';
-
-const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/;
-const WILDCARDS = ['0.0.0.0', '[::]'];
 
 /**
  * The headers that the AWS SDKs for browsers send, and those that they read. A browser hides all
@@ -30,8 +28,8 @@ export class Origins {
    */
   constructor(named: readonly string[], address: string, hosts: readonly string[] = []) {
     this.#named = new Set(named);
-    this.#ownHosts = new Set([address, ...hosts].map(hostOf));
-    this.#isOnAllAddresses = WILDCARDS.includes(hostOf(address));
+    this.#ownHosts = new Set([address, ...hosts].map(nameIn));
+    this.#isOnAllAddresses = isUnspecified(address);
   }
 
   /** Whether pages of any other site may call the API at all (W2). */
@@ -59,7 +57,7 @@ export class Origins {
     const host = request.header('host');
     if (origin !== undefined && !isSameSite(origin, host)) return FOREIGN;
     if (!this.#isOwn(host)) {
-      const name = /^[\w.:[\]-]+$/.test(host ?? '') ? hostOf(host ?? '') : 'NAME';
+      const name = /^[\w.:[\]-]+$/.test(host ?? '') ? nameIn(host ?? '') : 'NAME';
       return `This node does not serve browsers under the host name ${name}. If the name is yours, start the node with --console-hosts ${name}`;
     }
     const site = request.headerValues('sec-fetch-site') ?? 'none';
@@ -68,8 +66,8 @@ export class Origins {
 
   /** An IP address cannot be rebound, so each one that leads to a listener on all addresses is the node's own. */
   #isOwn(host: string | undefined): boolean {
-    const name = hostOf(host ?? '');
-    if (LOOPBACK.test(name) || this.#ownHosts.has(name)) return true;
+    const name = nameIn(host ?? '');
+    if (isLoopback(name) || this.#ownHosts.has(name)) return true;
     return this.#isOnAllAddresses && isIP(name.replace(/^\[|\]$/g, '')) !== 0;
   }
 
@@ -118,12 +116,6 @@ function isOfBrowser(request: HttpRequest): boolean {
   return has('connection') || agent.startsWith('Mozilla/');
 }
 
-/** Whether only this machine can reach a listener on this `host:port`. */
-export function isLoopback(address: string): boolean {
-  return LOOPBACK.test(hostOf(address));
-}
-
-/** The host of an address that may have a port. */
-function hostOf(address: string): string {
-  return address.replace(/:\d+$/, '').toLowerCase();
+function nameIn(address: string): string {
+  return hostIn(address).toLowerCase();
 }

@@ -12,5 +12,4 @@ export {
   type LocalNode,
   layOut,
   localStoreIn,
-  reachedAt,
 } from './local-layout.ts';

@@ -3,9 +3,11 @@
  * at each start. The ports for the other nodes are chosen at the first start only, because the
  * record of the cluster keeps them.
  */
+
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
+import { reachedAt } from '../../base/addresses/index.ts';
 import { foreignNames } from '../../cluster/node/index.ts';
 import { isThere, makeDirectories, splitAddress } from '../../platform/system/index.ts';
 import { StartError } from '../startup/index.ts';
@@ -23,11 +25,6 @@ export interface LocalNode {
 }
 
 const LOOPBACK = '127.0.0.1';
-/** A listener on all addresses is reached at the loopback address. */
-const OF_WILDCARDS = new Map([
-  ['0.0.0.0', LOOPBACK],
-  ['[::]', '[::1]'],
-]);
 const LAYOUT_FILE = 'layout.json';
 const PEER_PORT_OFFSET = 100;
 
@@ -73,11 +70,6 @@ export async function layOut(
       directory: directory === undefined ? undefined : join(directory, name),
     };
   });
-}
-
-/** The host under which this machine reaches a listener on `host`. */
-export function reachedAt(host: string): string {
-  return OF_WILDCARDS.get(host) ?? host;
 }
 
 /** The archives of a cluster on one machine follow the writes closely, since tests restore what they have just written. */

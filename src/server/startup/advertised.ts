@@ -1,3 +1,4 @@
+import { isUnspecified } from '../../base/addresses/index.ts';
 import type { Network } from '../../base/ports/index.ts';
 import { splitAddress } from '../../platform/system/index.ts';
 import type { ServerOptions } from './options.ts';
@@ -8,11 +9,6 @@ type Advertising = Pick<ServerOptions, 'advertised'>;
 /** The address at which others reach the listener on `address`. */
 export function advertisedOf({ advertised }: Advertising, address: string): string {
   return advertised?.[address] ?? address;
-}
-
-/** Whether a listener on this `host:port` is on all interfaces. */
-export function isUnspecified(address: string): boolean {
-  return ['0.0.0.0', '::'].includes(splitAddress(address).host);
 }
 
 /**

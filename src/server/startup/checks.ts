@@ -1,3 +1,4 @@
+import { isUnspecified } from '../../base/addresses/index.ts';
 import type { Listener } from '../../base/ports/index.ts';
 import { readCluster, StartError } from '../../cluster/node/index.ts';
 import {
@@ -8,7 +9,7 @@ import {
   openFilesMax,
 } from '../../platform/system/index.ts';
 import { DEFAULT_LIMITS } from '../http/index.ts';
-import { advertisedOf, isUnspecified } from './advertised.ts';
+import { advertisedOf } from './advertised.ts';
 import { ADMINISTRATORS_MAX } from './listeners.ts';
 import type { ServerOptions } from './options.ts';
 import { notUsable } from './storage.ts';

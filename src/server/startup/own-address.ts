@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises';
+import { isLoopback } from '../../base/addresses/index.ts';
 import { splitAddress } from '../../platform/system/index.ts';
-import { isLoopback } from '../http/index.ts';
 import type { ServerOptions } from './options.ts';
 
 /**

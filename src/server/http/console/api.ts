@@ -1,7 +1,7 @@
 import type { Api } from '../../../api/admission/index.ts';
 import { ApiError, errorResponse } from '../../../api/dynamodb/index.ts';
+import { isLoopback } from '../../../base/addresses/index.ts';
 import { callApi } from '../handlers/api.ts';
-import { isLoopback } from '../origins.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { ConsoleService } from '../service.ts';
 

@@ -1,10 +1,15 @@
 import { BlockList, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { hostOf as machineOf, type NodeRecord } from '../../../state/controller/index.ts';
-import { isLoopback } from '../origins.ts';
+import {
+  hostIn,
+  isLoopback,
+  isUnspecified,
+  portIn,
+  reachedAt,
+} from '../../../base/addresses/index.ts';
+import { hostOf, type NodeRecord } from '../../../state/controller/index.ts';
 import type { HttpRequest } from '../request.ts';
 
-const UNSPECIFIED = /^(0(\.0){0,3}|\[?[0:]+\]?)$/;
 const HOST_HEADER = /^([\w.-]+|\[[\da-f:.]+\])(?::(\d{1,5}))?$/;
 
 /**
@@ -28,25 +33,25 @@ export class CallerAddresses {
     this.#request = request;
     this.#own = own;
     // The callers of a proxy on this machine come from a loopback address, and those of a published port may ask for one.
-    this.#isFromHere = from === '::1' || isLoopback(from);
+    this.#isFromHere = isLoopback(from);
     this.#isLocal = this.#isFromHere && (asked === undefined || isLoopback(asked));
     this.#knowsPorts = [own.http, own.processHttp].some(
-      (address) => address && asked && portOf(address) === portOf(asked),
+      (address) => address && asked && portIn(address) === portIn(asked),
     );
   }
 
   /** The address for the port `api` of a member. Undefined if none is known that this caller could reach. */
   of(api: string, member: NodeRecord): string | undefined {
     const { asked } = this;
-    const isOnAll = UNSPECIFIED.test(hostOf(api));
+    const isOnAll = isUnspecified(api);
     // A node that listens on every interface is also reached at the host by which its peers know it.
-    const address = isOnAll ? `${hostOf(member.peer)}:${portOf(api)}` : api;
+    const address = isOnAll ? `${hostIn(member.peer)}:${portIn(api)}` : api;
     if (this.#isLocal || !isLoopback(address)) return address;
     if (asked === undefined) return undefined;
     // A caller on this machine may have another name for its loopback address.
-    if (this.#knowsPorts && (isOnAll || this.#isFromHere)) return `${hostOf(asked)}:${portOf(api)}`;
+    if (this.#knowsPorts && (isOnAll || this.#isFromHere)) return `${hostIn(asked)}:${portIn(api)}`;
     if (this.#knowsPorts && isLoopback(asked)) return address;
-    return api === member.http && machineOf(member) === machineOf(this.#own) ? asked : undefined;
+    return api === member.http && hostOf(member) === hostOf(this.#own) ? asked : undefined;
   }
 
   /**
@@ -54,10 +59,10 @@ export class CallerAddresses {
    * in the caller's network replaces it, since ScyllaDB's client for Python drops a list with a name. A certificate may need the name.
    */
   bareHostOf(address: string): string {
-    const host = hostOf(address).replace(/^\[|\]$/g, '');
+    const host = hostIn(address).replace(/^\[|\]$/g, '');
     const { http, peer } = this.#own;
     const { source } = this.#request;
-    const isBorrowed = !this.#isLocal && UNSPECIFIED.test(hostOf(http)) && isLoopback(peer);
+    const isBorrowed = !this.#isLocal && isUnspecified(http) && isLoopback(peer);
     const isReplaced = isBorrowed && address === this.asked && this.#knowsPorts && !source.isSecure;
     return (isReplaced && isIP(host) === 0 && ownAddressBeside(source.address)) || host;
   }
@@ -66,9 +71,7 @@ export class CallerAddresses {
 function askedAddress(request: HttpRequest): string | undefined {
   const [, host, port] = HOST_HEADER.exec(request.header('host')?.toLowerCase() ?? '') ?? [];
   if (host === undefined) return undefined;
-  // A connection to an unspecified address goes to the caller's own machine.
-  const reached = UNSPECIFIED.test(host) ? (host.startsWith('[') ? '[::1]' : '127.0.0.1') : host;
-  return `${reached}:${port ?? (request.source.isSecure ? 443 : 80)}`;
+  return `${reachedAt(host)}:${port ?? (request.source.isSecure ? 443 : 80)}`;
 }
 
 /** The address of this machine's interface whose subnet has the other address. */
@@ -90,12 +93,4 @@ function interfaces() {
   } catch {
     return [];
   }
-}
-
-function hostOf(address: string): string {
-  return address.slice(0, address.lastIndexOf(':'));
-}
-
-export function portOf(address: string): string {
-  return address.slice(address.lastIndexOf(':') + 1);
 }

@@ -1,11 +1,12 @@
 import { DEFAULT_PLACE } from '../../../api/policy/index.ts';
+import { portIn } from '../../../base/addresses/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import type { NodeRecord } from '../../../state/controller/index.ts';
 import type { ListedNode, NodeList } from '../../../tools/client/index.ts';
 import { errorReply, jsonReply, textReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { Discovery, Service } from '../service.ts';
-import { CallerAddresses, portOf } from './caller-addresses.ts';
+import { CallerAddresses } from './caller-addresses.ts';
 import { peerOf } from './regions.ts';
 
 const NOT_HERE = errorReply('UnknownOperationException', 'Ask on the port of the API', 404);
@@ -66,9 +67,9 @@ export function localNodes(request: HttpRequest, service: Service): HttpReply {
   const parameters = new URLSearchParams(request.query);
   const matches = (name: string, value: string) => (parameters.get(name) || value) === value;
   const addresses = new CallerAddresses(request, record);
-  const port = portOf(addresses.of(record.http, record) ?? record.http);
+  const port = portIn(addresses.of(record.http, record) ?? record.http);
   const hosts = machinesOf(discovery, service, (member) => addresses.of(member.http, member))
-    .filter(({ ready, address }) => ready && portOf(address) === port)
+    .filter(({ ready, address }) => ready && portIn(address) === port)
     .filter(({ zone }) => matches('dc', place.region) && matches('rack', zone))
     .map(({ address }) => addresses.bareHostOf(address));
   return jsonReply(200, hosts);
