@@ -23,6 +23,7 @@ import type { Host, Retries } from './backoff.ts';
 import { ApiRefusal, isRefusal, Unreachable } from './errors.ts';
 import { REQUEST_ID_PREFIX } from './node-list.ts';
 import { KeyRouter, type RoutePlan } from './routes/key-router.ts';
+import { isRouted } from './routes/request-keys.ts';
 import { Standby } from './standby.ts';
 import { pause, reasonOf } from './waiting.ts';
 
@@ -146,7 +147,7 @@ function completed({ endpoint, streamsEndpoint, region = 'local', credentials }:
 /** No node leads most of the keys in a batch of an import or a migration, so its items are not parsed again, and the nodes take turns. */
 function planOf(router: KeyRouter, target: string, text: string): RoutePlan {
   if (target.endsWith('.BatchWriteItem')) return { affinity: () => 0 };
-  return router.plan(target, jsonIn(text));
+  return router.plan(target, isRouted(target) ? jsonIn(text) : undefined);
 }
 
 function listsNodes({ status, headers }: Head): boolean {

@@ -16,7 +16,7 @@ import {
 } from '../../../src/state/item/index.ts';
 import { KeyRouter, type PoolMember } from '../../../src/tools/client/index.ts';
 import { keyHash } from '../../../src/tools/client/routes/key-hash.ts';
-import { requestKeys } from '../../../src/tools/client/routes/request-keys.ts';
+import { isRouted, requestKeys } from '../../../src/tools/client/routes/request-keys.ts';
 import { RANGES_MAX, RouteCache } from '../../../src/tools/client/routes/route-cache.ts';
 
 type Value = Partial<Record<HintedAttribute['type'], string | Uint8Array>>;
@@ -97,6 +97,13 @@ describe('the keys of a request', () => {
       ExpressionAttributeValues: { ':a': a, ':b': b },
     };
     expect(valuesIn('Query', input)).toEqual([['Orders/byDay', a]]);
+  });
+
+  test('are not looked for in the text of an operation that has none', () => {
+    const routed = ['Query', 'BatchGetItem', 'Scan', 'GetRecords', 'constructor'].filter((name) =>
+      isRouted(`DynamoDB_20120810.${name}`),
+    );
+    expect(routed).toEqual(['Query', 'BatchGetItem']);
   });
 
   test('are searched for in linear time', () => {

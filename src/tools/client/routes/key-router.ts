@@ -50,7 +50,7 @@ export class KeyRouter {
   /** `target` is the header X-Amz-Target. `input` has the parameters in the form of the API, with bytes or Base64 for binary values. */
   plan(target: string, input: unknown): RoutePlan {
     const { zone, routeByKey = true } = this.#options;
-    const request = routeByKey && requestKeys(target.slice(target.indexOf('.') + 1), input);
+    const request = routeByKey && requestKeys(target, input);
     if (!request || request.keys.length === 0) return this.#unrouted;
     const { keys } = request;
     const points = POINTS[request.use];

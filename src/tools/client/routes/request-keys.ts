@@ -23,32 +23,34 @@ export interface RequestKeys {
 /** Nothing is assumed about the input, which no one has validated yet. */
 type Members = Readonly<Record<string, unknown>>;
 
+/** The operations that are routed, with their use of keys and the way to find these. */
+const OPERATIONS = new Map<string, readonly [RequestKeys['use'], (input: Members) => RequestKey[]]>(
+  [
+    ['PutItem', ['write', keyOfRequest]],
+    ['UpdateItem', ['write', keyOfRequest]],
+    ['DeleteItem', ['write', keyOfRequest]],
+    ['GetItem', ['read', keyOfRequest]],
+    ['Query', ['read', (input) => keyOf(input['TableName'], queried(input), input['IndexName'])]],
+    ['TransactWriteItems', ['write', keysOfTransaction]],
+    ['TransactGetItems', ['read', keysOfTransaction]],
+    ['BatchWriteItem', ['write', (input) => keysOfBatch(input, writesIn)]],
+    ['BatchGetItem', ['read', (input) => keysOfBatch(input, readsIn)]],
+  ],
+);
+
+/** `target` is the header X-Amz-Target. */
+export function isRouted(target: string): boolean {
+  return OPERATIONS.has(operationIn(target));
+}
+
 /** Finds the partition keys in the input of an operation. Undefined if the operation is not routed. */
-export function requestKeys(operation: string, given: unknown): RequestKeys | undefined {
-  const input: Members = Object(given);
-  switch (operation) {
-    case 'PutItem':
-    case 'UpdateItem':
-    case 'DeleteItem':
-      return { use: 'write', keys: keyOfItem(input['TableName'], input) };
-    case 'GetItem':
-      return { use: 'read', keys: keyOfItem(input['TableName'], input) };
-    case 'Query':
-      return { use: 'read', keys: keyOf(input['TableName'], queried(input), input['IndexName']) };
-    case 'TransactWriteItems':
-      return { use: 'write', keys: keysOfTransaction(input) };
-    case 'TransactGetItems':
-      return { use: 'read', keys: keysOfTransaction(input) };
-    case 'BatchWriteItem':
-      return { use: 'write', keys: keysOfBatch(input, (writes) => listed(writes).map(contentOf)) };
-    case 'BatchGetItem':
-      return {
-        use: 'read',
-        keys: keysOfBatch(input, (reads) => listed(Object(reads).Keys).map((Key) => ({ Key }))),
-      };
-    default:
-      return undefined;
-  }
+export function requestKeys(target: string, input: unknown): RequestKeys | undefined {
+  const [use, keysIn] = OPERATIONS.get(operationIn(target)) ?? [];
+  return use && keysIn && { use, keys: keysIn(Object(input)) };
+}
+
+function operationIn(target: string): string {
+  return target.slice(target.indexOf('.') + 1);
 }
 
 function keyOf(nameOrArn: unknown, attributeOf: AttributeOf, index?: unknown): RequestKey[] {
@@ -62,10 +64,12 @@ function keyOfItem(table: unknown, { Key, Item }: Members): RequestKey[] {
   return keyOf(table, (name) => attributes[name]);
 }
 
+function keyOfRequest(request: Members): RequestKey[] {
+  return keyOfItem(request['TableName'], request);
+}
+
 function keysOfTransaction({ TransactItems }: Members): RequestKey[] {
-  return listed(TransactItems)
-    .map(contentOf)
-    .flatMap((action) => keyOfItem(action['TableName'], action));
+  return listed(TransactItems).map(contentOf).flatMap(keyOfRequest);
 }
 
 function keysOfBatch(
@@ -75,6 +79,14 @@ function keysOfBatch(
   return Object.entries(Object(RequestItems))
     .slice(0, KEYS_MAX)
     .flatMap(([table, ofTable]) => membersOf(ofTable).flatMap((one) => keyOfItem(table, one)));
+}
+
+function writesIn(ofTable: unknown): Members[] {
+  return listed(ofTable).map(contentOf);
+}
+
+function readsIn(ofTable: unknown): Members[] {
+  return listed(Object(ofTable).Keys).map((Key) => ({ Key }));
 }
 
 function listed(list: unknown): readonly unknown[] {
