@@ -30,7 +30,7 @@ export interface Call {
   readonly kind: OperationKind;
   /** The number of the last attempt. */
   attempts: number;
-  /** How well each member suits it, by the routes that were known at the SDK's last try. */
+  /** How well each member suits it, by the routes that were known when the SDK began its current try. */
   affinity?: Affinity | undefined;
   /** The member to which the last attempt went. */
   last?: PoolMember;
@@ -71,6 +71,8 @@ export class Calls {
     try {
       return await work(call);
     } catch (error) {
+      // It refers to the input of the call, whose items may be large, and each try brings its own.
+      call.affinity = undefined;
       if (id) this.#failed.set(id, call);
       if (this.#failed.size > FAILED_CALLS_MAX)
         this.#failed.delete(this.#failed.keys().next().value as string);
