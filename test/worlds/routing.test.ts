@@ -186,6 +186,21 @@ describe('a client that routes by key', () => {
     expect(await scene.violations()).toEqual([]);
   });
 
+  test('[FO2] ends at its seed if more ports refuse a call than it has attempts', async () => {
+    const scene = await FailoverWorld.start(9, { processes: [4, 4, 4] });
+    const { addresses, world } = scene;
+    scene.hasProcessPorts = true;
+    const application = scene.application({ seeds: SEEDS, maxAttempts: 1 });
+    await application.load(12);
+    // Each port now leads to another process, as after a quick restart of all hosts.
+    world.machines.forEach(({ name }, i) => {
+      addresses.set(processAddress(name), world.machines.slice(i - 1, i || undefined));
+    });
+    expect(await application.load(1)).toEqual(['done']);
+    expect(application.sent.slice(7)).toEqual(SEEDS);
+    expect(await scene.violations()).toEqual([]);
+  });
+
   test('tries another host after a refused connection, however many processes the first one has', async () => {
     const scene = await FailoverWorld.start(7, { processes: [4, 1, 1] });
     const { world } = scene;

@@ -1,5 +1,3 @@
-import { MISDIRECTED } from '../client/index.ts';
-
 /**
  * - `batch`: a write that may succeed in part. A copy could apply what the response calls unprocessed, so only a failover makes one.
  * - `other`: an operation on tables or backups. It is never copied.
@@ -71,7 +69,6 @@ export function errorKind(error: unknown): ErrorKind {
   const status = $metadata?.httpStatusCode ?? 0;
   if (name === 'AbortError') return 'final';
   if (error instanceof OutcomeUnknownError) return 'retryable';
-  if (status === MISDIRECTED) return 'unsent';
   if (code === 'ECONNREFUSED' || syscall === 'connect' || syscall === 'getaddrinfo')
     return 'unsent';
   // The SDK also gives this name to a reset connection, which keeps its code.

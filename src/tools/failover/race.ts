@@ -235,14 +235,25 @@ class Race<T> {
     const isExcluded = (member: PoolMember) =>
       (isRejected && !member.list) || this.#attempts.some((one) => one.member === member);
     this.#whenVerified(() => {
-      // A host that is gone may have more processes than a call has attempts.
-      const failed = this.#attempts.map(({ member }) => member);
-      const elsewhere = isRejected ? undefined : this.#choose(failed, PENALTY.unready);
+      const preferred = isRejected ? undefined : this.#afterFailedConnections(isExcluded);
       const next =
-        !this.#isTooOldToCopy && (elsewhere ?? pool.choose(isExcluded, this.#call.affinity));
+        !this.#isTooOldToCopy && (preferred ?? pool.choose(isExcluded, this.#call.affinity));
       if (next) this.#send(next);
       else giveUp();
     }, isExcluded);
+  }
+
+  /**
+   * A host that is gone may have more processes than a call has attempts, so the next attempt goes to another host. After a restart of all
+   * hosts the port of every process refuses, so the last attempt goes to a seed, as it would without this client.
+   */
+  #afterFailedConnections(wasTried: (member: PoolMember) => boolean): PoolMember | undefined {
+    const { pool, timers } = this.#routing;
+    const isRuledOut = (member: PoolMember) =>
+      !member.isSeed || wasTried(member) || member.penalty(timers.now()) >= PENALTY.unready;
+    const seed = this.#attempts.length === ATTEMPTS_MAX - 1 ? pool.choose(isRuledOut) : undefined;
+    const failed = this.#attempts.map(({ member }) => member);
+    return seed ?? this.#choose(failed, PENALTY.unready);
   }
 
   #watchLater(): void {

@@ -1,6 +1,12 @@
 // The parts of the AWS SDK for JavaScript v3 that the middleware uses. They are described here, since the SDK is the application's.
 import { ROUTE_HEADER } from '../../base/hints/index.ts';
-import { attemptHeader, NODES_PATH, type RoutePlan, type Timers } from '../client/index.ts';
+import {
+  attemptHeader,
+  MISDIRECTED,
+  NODES_PATH,
+  type RoutePlan,
+  type Timers,
+} from '../client/index.ts';
 import { abortError } from './classify.ts';
 import { ConnectionRamp } from './connection-ramp.ts';
 
@@ -136,8 +142,11 @@ export async function sendAttempt(
   try {
     return await next({ ...args, request });
   } catch (error) {
+    const metadata = Object(Object(error).$metadata);
     // The SDK retries an error with this mark, but sets it only by its own offset.
-    if (control.wasSkewed) Object(Object(error).$metadata).clockSkewCorrected = true;
+    if (control.wasSkewed) metadata.clockSkewCorrected = true;
+    // The process that was meant is not at this address. No version of the SDK retries the status, but all retry this code.
+    if (metadata.httpStatusCode === MISDIRECTED) Object(error).code = 'ECONNREFUSED';
     throw error;
   } finally {
     for (const cleanup of control.cleanups) cleanup();
