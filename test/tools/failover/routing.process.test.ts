@@ -1,8 +1,17 @@
-import { DynamoDB, type KeySchemaElement, waitUntilTableExists } from '@aws-sdk/client-dynamodb';
+import { Readable } from 'node:stream';
+import {
+  DynamoDB,
+  type KeySchemaElement,
+  waitUntilTableExists,
+  waitUntilTableNotExists,
+} from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocument, NumberValue } from '@aws-sdk/lib-dynamodb';
-import { expect, onTestFinished, test } from 'vitest';
-import { startCluster } from '../../../src/index.ts';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import type { ClusterStatus } from '../../../src/cluster/node/index.ts';
+import { type Cluster, startCluster } from '../../../src/index.ts';
+import { MISDIRECTED, type NodeList } from '../../../src/tools/client/index.ts';
 import { withFailover } from '../../../src/tools/failover/index.ts';
+import type { SdkConfig } from '../../../src/tools/failover/sdk.ts';
 import { freePorts, ProcessCluster, until } from '../../process/processes.ts';
 import { includesTier } from '../../tiers.ts';
 
@@ -83,7 +92,10 @@ async function callAll(documents: DynamoDBDocument, round: number): Promise<void
 }
 
 /** The share of the keys in some rounds of calls that the nodes have served themselves, by their metrics. */
-async function localShare(client: DynamoDB, endpoints: readonly string[]): Promise<number> {
+async function localShare(
+  endpoints: readonly string[],
+  call: (round: number) => Promise<unknown>,
+): Promise<number> {
   const count = async () => {
     const sums = { local: 0, forwarded: 0 };
     for (const endpoint of endpoints) {
@@ -96,29 +108,142 @@ async function localShare(client: DynamoDB, endpoints: readonly string[]): Promi
     return sums;
   };
   const before = await count();
-  const documents = DynamoDBDocument.from(client);
-  await Promise.all(Array.from({ length: ROUNDS }, (_, round) => callAll(documents, round)));
+  await Promise.all(Array.from({ length: ROUNDS }, (_, round) => call(round)));
   const after = await count();
   const local = after.local - before.local;
   return local / (local + after.forwarded - before.forwarded);
 }
 
-/** A busy machine makes the client avoid nodes for a while, and moves leaders. A wrong hash would be wrong in every round. */
-async function expectRouted(endpoints: readonly string[]): Promise<void> {
-  const [stock, routed] = [0, 1].map(
-    () => new DynamoDB({ ...ANY, endpoint: endpoints[0] as string }),
-  ) as [DynamoDB, DynamoDB];
-  onTestFinished(() => void [stock, routed].map((client) => client.destroy()));
-  await createOrders(stock);
-  expect(await localShare(stock, endpoints)).toBeLessThan(0.7);
-  withFailover(routed);
-  await until('no key is forwarded', async () => (await localShare(routed, endpoints)) === 1);
+function clientOf(endpoints: readonly string[], config: object = {}): DynamoDB {
+  const client = new DynamoDB({ ...ANY, endpoint: endpoints[0] as string, ...config });
+  onTestFinished(() => client.destroy());
+  return client;
 }
 
-test('[FO5] with six nodes, no call of the document client is forwarded', async () => {
-  const cluster = await startCluster({ nodes: 6 });
-  onTestFinished(() => cluster.stop());
-  await expectRouted(cluster.endpoints);
+async function createTable(client: DynamoDB, TableName: string, key: string, type: 'S' | 'B') {
+  await client.createTable({
+    TableName,
+    BillingMode: 'PAY_PER_REQUEST',
+    AttributeDefinitions: [{ AttributeName: key, AttributeType: type }],
+    KeySchema: keysOf(key),
+  });
+  await waitUntilTableExists({ client, maxWaitTime: 90, minDelay: 0.05 }, { TableName });
+}
+
+/**
+ * A request handler that gives each node of a local cluster a port for its process, under the node's name as the host. `shift` lets each
+ * of those lead to the next node.
+ */
+function withProcessPorts({ endpoints }: Cluster) {
+  const { requestHandler, streamCollector } = clientOf(endpoints).config as unknown as SdkConfig;
+  const ports = endpoints.map((endpoint) => Number(new URL(endpoint).port));
+  const state = { shift: 0, refusals: 0, used: new Set<string>() };
+  const handle: typeof requestHandler.handle = async (request, options) => {
+    const isOfProcess = request.hostname !== '127.0.0.1';
+    const own = ports.indexOf(request.port as number);
+    const port = ports[(own + (isOfProcess ? state.shift : 0)) % ports.length];
+    const { response } = await requestHandler.handle(
+      { ...request, hostname: '127.0.0.1', port },
+      options,
+    );
+    if (response.statusCode === MISDIRECTED) state.refusals++;
+    if (request.method === 'POST') {
+      if (isOfProcess) state.used.add(request.hostname);
+      return { response };
+    }
+    const list: NodeList = JSON.parse(Buffer.from(await streamCollector(response.body)).toString());
+    const nodes = list.nodes.map((one) => ({
+      ...one,
+      address: one.address.replace(/.*:/, '127.0.0.1:'),
+    }));
+    const processes = nodes.map((one) => ({
+      ...one,
+      address: one.address.replace(/.*:/, `${one.name}:`),
+    }));
+    const body = Readable.from(Buffer.from(JSON.stringify({ ...list, nodes, processes })));
+    return { response: { ...response, body } };
+  };
+  return { requestHandler: { handle }, state };
+}
+
+/** A busy machine makes the client avoid nodes for a while, and moves leaders. A wrong hash would be wrong in every round. */
+async function expectRouted(endpoints: readonly string[]): Promise<void> {
+  const [stock, routed] = [clientOf(endpoints), withFailover(clientOf(endpoints))];
+  const shareOf = (client: DynamoDB) =>
+    localShare(endpoints, (round) => callAll(DynamoDBDocument.from(client), round));
+  await createOrders(stock);
+  expect(await shareOf(stock)).toBeLessThan(0.7);
+  await until('no key is forwarded', async () => (await shareOf(routed)) === 1);
+}
+
+describe('with six nodes', () => {
+  let cluster: Cluster;
+  beforeAll(async () => {
+    cluster = await startCluster({ nodes: 6 });
+  });
+  afterAll(() => cluster.stop());
+
+  test('[FO5] no call of the document client is forwarded', () => expectRouted(cluster.endpoints));
+
+  test('[FO5] nor is any after its table was created again with another key, or after a move', async () => {
+    const { endpoints } = cluster;
+    const client = withFailover(clientOf(endpoints));
+    const untilRouted = (keyOf: (round: number) => object) => {
+      const put = (round: number) =>
+        client.putItem({ TableName: 'Ships', Item: { ...keyOf(round) } });
+      return until('no key is forwarded', async () => (await localShare(endpoints, put)) === 1);
+    };
+    await createTable(client, 'Ships', 'name', 'S');
+    await untilRouted((round) => ({ name: { S: `${round}` } }));
+    await client.deleteTable({ TableName: 'Ships' });
+    await waitUntilTableNotExists(
+      { client, maxWaitTime: 90, minDelay: 0.05 },
+      { TableName: 'Ships' },
+    );
+    await createTable(client, 'Ships', 'id', 'B');
+    const byId = (round: number) => ({
+      name: { S: `${round}` },
+      id: { B: Buffer.alloc(2_048, round) },
+    });
+    await untilRouted(byId);
+
+    const shards = async () => {
+      const response = await fetch(`${endpoints[0]}/_flotilla/status?table=Ships`);
+      const { tables } = (await response.json()) as ClusterStatus;
+      return tables.flatMap((table) => (table.name === 'Ships' ? table.shards : []));
+    };
+    const [first, ...others] = await shards();
+    const to = others.find(({ group }) => group !== first?.group)?.group;
+    await fetch(`${endpoints[0]}/_flotilla/commands`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ kind: 'move-shard', shard: first?.id, to }),
+    });
+    await until('the shard has moved', async () => (await shards())[0]?.group === to);
+    await untilRouted(byId);
+  });
+
+  test('[FO2] a write that reaches another process than it names takes effect once, without a retry of the SDK', async () => {
+    const { requestHandler, state } = withProcessPorts(cluster);
+    const client = withFailover(clientOf(cluster.endpoints, { requestHandler, maxAttempts: 1 }));
+    const Key = { pk: { S: 'a' } };
+    await createTable(client, 'Counters', 'pk', 'S');
+    await until('all processes are used', async () => {
+      await client.listTables({});
+      return state.used.size === 6;
+    });
+    state.shift = 1;
+    const { Attributes } = await client.updateItem({
+      TableName: 'Counters',
+      Key,
+      UpdateExpression: 'ADD n :one',
+      ExpressionAttributeValues: { ':one': { N: '1' } },
+      ReturnValues: 'UPDATED_NEW',
+    });
+    expect(state.refusals).toBeGreaterThan(0);
+    const { Item } = await client.getItem({ TableName: 'Counters', Key, ConsistentRead: true });
+    expect([Attributes?.['n'], Item?.['n']]).toEqual([{ N: '1' }, { N: '1' }]);
+  });
 });
 
 // test/worlds/routing.test.ts has the same in the simulator, at a tenth of the cost.

@@ -4,12 +4,14 @@ import { readFileSync } from 'node:fs';
 import { Agent, createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { DynamoDB, SearchVectorsCommand } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, startCluster } from '../../../src/index.ts';
 import { exchange } from '../../../src/platform/exchange/index.ts';
 import { SKEW_MS, timeRefusal } from '../../../src/server/auth/time-refusal.ts';
-import { clientOn, connect } from '../../../src/tools/client/index.ts';
+import { clientOn, connect, MISDIRECTED } from '../../../src/tools/client/index.ts';
 import { withFailover } from '../../../src/tools/failover/index.ts';
 import type { Next, SdkClient } from '../../../src/tools/failover/sdk.ts';
 import { freePorts } from '../../process/processes.ts';
@@ -303,15 +305,48 @@ test('probes do not wait for the connections of the SDK', async () => {
   await expect.poll(() => first.requests.join(), { timeout: 9_000 }).toContain('POST,GET');
 });
 
+test('[FO2] the SDK retries a call whose last attempt has reached another process than was meant', async () => {
+  const statuses = [MISDIRECTED, 200];
+  const { endpoint } = await serving(({ method }, response) =>
+    response.writeHead((method === 'POST' && statuses.shift()) || 404).end('{}'),
+  );
+  const { $metadata } = await withFailover(new DynamoDB({ ...ANY, endpoint })).listTables({});
+  expect($metadata.attempts).toBe(2);
+});
+
+test('the client keeps no item of a call that has failed', async () => {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as () => void;
+  const { endpoint } = await serving((_, response) =>
+    response.writeHead(400).end('{"__type":"ConditionalCheckFailedException"}'),
+  );
+  const sdk = withFailover(new DynamoDB({ ...ANY, endpoint }));
+  const failedPut = async () => {
+    const Item = { pk: { S: 'a' } };
+    await sdk.putItem({ TableName: 'Ships', Item }).catch(() => {});
+    return new WeakRef(Item);
+  };
+  const item = await failedPut();
+  // The connection refers to its last call.
+  await failedPut();
+  collect();
+  expect(item.deref()).toBeUndefined();
+  sdk.destroy();
+});
+
 test('wrong arguments are refused at once', () => {
   expect(() => withFailover({} as DynamoDB)).toThrow('needs a client of the AWS SDK');
   expect(() => withFailover(new DynamoDB(ANY), { endpoints: ['a:8000'] })).toThrow('not a:8000');
 });
 
-test('the bundle is small and loads no package', () => {
-  const text = readFileSync('dist/client.cjs', 'utf8');
-  expect(text.length).toBeLessThan(40_000);
-  expect(text).not.toMatch(/(require|import)\("(?!node:)/);
+// The ES module is larger, since it keeps the names of its functions and variables.
+test.each([
+  ['client.cjs', 40_000],
+  ['client.mjs', 52_000],
+])('%s is small and loads no package', (file, bytesMax) => {
+  const text = readFileSync(`dist/${file}`, 'utf8');
+  expect(text.length).toBeLessThan(bytesMax);
+  expect(text).not.toMatch(/\b(require\(|import\(?|from)\s*"(?!node:)/);
 });
 
 describe('with a first node that is silent and a second that is dead, the recipe', () => {
