@@ -94,6 +94,7 @@ export interface FoundBackup extends BackupEntry {
 /** The reason of a backup's failure after which its files are deleted at once, even if it has a manifest. */
 export const CANCELLED = 'it was cancelled';
 
+const POLL_MS = 5;
 /** A backup of the whole cluster begins again if one of its tables is deleted while its header is written. */
 const CREATE_ATTEMPTS = 4;
 const SHARDS_MAX = 1_024;
@@ -236,7 +237,7 @@ export class Backups {
   /** Resolves when the map of this node fulfils the condition, or after a few seconds. */
   async settled(isDone: (map: ClusterMap) => boolean): Promise<void> {
     await this.client.refreshMap();
-    await mapSettled(this.client, isDone);
+    await mapSettled(this.client, isDone, POLL_MS);
   }
 
   /** The tables of the backups that concern this cluster, oldest first. */

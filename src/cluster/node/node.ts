@@ -549,7 +549,7 @@ export class Node {
     if (this.#serving && !this.#stopping) {
       readiness.tick();
       repair.tick();
-      placer.tick(lateMs);
+      placer.tick();
       rollbacks.tick(() => replicas.roster.nodes.map(({ incarnation }) => incarnation));
     }
     if (this.#ticks % CLOCK_TICKS === 0 || !this.clusterClock.isSet) this.clusterClock.tick();

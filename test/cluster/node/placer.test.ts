@@ -39,7 +39,7 @@ async function leader({ isHeard = false } = {}) {
   const run = async (ms: number, tickMs = TICK_MS) => {
     for (let passed = 0; passed < ms; passed += tickMs) {
       await time.pass(tickMs);
-      placer.tick(tickMs - TICK_MS);
+      placer.tick();
     }
   };
   const dead = () => proposed.flatMap((command) => (command.kind === 'place' ? command.dead : []));

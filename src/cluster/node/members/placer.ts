@@ -22,6 +22,8 @@ import type { NodeOptions } from '../options.ts';
 const REPLACE_AFTER_MS = 5 * 60_000;
 /** The interval at which the controller's leader looks for work, in milliseconds. */
 const POLL_MS = 500;
+/** If a poll comes later than this, this process was stalled and could not have heard from any node (R10). */
+const STALL_MS = 2_000;
 
 export interface PlacerOptions {
   readonly node: Pick<NodeOptions, 'identity' | 'clock' | 'replaceAfterMs' | 'monitor' | 'fatal'>;
@@ -70,20 +72,21 @@ export class Placer {
     this.#replaceAfterMs = replaceAfterMs;
   }
 
-  /** Must be called with each tick of the node, and with the time by which it is late. */
-  tick(lateMs: number): void {
+  /** Must be called with each tick of the node. */
+  tick(): void {
     const now = this.#clock.monotonic();
     const held = this.#replicas.controller;
     if (!held?.replica.isCurrent || held.machine.map.number === 0) {
       this.#term = 0;
       return;
     }
-    // A stall is left out (R10), but the time does not start again. Otherwise a leader that stalls every few minutes would never replace a
-    // node.
-    if (lateMs > POLL_MS)
-      for (const [name, at] of this.#heardAt) this.#heardAt.set(name, at + lateMs - POLL_MS);
-    if (now - this.#polledAt < POLL_MS) return;
+    const sincePoll = now - this.#polledAt;
+    if (sincePoll < POLL_MS) return;
     if (this.#term !== held.replica.term) this.#heardAt.clear();
+    // The stall is left out, but the time does not start again. Otherwise a leader that stalls every few minutes would never replace a
+    // node.
+    else if (sincePoll > STALL_MS)
+      for (const [name, at] of this.#heardAt) this.#heardAt.set(name, at + sincePoll - POLL_MS);
     this.#term = held.replica.term;
     this.#polledAt = now;
     this.#poll(held, now);
