@@ -74,7 +74,7 @@ export function scalingChartOf(published: Published): string {
     ...ACTIONS.flatMap((action, i) => panelOf(published, action, i * PANEL + LEFT)),
     ...COLORS.map(([name, color], i) =>
       text(
-        LEFT + 220 * i,
+        LEFT + PANEL * i,
         height - 26,
         `● ${name === ROUTED ? 'routed by key, as flotilla/client does' : name}`,
         ` fill="${color}"`,
