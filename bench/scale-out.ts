@@ -87,7 +87,7 @@ for (const one of subjects.filter(({ name }) => name === STOCK || name === ROUTE
     for (const action of options.actions) await load(one, action, 0.5);
   });
 }
-// What the warm-up has left would stall a limited node for long enough to lose its groups.
+// Flushes that are still due after the warm-up would stall a limited node for long enough to lose its groups.
 for (const { system } of subjects) await quiet(system.pids);
 for (const pid of new Set(subjects.flatMap(({ system }) => system.pids)))
   enter(processorGroup(`${pid}`, options.percent / 100, PERIOD_MS), pid);

@@ -105,7 +105,7 @@ interface Lane {
 export class BackgroundBudget {
   /** The operator's limit for `catchUp` and `bulk` together, in bytes per second. */
   limit: number;
-  /** What work with a deadline needs to finish in time, in bytes per second. It adds to the minimum of `bulk`, within the limit. */
+  /** The rate at which work with a deadline finishes in time, in bytes per second. It adds to the minimum of `bulk`, within the limit. */
   deadlineRate = 0;
   readonly clients: ClientLatency;
   /** All bytes since the start. */

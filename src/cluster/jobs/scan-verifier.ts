@@ -10,7 +10,7 @@ import type { LedGroup } from './local-node.ts';
  * (E13).
  */
 export class ScanVerifier {
-  /** What it has cost in the budget for background work so far, in bytes. */
+  /** The bytes that this verifier has spent from the budget for background work so far. */
   spent = 0;
   readonly #runner: JobRunner;
   readonly #priority: Priority;

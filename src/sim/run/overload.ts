@@ -46,13 +46,13 @@ export interface OverloadReport {
   readonly keptShare: number;
   /** The time from the end of the overload to the beginning of the last steady call that failed or was slow. */
   readonly recoveryMs: number;
-  /** What the oracles have found, in words. */
+  /** A description of each violation that the oracles have found. */
   readonly wrong: readonly string[];
 }
 
 /**
  * A crowd of clients that retry as SDKs do overloads one node, whose requests take processor time. The node must keep serving, and refuse only by
- * throttling. When the crowd begins no more calls, a steady client must soon be served as before (H6).
+ * throttling. After the overload, the node must soon serve a steady client as before (H6).
  */
 export class Overload {
   readonly #world: World;

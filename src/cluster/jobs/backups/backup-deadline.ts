@@ -23,7 +23,7 @@ export interface CopyWork {
   /** The number of its items, and their size by DynamoDB's rules. */
   readonly items: number;
   readonly bytes: number;
-  /** What it has cost in the budget for background work. */
+  /** The bytes that the step has spent from the budget for background work. */
   readonly spent: number;
   /** The time that it took, without its waits for the budget. */
   readonly ms: number;
