@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { ArchiveIndex, RestorePlan } from '../../src/cluster/backups/index.ts';
 import {
   archiveFolder,
@@ -90,6 +90,48 @@ describe('backups', () => {
     expect(await one.restored({ BackupArn })).toEqual(before);
     expect(world.failures).toEqual([]);
   });
+
+  it.each([
+    ['is complete', 'completed'],
+    ['has failed', { reason: 'a file is missing' }],
+  ] as const)(
+    '[P2] a backup keeps its instant if it %s before the response to its cut arrives',
+    async (_, end) => {
+      const one = await BackupWorld.start(4);
+      const { world, backups } = one;
+      await one.create('orders', 3);
+      const before = await one.scan('orders');
+      const { client } = backups;
+      const askController = client.askController.bind(client);
+      let held: { readonly cut: number; repeat(): void } | undefined;
+      // The response to the first cut is lost, and the command is sent again when the test says so.
+      vi.spyOn(client, 'askController').mockImplementation(async (request, origin) => {
+        const reply = await askController(request, origin);
+        if (held || request.kind !== 'command' || request.command.kind !== 'backup-cut')
+          return reply;
+        const { cut } = request.command;
+        await new Promise<void>((repeat) => {
+          held = { cut, repeat };
+        });
+        return askController(request, origin);
+      });
+      const creating = one.ask('CreateBackup', { TableName: 'orders', BackupName: 'once' });
+      await world.until(() => held !== undefined);
+      const first = mapOf(world).backups?.jobs[0]?.id ?? '';
+      if (end !== 'completed')
+        await ask(world, { kind: 'end-backup', cut: held?.cut ?? 0, end, time: backups.now() });
+      await one.untilIdle();
+      await one.fill('orders', 3, 'second');
+      held?.repeat();
+      const { BackupArn } = (await world.settle(creating)).BackupDetails;
+      await one.untilIdle();
+      expect(BackupArn.endsWith(first)).toBe(end === 'completed');
+      expect((await one.ok('ListBackups', {})).BackupSummaries).toHaveLength(1);
+      expect(await one.restored({ BackupArn })).toEqual(
+        end === 'completed' ? before : await one.scan('orders'),
+      );
+    },
+  );
 
   it('[P4] verify finds each missing, truncated or altered file, and a restore from it never yields an ACTIVE table', async () => {
     const one = await BackupWorld.start(3, { nodes: 1 });

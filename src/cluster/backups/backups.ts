@@ -94,8 +94,10 @@ export interface FoundBackup extends BackupEntry {
 /** The reason of a backup's failure after which its files are deleted at once, even if it has a manifest. */
 export const CANCELLED = 'it was cancelled';
 
-const POLL_MS = 5;
-/** A backup of the whole cluster begins again if one of its tables is deleted while its header is written. */
+/**
+ * A backup begins again under a new id if its job was given up during the cut. A backup of the whole cluster also does so if one of its
+ * tables is deleted while its header is written.
+ */
 const CREATE_ATTEMPTS = 4;
 const SHARDS_MAX = 1_024;
 
@@ -223,6 +225,11 @@ export class Backups {
       origin,
     });
     if (outcome.kind === 'cut') return { ...outcome.job, leftOut };
+    if (outcome.kind === 'ended') {
+      if (await this.catalogue.manifest(id)) return { ...outcome.job, leftOut };
+      if (attempt === CREATE_ATTEMPTS) throw unavailable();
+      return this.create(name, tables, isScheduled, origin, attempt + 1);
+    }
     if (!tables && outcome.kind !== 'unavailable' && attempt < CREATE_ATTEMPTS) {
       const remaining = new Set(allTablesOf(await this.map()).chosen.map((table) => table.id));
       if (chosen.some((table) => !remaining.has(table.id)))
@@ -237,7 +244,7 @@ export class Backups {
   /** Resolves when the map of this node fulfils the condition, or after a few seconds. */
   async settled(isDone: (map: ClusterMap) => boolean): Promise<void> {
     await this.client.refreshMap();
-    await mapSettled(this.client, isDone, POLL_MS);
+    await mapSettled(this.client, isDone);
   }
 
   /** The tables of the backups that concern this cluster, oldest first. */

@@ -18,12 +18,15 @@ export interface CutRequest extends Pick<Command<'begin-backup'>, 'job' | 'folde
 
 export type CutOutcome =
   | { readonly kind: 'cut'; readonly job: BackupJob }
+  /** The controller no longer has the job. It was given up, or it was even completed while the response to its cut was lost. */
+  | { readonly kind: 'ended'; readonly job: BackupJob }
   | { readonly kind: 'refused'; readonly reason: string }
   | { readonly kind: 'no-table' | 'unavailable' };
 
 /**
  * Takes the cut of a backup: one instant between the call and its end, over all shards of the tables (P2). From then on the jobs
- * continue the backup, whatever happens to this node.
+ * continue the backup, whatever happens to this node. The controller is told of at most one cut for each id, since a second one would
+ * replace a backup that is complete.
  */
 export async function takeCut(
   client: ClusterClient,
@@ -59,8 +62,13 @@ export async function takeCut(
     const cutAt = map && job && (await attemptCut(client, map, job.cut, now));
     if (job && cutAt !== undefined) {
       const noted = await controller.command({ kind: 'backup-cut', cut: job.cut, time: cutAt });
-      if (noted?.kind === 'done') return { kind: 'cut', job: { ...job, cutAt } };
       if (!noted) break;
+      if (noted.kind === 'done') return { kind: 'cut', job: { ...job, cutAt } };
+      // A late copy of an earlier attempt may have taken the place of the job.
+      const late = (await client.refreshMap())?.backups?.jobs.find(({ id }) => id === job.id);
+      if (late)
+        await controller.command({ kind: 'end-backup', cut: late.cut, end: 'uncut', time: now() });
+      return { kind: 'ended', job: { ...job, cutAt } };
     }
     await wait(client.clock, pauseMs);
   }

@@ -19,12 +19,11 @@ const POLL_SHARE = 1 / 8;
 export async function mapSettled(
   { cluster, clock }: ClusterClient,
   isDone: (map: ClusterMap) => boolean,
-  pollMs = POLL_MS,
 ): Promise<void> {
   const began = clock.monotonic();
   for (let ms = 0; ms < WAIT_MS_MAX && !cluster.isStopped; ms = clock.monotonic() - began) {
     if (isDone(cluster.map)) return;
-    await wait(clock, Math.max(pollMs, POLL_SHARE * ms));
+    await wait(clock, Math.max(POLL_MS, POLL_SHARE * ms));
   }
 }
 
