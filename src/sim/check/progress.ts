@@ -1,3 +1,5 @@
+import { JUMP_HOLD_MS } from '../../cluster/node/index.ts';
+import type { Machine } from '../machine.ts';
 import type { VirtualTime } from '../virtual-time.ts';
 import type { World } from '../world.ts';
 import { PENDING_WORK, type PendingWork } from './pending-work.ts';
@@ -61,14 +63,15 @@ export class Progress {
       await time.pass(POLL_MS);
     }
     const since = time.now;
+    const agesMs = { ...AGE_MS_MAX, expiry: AGE_MS_MAX.expiry + this.#clockLagMs() };
     const all = FEATURES.flatMap((feature) =>
       this.#pendingOf(feature).map((work) => ({ feature, work })),
     );
     for (let left = all; left.length > 0; left = left.filter(({ work }) => !work.isDone())) {
-      const overdue = left.filter(({ feature }) => time.now - since >= AGE_MS_MAX[feature]);
+      const overdue = left.filter(({ feature }) => time.now - since >= agesMs[feature]);
       if (overdue.length > 0)
         return overdue.map(
-          ({ feature, work }) => `after ${AGE_MS_MAX[feature]} ms under load, ${work.what}`,
+          ({ feature, work }) => `after ${agesMs[feature]} ms under load, ${work.what}`,
         );
       await time.pass(POLL_MS);
     }
@@ -79,6 +82,13 @@ export class Progress {
     for (const { chronicle } of this.#worlds)
       chronicle.tell(`the pending work was done after ${Math.round(time.now - since)} ms`);
     return [];
+  }
+
+  /** If most clocks were behind and have been corrected, the cluster follows them only after a while (X1). No item expires early for that. */
+  #clockLagMs(): number {
+    const isHolding = ({ node }: Machine) =>
+      node?.clusterClock.isCertain === false && node.clusterClock.lag !== undefined;
+    return this.#worlds.some(({ machines }) => machines.some(isHolding)) ? JUMP_HOLD_MS : 0;
   }
 
   #pendingOf(feature: Feature): PendingWork[] {
