@@ -6,7 +6,11 @@ const BENCHMARKS: Readonly<Record<string, readonly [module: string, about: strin
   requests: ['requests', 'small writes and reads, also beside other systems (the default)'],
   reads: ['reads', 'Scan, Query and GetItem of items as applications have them'],
   writes: ['writes', 'writes of such items to tables with indexes, a stream and recovery'],
-  bulk: ['bulk', 'work on whole tables: import, backup, restore, a new index, a replaced node'],
+  bulk: [
+    'bulk/bulk',
+    'work on whole tables: import, backup, restore, a new index, a replaced node',
+  ],
+  'bulk-large': ['bulk/large/large', 'the life of a table that is much larger than the memory'],
   disk: ['disk', 'the disk space of items and streams'],
   vectors: ['vectors', 'vector search'],
   transactions: ['transactions', 'transactions of several sizes beside single writes'],

@@ -77,6 +77,10 @@ export class Draws {
     return Array.from({ length: words }, () => capitalize(this.word())).join(' ');
   }
 
+  email(): string {
+    return `${this.word()}.${this.word()}${this.between(1, 99)}@example.com`;
+  }
+
   date(): string {
     return new Date(YEAR_START_MS + this.between(0, YEAR_MS)).toISOString();
   }
@@ -121,7 +125,7 @@ function order(draws: Draws): Item {
   return {
     orderId: { S: draws.uuid() },
     customerName: { S: draws.name(2) },
-    email: { S: `${draws.word()}.${draws.word()}${draws.between(1, 99)}@example.com` },
+    email: { S: draws.email() },
     createdAt: { S: draws.date() },
     currency: { S: draws.pick(['USD', 'EUR', 'GBP', 'JPY']) },
     tax: { N: draws.price(100) },

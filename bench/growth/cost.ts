@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { bytesWrittenBy } from '../harness/proc.ts';
 import type { Subject } from '../harness/rounds.ts';
 
 /** The resources used by all nodes together. */
@@ -15,7 +16,7 @@ export function costSinceStart({ pids }: Subject): Cost {
     for (const thread of readdirSync(`/proc/${pid}/task`))
       cpuMs +=
         Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10) / 1e6;
-    bytes += Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
+    bytes += bytesWrittenBy(pid);
   }
   return { cpuMs, bytes };
 }

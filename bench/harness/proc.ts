@@ -64,6 +64,17 @@ export function childrenSeconds(): number {
   return process.platform === 'linux' ? total(readStat('/proc/self/stat', 16).time) : 0;
 }
 
+/** The bytes that a process or thread has passed to write(2) and its relatives, for files and sockets. `path` is its folder in /proc. */
+export function bytesWrittenBy(path: string | number): number {
+  return Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${path}/io`, 'utf8'))?.[1]);
+}
+
+/** The same for the children of this process that have ended, which the kernel adds to the process but to none of its threads. */
+export function bytesWrittenByChildren(): number {
+  const own = readdirSync('/proc/self/task').map((id) => bytesWrittenBy(`self/task/${id}`));
+  return own.reduce((rest, bytes) => rest - bytes, bytesWrittenBy('self'));
+}
+
 export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -11,6 +11,8 @@ const ATTEMPTS_MAX = 600;
 export class Client {
   readonly #nodes: readonly { port: number; head: readonly string[]; idle: Wire[] }[];
   #requests = 0;
+  /** The number of attempts that were throttled and repeated. */
+  throttled = 0;
 
   constructor(ports: readonly number[]) {
     this.#nodes = ports.map((port) => ({ port, head: headWithGaps(port).split('|'), idle: [] }));
@@ -35,6 +37,7 @@ export class Client {
         wire.close();
         throw new Error(`${operation}: ${reply.status} ${reply.body}`);
       }
+      this.throttled++;
       await sleep(BACKOFF_MS);
     }
   }

@@ -1,4 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
+import { appendFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { enter, memoryGroup } from '../harness/control-group.ts';
@@ -45,6 +46,8 @@ export class SoakCluster {
   nodeArguments: readonly string[];
   /** The memory of each node that is started from now on, its page cache included, in bytes. A limit needs root. */
   memoryBytes: number | undefined;
+  /** Whether the log of each node is appended to a file beside its data directory. */
+  keepsLogs = false;
   readonly #processes = new Map<SoakNode, ChildProcess>();
   readonly #installed = new Map<SoakNode, number>();
 
@@ -89,6 +92,14 @@ export class SoakCluster {
     return this.#nodes;
   }
 
+  /** The nodes whose processes have not ended. */
+  get running(): readonly SoakNode[] {
+    return this.nodes.filter((node) => {
+      const child = this.#processes.get(node);
+      return child?.exitCode === null && child.signalCode === null;
+    });
+  }
+
   get ports(): number[] {
     return this.nodes.map(({ port }) => port);
   }
@@ -112,6 +123,7 @@ export class SoakCluster {
     this.#installed.set(node, 0);
     if (!child.stderr) throw new Error('what a node says must be readable');
     createInterface(child.stderr).on('line', (line) => {
+      if (this.keepsLogs) appendFileSync(`${node.directory}.log`, `${line}\n`);
       if (CAUGHT_UP.test(line)) this.#installed.set(node, this.snapshotsOf(node) + 1);
       const message = /"msg":"(.*)"\}$/.exec(line)?.[1] ?? line;
       if (!this.#isSilent) process.stderr.write(`${node.name}: ${message}\n`);

@@ -15,8 +15,9 @@ export async function poll(
   what: string,
   isDone: () => Promise<boolean>,
   intervalMs = POLL_MS,
+  timeoutMs = TIMEOUT_MS,
 ): Promise<void> {
-  const end = performance.now() + TIMEOUT_MS;
+  const end = performance.now() + timeoutMs;
   while (!(await isDone())) {
     if (performance.now() > end) throw new Error(`timed out waiting until ${what}`);
     await sleep(intervalMs);
@@ -39,7 +40,7 @@ export class Cluster extends SoakCluster {
   }
 
   get pids(): readonly number[] {
-    return this.nodes.map((node) => this.pidOf(node));
+    return this.running.map((node) => this.pidOf(node));
   }
 
   /** Resolves when every node is up and every group has a leader. */
@@ -60,7 +61,7 @@ export class Cluster extends SoakCluster {
 
   /** The nodes flush their memtables before they exit. */
   async stop(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => this.terminate(node)));
+    await Promise.all(this.running.map((node) => this.terminate(node)));
   }
 
   async remove(): Promise<void> {
@@ -103,7 +104,7 @@ export class Cluster extends SoakCluster {
 
   /** Resolves when indexes and archives have all changes. */
   async drain(): Promise<void> {
-    for (const port of this.ports)
+    for (const { port } of this.running)
       await poll(
         'no backlog is left',
         async () => !BACKLOG.test(await fetchText(port, '/metrics')),

@@ -34,6 +34,21 @@ export function readBytes(pid: number): number {
   return Number(/^read_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
 }
 
+/** The disk space of a directory. Its files and folders may be deleted meanwhile. */
+export function usedBytes(path: string): number {
+  try {
+    const stats = statSync(path);
+    const inner = stats.isDirectory() ? readdirSync(path) : [];
+    return inner.reduce(
+      (sum, name) => sum + usedBytes(join(path, name)),
+      SECTOR_BYTES * stats.blocks,
+    );
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0;
+    throw error;
+  }
+}
+
 /** Removes the files of a directory from the page cache. Pages that a running process has mapped would stay. */
 export function evict(directory: string): void {
   for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {

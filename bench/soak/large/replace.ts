@@ -1,10 +1,11 @@
-import { readdirSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { sleep } from '../../harness/proc.ts';
 import { giveUp, run } from '../../harness/processes.ts';
 import type { SoakNode } from '../cluster.ts';
 import { summaryOf } from '../load/summary.ts';
 import { progress } from '../stage.ts';
+import { usedBytes } from './device.ts';
 import { engineFile, print, type Row } from './scene.ts';
 
 /** The bytes that the clients overwrite in a second: 335 items of 3 KB. */
@@ -12,7 +13,6 @@ const WRITTEN_PER_SECOND = 335 * 3_000;
 /** The engines' files grow in the first seconds of any load, until freed pages are used again. */
 const CALM_SECONDS = 10;
 const POLL_MS = 500;
-const BLOCK_BYTES = 512;
 const GIVE_UP_MS = 1_200_000;
 const MB_PER_SECOND_MIN = 30;
 const COPIED_MAX = 1.3;
@@ -97,11 +97,7 @@ export const replace: Row = async ({ stage, items, itemBytes }) => {
 };
 
 function sizeOf({ directory }: SoakNode): number {
-  const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
-  // A file may be deleted meanwhile.
-  const blocksOf = (name: string) =>
-    statSync(join(directory, name), { throwIfNoEntry: false })?.blocks ?? 0;
-  return BLOCK_BYTES * names.reduce((sum, name) => sum + blocksOf(name), 0);
+  return usedBytes(directory);
 }
 
 async function snapshotBytes(nodes: readonly SoakNode[]): Promise<number> {

@@ -1,19 +1,15 @@
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
-import { connect } from 'node:net';
 import { join } from 'node:path';
-import { sleep } from '../../harness/proc.ts';
-import { giveUp, run } from '../../harness/processes.ts';
+import { run } from '../../harness/processes.ts';
 import { row } from '../../harness/tables.ts';
-import { ask } from '../client.ts';
 import type { SoakNode } from '../cluster.ts';
 import { type HashRange, keysIn } from '../keys.ts';
 import type { Load } from '../load/load.ts';
 import { BATCH_ITEMS } from '../load/request-maker.ts';
-import { progress, type Stage } from '../stage.ts';
-import { evict, writtenBytes } from './device.ts';
+import type { Stage } from '../stage.ts';
+import { coldStart, type Read } from './cold-start.ts';
+import { writtenBytes } from './device.ts';
 
-const POLL_MS = 20;
-const GIVE_UP_MS = 600_000;
 const COLUMN = 58;
 /** The names of the attributes and the key. */
 const ITEM_OVERHEAD_BYTES = 19;
@@ -78,36 +74,13 @@ export async function restartCold({ stage }: Scene, by: 'SIGKILL' | 'SIGTERM'): 
   const { tables } = await cluster.statusBy(cluster.nodes[0] as SoakNode);
   const shards: readonly HashRange[] = tables.flatMap((table) => table.shards);
   const keys = shards.flatMap((shard) => keysIn(shard, 1));
-  if (by === 'SIGKILL') await cluster.kill(...cluster.nodes);
-  else await Promise.all(cluster.nodes.map((node) => cluster.terminate(node)));
-  for (const { directory } of cluster.nodes) evict(directory);
-  const began = performance.now();
-  for (const node of cluster.nodes) cluster.startNode(node);
-  await Promise.all(
-    cluster.nodes.map(async ({ name, port }) => {
-      const pause = () => {
-        if (performance.now() - began > GIVE_UP_MS) giveUp(`${name} does not serve again`);
-        return sleep(POLL_MS);
-      };
-      // Requests that are refused would take a tenth of the processors from the nodes.
-      while (!(await listens(port))) await pause();
-      for (const key of keys) {
-        const read = { TableName: settings.table, Key: { pk: { S: key } }, ConsistentRead: true };
-        while ((await ask(port, 'GetItem', read).catch(() => undefined))?.status !== 200)
-          await pause();
-      }
-      progress(`${name} serves all ${keys.length} shards`);
-    }),
+  const reads = keys.map(
+    (key): Read => [
+      'GetItem',
+      { TableName: settings.table, Key: { pk: { S: key } }, ConsistentRead: true },
+    ],
   );
-  return (performance.now() - began) / 1000;
-}
-
-function listens(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(port, '127.0.0.1');
-    socket.once('connect', () => socket.destroy()).once('close', (hadError) => resolve(!hadError));
-    socket.on('error', () => {});
-  });
+  return coldStart(cluster, by, reads);
 }
 
 export function print(what: string, ...figures: readonly string[]): void {

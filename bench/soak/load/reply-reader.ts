@@ -13,28 +13,39 @@ export type OnReply = (status: number, body: Buffer, isLast: boolean) => void;
  * Divides the stream of a connection into answers, which must have a Content-Length. Bytes are copied only if a response arrives in pieces.
  */
 export class ReplyReader {
-  #partial: Buffer | undefined;
+  #pieces: Buffer[] = [];
+  /** The number of bytes that the incomplete response still lacks, or 0 if that is not known. */
+  #missing = 0;
 
   read(chunk: Buffer, onReply: OnReply): void {
-    const bytes = this.#partial === undefined ? chunk : Buffer.concat([this.#partial, chunk]);
-    this.#partial = undefined;
+    if (chunk.length < this.#missing) {
+      this.#pieces.push(Buffer.from(chunk));
+      this.#missing -= chunk.length;
+      return;
+    }
+    const bytes = this.#pieces.length === 0 ? chunk : Buffer.concat([...this.#pieces, chunk]);
+    if (bytes !== chunk) this.reset();
     let at = 0;
     while (at < bytes.length) {
       const headEnd = bytes.indexOf(HEAD_END, at);
       if (headEnd < 0) break;
       const bodyStart = headEnd + HEAD_END.length;
       const end = bodyStart + contentLength(bytes, at, headEnd);
-      if (end > bytes.length) break;
+      if (end > bytes.length) {
+        this.#missing = end - bytes.length;
+        break;
+      }
       const isLast = bytes.subarray(at, bodyStart).includes(CLOSE);
       onReply(number(bytes, at + STATUS_AT), bytes.subarray(bodyStart, end), isLast);
       at = end;
     }
-    if (at < bytes.length) this.#partial = Buffer.from(bytes.subarray(at));
+    if (at < bytes.length) this.#pieces.push(Buffer.from(bytes.subarray(at)));
   }
 
   /** Must be called before the next connection. */
   reset(): void {
-    this.#partial = undefined;
+    this.#pieces = [];
+    this.#missing = 0;
   }
 }
 

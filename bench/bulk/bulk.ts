@@ -2,16 +2,16 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { costSinceStart } from './growth/cost.ts';
-import type { Sample } from './harness/comparison.ts';
-import { namesOf, someOf } from './harness/options.ts';
-import { quiet } from './harness/proc.ts';
-import { giveUp } from './harness/processes.ts';
-import { inRounds } from './harness/rounds.ts';
-import { BUILDS, type Build, PUBLISH, Run, SERVERS } from './harness/run.ts';
-import { DEFINITION, stringAttributes } from './items/flotilla-store.ts';
-import { Draws, itemOf } from './shapes.ts';
-import { Cluster, poll } from './systems/cluster.ts';
+import { costSinceStart } from '../growth/cost.ts';
+import type { Sample } from '../harness/comparison.ts';
+import { namesOf, someOf } from '../harness/options.ts';
+import { quiet } from '../harness/proc.ts';
+import { giveUp } from '../harness/processes.ts';
+import { inRounds } from '../harness/rounds.ts';
+import { BUILDS, type Build, PUBLISH, Run, SERVERS } from '../harness/run.ts';
+import { DEFINITION, stringAttributes } from '../items/flotilla-store.ts';
+import { Draws, itemOf } from '../shapes.ts';
+import { Cluster, poll } from '../systems/cluster.ts';
 
 const TableName = 'orders';
 const WARM_UP = 'warm-up';
