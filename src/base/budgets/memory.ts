@@ -39,6 +39,8 @@ const AT_DEFAULT = {
   readerThreads: 128 * MIB,
   /** The changes that wait for global indexes in all groups. */
   indexOutbox: 48 * MIB,
+  /** The entries of new global indexes that are being sorted. What does not fit goes to the disk. */
+  indexSorts: 64 * MIB,
   /** The responses in all groups that routers have not released. */
   responses: 64 * MIB,
   /** The codes of vector indexes that were searched. What does not fit is read from the engine. */

@@ -59,6 +59,7 @@ export const EVENT_LEVELS = {
   'shard-differs': 'warning',
   'message-dropped': 'warning',
   'job-failed': 'warning',
+  'spill-failed': 'warning',
   'stream-trimmed': 'warning',
   'store-failed': 'warning',
   'store-back': 'info',

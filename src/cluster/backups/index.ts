@@ -76,6 +76,7 @@ export {
 export { MemoryStore } from './memory-store.ts';
 export {
   ALL_HASHES,
+  type BatchLimits,
   itemsFrom,
   merged,
   ownerOfCopy,
@@ -88,6 +89,8 @@ export { beyondRetention } from './retention.ts';
 export { runItemOf, storedItemIn } from './run-item.ts';
 export {
   compareVersions,
+  decodeRecords,
+  encodeRecords,
   filesOf,
   hashOf,
   type KeyVersion,

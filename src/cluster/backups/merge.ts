@@ -21,8 +21,12 @@ interface Cursor {
 }
 
 /** A batch ends with the record at which it has reached one of these. */
-const BATCH_RECORDS = 2_000;
-const BATCH_BYTES = 512 * 1024;
+export interface BatchLimits {
+  readonly records: number;
+  readonly bytes: number;
+}
+
+const BATCH: BatchLimits = { records: 2_000, bytes: 512 * 1024 };
 /** The memory budget that the runs of a restore share. */
 const RUNS_BYTES = 32 * 1024 * 1024;
 /** So many runs can each hold a whole file of the usual size within that budget. With more, each file is read several times. */
@@ -33,6 +37,7 @@ export const ALL_HASHES: HashRange = { hashStart: FIRST_HASH, hashEnd: '' };
 /** Merges sorted sources in batches, and removes duplicate records. */
 export async function* merged(
   sources: readonly Source[],
+  limits = BATCH,
 ): AsyncGenerator<readonly KeyVersion[], void> {
   const headOf = ({ records, at }: Cursor) => records[at] as KeyVersion;
   // Sorted in descending order, so that the last cursor has the next record.
@@ -62,7 +67,7 @@ export async function* merged(
     last = record;
     if (++cursor.at < cursor.records.length) insert(cursor);
     else await refill(cursor.source);
-    if (batch.length < BATCH_RECORDS && bytes < BATCH_BYTES) continue;
+    if (batch.length < limits.records && bytes < limits.bytes) continue;
     yield batch;
     [batch, bytes] = [[], 0];
   }

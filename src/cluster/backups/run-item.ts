@@ -36,7 +36,7 @@ export function runItemOf(item: StoredItem): Uint8Array {
 }
 
 /** The bytes are views. They are not validated, since the checksum of their file proves that they are what was written. */
-export function storedItemIn({ item, size }: KeyVersion): StoredItem {
+export function storedItemIn({ item, size }: Pick<KeyVersion, 'item' | 'size'>): StoredItem {
   if (item[0] !== COMPACT) return { json: item, size };
   const lengthAt = afterVarint(item, 1);
   const start = afterVarint(item, lengthAt);

@@ -222,7 +222,7 @@ export async function* readRun(
       for (let from: number | undefined = 0; from !== undefined; ) {
         const { bytes, next }: Share = await readShare(folder, file, range, from, shareBytes);
         from = next;
-        yield* decoded(bytes);
+        yield* decodeRecords(bytes);
       }
     }
   }
@@ -261,12 +261,20 @@ async function readShare(
     bytes += more;
     to++;
   }
-  const writer = new ByteWriter(bytes);
-  for (const record of records.slice(from, to)) writeRecord(writer, record);
-  return { bytes: writer.view(), next: to < records.length ? to : undefined };
+  const next = to < records.length ? to : undefined;
+  return { bytes: encodeRecords(records.slice(from, to)), next };
 }
 
-function* decoded(bytes: Uint8Array): Generator<readonly KeyVersion[], void> {
+export function encodeRecords(records: readonly KeyVersion[]): Uint8Array {
+  let length = 0;
+  for (const { key, item } of records) length += key.length + item.length + NUMBERS_BYTES;
+  const writer = new ByteWriter(length);
+  for (const record of records) writeRecord(writer, record);
+  return writer.take();
+}
+
+/** Decodes a few records at a time. Their bytes are views. */
+export function* decodeRecords(bytes: Uint8Array): Generator<readonly KeyVersion[], void> {
   for (const reader = new ByteReader(bytes); reader.remaining > 0; ) {
     const records: KeyVersion[] = [];
     while (reader.remaining > 0 && records.length < DECODED_RECORDS)

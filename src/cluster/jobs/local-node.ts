@@ -1,7 +1,7 @@
 import type { BackgroundBudget } from '../../base/budgets/index.ts';
 import type { FeatureLevel } from '../../base/levels/index.ts';
 import type { Monitor } from '../../base/monitor/index.ts';
-import type { Pace } from '../../base/ports/index.ts';
+import type { Disk, Pace } from '../../base/ports/index.ts';
 import type {
   ClockLag,
   ClusterMap,
@@ -88,11 +88,21 @@ export interface LocalNode {
     /** Calls back ten times a second while the journal of a group that is led here is near that bound. */
     onTightJournal(listener: () => void): void;
   };
+  readonly spillSpace: SpillSpace;
   weights(thresholds: ShardThresholds): Promise<Weighing>;
   /** The highest level that a node supports; undefined if there is no connection to it. */
   levelOf(node: NodeName): FeatureLevel | undefined;
   /** Resolves with true once the node has recorded the level on its disk. */
   prepareLevel(node: NodeName, level: FeatureLevel): Promise<boolean>;
+}
+
+/** The memory and the disk that a node has for sorting. */
+export interface SpillSpace {
+  /** The memory of all sorts together. */
+  readonly memoryBytes: number;
+  readonly disk: Disk;
+  /** The free space that only work which frees space may use (L4). */
+  readonly reserveBytes: number;
 }
 
 export interface SettledGroup {

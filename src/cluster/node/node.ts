@@ -13,7 +13,11 @@ import {
   type ShardThresholds,
 } from '../../state/controller/index.ts';
 import { type GroupReply, type GroupRequest, RESTORED_RANGES } from '../../state/store/index.ts';
-import { openReplicaStates, type ReplicaStates } from '../../storage/engine/index.ts';
+import {
+  DISK_RESERVE_BYTES,
+  openReplicaStates,
+  type ReplicaStates,
+} from '../../storage/engine/index.ts';
 import type { Replica } from '../group/index.ts';
 import { newestLevelOf } from '../wire/index.ts';
 import type { DataService } from './data/data-service.ts';
@@ -216,6 +220,12 @@ export class Node {
 
   get replicas(): Replicas {
     return this.#parts.replicas;
+  }
+
+  get spillSpace() {
+    const { disk, limits, memoryLimit } = this.#options;
+    const reserveBytes = limits?.diskReserveBytes ?? DISK_RESERVE_BYTES;
+    return { disk, reserveBytes, memoryBytes: budgetsOf(memoryLimit).indexSorts };
   }
 
   get vectorCache(): { readonly bytes: number; readonly bytesMax: number } {

@@ -55,7 +55,7 @@ export { dueSeconds } from './expiry/entries.ts';
 export { type ExpirySchedule, type ExpiryView, isRetired } from './expiry/expiry-index.ts';
 export { expiryFaults } from './expiry/faults.ts';
 export type { MachineLimits } from './group-state.ts';
-export type { GlobalEntry } from './indexes/global-indexes.ts';
+export type { FilledEntry, GlobalEntry } from './indexes/global-indexes.ts';
 export type { OutboxView } from './indexes/index-outbox.ts';
 export { ENTRIES_MAX, ENTRY_LIFE_MS } from './indexes/index-tombstones.ts';
 export type { RestOfChange } from './indexes/pending-changes.ts';
@@ -82,12 +82,14 @@ export {
 } from './queries/expired-items.ts';
 export type { FeedSegment, FeedState } from './queries/feed-state.ts';
 export {
+  currentEntries,
   entriesFrom,
   hasPendingExcept,
   indexBehind,
   itemsBetween,
   type PendingEntries,
   pendingEntries,
+  watchChanges,
 } from './queries/index-entries.ts';
 export { type QueryRequest, queryKindOf } from './queries/kinds.ts';
 export { oldestRecords } from './queries/oldest-records.ts';
@@ -131,6 +133,7 @@ export {
 } from './retries/sessions.ts';
 export { isSamePlace, type MoveCursor, START } from './sections/sections.ts';
 export { decodeShardPart, encodeShardPart } from './sections/shard-part.ts';
+export { type ChangeWatch, KeyFilter } from './shards/change-watch.ts';
 export {
   featureOf,
   haveSameTaggedSettings,

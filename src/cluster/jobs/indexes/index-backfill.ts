@@ -1,93 +1,172 @@
-import { nameOf } from '../../../base/bytes/index.ts';
+import { ITEM_COST_BYTES, Semaphore } from '../../../base/budgets/index.ts';
 import {
+  type HashRange,
   lookupOf,
+  missingIn,
   recordWith,
-  type ShardId,
+  shareOf,
   type TableId,
 } from '../../../state/controller/index.ts';
-import { jsonLengthOf } from '../../../state/item/index.ts';
-import { ENTRIES_MAX, entriesFrom, type GlobalEntry } from '../../../state/store/index.ts';
+import {
+  hashBound,
+  hashFromHex,
+  hashToHex,
+  storagePlace,
+  tableEnd,
+} from '../../../state/item/index.ts';
 import type { JobContext } from '../job-context.ts';
-import type { LedGroup, LocalNode } from '../local-node.ts';
-import { type RangeScan, RangeScanner, type RangeWork } from '../range-scan.ts';
-import { ScanVerifier } from '../scan-verifier.ts';
+import type { LocalNode } from '../local-node.ts';
+import { shardsServedHere } from '../served-shard.ts';
+import {
+  BackfillRound,
+  type MissingRange,
+  PAUSE_MS,
+  type Progress,
+  STEP,
+} from './backfill-round.ts';
 import { EntrySender } from './entry-sender.ts';
 
-const MIB = 1024 * 1024;
-/** The items that one step reads. */
-const STEP = { items: ENTRIES_MAX, bytes: MIB / 4 };
-/** The fixed cost of an entry, which is added to its size. */
-const ENTRY_BYTES = 300;
+/** A round may read this many times as much as the one before. */
+const GROWTH = 8;
+/** The rounds that share the memory for sorting. One more may run that reads no more than `SMALL_COST`, so that small tables need not wait. */
+const LARGE_ROUNDS = 2;
+const SMALL_COST = GROWTH * STEP.bytes;
+
+/** An index that this node is filling. */
+interface Work {
+  readonly table: TableId;
+  readonly index: TableId;
+  /** The controller knows only hashes. These are the storage keys at which rounds have ended within the items of a hash, by that hash. */
+  readonly cursors: Map<string, Uint8Array>;
+  /** False after the disk has failed to give a run back. */
+  maySpill: boolean;
+}
 
 /**
  * Gives a new global index the items that its table had before (I5). Each shard first logs its changes for the index, then its leader reads
  * the items that are there. An entry has the version of the item that was read, so that it never replaces a newer one.
+ *
+ * A node works in rounds, on all shards that it leads. After each, the controller keeps the ranges of hashes that are done. A round changes
+ * pages all over the index, so that few large ones write least. But its work is lost if the node stops leading. The first round is therefore
+ * one step, and they grow only as long as they succeed. However often leaders change, each completes a part of what it begins.
  */
 export class IndexBackfill {
   readonly #node: LocalNode;
   readonly #context: JobContext;
   readonly #sender: EntrySender;
-  readonly #scanner: RangeScanner;
+  readonly #large = new Semaphore(LARGE_ROUNDS);
+  readonly #small = new Semaphore(1);
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
     this.#sender = new EntrySender(context.client);
-    this.#scanner = new RangeScanner(node, context, 1);
   }
 
   run(): void {
-    for (const { id, spec } of lookupOf(this.#node.map.tables).changing()) {
-      for (const { table: index, filled } of spec.globalIndexes ?? [])
-        if (filled) this.#scanner.begin(this.#workOf(id, index));
+    if (this.#node.diskSpace.isAnyGroupFull) return;
+    for (const { id: table, spec } of lookupOf(this.#node.map.tables).changing()) {
+      for (const { table: index, filled } of spec.globalIndexes ?? []) {
+        const work = { table, index, cursors: new Map(), maySpill: true };
+        if (filled && this.#missing(work).ranges.length > 0)
+          this.#context.runner.begin(index, () => this.#fill(work));
+      }
     }
   }
 
-  #workOf(table: TableId, index: TableId): RangeWork {
-    const { controller, runner } = this.#context;
-    return {
-      id: index,
-      table,
-      priority: 'bulk',
-      done: ({ settings }) => {
-        const { globalIndexes } = recordWith(this.#node.map.tables, table)?.spec ?? {};
-        const spec = globalIndexes?.find((one) => one.table === index);
-        const isLogged = settings.globalIndexes.some(({ id }) => id === index);
-        return isLogged && !spec?.isDeleted ? spec?.filled : undefined;
-      },
-      open: ({ id }) => {
-        const verifier = new ScanVerifier(runner, 'bulk');
-        return {
-          step: (group, first) => this.#step(group, id, index, first, verifier),
-          checkpoint: ({ hashStart, hashEnd }) =>
-            controller.command({ kind: 'index-filled', index, hashStart, hashEnd }),
-        };
-      },
-    };
+  /** Works until no shard that is led here lacks entries, or a full disk would refuse them (L4). */
+  async #fill(work: Work): Promise<void> {
+    const { client, runner } = this.#context;
+    for (let allowance = STEP.bytes; ; ) {
+      const { ranges, cost } = this.#missing(work);
+      if (ranges.length === 0 || this.#node.diskSpace.isAnyGroupFull) return;
+      const costMax = costOfRound(cost, allowance);
+      const rounds = costMax <= SMALL_COST ? this.#small : this.#large;
+      const { progress, hasLoss } = await rounds.run(() => this.#round(work, costMax));
+      await Promise.all(progress.map((one) => this.#checkpoint(work, one)));
+      const isClean = progress.length > 0 && !hasLoss;
+      allowance = isClean ? GROWTH * allowance : STEP.bytes;
+      // The next ranges are looked for in the map.
+      if (progress.length > 0) await this.#untilDone(work, () => client.refreshMap());
+      if (!isClean) await runner.pause(PAUSE_MS);
+    }
   }
 
-  async #step(
-    group: LedGroup,
-    shard: ShardId,
-    index: TableId,
-    first: Uint8Array,
-    verifier: ScanVerifier,
-    isRepeated = false,
-  ): ReturnType<RangeScan['step']> {
-    // A group with a full disk would refuse the entries (L4).
-    if (this.#node.diskSpace.isAnyGroupFull) return undefined;
-    const sending = this.#sender.begin();
-    if (!(await group.isCurrent())) return undefined;
-    const part = await group.inSlices(entriesFrom(shard, index, first, STEP));
-    if (!part) return undefined;
-    const { taken, isExpired } = await sending.send(part.entries, group.newestSettings());
-    if (isExpired && !isRepeated) return this.#step(group, shard, index, first, verifier, true);
-    if (!part.entries.every(({ key }) => taken.has(nameOf(key)))) return undefined;
-    if (!(await verifier.verify(group, shard, first, part.next))) return undefined;
-    return { next: part.next, bytes: Math.max(bytesOf(part.entries), STEP.bytes / 4) };
+  async #round(work: Work, costMax: number) {
+    const round = new BackfillRound({
+      node: this.#node,
+      context: this.#context,
+      sender: this.#sender,
+      index: work.index,
+      memoryBytes: this.#node.spillSpace.memoryBytes / LARGE_ROUNDS,
+      maySpill: work.maySpill,
+      isWanted: () => this.#filled(work) !== undefined,
+    });
+    const progress = await round.run(this.#missing(work).ranges, costMax);
+    if (round.hasBadRun) work.maySpill = false;
+    return { progress, hasLoss: round.hasLoss };
+  }
+
+  async #checkpoint(work: Work, { range, next }: Progress): Promise<void> {
+    const { index, cursors } = work;
+    const { hashStart } = range;
+    const hashEnd = next ? hashToHex(storagePlace(next).hash) : range.hashEnd;
+    cursors.delete(hashStart);
+    if (next) cursors.set(hashEnd, next);
+    if (hashEnd === hashStart) return;
+    const command = { kind: 'index-filled', index, hashStart, hashEnd } as const;
+    await this.#untilDone(work, () => this.#context.controller.command(command));
+  }
+
+  /** The work of a round is worth waiting for the controller. */
+  async #untilDone(work: Work, ask: () => Promise<unknown>): Promise<void> {
+    while (!(await ask()) && this.#filled(work)) await this.#context.runner.pause(PAUSE_MS);
+  }
+
+  /** The ranges that are done, as the node's map has them now. Undefined if the work has ended. */
+  #filled({ table, index }: Work): readonly HashRange[] | undefined {
+    const { globalIndexes } = recordWith(this.#node.map.tables, table)?.spec ?? {};
+    const spec = globalIndexes?.find((one) => one.table === index);
+    return spec?.isDeleted ? undefined : spec?.filled;
+  }
+
+  /** What is left to do in the shards that are led here and log their changes for the index, with an estimate of its cost. */
+  #missing(work: Work): { readonly ranges: readonly MissingRange[]; readonly cost: number } {
+    const { table, index, cursors } = work;
+    const filled = this.#filled(work);
+    const boundOf = (hash: string) => hashBound(table, hashFromHex(hash));
+    const ranges: MissingRange[] = [];
+    let cost = 0;
+    for (const shard of filled ? shardsServedHere(this.#node, table) : []) {
+      if (!shard.settings.globalIndexes.some(({ id }) => id === index)) continue;
+      const gaps = gapsIn(shard, filled ?? []);
+      // `shareOf` is 0 for a very narrow range.
+      const share = gaps.length > 0 ? shareOf(gaps) / shareOf([shard]) || 1 : 0;
+      cost += Math.min(share, 1) * (shard.bytes + ITEM_COST_BYTES * shard.items);
+      for (const { hashStart, hashEnd } of gaps) {
+        const first = cursors.get(hashStart) ?? boundOf(hashStart);
+        const end = hashEnd === '' ? tableEnd(table) : boundOf(hashEnd);
+        ranges.push({ shard: shard.id, hashStart, hashEnd, first, end });
+      }
+    }
+    return { ranges, cost };
   }
 }
 
-function bytesOf(entries: readonly GlobalEntry[]): number {
-  return entries.reduce((sum, { item }) => sum + ENTRY_BYTES + (item ? jsonLengthOf(item) : 0), 0);
+/** The sizes are planned from the end, so that the last round is the largest, and the others meet an index that is still small. */
+function costOfRound(left: number, allowance: number): number {
+  if (left <= allowance) return allowance;
+  let cost = left;
+  while (cost > allowance) cost /= GROWTH;
+  return cost;
+}
+
+function gapsIn({ hashStart, hashEnd }: HashRange, filled: readonly HashRange[]): HashRange[] {
+  const gaps: HashRange[] = [];
+  for (let gap = missingIn({ hashStart, hashEnd }, filled); gap; ) {
+    gaps.push(gap);
+    gap =
+      gap.hashEnd === hashEnd ? undefined : missingIn({ hashStart: gap.hashEnd, hashEnd }, filled);
+  }
+  return gaps;
 }

@@ -1,3 +1,4 @@
+import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { afterKey, nameOf } from '../../../base/bytes/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
 import {
@@ -16,7 +17,7 @@ import {
 import type { IndexEntry } from '../commands/update-entries.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
 import type { ShardSettings } from '../shards/settings.ts';
-import { type Layouts, openStoredValue, versionIn, weightOf } from '../stored-value.ts';
+import { type Layouts, openStoredValue, sizeIn, versionIn, weightOf } from '../stored-value.ts';
 import {
   attributesFor,
   type IndexedAttributes,
@@ -27,6 +28,12 @@ import type { ChangedIndex, PendingChange } from './pending-changes.ts';
 /** An entry of a global index, with the id of the index. */
 export interface GlobalEntry extends IndexEntry {
   readonly index: number;
+}
+
+/** An entry that an item has, with the storage key of that item. */
+export interface FilledEntry extends GlobalEntry {
+  readonly item: StoredItem;
+  readonly itemKey: Uint8Array;
 }
 
 /** The change that the index has to apply when an item changes. `key` is the item's storage key. */
@@ -117,7 +124,7 @@ function foundItem(
 function entryFor(
   index: SecondaryIndex,
   { key, version, stored, item }: FoundItem,
-): GlobalEntry | undefined {
+): FilledEntry | undefined {
   const entry = globalEntryKey(index, splitStorageKey(key), item);
   const content = entry && entryOf(index, item);
   if (!content) return undefined;
@@ -126,12 +133,26 @@ function entryFor(
     key: entry,
     version,
     item: content === item ? copyOfItem(stored) : encodeStoredItem(content),
+    itemKey: key,
   };
+}
+
+/** The entry that a stored item has in an index of its shard; undefined if it is not in the index. */
+export function entryOfValue(
+  index: SecondaryIndex,
+  key: Uint8Array,
+  value: Uint8Array,
+  settings: ShardSettings,
+  layouts: Layouts,
+): GlobalEntry | undefined {
+  return entryFor(index, foundItem(key, value, layouts, indexedAttributesOf(settings)));
 }
 
 /** The part of a range of items that was read for a new index. */
 export interface FilledPart {
-  readonly entries: readonly GlobalEntry[];
+  readonly entries: readonly FilledEntry[];
+  /** The sizes of the items by DynamoDB's rules, each with `ITEM_COST_BYTES` more. */
+  readonly cost: number;
   /** The storage key from which the next part continues. Undefined: the range is complete. */
   readonly next: Uint8Array | undefined;
 }
@@ -149,22 +170,24 @@ export function entriesIn(
   state: Reader,
   layouts: Layouts,
 ): FilledPart {
-  const entries: GlobalEntry[] = [];
+  const entries: FilledEntry[] = [];
   const attributes = attributesFor([index]);
   const cursor = state.range({ ...range, deletedMax: SLICE_DELETED_MAX });
   try {
-    for (let items = 0, bytes = 0; ; items++) {
+    for (let items = 0, bytes = 0, cost = 0; ; items++) {
       const record = cursor.lend();
       if (!record) {
         const { pausedAt } = cursor;
-        return { entries, next: pausedAt && afterKey(storageKeyOf(pausedAt)) };
+        return { entries, cost, next: pausedAt && afterKey(storageKeyOf(pausedAt)) };
       }
       const key = storageKeyOf(record.key());
-      if (items === limits.items || bytes >= limits.bytes) return { entries, next: key.slice() };
+      if (items === limits.items || bytes >= limits.bytes)
+        return { entries, cost, next: key.slice() };
       const value = record.bytes.subarray(record.start, record.end);
       const entry = entryFor(index, foundItem(key, value, layouts, attributes));
       if (entry) entries.push(entry);
       bytes += weightOf(value);
+      cost += ITEM_COST_BYTES + sizeIn(value);
     }
   } finally {
     cursor.close();

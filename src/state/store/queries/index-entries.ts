@@ -3,12 +3,16 @@ import { type SecondaryIndex, storagePlace } from '../../item/index.ts';
 import {
   ChangeReader,
   entriesIn,
+  entryOfValue,
   type FilledPart,
   type FillLimits,
   type GlobalEntry,
 } from '../indexes/global-indexes.ts';
 import { itemKey } from '../keys.ts';
+import { ChangeWatch, type KeyFilter } from '../shards/change-watch.ts';
 import { NO_SETTINGS } from '../shards/settings.ts';
+import type { Shard, Shards } from '../shards/shards.ts';
+import { weightOf } from '../stored-value.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 /** A change that global indexes have yet to apply, and what they have to apply because of it. */
@@ -40,25 +44,80 @@ export function pendingEntries(
   };
 }
 
-/** The entries that a new global index needs for the items of a shard, from a storage key on. Undefined: it does not know the index. */
+/**
+ * The entries that a new global index needs for the items of a shard, from the storage key `first` on, and below `end` if it is given. Undefined: the group
+ * does not serve the shard, or that does not know the index.
+ */
 export function entriesFrom(
   id: number,
   index: number,
   first: Uint8Array,
   limits: FillLimits,
+  end?: Uint8Array,
 ): Query<FilledPart | undefined> {
+  const rangeIn = (shards: Shards, shard: Shard): Range => {
+    const { from, to } = shards.range(shard, first);
+    return { from, to: end ? itemKey(end) : to };
+  };
   const ahead: Ahead = ({ shards }) => {
     const shard = shards.get(id);
     return shard
-      ? [[{ ...shards.range(shard, first), keys: limits.items + 1, bytes: limits.bytes }]]
+      ? [[{ ...rangeIn(shards, shard), keys: limits.items + 1, bytes: limits.bytes }]]
       : [];
   };
   return withAhead(ahead, ({ shards, layouts }, state) => {
     const shard = shards.get(id);
-    const found = shard?.settings.globalIndexes.find((one) => one.id === index);
-    if (!found || shard?.state !== 'serving') return undefined;
-    return entriesIn(shards.range(shard, first), found, limits, state, layouts);
+    const found = servedIndex(shard, index);
+    return shard && found && entriesIn(rangeIn(shards, shard), found, limits, state, layouts);
   });
+}
+
+/** Begins to note which items of a shard change. The caller must close the watch. */
+export function watchChanges(id: number, filter: KeyFilter): Query<ChangeWatch | undefined> {
+  return ({ shards, changes }) => {
+    const shard = shards.get(id);
+    return shard && new ChangeWatch(shard, changes, filter);
+  };
+}
+
+export interface CurrentEntries {
+  /** One for each of the first keys. Undefined: the item is gone, or is not in the index. */
+  readonly entries: readonly (GlobalEntry | undefined)[];
+  /** The size of the items that were read. */
+  readonly bytes: number;
+}
+
+/**
+ * The entries that the items with these storage keys have now. It ends with the item at which it has read `bytesMax`. Undefined: the group
+ * does not serve one of the items, or its shard does not know the index.
+ */
+export function currentEntries(
+  index: number,
+  keys: readonly Uint8Array[],
+  bytesMax: number,
+): Query<CurrentEntries | undefined> {
+  return withAhead(
+    () => [keys.map((key) => itemKey(key))],
+    ({ shards, layouts }, state) => {
+      const entries: (GlobalEntry | undefined)[] = [];
+      let bytes = 0;
+      for (const key of keys) {
+        const shard = shards.at(storagePlace(key));
+        const found = servedIndex(shard, index);
+        if (!shard || !found) return undefined;
+        const value = state.get(itemKey(key));
+        entries.push(value && entryOfValue(found, key, value, shard.settings, layouts));
+        bytes += value ? weightOf(value) : 0;
+        if (bytes >= bytesMax) break;
+      }
+      return { entries, bytes };
+    },
+  );
+}
+
+function servedIndex(shard: Shard | undefined, index: number): SecondaryIndex | undefined {
+  if (shard?.state !== 'serving') return undefined;
+  return shard.settings.globalIndexes.find(({ id }) => id === index);
 }
 
 /** The name of an index that has yet to apply the table's oldest change; undefined if there is none. */

@@ -34,9 +34,13 @@ const LIMITS: ChangeLogLimits = { min: 1_000_000, perItem: 4 };
 /** The oldest changes are dropped, two for each new one, so that a log also gets shorter after its shard has lost items. */
 const DROPPED_AT_ONCE = 2;
 
+type Listener = (sequence: number, key: Uint8Array) => void;
+
 /** Logs which items of a shard change. The log depends on the state alone, so that it is the same on every replica. */
 export class ChangeLog {
   readonly #limits: ChangeLogLimits;
+  /** By the ids of their shards. */
+  readonly #listeners = new Map<number, Set<Listener>>();
 
   constructor(limits = LIMITS) {
     this.#limits = limits;
@@ -46,9 +50,20 @@ export class ChangeLog {
     return Math.max(this.#limits.min, this.#limits.perItem * items);
   }
 
+  /** Calls `listener` with each change of the shard that this replica applies, until the result is called. */
+  listen(shard: number, listener: Listener): () => void {
+    const listeners = this.#listeners.get(shard) ?? new Set();
+    this.#listeners.set(shard, listeners.add(listener));
+    return () => {
+      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(shard);
+    };
+  }
+
   /** Adds the writes that log the newest change of the shard. `key` is the storage key of the item that changed. */
   add(shard: LoggedShard, key: Uint8Array, writes: Write[]): void {
     const { id, sequence, readers } = shard;
+    const listeners = this.#listeners.get(id);
+    if (listeners) for (const listener of listeners) listener(sequence, key);
     const { move } = readers;
     if (move === undefined) return;
     if (sequence <= move) {

@@ -1,0 +1,294 @@
+import { nameOf } from '../../../base/bytes/index.ts';
+import { DiskError } from '../../../base/ports/index.ts';
+import type { GroupId, HashRange, ShardId, TableId } from '../../../state/controller/index.ts';
+import { jsonLengthOf } from '../../../state/item/index.ts';
+import {
+  type ChangeWatch,
+  currentEntries,
+  ENTRIES_MAX,
+  entriesFrom,
+  type GlobalEntry,
+  KeyFilter,
+  watchChanges,
+} from '../../../state/store/index.ts';
+import type { KeyVersion } from '../../backups/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LedGroup, LocalNode } from '../local-node.ts';
+import { ScanVerifier } from '../scan-verifier.ts';
+import { servedHere } from '../served-shard.ts';
+import { entryIn, originOf, recordOf } from './entry-record.ts';
+import type { EntrySender, Sending } from './entry-sender.ts';
+import { SpillSorter } from './spill-sorter.ts';
+
+const MIB = 1024 * 1024;
+/** The items that one step reads. */
+export const STEP = { items: ENTRIES_MAX, bytes: MIB / 4 };
+/** The entries of one message to the index. */
+const BATCH = { records: 2 * ENTRIES_MAX, bytes: STEP.bytes };
+/** The items that one step reads by their keys. */
+const REREAD_ITEMS = ENTRIES_MAX / 4;
+/** What the background budget is charged for a step, and for sending an entry in addition to its size, in bytes. */
+export const STEP_CHARGE = STEP.bytes / 8;
+const ENTRY_CHARGE = 150;
+/** The share of a round's memory that notes which items change. By default, that is 8 million bits. */
+const FILTER_SHARE = 1 / 32;
+/** The pause before entries are sent again, in milliseconds. */
+export const PAUSE_MS = 100;
+/** In a simulation, a round may be so small that a table of a few items needs several runs and rounds, and its filter errs often. */
+const TINY = {
+  step: { items: 2, bytes: STEP.bytes },
+  batch: { records: 3, bytes: STEP.bytes },
+  memoryBytes: 512,
+};
+
+/** A range of hashes that a shard holds whole, and whose entries the index lacks from the storage key `first` on. */
+export interface MissingRange extends HashRange {
+  readonly shard: ShardId;
+  readonly first: Uint8Array;
+  /** The storage key at which the range ends. */
+  readonly end: Uint8Array;
+}
+
+/** The index has the entries of a range's items below the storage key `next`. Undefined: it has all. */
+export interface Progress {
+  readonly range: MissingRange;
+  readonly next: Uint8Array | undefined;
+}
+
+/** What a round has read of one range. */
+interface Part {
+  readonly range: MissingRange;
+  readonly group: GroupId;
+  readonly watch: ChangeWatch;
+  next: Uint8Array | undefined;
+  /** Some of its entries will not be sent. */
+  isLost: boolean;
+}
+
+export interface RoundOptions {
+  readonly node: LocalNode;
+  readonly context: JobContext;
+  readonly sender: EntrySender;
+  readonly index: TableId;
+  readonly memoryBytes: number;
+  readonly maySpill: boolean;
+  /** Whether the index is still to be filled. */
+  readonly isWanted: () => boolean;
+}
+
+/**
+ * Reads ranges of a table, sorts their entries, and sends them in the order of the index. That takes far longer than the index remembers
+ * removed entries. An entry is therefore sent only if its item is known to be unchanged, after the sending has begun and the replica was
+ * found current. Any other item is read again at that point. Either way, the index gets what a read would give now (I10).
+ */
+export class BackfillRound {
+  /** A run could not be read back from the disk. */
+  hasBadRun = false;
+  readonly #options: RoundOptions;
+  readonly #limits: typeof TINY;
+  readonly #sorter: SpillSorter;
+  readonly #filter: KeyFilter;
+  readonly #parts: Part[] = [];
+  /** The present sending, and the groups that were found current since it began. */
+  #confirmed: { readonly sending: Sending; readonly groups: Map<GroupId, LedGroup> } | undefined;
+  readonly #beganAt: number;
+
+  constructor(options: RoundOptions) {
+    const { node, context, memoryBytes, maySpill } = options;
+    this.#options = options;
+    this.#limits = context.buggify('jobs: a small step')
+      ? TINY
+      : { step: STEP, batch: BATCH, memoryBytes };
+    this.#sorter = new SpillSorter(node.spillSpace, this.#limits.memoryBytes, maySpill);
+    this.#filter = new KeyFilter(FILTER_SHARE * this.#limits.memoryBytes);
+    this.#beganAt = context.clock.monotonic();
+  }
+
+  /** Whether some of the work was in vain. */
+  get hasLoss(): boolean {
+    return this.#parts.some(({ isLost }) => isLost);
+  }
+
+  /** Reads the ranges in their order, until items of about `costMax` are read or the sorter is full. It takes at least one step. */
+  async run(ranges: readonly MissingRange[], costMax: number): Promise<readonly Progress[]> {
+    try {
+      let left = costMax;
+      for (const range of ranges) {
+        left -= await this.#read(range, left);
+        if (left <= 0 || this.#sorter.isFull) break;
+      }
+      if (this.#sorter.refusal) this.#noteTrouble(this.#sorter.refusal);
+      if (!(await this.#sendAll())) for (const part of this.#parts) part.isLost = true;
+      return this.#parts.filter(({ isLost, next, range }) => !isLost && next !== range.first);
+    } finally {
+      for (const { watch } of this.#parts) watch.close();
+      await this.#sorter.close();
+    }
+  }
+
+  /** A group with a full disk would refuse the entries (L4), and the space of the runs may be what it lacks. */
+  get #mayGoOn(): boolean {
+    return this.#options.isWanted() && !this.#options.node.diskSpace.isAnyGroupFull;
+  }
+
+  /** Returns the cost of the items that it has read. */
+  async #read(range: MissingRange, costMax: number): Promise<number> {
+    const { node, context, index } = this.#options;
+    const { shard, end } = range;
+    const served = servedHere(node, shard);
+    const watch = served?.group.query(watchChanges(shard, this.#filter));
+    if (!served || !watch) return 0;
+    const part: Part = { range, group: served.group.id, watch, next: range.first, isLost: false };
+    const number = this.#parts.push(part) - 1;
+    const verifier = new ScanVerifier(context.runner, 'bulk');
+    let cost = 0;
+    while (part.next && (cost === 0 || cost < costMax) && !this.#sorter.isFull && this.#mayGoOn) {
+      const first = part.next;
+      const group = this.#led(part.group);
+      const read = await group?.inSlices(entriesFrom(shard, index, first, this.#limits.step, end));
+      if (!group || !read) break;
+      const records = read.entries.map((entry) => recordOf(entry, number));
+      if (!(await verifier.verify(group, shard, first, read.next ?? end))) break;
+      await this.#sorter.add(records);
+      part.next = read.next;
+      cost += read.cost;
+      await context.runner.spend('bulk', STEP_CHARGE);
+    }
+    return cost;
+  }
+
+  /** Resolves with false if the round is given up. */
+  async #sendAll(): Promise<boolean> {
+    const batches = this.#sorter.sorted(this.#limits.batch);
+    for (;;) {
+      const batch = await batches.next().catch((error: unknown) => {
+        if (!(error instanceof DiskError)) throw error;
+        this.hasBadRun = true;
+        this.#noteTrouble(error.message);
+      });
+      if (!batch) return false;
+      if (batch.done) return true;
+      if (!(await this.#sendBatch(batch.value))) return false;
+      if (this.#parts.every(({ isLost }) => isLost)) return false;
+    }
+  }
+
+  async #sendBatch(batch: readonly KeyVersion[]): Promise<boolean> {
+    const { clock, client, runner } = this.#options.context;
+    let progressAt = clock.monotonic();
+    for (let records = batch, failures = 0; this.#mayGoOn; ) {
+      const { rest, isRefused, isExpired } = await this.#attempt(records);
+      if (rest.length === 0) return true;
+      if (rest.length < records.length) [progressAt, failures] = [clock.monotonic(), 0];
+      records = rest;
+      if (!isRefused) continue;
+      this.#confirmed = undefined;
+      // A group refuses the first message of a sender that does not know its time.
+      if (++failures === 1 && isExpired) continue;
+      // Other indexes may need the memory, so that a round waits no longer than it would take to repeat its work.
+      if (failures > 2 && clock.monotonic() - progressAt > progressAt - this.#beganAt) return false;
+      runner.begin('map', () => client.refreshMap());
+      await runner.pause(PAUSE_MS);
+    }
+    return false;
+  }
+
+  /** Sends the entries that the items of these records have now. `rest` has the records that need another attempt. */
+  async #attempt(records: readonly KeyVersion[]) {
+    const { index, context } = this.#options;
+    const { sending, groups } = await this.#confirm();
+    const shards = this.#parts.map(({ group, range }) => groups.get(group)?.shard(range.shard));
+    const message: Message = { records: [], entries: [], rest: [], readBytes: 0 };
+    const doubtful = new Map<Part, KeyVersion[]>();
+    let isRefused = false;
+    for (const record of records) {
+      const { part: number, itemKey } = originOf(record);
+      const part = this.#parts[number] as Part;
+      if (!groups.has(part.group)) {
+        part.isLost ||= !this.#led(part.group);
+        if (!part.isLost) message.rest.push(record);
+        isRefused ||= !part.isLost;
+      } else if (part.isLost) continue;
+      else if (part.watch.isUnchanged(shards[number], itemKey)) {
+        message.records.push(record);
+        message.entries.push(entryIn(record, index));
+      } else if (!doubtful.get(part)?.push(record)) doubtful.set(part, [record]);
+    }
+    for (const [part, some] of doubtful)
+      await this.#reread(groups.get(part.group) as LedGroup, part, some, message);
+    const { entries, rest } = message;
+    const map = Math.max(0, ...Array.from(groups.values(), (group) => group.newestSettings()));
+    const { taken, isExpired } = await sending.send(entries, map);
+    if (taken.size < entries.length) {
+      isRefused = true;
+      for (const [i, { key }] of entries.entries())
+        if (!taken.has(nameOf(key))) rest.push(message.records[i] as KeyVersion);
+    }
+    await context.runner.spend('bulk', bytesOf(entries) + message.readBytes);
+    return { rest, isRefused, isExpired };
+  }
+
+  /** Items may have grown, so that not all of their entries fit into the message. */
+  async #reread(group: LedGroup, part: Part, records: KeyVersion[], message: Message) {
+    const { index } = this.#options;
+    const { entries } = message;
+    let at = 0;
+    while (at < records.length && (at === 0 || bytesOf(entries) < 2 * STEP.bytes)) {
+      const keys = records.slice(at, at + REREAD_ITEMS).map((record) => originOf(record).itemKey);
+      const read = await group.inSlices(currentEntries(index, keys, STEP.bytes));
+      if (!read) {
+        part.isLost = true;
+        return;
+      }
+      for (const entry of read.entries) {
+        const record = records[at++] as KeyVersion;
+        if (!entry) continue;
+        message.records.push(record);
+        entries.push(entry);
+      }
+      message.readBytes += read.bytes / 8;
+    }
+    message.rest.push(...records.slice(at));
+  }
+
+  /**
+   * Returns a sending, and the groups that were found current since it began. Like the feeder, a round uses both for as long as they are
+   * recent.
+   */
+  async #confirm(): Promise<{ sending: Sending; groups: ReadonlyMap<GroupId, LedGroup> }> {
+    if (!this.#confirmed?.sending.isRecent)
+      this.#confirmed = { sending: this.#options.sender.begin(), groups: new Map() };
+    const { sending, groups } = this.#confirmed;
+    const needed = new Set(this.#parts.flatMap(({ group, isLost }) => (isLost ? [] : group)));
+    const asked = [...needed].flatMap((id) => (groups.has(id) ? [] : (this.#led(id) ?? [])));
+    await Promise.all(
+      asked.map(async (group) => {
+        if (await group.isCurrent()) groups.set(group.id, group);
+      }),
+    );
+    return { sending, groups };
+  }
+
+  #led(id: GroupId): LedGroup | undefined {
+    for (const group of this.#options.node.led()) if (group.id === id) return group;
+    return undefined;
+  }
+
+  #noteTrouble(detail: string): void {
+    const message = 'a backfill cannot use its temporary file, and continues in smaller rounds';
+    this.#options.context.events.record('spill-failed', message, { detail, subject: 'spill' });
+  }
+}
+
+/** The entries of one attempt, each with its record, and the records that are left for the next one. */
+interface Message {
+  readonly records: KeyVersion[];
+  readonly entries: GlobalEntry[];
+  readonly rest: KeyVersion[];
+  /** The charge for the items that were read again. */
+  readBytes: number;
+}
+
+function bytesOf(entries: readonly GlobalEntry[]): number {
+  return entries.reduce((sum, { item }) => sum + ENTRY_CHARGE + (item ? jsonLengthOf(item) : 0), 0);
+}
