@@ -11,10 +11,11 @@ export function percent(share: number): string {
 /** For example ", 48.0 MiB/s, about 26 s left". Empty while the pace is not known. */
 export function paceText(pace: JobPace | undefined): string {
   if (!pace) return '';
-  const { bytesPerSecond, rowsPerSecond, secondsLeft } = pace;
+  const { bytesPerSecond, rowsPerSecond, itemsPerSecond, secondsLeft } = pace;
   const bytes = bytesPerSecond === undefined ? '' : `, ${sizeText(bytesPerSecond)}/s`;
   const rows = rowsPerSecond === undefined ? '' : `, ${rowsPerSecond} rows/s`;
-  return `${bytes}${rows}, about ${timeText(secondsLeft)} left`;
+  const items = itemsPerSecond === undefined ? '' : `, ${itemsPerSecond} items/s`;
+  return `${bytes}${rows}${items}, about ${timeText(secondsLeft)} left`;
 }
 
 /** The pace of restores that run side by side. Undefined while one that still loads has none. */
@@ -72,6 +73,14 @@ function transferLines({ transfers, transferFailures }: BackupProgress): string[
         ),
       ),
   ];
+}
+
+/** One line for each of these global indexes, which are being filled. */
+export function backfillLines(backfills: ClusterStatus['backfills'] = []): string[] {
+  return backfills.map(
+    ({ table, index, done, pace }) =>
+      `index ${index} of table ${table} is being filled: ${percent(done)}${paceText(pace)}`,
+  );
 }
 
 /** Returns the lines about backups for `flotilla status`. */

@@ -50,13 +50,14 @@ export async function awaitProgress(
   }
 }
 
-/** Prints a line on the progress to stderr, at most every five seconds. */
-export function progressPrinter(): (line: string) => void {
+/** Prints a text on the progress to stderr, at most every five seconds. A text that needs a request is given as a function. */
+export function progressPrinter(): (text: string | (() => Promise<string>)) => void {
   let printedAt = Date.now();
-  return (line) => {
+  return (text) => {
     if (Date.now() - printedAt < 5_000) return;
     printedAt = Date.now();
-    console.error(line);
+    if (typeof text === 'string') console.error(text);
+    else text().then(console.error, () => {});
   };
 }
 

@@ -1,9 +1,12 @@
 import { timeText } from '../cluster/backups/index.ts';
+import type { ClusterStatus } from '../cluster/node/index.ts';
+import type { BackupProgress } from '../state/controller/index.ts';
 import { askBackups, awaitProgress, progressPrinter } from './backup.ts';
-import { paceOfAll, paceText, percent } from './backup-status.ts';
+import { backfillLines, paceOfAll, paceText, percent } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { counted } from './progress.ts';
+import { send } from './send.ts';
 
 interface RestoreOptions {
   readonly endpoint: string;
@@ -66,10 +69,7 @@ export async function restore(
   const print = progressPrinter();
   const { failures, schedule } = await awaitProgress(endpoint, ({ restores }) => {
     const own = restores.filter(({ id }) => names.has(id));
-    if (own.length > 0)
-      print(
-        `${counted(own.length, 'table')} left, ${percent(own.reduce((sum, { done }) => sum + done, 0) / own.length)} of their items loaded${paceText(paceOfAll(own))}`,
-      );
+    if (own.length > 0) print(() => progressText(endpoint, own));
     return own.length === 0;
   });
   const active = new Set(
@@ -96,4 +96,18 @@ export async function restore(
   }
   console.log(`${counted(names.size, 'table')} restored`);
   failIfIncomplete();
+}
+
+/** Only the status knows how far the indexes are, since the nodes report that and the map does not have it. */
+async function progressText(
+  endpoint: string,
+  restores: BackupProgress['restores'],
+): Promise<string> {
+  const share = restores.reduce((sum, { done }) => sum + done, 0) / restores.length;
+  const loading = `${counted(restores.length, 'table')} left, ${percent(share)} of their items loaded${paceText(paceOfAll(restores))}`;
+  if (restores.every(({ done }) => done < 1)) return loading;
+  const { text } = await send(new URL('/_flotilla/status?limit=0', endpoint));
+  const { backfills = [] } = JSON.parse(text) as Partial<ClusterStatus>;
+  const own = backfills.filter((one) => restores.some(({ table }) => table === one.table));
+  return [loading, ...backfillLines(own)].join('\n');
 }

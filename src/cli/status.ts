@@ -1,6 +1,6 @@
 import { regionsIn } from '../base/monitor/index.ts';
 import type { ClusterStatus } from '../cluster/node/index.ts';
-import { backupLines } from './backup-status.ts';
+import { backfillLines, backupLines } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
 import { hostColumn } from './host-column.ts';
 import { progressText, sizeText } from './progress.ts';
@@ -97,7 +97,7 @@ function background(cluster: ClusterStatus): string[] {
         : [],
     ),
   ]);
-  lines.push(...backupLines(cluster));
+  lines.push(...backupLines(cluster), ...backfillLines(cluster.backfills));
   for (const { region, lagMs, trouble } of regionsIn(nodes)) {
     const lag = `the region ${region} lags by ${(lagMs / 1000).toFixed(1)} s`;
     lines.push(trouble === undefined ? lag : styled('yellow', `${lag}: ${trouble}`));

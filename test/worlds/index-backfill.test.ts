@@ -4,10 +4,10 @@ import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import { STEP_CHARGE } from '../../src/cluster/jobs/indexes/backfill-round.ts';
 import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
-import type { ShardRecord, Table } from '../../src/state/controller/index.ts';
+import { type ShardRecord, shareOf, type Table } from '../../src/state/controller/index.ts';
 import { ENTRY_LIFE_MS } from '../../src/state/store/index.ts';
 import { ask, mapOf } from '../support/nodes.ts';
-import { formedWorld, nodeOf, routerOf } from '../support/world.ts';
+import { formedWorld, nodeOf, routerOf, statusOf } from '../support/world.ts';
 
 const HOUR_MS = 3_600_000;
 /** No tombstone is left after this time either, and it takes far less to simulate. */
@@ -223,6 +223,32 @@ test.each(['open', 'write', 'read'] as const)(
     expect(world.machines.flatMap(({ notices }) => notices).join()).toContain('temporary file');
   },
 );
+
+test('the status shows how far an index is within a round, and the time that is left', async () => {
+  const world = await worldWithItems(9, 1_500, {}, { padding: 3_000 });
+  await ask(world, { kind: 'limit-background', bytesPerSecond: 100_000 });
+  await addIndex(world);
+  const seen: { at: number; done: number; isKnown: boolean; secondsLeft?: number | undefined }[] =
+    [];
+  for (;;) {
+    await world.run(500);
+    const [backfill, other] = (await statusOf(world, 'n2')).backfills ?? [];
+    if (!backfill) break;
+    expect([backfill.table, backfill.index, other]).toEqual([TableName, IndexName, undefined]);
+    const { filled = [] } = mapOf(world).tables[0]?.spec.globalIndexes?.[0] ?? {};
+    const { done, pace } = backfill;
+    seen.push({ at: world.time.now, done, isKnown: done <= shareOf(filled), ...pace });
+  }
+  const steps = seen.slice(1).map(({ done }, i) => done - (seen[i]?.done ?? 0));
+  expect(Math.min(...steps)).toBeGreaterThan(-0.05);
+  expect(Math.max(...steps)).toBeLessThan(0.35);
+  expect(seen.filter(({ isKnown }) => !isKnown).length).toBeGreaterThan(seen.length / 2);
+  const { at = 0, secondsLeft = 0 } = seen[seen.length >> 1] ?? {};
+  const ratio = (1000 * secondsLeft) / (world.time.now - at);
+  expect(ratio).toBeGreaterThan(1 / 3);
+  expect(ratio).toBeLessThan(3);
+  await expectComplete(world);
+});
 
 const SEEDS = Number(process.env['BACKFILL_SEEDS'] ?? 3);
 

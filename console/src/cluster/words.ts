@@ -48,8 +48,10 @@ export function formatShare(share: number): string {
 /** A further sentence, which is empty while the pace is not known. */
 export function paceText(pace: JobPace | undefined): string {
   if (!pace) return '';
-  const { bytesPerSecond, rowsPerSecond, secondsLeft } = pace;
+  const { bytesPerSecond, rowsPerSecond, itemsPerSecond, secondsLeft } = pace;
   const bytes = bytesPerSecond === undefined ? '' : ` at ${formatBytes(bytesPerSecond)}/s`;
   const rows = rowsPerSecond === undefined ? '' : ` at ${counted(rowsPerSecond, 'row')} a second`;
-  return ` This takes about ${formatSeconds(secondsLeft)} more${bytes}${rows}.`;
+  const items =
+    itemsPerSecond === undefined ? '' : ` at ${counted(itemsPerSecond, 'item')} a second`;
+  return ` This takes about ${formatSeconds(secondsLeft)} more${bytes}${rows}${items}.`;
 }

@@ -20,7 +20,11 @@ const PHASES = {
 /** Everything that the cluster is doing and that will end. */
 export function workOf({ status, changing }: Snapshot): readonly Work[] {
   const { backups = [], restores = [], transfers = [] } = status.backups ?? {};
-  const filled = new Set([...restores, ...transfers].map(({ table }) => table));
+  const { backfills = [] } = status;
+  const filled = new Set([
+    ...[...restores, ...transfers].map(({ table }) => table),
+    ...backfills.map(({ table, index }) => `${table}/${index}`),
+  ]);
   return [
     ...status.nodes.flatMap(copiesOf),
     ...backups.map(({ id, name, done, pace }) => ({
@@ -38,6 +42,11 @@ export function workOf({ status, changing }: Snapshot): readonly Work[] {
       title: `${kind === 'export' ? 'Exporting' : 'Importing'} ${table}`,
       detail: `${PHASES[phase]} It has ${counted(counts.items, 'item')} so far (${id}).${paceText(pace)}`,
       done: phase === 'waiting' || phase === 'indexing' ? undefined : done,
+    })),
+    ...backfills.map(({ table, index, done, pace }) => ({
+      title: `Filling the index ${table}/${index}`,
+      detail: `The items of the table are read and sorted.${paceText(pace)}`,
+      done,
     })),
     ...changing.filter(({ name }) => !filled.has(name)).flatMap(changesOf),
   ];

@@ -6,6 +6,7 @@
  * Promised: memory is bounded, and no value of a key or an item is kept. Nothing here sets a timer or draws from the port for randomness.
  */
 
+export type { BackfillReport } from './backfills.ts';
 export type { ArchiveReport, DamagedBackup } from './backups.ts';
 export { EVENT_LEVELS, type EventLevel, type EventName, isOfTopology } from './event-kinds.ts';
 export {

@@ -1,4 +1,5 @@
 import type { Clock } from '../ports/index.ts';
+import type { BackfillReport } from './backfills.ts';
 import { BackupMonitor, type BackupVitals } from './backups.ts';
 import { EventLog, type NodeEvent } from './event-log.ts';
 import { ExpiryMonitor, type ExpiryReport } from './expiry.ts';
@@ -59,6 +60,8 @@ export interface Vitals extends HostVitals, BackupVitals {
   readonly jobs?: readonly Readonly<JobReport>[];
   /** The tables whose expiry is behind, or that have values which never expire. Older builds report none. */
   readonly expiry?: readonly Readonly<ExpiryReport>[];
+  /** The global indexes that the node is filling. Undefined if there are none. */
+  readonly backfills?: readonly BackfillReport[];
   /** The regions in which tables have replicas. Undefined if there are none. */
   readonly regions?: readonly RegionReport[];
   /** Undefined while the cache is empty. */
@@ -96,6 +99,8 @@ export class Monitor {
   readonly jobs: JobReport[] = [];
   readonly expiry = new ExpiryMonitor();
   readonly backups = new BackupMonitor();
+  /** Set by the job that fills new global indexes. */
+  backfills: () => readonly BackfillReport[] = () => [];
   /** Set by the job that sends changes to other regions. */
   regions: () => readonly RegionReport[] = () => [];
   /** Set by the job that deletes the tombstones of global tables. */
@@ -134,6 +139,7 @@ export class Monitor {
 
   vitals(): Vitals {
     const { meanMs, pendingMs } = this.logWrites;
+    const backfills = this.backfills();
     const regions = this.regions();
     const vectorCache = this.vectorCache();
     return {
@@ -143,6 +149,7 @@ export class Monitor {
       slowRequests: this.slowRequests.slowest(),
       expiry: this.expiry.notable(),
       ...this.backups.report(),
+      ...(backfills.length > 0 && { backfills }),
       ...(regions.length > 0 && { regions }),
       ...(vectorCache && { vectorCache }),
       hotKeys: this.hotKeys.rates(),

@@ -84,6 +84,8 @@ export interface RoundOptions {
 export class BackfillRound {
   /** A run could not be read back from the disk. */
   hasBadRun = false;
+  /** How many items are done. One that has an entry counts half when it is read, and half when the entry is sent. */
+  items = 0;
   readonly #options: RoundOptions;
   readonly #limits: typeof TINY;
   readonly #sorter: SpillSorter;
@@ -152,6 +154,7 @@ export class BackfillRound {
       await this.#sorter.add(records);
       part.next = read.next;
       cost += read.cost;
+      this.items += read.items - records.length / 2;
       await context.runner.spend('bulk', STEP_CHARGE);
     }
     return cost;
@@ -169,6 +172,7 @@ export class BackfillRound {
       if (!batch) return false;
       if (batch.done) return true;
       if (!(await this.#sendBatch(batch.value))) return false;
+      this.items += batch.value.length / 2;
       if (this.#parts.every(({ isLost }) => isLost)) return false;
     }
   }

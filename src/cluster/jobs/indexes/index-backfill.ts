@@ -1,4 +1,5 @@
 import { ITEM_COST_BYTES, Semaphore } from '../../../base/budgets/index.ts';
+import type { BackfillReport } from '../../../base/monitor/index.ts';
 import {
   type HashRange,
   lookupOf,
@@ -40,6 +41,18 @@ interface Work {
   readonly cursors: Map<string, Uint8Array>;
   /** False after the disk has failed to give a run back. */
   maySpill: boolean;
+  /** The monotonic time at which the node has begun, and the items of the rounds that have ended since. */
+  readonly beganAt: number;
+  items: number;
+  /** It stays here until the node's map has its ranges. */
+  round?: BackfillRound | undefined;
+}
+
+/** What is left to do in the shards that are led here and log their changes for the index. The numbers are estimates. */
+interface Missing {
+  readonly ranges: readonly MissingRange[];
+  readonly items: number;
+  readonly cost: number;
 }
 
 /**
@@ -56,20 +69,26 @@ export class IndexBackfill {
   readonly #sender: EntrySender;
   readonly #large = new Semaphore(LARGE_ROUNDS);
   readonly #small = new Semaphore(1);
+  readonly #running = new Set<Work>();
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
     this.#sender = new EntrySender(context.client);
+    node.monitor.backfills = () => Array.from(this.#running, (work) => this.#report(work));
   }
 
   run(): void {
     if (this.#node.diskSpace.isAnyGroupFull) return;
     for (const { id: table, spec } of lookupOf(this.#node.map.tables).changing()) {
       for (const { table: index, filled } of spec.globalIndexes ?? []) {
-        const work = { table, index, cursors: new Map(), maySpill: true };
+        const beganAt = this.#context.clock.monotonic();
+        const work = { table, index, cursors: new Map(), maySpill: true, beganAt, items: 0 };
         if (filled && this.#missing(work).ranges.length > 0)
-          this.#context.runner.begin(index, () => this.#fill(work));
+          this.#context.runner.begin(index, () => {
+            this.#running.add(work);
+            return this.#fill(work).finally(() => this.#running.delete(work));
+          });
       }
     }
   }
@@ -88,6 +107,8 @@ export class IndexBackfill {
       allowance = isClean ? GROWTH * allowance : STEP.bytes;
       // The next ranges are looked for in the map.
       if (progress.length > 0) await this.#untilDone(work, () => client.refreshMap());
+      work.items += work.round?.items ?? 0;
+      work.round = undefined;
       if (!isClean) await runner.pause(PAUSE_MS);
     }
   }
@@ -102,6 +123,7 @@ export class IndexBackfill {
       maySpill: work.maySpill,
       isWanted: () => this.#filled(work) !== undefined,
     });
+    work.round = round;
     const progress = await round.run(this.#missing(work).ranges, costMax);
     if (round.hasBadRun) work.maySpill = false;
     return { progress, hasLoss: round.hasLoss };
@@ -130,26 +152,38 @@ export class IndexBackfill {
     return spec?.isDeleted ? undefined : spec?.filled;
   }
 
-  /** What is left to do in the shards that are led here and log their changes for the index, with an estimate of its cost. */
-  #missing(work: Work): { readonly ranges: readonly MissingRange[]; readonly cost: number } {
+  #report(work: Work): BackfillReport {
+    const { ranges, items } = this.#missing(work);
+    const inRound = work.round?.items ?? 0;
+    const seconds = (this.#context.clock.monotonic() - work.beganAt) / 1000;
+    return {
+      index: work.index,
+      share: items > 0 ? Math.min(1, inRound / items) * shareOf(ranges) : 0,
+      itemsLeft: Math.max(0, items - inRound),
+      itemsPerSecond: seconds > 0 ? (work.items + inRound) / seconds : 0,
+    };
+  }
+
+  #missing(work: Work): Missing {
     const { table, index, cursors } = work;
     const filled = this.#filled(work);
     const boundOf = (hash: string) => hashBound(table, hashFromHex(hash));
     const ranges: MissingRange[] = [];
-    let cost = 0;
+    let [items, cost] = [0, 0];
     for (const shard of filled ? shardsServedHere(this.#node, table) : []) {
       if (!shard.settings.globalIndexes.some(({ id }) => id === index)) continue;
       const gaps = gapsIn(shard, filled ?? []);
       // `shareOf` is 0 for a very narrow range.
-      const share = gaps.length > 0 ? shareOf(gaps) / shareOf([shard]) || 1 : 0;
-      cost += Math.min(share, 1) * (shard.bytes + ITEM_COST_BYTES * shard.items);
+      const share = gaps.length > 0 ? Math.min(1, shareOf(gaps) / shareOf([shard]) || 1) : 0;
+      items += share * shard.items;
+      cost += share * (shard.bytes + ITEM_COST_BYTES * shard.items);
       for (const { hashStart, hashEnd } of gaps) {
         const first = cursors.get(hashStart) ?? boundOf(hashStart);
         const end = hashEnd === '' ? tableEnd(table) : boundOf(hashEnd);
         ranges.push({ shard: shard.id, hashStart, hashEnd, first, end });
       }
     }
-    return { ranges, cost };
+    return { ranges, items, cost };
   }
 }
 

@@ -27,6 +27,7 @@ import type { OptionMistake } from '../members/option-mistakes.ts';
 import { quarantineText } from '../records/quarantine.ts';
 import { json, trailing } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';
+import { type BackfillProgress, backfillsOf } from './backfills.ts';
 import { type Arrivals, type CopyProgress, copiesIn } from './copies.ts';
 import type { Hole } from './holes.ts';
 import type { LargePartition } from './large-partitions.ts';
@@ -98,6 +99,8 @@ export interface ClusterStatus {
   readonly leaderZone?: string | undefined;
   /** Set once the cluster has used a backup store. */
   readonly backups?: BackupProgress | undefined;
+  /** The global indexes that are being filled. Undefined if there are none. */
+  readonly backfills?: readonly BackfillProgress[];
   /** The ids of the master keys that valid access keys need. Undefined if there are no access keys. */
   readonly masterKeys?: readonly string[] | undefined;
   /** The number of tables that have an SSESpecification. Undefined if there are none. */
@@ -491,6 +494,10 @@ export function clusterStatus(
   );
   const shared = new Set(map.nodes.map(({ host }) => host));
   const now = Math.max(0, ...map.nodes.map(({ name }) => reports.get(name)?.vitals?.time ?? 0));
+  const backfills = backfillsOf(
+    map,
+    [...reports.values()].flatMap((report) => report?.vitals?.backfills ?? []),
+  );
   return {
     cluster: map.clusterId,
     configNumber: map.number,
@@ -498,6 +505,7 @@ export function clusterStatus(
     backgroundLimit: map.backgroundLimit,
     leaderZone: map.leaderZone,
     backups: map.backups && backupProgressOf(map, now),
+    ...(backfills.length > 0 && { backfills }),
     masterKeys: map.keys && mastersInUse(map.keys, now),
     tablesWithSse: lookupOf(map.tables).withSse || undefined,
     nodes: map.nodes.map(({ name, http, peer, processHttp, zone, host = name, draining }) => ({

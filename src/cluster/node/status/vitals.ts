@@ -10,7 +10,7 @@ const HOT_KEYS_MAX = 10;
 /** A key with fewer requests a second is not reported as hot. */
 const HOT_PER_SECOND = 20;
 
-export interface NodeVitals extends Omit<Vitals, 'time' | 'hotKeys'> {
+export interface NodeVitals extends Omit<Vitals, 'time' | 'hotKeys' | 'backfills'> {
   /** The node's time of day is ahead of that of the node that was asked by `offsetMs`, give or take `errorMs`. */
   readonly clock: { readonly offsetMs: number; readonly errorMs: number };
 }
@@ -36,7 +36,7 @@ export function nodeVitals(
 ): NodeVitals | null {
   if (!vitals || !trip) return null;
   const [askedAt, answeredAt] = trip;
-  const { time, hotKeys: _, ...rest } = vitals;
+  const { time, hotKeys: _, backfills: __, ...rest } = vitals;
   const errorMs = Math.ceil(Math.abs(answeredAt - askedAt) / 2);
   return { ...rest, clock: { offsetMs: Math.round(time - (askedAt + answeredAt) / 2), errorMs } };
 }

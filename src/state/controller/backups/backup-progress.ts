@@ -7,9 +7,10 @@ import { transfersOf } from './transfers.ts';
 
 /** The average since the present phase of a job began, and the time that the rest of the phase takes at that rate. */
 export interface JobPace {
-  /** Backups and restores have the size of their items by DynamoDB's rules, and imports their rows. */
+  /** Backups and restores have the size of their items by DynamoDB's rules, imports their rows, and backfills their items. */
   readonly bytesPerSecond?: number;
   readonly rowsPerSecond?: number;
+  readonly itemsPerSecond?: number;
   readonly secondsLeft: number;
 }
 

@@ -151,6 +151,8 @@ export function entryOfValue(
 /** The part of a range of items that was read for a new index. */
 export interface FilledPart {
   readonly entries: readonly FilledEntry[];
+  /** The number of items that were read. */
+  readonly items: number;
   /** The sizes of the items by DynamoDB's rules, each with `ITEM_COST_BYTES` more. */
   readonly cost: number;
   /** The storage key from which the next part continues. Undefined: the range is complete. */
@@ -178,11 +180,11 @@ export function entriesIn(
       const record = cursor.lend();
       if (!record) {
         const { pausedAt } = cursor;
-        return { entries, cost, next: pausedAt && afterKey(storageKeyOf(pausedAt)) };
+        return { entries, items, cost, next: pausedAt && afterKey(storageKeyOf(pausedAt)) };
       }
       const key = storageKeyOf(record.key());
       if (items === limits.items || bytes >= limits.bytes)
-        return { entries, cost, next: key.slice() };
+        return { entries, items, cost, next: key.slice() };
       const value = record.bytes.subarray(record.start, record.end);
       const entry = entryFor(index, foundItem(key, value, layouts, attributes));
       if (entry) entries.push(entry);
