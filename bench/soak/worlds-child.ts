@@ -1,7 +1,7 @@
 /** Runs simulated worlds. Each line of the input has a seed, a number of nodes and perhaps the word `outside`, and each result is a line of JSON. */
 
 import { createInterface } from 'node:readline';
-import type { Outcome } from '../../src/sim/index.ts';
+import type { Drawn, Outcome } from '../../src/sim/index.ts';
 import type { ReleasedLevel } from '../../test/support/released.ts';
 import { releasedSoftware } from '../../test/support/released-software.ts';
 import { TRANSACTING } from '../../test/support/transacting.ts';
@@ -13,6 +13,7 @@ export interface WorldKind {
   readonly minutes: number;
   readonly transactions: boolean;
   readonly large: boolean;
+  readonly bulk: boolean;
   readonly midway: boolean;
   readonly regions: boolean;
   /** The released build with which the worlds begin. */
@@ -31,13 +32,25 @@ export interface WorldResult {
   readonly occurred: readonly (readonly [string, number])[];
 }
 
+/** Imports, exports, backups, restores and backfills beside live writes. The other clients are few, so that a world takes less time. */
+const BULK = {
+  storeMoods: ['slow', 'flaky'],
+  hasTransfers: true,
+  indexesPerSecond: 0.2,
+  hasLargeItems: false,
+  operationsPerSecond: 30,
+  transactionsPerSecond: 2,
+  steadyWriters: 0,
+  searchesPerSecond: 0,
+} as const satisfies Partial<Drawn>;
+
 // Ctrl-C in a terminal reaches this process, too. The process that asks for worlds decides when this one ends; if it is gone, writing to
 // stdout fails.
 process.on('SIGINT', () => {});
 process.stdout.on('error', () => process.exit(1));
 
 const { nodeHost, runWorld, runOutsideWorld, runRegionWorld, PRESENT } = await built();
-const { minutes, transactions, large, midway, regions, released, build } = JSON.parse(
+const { minutes, transactions, large, bulk, midway, regions, released, build } = JSON.parse(
   process.argv[2] ?? '',
 ) as WorldKind;
 const builds = {
@@ -47,6 +60,7 @@ const builds = {
 const drawn = {
   ...(transactions && TRANSACTING),
   ...(midway && UPGRADING),
+  ...(bulk && BULK),
   ...(large && { hasLargeItems: true }),
   ...(released && { beginsOld: true }),
 };

@@ -5,6 +5,7 @@
  * upgraded; `--level` names an earlier one by its level. With `--never-upgraded` that build runs in the place of the present one. With
  * `--released --midway` the level rises in the middle of the faults, beside moves, streams and backups. With
  * `--transactions` most requests are transactions, from the beginning on. With `--large` all worlds have large items, not one in four.
+ * With `--bulk` all worlds have imports, restores and backfills.
  * With `--backups` the seeds of worlds without backups are skipped, and do not count. With `--outside` all worlds have wrong clocks, stores
  * and directories, which one in seven has without any of these flags. With `--regions` all worlds are three regions with a global table.
  */
@@ -88,6 +89,7 @@ export async function worlds(): Promise<boolean> {
       write: { type: 'boolean', default: false },
       transactions: { type: 'boolean', default: false },
       large: { type: 'boolean', default: false },
+      bulk: { type: 'boolean', default: false },
       midway: { type: 'boolean', default: false },
       released: { type: 'boolean', default: false },
       'never-upgraded': { type: 'boolean', default: false },
@@ -106,13 +108,23 @@ export async function worlds(): Promise<boolean> {
     minutes: Number(values.minutes),
     transactions: values.transactions,
     large: values.large,
+    bulk: values.bulk,
     midway: values.midway,
     regions: values.regions,
     released: values.released && !values['never-upgraded'] ? level : undefined,
     build: values['never-upgraded'] ? level : undefined,
   };
   const flags: string[] = (
-    ['released', 'midway', 'never-upgraded', 'transactions', 'large', 'outside', 'regions'] as const
+    [
+      'released',
+      'midway',
+      'never-upgraded',
+      'transactions',
+      'large',
+      'bulk',
+      'outside',
+      'regions',
+    ] as const
   ).filter((flag) => values[flag]);
   if (values.regions && (flags.length > 1 || values.backups || values.write))
     giveUp('--regions goes with no other kind of worlds, and not with --write');
