@@ -29,6 +29,7 @@ const TABLES = [
       'holes',
       'largePartitions',
       'backups',
+      'backfills',
       'recovering',
       'hotKeys',
       'totals',
