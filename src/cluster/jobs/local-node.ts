@@ -33,7 +33,7 @@ export interface LocalNode {
   readonly background: BackgroundBudget;
   readonly monitor: Pick<
     Monitor,
-    'job' | 'events' | 'expiry' | 'backups' | 'regions' | 'tombstones'
+    'job' | 'events' | 'expiry' | 'backups' | 'backfills' | 'regions' | 'tombstones'
   >;
   /**
    * The median of the hosts' clocks, in milliseconds since the Unix epoch. Only a `confirmed` time may delete anything, and only a time that
