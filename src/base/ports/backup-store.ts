@@ -57,6 +57,7 @@ export interface Bucket {
 
 /** The work on whole files, which a server does outside its event loop. */
 export interface FileCodec {
+  /** The caller may reuse the bytes once this has resolved. */
   compress(bytes: Uint8Array): Promise<Uint8Array>;
   /** Resolves with undefined if the bytes are not one or more results of `compress`, or would grow beyond `bytesMax`. */
   decompress(bytes: Uint8Array, bytesMax: number): Promise<Uint8Array | undefined>;

@@ -15,7 +15,7 @@ import type { Folder } from './folder.ts';
 import type { Run } from './format.ts';
 
 /**
- * An item, or a change of one. A data file is a compressed sequence of these:
+ * An item, or a change of one. A data file is a sequence of these, which is compressed unless its list says otherwise:
  *
  *     key · stamp, varint · size, varint · item
  *
@@ -75,7 +75,10 @@ function readRecord(reader: ByteReader): KeyVersion {
   };
 }
 
-/** Writes records in their order to data files. One file is uploaded while the next one is filled. */
+/**
+ * Writes records in their order to data files. One piece is compressed and one file is uploaded while the next ones are filled. Only the
+ * runs of an import that has begun with `shared-imports` may be `plain`.
+ */
 export class RunWriter {
   /** The totals of the records so far. `bytes` is their size in the files before compression. */
   readonly totals = {
@@ -88,8 +91,12 @@ export class RunWriter {
   readonly #folder: Folder;
   readonly #owner: string;
   readonly #fileBytes: number;
+  readonly #isPlain: boolean;
   readonly #files: DataFile[] = [];
   #writer = new ByteWriter(4096);
+  /** Has the piece that is being compressed. The two writers take turns, since new buffers cause full garbage collections. */
+  #otherWriter = new ByteWriter(0);
+  #compression: Promise<void> = Promise.resolve();
   /** The compressed pieces of the file that is being filled, and their uncompressed size. */
   #pieces: Uint8Array[] = [];
   #piecesBytes = 0;
@@ -98,7 +105,8 @@ export class RunWriter {
   #last: KeyVersion | undefined;
   #upload: Promise<void> = Promise.resolve();
 
-  constructor(folder: Folder, owner: string, fileBytes: number) {
+  constructor(folder: Folder, owner: string, fileBytes: number, form?: 'plain') {
+    this.#isPlain = form === 'plain';
     this.#folder = folder;
     this.#owner = owner;
     this.#fileBytes = fileBytes;
@@ -120,7 +128,7 @@ export class RunWriter {
       totals.firstStamp = Math.min(totals.firstStamp, stamp);
       totals.lastStamp = Math.max(totals.lastStamp, stamp);
       if (this.#piecesBytes + this.#writer.length >= this.#fileBytes) await this.#close();
-      else if (this.#writer.length >= PIECE_BYTES) await this.#compress();
+      else if (this.#writer.length >= PIECE_BYTES && !this.#isPlain) await this.#compress();
     }
   }
 
@@ -142,23 +150,38 @@ export class RunWriter {
   async #compress(): Promise<void> {
     const bytes = this.#writer.view();
     if (bytes.length === 0) return;
-    this.#writer = new ByteWriter(bytes.length);
+    await this.#compression;
+    [this.#writer, this.#otherWriter] = [this.#otherWriter.reset(), this.#writer];
     this.#piecesBytes += bytes.length;
-    this.#pieces.push(await this.#folder.compress(bytes));
+    this.#compression = this.#folder.compress(bytes).then((piece) => {
+      this.#pieces.push(piece);
+    });
+    this.#compression.catch(() => {});
+  }
+
+  /** Returns the bytes of the file that is being filled, and begins the next one. */
+  async #takeFile(): Promise<Uint8Array> {
+    this.totals.bytes += this.#piecesBytes + this.#writer.length;
+    if (this.#isPlain) {
+      const bytes = this.#writer.take();
+      this.#writer.reset();
+      return bytes;
+    }
+    await this.#compress();
+    await this.#compression;
+    this.#piecesBytes = 0;
+    return concatBytes(this.#pieces.splice(0));
   }
 
   async #close(): Promise<void> {
     if (this.#records === 0 || !this.#last) return;
-    await this.#compress();
-    const bytes = concatBytes(this.#pieces);
+    const bytes = await this.#takeFile();
     const about = {
       records: this.#records,
       firstHash: this.#firstHash,
       lastHash: hashOf(this.#last),
+      ...(this.#isPlain && { isPlain: true }),
     };
-    this.totals.bytes += this.#piecesBytes;
-    this.#pieces = [];
-    this.#piecesBytes = 0;
     this.#records = 0;
     await this.#upload;
     this.#upload = this.#folder.put(this.#owner, bytes).then((file) => {
@@ -175,7 +198,9 @@ export async function filesOf(folder: Folder, list: FileList): Promise<readonly 
 
 /** Reads a data file, and verifies it against its list entry. The bytes are views. */
 export async function readDataFile(folder: Folder, file: DataFile): Promise<KeyVersion[]> {
-  const reader = new ByteReader(await folder.getCompressed(file));
+  const reader = new ByteReader(
+    await (file.isPlain ? folder.get(file) : folder.getCompressed(file)),
+  );
   const records: KeyVersion[] = [];
   try {
     for (let last: KeyVersion | undefined; reader.remaining > 0; ) {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { constants, gunzip, gzip } from 'node:zlib';
+import { constants, createGzip, type Deflate, gunzip } from 'node:zlib';
 import { Semaphore } from '../../base/budgets/index.ts';
 import type { FileCodec } from '../../base/ports/index.ts';
 
@@ -17,12 +17,28 @@ function chunkSize(bytes: number): number {
   return Math.max(constants.Z_MIN_CHUNK, Math.min(CHUNK_BYTES, bytes));
 }
 
+/** One stream makes all members, since a new one allocates and clears three times as many bytes as a usual piece has. */
+let deflater: Deflate | undefined;
+
+async function memberOf(bytes: Uint8Array): Promise<Uint8Array> {
+  const options = { level: 1, flush: constants.Z_FINISH, chunkSize: CHUNK_BYTES };
+  // The type of a stream of gzip lacks `reset`, which all streams of zlib have.
+  if (!deflater || deflater.destroyed) deflater = createGzip(options) as Deflate;
+  const stream = deflater;
+  const chunks: Buffer[] = [];
+  await new Promise<void>((resolve, reject) => {
+    stream.on('data', (chunk: Buffer) => chunks.push(chunk)).on('error', reject);
+    stream.write(bytes, (error) => (error ? reject(error) : resolve()));
+  });
+  // This passes the chunks that the stream still holds to the listener.
+  while (stream.read() !== null);
+  stream.removeAllListeners('data').removeAllListeners('error').reset();
+  return plain(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks));
+}
+
 /** gzip at its fastest level, which saves nearly as much as the default at three times the rate. */
 export const NODE_CODEC: FileCodec = {
-  compress: (bytes) =>
-    turns.run(async () =>
-      plain(await promisify(gzip)(bytes, { level: 1, chunkSize: chunkSize(bytes.length) })),
-    ),
+  compress: (bytes) => turns.run(() => memberOf(bytes)),
   decompress: (bytes, bytesMax) =>
     turns.run(() =>
       promisify(gunzip)(bytes, {

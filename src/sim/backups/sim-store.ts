@@ -21,7 +21,7 @@ export type StoreLack = 'store' | 'bucket' | 'rights';
 
 /** The checksum is not SHA-256 and nothing is compressed, which the simulator cannot do without Node.js and does not need. */
 const CODEC: FileCodec = {
-  compress: async (bytes) => bytes,
+  compress: async (bytes) => bytes.slice(),
   decompress: async (bytes) => bytes,
   async sha256(bytes) {
     const hash = state128();

@@ -35,6 +35,7 @@ export { readList, readValue, writeValue } from './codec-value.ts';
 export { CompactItem, copyOfItem, jsonLengthOf } from './compact/compact-item.ts';
 export { afterVarint, putVarint, varintAt, varintBytes } from './compact/format.ts';
 export { ItemView, storedFormOf } from './compact/item-view.ts';
+export { JsonBuffer } from './compact/json-buffer.ts';
 export { Layout } from './compact/layout.ts';
 export { inForm, PACKED_JSON_BYTES_MAX, pack, packInput } from './compact/pack.ts';
 export { compareValues, equalValues, MAX_VALUE_LEVELS } from './compare.ts';

@@ -18,6 +18,8 @@ export interface DataFile extends FileRef {
   readonly records: number;
   readonly firstHash: string;
   readonly lastHash: string;
+  /** Set if the file is not compressed. Only the runs of an import that has begun with `shared-imports` have such files. */
+  readonly isPlain?: boolean;
 }
 
 /** Data files in the order of their keys. A longer list is a file of its own. */

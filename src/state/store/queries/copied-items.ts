@@ -1,6 +1,6 @@
 import { afterKey, compareBytes, copyBytes, equalBytes } from '../../../base/bytes/index.ts';
 import { SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
-import { CompactItem, type StoredItem, tableEnd } from '../../item/index.ts';
+import { JsonBuffer, type StoredItem, tableEnd } from '../../item/index.ts';
 import { imageTable, inTable, spaceOf } from '../backups/cuts.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
@@ -14,7 +14,7 @@ import { type Ahead, type Query, withAhead } from './query.ts';
 export type CopyView = { readonly cut: number } | { readonly archive: number };
 
 export interface CopiedSlice {
-  /** In the order of their storage keys. The bytes are copies. */
+  /** In the order of their storage keys. The keys are copies, and the JSON is valid until the next slice is read with the same buffer. */
   readonly items: readonly (StoredItem & { readonly key: Uint8Array })[];
   /** The storage key at which to resume. Undefined at the end of the shard. */
   readonly next: Uint8Array | undefined;
@@ -31,6 +31,7 @@ export function copiedItems(
   id: number,
   view: CopyView,
   first: Uint8Array,
+  buffer = new JsonBuffer(),
 ): Query<CopiedSlice | 'wait' | 'no-cut'> {
   const cutOf = ({ cuts }: Shard) =>
     cuts.find((one) => 'cut' in view && one.id === view.cut && one.state === 'taken');
@@ -57,10 +58,11 @@ export function copiedItems(
           if (isOlder && lock.effect && shards.covers(shard, place)) return 'wait';
         }
       }
+      buffer.clear();
       const slices = rangesOf(shard, shards).map((range) =>
         sliceOf(state, range, shard.table, sliceItems, (key, { bytes, start, end }) => {
           const item = openStoredValue(bytes, layouts, start, end);
-          const json = item instanceof CompactItem ? item.json : copyBytes(item.json);
+          const json = buffer.add(item);
           return [{ key, size: item.size, json }, json.length];
         }),
       );
