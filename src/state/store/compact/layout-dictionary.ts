@@ -58,6 +58,8 @@ interface Host {
 export class LayoutDictionary implements Layouts {
   readonly #host: Host;
   #layouts: (Layout | undefined)[] = [];
+  /** For each id, the serial of the last layout that was found equal to it. The items of a bulk command share their layouts. */
+  readonly #lastEqual: number[] = [];
   readonly #tables = new Map<number, TableLayouts>();
   #bytes = 0;
   #nameBytes = 0;
@@ -138,7 +140,10 @@ export class LayoutDictionary implements Layouts {
     const id = known?.ids.get(layout.checksum);
     if (id !== undefined) {
       const shared = this.#layouts[id] as Layout;
-      return shared === layout || equalBytes(shared.bytes, bytes) ? id : undefined;
+      if (shared === layout || this.#lastEqual[id] === layout.serial) return id;
+      if (!equalBytes(shared.bytes, bytes)) return undefined;
+      this.#lastEqual[id] = layout.serial;
+      return id;
     }
     const used = known?.bytes ?? 0;
     const room = this.#allowance(used, TABLE_BYTES_MAX, this.#bytes) - used;
@@ -212,6 +217,7 @@ export class LayoutDictionary implements Layouts {
     const known = this.#tableOf(table);
     while (this.#layouts.length < id) this.#layouts.push(undefined);
     this.#layouts[id] = layout;
+    this.#lastEqual[id] = 0;
     known.ids.set(layout.checksum, id);
     known.bytes += ENTRY_BYTES + bytes.length;
     this.#bytes += ENTRY_BYTES + bytes.length;
