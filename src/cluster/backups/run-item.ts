@@ -16,7 +16,7 @@ import type { KeyVersion } from './runs.ts';
  *
  *     0 · length of the JSON · length of the layout · layout · values
  *
- * Each record has its own layout, so that sorting and merging need not look into it. Compression removes the repetitions.
+ * Each record has its own layout, so that sorting and merging need not look into it.
  */
 
 const COMPACT = 0;

@@ -11,7 +11,7 @@ const formats = () => import('../../tools/formats/index.ts');
 /** The formats of exports and imports, as the jobs use them. */
 export const ITEM_FORMATS: ItemFormats = {
   async *rows(bytes, { format, compression, keys, delimiter, header }, pace) {
-    const { decompress, FormatError, readItems } = await formats();
+    const { decompress, FormatError, readBatches } = await formats();
     const paced = async function* () {
       for await (const chunk of decompress(bytes, compression)) {
         await pace(chunk.length);
@@ -19,7 +19,7 @@ export const ITEM_FORMATS: ItemFormats = {
       }
     };
     try {
-      yield* readItems(paced(), {
+      yield* readBatches(paced(), {
         format,
         keys,
         delimiter,
@@ -29,7 +29,7 @@ export const ITEM_FORMATS: ItemFormats = {
       });
     } catch (error) {
       if (!(error instanceof FormatError)) throw error;
-      yield { problem: error.message };
+      yield [{ problem: error.message }];
     }
   },
 

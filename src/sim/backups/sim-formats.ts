@@ -19,9 +19,8 @@ export function simFormats(codec: FileCodec): ItemFormats {
           const value = row.item?.get(name);
           return value ? value.type !== type : !isOfIndex;
         });
-        yield row.item && lacksKey
-          ? { line: i + 1, problem: 'a key is missing or has another type' }
-          : row;
+        const problem = 'a key is missing or has another type';
+        yield [row.item && lacksKey ? { line: i + 1, problem } : row];
       }
     },
 

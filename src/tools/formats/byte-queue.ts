@@ -12,14 +12,14 @@ export class ByteQueue {
 
   /** The next bytes, which stay in the queue. There are fewer only at the end. */
   async peek(count: number): Promise<Uint8Array> {
-    const parts: Uint8Array[] = [this.#held];
+    const parts = this.#held.length > 0 ? [this.#held] : [];
     for (let length = this.#held.length; length < count; ) {
       const next = await this.#source.next();
       if (next.done) break;
       parts.push(next.value);
       length += next.value.length;
     }
-    if (parts.length > 1) this.#held = concatBytes(parts);
+    this.#held = parts.length > 1 ? concatBytes(parts) : (parts[0] ?? this.#held);
     return this.#held.subarray(0, count);
   }
 

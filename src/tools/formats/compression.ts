@@ -1,5 +1,5 @@
 import { pipeline } from 'node:stream';
-import { createGunzip, createGzip } from 'node:zlib';
+import { createGunzip, createGzip, type Gunzip } from 'node:zlib';
 import { ByteQueue } from './byte-queue.ts';
 import { type Bytes, FormatError } from './rows.ts';
 import { isZstd, unzstd } from './zstd.ts';
@@ -11,8 +11,10 @@ export const EXPANSION_MAX = 500;
 /** The decompressed size that is allowed for any file, whatever its compression ratio. */
 const FREE_BYTES = 32 * 1024 * 1024;
 const CHUNK_BYTES = 65_536;
-/** Small, so that what was taken from the source is close to what was decompressed. */
+/** For zstd. It is small, so that what was taken from the source is close to what was decompressed. */
 const INPUT_BYTES = 4_096;
+/** Each chunk of gzip's input or output is a round trip to another thread, which costs as much as inflating 30 KB. */
+const INFLATED_BYTES = 4 * CHUNK_BYTES;
 
 /** With `detect`, the first bytes decide. */
 export async function* decompress(
@@ -25,17 +27,17 @@ export async function* decompress(
     const kind = compression === 'detect' ? compressionOf(await queue.peek(4)) : compression;
     if (kind === 'none') return yield* queue.rest();
     let [taken, given] = [0, 0];
+    const inflater = kind === 'gzip' ? createGunzip({ chunkSize: INFLATED_BYTES }) : undefined;
     const counted = async function* () {
-      for await (const chunk of queue.rest(INPUT_BYTES)) {
+      for await (const chunk of queue.rest(inflater ? CHUNK_BYTES : INPUT_BYTES)) {
         taken += chunk.length;
         yield chunk;
       }
     };
-    for await (const chunk of kind === 'gzip'
-      ? gunzip(counted(), () => taken)
-      : unzstd(counted())) {
+    const chunks = inflater ? gunzip(counted(), inflater, () => taken) : unzstd(counted());
+    for await (const chunk of chunks) {
       given += chunk.length;
-      if (given > FREE_BYTES + expansionMax * taken) {
+      if (given > FREE_BYTES + expansionMax * (inflater?.bytesWritten ?? taken)) {
         const reason = `it expands to more than ${expansionMax} times its size`;
         throw new FormatError(reason, undefined, 'expansion');
       }
@@ -51,11 +53,17 @@ function compressionOf(head: Uint8Array): Compression {
   return isZstd(Buffer.from(head)) ? 'zstd' : 'none';
 }
 
-async function* gunzip(bytes: Bytes, taken: () => number): AsyncGenerator<Uint8Array> {
-  const stream = createGunzip({ chunkSize: CHUNK_BYTES });
+async function* gunzip(
+  bytes: Bytes,
+  stream: Gunzip,
+  taken: () => number,
+): AsyncGenerator<Uint8Array> {
   try {
     // The iteration gets every error of the pipeline.
-    yield* pipeline(bytes, stream, () => {});
+    for await (const chunk of pipeline(bytes, stream, () => {}) as AsyncIterable<Uint8Array>) {
+      for (let at = 0; at < chunk.length; at += CHUNK_BYTES)
+        yield chunk.subarray(at, at + CHUNK_BYTES);
+    }
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (!code?.startsWith('Z_')) throw error;

@@ -1,4 +1,4 @@
-import { encodingOf, UNDECODABLE, unitAt } from '../../base/bytes/index.ts';
+import { concatBytes, encodingOf, UNDECODABLE, unitAt } from '../../base/bytes/index.ts';
 import { ByteQueue } from './byte-queue.ts';
 import type { ReadOptions } from './options.ts';
 import { type Bytes, FormatError } from './rows.ts';
@@ -57,6 +57,7 @@ export async function* decode(
 
 async function* decodeAs(label: string, queue: ByteQueue): AsyncGenerator<string> {
   const decoder = new TextDecoder(label, { fatal: true });
+  if (decoder.encoding === 'utf-8') return yield* decodeUtf8(queue);
   const decoded = (chunk: Uint8Array, stream: boolean) => {
     try {
       return decoder.decode(chunk, { stream });
@@ -68,12 +69,44 @@ async function* decodeAs(label: string, queue: ByteQueue): AsyncGenerator<string
   yield decoded(new Uint8Array(), false);
 }
 
+/** Cuts the bytes between characters, since a decoder that has to keep a state between chunks is several times slower. */
+async function* decodeUtf8(queue: ByteQueue): AsyncGenerator<string> {
+  const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+  if (latin1Of(await queue.peek(UTF8_MARK.length)) === UTF8_MARK)
+    await queue.take(UTF8_MARK.length);
+  const decoded = (bytes: Uint8Array) => {
+    try {
+      return decoder.decode(bytes);
+    } catch {
+      throw new Undecodable('utf-8', textBeforeFault('utf-8', bytes));
+    }
+  };
+  let cut: Uint8Array = new Uint8Array();
+  for await (const chunk of queue.rest()) {
+    const bytes = cut.length > 0 ? concatBytes([cut, chunk]) : chunk;
+    const end = afterWholeCharacters(bytes);
+    cut = Uint8Array.from(bytes.subarray(end));
+    yield decoded(bytes.subarray(0, end));
+  }
+  yield decoded(cut);
+}
+
+/** The position of the last character if some of its bytes are missing, and otherwise the length. */
+function afterWholeCharacters(bytes: Uint8Array): number {
+  for (let at = bytes.length - 1; at >= Math.max(0, bytes.length - 3); at--) {
+    // The number of ones at the top of its first byte is the length of a character of several bytes.
+    const ones = Math.clz32(~((bytes[at] as number) << 24));
+    if (ones !== 1) return at + ones > bytes.length ? at : bytes.length;
+  }
+  return bytes.length;
+}
+
 /** Only its line ends count. */
 function textBeforeFault(encoding: string, chunk: Uint8Array): string {
-  // The chunk may begin within a character, and may have the replacement character as such.
-  const cleaned = latin1Of(chunk).replaceAll(/^[\x80-\xbf]+|\xef\xbf\xbd/g, '');
+  // The chunk may have the replacement character as such.
+  const cleaned = latin1Of(chunk).replaceAll('\xef\xbf\xbd', '');
   const bytes = encoding === 'utf-8' ? Uint8Array.from(cleaned, (one) => one.charCodeAt(0)) : chunk;
-  const text = new TextDecoder(encoding).decode(bytes, { stream: true });
+  const text = new TextDecoder(encoding).decode(bytes, { stream: encoding !== 'utf-8' });
   return text.slice(0, Math.max(0, text.indexOf(UNDECODABLE)));
 }
 

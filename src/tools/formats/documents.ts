@@ -1,4 +1,4 @@
-import { utf8 } from '../../base/bytes/index.ts';
+import { utf8, utf8Into } from '../../base/bytes/index.ts';
 import { ItemView, packInput } from '../../state/item/index.ts';
 import { IonParser } from './ion-parser.ts';
 import { ExactNumber, JsonParser } from './json-parser.ts';
@@ -9,7 +9,9 @@ import { attributesOf, isTypedValue } from './plain.ts';
 import { FormatError, type Row, shown } from './rows.ts';
 import { INCOMPLETE, SyntaxFault, type TextWindow } from './text-window.ts';
 
-const EXPORTED_LINE = /\{"Item":([^\r\n]*)/y;
+const EXPORTED_HEAD = '{"Item":';
+/** A batch of rows ends with the one that reaches this number of characters, so that reading it takes about a millisecond. */
+const BATCH_LENGTH = 32 * 1024;
 const MORE_PAGES = ['LastEvaluatedKey', 'NextToken'];
 const SCAN_MEMBERS = ['Count', 'ScannedCount', 'ConsumedCapacity', '$metadata', ...MORE_PAGES];
 const BATCH_MEMBERS = ['ReturnConsumedCapacity', 'ReturnItemCollectionMetrics'];
@@ -23,6 +25,8 @@ export class DocumentReader {
   readonly #options: ReadOptions;
   readonly #parser: JsonParser;
   readonly #keyNames: readonly string[];
+  /** The UTF-8 of the line that is being packed, unless that is longer than a batch. */
+  readonly #encoded = new Uint8Array(3 * BATCH_LENGTH);
   #hasMorePages = false;
   #triedLine = 0;
   /** The table that the first batch names. */
@@ -35,7 +39,7 @@ export class DocumentReader {
     this.#keyNames = options.keys.filter((key) => !key.isOfIndex).map(({ name }) => name);
   }
 
-  async *rows(): AsyncGenerator<Row> {
+  async *batches(): AsyncGenerator<readonly Row[]> {
     const { format, isStrict, notice } = this.#options;
     const takesScans = format === 'json' && !isStrict;
     try {
@@ -55,7 +59,8 @@ export class DocumentReader {
           // A line that two chunks share would otherwise take the parser, which is several times slower.
           const held = this.#cutLineLength();
           if (held > 0) await this.#window.fill(held + 1);
-          yield this.#packedLine() ?? (await this.#window.read(() => this.#line()));
+          const packed = this.#packedLines();
+          yield packed.length > 0 ? packed : [await this.#window.read(() => this.#line())];
         }
       }
     } catch (error) {
@@ -88,18 +93,37 @@ export class DocumentReader {
     return format === 'json' && isStrict === true && this.#window.line !== this.#triedLine;
   }
 
+  /** Packs the next lines, as far as the window has them whole and they need no parser. */
+  #packedLines(): Row[] {
+    const window = this.#window;
+    const { text, at: start } = window;
+    const rows: Row[] = [];
+    for (let row = this.#packedLine(); row; row = this.#packedLine()) {
+      rows.push(row);
+      const lineFeed = text[window.at] === '\r' ? window.at + 1 : window.at;
+      const next = lineFeed + 1;
+      if (text[lineFeed] !== '\n' || next - start >= BATCH_LENGTH) break;
+      if (!text.startsWith(EXPORTED_HEAD, next) || !text.includes('\n', next)) break;
+      window.advance(next);
+    }
+    return rows;
+  }
+
   /** Packs a line of DynamoDB's exports without making objects of its values. Undefined: the parser has to read it. */
   #packedLine(): Row | undefined {
     if (!this.#mayPack()) return undefined;
     const { text, at, line } = this.#window;
     this.#triedLine = line;
-    EXPORTED_LINE.lastIndex = at;
-    const rest = EXPORTED_LINE.exec(text)?.[1];
-    if (!rest?.endsWith('}')) return undefined;
-    const bytes = utf8(rest);
+    if (!text.startsWith(EXPORTED_HEAD, at)) return undefined;
+    const rest = before('\r', before('\n', text.slice(at + EXPORTED_HEAD.length)));
+    if (!rest.endsWith('}')) return undefined;
+    const bytes =
+      rest.length > BATCH_LENGTH
+        ? utf8(rest)
+        : this.#encoded.subarray(0, utf8Into(rest, this.#encoded, 0));
     const packed = packInput(bytes, 0);
     if (packed?.end !== bytes.length - 1) return undefined;
-    this.#window.at = EXPORTED_LINE.lastIndex;
+    this.#window.at = at + EXPORTED_HEAD.length + rest.length;
     return checkedRow(line, new ItemView(packed.item), this.#options.keys);
   }
 
@@ -124,11 +148,11 @@ export class DocumentReader {
     }
   }
 
-  async *#list(): AsyncGenerator<Row> {
+  async *#list(): AsyncGenerator<readonly Row[]> {
     let goesOn = await this.#step((parser) => parser.take('[') && !parser.take(']'));
     while (goesOn) {
       await this.#step((parser) => parser.next());
-      yield await this.#step((parser) => this.#row(parser));
+      yield [await this.#step((parser) => this.#row(parser))];
       goesOn = await this.#step((parser) => parser.goesOn(']'));
     }
   }
@@ -167,7 +191,7 @@ export class DocumentReader {
     return parser.next() === '[';
   }
 
-  async *#scan(): AsyncGenerator<Row> {
+  async *#scan(): AsyncGenerator<readonly Row[]> {
     await this.#step((parser) => this.#toItems(parser));
     yield* this.#list();
     await this.#step((parser) => {
@@ -196,7 +220,7 @@ export class DocumentReader {
     return { table, isWrapped };
   }
 
-  async *#batch(): AsyncGenerator<Row> {
+  async *#batch(): AsyncGenerator<readonly Row[]> {
     const { table, isWrapped } = (await this.#step((parser) => this.#toRequests(parser))) ?? {};
     const assertSame = (name: string | undefined) => {
       this.#table ??= name;
@@ -277,6 +301,12 @@ export class DocumentReader {
     }
     return renamed;
   }
+}
+
+/** The text before the first occurrence of the character, or all of it. */
+function before(character: string, text: string): string {
+  const end = text.indexOf(character);
+  return end < 0 ? text : text.slice(0, end);
 }
 
 /** Throws a TypeError for a request that has no item. */

@@ -22,7 +22,7 @@ export { type DataFile, dataFilesIn, manifestsOf } from './manifest.ts';
 export { isMembers, type Members, mapMembers, membersOf, objectsOf } from './members.ts';
 export type { ColumnType, ReadOptions } from './options.ts';
 export { attributesOf, inJson, isTypedValue, typedValue, typeNameOf } from './plain.ts';
-export { readItems } from './read.ts';
+export { readBatches, readItems } from './read.ts';
 export { type Bytes, type Format, FormatError, type Row } from './rows.ts';
 export { vectorIndexesOf, vectorIndexIn } from './vector-indexes.ts';
 export { writeItems } from './write.ts';

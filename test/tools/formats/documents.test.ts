@@ -4,6 +4,7 @@ import { decodeStoredItem, ItemView } from '../../../src/state/item/index.ts';
 import {
   dataFilesIn,
   manifestsOf,
+  readBatches,
   readItems,
   writeItems,
 } from '../../../src/tools/formats/index.ts';
@@ -40,6 +41,39 @@ test('packs the lines of an export also where a chunk ends within them', async (
     packed.push(item instanceof ItemView);
   expect(packed).toEqual(Array(20).fill(true));
 });
+
+test.each(['\n', '\r\n', '\r'])(
+  '[M3] lines of an export that end with %j keep their numbers, whichever of them are packed',
+  async (end) => {
+    const long = { ...A, text: { S: 'é😀'.repeat(12_000) } };
+    const [a, b, c] = [A, B, long].map((Item) => JSON.stringify({ Item }));
+    const file = [a, b, '{"Item":{}}', a, '', ` ${b}`, `${a}${b}`, c, '{"Item":7}', a].join(end);
+    const bad = (line: number) => expect.stringMatching(`^${line}: `);
+    for (const size of [61, 65_536]) {
+      const rows = await rowsOf(`\ufeff${file}`, { ...JSON_FILE, isStrict: true }, size);
+      expect(rows).toEqual([A, B, bad(3), A, B, A, B, long, bad(9), A]);
+    }
+  },
+);
+
+test('the lines of an export come in batches of a bounded length', async () => {
+  const line = `${JSON.stringify({ Item: A })}\n`;
+  const options = { ...JSON_FILE, keys: KEYS, isStrict: true };
+  const counts: number[] = [];
+  for await (const rows of readBatches(chunked(line.repeat(5_000)), options))
+    counts.push(rows.length);
+  expect(counts.reduce((sum, count) => sum + count)).toBe(5_000);
+  expect(Math.max(...counts)).toBe(Math.ceil((32 * 1024) / line.length));
+});
+
+test.each(['\xe2\x82', '\xe2\x82"}\n', '\x80"}\n', '\xed\xa0\x80"}\n'])(
+  '[M3] the bytes %j are no character, wherever a chunk ends',
+  async (bytes) => {
+    const file = Buffer.from(`{"id":"\xc3\xa9"}\n{"id":"${bytes}`, 'latin1');
+    for (const size of [1, 2, 3, 100])
+      await expect(rowsOf(file, JSON_FILE, size)).rejects.toThrow('line 2: this is not UTF-8');
+  },
+);
 
 test.each(['json', 'jsonl'] as const)('[M2] numbers keep 38 digits in plain %s', async (format) => {
   const file = await buffer(writeItems([ITEM, ITEM], { format }));

@@ -42,12 +42,12 @@ export interface ExportedFile {
 
 /** The formats of DynamoDB's exports and imports, which need Node.js. Errors of the sources and of `pace` pass unchanged. */
 export interface ItemFormats {
-  /** `pace` is awaited for each piece of decompressed bytes, also if it has no row. */
+  /** The rows come in small batches. `pace` is awaited for each piece of decompressed bytes, also if it has no row. */
   rows(
     bytes: AsyncIterable<Uint8Array>,
     format: InputFormat,
     pace: (bytes: number) => Promise<void>,
-  ): AsyncIterable<FileRow>;
+  ): AsyncIterable<readonly FileRow[]>;
   /** A compressed file with these items. The same items give the same bytes. */
   dataFile(
     items: AsyncIterable<Item>,

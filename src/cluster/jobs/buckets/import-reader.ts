@@ -12,7 +12,7 @@ import {
 import type { FileRow, ImportPlan, KeyVersion, NamedBucket } from '../../backups/index.ts';
 import { runItemOf, withoutTable } from '../../backups/index.ts';
 import { type BadRow, LISTED_MAX, lineOf } from './bad-rows.ts';
-import { dueRuns, type ImportRun, mergedRun, sortedRun } from './import-runs.ts';
+import { dueRuns, type ImportRun, mergedRun, type RunFiles, sortedRun } from './import-runs.ts';
 import type { TransferTask } from './transfer-task.ts';
 
 /** How far a reader has come. It is a part of the document of a checkpoint. */
@@ -40,7 +40,7 @@ export interface Reading {
   /** The timestamp of a row is its number among the rows of these objects plus this. */
   readonly stampBase: number;
   readonly isCompact: boolean;
-  readonly fileBytes: number;
+  readonly files: RunFiles;
   /** The number of runs that may be left at the end. */
   readonly runsMax: number;
   /** Resolves when every later reader will continue from this step. */
@@ -116,14 +116,16 @@ export class ImportReader {
       if (i < first) continue;
       const after = this.#bytesRead + object.bytes;
       let rows = 0;
-      for await (const row of this.#rowsOf(object)) {
-        if (this.#task.isDue(ROW_BYTES)) await this.#task.pause();
-        // The fault that ends a file is never skipped, even if fewer rows have come before it this time.
-        const isFault = row.line === undefined;
-        if (!isFault && ++rows <= skipped && i === first) continue;
-        this.#take(object.key, row);
-        if (!isFault && this.#weight >= this.#runBytes)
-          state = await this.#flushed({ ...state, object: i, rows });
+      for await (const batch of this.#rowsOf(object)) {
+        if (this.#task.isDue(ROW_BYTES * batch.length)) await this.#task.pause();
+        for (const row of batch) {
+          // The fault that ends a file is never skipped, even if fewer rows have come before it this time.
+          const isFault = row.line === undefined;
+          if (!isFault && ++rows <= skipped && i === first) continue;
+          this.#take(object.key, row);
+          if (!isFault && this.#weight >= this.#runBytes)
+            state = await this.#flushed({ ...state, object: i, rows });
+        }
       }
       this.#bytesRead = after;
       this.#weight += objectCostOf(this.#task.context.thresholds);
@@ -133,7 +135,7 @@ export class ImportReader {
     return (await this.#merged(state, runsMax)).runs;
   }
 
-  async *#rowsOf(object: BucketObject): AsyncIterable<FileRow> {
+  async *#rowsOf(object: BucketObject): AsyncIterable<readonly FileRow[]> {
     const [task, bucket] = [this.#task, this.#bucket];
     const taken = (bytes: number) => {
       this.#bytesRead += bytes;
@@ -164,7 +166,7 @@ export class ImportReader {
     this.#weight += ROW_BYTES;
     if (item) {
       const stored = inForm(storedFormOf(item), isCompact);
-      const record = { key: this.#keyOf(item), stamp, item: runItemOf(stored), size: stored.size };
+      const record = { key: this.#keyOf(item), stamp, size: stored.size, item: runItemOf(stored) };
       this.#records.push(record);
       this.#weight += record.key.length + record.item.length;
     } else if (++this.#counts.errors <= LISTED_MAX) {
@@ -186,9 +188,9 @@ export class ImportReader {
   }
 
   async #flushed(state: ReaderState): Promise<ReaderState> {
-    const { fileBytes } = this.#reading;
+    const { files } = this.#reading;
     const made =
-      this.#records.length > 0 ? [await sortedRun(this.#task, this.#records, fileBytes)] : [];
+      this.#records.length > 0 ? [await sortedRun(this.#task, this.#records, files)] : [];
     [this.#records, this.#weight] = [[], 0];
     return this.#merged(await this.#save({ ...state, runs: [...state.runs, ...made] }));
   }
@@ -196,7 +198,7 @@ export class ImportReader {
   async #merged(state: ReaderState, leftMax?: number): Promise<ReaderState> {
     const due = dueRuns(state.runs, leftMax);
     if (due.length === 0) return state;
-    const made = await mergedRun(this.#task, due, this.#reading.fileBytes);
+    const made = await mergedRun(this.#task, due, this.#reading.files);
     const runs = [...state.runs.slice(0, -due.length), made];
     return this.#merged(await this.#save({ ...state, runs }, due), leftMax);
   }

@@ -16,6 +16,12 @@ export interface ImportRun extends Run {
   readonly level: number;
 }
 
+/** The size and the form of the files of a run. */
+export interface RunFiles {
+  readonly bytes: number;
+  readonly form?: 'plain';
+}
+
 export const FAN_IN = 16;
 /** The number of records that are sorted in one step. */
 const SLICE_RECORDS = 2_000;
@@ -24,7 +30,7 @@ const SLICE_RECORDS = 2_000;
 export async function sortedRun(
   task: TransferTask,
   records: readonly KeyVersion[],
-  fileBytes: number,
+  files: RunFiles,
 ): Promise<ImportRun> {
   const slices: AsyncIterator<readonly KeyVersion[], void>[] = [];
   for (let at = 0; at < records.length; at += SLICE_RECORDS) {
@@ -32,7 +38,7 @@ export async function sortedRun(
     slices.push(only(slice));
     await task.pause();
   }
-  return { ...(await written(task, slices, fileBytes)), level: 0 };
+  return { ...(await written(task, slices, files)), level: 0 };
 }
 
 /** The runs that are to be merged now, at the end of the list. With `leftMax`, no more follow, and only so many may be left for the loader. */
@@ -46,10 +52,10 @@ export function dueRuns(runs: readonly ImportRun[], leftMax?: number): readonly 
 export async function mergedRun(
   task: TransferTask,
   runs: readonly ImportRun[],
-  fileBytes: number,
+  files: RunFiles,
 ): Promise<ImportRun> {
-  const sources = runs.map(({ files }) => readRun(task.folder, [files], ALL_HASHES));
-  return { ...(await written(task, sources, fileBytes)), level: (runs[0]?.level ?? 0) + 1 };
+  const sources = runs.map((run) => readRun(task.folder, [run.files], ALL_HASHES));
+  return { ...(await written(task, sources, files)), level: (runs[0]?.level ?? 0) + 1 };
 }
 
 export async function deleteRuns({ folder }: TransferTask, runs: readonly Run[]): Promise<void> {
@@ -60,9 +66,9 @@ export async function deleteRuns({ folder }: TransferTask, runs: readonly Run[])
 async function written(
   task: TransferTask,
   sources: Parameters<typeof merged>[0],
-  fileBytes: number,
+  files: RunFiles,
 ): Promise<Run> {
-  const writer = new RunWriter(task.folder, 'run', fileBytes);
+  const writer = new RunWriter(task.folder, 'run', files.bytes, files.form);
   for await (const records of merged(sources)) {
     await writer.add(records);
     await task.pace(records.reduce((sum, { key, item }) => sum + key.length + item.length, 0));

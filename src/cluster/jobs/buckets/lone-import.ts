@@ -25,7 +25,7 @@ export async function readAlone(task: TransferTask, plan: ImportPlan): Promise<v
     objects,
     stampBase: 0,
     isCompact: false,
-    fileBytes: context.thresholds.backupFileBytes,
+    files: { bytes: context.thresholds.backupFileBytes },
     runsMax: FAN_IN,
     async save({ state, counts, bytesRead, badRows, replaced }) {
       const { job } = task;

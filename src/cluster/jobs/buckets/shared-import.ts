@@ -83,7 +83,8 @@ async function read(task: ShareTask, plan: ImportPlan): Promise<void> {
     objects: listing[index] ?? [],
     stampBase: index * STAMPS_PER_SHARE,
     isCompact: true,
-    fileBytes: context.thresholds.backupFileBytes / FILE_DIVISOR,
+    // Compact values hardly shrink, and runs are soon deleted.
+    files: { bytes: context.thresholds.backupFileBytes / FILE_DIVISOR, form: 'plain' },
     runsMax: Math.floor(RUNS_MAX / listing.length),
     async save({ state, counts, bytesRead, badRows, replaced }) {
       const added = badRows.length > 0 ? [await folder.put('errors', encodeBadRows(badRows))] : [];
