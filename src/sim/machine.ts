@@ -120,6 +120,8 @@ export class Machine {
   skippedEntries: readonly EntryName[] = [];
   /** A copy of the data directory has others, unless it is one of the whole disk. */
   directoryMarks = 'original';
+  /** The cores that the next process may use. They decide only how much work it begins at a time. */
+  cores = 1;
   #wallErrorMs = 0;
   #mostAheadMs = 0;
   /**
@@ -306,6 +308,7 @@ export class Machine {
           limits,
           waitForIndexes: true,
           directoryMarks: () => this.directoryMarks,
+          cores: this.cores,
           ...tuning,
           onCreated: (created) => {
             this.created = created;

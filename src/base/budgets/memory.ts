@@ -43,6 +43,8 @@ const AT_DEFAULT = {
   indexSorts: 64 * MIB,
   /** The responses in all groups that routers have not released. */
   responses: 64 * MIB,
+  /** The shards that are being copied to the backup store, and as much for those that are being loaded from it. */
+  tableScans: 128 * MIB,
   /** The codes of vector indexes that were searched. What does not fit is read from the engine. */
   vectorCache: 144 * MIB,
 };

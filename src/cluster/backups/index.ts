@@ -82,6 +82,7 @@ export {
   ownerOfCopy,
   partsOf,
   putBase,
+  RUNS_BYTES,
   WHOLE_FILES_MAX,
 } from './merge.ts';
 export type { ClusterSource } from './restore-source.ts';

@@ -28,7 +28,7 @@ export interface BatchLimits {
 
 const BATCH: BatchLimits = { records: 2_000, bytes: 512 * 1024 };
 /** The memory budget that the runs of a restore share. */
-const RUNS_BYTES = 32 * 1024 * 1024;
+export const RUNS_BYTES = 32 * 1024 * 1024;
 /** So many runs can each hold a whole file of the usual size within that budget. With more, each file is read several times. */
 export const WHOLE_FILES_MAX = 12;
 

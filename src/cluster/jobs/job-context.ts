@@ -1,3 +1,4 @@
+import type { Budgets } from '../../base/budgets/index.ts';
 import type { EventLog } from '../../base/monitor/index.ts';
 import type { Buggify, Clock } from '../../base/ports/index.ts';
 import type { ClusterMap, Thresholds } from '../../state/controller/index.ts';
@@ -19,6 +20,8 @@ export interface JobContext {
   readonly clock: Clock;
   /** The sizes and loads at which shards are split and merged. */
   readonly thresholds: Thresholds;
+  /** The cores and the memory that the node may use. */
+  readonly machine: { readonly cores: number; readonly budgets: Budgets };
   readonly buggify: Buggify;
   readonly events: EventLog;
   /** Each job has its own. */

@@ -15,6 +15,14 @@ import { servedHere, shardsServedHere } from './served-shard.ts';
 /** The time between two checkpoints, and the pause after a scan that could not continue, in milliseconds. */
 const CHECKPOINT_MS = 5_000;
 const PAUSE_MS = 100;
+/** One scan can work while the other waits for the store or the log. No more begin a step in one turn, since clients wait behind them. */
+const SCANS_PER_CORE = 2;
+
+/** The number of shards that a job may scan at a time on this machine, if each takes this much memory. */
+export function scansMaxOf({ cores, budgets }: JobContext['machine'], scanBytes: number): number {
+  const fitting = Math.floor(budgets.tableScans / scanBytes);
+  return Math.max(SCANS_PER_CORE, Math.min(SCANS_PER_CORE * cores, fitting));
+}
 
 /** Work on all items of a table. The controller keeps the ranges of hashes that are done, and any leader of any shard continues with the rest. */
 export interface RangeWork {
@@ -50,6 +58,7 @@ export class RangeScanner {
   readonly #node: LocalNode;
   readonly #context: JobContext;
   readonly #scans: Semaphore;
+  readonly #pauses = new Semaphore(SCANS_PER_CORE);
 
   /** At most `scansMax` shards are scanned at a time. */
   constructor(node: LocalNode, context: JobContext, scansMax: number) {
@@ -123,7 +132,7 @@ export class RangeScanner {
         checkpointAt = clock.monotonic() + CHECKPOINT_MS;
       }
       first = next;
-      await runner.spend(work.priority, bytes);
+      await this.#pauses.run(() => runner.spend(work.priority, bytes));
     }
   }
 }

@@ -1,3 +1,4 @@
+import { budgetsOf } from '../../base/budgets/index.ts';
 import {
   CONTROLLER_GROUP,
   type GroupId,
@@ -113,6 +114,9 @@ export interface JobOptions extends FailureOptions {
    * way.
    */
   readonly directoryMarks?: (() => string | undefined) | undefined;
+  /** The cores that the process may use; one by default. */
+  readonly cores?: number | undefined;
+  readonly memoryLimit?: number | undefined;
 }
 
 /** Starts the part of the background work that this node does. */
@@ -121,7 +125,7 @@ export function startJobs(
   client: ClusterClient,
   backups: Backups,
   links: RegionLinks,
-  { thresholds, directoryMarks, ...options }: JobOptions,
+  { thresholds, directoryMarks, cores = 1, memoryLimit, ...options }: JobOptions,
 ): CatchUp {
   const { background, monitor } = node;
   const { events } = monitor;
@@ -133,6 +137,7 @@ export function startJobs(
     clock: client.clock,
     buggify: client.buggify,
     thresholds: { ...THRESHOLDS, ...thresholds },
+    machine: { cores, budgets: budgetsOf(memoryLimit) },
     events,
   };
   const claim = new ClaimKeeper(node, context, directoryMarks?.());

@@ -5,7 +5,13 @@ import { type Regions, wait } from '../../base/ports/index.ts';
 import { BackupAdministration, type Backups } from '../../cluster/backups/index.ts';
 import type { Node } from '../../cluster/node/index.ts';
 import { forgetPast, IndexCheck, openService, type Service } from '../../cluster/service/index.ts';
-import { nodeClock, nodeNetwork, nodeRandom, processorMs } from '../../platform/system/index.ts';
+import {
+  availableResources,
+  nodeClock,
+  nodeNetwork,
+  nodeRandom,
+  processorMs,
+} from '../../platform/system/index.ts';
 import {
   type Administration,
   type Audit,
@@ -201,6 +207,7 @@ async function openOn(
     isSameAddress,
     engineFile: storage.engineFile,
     directoryMarks: storage.directoryMarks,
+    cores: availableResources().cores,
     limits: { ...storage.limits, ...options.limits },
   });
 }

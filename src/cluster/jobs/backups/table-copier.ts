@@ -8,17 +8,18 @@ import type {
   TableId,
 } from '../../../state/controller/index.ts';
 import { firstNotBelow, lookupOf, recordWith, united } from '../../../state/controller/index.ts';
+import { JsonBuffer } from '../../../state/item/index.ts';
 import { type CopiedSlice, copiedItems } from '../../../state/store/index.ts';
 import type { KeyVersion } from '../../backups/index.ts';
 import { DraftFolder, hashOf, ownerOfCopy, RunWriter, withoutTable } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
-import { type RangeScan, RangeScanner } from '../range-scan.ts';
+import { type RangeScan, RangeScanner, scansMaxOf } from '../range-scan.ts';
 import { ScanVerifier } from '../scan-verifier.ts';
 import { BackupDeadline } from './backup-deadline.ts';
 
-/** The maximum number of shards that a node copies concurrently. Each has up to three files in memory. */
-const SHARDS_MAX = 2;
+/** The memory of a copy, in files: the one that is uploaded, the next one in pieces and whole, and its buffers. */
+const FILES_IN_MEMORY = 4;
 
 /** Copies the shards that this node leads to the backup store, for backups and for the bases of archives. */
 export class TableCopier {
@@ -30,8 +31,10 @@ export class TableCopier {
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
-    this.#scanner = new RangeScanner(node, context, SHARDS_MAX);
-    this.#deadline = new BackupDeadline(node, SHARDS_MAX);
+    const { machine, thresholds } = context;
+    const shardsMax = scansMaxOf(machine, FILES_IN_MEMORY * thresholds.backupFileBytes);
+    this.#scanner = new RangeScanner(node, context, shardsMax);
+    this.#deadline = new BackupDeadline(node, shardsMax);
   }
 
   run(changed?: readonly Table[]): void {
@@ -64,6 +67,7 @@ export class TableCopier {
     const folder = new DraftFolder(backups.catalogue.access, copy.folder);
     const writer = new RunWriter(folder, ownerOfCopy(copy), thresholds.backupFileBytes);
     const verifier = new ScanVerifier(runner, 'deferrable');
+    const buffer = new JsonBuffer();
     const view = copy.kind === 'backup' ? { cut: copy.id } : { archive: table.archive?.id ?? 0 };
     let [stamp, lastHash, isRefused] = [0, '', false];
 
@@ -80,7 +84,7 @@ export class TableCopier {
       const beganAt = clock.monotonic();
       const isWanted = this.#present(table.id, copy.id) !== undefined;
       if (isRefused || !isWanted || !(await isCurrent(group))) return undefined;
-      const slice = await group.inSlices(copiedItems(shard, view, first));
+      const slice = await group.inSlices(copiedItems(shard, view, first, buffer));
       if (slice === 'no-cut')
         await this.#giveUp(copy.id, `shard ${shard} of table ${table.spec.name} has lost its cut`);
       if (typeof slice !== 'object') return undefined;

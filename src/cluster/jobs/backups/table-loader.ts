@@ -11,18 +11,19 @@ import {
   DamagedError,
   hashOf,
   itemsFrom,
+  RUNS_BYTES,
   storedItemIn,
   withoutTable,
   withTable,
 } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
-import { type RangeScan, RangeScanner } from '../range-scan.ts';
+import { type RangeScan, RangeScanner, scansMaxOf } from '../range-scan.ts';
 import { servedHere } from '../served-shard.ts';
 import { isConfigured } from '../shards/shard-steps.ts';
 
-/** The maximum number of shards that a node loads concurrently. Each has one file of the base in memory, and a bounded part of the runs. */
-const SHARDS_MAX = 2;
+/** The memory of a load apart from its runs, in files: one of the base with and without compression, and the batches. */
+const FILES_IN_MEMORY = 3;
 /** The maximum number of items and bytes in one log entry. Applying it takes some milliseconds. */
 const BATCH_ITEMS = 400;
 const BATCH_BYTES = 256 * 1024;
@@ -39,7 +40,8 @@ export class TableLoader {
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
-    this.#scanner = new RangeScanner(node, context, SHARDS_MAX);
+    const loadBytes = RUNS_BYTES + FILES_IN_MEMORY * context.thresholds.backupFileBytes;
+    this.#scanner = new RangeScanner(node, context, scansMaxOf(context.machine, loadBytes));
   }
 
   run(changed?: readonly Table[]): void {
