@@ -3,7 +3,6 @@
  * can stand in for many. README.md explains the method.
  */
 import type { Sample } from './harness/comparison.ts';
-import { enter, processorGroup } from './harness/control-group.ts';
 import { counts, someOf } from './harness/options.ts';
 import { childrenSeconds, processorSeconds, quiet } from './harness/proc.ts';
 import { requireTools } from './harness/processes.ts';
@@ -14,18 +13,15 @@ import type { Settings } from './harness/settings.ts';
 import { type Action, WORKS } from './harness/work.ts';
 import { rate } from './load/figures.ts';
 import { RATE, ROUTED, STOCK, scaleOutTitle } from './report/scale-out.ts';
-import { Cluster, poll } from './systems/cluster.ts';
+import { Cluster } from './systems/cluster.ts';
 import { DynamoDbSystem } from './systems/dynamodb-system.ts';
+import { giveEqualShares, STAYS_WARM, untilBalanced } from './systems/equal-shares.ts';
 import { startEtcd } from './systems/etcd.ts';
 import { GO, RIVALS } from './systems/rivals.ts';
 import type { System } from './systems/system.ts';
 
-/** With Kubernetes' period of 100 ms, a node would stand still for most of a tick of Raft. */
-const PERIOD_MS = 20;
 /** The requests of all clients begin at the same moment, so each load begins unmeasured. */
 const LEAD_SECONDS = 1;
-/** V8 drops compiled code while a cluster waits for its turn, and a limited node would need a minute to get it back. */
-const STAYS_WARM = ['--no-memory-reducer', '--no-flush-bytecode'];
 /** The least and the desired ratios of the largest size: to the smallest one, and to stock SDKs. */
 const TARGETS = {
   put: { growth: [0.8, 1], gain: [1.5, 2] },
@@ -89,8 +85,7 @@ for (const one of subjects.filter(({ name }) => name === STOCK || name === ROUTE
 }
 // Flushes that are still due after the warm-up would stall a limited node for long enough to lose its groups.
 for (const { system } of subjects) await quiet(system.pids);
-for (const pid of new Set(subjects.flatMap(({ system }) => system.pids)))
-  enter(processorGroup(`${pid}`, options.percent / 100, PERIOD_MS), pid);
+giveEqualShares(new Set(subjects.flatMap(({ system }) => system.pids)), options.percent);
 
 const rates = new Map<string, number>();
 let lastLoaded: Cluster | undefined;
@@ -135,19 +130,6 @@ async function startNodes(nodes: number): Promise<Subject[]> {
     (route) => ({ ...through(`to ${route}`, route), only: 'get' }) as const,
   );
   return [through(ROUTED, usual), stock, ...variants];
-}
-
-/** A node that has stalled hands its group over for half a minute. Another node would then do the work of two, and limit the rate. */
-async function untilBalanced(cluster: Cluster): Promise<void> {
-  const isBalanced = async () => {
-    const { nodes, groups } = await cluster.status('limit=0');
-    const leaders = new Set(groups.filter(({ id }) => id > 0).map(({ leader }) => leader));
-    return nodes.every(({ name }) => leaders.has(name));
-  };
-  if (await isBalanced()) return;
-  const what = `each of ${cluster.nodes.length} nodes leads a group`;
-  console.log(`[${process.uptime().toFixed(0)} s] waiting until ${what}`);
-  await poll(what, isBalanced, 2_000);
 }
 
 function load({ system, nodes }: Subject, action: Action, seconds: number) {

@@ -1,43 +1,24 @@
 /** Work on whole tables of orders. Each round has new nodes, since the rows build on each other. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { gzipSync } from 'node:zlib';
-import { costSinceStart } from '../growth/cost.ts';
 import type { Sample } from '../harness/comparison.ts';
-import { namesOf, someOf } from '../harness/options.ts';
+import { counts, namesOf, someOf } from '../harness/options.ts';
 import { quiet } from '../harness/proc.ts';
-import { giveUp } from '../harness/processes.ts';
+import { giveUp, requireTools } from '../harness/processes.ts';
+import { median } from '../harness/ratios.ts';
 import { inRounds } from '../harness/rounds.ts';
-import { BUILDS, type Build, PUBLISH, Run, SERVERS } from '../harness/run.ts';
-import { DEFINITION, stringAttributes } from '../items/flotilla-store.ts';
+import { BUILDS, PUBLISH, Run, SERVERS } from '../harness/run.ts';
+import { documentOf } from '../items/mongodb-store.ts';
 import { Draws, itemOf } from '../shapes.ts';
-import { Cluster, poll } from '../systems/cluster.ts';
+import { BYTES, countCosts, MICROSECONDS } from './cost.ts';
+import { type Bucket, startFlotillaRound } from './flotilla-round.ts';
+import { MONGODB_TOOLS, startMongoDbRound } from './mongodb-round.ts';
+import { writeObjects } from './objects.ts';
+import { ROWS, type Round, type Row } from './round.ts';
 
-const TableName = 'orders';
-const WARM_UP = 'warm-up';
-const [RESTORED, IndexName, REPLACED] = ['restored', 'by-email', 'n3'];
-
-/** The nodes of one round, and what its earlier rows have made. */
-interface Round {
-  readonly cluster: Cluster;
-  BackupArn?: string;
-}
-
-interface Row {
-  readonly title: string;
-  work(round: Round): Promise<void>;
-  /** The table or index that must have all items afterwards. */
-  readonly result?: { readonly TableName: string; readonly IndexName?: string };
-}
-
-/** The rows run in this order, so that the replaced node gets only the imported table. */
-const ROWS = {
-  import: { title: 'ImportTable', work: importTable, result: { TableName } },
-  backup: { title: 'backup', work: backUp },
-  replace: { title: 'a node replaced', work: replaceNode, result: { TableName } },
-  index: { title: 'a new index of keys only', work: addIndex, result: { TableName, IndexName } },
-  restore: { title: 'restore', work: restore, result: { TableName: RESTORED } },
-} satisfies Record<string, Row>;
+const WARM_UP_ITEMS_MAX = 60_000;
+/** The least and the desired growth of the rate, as parts of the growth of the cluster. */
+const GROWTH = { must: 0.8, aim: 1 };
 
 const run = new Run({
   name: 'bulk',
@@ -47,185 +28,132 @@ const run = new Run({
     objects: 36,
     rounds: 3,
     warm: false,
+    vs: someOf(['mongodb'], []),
+    nodes: counts(3),
+    share: 0,
     ...BUILDS,
     ...PUBLISH,
     ...SERVERS,
   },
 });
-const { rows, items, objects, rounds, warm } = run.options;
+const { items, objects, rounds, vs, nodes: sizes, share } = run.options;
 if (process.platform !== 'linux') giveUp('this benchmark needs /proc');
+if (Math.min(...sizes) < 3) giveUp('--nodes takes at least 3');
+if (vs.length > 0 && (share || run.profiler))
+  giveUp('--vs goes with neither --share nor --profile');
+if (vs.length > 0) requireTools(MONGODB_TOOLS);
+const rows = run.options.rows.filter((row) => !share || row !== 'replace');
 const needed = namesOf(ROWS).filter(
-  (name) =>
-    rows.includes(name) || name === 'import' || (name === 'backup' && rows.includes('restore')),
+  (row) => rows.includes(row) || row === 'import' || (row === 'backup' && rows.includes('restore')),
 );
 
-const bucket = writeObjects();
-const builds = await run.builds();
-const samples = await inRounds(builds, rounds, measureRound);
-for (const name of needed.filter((one) => rows.includes(one)))
-  run.record(
-    ROWS[name].title,
-    builds,
-    samples.map((all) => all.map((round) => round.get(name) ?? {})),
-  );
+interface Subject {
+  readonly name: string;
+  readonly nodes: number;
+  start(directory: string): Promise<Round>;
+}
+
+const subjects = [...(await flotillas()), ...(vs.length > 0 ? [await mongoDb()] : [])];
+const samples = await inRounds(subjects, rounds, measureRound);
+for (const row of needed.filter((one) => rows.includes(one))) {
+  const ofRow = samples.map((all) => all.map((round) => round.get(row) ?? {}));
+  run.record(ROWS[row], subjects, ofRow);
+  if (share && sizes.length > 1) printGrowth(row, ofRow);
+}
 await run.finish();
 
 /** The orders are in random order, as those of an export from DynamoDB are to Flotilla. */
-function writeObjects(): string {
-  const folder = join(run.directory, 'bucket');
-  mkdirSync(folder);
-  const numbers = new Draws(-1).shuffled(Array.from({ length: items }, (_, i) => i));
-  for (let i = 0; i < objects; i++) {
-    const lines = numbers
-      .slice(Math.floor((i * items) / objects), Math.floor(((i + 1) * items) / objects))
-      .map((number) => `${JSON.stringify({ Item: itemOf('order', number) })}\n`);
-    writeFileSync(join(folder, `${i}.json.gz`), gzipSync(lines.join('')));
-  }
-  return folder;
+async function writeOrders(
+  name: string,
+  count: number,
+  lineOf = (item: string) => `{"Item":${item}}`,
+): Promise<Bucket> {
+  const folder = join(run.directory, name);
+  const numbers = new Draws(-1).shuffled(Array.from({ length: count }, (_, i) => i));
+  await writeObjects(folder, { items: count, objects }, (position) =>
+    lineOf(JSON.stringify(itemOf('order', numbers[position] ?? 0))),
+  );
+  return { folder, items: count };
 }
 
-async function measureRound(build: Build): Promise<Map<string, Sample>> {
+/** Each build in each size. The present tree comes first. */
+async function flotillas(): Promise<Subject[]> {
+  const input = await writeOrders('bucket', items);
+  const isWarm = run.options.warm || share > 0;
+  const warmUp = isWarm
+    ? await writeOrders('warm-up', Math.min(items, WARM_UP_ITEMS_MAX))
+    : undefined;
+  const setup = { input, warmUp, share, keepsRunning: isWarm || run.profiler !== undefined };
+  return (await run.builds()).flatMap((build) =>
+    sizes.map((nodes) => ({
+      name: sizes.length > 1 ? `${build.name}, ${nodes} nodes` : build.name,
+      nodes,
+      start: (directory: string) => startFlotillaRound(build, directory, { ...setup, nodes }),
+    })),
+  );
+}
+
+async function mongoDb(): Promise<Subject> {
+  let inflatedBytes = 0;
+  const { folder } = await writeOrders('documents', items, (item) => {
+    const line = JSON.stringify(documentOf(item));
+    inflatedBytes += Buffer.byteLength(line) + 1;
+    return line;
+  });
+  const firstPort = run.firstPort();
+  return {
+    name: 'MongoDB',
+    nodes: 3,
+    start: (directory) => startMongoDbRound(directory, firstPort, { folder, inflatedBytes }),
+  };
+}
+
+async function measureRound({ name, nodes, start }: Subject): Promise<Map<Row, Sample>> {
   const directory = mkdtempSync(join(run.directory, 'round-'));
-  const store = join(directory, 'store');
-  mkdirSync(store);
-  const flags = ['--backup-store', store, '--buckets', `bench=${bucket}`];
-  const cluster = await new Cluster(build, directory, 3, flags).start();
-  const round: Round = { cluster };
-  if (warm) {
-    await importTable(round, WARM_UP);
-    await ask(round, 'DeleteTable', { TableName: WARM_UP });
-    await cluster.rest();
+  const round = await start(directory);
+  const measured = new Map<Row, Sample>();
+  for (const row of needed) {
+    const sample = await measure(row, round, nodes);
+    console.log(`${name}: ${ROWS[row]} took ${sample['seconds']?.toFixed(1)} s`);
+    measured.set(row, sample);
+    const found = await round.count(row);
+    if (found !== items) giveUp(`${name}: ${ROWS[row]} has ${found} of ${items} items`);
   }
-  const measured = new Map<string, Sample>();
-  for (const name of needed) {
-    const row: Row = ROWS[name];
-    const sample = await measure(row, round);
-    console.log(`${build.name}: ${row.title} took ${sample['seconds']?.toFixed(1)} s`);
-    measured.set(name, sample);
-    if (row.result) expectAll(`${build.name}: ${row.title}`, await count(round, row.result));
-  }
-  await (run.profiler ? cluster.stop() : cluster.kill(...cluster.nodes));
+  await round.end();
   rmSync(directory, { recursive: true });
   return measured;
 }
 
-async function measure({ title, work }: Row, round: Round): Promise<Sample> {
-  const { cluster } = round;
-  await quiet(cluster.pids);
-  const [before, began] = [costSinceStart(cluster), performance.now()];
-  let seconds = 0;
+async function measure(row: Row, round: Round, nodes: number): Promise<Sample> {
+  await quiet(round.pids);
+  const [costs, began] = [countCosts(round, items), performance.now()];
+  let [seconds, cores] = [0, 0];
   const untilRest = async () => {
-    await work(round);
+    await round.work[row]();
     seconds = (performance.now() - began) / 1000;
-    await quiet(cluster.pids);
+    cores = ((costs()[MICROSECONDS] ?? 0) * items) / 1e6 / seconds;
+    await quiet(round.pids);
+    await round.flush();
     return items;
   };
-  await (run.profiler?.measure(title, cluster.pids, untilRest) ?? untilRest());
-  const { cpuMs, bytes } = costSinceStart(cluster);
+  await (run.profiler?.measure(ROWS[row], round.pids, untilRest) ?? untilRest());
+  const sample = costs();
   return {
     seconds,
-    'µs an item': (1000 * (cpuMs - before.cpuMs)) / items,
-    'bytes written for an item': (bytes - before.bytes) / items,
+    ...sample,
+    [BYTES]: (sample[BYTES] ?? 0) - (round.pipedBytes?.[row] ?? 0) / items,
+    ...(share > 0 && { '% of the shares used': (100 * cores) / ((share / 100) * nodes) }),
   };
 }
 
-/** Asks the first node, which is never replaced. */
-function ask<Body>({ cluster }: Round, operation: string, content: object): Promise<Body> {
-  return cluster.client.ask<Body>(operation, content, 0);
-}
-
-function expectAll(what: string, found: unknown): void {
-  if (found !== items) giveUp(`${what} has ${found} of ${items} items`);
-}
-
-async function count(round: Round, source: object): Promise<number> {
-  let [found, ExclusiveStartKey] = [0, undefined as object | undefined];
-  do {
-    const page = await ask<{ Count: number; LastEvaluatedKey?: object }>(round, 'Scan', {
-      ...source,
-      Select: 'COUNT',
-      ExclusiveStartKey,
-    });
-    found += page.Count;
-    ExclusiveStartKey = page.LastEvaluatedKey;
-  } while (ExclusiveStartKey);
-  return found;
-}
-
-function untilActive(round: Round, name: string): Promise<void> {
-  return poll(`${name} is active`, async () => {
-    const table = await ask(round, 'DescribeTable', { TableName: name });
-    return !/Status":"(CREAT|UPDAT)ING"/.test(JSON.stringify(table));
-  });
-}
-
-async function importTable(round: Round, name = TableName): Promise<void> {
-  type Described = { ImportTableDescription: Record<string, unknown> };
-  const describe = async (operation: string, content: object) =>
-    (await ask<Described>(round, operation, content)).ImportTableDescription;
-  let state = await describe('ImportTable', {
-    S3BucketSource: { S3Bucket: 'bench' },
-    InputFormat: 'DYNAMODB_JSON',
-    InputCompressionType: 'GZIP',
-    TableCreationParameters: { TableName: name, ...DEFINITION },
-  });
-  await poll('the import ends', async () => {
-    state = await describe('DescribeImport', { ImportArn: state['ImportArn'] });
-    return state['ImportStatus'] !== 'IN_PROGRESS';
-  });
-  if (state['ImportStatus'] !== 'COMPLETED') giveUp(`the import failed: ${JSON.stringify(state)}`);
-  expectAll('the description of the import', state['ImportedItemCount']);
-}
-
-async function backUp(round: Round): Promise<void> {
-  type Created = { BackupDetails: { BackupArn: string } };
-  const { BackupArn } = (
-    await ask<Created>(round, 'CreateBackup', { TableName, BackupName: 'bulk' })
-  ).BackupDetails;
-  type Described = {
-    BackupDescription: {
-      BackupDetails: { BackupStatus: string };
-      SourceTableDetails: { ItemCount: number };
-    };
-  };
-  await poll('the backup is available', async () => {
-    const { BackupDetails, SourceTableDetails } = (
-      await ask<Described>(round, 'DescribeBackup', { BackupArn })
-    ).BackupDescription;
-    if (BackupDetails.BackupStatus === 'CREATING') return false;
-    expectAll('the backup', SourceTableDetails.ItemCount);
-    return true;
-  });
-  round.BackupArn = BackupArn;
-}
-
-/** The drained node keeps running without replicas, so that its costs can be read. */
-async function replaceNode({ cluster }: Round): Promise<void> {
-  await cluster.ready(cluster.join());
-  await cluster.command({ kind: 'drain-node', node: REPLACED });
-  await poll(`${REPLACED} is drained`, async () => {
-    const { nodes, totals } = await cluster.status('limit=0');
-    const { drain } = nodes.find(({ name }) => name === REPLACED) ?? {};
-    return drain?.groups === 0 && totals.changing === 0;
-  });
-}
-
-async function restore(round: Round): Promise<void> {
-  await ask(round, 'RestoreTableFromBackup', {
-    BackupArn: round.BackupArn,
-    TargetTableName: RESTORED,
-  });
-  await untilActive(round, RESTORED);
-}
-
-async function addIndex(round: Round): Promise<void> {
-  const KeySchema = [{ AttributeName: 'email', KeyType: 'HASH' }];
-  await ask(round, 'UpdateTable', {
-    TableName,
-    AttributeDefinitions: stringAttributes('email'),
-    GlobalSecondaryIndexUpdates: [
-      { Create: { IndexName, KeySchema, Projection: { ProjectionType: 'KEYS_ONLY' } } },
-    ],
-  });
-  await untilActive(round, TableName);
+function printGrowth(row: Row, ofRow: readonly (readonly Sample[])[]): void {
+  const [fewest, most] = [Math.min(...sizes), Math.max(...sizes)];
+  const secondsOf = (nodes: number) =>
+    median((ofRow[sizes.indexOf(nodes)] ?? []).map((sample) => sample['seconds'] ?? 0));
+  const ratio = secondsOf(fewest) / secondsOf(most);
+  const [must, aim] = [(GROWTH.must * most) / fewest, (GROWTH.aim * most) / fewest];
+  const verdict = ratio >= aim ? 'reaches the aim' : ratio >= must ? 'holds' : 'MISSED';
+  console.log(
+    `${ROWS[row]}, rate of ${most} nodes ÷ ${fewest}: ${ratio.toFixed(2)} ${verdict} (must ${must.toFixed(1)}, aim ${aim.toFixed(1)})`,
+  );
 }

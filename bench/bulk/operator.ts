@@ -52,9 +52,9 @@ export class Operator {
   }
 
   /** An import that fails leaves no table, so that the next call begins a new one. */
-  async importTable(TableName: string): Promise<void> {
+  async importTable(TableName: string, S3Bucket = BUCKET): Promise<void> {
     await this.#unlessItExists(TableName, 'ImportTable', {
-      S3BucketSource: { S3Bucket: BUCKET },
+      S3BucketSource: { S3Bucket },
       InputFormat: 'DYNAMODB_JSON',
       InputCompressionType: 'GZIP',
       TableCreationParameters: { TableName, ...DEFINITION },

@@ -3,34 +3,11 @@
  * Writes wait for the journals of a majority, and reads go to the primary.
  */
 
-import { existsSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { join } from 'node:path';
-import { requireTools, run } from '../harness/processes.ts';
 import type { Item, Value } from '../shapes.ts';
-import { launchMongoDb, REPLICA_SET } from '../systems/mongodb.ts';
-import { MONGOD } from '../systems/rivals.ts';
-import { until } from '../systems/system.ts';
+import { startReplicaSet } from '../systems/replica-set.ts';
 import { type ItemStore, type Key, LARGE_TOTAL, PROJECTED } from './store.ts';
 
-const DRIVER = 'mongodb@6.22.0';
 const writeConcern = { w: 'majority', j: true };
-
-/** The parts of the driver that are used here. */
-interface Driver {
-  readonly MongoClient: new (
-    url: string,
-  ) => { db(name: string): { command<Answer>(command: object): Promise<Answer> } };
-}
-
-/** The project does not depend on the driver, so that the first run installs it. */
-async function loadDriver(): Promise<Driver> {
-  const prefix = join(import.meta.dirname, '..', '..', 'node_modules', '.cache', DRIVER);
-  const path = join(prefix, 'node_modules', 'mongodb');
-  const quiet = ['--no-audit', '--no-fund', '--ignore-scripts'];
-  if (!existsSync(path)) await run('npm', ['install', '--prefix', prefix, ...quiet, DRIVER]);
-  return createRequire(import.meta.url)(path) as Driver;
-}
 
 function plain(value: Value): unknown {
   if ('S' in value) return value.S;
@@ -48,7 +25,7 @@ function idOf({ pk, sk }: Key): string {
   return `${pk.S}/${sk.S}`;
 }
 
-function documentOf(json: string): { _id: string } {
+export function documentOf(json: string): { _id: string } {
   const { pk, sk, ...rest } = JSON.parse(json) as Item;
   return { _id: idOf({ pk, sk } as Key), ...fieldsOf(rest) };
 }
@@ -59,23 +36,8 @@ export async function startMongoDbStores(
   firstPort: number,
   isConsistent = false,
 ): Promise<(table: string) => ItemStore> {
-  requireTools([MONGOD]);
-  const { MongoClient } = await loadDriver();
-  const { nodes, ports } = launchMongoDb({ directory }, firstPort);
-  const hosts = ports.map((port) => `127.0.0.1:${port}`);
-  const first = new MongoClient(`mongodb://${hosts[0]}/?directConnection=true`);
+  const { nodes, first } = await startReplicaSet(directory, firstPort);
   const admin = first.db('admin');
-  // Only the first member can lead, so that it is the one to be asked and measured.
-  const members = hosts.map((host, _id) => ({ _id, host, priority: _id === 0 ? 1 : 0 }));
-  await until('MongoDB has a replica set', async () => {
-    await admin.command({ replSetInitiate: { _id: REPLICA_SET, members } });
-    return true;
-  });
-  await until('MongoDB has a primary', async () => {
-    // This saves the election timeout of ten seconds.
-    await admin.command({ replSetStepUp: 1 }).catch(() => {});
-    return (await admin.command<{ isWritablePrimary: boolean }>({ hello: 1 })).isWritablePrimary;
-  });
   const database = first.db('bench');
 
   async function write(command: object, count: number): Promise<void> {

@@ -43,7 +43,7 @@ export class Cluster extends SoakCluster {
     return this.running.map((node) => this.pidOf(node));
   }
 
-  /** Resolves when every node is up and every group has a leader. */
+  /** Resolves when no node is down and every group has a leader. */
   async start(): Promise<this> {
     for (const node of this.nodes) this.startNode(node);
     for (const port of this.ports) {
@@ -51,7 +51,7 @@ export class Cluster extends SoakCluster {
         const { level, nodes, groups } = await this.status('limit=0', port);
         return (
           level > 1 &&
-          nodes.every(({ state }) => state === 'up') &&
+          nodes.every(({ state }) => state !== 'down') &&
           groups.every(({ leader }) => leader !== '')
         );
       });

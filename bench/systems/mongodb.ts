@@ -16,23 +16,23 @@ function mongoDataOf(i: number, directory: string, firstPort: number): string {
   return join(directory, `${firstPort}-mongodb-n${i}`);
 }
 
-/**
- * Starts three members on the ports firstPort + 1 to + 3, which are no replica set yet. They have MongoDB's defaults, but do not spend time
- * on diagnostic data and on logging slow operations.
- */
+/** Starts a member on the port firstPort + i. It has MongoDB's defaults, but does not spend time on diagnostic data and on logging slow operations. */
+export function launchMember(i: number, directory: string, firstPort: number): ChildProcess {
+  const data = mongoDataOf(i, directory, firstPort);
+  mkdirSync(data);
+  return launch(`mongod n${i}`, 'mongod', [
+    ...['--replSet', REPLICA_SET, '--dbpath', data, '--quiet', '--slowms', '60000'],
+    ...['--bind_ip', '127.0.0.1', '--port', String(firstPort + i), '--nounixsocket'],
+    ...['--setParameter', 'diagnosticDataCollectionEnabled=false'],
+  ]);
+}
+
+/** Starts three members, which are no replica set yet. */
 export function launchMongoDb(
-  settings: Pick<Settings, 'directory'>,
+  { directory }: Pick<Settings, 'directory'>,
   firstPort: number,
 ): { nodes: ChildProcess[]; ports: number[] } {
-  const nodes = NODES.map((i) => {
-    const data = mongoDataOf(i, settings.directory, firstPort);
-    mkdirSync(data);
-    return launch(`mongod n${i}`, 'mongod', [
-      ...['--replSet', REPLICA_SET, '--dbpath', data, '--quiet', '--slowms', '60000'],
-      ...['--bind_ip', '127.0.0.1', '--port', String(firstPort + i), '--nounixsocket'],
-      ...['--setParameter', 'diagnosticDataCollectionEnabled=false'],
-    ]);
-  });
+  const nodes = NODES.map((i) => launchMember(i, directory, firstPort));
   return { nodes, ports: NODES.map((i) => firstPort + i) };
 }
 

@@ -1,0 +1,124 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { quiet } from '../harness/proc.ts';
+import type { Build } from '../harness/run.ts';
+import { Cluster } from '../systems/cluster.ts';
+import { giveEqualShares, STAYS_WARM, untilBalanced } from '../systems/equal-shares.ts';
+import { BUCKET, indexNameOf, Operator, patiently } from './operator.ts';
+import type { Round, Row } from './round.ts';
+
+const [TABLE, RESTORED, WARM_UP, INDEXED, REPLACED] = [
+  'orders',
+  'restored',
+  'warm-up',
+  'email',
+  'n3',
+];
+
+/** The table and the index that must have all items after a row. */
+const RESULTS: Readonly<Record<Row, readonly [table: string, index?: string]>> = {
+  import: [TABLE],
+  backup: [TABLE],
+  replace: [TABLE],
+  index: [TABLE, indexNameOf(INDEXED)],
+  restore: [RESTORED],
+};
+
+export interface Bucket {
+  readonly folder: string;
+  readonly items: number;
+}
+
+export interface Setup {
+  readonly nodes: number;
+  readonly input: Bucket;
+  readonly warmUp: Bucket | undefined;
+  /** The percentage of a core that each node gets, or 0 for no limit. */
+  readonly share: number;
+  /** Otherwise the nodes are stopped after each row, which is the only way to make them flush. */
+  readonly keepsRunning: boolean;
+}
+
+export async function startFlotillaRound(
+  build: Build,
+  directory: string,
+  { nodes, input, warmUp, share, keepsRunning }: Setup,
+): Promise<Round> {
+  const store = join(directory, 'store');
+  mkdirSync(store);
+  const buckets = [`${BUCKET}=${input.folder}`, ...(warmUp ? [`${WARM_UP}=${warmUp.folder}`] : [])];
+  const nodeOptions = [...build.nodeOptions, ...(share ? STAYS_WARM : [])];
+  const flags = ['--backup-store', store, '--buckets', buckets.join()];
+  const cluster = await new Cluster({ ...build, nodeOptions }, directory, nodes, flags).start();
+  const operator = new Operator(cluster, input.items);
+  // A table gets a shard only in the groups that exist by then.
+  await untilBalanced(cluster);
+  if (warmUp) await rehearse(new Operator(cluster, warmUp.items));
+  if (share) {
+    await untilBalanced(cluster);
+    await quiet(cluster.pids);
+    giveEqualShares(cluster.pids, share);
+  }
+  return {
+    get pids() {
+      return cluster.pids;
+    },
+    work: {
+      import: () => operator.importTable(TABLE),
+      backup: () => operator.backUp(TABLE),
+      async replace() {
+        await cluster.ready(cluster.join());
+        await operator.drain(REPLACED);
+      },
+      index: () => operator.addIndex(TABLE, INDEXED),
+      restore: () => operator.restore(TABLE, RESTORED),
+    },
+    async flush() {
+      if (!keepsRunning) await cluster.stop();
+    },
+    async count(row) {
+      if (!keepsRunning) await cluster.start();
+      if (share) await printSpread(cluster, RESULTS[row].join('/'));
+      const found = await countItems(cluster, ...RESULTS[row]);
+      if (share) await untilBalanced(cluster);
+      return found;
+    },
+    // A node writes its profile when it stops.
+    end: () => cluster.stop(),
+  };
+}
+
+async function rehearse(operator: Operator): Promise<void> {
+  const copy = `${WARM_UP}-${RESTORED}`;
+  await operator.importTable(WARM_UP, WARM_UP);
+  await operator.backUp(WARM_UP);
+  await operator.addIndex(WARM_UP, INDEXED);
+  await operator.restore(WARM_UP, copy);
+  for (const table of [WARM_UP, copy]) await operator.deleteTable(table);
+}
+
+async function printSpread(cluster: Cluster, table: string): Promise<void> {
+  const { tables, groups } = await cluster.status('');
+  const shards = tables.find(({ name }) => name === table)?.shards ?? [];
+  const used = groups.filter(({ id }) => shards.some(({ group }) => group === id));
+  const leaders = new Set(used.map(({ leader }) => leader));
+  console.log(
+    `${table} has ${shards.length} shards in ${used.length} groups, which ${leaders.size} of ${cluster.nodes.length} nodes lead`,
+  );
+}
+
+async function countItems(
+  { client }: Cluster,
+  TableName: string,
+  IndexName?: string,
+): Promise<number> {
+  type Page = { Count: number; LastEvaluatedKey?: object };
+  let [found, ExclusiveStartKey] = [0, undefined as object | undefined];
+  do {
+    const request = JSON.stringify({ TableName, IndexName, Select: 'COUNT', ExclusiveStartKey });
+    const page = JSON.parse(await patiently(() => client.send('Scan', request, 0))) as Page;
+    found += page.Count;
+    ExclusiveStartKey = page.LastEvaluatedKey;
+  } while (ExclusiveStartKey);
+  return found;
+}
