@@ -1,5 +1,5 @@
 import { utf8, utf8Into } from '../../base/bytes/index.ts';
-import { ItemView, packInput } from '../../state/item/index.ts';
+import { ItemView, PACKED_JSON_BYTES_MAX, packInput } from '../../state/item/index.ts';
 import { IonParser } from './ion-parser.ts';
 import { ExactNumber, JsonParser } from './json-parser.ts';
 import { checkedRow, foldedName, rowOf } from './keys.ts';
@@ -56,9 +56,9 @@ export class DocumentReader {
         )
           yield* this.#batch();
         else {
-          // A line that two chunks share would otherwise take the parser, which is several times slower.
-          const held = this.#cutLineLength();
-          if (held > 0) await this.#window.fill(held + 1);
+          // A line that chunks share would otherwise take the parser, which is several times slower.
+          for (let held = this.#cutLineLength(); held > 0; held = this.#cutLineLength())
+            await this.#window.fill(2 * held);
           const packed = this.#packedLines();
           yield packed.length > 0 ? packed : [await this.#window.read(() => this.#line())];
         }
@@ -82,7 +82,8 @@ export class DocumentReader {
 
   /** The length of the window's rest, if that is the beginning of a line that may be packed. Otherwise 0. */
   #cutLineLength(): number {
-    const { text, at } = this.#window;
+    const { text, at, isComplete } = this.#window;
+    if (isComplete || text.length - at > PACKED_JSON_BYTES_MAX) return 0;
     if (!this.#mayPack() || text.includes('\n', at) || text.includes('\r', at)) return 0;
     return text.length - at;
   }

@@ -30,10 +30,10 @@ test.each([
   },
 );
 
-test('packs the lines of an export also where a chunk ends within them', async () => {
+test.each([5, 37])('packs the lines of an export also in chunks of %i bytes', async (size) => {
   const file = `${JSON.stringify({ Item: A })}\n`.repeat(20);
   const packed: boolean[] = [];
-  for await (const { item } of readItems(chunked(file, 37), {
+  for await (const { item } of readItems(chunked(file, size), {
     ...JSON_FILE,
     keys: KEYS,
     isStrict: true,
