@@ -88,6 +88,14 @@ test.skipIf(!hasAwsCli)('the program of clients.md works with the table of the R
   expect(output.toString()).toBe('6\n');
 });
 
+test('the five lines for tests work as pasted', () => {
+  const program = block('js', 'startCluster');
+  const output = execFileSync(process.execPath, ['--input-type=module', '-e', program], {
+    cwd: REPOSITORY,
+  });
+  expect(output.toString()).toBe('[]\n');
+});
+
 test.skipIf(!hasCurl)('the session with the administration API works as pasted', () => {
   const session = block('sh', '/_flotilla', administration);
   const output = execFileSync('bash', ['-euo', 'pipefail', '-c', session]).toString();
