@@ -11,10 +11,12 @@ export const EXPANSION_MAX = 500;
 /** The decompressed size that is allowed for any file, whatever its compression ratio. */
 const FREE_BYTES = 32 * 1024 * 1024;
 const CHUNK_BYTES = 65_536;
-/** For zstd. It is small, so that what was taken from the source is close to what was decompressed. */
+/** For zstd and the end of gzip. It is small, so that what was taken from the source is close to what was decompressed. */
 const INPUT_BYTES = 4_096;
 /** Each chunk of gzip's input or output is a round trip to another thread, which costs as much as inflating 30 KB. */
 const INFLATED_BYTES = 4 * CHUNK_BYTES;
+/** A stream that fails drops the output that waits in it, so that it must not work ahead of its reader. */
+const INFLATER = { chunkSize: INFLATED_BYTES, highWaterMark: 1 };
 
 /** With `detect`, the first bytes decide. */
 export async function* decompress(
@@ -27,9 +29,9 @@ export async function* decompress(
     const kind = compression === 'detect' ? compressionOf(await queue.peek(4)) : compression;
     if (kind === 'none') return yield* queue.rest();
     let [taken, given] = [0, 0];
-    const inflater = kind === 'gzip' ? createGunzip({ chunkSize: INFLATED_BYTES }) : undefined;
+    const inflater = kind === 'gzip' ? createGunzip(INFLATER) : undefined;
     const counted = async function* () {
-      for await (const chunk of queue.rest(inflater ? CHUNK_BYTES : INPUT_BYTES)) {
+      for await (const chunk of inflater ? gzipInput(queue) : queue.rest(INPUT_BYTES)) {
         taken += chunk.length;
         yield chunk;
       }
@@ -51,6 +53,14 @@ export async function* decompress(
 function compressionOf(head: Uint8Array): Compression {
   if (head[0] === 0x1f && head[1] === 0x8b) return 'gzip';
   return isZstd(Buffer.from(head)) ? 'zstd' : 'none';
+}
+
+/** zlib drops the output of the chunk in which it finds a fault. The last one is therefore divided, since other data may follow good rows. */
+async function* gzipInput(queue: ByteQueue): AsyncGenerator<Uint8Array> {
+  for await (const chunk of queue.rest(CHUNK_BYTES)) {
+    const size = (await queue.peek(1)).length > 0 ? CHUNK_BYTES : INPUT_BYTES;
+    for (let at = 0; at < chunk.length; at += size) yield chunk.subarray(at, at + size);
+  }
 }
 
 async function* gunzip(

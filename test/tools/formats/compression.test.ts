@@ -50,6 +50,17 @@ test.each([
   },
 );
 
+test('[M1] other data after gzip costs only the last few kilobytes of the text', async () => {
+  const text = Array.from({ length: 30_000 }, (_, i) => `${Math.imul(i, 0x9e3779b1)}\n`).join('');
+  const file = Buffer.concat([gzipSync(text), Buffer.from('junk')]);
+  let given = 0;
+  const drain = async () => {
+    for await (const chunk of decompress(chunked(file, 65_536), 'gzip')) given += chunk.length;
+  };
+  await expect(drain()).rejects.toThrow('it is damaged');
+  expect(text.length - given).toBeLessThan(32_768);
+});
+
 test('[M1] a bomb is refused after a small part of it', async () => {
   const frame = (window: string, block: string) =>
     Buffer.from(`28b52ffd00${window}${block.repeat(100_000)}`, 'hex');
