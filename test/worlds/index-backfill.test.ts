@@ -2,9 +2,11 @@ import { expect, test } from 'vitest';
 import { handle } from '../../src/api/dynamodb/index.ts';
 import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import { STEP_CHARGE } from '../../src/cluster/jobs/indexes/backfill-round.ts';
+import { backfillsOf } from '../../src/cluster/node/status/backfills.ts';
 import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
 import { type ShardRecord, shareOf, type Table } from '../../src/state/controller/index.ts';
+import { deleted } from '../../src/state/controller/tables/indexes.ts';
 import { ENTRY_LIFE_MS } from '../../src/state/store/index.ts';
 import { ask, mapOf } from '../support/nodes.ts';
 import { formedWorld, nodeOf, routerOf, statusOf } from '../support/world.ts';
@@ -248,6 +250,16 @@ test('the status shows how far an index is within a round, and the time that is 
   expect(ratio).toBeGreaterThan(1 / 3);
   expect(ratio).toBeLessThan(3);
   await expectComplete(world);
+});
+
+test('the status has no backfill for a table that is being deleted, as after a cancelled restore', async () => {
+  const world = await worldWithItems(9, 100, TINY);
+  await ask(world, { kind: 'limit-background', bytesPerSecond: 1_000 });
+  await addIndex(world);
+  const map = mapOf(world);
+  expect(backfillsOf(map, [])).toHaveLength(1);
+  const tables = map.tables.map((table) => deleted(table, 'cancelled'));
+  expect(backfillsOf({ ...map, tables }, [])).toEqual([]);
 });
 
 const SEEDS = Number(process.env['BACKFILL_SEEDS'] ?? 3);

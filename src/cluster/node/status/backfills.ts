@@ -22,6 +22,7 @@ export function backfillsOf(
 ): BackfillProgress[] {
   return lookupOf(tables)
     .changing()
+    .filter(({ status }) => status !== 'DELETING')
     .flatMap(({ spec }) =>
       (spec.globalIndexes ?? []).flatMap(({ name, table: id, filled, isDeleted }) => {
         if (!filled || isDeleted) return [];
