@@ -226,21 +226,25 @@ test.each(['open', 'write', 'read'] as const)(
   },
 );
 
-test('the status shows how far an index is within a round, and the time that is left', async () => {
+test('the status shows how far an index is within a round, and counts its entries as no load', async () => {
   const world = await worldWithItems(9, 1_500, {}, { padding: 3_000 });
   await ask(world, { kind: 'limit-background', bytesPerSecond: 100_000 });
   await addIndex(world);
+  let perSecond = 0;
   const seen: { at: number; done: number; isKnown: boolean; secondsLeft?: number | undefined }[] =
     [];
   for (;;) {
     await world.run(500);
-    const [backfill, other] = (await statusOf(world, 'n2')).backfills ?? [];
+    const { backfills: [backfill, other] = [], tables } = await statusOf(world, 'n2');
     if (!backfill) break;
+    perSecond = Math.max(perSecond, ...(tables[1]?.shards ?? []).map((one) => one.perSecond));
     expect([backfill.table, backfill.index, other]).toEqual([TableName, IndexName, undefined]);
     const { filled = [] } = mapOf(world).tables[0]?.spec.globalIndexes?.[0] ?? {};
     const { done, pace } = backfill;
     seen.push({ at: world.time.now, done, isKnown: done <= shareOf(filled), ...pace });
   }
+  // Otherwise shards would split and move for the entries.
+  expect(perSecond).toBe(0);
   const steps = seen.slice(1).map(({ done }, i) => done - (seen[i]?.done ?? 0));
   expect(Math.min(...steps)).toBeGreaterThan(-0.05);
   expect(Math.max(...steps)).toBeLessThan(0.35);

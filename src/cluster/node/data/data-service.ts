@@ -1,6 +1,6 @@
 import { BackgroundBudget, budgetsOf } from '../../../base/budgets/index.ts';
 import { type Buggify, type Clock, NEVER } from '../../../base/ports/index.ts';
-import type { ClusterMap, NodeName } from '../../../state/controller/index.ts';
+import { type ClusterMap, lookupOf, type NodeName } from '../../../state/controller/index.ts';
 import {
   applicable,
   type GroupReply,
@@ -132,7 +132,11 @@ export class DataService {
 
   /** Measures the load of all shards on this node. Must be called regularly. */
   measureRates(groups: Iterable<DataReplica>, map: ClusterMap): void {
-    this.rates.measure(groups, this.#clock.monotonic());
+    const beingFilled = lookupOf(map.tables)
+      .changing()
+      .flatMap(({ spec }) => spec.globalIndexes ?? [])
+      .flatMap(({ table, filled }) => (filled ? table : []));
+    this.rates.measure(groups, this.#clock.monotonic(), beingFilled);
     this.#meter.forgetDeleted(map);
   }
 

@@ -1,4 +1,4 @@
-import type { GroupId, ShardId } from '../../../state/controller/index.ts';
+import type { GroupId, ShardId, TableId } from '../../../state/controller/index.ts';
 import type { DataReplica } from '../hosting/replicas.ts';
 
 /** The weight of the newest sample in the moving average. A short burst affects the rate, but does not dominate it. */
@@ -38,8 +38,11 @@ export class ShardRates {
     else this.#reads.set(group, new Map([[shard, 1]]));
   }
 
-  /** Must be called regularly, with all data groups on this node. `now` is in milliseconds. */
-  measure(groups: Iterable<DataReplica>, now: number): void {
+  /**
+   * Must be called regularly, with all data groups on this node. `now` is in milliseconds. The indexes in `beingFilled` get no rates. Their
+   * entries come in bursts, and a move for such a load would cost the backfill its round.
+   */
+  measure(groups: Iterable<DataReplica>, now: number, beingFilled: readonly TableId[] = []): void {
     const seconds = (now - this.#measuredAt) / 1000;
     if (seconds <= 0) return;
     const all = new Map<GroupId, ByShard>();
@@ -63,7 +66,8 @@ export class ShardRates {
         const average = (1 - NEWEST) * (before.get(id) ?? 0) + NEWEST * newest;
         // The average of a new leader lacks the time before its start, and the reads that went to the old one.
         const rate = isMeasured && !last?.isMeasured ? Math.max(average, newest) : average;
-        if (rate >= RATE_MIN && machine.shard(id)) rates.set(id, rate);
+        const shard = machine.shard(id);
+        if (rate >= RATE_MIN && shard && !beingFilled.includes(shard.table)) rates.set(id, rate);
       }
       all.set(replica.group, rates);
     }
