@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Api } from '../../src/api/admission/index.ts';
 import type { Buggify, Clock, Random } from '../../src/base/ports/index.ts';
+import type { ItemFormats } from '../../src/cluster/backups/index.ts';
 import type { Node } from '../../src/cluster/node/index.ts';
 import type { Router } from '../../src/cluster/router/index.ts';
 import { PRESENT, type Software } from '../../src/sim/index.ts';
@@ -148,5 +149,19 @@ async function shareErrors(level: ReleasedLevel, { errors }: Software): Promise<
  */
 export async function releasedSoftware(level: ReleasedLevel, present = PRESENT): Promise<Software> {
   await shareErrors(level, present);
-  return { level, errors: present.errors, ...(await LOADERS[level](present)) };
+  const parts = await LOADERS[level](present);
+  const openService: Software['openService'] = ({ transfers, ...ports }, options) =>
+    parts.openService(
+      { ...ports, transfers: transfers && { ...transfers, formats: rowByRow(transfers.formats) } },
+      options,
+    );
+  return { level, errors: present.errors, ...parts, openService };
+}
+
+/** The released builds take the rows of a file one at a time, and not in batches. */
+function rowByRow(formats: ItemFormats): ItemFormats {
+  async function* rows(...args: Parameters<ItemFormats['rows']>) {
+    for await (const batch of formats.rows(...args)) yield* batch;
+  }
+  return { ...formats, rows: rows as unknown as ItemFormats['rows'] };
 }
