@@ -283,10 +283,10 @@ test.each(upTo(SEEDS))(
     await addIndex(world);
     const anyShard = () => random.pick(mapOf(world).tables.flatMap(({ shards }) => shards));
     const anyNode = () => random.pick(world.machines).name;
-    const faults = [
+    const faults: (() => Promise<unknown>)[] = [
       () => ask(world, { kind: 'move-shard', shard: anyShard().id, to: random.pick([1, 2, 3]) }),
       () => ask(world, { kind: 'split-shard', shard: anyShard().id }),
-      () => handOver(world, random.pick([1, 2, 3]), anyNode()),
+      async () => handOver(world, random.pick([1, 2, 3]), anyNode()),
       async () => {
         const name = anyNode();
         world.powerOff(name);
