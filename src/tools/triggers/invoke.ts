@@ -167,8 +167,9 @@ export class Invocation {
       ? { countsLasting: !this.isLate, timersUntil: this.#began + 0.9 * timeoutMs }
       : { countsLasting: true, timersUntil: Number.POSITIVE_INFINITY };
     if (this.#work.remains(awaited)) return false;
-    if (performance.now() - this.#began < LOADING_MS && !this.isLate && isLoadingFiles())
-      return false;
+    const isEarly = performance.now() - this.#began < LOADING_MS && !this.isLate;
+    // Where reads cannot be seen, a handler that can still report a failure is given the time.
+    if (isEarly && (isLoadingFiles() ?? !this.cannotAnswer)) return false;
     return this.#runtime.takesSilence(this);
   }
 }

@@ -1,5 +1,7 @@
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { readFile } from 'node:fs/promises';
+import { devNull } from 'node:os';
 import { performance } from '../../platform/timers/index.ts';
 
 /** The members of Node's resources that tell whether they still wait for something. */
@@ -35,11 +37,24 @@ const OPERATION =
   /^(?:FSREQ\w+|FILEHANDLECLOSEREQ|GET\w+REQWRAP|QUERYWRAP|\w+CONNECTWRAP|WRITEWRAP|HTTPCLIENTREQUEST)$/;
 const STDERR = 2;
 
-/** Whether the process reads a file for a promise. A function may wait for one that it has not made, such as a module or an SDK's settings. */
-export function isLoadingFiles(): boolean {
-  return process
-    .getActiveResourcesInfo()
-    .some((type) => type === 'FSReqPromise' || type === 'CloseReq');
+/** Whether `readFile` shows among the active resources, which it does not in Node.js 26. Undefined until that was tried. */
+let showsReads: boolean | undefined;
+
+/**
+ * Whether the process reads a file for a promise. A function may wait for one that it has not made, such as a module or an SDK's settings.
+ * Undefined if this version of Node.js does not tell.
+ */
+export function isLoadingFiles(): boolean | undefined {
+  const count = () =>
+    process
+      .getActiveResourcesInfo()
+      .filter((type) => type === 'FSReqPromise' || type === 'CloseReq').length;
+  const requests = count();
+  if (showsReads === undefined) {
+    readFile(devNull).catch(() => {});
+    showsReads = count() > requests;
+  }
+  return requests > 0 || (showsReads ? false : undefined);
 }
 
 /**
