@@ -9,7 +9,7 @@ const PAUSE_MS = 200;
 const ERRORS_SHOWN = 20;
 const VISITS = 1000;
 
-/** What clients do with the large table: nothing, write orders as they are, or change their keys in both indexes. */
+/** The clients' use of the large table. They leave it alone, write its orders unchanged, or change their keys in both indexes. */
 export type Use = 'none' | 'rewrite' | 'revise';
 
 /** A client that writes and reads an item of each table five times a second, through the nodes in turn. It checks what it reads. */

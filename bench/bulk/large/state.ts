@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Sample } from '../../harness/comparison.ts';
 import type { Digests } from './checksums.ts';
 
-/** What the light load has seen in one step. */
+/** The counts of the light load in one step. */
 export interface Tally {
   requests: number;
   errors: number;

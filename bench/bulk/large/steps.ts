@@ -14,7 +14,7 @@ const ALL = ['table', ...INDEXED] as const;
 export interface Step {
   readonly title: string;
   readonly use: Use;
-  /** What exists afterwards, and is checked. */
+  /** The table and the indexes that exist after the step, and are checked. */
   readonly sources: readonly Source[];
   /** Does the work, or the rest of it. It may return the seconds that count. */
   work(scene: Scene, load: LightLoad): Promise<unknown>;
@@ -41,7 +41,7 @@ export const STEPS = {
   },
   backup: {
     title: 'backup',
-    // Nobody could tell which revisions the backup has.
+    // The clients change no order, since the check could not tell which changes the backup has.
     use: 'rewrite',
     sources: ALL,
     work({ operator, state }) {

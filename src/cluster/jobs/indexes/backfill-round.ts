@@ -27,7 +27,7 @@ export const STEP = { items: ENTRIES_MAX, bytes: MIB / 4 };
 const BATCH = { records: 2 * ENTRIES_MAX, bytes: STEP.bytes };
 /** The items that one step reads by their keys. */
 const REREAD_ITEMS = ENTRIES_MAX / 4;
-/** What the background budget is charged for a step, and for sending an entry in addition to its size, in bytes. */
+/** The charges to the background budget, in bytes: one for a step, and one that is added to the size of each entry that is sent. */
 export const STEP_CHARGE = STEP.bytes / 8;
 const ENTRY_CHARGE = 150;
 /** The share of a round's memory that notes which items change. By default, that is 8 million bits. */
@@ -55,7 +55,7 @@ export interface Progress {
   readonly next: Uint8Array | undefined;
 }
 
-/** What a round has read of one range. */
+/** The progress of a round in one range. */
 interface Part {
   readonly range: MissingRange;
   readonly group: GroupId;

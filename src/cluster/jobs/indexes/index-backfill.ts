@@ -48,7 +48,7 @@ interface Work {
   round?: BackfillRound | undefined;
 }
 
-/** What is left to do in the shards that are led here and log their changes for the index. The numbers are estimates. */
+/** The remaining work in the shards that are led here and log their changes for the index. The numbers are estimates. */
 interface Missing {
   readonly ranges: readonly MissingRange[];
   readonly items: number;
