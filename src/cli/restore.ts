@@ -106,8 +106,10 @@ async function progressText(
   const share = restores.reduce((sum, { done }) => sum + done, 0) / restores.length;
   const loading = `${counted(restores.length, 'table')} left, ${percent(share)} of their items loaded${paceText(paceOfAll(restores))}`;
   if (restores.every(({ done }) => done < 1)) return loading;
-  const { text } = await send(new URL('/_flotilla/status?limit=0', endpoint));
-  const { backfills = [] } = JSON.parse(text) as Partial<ClusterStatus>;
+  const { backfills = [] } = await send(new URL('/_flotilla/status?limit=0', endpoint))
+    .then(({ text }) => JSON.parse(text) as Partial<ClusterStatus>)
+    // The line about the items is worth printing without those about the indexes.
+    .catch((): Partial<ClusterStatus> => ({}));
   const own = backfills.filter((one) => restores.some(({ table }) => table === one.table));
   return [loading, ...backfillLines(own)].join('\n');
 }

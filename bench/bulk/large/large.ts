@@ -65,6 +65,7 @@ async function play(scene: Scene): Promise<void> {
     scene.save();
     record.figures ??= await measure(scene, watch, step, record);
     scene.save();
+    if (name === 'import') scene.removeInput();
     if (name === 'replace') await scene.retire();
     await untilApplied(scene);
     // The new node alone shows whether it has got everything.

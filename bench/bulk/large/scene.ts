@@ -1,4 +1,4 @@
-import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { threadsOf } from '../../harness/proc.ts';
 import type { Build } from '../../harness/run.ts';
@@ -70,6 +70,11 @@ export class Scene {
     this.save();
     await this.#untilServing();
     await this.operator.createTable(SMALL_TABLE);
+  }
+
+  /** Frees the disk space of the imported objects. The nodes need the folder to start. */
+  removeInput(): void {
+    for (const name of readdirSync(this.bucket)) rmSync(join(this.bucket, name));
   }
 
   /** Starts the fourth node, unless it runs. */

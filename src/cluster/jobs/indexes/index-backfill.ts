@@ -69,27 +69,27 @@ export class IndexBackfill {
   readonly #sender: EntrySender;
   readonly #large = new Semaphore(LARGE_ROUNDS);
   readonly #small = new Semaphore(1);
-  readonly #running = new Set<Work>();
+  readonly #running = new Map<TableId, Work>();
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
     this.#sender = new EntrySender(context.client);
-    node.monitor.backfills = () => Array.from(this.#running, (work) => this.#report(work));
+    node.monitor.backfills = () => Array.from(this.#running.values(), (work) => this.#report(work));
   }
 
   run(): void {
     if (this.#node.diskSpace.isAnyGroupFull) return;
-    for (const { id: table, spec } of lookupOf(this.#node.map.tables).changing()) {
-      for (const { table: index, filled } of spec.globalIndexes ?? []) {
-        const beganAt = this.#context.clock.monotonic();
-        const work = { table, index, cursors: new Map(), maySpill: true, beganAt, items: 0 };
-        if (filled && this.#missing(work).ranges.length > 0)
-          this.#context.runner.begin(index, () => {
-            this.#running.add(work);
-            return this.#fill(work).finally(() => this.#running.delete(work));
-          });
-      }
+    for (const { table, index } of lookupOf(this.#node.map.tables).backfills()) {
+      if (this.#running.has(index)) continue;
+      const beganAt = this.#context.clock.monotonic();
+      const cursors = new Map();
+      const work = { table: table.id, index, cursors, maySpill: true, beganAt, items: 0 };
+      if (this.#missing(work).ranges.length === 0) continue;
+      this.#context.runner.begin(index, () => {
+        this.#running.set(index, work);
+        return this.#fill(work).finally(() => this.#running.delete(index));
+      });
     }
   }
 

@@ -133,9 +133,8 @@ export class DataService {
   /** Measures the load of all shards on this node. Must be called regularly. */
   measureRates(groups: Iterable<DataReplica>, map: ClusterMap): void {
     const beingFilled = lookupOf(map.tables)
-      .changing()
-      .flatMap(({ spec }) => spec.globalIndexes ?? [])
-      .flatMap(({ table, filled }) => (filled ? table : []));
+      .backfills()
+      .map(({ index }) => index);
     this.rates.measure(groups, this.#clock.monotonic(), beingFilled);
     this.#meter.forgetDeleted(map);
   }

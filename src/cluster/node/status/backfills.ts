@@ -21,16 +21,12 @@ export function backfillsOf(
   reports: readonly BackfillReport[],
 ): BackfillProgress[] {
   return lookupOf(tables)
-    .changing()
-    .filter(({ status }) => status !== 'DELETING')
-    .flatMap(({ spec }) =>
-      (spec.globalIndexes ?? []).flatMap(({ name, table: id, filled, isDeleted }) => {
-        if (!filled || isDeleted) return [];
-        const own = reports.filter(({ index }) => index === id);
-        const done = own.reduce((sum, { share }) => sum + share, shareOf(filled));
-        return { table: spec.name, index: name, done: Math.min(1, done), pace: paceOf(own) };
-      }),
-    );
+    .backfills()
+    .map(({ table, name, index, filled }) => {
+      const own = reports.filter((report) => report.index === index);
+      const done = own.reduce((sum, { share }) => sum + share, shareOf(filled));
+      return { table: table.spec.name, index: name, done: Math.min(1, done), pace: paceOf(own) };
+    });
 }
 
 function paceOf(reports: readonly BackfillReport[]): JobPace | undefined {

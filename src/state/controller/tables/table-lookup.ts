@@ -1,3 +1,4 @@
+import type { HashRange } from '../backups/backup-types.ts';
 import { isTableAtRest } from '../placement/rest.ts';
 import {
   firstNotBelow,
@@ -37,6 +38,16 @@ function sharedBy(tables: readonly Table[]): TableLookup {
     LOOKUPS.set(tables, lookup);
   }
   return lookup;
+}
+
+/** A global index that is being filled. */
+interface Backfill {
+  readonly table: Table;
+  /** The name of the index, and the id of the table that has its entries. */
+  readonly name: string;
+  readonly index: TableId;
+  /** The ranges of the table's hashes that are done. */
+  readonly filled: readonly HashRange[];
 }
 
 class TableLookup {
@@ -84,6 +95,15 @@ class TableLookup {
   /** The tables that are not at rest, in the order of their ids. */
   changing(): Table[] {
     return inOrder(this.#changing);
+  }
+
+  /** The global indexes that are being filled, unless they or their tables are being deleted. */
+  backfills(): Backfill[] {
+    return this.changing().flatMap((table) =>
+      (table.spec.globalIndexes ?? []).flatMap(({ name, table: index, filled, isDeleted }) =>
+        filled && !isDeleted && table.status !== 'DELETING' ? { table, name, index, filled } : [],
+      ),
+    );
   }
 
   /** The tables that have or had replicas in other regions, in the order of their ids. */
