@@ -372,6 +372,13 @@ test('the live view of a stream shows changes as they happen', async () => {
   await site.call('DeleteItem', { TableName: 'watched', Key: keyed(MARKUP) });
   await button(page, 'Resume').click();
   await sees(page, 'Remove');
+
+  const long = 'TENANT#3f2a9c1e-7b4d-4e8a-9c55-0d1e2f3a4b5c#USER#0001';
+  await site.call('PutItem', { TableName: 'watched', Item: keyed(long) });
+  await button(page, long).waitFor();
+  expect(await button(page, long).locator('.ending').allInnerTexts()).toEqual([
+    expect.stringMatching(/USER#0001$/),
+  ]);
 });
 
 test('a file is previewed before it is imported, and an export keeps every type', async () => {

@@ -2,14 +2,12 @@ import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { counted, formatCount } from '../../format.ts';
 import { Button, ErrorNotice, ErrorState, Loading } from '../../ui/index.ts';
-import { previewOf } from '../values/preview.ts';
-import { ValueCell } from '../values/value-cell.tsx';
 import type { Item } from '../values/wire.ts';
 import { type SizedColumn, VirtualTable } from '../virtual-table.tsx';
+import { AttributeCell } from './attribute-cell.tsx';
 import { ColumnHeader } from './column-header.tsx';
 import { ColumnsDialog } from './columns-dialog.tsx';
 import type { Pager } from './pages.ts';
-import { identifierIn, Shortened } from './shortened.tsx';
 import { useView, type View } from './use-view.ts';
 import { boundedWidth, DEFAULT_WIDTH_MAX, fullWidth } from './widths.ts';
 
@@ -54,30 +52,14 @@ function Grid({ label, view, lead, onOpen, onEnd }: RowProps & { view: View; onE
           onFocus={() => setFocused(name)}
         />
       ),
-      cell(item) {
-        const value = item.get(name);
-        const text = identifierIn(value, isKey);
-        const shortened = text !== undefined && <Shortened text={text} width={width} />;
-        if (i === 0 && onOpen) {
-          return (
-            <button
-              type="button"
-              class="link identifier"
-              title={text}
-              aria-label={text}
-              onClick={() => onOpen(item)}
-            >
-              {shortened || (value && previewOf(value).trim()) || 'Open'}
-            </button>
-          );
-        }
-        if (!shortened) return <ValueCell value={value} />;
-        return (
-          <span class={`identifier value-${value?.type}`} title={text}>
-            {shortened}
-          </span>
-        );
-      },
+      cell: (item) => (
+        <AttributeCell
+          value={item.get(name)}
+          isKey={isKey}
+          width={width}
+          onOpen={i === 0 && onOpen ? () => onOpen(item) : undefined}
+        />
+      ),
     };
   });
   if (columns.length === 0)

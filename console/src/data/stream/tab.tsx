@@ -14,11 +14,11 @@ import {
   Segmented,
   useLoad,
 } from '../../ui/index.ts';
+import { AttributeCell } from '../items/attribute-cell.tsx';
 import { keyNamesOf, type TableProps } from '../tables/description.ts';
-import { previewOf } from '../values/preview.ts';
 import { itemText } from '../values/text.ts';
 import { Changes } from '../values/value-cell.tsx';
-import { changedNames, fromWire, picked, type WireItem } from '../values/wire.ts';
+import { changedNames, fromWire, type Item, type WireItem } from '../values/wire.ts';
 import { type SizedColumn, VirtualTable } from '../virtual-table.tsx';
 import { type Start, StreamReader, type StreamRecord } from './reader.ts';
 import { StreamCard } from './setting.tsx';
@@ -29,6 +29,8 @@ const POLL_MS_PER_SHARD = 50;
 const RECORDS_MAX = 1_000;
 const BYTES_MAX = 16 * 1024 * 1024;
 const NAMES_SHOWN_MAX = 12;
+/** In pixels. With the other columns, they fit into a window of 1 280 pixels. */
+const KEY_WIDTHS = { partition: 280, sort: 200 };
 const STARTS = [
   ['LATEST', 'From now'],
   ['TRIM_HORIZON', 'From the oldest'],
@@ -39,10 +41,10 @@ const EVENTS = {
   REMOVE: ['Remove', 'bad'],
 } as const;
 
-/** A record with the texts of its row. */
+/** A record with the contents of its row. */
 interface Change {
   readonly record: StreamRecord;
-  readonly key: string;
+  readonly key: Item;
   readonly attributes: string;
 }
 
@@ -73,18 +75,24 @@ function Live({ arn, start, keyNames }: { arn: string; start: Start; keyNames: s
   const waitMs = Math.max(POLL_MS, POLL_MS_PER_SHARD * feed.reader.openShards);
   const polled = useLoad(async () => frozen ?? feed.poll(), [start], waitMs);
   const columns: SizedColumn<Change>[] = [
-    {
-      id: 'key',
-      header: 'Key',
-      width: 260,
-      cell: (change) => (
-        <button type="button" class="link" onClick={() => setOpened(change)}>
-          {change.key.trim() || 'Open'}
-        </button>
-      ),
-    },
+    ...keyNames.map((name, i): SizedColumn<Change> => {
+      const width = i === 0 ? KEY_WIDTHS.partition : KEY_WIDTHS.sort;
+      return {
+        id: `key ${name}`,
+        header: name,
+        width,
+        cell: (change) => (
+          <AttributeCell
+            value={change.key.get(name)}
+            isKey
+            width={width}
+            onOpen={i === 0 ? () => setOpened(change) : undefined}
+          />
+        ),
+      };
+    }),
     { id: 'event', header: 'Event', width: 105, cell: ({ record }) => <Event record={record} /> },
-    { id: 'attributes', header: 'Changed attributes', width: 300, cell: (one) => one.attributes },
+    { id: 'attributes', header: 'Changed attributes', width: 200, cell: (one) => one.attributes },
     { id: 'time', header: 'Time', width: 200, cell: (one) => formatTime(timeOf(one)) },
   ];
   const title = (
@@ -184,7 +192,7 @@ class Feed {
     const more = others.length > NAMES_SHOWN_MAX ? ', …' : '';
     return {
       record,
-      key: [...picked(fromWire(Keys), this.#keyNames).values()].map(previewOf).join(' · '),
+      key: fromWire(Keys),
       attributes: others.slice(0, NAMES_SHOWN_MAX).join(', ') + more,
     };
   }
