@@ -166,7 +166,7 @@ const start = program
   .description('run the node of this machine in the foreground, or several with --processes')
   .option(
     '--config <file>',
-    'TOML file with any of these options; variables such as FLOTILLA_STOP_DELAY go before it, and flags before both',
+    'TOML file with any of these options; environment variables such as FLOTILLA_STOP_DELAY override the file, and flags override both',
   )
   .requiredOption('--node <name>', 'name of this node, unique in the cluster', nodeName)
   .requiredOption('--data <dir>', 'data directory of this node')
