@@ -29,10 +29,10 @@ export function headlineOf(report: Report): string {
   const rate = ({ systems: [ours] }: Result) => figure(ours ? medianOf(ours, 'ops/s') : 0, 2);
   const times = (result: Result) => ratioTo(result, 'etcd', 'ops/s')?.toFixed(1);
   return blocks(
-    prose(`**How fast it is.** Three nodes on one machine with ${report.machine.cores} cores take ${rate(writes)} durable writes or
-      ${rate(reads)} consistent reads a second from ${writes.connections} connections. That is ${times(writes)} and ${times(reads)} times
-      what etcd does there. A table of nested items with two global indexes, a stream and point-in-time recovery takes
-      ${figure(median(production.rounds), 2)} writes a second. ${scaleOut ? growthText(scaleOut) : ''}
+    prose(`**How fast it is.** Three nodes on one machine with ${report.machine.cores} cores serve ${rate(writes)} durable writes or
+      ${rate(reads)} consistent reads a second over ${writes.connections} connections. That is ${times(writes)} times the writes and
+      ${times(reads)} times the reads of etcd on the same machine. With nested items, two global indexes, a stream and point-in-time
+      recovery, they serve ${figure(median(production.rounds), 2)} writes a second. ${scaleOut ? growthText(scaleOut) : ''}
       [More figures](docs/benchmarks.md).`),
     scaleOut ? `![${SCALING_CHART}](docs/scaling.svg)` : `![${CHART}](docs/benchmarks.svg)`,
   );
@@ -40,8 +40,8 @@ export function headlineOf(report: Report): string {
 
 function growthText(scaleOut: Published): string {
   const [writes, reads] = [growthOf(scaleOut, 'put'), growthOf(scaleOut, 'get')];
-  return `With an equal share of a core for each node, ${writes.most} nodes serve ${writes.times.toFixed(1)} times the writes and
-    ${reads.times.toFixed(1)} times the consistent reads of ${writes.fewest}.`;
+  return `If each node gets the same share of a core and clients route by key, ${writes.most} nodes serve
+    ${writes.times.toFixed(1)} times the writes and ${reads.times.toFixed(1)} times the consistent reads of ${writes.fewest} nodes.`;
 }
 
 export function comparisonsOf(report: Report): string {
