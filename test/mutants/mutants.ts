@@ -531,8 +531,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a late message revives an entry that a global index has removed',
     rule: 'I2',
     file: 'state/store/commands/update-entries.ts',
-    from: 'removed.version(storageKey, sessions.time, state);',
-    to: '0;',
+    from: 'removed.version(storageKey, sessions.time, state) : 0;',
+    to: '0 : 0;',
     test: { file: 'test/state/store/global-indexes.test.ts', name: 'however late and often' },
   },
   {

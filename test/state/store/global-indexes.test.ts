@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { toHex } from '../../../src/base/bytes/index.ts';
+import { compareBytes, toHex } from '../../../src/base/bytes/index.ts';
 import {
   type AttributeValue,
   encodeKeyValue,
@@ -82,10 +82,11 @@ class Pair {
     return { message, changes: pending.map(({ change }) => change) };
   }
 
-  /** The same for all items, as a new index needs them. */
+  /** The same for all items, in the order in which a new index gets them. */
   readAll(): DataCommand {
     const { state, machine } = this.table;
-    return this.#message(machine.query(entriesFrom(1, INDEX.id, FIRST, ALL), state)?.entries ?? []);
+    const { entries = [] } = machine.query(entriesFrom(1, INDEX.id, FIRST, ALL), state) ?? {};
+    return this.#message(entries.toSorted((a, b) => compareBytes(a.key, b.key)));
   }
 
   #message(entries: readonly GlobalEntry[]): DataCommand {
@@ -162,6 +163,26 @@ describe('a global index', () => {
       { seed: 1, numRuns: 150 },
     );
   });
+
+  test.each([0, ENTRY_LIFE_MS])(
+    '[I2] revives none of the sorted entries of a backfill that comes %i ms after a removal',
+    async (lateMs) => {
+      const keys = ['p', 'q', 'r'];
+      for (const removed of keys) {
+        const pair = await Pair.open();
+        for (const pk of keys) pair.write(pk, 'x', false);
+        pair.forget(pair.read().changes);
+        const backfill = pair.readAll();
+        pair.write(removed, undefined, true);
+        pair.deliver();
+        pair.time += lateMs;
+        expect(pair.send(backfill)).toBe(true);
+        const [has, should] = pair.entries;
+        expect(has).toHaveLength(keys.length - 1);
+        expect(has).toEqual(should);
+      }
+    },
+  );
 
   test('[I2] [S1] remembers a removed entry that is the first one for long', async () => {
     const pair = await Pair.open();

@@ -1,4 +1,4 @@
-import { type ByteReader, type ByteWriter, nameOf } from '../../../base/bytes/index.ts';
+import { type ByteReader, type ByteWriter, compareBytes, nameOf } from '../../../base/bytes/index.ts';
 import { levelFor } from '../../../base/levels/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import {
@@ -81,14 +81,32 @@ export const updateEntries: CommandKind<UpdateEntriesCommand> = {
       return refused(group);
     }
     const writes: Write[] = [];
-    for (const entry of entries) update(shard, entry, group, state, writes);
+    const mayBeRemoved = mayHaveTombstones(entries, group, state);
+    for (const entry of entries) update(shard, entry, mayBeRemoved, group, state, writes);
     return done(group, writes);
   },
 };
 
+/** The entries of a backfill come in order and lie close together, so that one look at their range usually saves two reads for each of them. */
+function mayHaveTombstones(
+  entries: readonly IndexEntry[],
+  { removed, sessions }: GroupState,
+  state: Reader,
+): boolean {
+  const [first, second] = entries;
+  if (!first || !second) return true;
+  let last = first.key;
+  for (const { key } of entries) {
+    if (compareBytes(key, last) < 0) return true;
+    last = key;
+  }
+  return removed.hasAnyBetween(first.key, last, sessions.time, state);
+}
+
 function update(
   shard: Shard,
   { key: storageKey, version, item }: IndexEntry,
+  mayBeRemoved: boolean,
   group: GroupState,
   state: Reader,
   writes: Write[],
@@ -97,7 +115,8 @@ function update(
   const key = itemKey(storageKey);
   const old = state.get(key);
   // An entry that is there is newer than any removal of it.
-  const newest = old ? versionIn(old) : removed.version(storageKey, sessions.time, state);
+  const removal = !old && mayBeRemoved ? removed.version(storageKey, sessions.time, state) : 0;
+  const newest = old ? versionIn(old) : removal;
   if (newest >= version) return;
   if (!item) removed.add(storageKey, version, sessions.time, writes);
   if (!old && !item) return;

@@ -1,4 +1,4 @@
-import { ByteWriter, readU32, readU64 } from '../../../base/bytes/index.ts';
+import { ByteWriter, compareBytes, readU32, readU64 } from '../../../base/bytes/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { removedBefore, removedKey } from '../keys.ts';
 
@@ -56,6 +56,20 @@ export class IndexTombstones {
       if (value) version = Math.max(version, readU64(value, 0));
     }
     return version;
+  }
+
+  /** Whether {@link version} may be above 0 for an entry from `first` to `last`, inclusive. This costs as much as asking for a few entries. */
+  hasAnyBetween(first: Uint8Array, last: Uint8Array, time: number, state: Reader): boolean {
+    if (this.#first === undefined) return false;
+    const period = this.#periodOf(time);
+    for (let one = Math.max(0, period - 1); one <= period; one++) {
+      const { to } = removedBefore(one + 1);
+      const cursor = state.range({ from: removedKey(one, first), to, keysOnly: true });
+      const next = cursor.next();
+      cursor.close();
+      if (next && compareBytes(next.key, removedKey(one, last)) <= 0) return true;
+    }
+    return false;
   }
 
   add(entry: Uint8Array, version: number, time: number, writes: Write[]): void {
