@@ -70,7 +70,7 @@ export function worldsTable(summary: WorldsSummary): string {
     `| date | ${summary.date} |`,
     `| commit | ${summary.commit} |`,
     `| worlds | ${worlds} |`,
-    `| failed seeds | ${failures.join(', ') || 'none'} |`,
+    `| failures | ${failures.map((seed) => `seed ${seed}`).join(', ') || 'none'} |`,
     `| simulated time | ${simulatedHours.toFixed(1)} hours |`,
     `| real time | ${realMinutes.toFixed(0)} minutes |`,
     '',
