@@ -256,6 +256,19 @@ test('the status shows how far an index is within a round, and counts its entrie
   await expectComplete(world);
 });
 
+test.each([100_000, undefined])(
+  'the last entries of a backfill count as no load when its index is active, at %s bytes a second',
+  async (bytesPerSecond) => {
+    const world = await worldWithItems(9, 1_500);
+    await ask(world, { kind: 'limit-background', bytesPerSecond });
+    await addIndex(world);
+    await expectComplete(world);
+    await world.run(10_000);
+    const { shards = [] } = (await statusOf(world, 'n2')).tables[1] ?? {};
+    expect(shards.map(({ perSecond }) => perSecond)).toEqual([0, 0, 0]);
+  },
+);
+
 test('the status has no backfill for a table that is being deleted, as after a cancelled restore', async () => {
   const world = await worldWithItems(9, 100, TINY);
   await ask(world, { kind: 'limit-background', bytesPerSecond: 1_000 });

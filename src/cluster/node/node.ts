@@ -268,7 +268,7 @@ export class Node {
   }
 
   #takeMap(map: ClusterMap): void {
-    const { replicas, controller } = this.#parts;
+    const { replicas, controller, data } = this.#parts;
     const { levels, membership } = this.#parts.members;
     if (map.number <= this.#map.number) return;
     this.#map = map;
@@ -279,6 +279,7 @@ export class Node {
       levels.prepare(map.level).catch(() => {});
     if (replicas.onMap(map)) membership.follow();
     controller.onMap(map);
+    data.noteBackfills(map);
     this.#listeners.tell();
   }
 

@@ -130,12 +130,15 @@ export class DataService {
     });
   }
 
+  /** Must be called with each new map, since a backfill may begin and end between two measurements. */
+  noteBackfills(map: ClusterMap): void {
+    for (const { index } of lookupOf(map.tables).backfills()) this.rates.noteBackfill(index);
+  }
+
   /** Measures the load of all shards on this node. Must be called regularly. */
   measureRates(groups: Iterable<DataReplica>, map: ClusterMap): void {
-    const beingFilled = lookupOf(map.tables)
-      .backfills()
-      .map(({ index }) => index);
-    this.rates.measure(groups, this.#clock.monotonic(), beingFilled);
+    this.rates.measure(groups, this.#clock.monotonic());
+    this.noteBackfills(map);
     this.#meter.forgetDeleted(map);
   }
 

@@ -24,6 +24,7 @@ const NONE: ReadonlyMap<ShardId, number> = new Map();
 export class ShardRates {
   #rates = new Map<GroupId, ByShard>();
   readonly #reads = new Map<GroupId, ByShard>();
+  readonly #beingFilled = new Set<TableId>();
   /** The groups at the last measurement. */
   #last = new Map<GroupId, Seen>();
   #measuredAt: number;
@@ -39,10 +40,15 @@ export class ShardRates {
   }
 
   /**
-   * Must be called regularly, with all data groups on this node. `now` is in milliseconds. The indexes in `beingFilled` get no rates. Their
-   * entries come in bursts, and a move for such a load would cost the backfill its round.
+   * The next measurement gives this index no rates, since it is being filled. Its entries come in bursts. A move for such a load would cost
+   * the backfill its round, or begin when the load has already ended.
    */
-  measure(groups: Iterable<DataReplica>, now: number, beingFilled: readonly TableId[] = []): void {
+  noteBackfill(index: TableId): void {
+    this.#beingFilled.add(index);
+  }
+
+  /** Must be called regularly, with all data groups on this node. `now` is in milliseconds. */
+  measure(groups: Iterable<DataReplica>, now: number): void {
     const seconds = (now - this.#measuredAt) / 1000;
     if (seconds <= 0) return;
     const all = new Map<GroupId, ByShard>();
@@ -67,12 +73,13 @@ export class ShardRates {
         // The average of a new leader lacks the time before its start, and the reads that went to the old one.
         const rate = isMeasured && !last?.isMeasured ? Math.max(average, newest) : average;
         const shard = machine.shard(id);
-        if (rate >= RATE_MIN && shard && !beingFilled.includes(shard.table)) rates.set(id, rate);
+        if (rate >= RATE_MIN && shard && !this.#beingFilled.has(shard.table)) rates.set(id, rate);
       }
       all.set(replica.group, rates);
     }
     this.#rates = all;
     this.#reads.clear();
+    this.#beingFilled.clear();
     this.#last = seen;
     this.#measuredAt = now;
   }
