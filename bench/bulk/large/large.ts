@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Sample } from '../../harness/comparison.ts';
-import { quiet } from '../../harness/proc.ts';
+import { loadOf, quiet } from '../../harness/proc.ts';
 import { giveUp } from '../../harness/processes.ts';
 import { Run, SERVERS } from '../../harness/run.ts';
 import { figure } from '../../harness/tables.ts';
@@ -20,6 +20,8 @@ import { STEPS, type Step } from './steps.ts';
 import { Watch } from './watch.ts';
 
 const FASTEST_GZIP = 1;
+/** Nodes are at rest when together they use less than this share of a core, for this long. */
+const [REST_LOAD, REST_MS] = [0.5, 3_000];
 
 const run = new Run({
   name: 'bulk-large',
@@ -100,7 +102,8 @@ async function measure(
   record: StepRecord,
 ): Promise<Sample> {
   const { cluster } = scene;
-  await quiet(cluster.pids);
+  // Shards may begin to move after a step has come to rest. That is no cost of the next one.
+  if (!record.isInterrupted) await untilAtRest(scene);
   watch.begin(step.title, () => `${record.load.errors} errors of clients`);
   watch.takePeaks();
   const [costs, device, began] = [
@@ -113,10 +116,7 @@ async function measure(
   const counted = await step.work(scene, load);
   const seconds = typeof counted === 'number' ? counted : elapsed();
   watch.begin(`${step.title}: coming to rest`);
-  await waitUntil(
-    'no table changes',
-    async () => (await cluster.status('limit=0')).totals.changing === 0,
-  );
+  await untilNoTableChanges(scene);
   await load.stop();
   await untilApplied(scene);
   await quiet(cluster.pids);
@@ -135,6 +135,21 @@ async function measure(
   );
   scene.say(`${step.title}: ${shown.join('; ')}`);
   return figures;
+}
+
+function untilNoTableChanges({ cluster }: Scene): Promise<void> {
+  const isDone = async () => (await cluster.status('limit=0')).totals.changing === 0;
+  return waitUntil('no table changes', isDone);
+}
+
+/** The purge after a move shows only as work of the nodes. The scrub never ends, so they need not be idle. */
+async function untilAtRest(scene: Scene): Promise<void> {
+  const { cluster } = scene;
+  await untilNoTableChanges(scene);
+  await waitUntil(
+    'the nodes are at rest',
+    async () => (await loadOf(cluster.pids, REST_MS)) < REST_LOAD,
+  );
 }
 
 /** Resolves when the indexes have all changes, and every replica has applied what was committed by then. */
