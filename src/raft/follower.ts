@@ -57,14 +57,17 @@ export function handleAppend(core: Core, message: AppendRequest): void {
  * they have, and this replica must not take part with a state that differs.
  */
 function checkCommitted(core: Core, { from, prevIndex, prevTerm, entries }: AppendRequest): void {
+  checkEntry(core, from, prevIndex, prevTerm);
+  for (const { index, term } of entries) checkEntry(core, from, index, term);
+}
+
+/** The term of a compacted entry is unknown, but it is no higher than that of the last committed one. */
+function checkEntry(core: Core, leader: ReplicaId, index: Index, term: Term): void {
   const { log } = core;
-  let [index, term] = [prevIndex, prevTerm];
-  for (const entry of [undefined, ...entries]) {
-    if (entry) [index, term] = [entry.index, entry.term];
-    if (index > log.commit) return;
-    // The terms of compacted entries are unknown.
-    if ((log.termAt(index) ?? term) !== term) throw contradiction(core, from, index, term);
-  }
+  if (index > log.commit) return;
+  const own = log.termAt(index);
+  const differs = own === undefined ? term > (log.termAt(log.commit) as Term) : term !== own;
+  if (differs) throw contradiction(core, leader, index, term);
 }
 
 function contradiction({ log }: Core, leader: ReplicaId, index: Index, leaderTerm: Term): Error {
@@ -169,6 +172,7 @@ export function handleSnapshotRequest(core: Core, message: SnapshotRequest): voi
   const { log } = core;
   const { index, term } = message.snapshot;
   if (core.follows) {
+    checkEntry(core, message.from, index, term);
     if (log.termAt(index) === term) log.commitTo(index);
     if (index <= log.commit) {
       acknowledge(core, message.from, log.commit);

@@ -2,7 +2,6 @@ import type { Core } from './core.ts';
 import { becomeLeader } from './leader.ts';
 import { change } from './membership.ts';
 import { wake } from './quiescence.ts';
-import { findMember } from './quorum.ts';
 
 /**
  * Makes this replica the only voter of its group and its leader without the agreement of the others. This is for a group that has
@@ -14,8 +13,7 @@ import { findMember } from './quorum.ts';
  * comes before that. Returns false if this replica may not vote because it does not know every promise that it has made.
  */
 export function becomeSoleVoter(core: Core): boolean {
-  const self = findMember(core.config, core.id);
-  if (!mayBeSoleVoter(core) || self === undefined) return false;
+  if (!mayBeSoleVoter(core)) return false;
   wake(core);
   if (core.role.name !== 'follower') core.becomeFollower(core.term, 0);
   core.raiseTerm(core.term + 1);
@@ -23,13 +21,17 @@ export function becomeSoleVoter(core: Core): boolean {
   core.role = { name: 'candidate', votes: new Map([[core.id, true]]) };
   change(core, becomeLeader(core), {
     ...core.config,
-    incoming: [self],
+    incoming: [{ id: core.id, incarnation: core.incarnation }],
     outgoing: [],
     learners: [],
   });
   return true;
 }
 
-export function mayBeSoleVoter({ id, config, counts, installing }: Core): boolean {
-  return counts && installing === undefined && findMember(config, id) !== undefined;
+/**
+ * The configuration need not name this replica. A new learner's first snapshot may be older than the entry that adds the learner, and still
+ * have committed entries that no other replica has.
+ */
+export function mayBeSoleVoter({ counts, installing }: Core): boolean {
+  return counts && installing === undefined;
 }

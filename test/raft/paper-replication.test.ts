@@ -178,6 +178,20 @@ describe('Raft paper §5.3: log replication', () => {
     expect(() => follower([1, 1], 1, 2).raft.step(append(2, 2, 2, []))).toThrow(/contradicts/);
   });
 
+  test('[R2] so does a leader whose log is shorter than what is committed and compacted here', () => {
+    const snapshot = { index: 2, term: 2, config: three };
+    const offer: Message = { type: 'snapshot-request', ...from(2, 2), snapshot };
+    for (const message of [append(2, 1, 1, [entry(2, 2)]), append(2, 2, 2, []), offer]) {
+      const replica = follower([1, 1, 1, 1], 1, 4);
+      replica.takeReady();
+      replica.apply();
+      replica.flush(0);
+      expect(replica.raft.firstIndex).toBe(5);
+      // An acknowledgement beyond its log would stop the leader instead.
+      expect(() => replica.raft.step(message)).toThrow(/contradicts/);
+    }
+  });
+
   test('[R4] a wrong suffix of many entries costs a round per term', () => {
     const mine = [
       1,

@@ -205,6 +205,37 @@ describe('groups that lost their majority for good', () => {
     },
   );
 
+  // World 332 of five nodes, with --bulk: the replica that was behind went on, and the learner's acknowledgement stopped it.
+  test('[R7] a learner goes on if its first snapshot, which does not name it yet, is the newest state that is left', async () => {
+    const world = await growingWorld(11, { firstNodes: 4 });
+    const nodes = ['n1', 'n2', 'n3'];
+    await ask(world, { kind: 'join', groups: [{ id: 9, nodes }] });
+    await world.until(() => mapOf(world).groups.some(({ id }) => id === 9) && isSettled(world));
+    const others = mapOf(world).groups.flatMap(({ id }) => (id > 0 && id < 9 ? id : []));
+    await ask(world, { kind: 'leave', groups: others });
+    const table = await createTable(world, 't');
+    await world.until(() => areCaughtUp(world) && leads(world, 'n1', 9));
+    world.isolate('n2');
+    expect(await world.settle(put(routerOf(world, 'n1'), table, 'k', 'new'))).toMatchObject({
+      kind: 'written',
+    });
+    // Without a majority, the entry that adds the learner is not committed, and so no snapshot has it.
+    const learner = () => world.machine('n4').node?.replicas.get(9)?.raft;
+    await ask(world, { kind: 'move-replica', group: 9, from: 'n3', to: 'n4' });
+    world.powerOff('n3');
+    await world.until(() => (learner()?.lastIndex ?? 0) > 0);
+    world.powerOff('n1');
+    expect(learner()?.config.learners).toEqual([]);
+    world.heal();
+    await world.run(6_000);
+    expect(await forget(world, 'n2', ['n1', 'n3'], true)).toMatchObject({ kind: 'done' });
+    await world.until(() => mapOf(world).nodes.length === 2 && isSettled(world));
+    await world.until(() => world.isReady && areCaughtUp(world));
+    expect(await world.settle(get(routerOf(world, 'n2'), table, 'k'))).toBe('new');
+    expect(differences(world)).toEqual([]);
+    expect(world.failures).toEqual([]);
+  });
+
   test('[R7] where only those are left that were to go, they stay', async () => {
     const world = await growingWorld(10, { nodes: 3 });
     const table = await createTable(world, 't');
