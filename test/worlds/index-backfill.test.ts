@@ -256,7 +256,7 @@ test('the status shows how far an index is within a round, and counts its entrie
   await expectComplete(world);
 });
 
-test.each([100_000, undefined])(
+test.each([100_000, null])(
   'the last entries of a backfill count as no load when its index is active, at %s bytes a second',
   async (bytesPerSecond) => {
     const world = await worldWithItems(9, 1_500);

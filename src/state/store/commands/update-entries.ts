@@ -1,4 +1,9 @@
-import { type ByteReader, type ByteWriter, compareBytes, nameOf } from '../../../base/bytes/index.ts';
+import {
+  type ByteReader,
+  type ByteWriter,
+  compareBytes,
+  nameOf,
+} from '../../../base/bytes/index.ts';
 import { levelFor } from '../../../base/levels/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import {
