@@ -113,7 +113,7 @@ function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undef
   if (!hasMajority(group)) {
     return problem(
       `no majority without ${missing.join(', ')}`,
-      'Start these nodes, or wait if they are starting. If their data is lost for good, see `flotilla nodes forget`.',
+      'Bring these nodes back, or wait if they are starting. If their data is lost for good, see `flotilla nodes forget`.',
     );
   }
   if (group.leader === '') {
