@@ -83,7 +83,7 @@ export class IndexBackfill {
     for (const { table, index } of lookupOf(this.#node.map.tables).backfills()) {
       if (this.#running.has(index)) continue;
       const beganAt = this.#context.clock.monotonic();
-      const cursors = new Map();
+      const cursors = new Map<string, Uint8Array>();
       const work = { table: table.id, index, cursors, maySpill: true, beganAt, items: 0 };
       if (this.#missing(work).ranges.length === 0) continue;
       this.#context.runner.begin(index, () => {

@@ -51,7 +51,7 @@ export class IndexTombstones {
     if (this.#first === undefined) return 0;
     const period = this.#periodOf(time);
     let version = 0;
-    for (let one = Math.max(0, period - 1); one <= period; one++) {
+    for (let one = oldestLive(period); one <= period; one++) {
       const value = state.get(removedKey(one, entry));
       if (value) version = Math.max(version, readU64(value, 0));
     }
@@ -62,7 +62,7 @@ export class IndexTombstones {
   hasAnyBetween(first: Uint8Array, last: Uint8Array, time: number, state: Reader): boolean {
     if (this.#first === undefined) return false;
     const period = this.#periodOf(time);
-    for (let one = Math.max(0, period - 1); one <= period; one++) {
+    for (let one = oldestLive(period); one <= period; one++) {
       const { to } = removedBefore(one + 1);
       const cursor = state.range({ from: removedKey(one, first), to, keysOnly: true });
       const next = cursor.next();
@@ -100,6 +100,11 @@ export class IndexTombstones {
   #periodOf(time: number): number {
     return Math.floor(time / this.#lifeMs);
   }
+}
+
+/** The oldest period whose records can still matter in this one. */
+function oldestLive(period: number): number {
+  return Math.max(0, period - 1);
 }
 
 const LAST_PERIOD = 0xffff_ffff;
