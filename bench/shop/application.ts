@@ -63,8 +63,7 @@ class Application {
   async warmUp(seconds: number): Promise<void> {
     for (const wrap of [SDK_ALONE, this.#withFailover]) {
       this.#shop.use(wrap);
-      // Two thirds of this time come before what it measures.
-      await this.#traffic.capacity(WARM_UP_CLIENTS, seconds / 6);
+      await this.#traffic.saturating(WARM_UP_CLIENTS, () => sleep((1000 * seconds) / 2));
     }
   }
 

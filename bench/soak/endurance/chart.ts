@@ -2,14 +2,13 @@
 import { figure } from '../../harness/tables.ts';
 import { TEXT, text } from '../../report/chart.ts';
 import { MEMORY_LIMIT_MIB } from './limits.ts';
-import { BACKLOGS, type Mark, type Sample } from './samples.ts';
+import { BACKLOGS, CAPACITY, type Mark, type Sample } from './samples.ts';
 
 const COLORS = ['#2f81f7', '#d9822b', '#3a9c6f', '#a371f7', '#db61a2'];
 const FAILURE = '#e5484d';
+const PALE_BANDS = 'In the pale bands, a closed loop measures the capacity.';
 const [LEFT, PLOT, LEGEND] = [52, 720, 88];
 const [TOP, PANEL, GAP] = [104, 130, 36];
-/** The width that the name of an event needs. */
-const LABEL = 16;
 /** Samples are merged into at most this many points, each of which shows their highest value. */
 const POINTS = 360;
 
@@ -30,16 +29,16 @@ export function chartOf(
   const xOf = (seconds: number) => Math.round(LEFT + PLOT * Math.min(1, seconds / end));
   const panels = panelsOf(samples);
   const bottom = TOP + panels.length * (PANEL + GAP) - GAP;
-  const [width, height] = [LEFT + PLOT + LEGEND, bottom + 48];
+  const [width, height] = [LEFT + PLOT + LEGEND, bottom + 64];
   const step = [1, 2, 5, 10, 30].find((minutes) => end / 60 / minutes <= 12) ?? 120;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img"`,
     ` font-family="system-ui, 'Segoe UI', Helvetica, Arial, sans-serif" font-size="12" fill="${TEXT}">`,
     '<title>Latency, lags and memory during an endurance run</title>',
     ...marks.flatMap(({ name, from, to = end }) => [
-      `<rect x="${xOf(from)}" y="${TOP - 26}" width="${Math.max(1, xOf(to) - xOf(from) - 1)}" height="${bottom - TOP + 26}" opacity="0.14"/>`,
-      // In a long run, these names would cover that of the upgrade between them.
-      ...(name === 'capacity' && xOf(to) - xOf(from) < LABEL ? [] : [labelOf(name, xOf(from))]),
+      `<rect x="${xOf(from)}" y="${TOP - 26}" width="${Math.max(1, xOf(to) - xOf(from) - 1)}" height="${bottom - TOP + 26}" opacity="${name === CAPACITY ? 0.05 : 0.14}"/>`,
+      // These names would cover those of the events.
+      ...(name === CAPACITY ? [] : [labelOf(name, xOf(from))]),
     ]),
     ...panels.flatMap((panel, i) => drawPanel(panel, TOP + i * (PANEL + GAP), samples, xOf)),
     ...new Set(
@@ -52,6 +51,7 @@ export function chartOf(
       text(xOf(60 * step * i), bottom + 18, `${step * i} min`, ' text-anchor="middle"'),
     ),
     text(LEFT, bottom + 40, caption),
+    ...(marks.some(({ name }) => name === CAPACITY) ? [text(LEFT, bottom + 56, PALE_BANDS)] : []),
     '</svg>\n',
   ].join('\n');
 }

@@ -7,13 +7,22 @@ import { makeDirectory } from '../../harness/settings.ts';
 import { enterNetwork } from '../network.ts';
 import type { Options } from '../options.ts';
 import { Verdicts } from '../verdicts.ts';
+import { Capacity, meanShare } from './capacity.ts';
 import { chartOf } from './chart.ts';
 import { Deployment, HOSTS } from './deployment.ts';
 import { EVENTS, playEvents } from './events.ts';
-import { judgeCalls, judgeFiles, judgeLevelling, judgeLimits, judgeOracles } from './judge.ts';
+import {
+  judgeCalls,
+  judgeFiles,
+  judgeLevelling,
+  judgeLimits,
+  judgeOracles,
+  judgeShare,
+} from './judge.ts';
 import { diskMib, Monitor } from './monitor.ts';
 import { upgrade } from './operations.ts';
 import { Output } from './output.ts';
+import { CAPACITY, type Mark, type Sample } from './samples.ts';
 import type { Scene } from './scene.ts';
 import { cacheOf, setUp } from './setup.ts';
 import { Shop } from './shop/shop.ts';
@@ -91,35 +100,47 @@ async function play(
   verdicts: Verdicts,
 ): Promise<string> {
   const { connections, seconds, share, rows = KINDS, seed, minutes } = options;
+  const capacity = new Capacity(traffic, monitor, connections, seconds);
+  const isFollowing = options.rate === undefined;
+  const rateOf = async (isCold: boolean) =>
+    options.rate ?? share * (await capacity.measure(isCold));
   // Each of the two builds gets a share of its own capacity.
-  const measureRate = async () => {
-    const capacity = await monitor.mark('capacity', () => traffic.capacity(connections, seconds));
-    console.log(`capacity of ${connections} clients: ${capacity.toFixed(0)} calls/s`);
-    if (capacity === 0) giveUp('no call has succeeded');
-    await monitor.drain();
-    return share * capacity;
-  };
-  const upgrading = await traffic.during(options.rate ?? (await measureRate()), () =>
+  const upgrading = await traffic.during(await rateOf(true), () =>
     monitor.mark('upgrade', () => upgrade(scene, options.tree)),
   );
-  const rate = options.rate ?? (await measureRate());
-  const first = monitor.samples.length;
-  const marksBefore = monitor.marks.length;
-  const calls = await traffic.during(rate, () =>
-    scene.violations.attempt('events', () =>
-      playEvents(scene, monitor, rows, seed, 60_000 * minutes),
-    ),
-  );
-  const samples = monitor.samples.slice(first);
-  const events = monitor.marks.length - marksBefore;
+  const firstRate = await rateOf(true);
+  const [first, marksBefore] = [monitor.samples.length, monitor.marks.length];
+  const calls = await traffic.during(firstRate, (pause) => {
+    const measure = isFollowing ? () => pause(() => rateOf(false)) : undefined;
+    return scene.violations.attempt('events', () =>
+      playEvents(scene, monitor, rows, seed, 60_000 * minutes, measure),
+    );
+  });
+  const [all, marks] = [monitor.samples.slice(first), monitor.marks.slice(marksBefore)];
+  const pauses = marks.filter(({ name }) => name === CAPACITY);
+  const samples = all.filter((one) => !pauses.some((mark) => isDuring(one, mark)));
+  let load = `${firstRate.toFixed(0)} calls a second`;
+  if (isFollowing) {
+    // The last stretch needs a measurement after it, too.
+    await capacity.measure(false);
+    const { stretches } = capacity;
+    const rates = stretches.map((one) => Math.round(one.calls / one.seconds));
+    load = `${Math.min(...rates)} to ${Math.max(...rates)} calls a second, ${(100 * meanShare(stretches)).toFixed(0)} % of the capacity`;
+    judgeShare(verdicts, stretches, share);
+  }
+  const events = marks.length - pauses.length;
   verdicts.atLeast('events', events, Math.floor(minutes / MINUTES_PER_EVENT_MAX), '');
   judgeCalls(verdicts, upgrading, calls);
   judgeLevelling(verdicts, samples);
-  judgeLimits(verdicts, samples);
+  judgeLimits(verdicts, all);
   const delayMs = Math.max(...samples.map(({ driverDelayMs }) => driverDelayMs));
   console.log(`longest delay of the shop's own event loop: ${delayMs.toFixed(0)} ms`);
   const latencies = [50, 99, 99.9].map(
     (p) => `p${p} ${calls.latency.percentileMs(p / 100).toFixed(0)} ms`,
   );
-  return `${options.gigabytes} GB, ${rate.toFixed(0)} calls a second. After the upgrade, ${calls.failed} of ${calls.latency.total} calls failed; ${latencies.join(', ')}.`;
+  return `${options.gigabytes} GB, ${load}. After the upgrade, ${calls.failed} of ${calls.latency.total} calls failed; ${latencies.join(', ')}.`;
+}
+
+function isDuring({ seconds }: Sample, { from, to = Number.POSITIVE_INFINITY }: Mark): boolean {
+  return seconds > from && seconds <= to;
 }

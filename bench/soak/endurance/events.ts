@@ -61,7 +61,7 @@ function fault(
 
 /**
  * Plays rounds in which each kind of event happens once, in an order from the seed. The first round is completed even if that takes
- * longer than `durationMs`.
+ * longer than `durationMs`. `measure` is called between two events when the cluster has recovered, and its time does not count.
  */
 export async function playEvents(
   scene: Scene,
@@ -69,13 +69,16 @@ export async function playEvents(
   kinds: readonly string[],
   seed: number,
   durationMs: number,
+  measure?: () => Promise<void>,
 ): Promise<void> {
   const { main } = scene.deployment;
   const random = new Prng(seed);
-  const began = performance.now();
+  let began = performance.now();
   const elapsed = () => performance.now() - began;
   const intervalMs = Math.min(INTERVAL_MS_MAX, durationMs / (kinds.length + 1));
   const faultMs = Math.max(FAULT_MS_MIN, intervalMs / 3);
+  // The paced load runs for at least this long before and after each event.
+  const marginMs = intervalMs / 6;
   const round: string[] = [];
   let dueAt = intervalMs / 2;
   for (let i = 0; i < kinds.length || Math.max(dueAt, elapsed()) + intervalMs < durationMs; i++) {
@@ -84,6 +87,14 @@ export async function playEvents(
     const { victims, play } = EVENTS[kind] as Event;
     const candidates = (victims ?? all)(main);
     const victim = candidates[random.below(candidates.length)] as Member;
+    if (measure && i > 0) {
+      await sleep(Math.max(marginMs, dueAt - marginMs - elapsed()));
+      await untilGreen(main, ['nodes', 'groups']);
+      const pausedAt = performance.now();
+      await measure();
+      began += performance.now() - pausedAt;
+      dueAt = elapsed() + marginMs;
+    }
     await sleep(Math.max(0, dueAt - elapsed()));
     dueAt = elapsed() + intervalMs;
     if (victims) await untilGreen(main, ['nodes', 'groups']);

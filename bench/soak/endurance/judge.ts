@@ -1,7 +1,8 @@
 /** Turns the measurements of a run into verdicts. */
 import { median } from '../figures.ts';
 import type { Verdicts } from '../verdicts.ts';
-import { levelling, longLived } from './levelling.ts';
+import { meanShare, type Stretch } from './capacity.ts';
+import { atMeanRate, levelling, longLived } from './levelling.ts';
 import { AUDIT_MIB, MEMORY_LIMIT_MIB, MIB, STREAM_MIB } from './limits.ts';
 import { diskMib, type Monitor } from './monitor.ts';
 import { BACKLOGS, RESOURCES, type Resource, type Sample } from './samples.ts';
@@ -11,6 +12,8 @@ import { ORACLES, type Oracle } from './violations.ts';
 
 /** The first node of each region, the trigger and the shop. */
 const NEVER_RESTARTED = 4;
+/** The part of the intended share that must be offered. Two measurements of the same capacity differ by some per cent. */
+const OFFERED_MIN = 0.9;
 const DISK_GB_MAX = 40;
 /** From docs/sizing.md, for the time when no node is away. */
 const WRITE_AHEAD_LOG_MIB = 320;
@@ -48,7 +51,17 @@ export function judgeCalls(verdicts: Verdicts, upgrade: Tally, after: Tally): vo
   );
 }
 
-/** `samples` are those of the steady load after the upgrade. */
+export function judgeShare(verdicts: Verdicts, stretches: readonly Stretch[], share: number): void {
+  const percent = (value: number) => Math.round(1000 * value) / 10;
+  verdicts.atLeast(
+    `share of the capacity, counted up to ${percent(share)} %`,
+    percent(meanShare(stretches, share)),
+    percent(OFFERED_MIN * share),
+    '%',
+  );
+}
+
+/** `samples` are those of the paced load after the upgrade. */
 export function judgeLevelling(verdicts: Verdicts, samples: readonly Sample[]): void {
   const lives = longLived(samples);
   verdicts.atLeast('processes whose growth is judged', lives.length, NEVER_RESTARTED, '');
@@ -62,11 +75,14 @@ export function judgeLevelling(verdicts: Verdicts, samples: readonly Sample[]): 
   }
   const seconds = (samples.at(-1)?.seconds ?? 0) - (samples[0]?.seconds ?? 0);
   for (const [name, backlog] of Object.entries(BACKLOGS)) {
-    const { growth, allowed } = levelling(
-      samples.flatMap(({ backlogs }) => backlogs[name] ?? []),
-      backlog,
+    const { retainedSeconds = 0 } = backlog;
+    const points = samples.flatMap(({ seconds, calls, backlogs: { [name]: value } }) =>
+      value === undefined ? [] : { seconds, calls, value },
     );
-    const neededSeconds = 3 * (backlog.retainedSeconds ?? 0);
+    const values =
+      retainedSeconds > 0 ? atMeanRate(points, retainedSeconds) : points.map(({ value }) => value);
+    const { growth, allowed } = levelling(values, backlog);
+    const neededSeconds = 3 * retainedSeconds;
     if (seconds < neededSeconds && !Number.isNaN(growth))
       console.log(
         `not judged in less than ${neededSeconds / 60} minutes: growth of ${name}, ${growth.toFixed(1)} ${backlog.unit}`,

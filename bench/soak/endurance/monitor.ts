@@ -87,6 +87,7 @@ export class Monitor {
     const { deployment, shop, output } = this.#scene;
     const { seconds } = this;
     const { latency, failed } = this.#traffic.takeRecent();
+    const { calls } = this.#traffic;
     const driverDelayMs = this.#delay.max / 1e6;
     this.#delay.reset();
     const metrics = (await Promise.all(this.#scrapers.map((scrape) => scrape()))).flat().join('\n');
@@ -105,6 +106,7 @@ export class Monitor {
             }
           : undefined,
       failed,
+      calls,
       driverDelayMs,
       processes: [
         ...deployment.members.flatMap(({ name, pid, data }) => sampleOf(name, pid, data)),

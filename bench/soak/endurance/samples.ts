@@ -24,7 +24,7 @@ export interface Backlog extends Allowance {
   readonly metric?: string;
   /** The value that it must fall to when the load ends. */
   readonly atRest?: number;
-  /** It is kept for this long by design, and so grows at the start of a run. */
+  /** It is kept for this long by design, and so grows at the start of a run and with the rate. */
   readonly retainedSeconds?: number;
 }
 
@@ -70,6 +70,8 @@ export interface Sample {
   /** The latencies since the last sample, in milliseconds. Undefined without paced calls. */
   readonly latency: Readonly<Record<'p50' | 'p99' | 'max', number>> | undefined;
   readonly failed: number;
+  /** All calls since the start of the run, including those that measure the capacity. */
+  readonly calls: number;
   /** The longest delay of the driver's own event loop since the last sample. */
   readonly driverDelayMs: number;
   readonly processes: readonly ProcessSample[];
@@ -78,6 +80,9 @@ export interface Sample {
   /** The stream records of the fullest replica. */
   readonly streamMib: number | undefined;
 }
+
+/** The name of the marks during which the paced load pauses for a measurement. */
+export const CAPACITY = 'capacity';
 
 /** An event, with the times of its start and end in seconds. */
 export interface Mark {

@@ -22,8 +22,14 @@ export class Tally {
   }
 }
 
+/** Stops an open loop, and waits for its calls. The loop then continues at the rate that `meanwhile` returns. */
+export type Pause = (meanwhile: () => Promise<number>) => Promise<void>;
+
 /** Sends the calls of the shop and counts their outcomes, in constant memory. */
 export class Traffic {
+  /** The calls that all loops have sent, and those of the open loops. */
+  calls = 0;
+  pacedCalls = 0;
   readonly #shop: Shop;
   readonly #output: Output;
   #recent = new Tally();
@@ -45,27 +51,38 @@ export class Traffic {
     for (let i = 0; i < WARM_UP_CALLS; i++) await this.#shop.call().response;
   }
 
-  /** Measures the successful calls a second in a closed loop, after a warm-up of twice that time: the nodes have just started. */
-  async capacity(clients: number, seconds: number): Promise<number> {
-    const from = performance.now() + 2000 * seconds;
-    const to = from + 1000 * seconds;
-    let successes = 0;
-    const count = () => {
-      if (performance.now() >= from && performance.now() < to) successes += 1;
-    };
+  /** Keeps up a closed loop during `work`. Its calls are counted only in the tally that `work` gets. */
+  async saturating<T>(clients: number, work: (tally: Tally) => Promise<T>): Promise<T> {
+    const tally = new Tally();
+    let isOver = false;
     const client = async () => {
-      while (performance.now() < to) await this.#shop.call().response.then(count, () => sleep(100));
+      while (!isOver) {
+        const began = performance.now();
+        const hasFailed = await this.#call().response.then(
+          () => false,
+          () => true,
+        );
+        tally.add(performance.now() - began, hasFailed);
+        if (hasFailed) await sleep(100);
+      }
     };
-    await Promise.all(Array.from({ length: clients }, client));
-    return successes / seconds;
+    const loops = Array.from({ length: clients }, client);
+    return work(tally).finally(() => {
+      isOver = true;
+      return Promise.all(loops);
+    });
   }
 
   /** Keeps up an open loop during `work`. A call's latency counts from when it was due, and includes the SDK's retries. */
-  async during(perSecond: number, work: () => Promise<unknown>, kind?: Kind): Promise<Tally> {
+  async during(
+    perSecond: number,
+    work: (pause: Pause) => Promise<unknown>,
+    kind?: Kind,
+  ): Promise<Tally> {
     const tally = new Tally();
     let sent = 0;
-    const timer = openLoop(perSecond, (dueAt) => {
-      const { name, response } = this.#shop.call(kind);
+    const send = (dueAt: number) => {
+      const { name, response } = this.#call(kind);
       const end = (error?: string) => {
         const ms = performance.now() - dueAt;
         for (const one of [tally, this.#recent]) one.add(ms, error !== undefined);
@@ -73,13 +90,28 @@ export class Traffic {
           this.#output.log('calls.log', `${name}: ${ms.toFixed(0)} ms, ${error ?? 'succeeded'}`);
       };
       sent += 1;
+      this.pacedCalls += 1;
       response.then(
         () => end(),
         (error: unknown) => end(String(error)),
       );
-    });
-    await work().finally(() => clearInterval(timer));
-    await until('all calls have ended', async () => tally.latency.total === sent, { pauseMs: 200 });
+    };
+    let timer = openLoop(perSecond, send);
+    const stop = () => {
+      clearInterval(timer);
+      return until('all calls have ended', async () => tally.latency.total === sent, {
+        pauseMs: 200,
+      });
+    };
+    await work(async (meanwhile) => {
+      await stop();
+      timer = openLoop(await meanwhile(), send);
+    }).finally(stop);
     return tally;
+  }
+
+  #call(kind?: Kind): ReturnType<Shop['call']> {
+    this.calls += 1;
+    return this.#shop.call(kind);
   }
 }
