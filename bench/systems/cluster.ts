@@ -7,7 +7,8 @@ import { SoakCluster } from '../soak/cluster.ts';
 import { until } from './system.ts';
 
 const POLL_MS = 250;
-const TIMEOUT_MS = 1_800_000;
+/** How long a benchmark waits for long work. */
+export const LONG_WORK_MS = 1_800_000;
 const BACKLOG = /^flotilla_(index_changes_pending|archive_journal_bytes)\S* [1-9]/m;
 
 /** Waits for long work. It asks rarely, since the responses count as the servers' processor time. */
@@ -15,7 +16,7 @@ export async function poll(
   what: string,
   isDone: () => Promise<boolean>,
   intervalMs = POLL_MS,
-  timeoutMs = TIMEOUT_MS,
+  timeoutMs = LONG_WORK_MS,
 ): Promise<void> {
   const end = performance.now() + timeoutMs;
   while (!(await isDone())) {

@@ -8,6 +8,7 @@ import { Run, SERVERS } from '../../harness/run.ts';
 import { figure } from '../../harness/tables.ts';
 import { Client } from '../../load/client.ts';
 import { writtenBytes } from '../../soak/large/device.ts';
+import { LONG_WORK_MS } from '../../systems/cluster.ts';
 import { countCosts, MICROSECONDS } from '../cost.ts';
 import { writeObjects } from '../objects.ts';
 import { patiently, waitUntil } from '../operator.ts';
@@ -146,10 +147,16 @@ function untilNoTableChanges({ cluster }: Scene): Promise<void> {
 async function untilAtRest(scene: Scene): Promise<void> {
   const { cluster } = scene;
   await untilNoTableChanges(scene);
-  await waitUntil(
-    'the nodes are at rest',
-    async () => (await loadOf(cluster.pids, REST_MS)) < REST_LOAD,
-  );
+  const end = performance.now() + LONG_WORK_MS;
+  await waitUntil('the nodes are at rest', async () => {
+    const load = await loadOf(cluster.pids, REST_MS);
+    if (load >= REST_LOAD && performance.now() > end) {
+      giveUp(
+        `the nodes have not come to rest in ${LONG_WORK_MS / 60_000} minutes: they use ${figure(load)} cores, and a step begins below ${REST_LOAD}`,
+      );
+    }
+    return load < REST_LOAD;
+  });
 }
 
 /** Resolves when the indexes have all changes, and every replica has applied what was committed by then. */
