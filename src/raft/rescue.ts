@@ -10,9 +10,10 @@ import { wake } from './quiescence.ts';
  * do not.
  *
  * The replica campaigns in the next term. Term and configuration are written together, so that nothing has happened if a crash
- * comes before that. Returns false if this replica may not vote because it does not know every promise that it has made.
+ * comes before that. Plans below `plan` are refused from then on, since they may name former members whose logs contradict this one.
+ * Returns false if this replica may not vote because it does not know every promise that it has made.
  */
-export function becomeSoleVoter(core: Core): boolean {
+export function becomeSoleVoter(core: Core, plan: number): boolean {
   if (!mayBeSoleVoter(core)) return false;
   wake(core);
   if (core.role.name !== 'follower') core.becomeFollower(core.term, 0);
@@ -20,10 +21,10 @@ export function becomeSoleVoter(core: Core): boolean {
   core.vote = core.id;
   core.role = { name: 'candidate', votes: new Map([[core.id, true]]) };
   change(core, becomeLeader(core), {
-    ...core.config,
     incoming: [{ id: core.id, incarnation: core.incarnation }],
     outgoing: [],
     learners: [],
+    plan: Math.max(plan, core.config.plan),
   });
   return true;
 }

@@ -168,3 +168,20 @@ export function wholeTable(table: Table, more: Partial<PageOperation> = {}): Pag
     ...more,
   };
 }
+
+const MAGIC = [0x46, 0x4c, 0x54, 0x32];
+
+/** Where batches of the oldest segment begin on a machine that does not run. */
+export function batchesOf(
+  world: World,
+  name: string,
+): { readonly path: string; readonly starts: number[] } {
+  const { disk } = world.machine(name);
+  const path = disk.paths().find((file) => file.startsWith('log/')) as string;
+  const bytes = disk.content(path);
+  const starts: number[] = [];
+  for (let at = 0; at < bytes.length; at += 512) {
+    if (MAGIC.every((byte, i) => bytes[at + i] === byte)) starts.push(at);
+  }
+  return { path, starts };
+}

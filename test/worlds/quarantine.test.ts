@@ -4,24 +4,7 @@ import type { World } from '../../src/sim/index.ts';
 import { ask, isSettled, mapOf } from '../support/nodes.ts';
 import { SMALL } from '../support/scenario.ts';
 import { Workload } from '../support/workload.ts';
-import { createTable, formedWorld, put, routerOf } from '../support/world.ts';
-
-const MAGIC = [0x46, 0x4c, 0x54, 0x32];
-
-/** Where batches of the oldest segment begin on a machine that does not run. */
-function batchesOf(
-  world: World,
-  name: string,
-): { readonly path: string; readonly starts: number[] } {
-  const { disk } = world.machine(name);
-  const path = disk.paths().find((file) => file.startsWith('log/')) as string;
-  const bytes = disk.content(path);
-  const starts: number[] = [];
-  for (let at = 0; at < bytes.length; at += 512) {
-    if (MAGIC.every((byte, i) => bytes[at + i] === byte)) starts.push(at);
-  }
-  return { path, starts };
-}
+import { batchesOf, createTable, formedWorld, put, routerOf } from '../support/world.ts';
 
 function statesOf(world: World, name: string) {
   return [...(world.machine(name).node?.replicas.all() ?? [])].map(({ status }) => status);

@@ -1,6 +1,8 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { InvariantError } from '../../src/base/invariant/index.ts';
+import type { Raft } from '../../src/raft/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
-import type { World } from '../../src/sim/index.ts';
+import type { World, WorldOptions } from '../../src/sim/index.ts';
 import type { GroupRecord } from '../../src/state/controller/index.ts';
 import {
   administrationOf,
@@ -13,7 +15,9 @@ import {
   loads,
   mapOf,
 } from '../support/nodes.ts';
-import { createTable, get, put, routerOf } from '../support/world.ts';
+import { releasedSoftware } from '../support/released-software.ts';
+import { SMALL } from '../support/scenario.ts';
+import { batchesOf, createTable, get, makeWorld, put, routerOf } from '../support/world.ts';
 
 function leads(world: World, name: string, group: number): boolean {
   return world.machine(name).node?.leaderOf(group) === name;
@@ -37,6 +41,60 @@ async function crippled(seed: number, items = 20) {
   };
   const written = Array.from({ length: items }, (_, i) => `v${i}`);
   return { world, table, values, written };
+}
+
+/** Three nodes, of which one has missed the only write. Then n3 is lost. The network is not healed yet. */
+async function withOneBehind(behind: string, options: Partial<WorldOptions> = {}) {
+  const world = await growingWorld(12, { nodes: 3, ...options });
+  const table = await createTable(world, 't');
+  await world.until(() => areCaughtUp(world));
+  world.isolate(behind);
+  await world.run(3_000);
+  expect(await world.settle(put(routerOf(world, 'n3'), table, 'k', 'new'))).toMatchObject({
+    kind: 'written',
+  });
+  // Damage to the end of a log would look like a write that was never completed.
+  for (let i = 0; i < 20; i++) await world.settle(put(routerOf(world, 'n3'), table, `k${i}`, 'v'));
+  await world.run(500);
+  world.powerOff('n3');
+  return { world, table };
+}
+
+/** Group 9 loses n1 and n3. Its voter on n2 has missed a write, which the first snapshot of its learner on n4 has. Only n4 runs `released`. */
+async function withLearnerAhead(options: Partial<WorldOptions> = {}) {
+  const world = makeWorld(11, { nodes: 4, limits: SMALL, ...options });
+  world.machine('n4').isOld = options.released !== undefined;
+  await world.start();
+  await world.until(() => world.isReady, 10_000);
+  const nodes = ['n1', 'n2', 'n3'];
+  await ask(world, { kind: 'join', groups: [{ id: 9, nodes }] });
+  await world.until(() => mapOf(world).groups.some(({ id }) => id === 9) && isSettled(world));
+  const others = mapOf(world).groups.flatMap(({ id }) => (id > 0 && id < 9 ? id : []));
+  await ask(world, { kind: 'leave', groups: others });
+  const table = await createTable(world, 't');
+  await world.until(() => areCaughtUp(world) && leads(world, 'n1', 9));
+  world.isolate('n2');
+  expect(await world.settle(put(routerOf(world, 'n1'), table, 'k', 'new'))).toMatchObject({
+    kind: 'written',
+  });
+  // Without a majority, the entry that adds the learner is not committed, and so no snapshot has it.
+  const learner = () => world.machine('n4').node?.replicas.get(9)?.raft;
+  await ask(world, { kind: 'move-replica', group: 9, from: 'n3', to: 'n4' });
+  world.powerOff('n3');
+  await world.until(() => (learner()?.lastIndex ?? 0) > 0);
+  world.powerOff('n1');
+  expect(learner()?.config.learners).toEqual([]);
+  world.heal();
+  await world.run(6_000);
+  return { world, table };
+}
+
+async function expectTwoEqualNodes(world: World): Promise<void> {
+  await world.until(() => mapOf(world).nodes.length === 2 && isSettled(world));
+  await world.until(() => world.isReady && areCaughtUp(world));
+  expect(world.machines.flatMap(({ node }) => node?.replicas.broken ?? [])).toEqual([]);
+  expect(differences(world)).toEqual([]);
+  expect(world.failures).toEqual([]);
 }
 
 describe('groups that lost their majority for good', () => {
@@ -207,33 +265,78 @@ describe('groups that lost their majority for good', () => {
 
   // World 332 of five nodes, with --bulk: the replica that was behind went on, and the learner's acknowledgement stopped it.
   test('[R7] a learner goes on if its first snapshot, which does not name it yet, is the newest state that is left', async () => {
-    const world = await growingWorld(11, { firstNodes: 4 });
-    const nodes = ['n1', 'n2', 'n3'];
-    await ask(world, { kind: 'join', groups: [{ id: 9, nodes }] });
-    await world.until(() => mapOf(world).groups.some(({ id }) => id === 9) && isSettled(world));
-    const others = mapOf(world).groups.flatMap(({ id }) => (id > 0 && id < 9 ? id : []));
-    await ask(world, { kind: 'leave', groups: others });
-    const table = await createTable(world, 't');
-    await world.until(() => areCaughtUp(world) && leads(world, 'n1', 9));
-    world.isolate('n2');
-    expect(await world.settle(put(routerOf(world, 'n1'), table, 'k', 'new'))).toMatchObject({
-      kind: 'written',
-    });
-    // Without a majority, the entry that adds the learner is not committed, and so no snapshot has it.
-    const learner = () => world.machine('n4').node?.replicas.get(9)?.raft;
-    await ask(world, { kind: 'move-replica', group: 9, from: 'n3', to: 'n4' });
-    world.powerOff('n3');
-    await world.until(() => (learner()?.lastIndex ?? 0) > 0);
-    world.powerOff('n1');
-    expect(learner()?.config.learners).toEqual([]);
-    world.heal();
-    await world.run(6_000);
+    const { world, table } = await withLearnerAhead();
     expect(await forget(world, 'n2', ['n1', 'n3'], true)).toMatchObject({ kind: 'done' });
-    await world.until(() => mapOf(world).nodes.length === 2 && isSettled(world));
-    await world.until(() => world.isReady && areCaughtUp(world));
+    await expectTwoEqualNodes(world);
     expect(await world.settle(get(routerOf(world, 'n2'), table, 'k'))).toBe('new');
-    expect(differences(world)).toEqual([]);
-    expect(world.failures).toEqual([]);
+  });
+
+  test('[C10] [V1] such a learner on 0.4.0 cannot go on, and is named and replaced', async () => {
+    const { world, table } = await withLearnerAhead({ released: await releasedSoftware(6) });
+    const finding = 'the last writes to group 9 on n4 are lost, since that replica is incomplete';
+    expect(await forget(world, 'n2', ['n1', 'n3'], true)).toMatchObject({
+      findings: expect.arrayContaining([finding]),
+    });
+    await expectTwoEqualNodes(world);
+    expect(await world.settle(get(routerOf(world, 'n4'), table, 'k'))).toBeUndefined();
+  });
+
+  test.each([
+    ['ahead', 'n2', undefined],
+    ['behind', 'n1', 'new'],
+  ])('[C10] [L2] a replica in quarantine that is %s is replaced', async (_, behind, expected) => {
+    const { world, table } = await withOneBehind(behind);
+    await world.stop('n1');
+    const { path, starts } = batchesOf(world, 'n1');
+    world.machine('n1').disk.flip(path, (starts.at(-3) as number) + 9, 1);
+    await world.start('n1');
+    world.heal();
+    await world.run(3_000);
+    const warning = await forget(world, 'n2', ['n3'], false);
+    const isNamed = /group \d on n1 are lost, since that replica is in quarantine/;
+    expect(isNamed.test(JSON.stringify(warning))).toBe(behind === 'n2');
+    expect(await forget(world, 'n2', ['n3'], true)).toMatchObject({ kind: 'done' });
+    await expectTwoEqualNodes(world);
+    expect(await world.settle(get(routerOf(world, 'n1'), table, 'k'))).toBe(expected);
+  });
+
+  test('[C10] [V7] a replica that has stopped with a longer log is named, and does not return with its node', async () => {
+    const { world, table } = await withOneBehind('n2', { onBroken: () => {} });
+    for (const { replica } of world.machine('n1').node?.replicas.allData() ?? []) {
+      vi.spyOn(replica.raft as Raft, 'tick').mockImplementation(() => {
+        throw new InvariantError('a mistake');
+      });
+      replica.wake();
+    }
+    await world.run(1_000);
+    world.heal();
+    await world.run(3_000);
+    expect(JSON.stringify(await forget(world, 'n2', ['n3'], true))).toMatch(
+      /group \d on n1 are lost, since that replica has stopped/,
+    );
+    await world.stop('n1');
+    await world.start('n1');
+    await expectTwoEqualNodes(world);
+    expect(await world.settle(get(routerOf(world, 'n1'), table, 'k'))).toBeUndefined();
+  });
+
+  test('[C10] the plan of a move does not add the other replicas again, even if the command is interrupted', async () => {
+    const { world } = await withLearnerAhead();
+    const config = () => world.machine('n4').node?.replicas.get(9)?.raft.config;
+    administrationOf(world, 'n2')
+      .forgetNodes(['n1', 'n3'], { loseData: true })
+      .catch(() => {});
+    await world.until(() => config()?.incoming.length === 1);
+    world.powerOff('n2');
+    await world.run(1_000);
+    expect(config()?.learners).toEqual([]);
+    await world.stop('n4');
+    await world.start('n4');
+    await world.start('n2');
+    await world.run(3_000);
+    expect(config()).toMatchObject({ incoming: [expect.anything()], learners: [] });
+    expect(await forget(world, 'n2', ['n1', 'n3'], true)).toMatchObject({ kind: 'done' });
+    await expectTwoEqualNodes(world);
   });
 
   test('[R7] where only those are left that were to go, they stay', async () => {

@@ -116,6 +116,14 @@ describe('what a group goes on with', () => {
     expect(plan([groupOf(1, 'abc')], has, 'c')).toEqual([{ group: 1, node: 'b' }]);
   });
 
+  test('[R7] it also does so if a replica has returned whose log is longer, and whose old members would be a majority', () => {
+    const has = [
+      { node: 'a', term: 3, config: configOf(1, 'abc') },
+      { node: 'b', term: 2, config: configOf(1, 'b') },
+    ];
+    expect(plan([groupOf(1, 'abc')], has, 'c')).toEqual([{ group: 1, node: 'b' }]);
+  });
+
   test('[R7] groups of which nothing is left stop it, those that have lost nothing do not matter', () => {
     const two = configOf(2, 'ab');
     const other = { group: 2, node: 'a', config: two };

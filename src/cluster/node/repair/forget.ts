@@ -16,7 +16,15 @@ import {
 } from '../../../state/controller/index.ts';
 import type { Roster } from '../records/roster.ts';
 import { collectRemains, type InventoryHost, type Situation, sourcesOf } from './remains.ts';
-import { nameOf, newestRoster, planRescue, type Survey, type Surveys } from './rescue.ts';
+import {
+  nameOf,
+  newestRoster,
+  type Plan,
+  planRescue,
+  type Survey,
+  type Surveys,
+  unusedLogs,
+} from './rescue.ts';
 
 // Runs `nodes forget` on the node that received the command (C10). `rescue.ts` recovers individual groups, `remains.ts` collects the
 // surviving state, and controller/rebuild/ builds the new map from it.
@@ -93,7 +101,7 @@ export async function forgetNodes(
   if (reason !== undefined) return refused(reason);
   if (!loseData) return refused(warningOf(situation, older, expected?.findings ?? []));
   if (older.length === 0) return recover(host, situation);
-  const failure = await rescueAll(host, situation);
+  const failure = await rescueAll(host, situation.plan.rescues);
   return failure === undefined ? host.forget(lost) : refused(failure);
 }
 
@@ -181,7 +189,7 @@ function beyondLevel(
 }
 
 function warningOf(
-  { lost, plan }: Situation,
+  { lost, surveys, plan }: Situation,
   older: readonly NodeName[],
   findings: readonly string[],
 ): string {
@@ -193,16 +201,20 @@ function warningOf(
   const warning =
     `nothing was done. It would go on with ${steps.join(', ') || 'what the groups hold'}, and whatever only ${lost.join(', ')} had ` +
     'is lost for good, acknowledged or not. They must never come back';
-  return [warning, ...(older.length > 0 ? [unchecked] : findings)].join('; ');
+  return [
+    warning,
+    ...unusedLogs(surveys, plan),
+    ...(older.length > 0 ? [unchecked] : findings),
+  ].join('; ');
 }
 
 /** Returns the reason in one line if a group was not rescued. The controller's own group comes first. */
 async function rescueAll(
   host: RescueHost,
-  { plan }: Situation,
+  rescues: Plan['rescues'],
   first?: ControllerCommand,
 ): Promise<string | undefined> {
-  for (const { group, node } of plan.rescues.toSorted((a, b) => a.group - b.group)) {
+  for (const { group, node } of rescues.toSorted((a, b) => a.group - b.group)) {
     if (await host.rescue(node, group, group === CONTROLLER_GROUP ? first : undefined)) continue;
     return `node ${node} did not go on with ${nameOf(group)} by itself: say it again`;
   }
@@ -222,14 +234,20 @@ async function recover(
   }
   const newest = maximum([...surveys.values()].map(({ roster }) => roster.number));
   const begin = { kind: 'begin-recovery', attempt, before: newest + LOST_MAPS } as const;
-  const failure = await rescueAll(host, situation, begin);
-  if (failure !== undefined) return refused(failure);
+  const own = plan.rescues.filter(({ group }) => group === CONTROLLER_GROUP);
+  const ownFailure = await rescueAll(host, own, begin);
+  if (ownFailure !== undefined) return refused(ownFailure);
   const controllers = sourcesOf(CONTROLLER_GROUP, surveys, plan);
   const begun = await tell(host, controllers, begin);
   if (begun?.outcome.kind !== 'done') return begun?.outcome;
+  // A controller that still worked could make a plan that adds the other replicas to a rescued group again.
+  const data = plan.rescues.filter(({ group }) => group !== CONTROLLER_GROUP);
+  const failure = await rescueAll(host, data);
+  if (failure !== undefined) return refused(failure);
   const remains = await collectRemains(host, situation, begun.leader);
   if (typeof remains === 'string') return refused(remains);
-  const { state, findings } = rebuildState(remains);
+  const { state, findings: repairs } = rebuildState(remains);
+  const findings = [...unusedLogs(surveys, plan), ...repairs];
   const partLength = Math.min(PART_LENGTH_MAX, Math.floor(host.commandBytesMax / CHARACTER_BYTES));
   const leaderFirst = [...new Set([begun.leader, ...controllers])];
   for (const command of commandsFor(state, attempt, partLength)) {

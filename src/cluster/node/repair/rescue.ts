@@ -15,6 +15,7 @@ import {
   holdersOf,
   type NodeName,
 } from '../../../state/controller/index.ts';
+import type { Replica } from '../../group/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { Roster } from '../records/roster.ts';
 import { BOOLEAN, json, NOTHING, trailing } from '../rpc/codecs.ts';
@@ -22,7 +23,7 @@ import type { PeerService } from '../rpc/rpc.ts';
 
 // An operator can recover groups that have lost their majorities permanently. The surviving nodes report their replicas, and each
 // such group continues from the replica that has the most up-to-date log (Raft paper §5.4.1). That replica has every committed entry
-// that survives anywhere.
+// that a usable replica has. The other replicas never return to the group, since an unusable one may have more.
 
 /** How long a node waits until a replica leads alone, and how often it polls. */
 const TIMEOUT_MS = 5_000;
@@ -38,6 +39,8 @@ export interface Survey {
   readonly cached?: number;
   /** Whether its replica of the controller waits for the end of a recovery. */
   readonly isRecovering?: boolean;
+  /** The replicas that have stopped (V7), which `replicas` leaves out. Builds before level 7 do not report them. */
+  readonly stopped?: readonly Survivor[];
 }
 
 /** A replica on a surviving node. */
@@ -116,7 +119,29 @@ export function survivorsOf(group: GroupId, surveys: Surveys): readonly Left[] {
   const left = [...surveys].flatMap(([node, { replicas }]) =>
     replicas.filter((replica) => replica.group === group).map((replica) => ({ ...replica, node })),
   );
-  return left.sort((a, b) => b.term - a.term || b.index - a.index);
+  return left.sort(newestFirst);
+}
+
+function newestFirst(a: Survivor, b: Survivor): number {
+  return b.term - a.term || b.index - a.index;
+}
+
+/** Findings for the operator about replicas that have more than the one with which their group continues, and will be deleted. */
+export function unusedLogs(surveys: Surveys, { rescues }: Plan): string[] {
+  return rescues.flatMap(({ group, node: keeper }) => {
+    const kept = survivorsOf(group, surveys).find(({ node }) => node === keeper);
+    return [...surveys].flatMap(([node, { replicas, stopped = [] }]) => {
+      const other = [...replicas, ...stopped].find((one) => one.group === group);
+      if (!kept || !other || newestFirst(other, kept) >= 0) return [];
+      const reason = stopped.includes(other) ? 'has stopped' : whyUnused(other);
+      return `the last writes to ${nameOf(group)} on ${node} are lost, since that replica ${reason}`;
+    });
+  });
+}
+
+function whyUnused({ mayVote, isWhole }: Survivor): string {
+  if (!mayVote) return 'is in quarantine';
+  return isWhole ? 'was left out by an earlier attempt' : 'is incomplete';
 }
 
 function hasMajority(left: readonly Left[]): boolean {
@@ -127,24 +152,27 @@ function hasMajority(left: readonly Left[]): boolean {
 
 /**
  * The replica that is the group's only voter already, if there is one. An earlier attempt may have stopped before notifying the
- * controller.
+ * controller. That replica may have acknowledged writes since then, so it stays even if another one has a newer log.
  */
 function alone(left: readonly Left[]): Left | undefined {
-  const newest = left.find(({ mayVote }) => mayVote);
-  const [first, second] = newest ? voters(newest.config) : [];
-  return second ? undefined : left.find(({ id }) => id === first?.id);
+  return left.find(({ id, config, mayVote }) => {
+    const [first, second] = voters(config);
+    return mayVote && first?.id === id && !second;
+  });
 }
 
 export function surveyHere(replicas: Replicas, own: Pick<Survey, 'levels' | 'cached'>): Survey {
-  const survivors = [...replicas.all()].map((replica): Survivor => {
-    const { raft, group, id, mayBeSoleVoter } = replica;
-    const index = raft.lastIndex;
-    const term = raft.termAt(index) ?? 0;
-    const mayVote = raft.quarantine === 0;
-    return { group, id, term, index, config: raft.config, mayVote, isWhole: mayBeSoleVoter };
-  });
+  const running = [...replicas.all()].map(survivorOf);
+  const stopped = replicas.broken.map(({ replica }) => survivorOf(replica));
   const isRecovering = replicas.controller?.machine.isRebuilding ?? false;
-  return { roster: replicas.roster, replicas: survivors, ...own, isRecovering };
+  return { roster: replicas.roster, replicas: running, stopped, ...own, isRecovering };
+}
+
+function survivorOf({ raft, group, id, mayBeSoleVoter }: Replica): Survivor {
+  const index = raft.lastIndex;
+  const term = raft.termAt(index) ?? 0;
+  const mayVote = raft.quarantine === 0;
+  return { group, id, term, index, config: raft.config, mayVote, isWhole: mayBeSoleVoter };
 }
 
 /**
@@ -161,7 +189,9 @@ export async function rescueHere(
   if (!replica) return false;
   const isAlone = () => replica.isCurrent && !replica.hasPeers;
   if (isAlone()) return true;
-  if (!replica.becomeSoleVoter()) return false;
+  // The present plan would add the other replicas again. The map that ends the recovery has a newer one.
+  const { plan = 0 } = replicas.roster.groups.find(({ id }) => id === group) ?? {};
+  if (!replica.becomeSoleVoter(plan + 1)) return false;
   if (first) {
     replicas.controller?.machine.awaitRebuild();
     replica.propose(encodeControllerCommand(first), () => {}, true);

@@ -3,7 +3,7 @@ import type { ControllerState } from '../change.ts';
 import { assigned } from '../placement/assignment.ts';
 import { forgetNodes, LOST_MAPS } from '../placement/nodes.ts';
 import { replicaOn } from '../placement/placement.ts';
-import { stateAfter } from '../placement/steps.ts';
+import { stateAfter, withGroup } from '../placement/steps.ts';
 import { withoutLostReplicas } from '../regions/replicas.ts';
 import {
   type ClusterMap,
@@ -12,6 +12,7 @@ import {
   type GroupId,
   type GroupRecord,
   type NodeName,
+  type ReplicaRecord,
   type TableId,
 } from '../types.ts';
 import { type Holdings, maximum } from './holdings.ts';
@@ -101,6 +102,7 @@ export function rebuildState(remains: Remains): RebuiltState {
   const number = newest + LOST_MAPS + 1;
   let state = { ...ids, ...next, map: { ...map, ...members, number, level, tables } };
   state = stateAfter(state, forgetNodes(state, { kind: 'forget-nodes', nodes: lost }));
+  state = rescued.reduce(withOthersReplaced, state);
   state = stateAfter(state, assigned(state, state.map.groups, {}));
   const isLost = (group: GroupId) => groups.rescued.has(group) || gone.includes(group);
   const survey = { before: map, isLost, isOutdated, now };
@@ -148,6 +150,31 @@ function membersOf(remains: Remains): Pick<ClusterMap, 'nodes' | 'removed' | 'gr
     removed,
     groups: groups.filter(({ id }) => !gone.includes(id)).map(planned),
   };
+}
+
+/**
+ * Gives a rescued group new replicas in place of all but the one with which it continues. They may have committed entries that this one
+ * lacks, so that Raft could never bring them up to date. Those that were to be removed get no successors.
+ */
+function withOthersReplaced(
+  state: ControllerState,
+  { group: id, replica: kept }: Remains['rescued'][number],
+): ControllerState {
+  const group = state.map.groups.find((one) => one.id === id);
+  const isKept = ({ replica }: ReplicaRecord) => replica === kept;
+  if (!group || ![...group.replicas, ...group.leaving].some(isKept)) return state;
+  let { nextReplica } = state;
+  const replicas = group.replicas.map((record) =>
+    isKept(record) ? record : { ...record, replica: nextReplica++ },
+  );
+  const next: GroupRecord = {
+    ...group,
+    replicas,
+    leaving: group.leaving.filter(isKept),
+    // Otherwise only the newest replica would be replaced if its node failed before the change is complete.
+    ...(nextReplica - state.nextReplica > 1 && { isRedirected: true }),
+  };
+  return { ...state, nextReplica, map: withGroup(state.map, next) };
 }
 
 /** Returns ids above all that are in use, with a margin for the given number of maps that the controller has not seen (C6, S6). */
