@@ -2,8 +2,8 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { quiet } from '../harness/proc.ts';
 import type { Build } from '../harness/run.ts';
-import { Cluster } from '../systems/cluster.ts';
-import { giveEqualShares, STAYS_WARM, untilBalanced } from '../systems/equal-shares.ts';
+import { Cluster, untilBalanced } from '../systems/cluster.ts';
+import { giveEqualShares, STAYS_WARM } from '../systems/equal-shares.ts';
 import { BUCKET, indexNameOf, Operator, patiently } from './operator.ts';
 import type { Round, Row } from './round.ts';
 

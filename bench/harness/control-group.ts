@@ -22,6 +22,11 @@ export function processorGroup(name: string, share: number, periodMs = 100): str
   return limitedGroup('cpu', name, ['cpu.cfs_quota_us', `${quota}`], inSecond);
 }
 
+/** Gives a control group twenty times the usual weight, so that it gets its part of a core on a busy machine, too. */
+export function favouredGroup(name: string): string {
+  return limitedGroup('cpu', name, ['cpu.shares', '20480'], ['cpu.weight', '2000']);
+}
+
 /** Makes a control group whose processes may read a whole disk, given as `major:minor`, at a limited rate. */
 export function readsGroup(name: string, device: string, perSecond: number): string {
   return limitedGroup(

@@ -1,4 +1,16 @@
 /** Sends single requests to the API, where the time of a request is not measured exactly. */
+import http from 'node:http';
+import https from 'node:https';
+import { json } from 'node:stream/consumers';
+import { signedHeaders } from '../../src/platform/sigv4/index.ts';
+import { Access } from './clients/access.ts';
+
+let access = new Access();
+
+/** From now on, the requests of this file are signed and sent as those of this cluster's clients. A run has only one stage. */
+export function askWith(ofCluster: Access): void {
+  access = ofCluster;
+}
 
 export interface Answer {
   readonly status: number;
@@ -7,16 +19,21 @@ export interface Answer {
 
 /** Rejects if there is no response. */
 export async function ask(port: number, operation: string, content: unknown): Promise<Answer> {
-  const answer = await fetch(`http://127.0.0.1:${port}`, {
-    method: 'POST',
-    headers: {
-      'content-type': 'application/x-amz-json-1.0',
-      'x-amz-target': `DynamoDB_20120810.${operation}`,
-      authorization: 'AWS4-HMAC-SHA256 Credential=bench/20260101/local/dynamodb/aws4_request',
-    },
-    body: JSON.stringify(content),
+  const { ca, credentials } = access;
+  const url = new URL(access.endpointOf(port));
+  const [method, body] = ['POST', JSON.stringify(content)];
+  const given = {
+    'content-type': 'application/x-amz-json-1.0',
+    'x-amz-target': `DynamoDB_20120810.${operation}`,
+  };
+  const headers = signedHeaders({ method, url, headers: given, body }, credentials, Date.now());
+  const answer = await new Promise<http.IncomingMessage>((resolve, reject) => {
+    (ca === undefined ? http : https)
+      .request(url, { method, headers, ca }, resolve)
+      .on('error', reject)
+      .end(body);
   });
-  return { status: answer.status, body: (await answer.json()) as Record<string, unknown> };
+  return { status: answer.statusCode ?? 0, body: (await json(answer)) as Answer['body'] };
 }
 
 /** Reads a whole table through one node with consistent reads, and returns the number of items. */

@@ -1,11 +1,15 @@
 import type { ChildProcess } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { appendFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
+import { makeSecrets } from '../../test/support/secrets.ts';
 import { enter, memoryGroup } from '../harness/control-group.ts';
-import { mayEnd, stop } from '../harness/processes.ts';
+import { mayEnd, run, stop } from '../harness/processes.ts';
 import type { Settings } from '../harness/settings.ts';
-import { DynamoDbSystem } from '../systems/dynamodb-system.ts';
+import { definitionOf } from '../systems/dynamodb-system.ts';
+import { giveEqualShares } from '../systems/equal-shares.ts';
 import { argumentsOf, dataOf, launchNode, NODES } from '../systems/flotilla.ts';
 import { until } from '../systems/system.ts';
 import { Access } from './clients/access.ts';
@@ -28,6 +32,8 @@ export interface Shape {
   readonly nodeOptions?: readonly string[];
   /** Whether only the errors in the logs of the nodes are shown. */
   readonly isSilent?: boolean;
+  /** Whether {@link SoakCluster.start} gives the nodes `--auth` and TLS, and their clients the key of an administrator. */
+  readonly isProtected?: boolean;
 }
 
 /** A cluster of processes that can be killed and started again. Other nodes can join it. */
@@ -48,6 +54,8 @@ export class SoakCluster {
   memoryBytes: number | undefined;
   /** Whether the log of each node is appended to a file beside its data directory. */
   keepsLogs = false;
+  #sharePercent: number | undefined;
+  #secrets: Awaited<ReturnType<typeof makeSecrets>> | undefined;
   readonly #processes = new Map<SoakNode, ChildProcess>();
   readonly #installed = new Map<SoakNode, number>();
 
@@ -79,12 +87,47 @@ export class SoakCluster {
     shape?: Shape,
   ): Promise<SoakCluster> {
     const cluster = new SoakCluster(settings, tree, firstPort, nodeArguments, shape);
-    for (const node of cluster.nodes) cluster.startNode(node);
-    const children = cluster.nodes.map((node) => cluster.#processOf(node));
-    const system = new DynamoDbSystem('flotilla', settings, cluster.ports, children);
-    await system.ready('ListTables', {});
-    await system.createTable();
+    const { access, nodes } = cluster;
+    const secrets = shape?.isProtected ? await makeSecrets(settings.directory) : undefined;
+    cluster.#secrets = secrets;
+    access.ca = secrets?.ca;
+    for (const node of nodes) cluster.startNode(node);
+    if (secrets)
+      access.credentials = await secrets.createKey(access.endpointOf(firstPort + 1), 'admin');
+    for (const node of nodes) await cluster.ready(node);
+    await cluster.createTable(settings.table);
     return cluster;
+  }
+
+  /** Creates a table with the key `pk`, and waits until it can be used. */
+  async createTable(TableName: string): Promise<void> {
+    const call = (operation: string, parameters: object) =>
+      this.access.send(this.#firstPort + 1, this.access.call(operation, parameters, randomUUID()));
+    const { status, body } = await call('CreateTable', definitionOf(TableName));
+    if (status !== 200) throw new Error(`the table ${TableName} was not made: ${body}`);
+    await until(`the table ${TableName} is active`, async () =>
+      (await call('DescribeTable', { TableName })).body.includes('"TableStatus":"ACTIVE"'),
+    );
+  }
+
+  /** Gives each node this part of a core, also those that are started later. It needs root, and may be called again. */
+  shareProcessors(percent: number): void {
+    this.#sharePercent = percent;
+    giveEqualShares(
+      this.running.map((node) => this.pidOf(node)),
+      percent,
+    );
+  }
+
+  /** Runs a command such as `nodes drain n1` through a node, and returns its output. */
+  runCommand(through: SoakNode, ...args: readonly string[]): Promise<string> {
+    const secrets = this.#secrets;
+    return run(process.execPath, [
+      join(this.tree, 'dist/cli/main.js'),
+      ...args,
+      ...['--endpoint', this.access.endpointOf(through.port)],
+      ...(secrets ? ['--tls-ca', secrets.caFile, ...secrets.masterFlags] : []),
+    ]);
   }
 
   /** All nodes, including those that were removed or killed. */
@@ -116,9 +159,11 @@ export class SoakCluster {
       this.#founders,
     );
     if (this.#processesOfHost > 1) args.push('--processes', `${this.#processesOfHost}`);
+    if (this.#secrets) args.push('--auth', ...this.#secrets.masterFlags, ...this.#secrets.tlsFlags);
     const all = [...args, ...this.nodeArguments];
     const child = launchNode(`flotilla ${node.name}`, this.tree, this.#nodeOptions, all);
     if (this.memoryBytes) enter(memoryGroup(node.name, this.memoryBytes), child.pid ?? 0);
+    if (this.#sharePercent) giveEqualShares([child.pid ?? 0], this.#sharePercent);
     this.#processes.set(node, child);
     this.#installed.set(node, 0);
     if (!child.stderr) throw new Error('what a node says must be readable');

@@ -1,6 +1,5 @@
 /** The loads and health checks that the scenarios of overload share. */
 import { execFileSync } from 'node:child_process';
-import http from 'node:http';
 import { availableParallelism } from 'node:os';
 import type { SoakCluster } from './cluster.ts';
 import type { Keys, Load, Work } from './load/load.ts';
@@ -26,8 +25,9 @@ const UNLIMITED = 1e7;
 const PROBE_EVERY_MS = 250;
 const PROBE_MS_MAX = 5_000;
 
-/** Gives all nodes one core and the generators another, so that more load takes no processor time from the nodes. */
-export function separateCores({ cluster, loader }: Stage, ...others: LoadProcess[]): void {
+/** Gives all nodes one core and the generators another, so that more load takes no processor time from the nodes. Shares do that, too. */
+export function separateCores({ cluster, loader, options }: Stage, ...others: LoadProcess[]): void {
+  if (options.nodeShare) return;
   if (availableParallelism() < 2) throw new Error('the load generator needs a core of its own');
   const pin = (core: number, pid: number) => execFileSync('taskset', ['-acp', `${core}`, `${pid}`]);
   for (const node of cluster.nodes) pin(0, cluster.pidOf(node));
@@ -78,7 +78,7 @@ export async function watchHealth(
   const probes: Promise<number>[] = [];
   const { ports } = cluster;
   const timer = setInterval(
-    () => probes.push(probe(ports[probes.length % ports.length])),
+    () => probes.push(probe(cluster, ports[probes.length % ports.length] ?? 0)),
     PROBE_EVERY_MS,
   );
   return async (verdicts) => {
@@ -96,16 +96,12 @@ export async function watchHealth(
 }
 
 /** Milliseconds until a node says that it is ready. Infinite if it does not. */
-function probe(port: number | undefined): Promise<number> {
+function probe({ access }: SoakCluster, port: number): Promise<number> {
   const began = performance.now();
-  return new Promise((resolve) => {
-    http
-      .get({ host: '127.0.0.1', port, path: '/readyz', agent: false }, (response) => {
-        const isReady = response.resume().statusCode === 200;
-        resolve(isReady ? performance.now() - began : Number.POSITIVE_INFINITY);
-      })
-      .on('error', () => resolve(Number.POSITIVE_INFINITY));
-  });
+  return access.admin(port, '/readyz').then(
+    () => performance.now() - began,
+    () => Number.POSITIVE_INFINITY,
+  );
 }
 
 async function termsOf(cluster: SoakCluster): Promise<number> {

@@ -1,5 +1,4 @@
 import { quiet, sleep } from '../harness/proc.ts';
-import { DynamoDbSystem } from '../systems/dynamodb-system.ts';
 import { ask, scanAll } from './client.ts';
 import type { SoakNode } from './cluster.ts';
 import { summaryOf } from './load/summary.ts';
@@ -18,15 +17,10 @@ const P99_FACTOR_MAX = 2;
 
 /** All items of a table expire in the same second. The scenario measures how fast they go, and what another table notices of it. */
 export async function expiry(stage: Stage): Promise<void> {
-  const { cluster, options, settings, verdicts } = stage;
+  const { cluster, options, verdicts } = stage;
   const [port = 0] = cluster.ports;
   const random = { order: 'random', first: 0, count: await stage.fill(0, OTHER_ITEMS) } as const;
-  await new DynamoDbSystem(
-    'flotilla',
-    { ...settings, table: TABLE },
-    cluster.ports,
-    [],
-  ).createTable();
+  await cluster.createTable(TABLE);
   const TimeToLiveSpecification = { AttributeName: 'expires', Enabled: true };
   const { status } = await ask(port, 'UpdateTimeToLive', {
     TableName: TABLE,

@@ -1,7 +1,5 @@
-import { join } from 'node:path';
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { sleep } from '../harness/proc.ts';
-import { run } from '../harness/processes.ts';
 import type { SoakNode } from './cluster.ts';
 import { Play } from './play.ts';
 import { progress, type Stage } from './stage.ts';
@@ -20,14 +18,10 @@ const FAILOVER_MS_MAX = 3_000;
  * Two nodes join a cluster, one is drained and removed, and one is killed and replaced. Meanwhile clients send requests as applications do.
  */
 export async function grow(stage: Stage): Promise<void> {
-  const { cluster, options } = stage;
+  const { cluster } = stage;
   const play = await Play.begin(stage);
   const [n1, n2, n3] = cluster.nodes as [SoakNode, SoakNode, SoakNode];
-  const tool = (...args: readonly string[]) => {
-    const program = join(options.tree, 'dist/cli/main.js');
-    const endpoint = ['--endpoint', `http://127.0.0.1:${n2.port}`];
-    return run(process.execPath, [program, ...args, ...endpoint]);
-  };
+  const tool = (...args: readonly string[]) => cluster.runCommand(n2, ...args);
 
   await play.phase('calm', PAUSE_MS_MAX, () => play.calm());
   await play.phase('two nodes join', PAUSE_MS_MAX, async () => {

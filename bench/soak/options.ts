@@ -55,7 +55,8 @@ npm run soak -- SCENARIO [options]
   hosts       of three hosts with two processes each, one is killed just after the formation, and one for --seconds 10, which is
               longer than --replace-after, under 1000 requests a second on --items 1000
   --connections 64  --share 0.5 (of the capacity, for a normal load)  --seconds N (of a phase)
-  --size 256 (bytes of a value)  --data DIR  --port 9800  --tree DIR (a built source tree)`;
+  --size 256 (bytes of a value)  --data DIR  --port 9800  --tree DIR (a built source tree)
+  --protected (the nodes have --auth and TLS)  --node-share PERCENT (of a core for each node; needs root)`;
 
 export const SCENARIOS = [
   'catch-up',
@@ -86,6 +87,24 @@ export const SCENARIOS = [
   'endurance',
 ] as const;
 export type Scenario = (typeof SCENARIOS)[number];
+
+/** These scenarios start their nodes by themselves. */
+const OWN_NODES: readonly Scenario[] = [
+  'transactions',
+  'neighbours',
+  'regions',
+  'sick-node',
+  'endurance',
+];
+/** These have clients or proxies that cannot take the protection of the stage. */
+const OWN_CLIENTS: readonly Scenario[] = [
+  'upgrade',
+  'upgrade-replica',
+  'large',
+  'rolling',
+  'hot-item',
+  'races',
+];
 
 const ITEMS: Readonly<Record<Scenario, number>> = {
   'catch-up': 200_000,
@@ -174,6 +193,10 @@ export interface Options {
   readonly depth: number;
   /** Whether the clients of an overload time out and retry as SDKs do. */
   readonly isSdk: boolean;
+  /** Whether the nodes have `--auth` and TLS. */
+  readonly isProtected: boolean;
+  /** The part of a core that each node gets, in percent. Undefined means no limit. */
+  readonly nodeShare: number | undefined;
   readonly works: readonly Work[];
   readonly seconds: number;
   readonly valueBytes: number;
@@ -214,8 +237,14 @@ export function readOptions(): Options {
   const [name = ''] = positionals;
   const scenario = SCENARIOS.find((known) => known === name);
   if (!scenario || positionals.length > 1) giveUp(`one scenario must be named\n${USAGE}`);
+  if (values.protected && [...OWN_NODES, ...OWN_CLIENTS].includes(scenario))
+    giveUp(`${scenario} does not take --protected`);
+  if (values['node-share'] && OWN_NODES.includes(scenario))
+    giveUp(`${scenario} does not take --node-share`);
   return {
     scenario,
+    isProtected: values.protected,
+    nodeShare: values['node-share'] === undefined ? undefined : positive(values['node-share']),
     items: positive(values.items ?? String(ITEMS[scenario])),
     gigabytes: positive(values.gigabytes ?? (scenario === 'endurance' ? '2' : '0.4')),
     filled: values.filled,
@@ -259,6 +288,8 @@ function parse() {
     connections: { type: 'string', default: '64' },
     depth: { type: 'string', default: '16' },
     sdk: { type: 'boolean', default: false },
+    protected: { type: 'boolean', default: false },
+    'node-share': { type: 'string' },
     work: { type: 'string', default: 'put,get' },
     share: { type: 'string' },
     seconds: { type: 'string' },

@@ -1,6 +1,4 @@
-import { join } from 'node:path';
 import { sleep } from '../harness/proc.ts';
-import { run } from '../harness/processes.ts';
 import { ask } from './client.ts';
 import type { SoakNode } from './cluster.ts';
 import { keysIn } from './keys.ts';
@@ -43,11 +41,9 @@ export async function shardMove(stage: Stage): Promise<void> {
   const to = (shard.group % cluster.nodes.length) + 1;
   const writers = new Writers(stage, shard);
   const from = load.seconds.length;
-  const tool = join(options.tree, 'dist/cli/main.js');
-  const endpoint = `http://127.0.0.1:${cluster.ports[0]}`;
-  const move = ['shards', 'move', `${shard.id}`, '--to', `${to}`, '--endpoint', endpoint];
+  const move = ['shards', 'move', `${shard.id}`, '--to', `${to}`];
   const took = await phase(async () => {
-    progress(await run(process.execPath, [tool, ...move]));
+    progress(await cluster.runCommand(cluster.nodes[0] as SoakNode, ...move));
     for (;;) {
       const { group } = await statusOf(stage, shard.id);
       if (group === to) return;

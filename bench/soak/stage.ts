@@ -1,5 +1,7 @@
 import { makeDirectory, type Settings } from '../harness/settings.ts';
 import { row } from '../harness/tables.ts';
+import { STAYS_WARM } from '../systems/equal-shares.ts';
+import { askWith } from './client.ts';
 import { type Shape, SoakCluster } from './cluster.ts';
 import { Histogram } from './load/histogram.ts';
 import type { Keys, Load, Pace, Second, Work } from './load/load.ts';
@@ -36,10 +38,16 @@ export class Stage {
     tree = options.tree,
     shape?: Shape,
   ): Promise<Stage> {
-    const { items, valueBytes, parent, port } = options;
+    const { items, valueBytes, parent, port, isProtected, nodeShare } = options;
     const directory = makeDirectory(parent);
     const settings = { table: 'soak', keys: items, valueBytes, directory };
-    const cluster = await SoakCluster.start(settings, tree, port, nodeArguments, shape);
+    const cluster = await SoakCluster.start(settings, tree, port, nodeArguments, {
+      isProtected,
+      nodeOptions: nodeShare ? STAYS_WARM : [],
+      ...shape,
+    });
+    if (nodeShare) cluster.shareProcessors(nodeShare);
+    askWith(cluster.access);
     return new Stage(options, settings, cluster);
   }
 
@@ -53,7 +61,9 @@ export class Stage {
     const { table } = this.settings;
     const { valueBytes, scenario } = this.options;
     const isRealistic = scenario === 'large' || scenario === 'backup';
-    return { table, ports, connections, valueBytes, isRealistic, work, keys, pace };
+    const { credentials, ca } = this.cluster.access;
+    const protection = ca === undefined ? undefined : { credentials, ca };
+    return { table, ports, protection, connections, valueBytes, isRealistic, work, keys, pace };
   }
 
   /**

@@ -123,3 +123,16 @@ async function fetchText(
   if (!response.ok) throw new Error(`${path}: ${response.status} ${text}`);
   return text;
 }
+
+/** A node that has stalled hands its group over for half a minute. Another node would then do the work of two, and limit the rate. */
+export async function untilBalanced(cluster: Cluster): Promise<void> {
+  const isBalanced = async () => {
+    const { nodes, groups } = await cluster.status('limit=0');
+    const leaders = new Set(groups.filter(({ id }) => id > 0).map(({ leader }) => leader));
+    return nodes.every(({ name }) => leaders.has(name));
+  };
+  if (await isBalanced()) return;
+  const what = `each of ${cluster.nodes.length} nodes leads a group`;
+  console.log(`[${process.uptime().toFixed(0)} s] waiting until ${what}`);
+  await poll(what, isBalanced, 2_000);
+}

@@ -22,6 +22,20 @@ function indexOf(attribute: string): object {
   };
 }
 
+/** The parameters of CreateTable for a table with the key `pk`, and a global index on each of these attributes. */
+export function definitionOf(table: string, indexed: readonly string[] = []): object {
+  return {
+    TableName: table,
+    AttributeDefinitions: ['pk', ...indexed].map((AttributeName) => ({
+      AttributeName,
+      AttributeType: 'S',
+    })),
+    KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
+    BillingMode: 'PAY_PER_REQUEST',
+    ...(indexed.length > 0 && { GlobalSecondaryIndexes: indexed.map(indexOf) }),
+  };
+}
+
 interface Answer {
   readonly status: number;
   readonly text: string;
@@ -93,14 +107,7 @@ export class DynamoDbSystem extends Servers implements System {
     const [port = 0] = this.ports;
     const { table } = this.#settings;
     const made = await this.#once(port, 'CreateTable', {
-      TableName: table,
-      AttributeDefinitions: ['pk', ...indexed].map((AttributeName) => ({
-        AttributeName,
-        AttributeType: 'S',
-      })),
-      KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
-      BillingMode: 'PAY_PER_REQUEST',
-      ...(indexed.length > 0 && { GlobalSecondaryIndexes: indexed.map(indexOf) }),
+      ...definitionOf(table, indexed),
       ...more,
     });
     if (made.status !== 200) throw new Error(`${this.name} made no table: ${made.text}`);

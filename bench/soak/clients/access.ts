@@ -38,12 +38,23 @@ export class Access {
   }
 
   async status(port: number): Promise<ClusterStatus> {
-    const { status, body } = await this.send(
-      port,
-      this.#signed('GET', '/_flotilla/status', Buffer.alloc(0), {}),
-    );
-    if (status !== 200) throw new Error(`the status was answered with ${status}: ${body}`);
-    return JSON.parse(body) as ClusterStatus;
+    return JSON.parse(await this.admin(port, '/_flotilla/status')) as ClusterStatus;
+  }
+
+  /** Gets a path such as `/metrics`, or posts JSON to it. Returns the body, and rejects unless the status is 200. */
+  async admin(port: number, path: string, posted?: object): Promise<string> {
+    const request = posted
+      ? this.#signed('POST', path, Buffer.from(JSON.stringify(posted)), {
+          'content-type': 'application/json',
+        })
+      : this.#signed('GET', path, Buffer.alloc(0), {});
+    const { status, body } = await this.send(port, request);
+    if (status !== 200) throw new Error(`${path} was answered with ${status}: ${body}`);
+    return body;
+  }
+
+  endpointOf(port: number): string {
+    return `${this.ca === undefined ? 'http' : 'https'}://127.0.0.1:${port}`;
   }
 
   #signed(method: string, path: string, body: Buffer, given: Record<string, string>): Buffer {

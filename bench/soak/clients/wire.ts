@@ -1,4 +1,4 @@
-import { createConnection, type Socket } from 'node:net';
+import { createConnection, type OnReadOpts, type Socket } from 'node:net';
 import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import { ReplyReader } from '../load/reply-reader.ts';
 
@@ -44,9 +44,7 @@ export class Wire {
   }
 
   #connect(): Socket {
-    const { port, ca } = this;
-    const socket = ca === undefined ? createConnection(port, HOST) : connectSecurely(port, ca);
-    socket.setNoDelay();
+    const socket = dial({ host: HOST, port: this.port, ca: this.ca });
     let reason = 'connection closed';
     socket.on('data', (chunk) =>
       this.#reader.read(chunk, (status, body, isLast) => {
@@ -74,10 +72,20 @@ export class Wire {
   }
 }
 
-/** Resumes sessions, as the agent of node:https does. */
-function connectSecurely(port: number, ca: string): Socket {
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+  /** The CA to trust. Without one, the connection is plain. */
+  readonly ca?: string | undefined;
+}
+
+/** Opens a connection. With TLS it resumes sessions, as the agent of node:https does. */
+export function dial({ host, port, ca }: Address, onread?: OnReadOpts): Socket {
+  if (ca === undefined) return createConnection({ host, port, onread, noDelay: true });
   const secureContext = CONTEXTS.get(ca) ?? createSecureContext({ ca });
   CONTEXTS.set(ca, secureContext);
-  const options = { host: HOST, port, secureContext, session: SESSIONS.get(port) };
-  return connect(options).on('session', (session) => SESSIONS.set(port, session));
+  const options = { host, port, onread, secureContext, session: SESSIONS.get(port) };
+  return connect(options)
+    .setNoDelay()
+    .on('session', (session) => SESSIONS.set(port, session));
 }

@@ -1,13 +1,9 @@
-import { createConnection, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
+import { type Address, dial } from '../clients/wire.ts';
 import { type OnReply, ReplyReader } from './reply-reader.ts';
 import type { RequestMaker } from './request-maker.ts';
 
 export type Kind = 'put' | 'get' | 'batch' | 'batchGet';
-
-interface Address {
-  readonly host: string;
-  readonly port: number;
-}
 
 const CONNECT_AGAIN_MS = 50;
 const ATTEMPT = 'amz-sdk-request: attempt=';
@@ -150,6 +146,7 @@ export class Connection {
     this.#sentAt = performance.now();
     const request = this.#slots.subarray(0, this.#end);
     request.write(`${++this.attempt}`, request.indexOf(ATTEMPT) + ATTEMPT.length);
+    this.#maker.signer?.sign(request, true);
     this.#socket?.write(request);
   }
 
@@ -167,11 +164,9 @@ export class Connection {
 
   #fill(slot: number): number {
     const kind = this.#kinds[slot] as Kind;
-    this.#end = this.#maker[kind](
-      this.#slots,
-      slot * this.#maker.sizeMax,
-      this.#keys[slot] as number,
-    );
+    const start = slot * this.#maker.sizeMax;
+    this.#end = this.#maker[kind](this.#slots, start, this.#keys[slot] as number);
+    this.#maker.signer?.sign(this.#slots.subarray(start, this.#end), false);
     return this.#end;
   }
 
@@ -196,10 +191,10 @@ export class Connection {
       return true;
     };
     const onread = { buffer: readBuffer, callback: read };
-    const socket = createConnection({ ...this.#address, noDelay: true, onread });
+    const socket = dial(this.#address, onread);
     this.#socket = socket;
     let reason = 'connection closed';
-    socket.once('connect', () => {
+    socket.once(this.#address.ca === undefined ? 'connect' : 'secureConnect', () => {
       this.#isConnected = true;
       this.#resend();
       this.#owner.connected(this);

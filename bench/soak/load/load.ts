@@ -1,4 +1,5 @@
 /** The messages to a load generator, and from it. */
+import type { Credentials } from '../../../src/platform/sigv4/index.ts';
 
 /**
  * The kind of requests:
@@ -38,6 +39,8 @@ export interface Load {
   readonly ports: readonly number[];
   /** Their address. By default it is 127.0.0.1. */
   readonly host?: string;
+  /** The key that signs the requests, and the CA of the nodes' certificates. */
+  readonly protection?: { readonly credentials: Credentials; readonly ca: string } | undefined;
   readonly connections: number;
   readonly valueBytes: number;
   /** Values are random, so that nothing can compress them. */

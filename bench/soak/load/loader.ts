@@ -72,7 +72,13 @@ export class Loader implements ConnectionOwner {
     this.#load = load;
     this.#acknowledged = acknowledged;
     this.#onSecond = onSecond;
-    this.#maker = new RequestMaker(load.table, load.valueBytes, work, load.isRealistic);
+    this.#maker = new RequestMaker(
+      load.table,
+      load.valueBytes,
+      work,
+      load.isRealistic,
+      load.protection?.credentials,
+    );
     this.#nextKey = keys.first;
     this.#keysLeft = keys.order === 'acknowledged' ? acknowledged.count : keys.count;
     let end = () => {};
@@ -86,7 +92,7 @@ export class Loader implements ConnectionOwner {
       const port = load.ports[i % load.ports.length] as number;
       const connection = new Connection(
         i,
-        { host: load.host ?? '127.0.0.1', port },
+        { host: load.host ?? '127.0.0.1', port, ca: load.protection?.ca },
         depth,
         this.#maker,
         this,

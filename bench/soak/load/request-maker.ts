@@ -1,6 +1,8 @@
 import { randomBytes } from 'node:crypto';
+import type { Credentials } from '../../../src/platform/sigv4/index.ts';
 import { sdkHead } from '../../load/sdk-request.ts';
 import type { Work } from './load.ts';
+import { RequestSigner } from './request-signer.ts';
 
 const DIGITS = 12;
 /** The placeholder of a key. Nothing else in a request looks like it. */
@@ -27,8 +29,14 @@ const ID_PREFIX_LENGTH = 24;
 /** The port in the header Host, which no node looks at. */
 const ANY_PORT = 8000;
 
-function template(operation: string, body: string, placesOfItem: number): Template {
-  const bytes = Buffer.from(sdkHead(operation, ANY_PORT, { length: body.length }) + body, 'latin1');
+function templateOf(
+  keyId: string,
+  operation: string,
+  body: string,
+  placesOfItem: number,
+): Template {
+  const head = sdkHead(operation, ANY_PORT, { length: body.length });
+  const bytes = Buffer.from(head.replace(/(?<=Credential=)\w+/, keyId) + body, 'latin1');
   const all: number[] = [];
   for (let at = bytes.indexOf(PLACE); at >= 0; at = bytes.indexOf(PLACE, at + DIGITS)) all.push(at);
   const places: number[][] = [];
@@ -41,6 +49,8 @@ function template(operation: string, body: string, placesOfItem: number): Templa
 export class RequestMaker {
   /** The size of the longest request, in bytes. */
   readonly sizeMax: number;
+  /** Without it, signatures only have the right form. */
+  readonly signer: RequestSigner | undefined;
   readonly #put: Template;
   readonly #get: Template;
   readonly #batch: Template;
@@ -51,9 +61,17 @@ export class RequestMaker {
   readonly #noise: Buffer | undefined;
   #written = 0;
 
-  constructor(table: string, valueBytes: number, work: Work, isRealistic = false) {
+  constructor(
+    table: string,
+    valueBytes: number,
+    work: Work,
+    isRealistic = false,
+    credentials?: Credentials,
+  ) {
     if (valueBytes <= DIGITS)
       throw new Error(`values of ${valueBytes} bytes cannot hold their key`);
+    this.signer = credentials && new RequestSigner(credentials);
+    const template = templateOf.bind(undefined, credentials?.accessKeyId ?? 'bench');
     this.#valueBytes = valueBytes;
     if (isRealistic && work !== 'get' && work !== 'batchGet') {
       this.#noise = Buffer.from(randomBytes(NOISE_BYTES + valueBytes).toString('base64'), 'latin1');
