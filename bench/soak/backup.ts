@@ -1,35 +1,24 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { quiet, sleep } from '../harness/proc.ts';
+import { atEnd } from '../harness/processes.ts';
 import { ask, scanAll } from './client.ts';
-import { summaryOf } from './load/summary.ts';
 import type { Options } from './options.ts';
-import { printPhase, printPhaseHeader, type Stage, secondsOf } from './stage.ts';
+import type { Stage } from './stage.ts';
 import { anonymousMib, vitalsOf } from './vitals.ts';
 
 const MIB = 1024 * 1024;
-const WARM_UP_SECONDS = 2;
 const RESTORE_FACTOR_MIN = 2;
-const P99_FACTOR_MAX = 1.5;
 
-/** The backup store of the scenario, beside the data directories. */
+/** The backup store of a scenario, beside the data directories. It is removed at the end of the run. */
 export function storeOf({ parent, port }: Options): string {
-  return join(parent, `flotilla-soak-backups-${port}`);
+  const store = join(parent, `flotilla-soak-backups-${port}`);
+  atEnd(() => rmSync(store, { recursive: true, force: true, maxRetries: 3 }));
+  return store;
 }
 
-/**
- * Loads a table by BatchWriteItem, backs it up, restores it, and backs it up again and again beside a load at a share of the capacity. Then it
- * exports the restored table and imports the files.
- */
+/** Loads a table by BatchWriteItem, backs it up and restores it. Then it exports the restored table and imports the files. */
 export async function backup(stage: Stage): Promise<void> {
-  try {
-    await measureBackups(stage);
-  } finally {
-    rmSync(storeOf(stage.options), { recursive: true, force: true, maxRetries: 3 });
-  }
-}
-
-async function measureBackups(stage: Stage): Promise<void> {
   const { cluster, options, settings, verdicts } = stage;
   const [port = 0] = cluster.ports;
   const pids = cluster.nodes.map((node) => cluster.pidOf(node));
@@ -87,29 +76,6 @@ async function measureBackups(stage: Stage): Promise<void> {
     's',
     1,
   );
-
-  const keys = { order: 'random', first: 0, count: fill.result } as const;
-  const perSecond =
-    options.share * (await stage.capacityOf(stage.load('mix', keys, { kind: 'full' })));
-  const load = await stage.play(
-    'load',
-    stage.load('mix', keys, { kind: 'paced', perSecond }),
-    WARM_UP_SECONDS + options.seconds,
-  );
-  const from = load.seconds.length;
-  while (load.seconds.length < from + options.seconds)
-    await call('DeleteBackup', { BackupArn: await backUp() });
-  const end = load.seconds.length;
-  await secondsOf(load, end + 1);
-  await load.stop();
-  const between = (first: number, last: number) =>
-    summaryOf(load.seconds.slice(first, last), load.seconds[first - 1]?.atMs);
-  const [calm, during] = [between(WARM_UP_SECONDS, from), between(from, end)];
-  printPhaseHeader();
-  printPhase('before', calm);
-  printPhase('beside backups', during);
-  verdicts.atMost('p99 beside backups', during.p99, P99_FACTOR_MAX * calm.p99, 'ms', 1);
-  verdicts.atMost('kinds of failures', Object.keys(during.failures).length, 0, '');
 
   const restored = { TableName: 'restored' };
   const { TableArn, KeySchema, AttributeDefinitions } = JSON.parse(

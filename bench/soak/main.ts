@@ -6,6 +6,7 @@
 import { cpus } from 'node:os';
 import { releasedTree } from '../../test/support/released.ts';
 import { away } from './away.ts';
+import { background } from './background.ts';
 import { backup, storeOf } from './backup.ts';
 import { catchUp, catchUpArguments } from './catch-up.ts';
 import { endurance } from './endurance/endurance.ts';
@@ -46,6 +47,7 @@ const PLAYS: Readonly<
   idle,
   expiry,
   backup,
+  background,
   steady,
   overload,
   saturation,
@@ -80,9 +82,11 @@ if (options.scenario === 'endurance') process.exit((await endurance(options, mac
 console.log(`soak ${options.scenario}: ${options.valueBytes}-byte values, ${machine}`);
 if (options.scenario === 'transactions')
   process.exit((await transactionsUnderFaults(options)) ? 0 : 1);
+const WITH_STORE = ['--backup-store', storeOf(options)];
 const NODE_ARGUMENTS: Partial<Record<Scenario, readonly string[]>> = {
   'catch-up': catchUpArguments(options),
-  backup: ['--backup-store', storeOf(options)],
+  backup: WITH_STORE,
+  background: WITH_STORE,
   grow: GROW_ARGUMENTS,
   hosts: HOSTS_ARGUMENTS,
   races: RACES_ARGUMENTS,

@@ -36,7 +36,8 @@ npm run soak -- SCENARIO [options]
               index, --times 1000 through one node while other processes keep all cores busy, or with --idle without them
   restart     one node, then all, are killed with --items 1000000 and started again
   expiry      --items 1000000 expire in the same second, beside another table with 1000 requests a second
-  backup      --items 200000 of --size 1000 are loaded, backed up and restored; then backups beside a load, an export and an import
+  backup      --items 200000 of --size 1000 are loaded, backed up, restored, exported and imported
+  background  --rows backup,backfill,drain of --items 100000 orders, on idle nodes and beside a load at a --share of the capacity
   idle        three nodes that nobody asks
   steady      full-speed writes for --minutes 10
   overload    ten times the load that the cluster can bear, then a normal one
@@ -64,6 +65,7 @@ export const SCENARIOS = [
   'idle',
   'expiry',
   'backup',
+  'background',
   'steady',
   'overload',
   'saturation',
@@ -112,6 +114,7 @@ const ITEMS: Readonly<Record<Scenario, number>> = {
   idle: 10_000,
   expiry: 1_000_000,
   backup: 200_000,
+  background: 100_000,
   steady: 100_000,
   // With fewer, all items would stay in the memtables, and only the time after the overload would have flushes.
   overload: 30_000,
@@ -153,6 +156,7 @@ const SECONDS: Readonly<Record<Scenario, number>> = {
   idle: 60,
   expiry: 10,
   backup: 10,
+  background: 15,
   steady: 5,
   overload: 20,
   saturation: 10,
