@@ -9,17 +9,17 @@ const MIB = 1024 * 1024;
 const EVERY_MS = 20_000;
 const TOO_SLOW = /^warning: a scheduled backup cannot finish before the next one is due: n\d needs/;
 
-/** One node with 8 MiB of items, which take over half a minute at the minimum rate of deferrable work. */
-async function started() {
+/** One node with this many MiB of items, of which a backup makes 128 files. */
+async function started(mib = 8) {
   const one = await BackupWorld.start(1, {
     nodes: 1,
     diskLatencyMs: [10, 12],
-    thresholds: { backupFileBytes: MIB / 16 },
+    thresholds: { backupFileBytes: (mib * MIB) / 128 },
     limits: { logSegmentBytes: 8 * MIB },
   });
   const { world } = one;
   await one.create('large');
-  await one.fill('large', 256, 'x'.repeat(32 * 1024));
+  await one.fill('large', 256, 'x'.repeat((mib * MIB) / 256));
   const controller = new ControllerClient(one.backups.client);
   const schedule = () => mapOf(world).backups?.schedule;
   return {
@@ -42,8 +42,8 @@ async function started() {
 }
 
 /** Lets work take time, and begins a client that writes without a pause. Returns the outcomes of its writes so far. */
-async function keepBusy(one: BackupWorld): Promise<readonly unknown[]> {
-  new Processors(one.world, 10).begin();
+async function keepBusy(one: BackupWorld, slowdown = 10): Promise<readonly unknown[]> {
+  new Processors(one.world, slowdown).begin();
   const outcomes: unknown[] = [];
   const put = { TableName: 'large', Item: { pk: { S: 'busy' } } };
   void (async () => {
@@ -54,8 +54,11 @@ async function keepBusy(one: BackupWorld): Promise<readonly unknown[]> {
 }
 
 test('[Q2] beside a load that never pauses, a scheduled backup takes most of its time, and is done before the next one is due', async () => {
-  const { one, world, schedule, untilComplete } = await started();
-  const outcomes = await keepBusy(one);
+  // Other programs saturate the machine, and these items take over half a minute at the usual minimum rate.
+  const { one, world, schedule, untilComplete } = await started(64);
+  const { background } = nodeOf(world, 'n1');
+  background.tick = background.tick.bind(background, 100);
+  const outcomes = await keepBusy(one, 1);
   const dueAt = await schedule();
   await world.run(EVERY_MS / 2);
   expect(await findingsOf(one)).toEqual([expect.stringMatching(/^ok/)]);
@@ -64,7 +67,7 @@ test('[Q2] beside a load that never pauses, a scheduled backup takes most of its
   expect(dueAt - one.backups.now()).toBeLessThan(EVERY_MS / 2);
   expect(outcomes.filter((outcome) => typeof outcome === 'string')).toEqual([]);
   await world.run(2_500);
-  expect(nodeOf(world, 'n1').background.deadlineRate).toBe(0);
+  expect(background.deadlineRate).toBe(0);
 });
 
 test('[Q2] the limit of an operator holds, and doctor says beforehand that a backup cannot finish', async () => {

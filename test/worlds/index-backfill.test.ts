@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { handle } from '../../src/api/dynamodb/index.ts';
 import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
-import { STEP_CHARGE } from '../../src/cluster/jobs/indexes/backfill-round.ts';
+import { READ_COST, STEP } from '../../src/cluster/jobs/indexes/backfill-round.ts';
 import { backfillsOf } from '../../src/cluster/node/status/backfills.ts';
 import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
@@ -96,7 +96,8 @@ function holdRounds(world: World, names: readonly string[]) {
     const { background } = nodeOf(world, name);
     const spend = background.spend.bind(background);
     background.spend = async (priority, bytes, isUrgent) => {
-      if (isHolding && bytes === STEP_CHARGE) await new Promise<void>((go) => held.push(go));
+      if (isHolding && bytes === READ_COST * background.sliceOf(STEP).bytes)
+        await new Promise<void>((go) => held.push(go));
       return spend(priority, bytes, isUrgent);
     };
   }

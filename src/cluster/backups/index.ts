@@ -76,7 +76,6 @@ export {
 export { MemoryStore } from './memory-store.ts';
 export {
   ALL_HASHES,
-  type BatchLimits,
   itemsFrom,
   merged,
   ownerOfCopy,

@@ -1,3 +1,4 @@
+import type { SliceLimits } from '../../base/budgets/index.ts';
 import { equalBytes } from '../../base/bytes/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
 import type {
@@ -20,13 +21,7 @@ interface Cursor {
   at: number;
 }
 
-/** A batch ends with the record at which it has reached one of these. */
-export interface BatchLimits {
-  readonly records: number;
-  readonly bytes: number;
-}
-
-const BATCH: BatchLimits = { records: 2_000, bytes: 512 * 1024 };
+const BATCH: SliceLimits = { items: 2_000, bytes: 512 * 1024 };
 /** The memory budget that the runs of a restore share. */
 export const RUNS_BYTES = 32 * 1024 * 1024;
 /** So many runs can each hold a whole file of the usual size within that budget. With more, each file is read several times. */
@@ -37,7 +32,7 @@ export const ALL_HASHES: HashRange = { hashStart: FIRST_HASH, hashEnd: '' };
 /** Merges sorted sources in batches, and removes duplicate records. */
 export async function* merged(
   sources: readonly Source[],
-  limits = BATCH,
+  nextLimits = () => BATCH,
 ): AsyncGenerator<readonly KeyVersion[], void> {
   const headOf = ({ records, at }: Cursor) => records[at] as KeyVersion;
   // Sorted in descending order, so that the last cursor has the next record.
@@ -57,6 +52,7 @@ export async function* merged(
   for (const source of sources) await refill(source);
   let batch: KeyVersion[] = [];
   let bytes = 0;
+  let limits = nextLimits();
   let last: KeyVersion | undefined;
   for (let cursor = cursors.pop(); cursor; cursor = cursors.pop()) {
     const record = headOf(cursor);
@@ -67,9 +63,9 @@ export async function* merged(
     last = record;
     if (++cursor.at < cursor.records.length) insert(cursor);
     else await refill(cursor.source);
-    if (batch.length < limits.records && bytes < limits.bytes) continue;
+    if (batch.length < limits.items && bytes < limits.bytes) continue;
     yield batch;
-    [batch, bytes] = [[], 0];
+    [batch, bytes, limits] = [[], 0, nextLimits()];
   }
   if (batch.length > 0) yield batch;
 }

@@ -85,12 +85,7 @@ export class Snapshots {
     const view = this.#state.view();
     const { appliedIndex: index, appliedTerm: term } = view;
     const stream = new SnapshotStream(view, {
-      pace: (bytes) =>
-        this.#host.paceSnapshot(
-          bytes,
-          () => offer.inheritedNeed === NEED.majority,
-          offer.inheritedNeed === NEED.move ? 'rebalance' : 'catchUp',
-        ),
+      pace: (bytes) => this.#host.paceSnapshot(bytes, () => offer.inheritedNeed === NEED.majority),
       buggify,
       onPiece: (bytes) => snapshotWork.offered(bytes),
       onEnd,
@@ -191,7 +186,7 @@ export class Snapshots {
     };
     const pace = async (bytes: number) => {
       host.snapshotWork.received(this.#group, bytes);
-      await host.paceSnapshot(bytes, () => urgedBy() !== undefined, 'catchUp');
+      await host.paceSnapshot(bytes, () => urgedBy() !== undefined);
       if (this.#closed) throw new SnapshotUnavailableError();
     };
     try {

@@ -1,4 +1,4 @@
-import { type Priority, Semaphore } from '../../base/budgets/index.ts';
+import { Semaphore } from '../../base/budgets/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
 import {
   type HashRange,
@@ -29,7 +29,6 @@ export interface RangeWork {
   /** Distinguishes this work from all other work of the same job. */
   readonly id: number;
   readonly table: TableId;
-  readonly priority: Priority;
   /** The ranges that are done, as the node's map has them now. Undefined if the work has ended, or does not concern the shard yet. */
   done(shard: Readonly<Shard>): readonly HashRange[] | undefined;
   /** Begins with a range that the shard holds whole. Undefined if it cannot begin now. */
@@ -132,7 +131,7 @@ export class RangeScanner {
         checkpointAt = clock.monotonic() + CHECKPOINT_MS;
       }
       first = next;
-      await this.#pauses.run(() => runner.spend(work.priority, bytes));
+      await this.#pauses.run(() => runner.spend('bulk', bytes));
     }
   }
 }

@@ -1,4 +1,3 @@
-import type { Priority } from '../../base/budgets/index.ts';
 import { compareBytes } from '../../base/bytes/index.ts';
 import type { ShardId } from '../../state/controller/index.ts';
 import { itemsBetween } from '../../state/store/index.ts';
@@ -13,12 +12,10 @@ export class ScanVerifier {
   /** The bytes that this verifier has spent from the budget for background work so far. */
   spent = 0;
   readonly #runner: JobRunner;
-  readonly #priority: Priority;
   /** How far the scan is verified, as a key of the state. */
   #below: Uint8Array = new Uint8Array(0);
 
-  constructor(runner: JobRunner, priority: Priority) {
-    this.#priority = priority;
+  constructor(runner: JobRunner) {
     this.#runner = runner;
   }
 
@@ -35,7 +32,7 @@ export class ScanVerifier {
       const from = compareBytes(read.from, this.#below) > 0 ? read.from : this.#below;
       const pace = (bytes: number) => {
         this.spent += bytes;
-        return this.#runner.spend(this.#priority, bytes);
+        return this.#runner.spend('bulk', bytes);
       };
       this.#below = await group.verify({ from, to: read.to }, pace);
     }

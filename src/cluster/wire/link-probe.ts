@@ -113,6 +113,13 @@ export class LinkProbe {
     return { fastestMs: this.#fastestMs, slowMs, queuedMs, lossMs, peerDelayMs: this.#peerDelayMs };
   }
 
+  /** The time by which the last round trip was longer than the fastest one. Undefined if there was none recently. */
+  get queueingMs(): number | undefined {
+    const tripMs = this.#lastTripMs;
+    if (tripMs === undefined || this.#tickedAt > this.#slotEndsAt + SLOT_MS) return undefined;
+    return tripMs - this.#fastestMs;
+  }
+
   /** Must be called with the size of what is sent or received. */
   onTransfer(bytes: number, now: number): void {
     if (bytes >= LARGE_BYTES) this.#large = { at: now };

@@ -91,6 +91,7 @@ export {
   pendingEntries,
   watchChanges,
 } from './queries/index-entries.ts';
+export { ITEM_SLICE } from './queries/item-slice.ts';
 export { type QueryRequest, queryKindOf } from './queries/kinds.ts';
 export { oldestRecords } from './queries/oldest-records.ts';
 export { onlyPartitionOf } from './queries/only-partition.ts';

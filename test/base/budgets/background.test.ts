@@ -1,52 +1,64 @@
 import { expect, test } from 'vitest';
 import { BackgroundBudget, type Priority } from '../../../src/base/budgets/index.ts';
 import { wait } from '../../../src/base/ports/index.ts';
+import { TICK_MS } from '../../../src/base/timing/index.ts';
 import { nodeHost } from '../../../src/platform/system/index.ts';
 import { VirtualTime } from '../../../src/sim/index.ts';
 import { SimRandom } from '../../../src/sim/random.ts';
 
 const MIB = 1024 * 1024;
 const PIECE = MIB / 4;
+/** The capacity of the machine. */
+const REQUESTS_PER_TICK = 100;
 
-/** A machine that can do 128 MiB of background work a second. Requests take longer the more of that is used. */
+/** A machine that can do 128 MiB of background work a second. Its scheduling delay grows with the part of that which is used. */
 function machine() {
   const time = new VirtualTime(nodeHost());
   const { clock } = time.process('node');
   const budget = new BackgroundBudget(clock);
-  const pieces: number[] = [];
-  const work = (priority: Priority) =>
+  const random = new SimRandom(1, 'delays');
+  /** The part of the machine that clients use, the bytes that they write in a second, and a delay that has other causes. */
+  const clients = { share: 0, written: 0, stallMs: 0 };
+  let use = 0;
+  const work = (priority: Priority, bytes = PIECE) => {
+    const task = { bytes: 0, isEnded: false };
     void (async () => {
-      for (;;) {
-        await wait(clock, 2);
-        pieces.push(time.now);
-        await budget.spend(priority, PIECE);
+      while (!task.isEnded) {
+        await wait(clock, (2 * bytes) / PIECE);
+        use += (2 * bytes) / PIECE / TICK_MS;
+        await budget.spend(priority, bytes);
+        task.bytes += bytes;
       }
     })();
-  const use = () => pieces.filter((at) => at > time.now - 100).length / 50;
-  const latencies: number[] = [];
-  const client = (usualMs: () => number, bytes = 100, thinkMs = 1) =>
-    void (async () => {
-      for (;;) {
-        const ms = usualMs() / Math.max(0.01, 1 - use());
-        budget.proposed(bytes, true);
-        const done = budget.clients.timed('write', () => latencies.push(ms));
-        await wait(clock, ms);
-        done(undefined);
-        await wait(clock, thinkMs);
-      }
-    })();
-  /** MiB a second over ten seconds, after five that do not count. */
-  const measure = async () => {
-    await time.run(time.now + 5_000);
-    const before = { ...budget.spent };
-    latencies.length = 0;
-    await time.run(time.now + 10_000);
-    const rate = (priority: keyof typeof before) =>
-      (budget.spent[priority] - before[priority]) / MIB / 10;
-    const meanMs = latencies.reduce((sum, ms) => sum + ms, 0) / latencies.length;
-    return { catchUp: rate('catchUp'), bulk: rate('bulk'), index: rate('index'), meanMs };
+    return task;
   };
-  return { time, budget, work, client, measure };
+  const delays: number[] = [];
+  void (async () => {
+    for (;;) {
+      await wait(clock, TICK_MS);
+      // The wait in a queue with one server, of which a tick sees one random sample.
+      const busy = Math.min(0.99, clients.share + use);
+      const meanMs = (0.5 * busy) / (1 - busy);
+      delays.push(meanMs);
+      const requests = Math.ceil(clients.share * REQUESTS_PER_TICK);
+      for (let i = 0; i < requests; i++)
+        budget.proposed((clients.written * TICK_MS) / 1000 / requests, true);
+      budget.tick(clients.stallMs - meanMs * Math.log((1 + random.uint32()) / 2 ** 32));
+      use = 0;
+    }
+  })();
+  const run = (ms: number) => time.run(time.now + ms);
+  /** MiB a second over ten seconds, after ten that do not count. */
+  const measure = async () => {
+    await run(10_000);
+    const before = { ...budget.spent };
+    delays.length = 0;
+    await run(10_000);
+    const rate = (priority: Priority) => (budget.spent[priority] - before[priority]) / MIB / 10;
+    const medianMs = delays.sort((a, b) => a - b)[delays.length >> 1];
+    return { catchUp: rate('catchUp'), bulk: rate('bulk'), index: rate('index'), medianMs };
+  };
+  return { time, budget, clients, work, run, measure };
 }
 
 test('[Q2] without clients, work takes all that the machine has', async () => {
@@ -56,152 +68,86 @@ test('[Q2] without clients, work takes all that the machine has', async () => {
 });
 
 test.each([
-  ['bulk', 1.5 * 4 + 2],
-  ['catchUp', 2 * 4 + 10],
+  ['bulk', 0.01, 100, 24],
+  ['bulk', 0.5, 25, 3],
+  ['catchUp', 0.5, 25, 3],
 ] as const)(
-  '[Q2] %s work takes what clients leave, and delays them within its tolerance',
-  async (priority, ms) => {
-    const { time, work, client, measure } = machine();
-    client(() => 4);
-    await time.run(time.now + 2_000);
+  '[Q2] %s work beside clients that use %d of the machine gets over %d MiB/s, and keeps the delay below %d ms',
+  async (priority, share, mib, ms) => {
+    const { clients, work, measure } = machine();
+    clients.share = share;
     work(priority);
     const measured = await measure();
-    expect(measured[priority]).toBeGreaterThan(35);
-    expect(measured.meanMs).toBeLessThan(ms);
+    expect(measured[priority]).toBeGreaterThan(mib);
+    expect(measured.medianMs).toBeLessThan(ms);
   },
 );
 
-test('[Q2] a catch-up that has fallen to a low rate gains 10 MiB/s within two seconds', async () => {
-  const { time, budget, work, client } = machine();
-  let usualMs = 4;
-  client(() => usualMs);
-  await time.run(time.now + 2_000);
-  work('catchUp');
-  await time.run(time.now + 2_000);
-  usualMs = 40;
-  while (budget.rateOf('catchUp') > 6 * MIB) await time.run(time.now + 50);
-  usualMs = 4;
-  await time.run(time.now + 2_000);
-  expect(budget.rateOf('catchUp') / MIB).toBeGreaterThan(16);
-});
-
-test('[Q2] a catch-up keeps much of its rate through a second of delays that it has not caused', async () => {
-  const { time, budget, work, client } = machine();
-  let usualMs = 4;
-  client(() => usualMs);
-  await time.run(time.now + 2_000);
-  work('catchUp');
-  await time.run(time.now + 5_000);
-  usualMs = 30;
-  await time.run(time.now + 1_000);
-  usualMs = 4;
-  await time.run(time.now + 500);
-  expect(budget.rateOf('catchUp')).toBeGreaterThan(12 * MIB);
-});
-
-test('[Q2] deferrable work delays clients less, and does not hold back other work that follows it', async () => {
-  const { time, budget, work, client, measure } = machine();
-  client(() => 4);
-  await time.run(time.now + 2_000);
-  work('deferrable');
-  await time.run(time.now + 100);
-  expect(budget.rateOf('bulk')).toBeLessThan(MIB);
-  await measure();
-  const measured = await measure();
-  expect(measured.bulk).toBeGreaterThan(15);
-  expect(measured.meanMs).toBeLessThan(1.2 * 4 + 0.5);
+test('[Q2] work that runs at full speed yields within three seconds when clients need the machine', async () => {
+  const { budget, clients, work, run } = machine();
   work('bulk');
-  expect((await measure()).bulk).toBeGreaterThan(35);
+  await run(5_000);
+  clients.share = 0.95;
+  await run(3_000);
+  expect(budget.rateOf('bulk')).toBeLessThan(4 * MIB);
 });
 
-test('[Q2] a planned move begins slowly and yields like bulk work, until a catch-up joins it', async () => {
-  const { time, budget, work, client, measure } = machine();
-  client(() => 4);
-  await time.run(time.now + 2_000);
-  work('rebalance');
-  await time.run(time.now + 100);
-  expect(budget.rateOf('catchUp')).toBeLessThan(3 * MIB);
-  const alone = await measure();
-  expect(alone.catchUp).toBeGreaterThan(35);
-  expect(alone.meanMs).toBeLessThan(1.5 * 4 + 2);
+test('[Q2] one stall of an hour costs no more of the rate than a short one', async () => {
+  const { budget, clients, work, run } = machine();
+  clients.share = 0.3;
   work('catchUp');
-  expect((await measure()).catchUp).toBeGreaterThan(1.5 * alone.catchUp);
+  await run(10_000);
+  const before = budget.rateOf('catchUp');
+  budget.tick(3_600_000);
+  expect(budget.rateOf('catchUp')).toBeGreaterThan(0.7 * before);
 });
 
-test.each(['deferrable', 'rebalance'] as const)(
-  '[Q2] a steady trickle of other work never lets %s work jump to full speed',
-  async (priority) => {
-    const { time, budget, work, client } = machine();
-    const rate = () => budget.rateOf(priority === 'rebalance' ? 'catchUp' : 'bulk');
-    let hasBegun = false;
-    client(() => (hasBegun && rate() > 3 * MIB ? 40 : 4));
-    for (let i = 0; i < 200; i++) {
-      void budget.spend('bulk', 10_000);
-      if (i === 20) work(priority);
-      await time.run(time.now + 100);
-      hasBegun = i >= 20;
-      if (hasBegun) expect(rate()).toBeLessThan(8 * MIB);
-    }
-  },
-);
-
-test.each(['deferrable', 'rebalance'] as const)(
-  '[Q2] a catch-up does not begin at the rate of %s work',
-  async (priority) => {
-    const { time, budget, work, client } = machine();
-    client(() => 4);
-    await time.run(time.now + 2_000);
-    work(priority);
-    await time.run(time.now + 100);
-    work('catchUp');
-    await time.run(time.now + 10);
-    expect(budget.rateOf('catchUp')).toBeGreaterThanOrEqual(16 * MIB);
-  },
-);
-
-test.each(['deferrable', 'bulk'] as const)(
-  '[Q2] %s work is not slowed by a few requests whose times vary by themselves',
-  async (priority) => {
-    const { time, work, client, measure } = machine();
-    const random = new SimRandom(1, 'latencies');
-    client(() => 2 - 8 * Math.log((1 + random.uint32()) / 2 ** 32), 100, 140);
-    await time.run(time.now + 20_000);
-    work(priority);
-    await measure();
-    const measured = await measure();
-    expect(measured.bulk).toBeGreaterThan(10);
-    expect(measured.meanMs).toBeLessThan(30);
-  },
-);
-
-test('[Q2] a little other work does not make a backup run at full speed', async () => {
-  const { time, budget, work, client } = machine();
-  client(() => 4);
-  await time.run(time.now + 2_000);
-  work('deferrable');
-  await time.run(time.now + 100);
-  void budget.spend('bulk', 4_096);
-  await time.run(time.now + 500);
-  expect(budget.rateOf('bulk')).toBeLessThan(2 * MIB);
-});
-
-test('[Q2] clients that become slow for other reasons stop the work only for a while', async () => {
-  const { time, work, client, measure } = machine();
-  let usualMs = 1;
-  client(() => usualMs);
+test('[Q2] delays that have other causes hold the work at its minimum only while they last', async () => {
+  const { clients, work, measure } = machine();
+  Object.assign(clients, { share: 0.1, stallMs: 30 });
   work('bulk');
-  await time.run(time.now + 5_000);
-  usualMs = 30;
-  await time.run(time.now + 5_000);
-  expect((await measure()).bulk).toBeGreaterThan(15);
+  expect((await measure()).bulk).toBeCloseTo(2, 1);
+  clients.stallMs = 0;
+  expect((await measure()).bulk).toBeGreaterThan(50);
 });
 
-test('[Q2] however slow clients get, a catch-up gains on their writes', async () => {
-  const { time, budget, work, client, measure } = machine();
-  client(() => 20 + time.now / 100, MIB);
+test('[Q2] beside clients, work begins at its minimum, also after earlier work and beside a trickle', async () => {
+  const { budget, clients, work, run } = machine();
+  clients.share = 0.1;
+  const earlier = work('bulk');
+  await run(10_000);
+  earlier.isEnded = true;
+  for (let i = 0; i < 100; i++) {
+    void budget.spend('bulk', 10_000);
+    await run(100);
+  }
+  expect([budget.rateOf('bulk'), budget.rateOf('catchUp')]).toEqual([2 * MIB, 4 * MIB]);
+});
+
+test.each([
+  [0, { items: 2, bytes: 1_000 }],
+  [0.01, { items: 2, bytes: 1_000 }],
+  [0.5, { items: 1, bytes: 250 }],
+])('[Q2] beside clients that use %d of the machine, a slice is %j', async (share, slice) => {
+  const { budget, clients, run } = machine();
+  clients.share = share;
+  await run(2_000);
+  expect(budget.sliceOf({ items: 2, bytes: 1_000 })).toEqual(slice);
+});
+
+test('[Q2] a task with small slices gets as much of the rate as one with large slices', async () => {
+  const { budget, work, run } = machine();
+  budget.limit = 4 * MIB;
+  const tasks = [work('bulk', MIB / 2), work('bulk', MIB / 32)];
+  await run(20_000);
+  for (const { bytes } of tasks) expect(bytes / MIB / 20).toBeCloseTo(2, 0);
+});
+
+test('[Q2] however long the delay is, a catch-up gains on the writes of clients', async () => {
+  const { clients, work, measure } = machine();
+  Object.assign(clients, { share: 1, written: 3 * MIB });
   work('catchUp');
-  await measure();
-  expect(budget.rateOf('catchUp')).toBeGreaterThan(4 * MIB + 2 * 3 * MIB);
+  expect((await measure()).catchUp).toBeCloseTo(4 + 2 * 3, 0);
 });
 
 test('[Q2] catch-up comes first, index delivery never waits, and the limit holds for the rest together', async () => {

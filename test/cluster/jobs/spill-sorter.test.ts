@@ -14,7 +14,7 @@ import { MemoryDisk } from '../../../src/storage/engine/index.ts';
 import { itemOf, keyOf } from '../../support/world.ts';
 
 const MEMORY_BYTES = 64 * 1024;
-const BATCH = { records: 100, bytes: 10_000 };
+const BATCH = { items: 100, bytes: 10_000 };
 
 const sorterOn = (disk: Disk, reserveBytes = 0) =>
   new SpillSorter({ disk, reserveBytes, memoryBytes: MEMORY_BYTES }, MEMORY_BYTES);
@@ -35,7 +35,7 @@ async function fill(sorter: SpillSorter, countMax: number, itemBytes = 50): Prom
 async function expectSorted(sorter: SpillSorter, records: readonly KeyVersion[]): Promise<void> {
   const textOf = ({ key, stamp, item }: KeyVersion) => `${toHex(key)} ${stamp} ${item.length}`;
   const found: string[] = [];
-  for await (const batch of sorter.sorted(BATCH)) found.push(...batch.map(textOf));
+  for await (const batch of sorter.sorted(() => BATCH)) found.push(...batch.map(textOf));
   expect(found).toEqual(records.map(textOf));
 }
 

@@ -154,7 +154,7 @@ function hostOf(
     disk,
     log,
     snapshotWork: new SnapshotWork(clock),
-    paceSnapshot: (bytes, isUrgent, priority) => budget.spend(priority, bytes, isUrgent),
+    paceSnapshot: (bytes, isUrgent) => budget.spend('catchUp', bytes, isUrgent),
     urgeSnapshot: () => {},
     paceReadBack: (bytes, isUrgent) => budget.spend('catchUp', bytes, isUrgent),
     buggify: NEVER,

@@ -80,7 +80,7 @@ export class CutSweeper {
       const command = encodeCommand({ kind: 'forget-images', keys });
       const bytes = command.length;
       if (!(await group.propose(command))) return;
-      await runner.spend('deferrable', 4 * bytes);
+      await runner.spend('bulk', 4 * bytes);
     }
   }
 }

@@ -107,7 +107,7 @@ export class StoreScrubber {
       // A listing may be incomplete, so that only a read proves a loss.
       if (isNext || file.name === suspect || !listed.has(file.name)) {
         await folder.get(file);
-        await this.#context.runner.spend('deferrable', file.bytes);
+        await this.#context.runner.spend('bulk', file.bytes);
       }
       if (!isNext) continue;
       [left.files, left.bytes] = [left.files - 1, left.bytes - file.bytes];
@@ -126,7 +126,7 @@ export class StoreScrubber {
     const read = async <T>({ bytes }: FileRef, document: Promise<T>) => {
       const value = await document;
       this.#cost += Math.max(bytes, DOCUMENT_BYTES);
-      await this.#context.runner.spend('deferrable', bytes);
+      await this.#context.runner.spend('bulk', bytes);
       return value;
     };
     const filesIn = (list: FileList) => ('name' in list ? read(list, filesOf(folder, list)) : list);

@@ -9,7 +9,7 @@ import type {
 } from '../../../state/controller/index.ts';
 import { firstNotBelow, lookupOf, recordWith, united } from '../../../state/controller/index.ts';
 import { JsonBuffer } from '../../../state/item/index.ts';
-import { type CopiedSlice, copiedItems } from '../../../state/store/index.ts';
+import { type CopiedSlice, copiedItems, ITEM_SLICE } from '../../../state/store/index.ts';
 import type { KeyVersion } from '../../backups/index.ts';
 import { DraftFolder, hashOf, ownerOfCopy, RunWriter, withoutTable } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
@@ -47,7 +47,6 @@ export class TableCopier {
         this.#scanner.begin({
           id: copy.id,
           table: table.id,
-          priority: 'deferrable',
           done: () => {
             const parts = this.#present(table.id, copy.id)?.parts;
             return parts && united(parts);
@@ -66,7 +65,7 @@ export class TableCopier {
     const { controller, backups, thresholds, runner, clock } = this.#context;
     const folder = new DraftFolder(backups.catalogue.access, copy.folder);
     const writer = new RunWriter(folder, ownerOfCopy(copy), thresholds.backupFileBytes);
-    const verifier = new ScanVerifier(runner, 'deferrable');
+    const verifier = new ScanVerifier(runner);
     const buffer = new JsonBuffer();
     const view = copy.kind === 'backup' ? { cut: copy.id } : { archive: table.archive?.id ?? 0 };
     let [stamp, lastHash, isRefused] = [0, '', false];
@@ -84,7 +83,8 @@ export class TableCopier {
       const beganAt = clock.monotonic();
       const isWanted = this.#present(table.id, copy.id) !== undefined;
       if (isRefused || !isWanted || !(await isCurrent(group))) return undefined;
-      const slice = await group.inSlices(copiedItems(shard, view, first, buffer));
+      const limits = this.#node.background.sliceOf(ITEM_SLICE);
+      const slice = await group.inSlices(copiedItems(shard, view, first, buffer, limits));
       if (slice === 'no-cut')
         await this.#giveUp(copy.id, `shard ${shard} of table ${table.spec.name} has lost its cut`);
       if (typeof slice !== 'object') return undefined;

@@ -52,7 +52,6 @@ export class TableLoader {
       this.#scanner.begin({
         id,
         table: id,
-        priority: 'bulk',
         done: () => recordWith(this.#node.map.tables, id)?.restore?.loaded,
         open: (shard, range) => this.#open(id, shard, range),
         failed: (error) => this.#giveUp(id, error),

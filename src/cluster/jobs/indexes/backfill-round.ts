@@ -24,12 +24,17 @@ const MIB = 1024 * 1024;
 /** The items that one step reads. */
 export const STEP = { items: ENTRIES_MAX, bytes: MIB / 4 };
 /** The entries of one message to the index. */
-const BATCH = { records: 2 * ENTRIES_MAX, bytes: STEP.bytes };
+const BATCH = { items: 2 * ENTRIES_MAX, bytes: STEP.bytes };
 /** The items that one step reads by their keys. */
 const REREAD_ITEMS = ENTRIES_MAX / 4;
-/** The charges to the background budget, in bytes: one for a step, and one that is added to the size of each entry that is sent. */
-export const STEP_CHARGE = STEP.bytes / 8;
-const ENTRY_CHARGE = 150;
+/** The size of an entry beside its item, roughly. */
+const ENTRY_OVERHEAD_BYTES = 150;
+/**
+ * The charges to the background budget. Reading costs this part of the size. An entry costs this much beside its size, since three
+ * replicas log and store it, which takes about as long as backing up that much JSON.
+ */
+export const READ_COST = 1 / 8;
+const ENTRY_COST_BYTES = 1536;
 /** The share of a round's memory that notes which items change. By default, that is 8 million bits. */
 const FILTER_SHARE = 1 / 32;
 /** The pause before entries are sent again, in milliseconds. */
@@ -37,7 +42,7 @@ export const PAUSE_MS = 100;
 /** In a simulation, a round may be so small that a table of a few items needs several runs and rounds, and its filter errs often. */
 const TINY = {
   step: { items: 2, bytes: STEP.bytes },
-  batch: { records: 3, bytes: STEP.bytes },
+  batch: { items: 3, bytes: STEP.bytes },
   memoryBytes: 512,
 };
 
@@ -142,12 +147,13 @@ export class BackfillRound {
     if (!served || !watch) return 0;
     const part: Part = { range, group: served.group.id, watch, next: range.first, isLost: false };
     const number = this.#parts.push(part) - 1;
-    const verifier = new ScanVerifier(context.runner, 'bulk');
+    const verifier = new ScanVerifier(context.runner);
     let cost = 0;
     while (part.next && (cost === 0 || cost < costMax) && !this.#sorter.isFull && this.#mayGoOn) {
       const first = part.next;
       const group = this.#led(part.group);
-      const read = await group?.inSlices(entriesFrom(shard, index, first, this.#limits.step, end));
+      const limits = node.background.sliceOf(this.#limits.step);
+      const read = await group?.inSlices(entriesFrom(shard, index, first, limits, end));
       if (!group || !read) break;
       const records = read.entries.map((entry) => recordOf(entry, number));
       if (!(await verifier.verify(group, shard, first, read.next ?? end))) break;
@@ -155,14 +161,15 @@ export class BackfillRound {
       part.next = read.next;
       cost += read.cost;
       this.items += read.items - records.length / 2;
-      await context.runner.spend('bulk', STEP_CHARGE);
+      await context.runner.spend('bulk', READ_COST * limits.bytes);
     }
     return cost;
   }
 
   /** Resolves with false if the round is given up. */
   async #sendAll(): Promise<boolean> {
-    const batches = this.#sorter.sorted(this.#limits.batch);
+    const { background } = this.#options.node;
+    const batches = this.#sorter.sorted(() => background.sliceOf(this.#limits.batch));
     for (;;) {
       const batch = await batches.next().catch((error: unknown) => {
         if (!(error instanceof DiskError)) throw error;
@@ -228,7 +235,10 @@ export class BackfillRound {
       for (const [i, { key }] of entries.entries())
         if (!taken.has(nameOf(key))) rest.push(message.records[i] as KeyVersion);
     }
-    await context.runner.spend('bulk', bytesOf(entries) + message.readBytes);
+    await context.runner.spend(
+      'bulk',
+      bytesOf(entries) + ENTRY_COST_BYTES * entries.length + message.readBytes,
+    );
     return { rest, isRefused, isExpired };
   }
 
@@ -250,7 +260,7 @@ export class BackfillRound {
         message.records.push(record);
         entries.push(entry);
       }
-      message.readBytes += read.bytes / 8;
+      message.readBytes += READ_COST * read.bytes;
     }
     message.rest.push(...records.slice(at));
   }
@@ -294,5 +304,8 @@ interface Message {
 }
 
 function bytesOf(entries: readonly GlobalEntry[]): number {
-  return entries.reduce((sum, { item }) => sum + ENTRY_CHARGE + (item ? jsonLengthOf(item) : 0), 0);
+  return entries.reduce(
+    (sum, { item }) => sum + ENTRY_OVERHEAD_BYTES + (item ? jsonLengthOf(item) : 0),
+    0,
+  );
 }

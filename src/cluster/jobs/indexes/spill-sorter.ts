@@ -1,6 +1,6 @@
+import type { SliceLimits } from '../../../base/budgets/index.ts';
 import { DiskError } from '../../../base/ports/index.ts';
 import {
-  type BatchLimits,
   compareVersions,
   decodeRecords,
   encodeRecords,
@@ -70,10 +70,10 @@ export class SpillSorter {
   }
 
   /** All records in their order. Rejects with `DiskError` if a run cannot be read. */
-  sorted(limits: BatchLimits): Source {
+  sorted(nextLimits: () => SliceLimits): Source {
     this.#endSlice();
     const runs = this.#runs.map(({ from, to }) => recordsIn(this.#file.blocks(from, to)));
-    return merged([...runs, ...this.#sliceSources()], limits);
+    return merged([...runs, ...this.#sliceSources()], nextLimits);
   }
 
   /** Frees the space on the disk. */
@@ -100,10 +100,10 @@ export class SpillSorter {
   /** The slices are kept until the whole run is written. */
   async #spill(): Promise<void> {
     const from = this.#file.length;
-    const limits = { records: SLICE_RECORDS, bytes: this.#halfBytes / BLOCKS };
+    const limits = { items: SLICE_RECORDS, bytes: this.#halfBytes / BLOCKS };
     const blocks: Uint8Array[] = [];
     let largest = 0;
-    for await (const records of merged(this.#sliceSources(), limits)) {
+    for await (const records of merged(this.#sliceSources(), () => limits)) {
       const block = encodeRecords(records);
       largest = Math.max(largest, block.length);
       if (blocks.push(block) === WRITE_BLOCKS) await this.#file.append(blocks.splice(0));

@@ -1,5 +1,5 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
-import { NO_TIMESTAMP, type ShardId, stateOf } from '../../../state/controller/index.ts';
+import { NO_TIMESTAMP, type ShardId } from '../../../state/controller/index.ts';
 import { type VersionSlice, versionsAfter } from '../../../state/store/index.ts';
 import { type Feed, feedsOf, type SentChange, sentBytes, sentChange } from '../../regions/index.ts';
 import type { JobContext } from '../job-context.ts';
@@ -31,14 +31,12 @@ export class RegionBackfill {
       if (feed.peer.copy) this.#scanner.begin(this.#workOf(feed));
   }
 
-  #workOf({ table: { id: table }, replication, peer: { uuid, feed } }: Feed): RangeWork {
+  #workOf({ table: { id: table }, peer: { feed } }: Feed): RangeWork {
     const { controller, links } = this.#context;
     const copyOf = () => feedsOf(this.#node.map).get(feed)?.peer.copy;
     return {
       id: feed,
       table,
-      // A new replica has no clients yet, while those of an older one read outdated items until the copy is done.
-      priority: stateOf(replication, uuid) === 'creating' ? 'deferrable' : 'bulk',
       done: () => copyOf()?.done,
       open: ({ id, settings }) => {
         const closed = settings.replication?.closed;

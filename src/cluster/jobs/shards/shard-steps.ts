@@ -1,4 +1,4 @@
-import { ITEM_COST_BYTES, type Priority, Semaphore } from '../../../base/budgets/index.ts';
+import { ITEM_COST_BYTES, Semaphore } from '../../../base/budgets/index.ts';
 import { levelFor, supports } from '../../../base/levels/index.ts';
 import type { Buggify } from '../../../base/ports/index.ts';
 import {
@@ -144,8 +144,7 @@ export class ShardSteps {
   /** Converts a shard's items from JSON to the compact form. */
   rewrite(group: LedGroup, shard: ShardEpoch): Promise<boolean> {
     const command = (keys: number) => ({ kind: 'rewrite-items', ...shard, keys }) as const;
-    // Nothing waits for a rewrite, since items are read in both forms.
-    return this.#take(group, shard, command, isRewritable, 'deferrable');
+    return this.#take(group, shard, command, isRewritable);
   }
 
   /**
@@ -188,7 +187,6 @@ export class ShardSteps {
     { shard: id, epoch }: ShardEpoch,
     command: (keys: number) => DataCommand,
     isDue: (shard: Readonly<Shard>) => boolean = () => true,
-    priority: Priority = 'bulk',
   ): Promise<boolean> {
     const held = () => {
       const shard = group.shard(id);
@@ -202,7 +200,7 @@ export class ShardSteps {
       const bytes = Math.min(keys, Math.max(shard.items, 0)) * itemBytes;
       const propose = () => group.propose(encodeCommand(command(keys)));
       if (!(await (bytes < STEP_BYTES / 16 ? propose() : slots.run(propose)))) return false;
-      if (held()) await this.#runner.spend(priority, bytes);
+      if (held()) await this.#runner.spend('bulk', bytes);
     }
     return true;
   }

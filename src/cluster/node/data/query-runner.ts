@@ -33,7 +33,7 @@ export interface QueryRunnerOptions {
   readonly buggify: Buggify;
   readonly locks: LockQueues;
   readonly rates: ShardRates;
-  readonly clients: BackgroundBudget['clients'];
+  readonly background: Pick<BackgroundBudget, 'served'>;
   readonly notLeader: (replica: Replica) => GroupReply;
 }
 
@@ -43,7 +43,7 @@ export class QueryRunner {
   readonly #buggify: Buggify;
   readonly #locks: LockQueues;
   readonly #rates: ShardRates;
-  readonly #clients: QueryRunnerOptions['clients'];
+  readonly #background: QueryRunnerOptions['background'];
   readonly #notLeader: QueryRunnerOptions['notLeader'];
   readonly #items: ReadQueue;
   readonly #slices: ReadQueue;
@@ -55,8 +55,8 @@ export class QueryRunner {
    */
   readonly #caughtUp = new WeakMap<Replica, true | number>();
 
-  constructor({ clock, buggify, locks, rates, clients, notLeader }: QueryRunnerOptions) {
-    this.#clients = clients;
+  constructor({ clock, buggify, locks, rates, background, notLeader }: QueryRunnerOptions) {
+    this.#background = background;
     this.#clock = clock;
     this.#buggify = buggify;
     this.#locks = locks;
@@ -66,14 +66,13 @@ export class QueryRunner {
     this.#slices = new ReadQueue(clock, SLICE_UNITS);
   }
 
-  /** `settle` is called exactly once, now or later. */
-  handle(held: DataReplica, request: QueryRequest, settle: (reply: GroupReply) => void): void {
+  /** `reply` is called exactly once, now or later. */
+  handle(held: DataReplica, request: QueryRequest, reply: (reply: GroupReply) => void): void {
     const { machine, replica } = held;
     const kind = queryKindOf(request);
     const consistency = kind.consistency(request);
     const wanted = kind.items?.(request);
-    // The time of a page depends on its size.
-    const reply = kind.queue === 'items' ? this.#clients.timed('read', settle) : settle;
+    if (wanted) this.#background.served();
     if (wanted && 'shard' in wanted) this.#rates.countRead(request.group, wanted.shard);
     const query = kind.begin(request);
     const queue = kind.queue === 'items' ? this.#items : this.#slices;

@@ -49,6 +49,11 @@ export function jobMetrics({ monitor, background, replicas }: Node): readonly Me
       'Size of the background work that is allowed in a second, by `priority`.',
       rates,
     ),
+    gauge(
+      'flotilla_scheduling_delay_seconds',
+      'Recent mean wait for the event loop, the log or the network, by which background work is steered.',
+      background.delayMs / 1000,
+    ),
     counter(
       'flotilla_snapshot_received_bytes_total',
       'Size of the snapshots that this node has received.',

@@ -5,7 +5,7 @@ import { imageTable, inTable, spaceOf } from '../backups/cuts.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
 import { openStoredValue } from '../stored-value.ts';
-import { SLICE_BYTES, SLICE_KEYS, sliceOf } from './item-slice.ts';
+import { ITEM_SLICE, sliceOf } from './item-slice.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 /**
@@ -32,6 +32,7 @@ export function copiedItems(
   view: CopyView,
   first: Uint8Array,
   buffer = new JsonBuffer(),
+  limits = ITEM_SLICE,
 ): Query<CopiedSlice | 'wait' | 'no-cut'> {
   const cutOf = ({ cuts }: Shard) =>
     cuts.find((one) => 'cut' in view && one.id === view.cut && one.state === 'taken');
@@ -43,11 +44,11 @@ export function copiedItems(
   const ahead: Ahead = ({ shards }) => {
     const shard = shards.get(id);
     const ranges = shard ? rangesOf(shard, shards) : [];
-    return [ranges.map((range) => ({ ...range, keys: SLICE_KEYS + 1, bytes: SLICE_BYTES }))];
+    return [ranges.map((range) => ({ ...range, keys: limits.items + 1, bytes: limits.bytes }))];
   };
   return withAhead(
     ahead,
-    ({ shards, ledger, journal, layouts, sliceItems = SLICE_KEYS }, state) => {
+    ({ shards, ledger, journal, layouts, sliceItems = limits.items }, state) => {
       const shard = shards.get(id);
       if (shard?.state !== 'serving') return 'wait';
       if ('archive' in view && shard.settings.archive !== view.archive) return 'wait';
@@ -60,11 +61,17 @@ export function copiedItems(
       }
       buffer.clear();
       const slices = rangesOf(shard, shards).map((range) =>
-        sliceOf(state, range, shard.table, sliceItems, (key, { bytes, start, end }) => {
-          const item = openStoredValue(bytes, layouts, start, end);
-          const json = buffer.add(item);
-          return [{ key, size: item.size, json }, json.length];
-        }),
+        sliceOf(
+          state,
+          range,
+          shard.table,
+          { ...limits, items: sliceItems },
+          (key, { bytes, start, end }) => {
+            const item = openStoredValue(bytes, layouts, start, end);
+            const json = buffer.add(item);
+            return [{ key, size: item.size, json }, json.length];
+          },
+        ),
       );
       const [next] = slices.flatMap((slice) => slice.next ?? []).sort(compareBytes);
       // The sort is stable, so that the saved image of an item follows its present value.
@@ -96,12 +103,12 @@ export function imagesFrom(space: number): Uint8Array {
 export function savedImages(first: Uint8Array, bytesMax: number): Query<FoundImages | undefined> {
   const range = { from: itemKey(first), to: itemKey(tableEnd(0xffff_fffe)), keysOnly: true };
   return withAhead(
-    () => [[{ ...range, keys: SLICE_KEYS, bytes: SLICE_BYTES }]],
+    () => [[{ ...range, keys: ITEM_SLICE.items, bytes: ITEM_SLICE.bytes }]],
     (_, state) => {
       const keys: Uint8Array[] = [];
       const cursor = state.range({ ...range, deletedMax: SLICE_DELETED_MAX });
       try {
-        for (let bytes = 0; keys.length < SLICE_KEYS && bytes < bytesMax; ) {
+        for (let bytes = 0; keys.length < ITEM_SLICE.items && bytes < bytesMax; ) {
           const pair = cursor.next();
           const key = pair && copyBytes(storageKeyOf(pair.key));
           if (!key || spaceOf(key) !== spaceOf(keys[0] ?? key)) break;

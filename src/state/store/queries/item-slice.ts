@@ -1,3 +1,4 @@
+import type { SliceLimits } from '../../../base/budgets/index.ts';
 import { afterKey } from '../../../base/bytes/index.ts';
 import {
   type LentRecord,
@@ -9,8 +10,7 @@ import { inTable } from '../backups/cuts.ts';
 import { storageKeyOf } from '../keys.ts';
 
 /** A slice is read and then compressed or sent at once, which should not take much longer than a request. */
-export const SLICE_KEYS = 250;
-export const SLICE_BYTES = 128 * 1024;
+export const ITEM_SLICE: SliceLimits = { items: 250, bytes: 128 * 1024 };
 
 /**
  * Reads the beginning of a range, with the keys that its items have in `table`. `read` must copy what it keeps of a record, and returns the
@@ -20,7 +20,7 @@ export function sliceOf<Item>(
   state: Reader,
   range: Range,
   table: number,
-  keys: number,
+  limits: SliceLimits,
   read: (key: Uint8Array, record: LentRecord) => readonly [Item, number],
 ): { readonly items: Item[]; readonly next: Uint8Array | undefined; readonly bytes: number } {
   const items: Item[] = [];
@@ -32,7 +32,7 @@ export function sliceOf<Item>(
       if (!record)
         return { items, next: cursor.pausedAt && afterKey(keyOf(cursor.pausedAt)), bytes };
       const key = keyOf(record.key());
-      if (items.length >= keys || bytes >= SLICE_BYTES) return { items, next: key, bytes };
+      if (items.length >= limits.items || bytes >= limits.bytes) return { items, next: key, bytes };
       const [item, size] = read(key, record);
       items.push(item);
       bytes += key.length + size;

@@ -6,7 +6,7 @@ import { isCollectable, tombstoneIn, tombstoneTable } from '../regions/tombstone
 import { type ReplicatedChange, type Version, versionOfItem } from '../regions/versions.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
 import { weightOf } from '../stored-value.ts';
-import { SLICE_BYTES, SLICE_KEYS, sliceOf } from './item-slice.ts';
+import { ITEM_SLICE, sliceOf } from './item-slice.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 export interface VersionSlice {
@@ -29,7 +29,7 @@ export function versionsAfter(
   first: Uint8Array,
 ): Query<VersionSlice | undefined> {
   const ahead = versionsAhead(id, first);
-  return withAhead(ahead, ({ shards, layouts, sliceItems = SLICE_KEYS }, state) => {
+  return withAhead(ahead, ({ shards, layouts, sliceItems = ITEM_SLICE.items }, state) => {
     const shard = shards.get(id);
     if (shard?.state !== 'serving' || shard.settings.replication?.feeds.join() !== feeds.join())
       return undefined;
@@ -86,7 +86,7 @@ export interface TombstoneSlice extends VersionSlice {
 /** The tombstones of a shard that may be deleted, from a storage key on. Undefined: it is not a served shard of a global table. */
 export function tombstonesFrom(id: number, first: Uint8Array): Query<TombstoneSlice | undefined> {
   const ahead = aheadOf(id, first, (table) => [tombstoneTable(table)]);
-  return withAhead(ahead, ({ shards, sliceItems = SLICE_KEYS }, state) => {
+  return withAhead(ahead, ({ shards, sliceItems = ITEM_SLICE.items }, state) => {
     const shard = shards.get(id);
     const settings = shard?.settings.replication;
     if (shard?.state !== 'serving' || !settings) return undefined;
@@ -112,7 +112,9 @@ function aheadOf(
     const ranges = shard
       ? tablesOf(shard.table).map((table) => rangeOf(shards, shard, table, first))
       : [];
-    return [ranges.map((range) => ({ ...range, keys: SLICE_KEYS + 1, bytes: SLICE_BYTES }))];
+    return [
+      ranges.map((range) => ({ ...range, keys: ITEM_SLICE.items + 1, bytes: ITEM_SLICE.bytes })),
+    ];
   };
 }
 
@@ -123,7 +125,8 @@ function versionsIn(
   keys: number,
   state: Reader,
 ): VersionSlice {
-  const { items, next, bytes } = sliceOf(state, range, table, keys, (key, record) => {
+  const limits = { ...ITEM_SLICE, items: keys };
+  const { items, next, bytes } = sliceOf(state, range, table, limits, (key, record) => {
     const value = record.value();
     return [{ key, ...versionIn(copyBytes(value)) }, weightOf(value)];
   });
