@@ -10,6 +10,7 @@ import {
   sumOf,
   underLoad,
 } from '../support/busy-shards.ts';
+import { gaugesOf } from '../support/gauges.ts';
 import { ask, mapOf } from '../support/nodes.ts';
 import { addOf, get, keyOf, put } from '../support/world.ts';
 
@@ -66,7 +67,15 @@ test('[C12] a shard moves although its list of changes would overflow during eac
     Promise.all(keys.slice(0, 400).map((key) => put(router, table, key, key.padEnd(200)))),
   );
   const [hot = ''] = keys;
-  await underLoad(scene, moveOf(scene), 40, () => router.write(table, keyOf(hot), addOf(hot)));
+  const gauges = () => gaugesOf(world, 'flotilla_shard_write_limit');
+  let atRefusal: number[] | undefined;
+  await underLoad(scene, moveOf(scene), 40, async () => {
+    const outcome = await router.write(table, keyOf(hot), addOf(hot));
+    if (outcome.kind === 'overloaded') atRefusal ??= gauges();
+    return outcome;
+  });
+  expect(atRefusal).toHaveLength(1);
+  expect(gauges()).toEqual([]);
 });
 
 test('[C12] two shards merge while one large item is updated', async () => {

@@ -2,6 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { RaftLog } from '../../src/raft/raft-log.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { World } from '../../src/sim/index.ts';
+import { gaugesOf } from '../support/gauges.ts';
 import { ask, growingWorld, holds, isEven, mapOf } from '../support/nodes.ts';
 import { SMALL } from '../support/scenario.ts';
 import { add, createTable, formedWorld, put, routerOf } from '../support/world.ts';
@@ -134,4 +135,28 @@ test('the entries that are kept for a follower retain no more memory than their 
   const data = kept.map((entry) => entry.data);
   expect(kept.length).toBeGreaterThan(100);
   expect(sum([...new Set(data.map(({ buffer }) => buffer))])).toBeLessThan(1.5 * sum(data));
+});
+
+test('[S4] writes are limited while a follower that has returned does not gain on them', async () => {
+  const replica = { ...SMALL.replica, awayTicksMax: 3_000 };
+  const limits = { replica, logSegmentBytes: 8 * 2 ** 20, readBackBytesPerSecond: 21_000 };
+  const world = await formedWorld(3, { groups: 1, limits });
+  const table = await createTable(world, 't');
+  const gauges = () => gaugesOf(world, 'flotilla_group_proposal_limit');
+  const writeFor = async (seconds: number) => {
+    for (let i = 0; i < 20 * seconds; i++) {
+      void put(routerOf(world, 'n1'), table, `k${i % 50}`, 'x'.repeat(1_000));
+      await world.run(50);
+    }
+  };
+  world.kill('n3');
+  await writeFor(20);
+  expect(gauges()).toEqual([]);
+  await world.start('n3');
+  await writeFor(25);
+  // The follower gets about 20 entries a second, and clients two thirds of that.
+  expect(gauges()).toEqual([expect.closeTo(13, -1)]);
+  await world.until(() => areCaughtUp(world));
+  await world.run(3_000);
+  expect(gauges()).toEqual([]);
 });

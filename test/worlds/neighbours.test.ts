@@ -4,6 +4,7 @@ import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
 import { hashToHex } from '../../src/state/item/index.ts';
+import { gaugesOf } from '../support/gauges.ts';
 import { formedWorld, keyOf, nodeOf } from '../support/world.ts';
 
 const KB = 1024;
@@ -99,6 +100,21 @@ test('[Q1] a burst of small updates of a large item enters the log a few at a ti
   const read = { TableName: 'noisy', Key: KEY, ProjectionExpression: 'n', ConsistentRead: true };
   expect(await call(world, 'GetItem', read)).toBe(`{"Item":{"n":{"N":"${done}"}}}`);
   expect(nodeOf(world, 'n1').monitor.refusals.get('table-writes')).toBe(500 - done);
+});
+
+test('[Q1] the gauge of the window falls when a quiet table waits behind a busy one', async () => {
+  const world = await worldOf(0);
+  const windows = () => gaugesOf(world, 'flotilla_group_write_window_bytes');
+  await world.settle(putLarge(world, 300 * KB));
+  expect(windows()).toEqual([2 * MIB]);
+  for (const machine of world.machines) machine.diskLatencyMs = [100, 100];
+  const burst = many(20, () =>
+    send(world, 'UpdateItem', { TableName: 'noisy', Key: KEY, ...COUNT }),
+  );
+  await world.run(5);
+  await putQuiet(world, 'a');
+  expect(windows()[0]).toBeLessThan(2 * MIB);
+  await world.settle(burst);
 });
 
 test('[Q1] updates that make a small item large are counted while they are in flight', async () => {

@@ -8,6 +8,7 @@ import { checkStatus } from '../../src/server/doctor/index.ts';
 import { nodeMetrics } from '../../src/server/http/index.ts';
 import { SimRandom, SimStore } from '../../src/sim/index.ts';
 import { tableIn, versionsIn } from '../../src/sim/regions/replica-check.ts';
+import { gaugesOf } from '../support/gauges.ts';
 import { ask } from '../support/nodes.ts';
 import { diagnosis, pair, Regions, TableName, THREE, TWO, updates } from '../support/regions.ts';
 import { releasedSoftware } from '../support/released-software.ts';
@@ -274,6 +275,9 @@ describe('delivery', () => {
     await regions.pass(12e6 / 625 / 0.7);
     expect(names.flatMap((name) => versionsIn(worlds.world('west'), name)).length).toBe(300);
     expect(worlds.sentBytes).toBeLessThan(13e6);
+    // The window has settled at what the line carries in about a second.
+    const [window = 0] = gaugesOf(worlds.world('east'), 'flotilla_region_window_bytes');
+    expect(window / 625_000).toBeCloseTo(1, 0);
   });
 
   test('[U4] a first copy ends although the journal keeps overflowing', async () => {

@@ -105,6 +105,9 @@ export class Monitor {
   regions: () => readonly RegionReport[] = () => [];
   /** Set by the job that deletes the tombstones of global tables. */
   tombstones: () => number = () => 0;
+  /** The bytes that may be in flight to each region, and the searches that may run. Both are set when the node is assembled. */
+  sendWindows: ReadonlyMap<string, { readonly size: number }> = new Map();
+  searchLimit: () => number = () => 0;
   vectorCache: () => VectorCacheReport | undefined = () => undefined;
   /** Set by the server when it has started. */
   profile: (() => Promise<NodeProfile>) | undefined;

@@ -60,6 +60,11 @@ export class FollowerFlowControl {
     return Array.from(this.#laggards, ([id, { since }]) => ({ id, ms: now - since }));
   }
 
+  /** The proposals that are allowed in a second. It is infinite while no follower needs a limit. */
+  get limit(): number {
+    return 1_000 * this.#limit;
+  }
+
   /** Whether the next proposal would come too early. */
   get isThrottling(): boolean {
     return this.#limit !== Number.POSITIVE_INFINITY && this.#clock.monotonic() < this.#nextAt;

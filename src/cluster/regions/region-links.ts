@@ -42,9 +42,9 @@ export class RegionLinks {
   readonly clocks: PeerClocks;
   /** The number of jumps of those clocks that a restart has been announced for. */
   announcedJumps = 0;
+  readonly windows = new Map<string, SendWindow>();
   readonly #client: ClusterClient;
   readonly #troubles = new Map<number, FeedTrouble>();
-  readonly #windows = new Map<string, SendWindow>();
 
   constructor(client: ClusterClient, regions: Regions | undefined) {
     this.#client = client;
@@ -79,8 +79,8 @@ export class RegionLinks {
   ): Promise<Batch | undefined> {
     const { clock } = this.#client;
     const { region, uuid: to, feed: id } = feed.peer;
-    const window = this.#windows.get(region) ?? new SendWindow(clock);
-    this.#windows.set(region, window);
+    const window = this.windows.get(region) ?? new SendWindow(clock);
+    this.windows.set(region, window);
     const room = await window.reserve(this.#troubles.has(id));
     try {
       const batch = await read(room.bytes);
@@ -111,7 +111,7 @@ export class RegionLinks {
       this.#troubles.delete(peer.feed);
       return true;
     }
-    if (response.kind === 'unreachable') this.#windows.get(peer.region)?.restart();
+    if (response.kind === 'unreachable') this.windows.get(peer.region)?.restart();
     const failures = this.#troubles.get(peer.feed)?.failures ?? 0;
     const retryAt =
       this.#client.clock.monotonic() + backoffMs(failures, BACKOFF_MS, BACKOFF_MS_MAX);

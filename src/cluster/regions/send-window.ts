@@ -36,6 +36,10 @@ export class SendWindow {
     this.#clock = clock;
   }
 
+  get size(): number {
+    return this.#size;
+  }
+
   /** A feed whose last message has failed gets the smallest batch, so that it cannot hold up the others. */
   reserve(isRetry: boolean): Promise<Reservation> {
     if (this.#clock.monotonic() - this.#fullAt > STALE_MS) this.restart();

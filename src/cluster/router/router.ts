@@ -54,9 +54,9 @@ export class Router extends ClusterCatalogue implements Database {
   readonly catalogue: Catalogue = this;
   readonly streams: StreamReader;
   readonly hints: RouteHints;
+  readonly searches: VectorSearches;
   readonly #client: ClusterClient;
   readonly #memory: RouterMemory;
-  readonly #searches: VectorSearches;
   readonly #monitor: KeyMonitor | undefined;
   readonly #indexWaits: IndexWaits | undefined;
   #coordinator: Coordinator | undefined;
@@ -83,7 +83,7 @@ export class Router extends ClusterCatalogue implements Database {
       release: new ResponseRelease(client),
     };
     this.streams = new StreamReader(this.#memory);
-    this.#searches = new VectorSearches(this.#memory);
+    this.searches = new VectorSearches(this.#memory);
     this.#indexWaits = indexReads && new IndexWaits(client, this.#memory.ownWrites, indexReads);
   }
 
@@ -189,7 +189,7 @@ export class Router extends ClusterCatalogue implements Database {
     const hash = onlyHash(operation.from, operation.to);
     if (hash) this.#count(table, hash, 'read');
     const wait = await this.#indexWaits?.before(table.id, onBackoff);
-    return this.#searches.run({ index: table, operation, wait, onBackoff });
+    return this.searches.run({ index: table, operation, wait, onBackoff });
   }
 
   transact(

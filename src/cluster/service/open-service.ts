@@ -106,6 +106,8 @@ export async function openService(
   const catchUp = startJobs(node, client, backups, links, options);
   const indexReads = waitForIndexes ? monitor.indexReads : undefined;
   const router = new Router(client, monitor, indexReads, streamShards);
+  monitor.sendWindows = links.windows;
+  monitor.searchLimit = () => router.searches.limit;
   const globalTables = new GlobalTables(client, links, router);
   return {
     catchUp,

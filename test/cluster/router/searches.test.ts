@@ -154,3 +154,13 @@ test('[Q1] two searches with large results run at a time, and the excess is told
   expect(served(results).length + refused(results).length).toBe(80);
   expect(results.at(-1)).toMatchObject({ message: expect.stringContaining('Lower TopK') });
 });
+
+test('the limit that the gauge shows grows while searches are fast, and ends with them', async () => {
+  const scene = Object.assign(new Scene(), { latencyMs: 100 });
+  const { searches } = scene.fake.router;
+  const limits: number[] = [];
+  await scene.burst(80, () => scene.search().finally(() => limits.push(searches.limit)));
+  expect(limits[0]).toBeLessThan(5);
+  expect(Math.max(...limits)).toBe(32);
+  expect(searches.limit).toBe(0);
+});

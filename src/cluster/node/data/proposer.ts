@@ -121,6 +121,11 @@ export class Proposer {
     });
   }
 
+  /** The work that the group may have in flight. */
+  windowOf(replica: Replica): number {
+    return this.#schedulerOf(replica).window.size;
+  }
+
   /** The session time that an entry would get now. */
   sessionTime({ replica, machine }: DataReplica): number {
     const now = this.#options.clock.monotonic();

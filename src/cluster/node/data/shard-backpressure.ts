@@ -73,16 +73,26 @@ export class ShardBackpressure {
   admits(machine: DataMachine, command: DataCommand): boolean {
     const since = this.#clock.monotonic() - LAPSE_MS;
     if (this.#steppedAt < since) return true;
-    const affected = shardsWrittenBy(command, machine).flatMap((shard) => {
-      const work = shard?.state === 'serving' ? this.#work.get(shard) : undefined;
-      return work && work.steppedAt >= since ? work : [];
-    });
+    const affected = shardsWrittenBy(command, machine).flatMap(
+      (shard) => this.#workOn(shard, since) ?? [],
+    );
     if (affected.some(({ credit }) => credit < 1)) return false;
     for (const work of affected) {
       work.writes++;
       work.credit--;
     }
     return true;
+  }
+
+  /** The writes that each step allows. It is infinite while the shard's writes are not limited. */
+  limitOf(shard: Readonly<Shard>): number {
+    const work = this.#workOn(shard, this.#clock.monotonic() - LAPSE_MS);
+    return work?.limit ?? Number.POSITIVE_INFINITY;
+  }
+
+  #workOn(shard: Readonly<Shard> | undefined, since: number): Work | undefined {
+    const work = shard?.state === 'serving' ? this.#work.get(shard) : undefined;
+    return work && work.steppedAt >= since ? work : undefined;
   }
 }
 

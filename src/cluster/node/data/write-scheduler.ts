@@ -57,12 +57,12 @@ export interface WaitingBudget {
  * tables take turns and a write can still be refused.
  */
 export class WriteScheduler {
+  readonly window = new WorkWindow();
   readonly #clock: Clock;
   readonly #replica: Capacity;
   readonly #budget: WaitingBudget;
   readonly #hasMemberLowOnSpace: () => boolean;
   readonly #waiting = new FairQueue<Waiting>();
-  readonly #window = new WorkWindow();
   /** The work in flight of each table, and of all. */
   readonly #ofTable = new Map<number, number>();
   #inFlight = 0;
@@ -114,7 +114,7 @@ export class WriteScheduler {
     if (!hasTurn || (work > EXPENSIVE && this.#restMs > 0)) return false;
     // A write that fills the window must not wait for ever behind the small ones of quiet tables.
     return (
-      this.#inFlight + work <= this.#window.size || (own === 0 && this.#inFlight <= WINDOW_MAX / 2)
+      this.#inFlight + work <= this.window.size || (own === 0 && this.#inFlight <= WINDOW_MAX / 2)
     );
   }
 
@@ -135,10 +135,10 @@ export class WriteScheduler {
     const from = this.#clock.monotonic();
     const own = this.#ofTable.get(table) ?? 0;
     const isQuiet = work <= EXPENSIVE && own + work <= TABLE_SHARE;
-    if (isQuiet && this.#inFlight - own > TABLE_SHARE) this.#window.noteNeighbour(from);
+    if (isQuiet && this.#inFlight - own > TABLE_SHARE) this.window.noteNeighbour(from);
     this.#count(table, work);
     write.propose(() => {
-      this.#window.measure(from, this.#clock.monotonic());
+      this.window.measure(from, this.#clock.monotonic());
       this.#count(table, -work);
       this.#wake();
     });

@@ -42,6 +42,10 @@ export class SearchCost {
     return this.#running.size === 0;
   }
 
+  get concurrency(): number {
+    return this.#concurrency;
+  }
+
   get hasRoom(): boolean {
     return this.#running.size < this.#concurrency;
   }

@@ -33,6 +33,10 @@ export class SearchQueue {
     this.#onIdle = onIdle;
   }
 
+  get limit(): number {
+    return this.#cost.concurrency;
+  }
+
   /** Resolves when the search may begin, or with undefined if it is refused. */
   admit(deadline: number): Promise<Release | undefined> {
     this.#cost.advanceTo(this.#client.time.now());

@@ -31,6 +31,11 @@ export class VectorSearches {
     this.#memory = memory;
   }
 
+  /** The number of searches that all queues together may run at a time. */
+  get limit(): number {
+    return [...this.#queues.values()].reduce((sum, { limit }) => sum + limit, 0);
+  }
+
   async run(asked: Omit<SearchTask, 'deadline'>): Promise<Hits | Failure> {
     const { time, refusals } = this.#memory.client;
     const { index, operation } = asked;

@@ -1,6 +1,7 @@
 import type { Node } from '../../../cluster/node/index.ts';
 import type { TableId } from '../../../state/controller/index.ts';
 import { backupMetrics } from './backup-metrics.ts';
+import { flowMetrics } from './flow-metrics.ts';
 import { healthMetrics } from './health-metrics.ts';
 import { counter, gauge, type Metric } from './metric.ts';
 
@@ -63,6 +64,7 @@ export function nodeMetrics(node: Node): readonly Metric[] {
         Object.entries(counts).map(([route, value]) => ({ labels: { use, route }, value })),
       ),
     ),
+    ...flowMetrics(node),
     ...healthMetrics(node),
     ...indexMetrics(node),
     ...backupMetrics(node),

@@ -18,6 +18,14 @@ export function regionMetrics({ monitor }: Node): readonly Metric[] {
       })),
     ),
     gauge(
+      'flotilla_region_window_bytes',
+      'Changes that this node may have in flight to another `region`. It shrinks on a slow line.',
+      Array.from(monitor.sendWindows, ([region, { size }]) => ({
+        labels: { region },
+        value: size,
+      })),
+    ),
+    gauge(
       'flotilla_region_tombstones',
       'Deleted keys of global tables that are kept until all regions have the deletion, as last counted in the groups that this node leads.',
       monitor.tombstones(),
