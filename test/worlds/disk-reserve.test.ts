@@ -162,6 +162,11 @@ test('[L4] [E3] a snapshot that does not fit leaves the reserve alone, backs off
   const status = await statusOf(world, 'n1');
   expect(status.nodes[2]?.receiving).toMatchObject({ secondsLeft: null, withoutRoom: [1, 2, 3] });
   expect(JSON.stringify(checkDisks(status))).toContain('n3 has no room for its replica of group 1');
+  // The groups are also named between a refusal and the next offer.
+  for (let i = 0; i < 30; i++) {
+    await world.run(100);
+    expect((await statusOf(world, 'n1')).nodes[2]?.receiving?.withoutRoom).toEqual([1, 2, 3]);
+  }
   small.engine.capacityBytes *= 10;
   const enlargedAt = world.time.now;
   await world.until(() => areCaughtUp(world));

@@ -61,6 +61,9 @@ export function copiesIn(
       .filter((node) => !voters.includes(node));
     // A new replica has applied nothing until it has its snapshot. The receiver knows before the leader that one is installed.
     const indexes = new Map(planned.map((node) => [node, 1]));
+    // After a refusal, the leader probes the follower again, and does not report it until its next offer.
+    for (const node of voters)
+      if (arrivalsAt(node)?.withoutRoom?.includes(record.id)) indexes.set(node, 0);
     for (const [node, index] of Object.entries(needSnapshots)) indexes.set(node, index);
     return [...indexes].map(([to, index]) => {
       const isInstalled = index > 0 && appliedAt(to, record.id) >= index;
