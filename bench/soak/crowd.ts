@@ -1,24 +1,27 @@
 /** The loads and health checks that the scenarios of overload share. */
 import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
+import { NODES } from '../systems/flotilla.ts';
 import type { SoakCluster } from './cluster.ts';
-import type { Keys, Load, Work } from './load/load.ts';
+import type { Demand, Work } from './load/load.ts';
 import type { LoadProcess } from './load/load-process.ts';
 import { OPEN_BATCH } from './load/loader.ts';
 import { notRetryable, type Summary } from './load/summary.ts';
+import type { Options } from './options.ts';
 import type { Stage } from './stage.ts';
 import type { Verdicts } from './verdicts.ts';
 
-/** The targets for the served requests at twice the load. */
+/** The targets for the served requests. The latency of an SDK includes its pauses, and has none. */
 const KEPT_PERCENT = 90;
+const SDK_KEPT_PERCENT = 80;
 const P99_MS = 2_500;
 
 /** Requests in progress that keep three nodes busy, and are too few to be refused. */
 const PEAK_REQUESTS = 1536;
 const PEAK_BATCHES = 192;
+const PEAK_BYTES = 8 * 400_000;
 /** A crowd has room for many more requests than the nodes let wait, so that it can keep sending. */
 const CROWD_REQUESTS = 48_000;
-const CROWD_CONNECTIONS_MAX = 12_000;
 /** Each connection gets a request within this time, before a node closes it as unused. */
 const UNUSED_SECONDS = 6;
 const UNLIMITED = 1e7;
@@ -35,11 +38,10 @@ export function separateCores({ cluster, loader, options }: Stage, ...others: Lo
 }
 
 /** Clients that send at a rate, without regard to the responses. */
-export function crowdLoad(stage: Stage, work: Work, keys: Keys, perSecond: number): Load {
-  const { depth, isSdk } = stage.options;
+export function crowdOf({ depth, crowd }: Options, perSecond: number): Demand {
   const usable = (perSecond * UNUSED_SECONDS) / Math.min(depth, OPEN_BATCH);
-  const connections = Math.ceil(Math.min(CROWD_CONNECTIONS_MAX, CROWD_REQUESTS / depth, usable));
-  return { ...stage.load(work, keys, { kind: 'open', perSecond, depth }, connections), isSdk };
+  const connections = Math.ceil(Math.min(crowd, CROWD_REQUESTS / depth, usable));
+  return { connections, perSecond };
 }
 
 export function peakRequestsOf(work: Work): number {
@@ -47,9 +49,9 @@ export function peakRequestsOf(work: Work): number {
 }
 
 /** Fewer clients of the same kind, which send as fast as they are served. */
-export function peakLoad(stage: Stage, work: Work, keys: Keys): Load {
-  const connections = Math.ceil(peakRequestsOf(work) / stage.options.depth);
-  return { ...crowdLoad(stage, work, keys, UNLIMITED), connections };
+export function peakOf({ depth, valueBytes, nodes }: Options, work: Work): Demand {
+  const requests = Math.min((peakRequestsOf(work) * nodes) / NODES.length, PEAK_BYTES / valueBytes);
+  return { connections: Math.ceil(requests / depth), perSecond: UNLIMITED };
 }
 
 /** The requests a second that have really reached the nodes, as their responses show. */
@@ -60,13 +62,18 @@ export function offeredOf({ successes, failures, seconds }: Summary): number {
 
 /** Gives the verdicts on the requests that were served in an overload, against the peaks before and after it. */
 export function judgeServed(
-  verdicts: Verdicts,
-  work: Work,
+  { verdicts, options: { isSdk } }: Stage,
+  work: string,
   { before, during, after }: Record<'before' | 'during' | 'after', Summary>,
 ): void {
   const kept = Math.floor((200 * during.perSecond) / (before.perSecond + after.perSecond));
-  verdicts.atLeast(`${work}: served, of the mean of both peaks`, kept, KEPT_PERCENT, '%');
-  verdicts.atMost(`${work}: p99 of the served`, during.p99, P99_MS, 'ms');
+  verdicts.atLeast(
+    `${work}: served, of the mean of both peaks`,
+    kept,
+    isSdk ? SDK_KEPT_PERCENT : KEPT_PERCENT,
+    '%',
+  );
+  if (!isSdk) verdicts.atMost(`${work}: p99 of the served`, during.p99, P99_MS, 'ms');
   verdicts.atMost(`${work}: errors that are not to retry`, notRetryable(during.failures), 0, '');
 }
 

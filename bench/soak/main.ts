@@ -25,7 +25,6 @@ import { regions } from './regions/regions.ts';
 import { upgradeReplica } from './regions/upgrade-replica.ts';
 import { restart } from './restart.ts';
 import { rolling } from './rolling.ts';
-import { saturation } from './saturation.ts';
 import { shardMove } from './shard-move.ts';
 import { sickNode } from './sick-node/sick-node.ts';
 import { Stage } from './stage.ts';
@@ -50,7 +49,6 @@ const PLAYS: Readonly<
   background,
   steady,
   overload,
-  saturation,
   storm,
   reconnect,
   'shard-move': shardMove,

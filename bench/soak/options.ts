@@ -40,9 +40,9 @@ npm run soak -- SCENARIO [options]
   background  --rows backup,backfill,drain of --items 100000 orders, on idle nodes and beside a load at a --share of the capacity
   idle        three nodes that nobody asks
   steady      full-speed writes for --minutes 10
-  overload    ten times the load that the cluster can bear, then a normal one
-  saturation  twice that load, for each --work put,get (or batch, batchGet); in both, a connection has up to --depth 16 requests under way
-  storm       9900 clients of one node try again without backing off, for each --work; with --sdk, the clients of these three
+  overload    twice and ten times the load that the cluster can bear, then a normal one, for each --work put,get (or batch,
+              batchGet); a connection has up to --depth 16 requests under way; at most --crowd 12000 connections go to --nodes 3
+  storm       9900 clients of one node try again without backing off, for each --work; with --sdk, the clients of these two
               scenarios have one request each, and time out and retry as SDKs do
   reconnect   2000 clients come back at once after all nodes were restarted
   shard-move  the largest shard, a third of --items 768000 or less, moves to another group under load; --size 4096 makes
@@ -68,7 +68,6 @@ export const SCENARIOS = [
   'background',
   'steady',
   'overload',
-  'saturation',
   'storm',
   'reconnect',
   'shard-move',
@@ -116,9 +115,7 @@ const ITEMS: Readonly<Record<Scenario, number>> = {
   backup: 200_000,
   background: 100_000,
   steady: 100_000,
-  // With fewer, all items would stay in the memtables, and only the time after the overload would have flushes.
-  overload: 30_000,
-  saturation: 10_000,
+  overload: 10_000,
   storm: 10_000,
   reconnect: 10_000,
   'shard-move': 768_000,
@@ -143,7 +140,6 @@ const VALUE_BYTES = 256;
 const OTHER_VALUE_BYTES: Partial<Record<Scenario, number>> = {
   away: 8192,
   endurance: 2_000,
-  overload: 2048,
   large: 1_000,
   backup: 1_000,
   'large-items': 400_000,
@@ -158,8 +154,7 @@ const SECONDS: Readonly<Record<Scenario, number>> = {
   backup: 10,
   background: 15,
   steady: 5,
-  overload: 20,
-  saturation: 10,
+  overload: 10,
   storm: 10,
   reconnect: 10,
   'shard-move': 10,
@@ -201,6 +196,8 @@ export interface Options {
   readonly isProtected: boolean;
   /** The part of a core that each node gets, in percent. Undefined means no limit. */
   readonly nodeShare: number | undefined;
+  /** The most connections of that crowd. */
+  readonly crowd: number;
   readonly works: readonly Work[];
   readonly seconds: number;
   readonly valueBytes: number;
@@ -210,7 +207,7 @@ export interface Options {
   readonly tree: string;
   /** The revision that the cluster is upgraded from. */
   readonly release: string;
-  /** The nodes of each cluster in `regions`. */
+  /** The nodes of each cluster in `regions`, and those that the clients of `overload` connect to. */
   readonly nodes: number;
   /** How a node that was down gets what it lacks. */
   readonly by: 'snapshot' | 'log';
@@ -257,6 +254,7 @@ export function readOptions(): Options {
     minutes: positive(values.minutes),
     connections: positive(values.connections),
     depth: values.sdk ? 1 : positive(values.depth),
+    crowd: positive(values.crowd),
     isSdk: values.sdk,
     works: values.work.split(',').map(work),
     share: positive(values.share ?? String(scenario === 'endurance' ? 1 / 3 : 0.5)),
@@ -291,6 +289,7 @@ function parse() {
     minutes: { type: 'string', default: '10' },
     connections: { type: 'string', default: '64' },
     depth: { type: 'string', default: '16' },
+    crowd: { type: 'string', default: '12000' },
     sdk: { type: 'boolean', default: false },
     protected: { type: 'boolean', default: false },
     'node-share': { type: 'string' },

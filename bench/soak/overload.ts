@@ -1,109 +1,174 @@
-import { cpuOf, sleep, total } from '../harness/proc.ts';
-import { crowdLoad, offeredOf, peakLoad, separateCores, watchHealth } from './crowd.ts';
-import type { Second } from './load/load.ts';
-import { LoadProcess } from './load/load-process.ts';
+import { cpuOf, total } from '../harness/proc.ts';
+import { crowdOf, judgeServed, offeredOf, peakOf, separateCores, watchHealth } from './crowd.ts';
+import type { Keys, Second, Work } from './load/load.ts';
+import { LoadProcess, type Run } from './load/load-process.ts';
 import { WRONG_VALUE } from './load/loader.ts';
-import { notRetryable, type Summary, summaryOf } from './load/summary.ts';
-import { printPhase, printPhaseHeader, progressOf, type Stage, secondsOf } from './stage.ts';
+import { BATCH_ITEMS } from './load/request-maker.ts';
+import { type Summary, summaryOf } from './load/summary.ts';
+import {
+  measure,
+  printPhase,
+  printPhaseHeader,
+  progressOf,
+  type Stage,
+  secondsOf,
+} from './stage.ts';
 import { anonymousMib } from './vitals.ts';
 
-const TIMES = 10;
-const COMPILE_SECONDS = 15;
+const TIMES = [2, 10];
+/** Nodes that still compile their code would seem to have half of their capacity. */
+const COMPILE_SECONDS = 10;
 const WARM_UP_SECONDS = 2;
-const BEFORE_SECONDS = 10;
-const AFTER_SECONDS = 15;
-const READERS = 512;
+const ONSET_SECONDS_MAX = 120;
 const RECOVERED = 1.5;
-const RECOVERY_SECONDS = 5;
+const RECOVERY_SECONDS = 3;
 /** One second has too few requests for a stable p99, so that several are taken together. */
 const WINDOW_SECONDS = 3;
 /** Requests in flight may take 256 MiB. Everything else that a node needs is below 700 MiB. */
 const MEMORY_MIB = 1024;
 const MEMORY_GROWTH = 1.25;
 
-/** Sends ten times as many requests as the cluster can serve, also if it refuses them. Then the load is as before. */
+/**
+ * For each kind of work, clients want twice and then ten times what the cluster can serve. Then the load is as before. The peak is measured
+ * before and after, since the speed of a machine drifts.
+ */
 export async function overload(stage: Stage): Promise<void> {
-  const { cluster, options, verdicts, loader } = stage;
-  const count = await stage.fill(0, options.items);
-  const random = { order: 'random', first: 0, count } as const;
+  const { cluster, options, verdicts } = stage;
+  // A batch also has the keys after its first one.
+  const keyCount = options.items + BATCH_ITEMS;
+  if (options.works.some((work) => work === 'get' || work === 'batchGet'))
+    await stage.fill(0, keyCount);
   const crowd = new LoadProcess('load generator of the overload');
   separateCores(stage, crowd);
-  // Nodes that still compile their code would seem to have half of their capacity.
-  await (await stage.play('warming up', peakLoad(stage, 'mix', random), COMPILE_SECONDS)).stop();
-  const capacity = await stage.capacityOf(stage.load('put', random, { kind: 'full' }));
-  const pace = { kind: 'paced', perSecond: options.share * capacity } as const;
-  const normal = stage.load('mix', random, pace);
-
-  const calm = await stage.play('before', normal, WARM_UP_SECONDS + BEFORE_SECONDS);
-  await calm.stop();
-  const before = summaryOf(
-    calm.seconds.slice(WARM_UP_SECONDS, WARM_UP_SECONDS + BEFORE_SECONDS),
-    calm.seconds[WARM_UP_SECONDS - 1]?.atMs,
-  );
-
-  const memory: number[] = [];
-  const peak = await stage.capacityOf(peakLoad(stage, 'put', random));
-  const once = { order: 'once', first: count, count: 1e9 } as const;
-  const load = crowdLoad(stage, 'put', once, TIMES * peak);
+  const stored = { order: 'random', first: 0, count: options.items } as const;
+  const fresh = { order: 'once', first: keyCount + BATCH_ITEMS, count: 1e9 } as const;
   const judgeHealth = await watchHealth(cluster);
-  const began = performance.now();
-  const crowding = await crowd.run(load, (second) => {
-    memory.push(Math.max(...cluster.nodes.map((node) => anonymousMib(cluster.pidOf(node)))));
-    progressOf('overload', second);
-  });
-  await sleep(1000 * options.seconds);
-  const cost = total(cpuOf(crowd.pid)) / ((performance.now() - began) / 1000);
-  const drained = crowding.stop();
-  const after = await loader.run(normal, (second) => progressOf('after', second));
-  await secondsOf(after, AFTER_SECONDS);
-  await after.stop();
-  const acknowledged = await drained;
+  for (const work of options.works) {
+    const acknowledged = await play(stage, crowd, work, stored, work === 'put' ? fresh : stored);
+    if (work === 'put') await readBack(stage, crowd, fresh, acknowledged);
+  }
   await judgeHealth(verdicts);
+}
 
-  const check = stage.load('get', { ...once, order: 'acknowledged' }, { kind: 'full' }, READERS);
-  const reading = await crowd.run(check, (second) => progressOf('reading back', second));
-  await reading.ended;
+/** Returns the number of the crowd's writes that were acknowledged. */
+async function play(
+  stage: Stage,
+  crowd: LoadProcess,
+  work: Work,
+  stored: Keys,
+  keys: Keys,
+): Promise<number> {
+  const { cluster, options, verdicts } = stage;
+  const { seconds, depth, isSdk } = options;
+  const peak = peakOf(options, work);
+  const ports = cluster.ports.slice(0, options.nodes);
+  const pause = { connections: 0, perSecond: 0 };
+  const memory: number[] = [];
+  const load = stage.load(work, keys, { kind: 'open', perSecond: 0, depth }, 0, ports);
+  const run = await crowd.run({ ...load, isSdk }, (second) => {
+    memory.push(Math.max(...cluster.nodes.map((node) => anonymousMib(cluster.pidOf(node)))));
+    if (second.successes + second.unsent > 0) progressOf(`crowd of ${second.connected}`, second);
+  });
+  const phases = new Map<string, Summary>();
+  run.demand(peak);
+  await onsetOf(run);
+  await next(run, COMPILE_SECONDS);
+  const before = await next(run, seconds);
+  run.demand(pause);
 
-  const during = summaryOf(crowding.seconds);
-  const recovered = recoveryOf(after.seconds.slice(0, AFTER_SECONDS), before);
-  const read = summaryOf(reading.seconds);
+  const few = Math.min(options.connections, peak.connections);
+  const capacity = await stage.capacityOf(stage.load(work, stored, { kind: 'full' }, few, ports));
+  const normal = stage.load(
+    work,
+    stored,
+    { kind: 'paced', perSecond: options.share * capacity },
+    few,
+    ports,
+  );
+  const calm = await measure(await stage.play('before', normal, 0), WARM_UP_SECONDS, seconds);
+  phases.set('peak before', before).set('usual load before', calm);
+
+  const served = new Map<number, Summary>();
+  const [began, cpuBefore] = [run.seconds.length, total(cpuOf(crowd.pid))];
+  for (const times of TIMES) {
+    run.demand(crowdOf(options, times * before.perSecond));
+    phases.set(`${times} times, onset`, await onsetOf(run));
+    const during = await next(run, seconds);
+    phases.set(`${times} times, ${offeredOf(during).toFixed(0)}/s answered`, during);
+    served.set(times, during);
+  }
+  const cost = (total(cpuOf(crowd.pid)) - cpuBefore) / (run.seconds.length - began);
+  const half = -Math.ceil(seconds / 2);
+  const growth = Math.max(...memory.slice(half)) / Math.max(...memory.slice(began, half));
+  run.demand(pause);
+  const recovery = await stage.play('after', normal, 0);
+  phases.set('usual load after', await measure(recovery, 0, seconds + WINDOW_SECONDS));
+  run.demand(peak);
+  await next(run, WARM_UP_SECONDS);
+  const after = await next(run, seconds);
+  phases.set('peak after', after);
+
   printPhaseHeader();
-  printPhase('before', before);
-  printPhase(`${offeredOf(during).toFixed(0)} requests/s offered`, during);
-  printPhase('after, the first 5 s', summaryOf(after.seconds.slice(0, RECOVERY_SECONDS)));
-  const rest = after.seconds.slice(RECOVERY_SECONDS, AFTER_SECONDS);
-  printPhase('after, the rest', summaryOf(rest, after.seconds[RECOVERY_SECONDS - 1]?.atMs));
-  printPhase(`${acknowledged} read back`, read);
+  for (const [name, phase] of phases)
+    printPhase(`${work}: ${name}`, name.startsWith('peak') ? { ...phase, unsent: 0 } : phase);
   console.log(`\nthe load generator used ${cost.toFixed(2)} cores in the overload`);
-  const quarters = [0, 1, 2, 3].map((i) =>
-    Math.max(...memory.slice((i * memory.length) / 4, ((i + 1) * memory.length) / 4)),
-  );
-  console.log(`most memory of a node in each quarter: ${quarters.map(Math.round).join(', ')} MiB`);
-  const growth = Math.max(...quarters.slice(2)) / Math.max(...quarters.slice(0, 2));
-  verdicts.atLeast(
-    'offered, of the peak',
-    Math.round((100 * offeredOf(during)) / peak),
-    90 * TIMES,
-    '%',
-  );
+  for (const [times, during] of served) {
+    const name = `${work}, ${times} times`;
+    const offered = Math.round((100 * offeredOf(during)) / before.perSecond);
+    // The calls of an SDK stay in its process while all its connections are taken.
+    if (!isSdk) verdicts.atLeast(`${name}: offered, of the peak before`, offered, 95 * times, '%');
+    judgeServed(stage, name, { before, during, after });
+  }
+  const refused = [before, after].flatMap(({ failures }) => Object.keys(failures));
+  verdicts.atMost(`${work}: kinds of errors at the peak`, refused.length, 0, '');
+  verdicts.atMost(`${work}: memory of its own of any node`, Math.max(...memory), MEMORY_MIB, 'MiB');
+  verdicts.atMost(`${work}: memory at the end, against earlier`, growth, MEMORY_GROWTH, 'times', 2);
   verdicts.atMost(
-    'memory in the second half, against the first',
-    growth,
-    MEMORY_GROWTH,
-    'times',
-    2,
+    `${work}: p50 and p99 are back within`,
+    recoveryOf(recovery.seconds, calm),
+    RECOVERY_SECONDS,
+    's',
   );
-  const lost = (read.failures[WRONG_VALUE] ?? 0) + acknowledged - read.successes;
-  verdicts.atLeast('acknowledged in the overload', acknowledged, 1, '');
-  verdicts.atMost(
-    'answers that are no success and no error to retry',
-    notRetryable(during.failures),
+  return run.stop();
+}
+
+async function readBack(stage: Stage, crowd: LoadProcess, keys: Keys, acknowledged: number) {
+  const load = stage.load(
+    'get',
+    { ...keys, order: 'acknowledged' },
+    { kind: 'full' },
+    Math.ceil(peakOf({ ...stage.options, depth: 1 }, 'get').connections / 3),
+  );
+  const reading = await crowd.run(load, (second) => progressOf('reading back', second));
+  await reading.ended;
+  const { failures, successes } = summaryOf(reading.seconds);
+  stage.verdicts.atMost(
+    'acknowledged and lost',
+    (failures[WRONG_VALUE] ?? 0) + acknowledged - successes,
     0,
     '',
   );
-  verdicts.atMost('memory of its own of any node', Math.max(...memory), MEMORY_MIB, 'MiB');
-  verdicts.atMost('acknowledged and lost', lost, 0, '');
-  verdicts.atMost('p50 and p99 are back within', recovered, RECOVERY_SECONDS, 's');
+}
+
+/** Waits for so many further seconds of a load, and returns their summary. */
+async function next(run: Run, seconds: number): Promise<Summary> {
+  const from = run.seconds.length;
+  await secondsOf(run, from + seconds);
+  return since(run, from);
+}
+
+function since({ seconds }: Run, from: number): Summary {
+  return summaryOf(seconds.slice(from), seconds[from - 1]?.atMs);
+}
+
+/** Waits until the crowd opens no further connections, and returns the summary of that time. */
+async function onsetOf(run: Run): Promise<Summary> {
+  const from = run.seconds.length;
+  const connected = (ago: number) => run.seconds.at(-1 - ago)?.connected ?? 0;
+  await next(run, WINDOW_SECONDS);
+  while (connected(0) > connected(WINDOW_SECONDS) && run.seconds.length < from + ONSET_SECONDS_MAX)
+    await next(run, 1);
+  return since(run, from);
 }
 
 /** The seconds until p50 and p99 of a few seconds in a row are near their earlier values. Infinite if that does not happen. */

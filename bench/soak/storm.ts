@@ -16,7 +16,7 @@ const STOP_MS = 1_200;
  * off, so that their retries alone could keep up the overload.
  */
 export async function storm(stage: Stage): Promise<void> {
-  const { cluster, options, verdicts } = stage;
+  const { cluster, options } = stage;
   await stage.fill(0, options.items + BATCH_ITEMS);
   const keys = { order: 'random', first: 0, count: options.items } as const;
   const node = cluster.nodes[0] as SoakNode;
@@ -39,6 +39,6 @@ export async function storm(stage: Stage): Promise<void> {
     printPhase(`${work}: peak before`, before);
     printPhase(`${work}: ${CLIENTS} clients`, during);
     printPhase(`${work}: peak after`, after);
-    judgeServed(verdicts, work, { before, during, after });
+    judgeServed(stage, work, { before, during, after });
   }
 }

@@ -54,7 +54,8 @@ export class Connection {
   readonly #reader = new ReplyReader();
   readonly #onReply: OnReply = (status, body, isLast) => {
     if (isLast) this.#retire();
-    this.#answered(status, body);
+    // A node ends a connection that was never used with a 408.
+    if (!isLast || this.#unanswered > 0) this.#answered(status, body);
   };
   #oldest = 0;
   #unanswered = 0;

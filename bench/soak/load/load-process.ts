@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { launchWorker } from '../../harness/processes.ts';
-import type { FromLoader, Load, Second, ToLoader } from './load.ts';
+import type { Demand, FromLoader, Load, Second, ToLoader } from './load.ts';
 
 const PROGRAM = join(import.meta.dirname, 'worker.ts');
 
@@ -15,6 +15,7 @@ export interface Run {
   stop(): Promise<number>;
   /** From now on, connections count as served when they have a success. */
   mark(): void;
+  demand(demand: Demand): void;
 }
 
 /** A load generator in a process of its own. It runs one load after the other. */
@@ -56,6 +57,7 @@ export class LoadProcess {
         this.#say({ kind: 'stop' });
         return ended;
       },
+      demand: (demand) => this.#say({ kind: 'demand', demand }),
       mark: () => this.#say({ kind: 'mark' }),
     };
   }

@@ -33,6 +33,12 @@ export type Pace =
   | { readonly kind: 'paced'; readonly perSecond: number }
   | { readonly kind: 'open'; readonly perSecond: number; readonly depth: number };
 
+/** A new rate for an open loop. As an SDK does, it opens another connection when none is free, up to this number. */
+export interface Demand {
+  readonly perSecond: number;
+  readonly connections: number;
+}
+
 export interface Load {
   readonly table: string;
   /** The ports of the nodes. The connections are spread over them. */
@@ -56,6 +62,8 @@ export interface Load {
 export interface Second {
   /** The time from the beginning of the load to the end of this second. */
   readonly atMs: number;
+  /** The connections that have been open so far. One that was opened again counts once. */
+  readonly connected?: number;
   /** The number of requests, not items, that were answered with status 200. */
   readonly successes: number;
   /** The other results of requests, by status and name of the error, or by what happened to the connection. */
@@ -80,6 +88,7 @@ export interface Second {
 export type ToLoader =
   | { readonly kind: 'run'; readonly load: Load }
   | { readonly kind: 'mark' }
+  | { readonly kind: 'demand'; readonly demand: Demand }
   | { readonly kind: 'stop' };
 
 export type FromLoader =

@@ -7,7 +7,7 @@ import { retryableAs } from '../../../src/sim/run/sdk-retries.ts';
 import type { Acknowledged } from './acknowledged.ts';
 import { Connection, type ConnectionOwner, type Kind } from './connection.ts';
 import { Histogram } from './histogram.ts';
-import type { Load, Second } from './load.ts';
+import type { Demand, Load, Second } from './load.ts';
 import { BATCH_ITEMS, RequestMaker } from './request-maker.ts';
 import { SdkCalls } from './sdk-calls.ts';
 
@@ -17,6 +17,8 @@ const SECOND_MS = 1000;
 const AGAIN_MS = 20;
 /** How many requests an open loop gives to one connection at a time. */
 export const OPEN_BATCH = 8;
+/** An open loop opens so many connections at a time. More TLS handshakes would block the generator until its own requests time out. */
+const OPENING_MAX = 50;
 /** How long {@link Loader.stop} waits for responses, in milliseconds. */
 const DRAIN_MS = 10_000;
 
@@ -31,7 +33,11 @@ export class Loader implements ConnectionOwner {
   readonly #maker: RequestMaker;
   readonly #acknowledged: Acknowledged;
   readonly #onSecond: (second: Second) => void;
-  readonly #connections: Connection[];
+  readonly #connections: Connection[] = [];
+  readonly #everConnected = new Set<Connection>();
+  /** The connections of an open loop that may have room, in the order of their turns. */
+  #free = new Set<Connection>();
+  #demand: Demand;
   readonly #sdk: SdkCalls | undefined;
   readonly #ticker: NodeJS.Timeout | undefined;
   readonly #seconds: NodeJS.Timeout;
@@ -45,10 +51,9 @@ export class Loader implements ConnectionOwner {
   #keysLeft: number;
   #isStopping = false;
   #hasEnded = false;
-  /** The number of requests that an open loop still has to send, and the connection whose turn it is. */
+  /** The number of requests that an open loop still has to send. */
   #owed = 0;
   #tickedAt = performance.now();
-  #turn = 0;
 
   #histogram = new Histogram();
   #successes = 0;
@@ -86,25 +91,39 @@ export class Loader implements ConnectionOwner {
       end = resolve;
     });
     this.#end = end;
-    const depth = pace.kind === 'open' ? pace.depth : 1;
-    if (load.isSdk && depth > 1) throw new Error('an SDK has one request on a connection');
-    this.#connections = Array.from({ length: load.connections }, (_, i) => {
-      const port = load.ports[i % load.ports.length] as number;
-      const connection = new Connection(
-        i,
-        { host: load.host ?? '127.0.0.1', port, ca: load.protection?.ca },
-        depth,
-        this.#maker,
-        this,
-      );
-      connection.lastSuccessAt = this.#beganAt;
-      connection.nextAt = this.#beganAt + (i * this.#periodMs) / load.connections;
-      return connection;
-    });
+    if (load.isSdk && this.#depth > 1) throw new Error('an SDK has one request on a connection');
+    this.#demand = {
+      connections: load.connections,
+      perSecond: pace.kind === 'open' ? pace.perSecond : 0,
+    };
+    while (this.#connections.length < load.connections) this.#open();
     if (load.isSdk) this.#sdk = new SdkCalls(this.#connections);
     if (pace.kind !== 'full') this.#ticker = setInterval(() => this.#tick(), TICK_MS);
     this.#seconds = setInterval(() => this.#report(), SECOND_MS);
     if (this.#keysLeft === 0) this.#finish();
+  }
+
+  get #depth(): number {
+    const { pace } = this.#load;
+    return pace.kind === 'open' ? pace.depth : 1;
+  }
+
+  #open(): void {
+    const { ports, host = '127.0.0.1', protection } = this.#load;
+    const i = this.#connections.length;
+    const address = { host, port: ports[i % ports.length] as number, ca: protection?.ca };
+    const connection = new Connection(i, address, this.#depth, this.#maker, this);
+    connection.lastSuccessAt = performance.now();
+    connection.nextAt = this.#beganAt + (i * this.#periodMs) / this.#demand.connections;
+    this.#connections.push(connection);
+  }
+
+  demand(demand: Demand): void {
+    this.#demand = demand;
+    this.#free = new Set(this.#connections);
+    // The time in which a connection was not used is no gap.
+    this.#lastSuccessAt = performance.now();
+    for (const connection of this.#connections) connection.lastSuccessAt = this.#lastSuccessAt;
   }
 
   /** From now on, connections count as served when they have a success. */
@@ -149,7 +168,9 @@ export class Loader implements ConnectionOwner {
   }
 
   connected(connection: Connection): void {
-    if (this.#load.pace.kind !== 'open') this.#next(connection);
+    this.#everConnected.add(connection);
+    if (this.#load.pace.kind === 'open') this.#free.add(connection);
+    else this.#next(connection);
   }
 
   /** Sends the next request of a closed loop on a connection that has no unanswered ones. */
@@ -203,8 +224,7 @@ export class Loader implements ConnectionOwner {
       for (const connection of this.#connections) {
         if (connection.nextAt <= now) this.#next(connection);
       }
-    } else if (pace.kind === 'open')
-      this.#sendOwed(pace.perSecond, Math.min(OPEN_BATCH, pace.depth));
+    } else if (pace.kind === 'open') this.#sendOwed(this.#demand, Math.min(OPEN_BATCH, pace.depth));
   }
 
   readonly #openKey = (): number => {
@@ -215,23 +235,22 @@ export class Loader implements ConnectionOwner {
     return key;
   };
 
-  #sendOwed(perSecond: number, count: number): void {
+  #sendOwed({ perSecond, connections }: Demand, count: number): void {
     const now = performance.now();
     const dueAt = this.#tickedAt;
     this.#owed += ((now - this.#tickedAt) * perSecond) / 1000;
     this.#tickedAt = now;
-    let full = 0;
-    while (this.#owed >= count && full < this.#connections.length) {
-      const connection = this.#connections[this.#turn] as Connection;
-      this.#turn = (this.#turn + 1) % this.#connections.length;
-      if (connection.room < count) {
-        full++;
-        continue;
-      }
-      full = 0;
+    for (const connection of this.#free) {
+      if (this.#owed < count) break;
+      this.#free.delete(connection);
+      if (connection.room < count || connection.index >= connections) continue;
       connection.sendMany(this.#kindOf(), count, this.#openKey, dueAt);
       this.#owed -= count;
+      if (connection.room >= count) this.#free.add(connection);
     }
+    const openings = OPENING_MAX - (this.#connections.length - this.#everConnected.size);
+    const wanted = Math.min(this.#owed / count, openings, connections - this.#connections.length);
+    for (let i = 1; i <= wanted; i++) this.#open();
     // Requests do not queue up: those that find no connection free are dropped and counted.
     const unsent = count * Math.floor(this.#owed / count);
     this.#unsent += unsent;
@@ -261,8 +280,9 @@ export class Loader implements ConnectionOwner {
       if (fault === WRONG_VALUE && this.#load.keys.order !== 'random') this.#done(kind, key);
       else this.#repeat(kind, key);
     }
-    if (this.#load.pace.kind === 'open' || this.#isStopping) return;
-    if (fault === undefined) this.#next(connection);
+    if (this.#isStopping) return;
+    if (this.#load.pace.kind === 'open') this.#free.add(connection);
+    else if (fault === undefined) this.#next(connection);
     else setTimeout(() => this.#next(connection), AGAIN_MS);
   }
 
@@ -321,6 +341,7 @@ export class Loader implements ConnectionOwner {
     );
     this.#onSecond({
       atMs: now - this.#beganAt,
+      connected: this.#everConnected.size,
       successes: this.#successes,
       failures: this.#failures,
       counts: this.#histogram.counts,

@@ -7,10 +7,17 @@ const HASH = 'x-amz-content-sha256';
 /** Signs the requests of `sdkHead` in their buffers. They must already have the id of the key, since their length cannot change. */
 export class RequestSigner {
   readonly #secret: string;
+  #second = { at: 0, text: '' };
   #day: { readonly text: string; readonly key: SigningKey } | undefined;
 
   constructor({ secretAccessKey }: Credentials) {
     this.#secret = secretAccessKey;
+  }
+
+  #time(): string {
+    const now = Date.now();
+    if (now - this.#second.at >= 1000) this.#second = { at: now, text: timeText(now) };
+    return this.#second.text;
   }
 
   /** A retry keeps the hash of its body. */
@@ -23,7 +30,7 @@ export class RequestSigner {
     const hash = isRetry
       ? textAt(hashAt, '\r')
       : createHash('sha256').update(request.subarray(bodyAt)).digest('hex');
-    const time = timeText(Date.now());
+    const time = this.#time();
     const day = time.slice(0, 8);
     const scopeAt = after('/', after('Credential='));
     if (this.#day?.text !== day) {

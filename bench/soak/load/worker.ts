@@ -12,6 +12,7 @@ function say(message: FromLoader): void {
 
 process.on('message', (message: ToLoader) => {
   if (message.kind === 'mark') loader?.mark();
+  else if (message.kind === 'demand') loader?.demand(message.demand);
   else if (message.kind === 'stop') void loader?.stop();
   else {
     loader = new Loader(message.load, acknowledged, (second) => say({ kind: 'second', second }));
