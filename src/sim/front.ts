@@ -26,7 +26,7 @@ const FRONT: Front<SimRequest> = {
     },
 };
 
-/** Puts the server's admission in front of an API. Virtual time does not pass while code runs, so the process counts as idle. */
+/** Puts the server's admission in front of an API. */
 export function admitted(
   api: Api,
   clock: Clock,
@@ -43,7 +43,6 @@ export function admitted(
       wall: () => clock.wall(),
       endOfTurn: (callback) => clock.endOfTurn(callback),
       after: (delayMs, callback) => void clock.after(delayMs, callback),
-      idleMs: () => clock.monotonic(),
     },
     counters,
     budgets,

@@ -1,12 +1,11 @@
 import type { Budgets } from '../../base/budgets/index.ts';
+import { CLIENT_SLICE_MS } from '../../base/timing/index.ts';
 import { CLASSES, type ClassName, classOf } from './classes.ts';
 import { COHORT_MS } from './concurrency-limiter.ts';
 import { Lane, OVERLOADED } from './lane.ts';
 import { ThrottleDelay } from './throttle-delay.ts';
 import type { AdmissionCounters, Arrival, EventLoop, Handler } from './types.ts';
 
-/** The time for which new requests begin in one turn of the event loop, and waiting ones at its end. */
-const SLICE_MS = 25;
 /**
  * Node.js accepts one connection in each turn, so that a health check could wait for minutes behind
  * a burst of new clients. Turns that accept one begin no requests, for this long in a row.
@@ -92,7 +91,7 @@ export class Admission<Request extends Arrival> {
     if (lane.refuses(now)) return responder.respond(OVERLOADED);
     this.#beginTurn(now);
     const isAccepting = this.#acceptingSince !== undefined;
-    lane.take(request, responder, now, !isAccepting && now - this.#turnBeganAt < SLICE_MS);
+    lane.take(request, responder, now, !isAccepting && now - this.#turnBeganAt < CLIENT_SLICE_MS);
   };
 
   /**
@@ -151,7 +150,7 @@ export class Admission<Request extends Arrival> {
 
   /** Serves the lanes in turn. Returns whether the time has run out. */
   #advance(from: number): boolean {
-    for (let now = from; now - from < SLICE_MS; now = this.#loop.monotonic()) {
+    for (let now = from; now - from < CLIENT_SLICE_MS; now = this.#loop.monotonic()) {
       let hasMoved = false;
       for (const lane of this.#lanes) if (lane.advance(now)) hasMoved = true;
       if (!hasMoved) return false;

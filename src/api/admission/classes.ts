@@ -15,7 +15,7 @@ export interface RequestClass {
   /** No request waits longer. */
   readonly waitMsMax: number;
   /**
-   * Whether an overload shortens the queue and lowers the concurrency. That pays only if a refusal is cheap: the client of a large request
+   * Whether an overload shortens the queue. That pays only if a refusal is cheap: the client of a large request
    * would send its body again.
    */
   readonly adaptsToOverload: boolean;

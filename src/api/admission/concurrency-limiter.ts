@@ -1,6 +1,6 @@
 import { invariant } from '../../base/invariant/index.ts';
 import type { RequestClass } from './classes.ts';
-import type { Arrival, EventLoop, Responder, Response } from './types.ts';
+import type { Arrival, Responder, Response } from './types.ts';
 
 /**
  * The maximum number of requests in flight, which is enough to fill the batches of log and network with small requests. More would only
@@ -9,13 +9,8 @@ import type { Arrival, EventLoop, Responder, Response } from './types.ts';
 export const IN_FLIGHT_MAX = 1024;
 /** Requests that begin within this time stop counting together, which saves a timer for each. */
 export const COHORT_MS = 250;
-/**
- * In an overload, refusals take much of the processor, and the usual number would be late. Then only
- * as many are in flight as are answered in this time (Little's law), but no fewer than the minimum.
- */
-const PACE_MS = 400;
-const PACED_MIN = 128;
-const IDLE_SHARE = 0.6;
+/** The period in which responses are counted. */
+const PERIOD_MS = 400;
 /** A response of at least this size shows that requests of its class really need the memory that is set aside for them. */
 const LARGE_RESPONSE_BYTES = 64 * 1024;
 /** While there are no such responses, a request that takes longer than this probably waits for a group, and needs no memory (Q1). */
@@ -28,7 +23,6 @@ interface Cohort {
 }
 
 export interface LimiterOptions {
-  readonly loop: Pick<EventLoop, 'idleMs'>;
   /** See `AdmissionOptions`. */
   readonly freeBytes: () => number;
   /** Called when a request stops counting. */
@@ -38,33 +32,29 @@ export interface LimiterOptions {
 /** Limits the requests of one class that have begun and have no response yet, by their work and by the memory for their responses. */
 export class ConcurrencyLimiter {
   readonly #class: RequestClass;
-  readonly #loop: Pick<EventLoop, 'idleMs'>;
   readonly #freeBytes: () => number;
   readonly #onAnswer: () => void;
   /** Oldest first. */
   readonly #cohorts: Cohort[] = [];
-  /** The current throughput measurement, and the limit derived from the previous one. */
-  #period = { since: 0, idleMs: 0, answered: 0, requests: 0, largestBytes: 0 };
-  #paced = IN_FLIGHT_MAX;
+  #period = { since: 0, requests: 0, largestBytes: 0 };
   #requestsPerMs = 0;
   /** The size of the largest response of late. It is halved in each period that has only smaller ones. */
   #largestBytes = 0;
 
-  constructor(requestClass: RequestClass, { loop, freeBytes, onAnswer }: LimiterOptions) {
+  constructor(requestClass: RequestClass, { freeBytes, onAnswer }: LimiterOptions) {
     this.#freeBytes = freeBytes;
     this.#class = requestClass;
-    this.#loop = loop;
     this.#onAnswer = onAnswer;
   }
 
-  hasRoom(now: number, isOverloaded: boolean): boolean {
-    if (now - this.#period.since >= PACE_MS) this.#measure(now);
+  hasRoom(now: number): boolean {
+    if (now - this.#period.since >= PERIOD_MS) this.#measure(now);
     const cohorts = this.#cohorts;
     const { countedMs } = this.#class;
     while (now - (cohorts[0]?.since ?? now) >= countedMs) cohorts.shift();
     let weight = 0;
     for (const cohort of cohorts) weight += cohort.weight;
-    if (weight >= (isOverloaded ? this.#paced : IN_FLIGHT_MAX)) return false;
+    if (weight >= IN_FLIGHT_MAX) return false;
     return this.#setAsideBytes(now) <= this.#freeBytes();
   }
 
@@ -84,20 +74,10 @@ export class ConcurrencyLimiter {
   }
 
   #measure(now: number): void {
-    const { since, idleMs, answered, requests, largestBytes } = this.#period;
-    this.#period = {
-      since: now,
-      idleMs: this.#loop.idleMs(),
-      answered: 0,
-      requests: 0,
-      largestBytes: 0,
-    };
+    const { since, requests, largestBytes } = this.#period;
+    this.#period = { since: now, requests: 0, largestBytes: 0 };
     if (requests > 0) this.#largestBytes = Math.max(largestBytes, this.#largestBytes >>> 1);
     this.#requestsPerMs = (this.#requestsPerMs + requests / (now - since)) / 2;
-    // A node that is mostly idle waits for others, and fewer requests would not make them faster.
-    const isIdle = this.#period.idleMs - idleMs > (now - since) * IDLE_SHARE;
-    const fitting = isIdle ? 2 * this.#paced : (answered * PACE_MS) / (now - since);
-    this.#paced = Math.min(IN_FLIGHT_MAX, Math.max(PACED_MIN, this.#paced / 2, fitting));
   }
 
   /** Counts a request until the returned responder is called, or the request is in backoff. */
@@ -124,7 +104,6 @@ export class ConcurrencyLimiter {
     request.onBackoff = release;
     return {
       respond: (reply: Response) => {
-        this.#period.answered += weight;
         this.#period.requests++;
         this.#period.largestBytes = Math.max(this.#period.largestBytes, reply.body.length);
         this.#largestBytes = Math.max(this.#largestBytes, reply.body.length);

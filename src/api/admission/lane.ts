@@ -87,7 +87,7 @@ export class Lane<Request extends Arrival> {
 
   /** Begins a request if the turn has time and nothing is in its way. Otherwise the request waits. */
   take(request: Request, responder: Responder, now: number, hasTime: boolean): void {
-    if (hasTime && this.#length === 0 && this.#hasRoom(now)) {
+    if (hasTime && this.#length === 0 && this.#limiter.hasRoom(now)) {
       this.#begin(request, responder, now);
       return;
     }
@@ -115,7 +115,7 @@ export class Lane<Request extends Arrival> {
     const isTooLate =
       now - since >= (now < this.#overloadedUntil ? this.#class.lateMs : this.#waitMsMax) ||
       this.#clock.wall() - wallSince >= this.#class.waitMsMax;
-    if (!isTooLate && !this.#hasRoom(now)) return false;
+    if (!isTooLate && !this.#limiter.hasRoom(now)) return false;
     this.#first = next;
     if (next === undefined) this.#last = undefined;
     // A link from an old object would keep all later ones alive until a full garbage collection.
@@ -135,10 +135,6 @@ export class Lane<Request extends Arrival> {
 
   close(): void {
     this.#waitMsMax = CLOSING_MS;
-  }
-
-  #hasRoom(now: number): boolean {
-    return this.#limiter.hasRoom(now, now < this.#overloadedUntil);
   }
 
   #begin(request: Request, responder: Responder, now: number): void {

@@ -5,8 +5,6 @@ export const REQUEST_OVERHEAD_BYTES = 4096;
 
 export interface EventLoop extends Pick<Clock, 'monotonic' | 'wall' | 'endOfTurn'> {
   after(delayMs: number, callback: () => void): void;
-  /** The time for which the loop has had nothing to do since the start. */
-  idleMs(): number;
 }
 
 /** The part of a request that admission uses. */

@@ -15,6 +15,8 @@ export const HEARTBEAT_TICKS = 2;
 export const ELECTION_TICKS = 10;
 /** The shortest election timeout. */
 export const ELECTION_TIMEOUT_MS = ELECTION_TICKS * TICK_MS;
+/** In one turn of the event loop, requests begin for this long, and so do handshakes. Each step of Raft takes several turns (H6). */
+export const CLIENT_SLICE_MS = TICK_MS / 4;
 /** Requests wait for an election, so that a node stays ready for this long without leaders. */
 export const LEADERLESS_MS = 3_000;
 /** The interval at which a link sends a keep-alive, and checks the time. */

@@ -6,5 +6,4 @@ export const EVENT_LOOP: EventLoop = {
   wall: () => RealDate.now(),
   endOfTurn: (callback) => void setImmediate(callback),
   after: (delayMs, callback) => void setTimeout(callback, delayMs).unref(),
-  idleMs: () => performance.nodeTiming.idleTime,
 };

@@ -51,7 +51,7 @@ export interface OverloadReport {
 }
 
 /**
- * A crowd of clients that retry as SDKs do overloads one node, whose requests take processor time. The node must keep serving, and refuse only by
+ * A crowd of clients that retry as SDKs do overloads one node, whose requests take processor time. The node must keep serving and leading, and refuse only by
  * throttling. After the overload, the node must soon serve a steady client as before (H6).
  */
 export class Overload {
@@ -86,6 +86,7 @@ export class Overload {
     const endsAt = beginsAt + this.#plan.durationMs;
     // The calls that the crowd has begun are still retried. The node has the time for serving each of them once, and no more.
     const recoveryMsMax = (1000 * this.#plan.clients * SDK_SOCKETS) / (CAPACITY - STEADY_RATE);
+    const termsBefore = this.#terms();
     const [steady, keptShare] = await Promise.all([
       this.#steady(endsAt + recoveryMsMax + CALM_MS),
       wait(time, CALM_MS).then(() => this.#crowd(endsAt)),
@@ -95,6 +96,7 @@ export class Overload {
     const recoveryMs = (steady.findLast(({ ms }) => ms > msMax)?.at ?? endsAt) - endsAt;
     const { success, ThrottlingException, ...others } = this.#attempts;
     const wrong = [
+      ...(this.#terms() > termsBefore ? ['there was an election'] : []),
       ...Object.entries(others).map(
         ([outcome, count]) => `${count} attempts ended with ${outcome}`,
       ),
@@ -106,6 +108,11 @@ export class Overload {
         : []),
     ];
     return { attempts: this.#attempts, keptShare, recoveryMs, wrong };
+  }
+
+  #terms(): number {
+    const replicas = this.#world.machines.flatMap(({ node }) => [...(node?.replicas.all() ?? [])]);
+    return replicas.reduce((sum, { term }) => sum + term, 0);
   }
 
   /** Resolves with the beginning and the duration of each call. A failed call counts as endless. */

@@ -23,7 +23,7 @@ function node() {
   };
   const admission = new Admission(handler, {
     classifier: { isOfApi: () => true, targetOf: () => 'DynamoDB_20120810.PutItem' },
-    loop: { ...clock, wall: () => time.now + wall.aheadMs, idleMs: () => time.now },
+    loop: { ...clock, wall: () => time.now + wall.aheadMs },
     counters: { connections: 0, overloadRefusals: 0 },
     budgets: budgetsOf(),
   });

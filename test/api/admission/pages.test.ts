@@ -22,7 +22,7 @@ function node() {
   const memory = { unread: 0 };
   const admission = new Admission<Request>((_, responder) => void inFlight.push(responder), {
     classifier: { isOfApi: () => true, targetOf: (one) => `DynamoDB_20120810.${one.operation}` },
-    loop: { ...clock, idleMs: () => time.now },
+    loop: clock,
     counters: { connections: 0, overloadRefusals: 0 },
     budgets,
     freeBytes: () => budgets.requests - memory.unread,

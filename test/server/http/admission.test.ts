@@ -19,7 +19,6 @@ class Node {
   longestTurnMs = 0;
   refused = 0;
   isStuck = false;
-  isBusy = true;
   /** The time that it takes to read a request and write any answer. */
   readMs = 0;
   /** So many clients send their next request as soon as they have a response. */
@@ -44,7 +43,6 @@ class Node {
       wall: () => this.now + this.suspendedMs,
       endOfTurn: (callback: () => void) => after(0, callback),
       after,
-      idleMs: () => (this.isBusy ? 0 : this.now),
     };
     const options = {
       classifier: HTTP_CLASSIFIER,
@@ -204,20 +202,14 @@ test('[H6] [S4] the queue is bounded in bytes, and health and administration pas
   expect(node.latencies.length).toBe(3);
 });
 
-test.each([
-  [true, 128],
-  [false, IN_FLIGHT_MAX],
-])(
-  '[H6] in an overload without answers, a node that is busy (%s) has %d requests under way',
-  (isBusy, count) => {
-    const node = new Node(0);
-    Object.assign(node, { isBusy, isStuck: true });
-    node.run(5_000, 5_000);
-    node.stuck.length = 0;
-    node.run(2_000, 5_000);
-    expect(node.stuck.length).toBe(count);
-  },
-);
+test('[H6] in an overload without responses, the requests in flight stay bounded', () => {
+  const node = new Node(0);
+  node.isStuck = true;
+  node.run(5_000, 5_000);
+  node.stuck.length = 0;
+  node.run(2_000, 5_000);
+  expect(node.stuck.length).toBe(IN_FLIGHT_MAX);
+});
 
 test.each([
   ['process was stopped', 'now'],

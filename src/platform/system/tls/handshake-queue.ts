@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
-import { performance, setImmediate } from '../../timers/index.ts';
+import { CLIENT_SLICE_MS } from '../../../base/timing/index.ts';
+import { nextTick, performance, setImmediate } from '../../timers/index.ts';
 
 /** While connections keep arriving, handshakes pause for this long after each batch. */
 const PAUSE_MS = 50;
@@ -24,7 +25,10 @@ export class HandshakeQueue {
   /** Those of this turn of the event loop. The end of a connection is read one turn after its bytes. */
   readonly #arrived: Waiting[] = [];
   readonly #waiting: Waiting[] = [];
+  /** The next place in the batch. A turn without time for a whole batch leaves the rest to the next one. */
+  #place = 0;
   #hasAccepted = false;
+  #isServing = false;
   #pausedAt: number | undefined;
 
   /** Must be called for each new connection. A turn of the event loop accepts only one, so that more may be waiting in the kernel. */
@@ -41,7 +45,8 @@ export class HandshakeQueue {
       if (hello.length > READ_AHEAD_BYTES) socket.pause();
     };
     socket.on('data', collect);
-    if (this.#waiting.length + this.#arrived.length === 0) setImmediate(() => this.#serve());
+    if (!this.#isServing) setImmediate(() => void this.#serve());
+    this.#isServing = true;
     this.#arrived.push({
       socket,
       begin: () => {
@@ -51,19 +56,27 @@ export class HandshakeQueue {
     });
   }
 
-  #serve(): void {
+  async #serve(): Promise<void> {
     const now = performance.now();
     this.#pausedAt ??= now;
     if (!this.#hasAccepted || now - this.#pausedAt >= PAUSE_MS) {
       this.#pausedAt = undefined;
-      for (const end of BATCH) this.#take(end)?.begin();
+      for (let i = 0; i < BATCH.length && performance.now() - now < CLIENT_SLICE_MS; i++) {
+        const one = this.#take(BATCH[this.#place]);
+        if (!one) break;
+        this.#place = (this.#place + 1) % BATCH.length;
+        one.begin();
+        // node:tls does the work in a callback of nextTick.
+        await new Promise((resolve) => nextTick(resolve));
+      }
     }
     this.#hasAccepted = false;
     this.#waiting.push(...this.#arrived.splice(0));
-    if (this.#waiting.length > 0) setImmediate(() => this.#serve());
+    this.#isServing = this.#waiting.length > 0;
+    if (this.#isServing) setImmediate(() => void this.#serve());
   }
 
-  #take(end: 'newest' | 'oldest'): Waiting | undefined {
+  #take(end: 'newest' | 'oldest' | undefined): Waiting | undefined {
     for (;;) {
       const one = end === 'newest' ? this.#waiting.pop() : this.#waiting.shift();
       if (!one || one.socket.readable) return one;
