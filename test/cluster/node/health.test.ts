@@ -183,21 +183,3 @@ test.each([
   expect(health.verdict).toMatchObject({ ...verdict, isLasting: true });
   expect(excusedMs > 400).toBe(!verdict.isSick);
 });
-
-test.each([
-  ['short stalls', 0.9, 400, 1, undefined],
-  ['writes that end with each long turn', 0.9, 150, 1, undefined],
-  ['a write that hangs', 0.9, 150, 0, 'disk'],
-  ['stalls as long as an election timeout', 0.9, 1_000, 1, 'busy'],
-  ['hardly any processor time', 0.1, 400, 1, 'stalled'],
-])('[R8] [H6] the verdict on an overloaded node with %s', (_, share, lateMs, writes, kind) => {
-  const { log, states } = new Machine();
-  let now = 0;
-  const health = new Health(log, states, { processorMs: () => share * now, refusals: () => now });
-  log.inFlight = true;
-  for (; now < 10_000; now += TICK_MS + lateMs) {
-    log.writes += writes;
-    health.tick(now, lateMs);
-  }
-  expect(health.verdict?.kind).toBe(kind);
-});

@@ -67,8 +67,6 @@ export interface HealthSensors {
     | undefined;
   /** See `NodeOptions`. */
   readonly processorMs?: (() => number) | undefined;
-  /** See `OwnLoad`. */
-  readonly refusals?: () => number;
   /** See `DirectoryGuard`. */
   readonly loss?: () => string | undefined;
 }
@@ -123,11 +121,11 @@ export class Health {
   constructor(
     log: Pick<WriteAheadLog, 'inFlight' | 'writes' | 'isFull'>,
     states: StatesView,
-    { links, processorMs, refusals, loss = () => undefined }: HealthSensors = {},
+    { links, processorMs, loss = () => undefined }: HealthSensors = {},
   ) {
     this.#loss = loss;
     this.#links = links;
-    this.#load = new OwnLoad(processorMs, refusals);
+    this.#load = new OwnLoad(processorMs);
     this.#log = log;
     this.#states = states;
   }
@@ -242,8 +240,6 @@ export class Health {
     if (lateMs < SHORT_STALL_MS) return undefined;
     const stall = `the event loop stood still for ${Math.round(lateMs)} ms`;
     if (lateMs >= LOOP_STALL_MS) return stall;
-    // The next leader would have the same crowd, and more groups than before.
-    if (this.#load.crowdMs > 0) return undefined;
     this.#shortStalls = this.#shortStalls.filter((at) => now - at < RECOVERY_MS);
     this.#shortStalls.push(now);
     const { length } = this.#shortStalls;
@@ -259,7 +255,7 @@ export class Health {
     if (!inFlight || writes !== this.#writing || lateMs >= SHORT_STALL_MS) {
       this.#writing = inFlight ? writes : -1;
       this.#writingSince = now;
-    } else if (now - this.#writingSince >= DISK_STALL_MS + this.#load.crowdMs) {
+    } else if (now - this.#writingSince >= DISK_STALL_MS) {
       return `the log has been writing for ${Math.round(now - this.#writingSince)} ms`;
     }
     if (!inFlight || lateMs >= SHORT_STALL_MS || this.#windowFrom === undefined) {
@@ -272,7 +268,7 @@ export class Health {
     const perWrite = elapsed / Math.max(1, writes - this.#windowWrites);
     this.#windowFrom = now;
     this.#windowWrites = writes;
-    if (perWrite < SLOW_WRITE_MS + this.#load.crowdMs) return undefined;
+    if (perWrite < SLOW_WRITE_MS) return undefined;
     return `a write to the log takes ${Math.round(perWrite)} ms`;
   }
 
@@ -284,7 +280,7 @@ export class Health {
     }
     this.#fullSince ??= now;
     const pausedMs = now - this.#fullSince;
-    if (pausedMs < DISK_STALL_MS + this.#load.crowdMs) return undefined;
+    if (pausedMs < DISK_STALL_MS) return undefined;
     return `nothing could be applied for ${Math.round(pausedMs)} ms, since the engine writes too slowly`;
   }
 }

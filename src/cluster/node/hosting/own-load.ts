@@ -1,4 +1,3 @@
-import { OVERLOAD_COOLDOWN_MS } from '../../../base/budgets/index.ts';
 import { TURNS_PER_TRIP } from '../../wire/index.ts';
 
 /** The number of ticks in the window. It covers the time for which a link remembers its round trips. */
@@ -12,26 +11,15 @@ const BUSY_SHARE = 0.2;
 export class OwnLoad {
   readonly #processorMs: (() => number) | undefined;
   readonly #ticks: { readonly at: number; readonly usedMs: number; readonly lateMs: number }[] = [];
-  readonly #refusals: () => number;
-  #refused = { count: 0, at: -Infinity };
 
-  /** Without the processor time of the process, it never counts as busy. `refusals` counts the requests that admission has refused. */
-  constructor(processorMs: (() => number) | undefined, refusals = () => 0) {
-    this.#refusals = refusals;
+  /** Without the processor time of the process, it never counts as busy. */
+  constructor(processorMs: (() => number) | undefined) {
     this.#processorMs = processorMs;
   }
 
   tick(at: number, lateMs: number): void {
-    const count = this.#refusals();
-    if (count > this.#refused.count) this.#refused = { count, at };
     if (this.#processorMs && this.#ticks.push({ at, usedMs: this.#processorMs(), lateMs }) > TICKS)
       this.#ticks.shift();
-  }
-
-  /** Like {@link delayMs}, but 0 unless clients overload the node. The end of a write to the disk is noticed that late, too (H6). */
-  get crowdMs(): number {
-    const now = this.#ticks.at(-1)?.at ?? 0;
-    return now - this.#refused.at < OVERLOAD_COOLDOWN_MS ? this.delayMs : 0;
   }
 
   /** The delay of a round trip that the work of this node explains, in milliseconds. It is 0 unless the node is busy. */

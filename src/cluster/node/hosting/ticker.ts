@@ -1,5 +1,5 @@
 import type { Clock, Random, Timer } from '../../../base/ports/index.ts';
-import { HEARTBEAT_TICKS, TICK_MS } from '../../../base/timing/index.ts';
+import { TICK_MS } from '../../../base/timing/index.ts';
 
 /** The range of a tick's length, as a fraction of `TICK_MS`: a tick takes from 0.8 to 1.2 of it. */
 const TICK_JITTER = 0.4;
@@ -9,22 +9,12 @@ export class Ticker {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #onTick: (lateMs: number) => void;
-  readonly #onHeartbeat: () => void;
   #timer: Timer | undefined;
   #at: number;
   #stopped = false;
 
-  /**
-   * `onTick` is called with the number of milliseconds by which the tick is late. `onHeartbeat` is called when the interval of heartbeats
-   * has passed without a tick.
-   */
-  constructor(
-    clock: Clock,
-    random: Random,
-    onTick: (lateMs: number) => void,
-    onHeartbeat: () => void,
-  ) {
-    this.#onHeartbeat = onHeartbeat;
+  /** `onTick` is called with the number of milliseconds by which the tick is late. */
+  constructor(clock: Clock, random: Random, onTick: (lateMs: number) => void) {
     this.#clock = clock;
     this.#random = random;
     this.#onTick = onTick;
@@ -54,24 +44,14 @@ export class Ticker {
     const random = this.#random.uint32() / 0x1_0000_0000;
     const delay = TICK_MS * (1 - TICK_JITTER / 2 + TICK_JITTER * random);
     this.#timer = clock.after(delay, () => {
-      const now = clock.monotonic();
-      const lateMs = now - this.#at - delay;
-      if (lateMs <= TICK_MS) return this.#tick(lateMs);
-      this.#keepHeartbeat(this.#at);
+      const lateMs = clock.monotonic() - this.#at - delay;
+      const late = lateMs > TICK_MS;
       // A stall of this process is not silence of the leader (R10). Data that has arrived in the meantime is still in the sockets,
       // so these are read before the tick counts. A stall counts as one tick, however long it was, so that time is slow for a node
       // that always stalls, but does not stand still.
-      clock.endOfTurn(() => {
-        this.#keepHeartbeat(now);
-        this.#tick(lateMs);
-      }, 2);
+      if (late) clock.endOfTurn(() => this.#tick(lateMs), 2);
+      else this.#tick(lateMs);
     });
-  }
-
-  /** A late tick takes three turns. With turns of 200 ms, followers would otherwise wait for longer than their election timeout. */
-  #keepHeartbeat(since: number): void {
-    const isDue = this.#clock.monotonic() - since >= HEARTBEAT_TICKS * TICK_MS;
-    if (isDue && !this.#stopped) this.#onHeartbeat();
   }
 
   #tick(lateMs: number): void {

@@ -35,10 +35,6 @@ export class Wakes {
     }
   }
 
-  heartbeat(): void {
-    for (const replica of this.#awake) replica.heartbeat();
-  }
-
   /** The connection to a node is lost, or could not be made. `refused` means that the node's process is gone (R10). */
   onDown(node: NodeName, refused: boolean): void {
     this.#eachBetween(node, (replica, there) => replica.reportUnreachable(there, refused));
