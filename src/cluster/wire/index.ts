@@ -19,7 +19,7 @@ export {
   type Witnessed,
 } from './hello.ts';
 export type { Responder } from './link.ts';
-export { TURNS_PER_TRIP } from './link-probe.ts';
+export { BASELINE_RISE_MS, TURNS_PER_TRIP } from './link-probe.ts';
 export type { DiskState } from './peer-reports.ts';
 export { type ClosedLink, type PeerReply, Peers } from './peers.ts';
 export { Relay } from './relay.ts';

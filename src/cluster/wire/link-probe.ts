@@ -12,6 +12,8 @@ const TRIP_MS_PER_TICK = 25;
 
 /** A probe can wait for two turns of an event loop in each direction. */
 export const TURNS_PER_TRIP = 4;
+/** The fastest time, against which queueing is measured, rises by this much with each tick. A route or a disk may become slower for good. */
+export const BASELINE_RISE_MS = 0.01;
 /** A longer time between two ticks is a stall of the event loop. It is remembered, and fades by this factor with each tick. */
 const TICK_MS_MAX = 120;
 const STALL_FADE = 0.98;
@@ -73,6 +75,7 @@ export class LinkProbe {
   #large: { readonly at: number; drainedAt?: number } | undefined;
   #slotEndsAt = Number.NEGATIVE_INFINITY;
   #fastestMs = Number.POSITIVE_INFINITY;
+  #baselineMs = Number.POSITIVE_INFINITY;
   #lastTripMs: number | undefined;
   #retransmittedAt = Number.NEGATIVE_INFINITY;
   #lossyUntil = Number.NEGATIVE_INFINITY;
@@ -113,11 +116,11 @@ export class LinkProbe {
     return { fastestMs: this.#fastestMs, slowMs, queuedMs, lossMs, peerDelayMs: this.#peerDelayMs };
   }
 
-  /** The time by which the last round trip was longer than the fastest one. Undefined if there was none recently. */
+  /** The time by which the last round trip was longer than the fastest recent one. Undefined if there was none recently. */
   get queueingMs(): number | undefined {
     const tripMs = this.#lastTripMs;
     if (tripMs === undefined || this.#tickedAt > this.#slotEndsAt + SLOT_MS) return undefined;
-    return tripMs - this.#fastestMs;
+    return tripMs - this.#baselineMs;
   }
 
   /** Must be called with the size of what is sent or received. */
@@ -138,6 +141,7 @@ export class LinkProbe {
   tick(now: number, lateMs: number): boolean {
     this.#stallMs = Math.max(lateMs, STALL_FADE * this.#stallMs);
     this.#tickedAt = now;
+    this.#baselineMs += BASELINE_RISE_MS;
     if (this.#watchedTicks <= 0 && this.#peerWatchesTicks <= 0) return false;
     this.#watchedTicks--;
     this.#peerWatchesTicks--;
@@ -205,6 +209,7 @@ export class LinkProbe {
   #record(tripMs: number, isQueued: boolean, now: number): void {
     const slots = this.#slots;
     this.#fastestMs = Math.min(this.#fastestMs, tripMs);
+    this.#baselineMs = Math.min(this.#baselineMs, tripMs);
     const stallsMs = TURNS_PER_TRIP * Math.max(this.#ownStallMs(now), this.#peerStallMs);
     const suddenMs = tripMs - (this.#lastTripMs ?? tripMs) - stallsMs;
     this.#lastTripMs = tripMs;

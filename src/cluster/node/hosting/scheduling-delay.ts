@@ -1,10 +1,8 @@
 import type { Monitor } from '../../../base/monitor/index.ts';
-import { type Peers, TURNS_PER_TRIP } from '../../wire/index.ts';
+import { BASELINE_RISE_MS, type Peers, TURNS_PER_TRIP } from '../../wire/index.ts';
 
 /** The writes of a disk that nothing else uses take up to this multiple of its fastest ones. */
 const WRITE_SPREAD = 2;
-/** The time of the fastest writes rises by this factor with each tick, and so doubles in a minute if the disk has become slower for good. */
-const FASTEST_FADE = 1.001;
 
 /**
  * Samples how long a step of a request waits for the node's most contended resource: the event loop, the disk of the log, or the network.
@@ -38,7 +36,7 @@ export class SchedulingDelay {
     this.#before = { count, sumMs };
     if (count === before.count) return pendingMs - WRITE_SPREAD * this.#fastestMs;
     const meanMs = (sumMs - before.sumMs) / (count - before.count);
-    this.#fastestMs = Math.min(FASTEST_FADE * this.#fastestMs, meanMs);
+    this.#fastestMs = Math.min(this.#fastestMs + BASELINE_RISE_MS, meanMs);
     return meanMs - WRITE_SPREAD * this.#fastestMs;
   }
 }
