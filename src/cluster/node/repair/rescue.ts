@@ -126,15 +126,18 @@ function newestFirst(a: Survivor, b: Survivor): number {
   return b.term - a.term || b.index - a.index;
 }
 
-/** Findings for the operator about replicas that have more than the one with which their group continues, and will be deleted. */
+/** Findings for the operator about replicas that may have more than the one with which their group continues, and will be deleted. */
 export function unusedLogs(surveys: Surveys, { rescues }: Plan): string[] {
   return rescues.flatMap(({ group, node: keeper }) => {
     const kept = survivorsOf(group, surveys).find(({ node }) => node === keeper);
     return [...surveys].flatMap(([node, { replicas, stopped = [] }]) => {
       const other = [...replicas, ...stopped].find((one) => one.group === group);
-      if (!kept || !other || newestFirst(other, kept) >= 0) return [];
+      if (!kept || !other || node === keeper) return [];
+      const isAhead = newestFirst(other, kept) < 0;
+      // A replica in quarantine has lost the end of its log, which may have been ahead.
+      if (!isAhead && (other.mayVote || stopped.includes(other))) return [];
       const reason = stopped.includes(other) ? 'has stopped' : whyUnused(other);
-      return `the last writes to ${nameOf(group)} on ${node} are lost, since that replica ${reason}`;
+      return `the last writes to ${nameOf(group)} on ${node} ${isAhead ? 'are' : 'may be'} lost, since that replica ${reason}`;
     });
   });
 }
