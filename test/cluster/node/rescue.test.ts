@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { EMPTY_ROSTER, type Roster } from '../../../src/cluster/node/records/roster.ts';
 import { forgetNodes, type RescueHost } from '../../../src/cluster/node/repair/forget.ts';
-import { planRescue, type Survey } from '../../../src/cluster/node/repair/rescue.ts';
+import { planRescue, type Survey, unusedLogs } from '../../../src/cluster/node/repair/rescue.ts';
 import type { Config } from '../../../src/raft/index.ts';
 import type { GroupRecord, MemberRecord } from '../../../src/state/controller/index.ts';
 import { waitingClock } from '../../support/waiting-clock.ts';
@@ -197,4 +197,16 @@ describe('giving up nodes of builds before level 4', () => {
     expect(await forgetNodes(host, ['b', 'c'], { loseData: true })).toEqual({ kind: 'done' });
     expect(done).toEqual(['0 on a', '2 on a', 'forget b c']);
   });
+});
+
+test('[C10] a replica in quarantine is named even if it seems to be behind', () => {
+  const config = configOf(1, 'abc');
+  const has = [
+    { node: 'a', config, index: 2, mayVote: false },
+    { node: 'b', config },
+  ];
+  const surveys = surveysOf(rosterOf([groupOf(1, 'abc')]), has, 'ab');
+  expect(unusedLogs(surveys, { rescues: [{ group: 1, node: 'b' }], gone: [] })).toEqual([
+    'the last writes to group 1 on a may be lost, since that replica is in quarantine',
+  ]);
 });
