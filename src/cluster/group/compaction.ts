@@ -3,6 +3,7 @@ import { InvariantError } from '../../base/invariant/index.ts';
 import { wait } from '../../base/ports/index.ts';
 import type { Index, Raft, ReplicaId, Term } from '../../raft/index.ts';
 import type { ReplicaState, Write } from '../../storage/engine/index.ts';
+import { flushPace } from './flush-pace.ts';
 import type { ReplicaHost, ReplicaLimits } from './options.ts';
 import { neededByFollowers } from './retention.ts';
 import type { StateMachine } from './state-machine.ts';
@@ -113,7 +114,7 @@ export class Compaction {
     return state.durableIndex >= appliedIndex;
   }
 
-  /** Flushes everything that is applied in one commit, since the node waits for it when it stops. */
+  /** Flushes everything that is applied without pauses, since the node waits for it when it stops. */
   async flushAll(): Promise<void> {
     this.#isStopping = true;
     await this.#flushing;
@@ -168,7 +169,7 @@ export class Compaction {
   /** After a start, clients wait for the replay of the leaders. A flush would take processor and disk from it, so only an urgent one begins. */
   get #givesWay(): boolean {
     const { host, state } = this.#options;
-    return host.priorities.hasReplayingLeader && !state.isFlushUrgent && !host.log.cannotGrow;
+    return host.priorities.hasReplayingLeader && state.pressure < 1 && !host.log.cannotGrow;
   }
 
   /** Updates of a few large items take long and fill the memtable slowly, so that its size alone does not bound a replay. */
@@ -196,8 +197,7 @@ export class Compaction {
           if (host.buggify('group: a late flush')) await wait(host.clock, LATE_MS);
           await this.logDurable();
         },
-        // The engine in memory commits without leaving the turn, so requests would wait for the whole flush.
-        pace: this.#isStopping ? undefined : () => new Promise((go) => host.clock.endOfTurn(go)),
+        pace: this.#isStopping ? undefined : flushPace(host.clock, () => state.pressure),
       })
       .then(
         () => {

@@ -32,12 +32,12 @@ export class DeletedKeys {
     this.#isQuiet = deleted >= QUIET_DELETED_MIN && now - this.#seenSince >= QUIET_MS;
   }
 
-  /** Whether the deleted keys cost more than a flush. */
-  areCostly(deleted: number): boolean {
-    return deleted >= DELETED_MAX || this.#passed >= PASSED_MAX;
+  /** The relative cost of the deleted keys. At 1 or more, they need a flush. */
+  pressure(deleted: number): number {
+    return Math.max(deleted / DELETED_MAX, this.#passed / PASSED_MAX);
   }
 
   needFlush(deleted: number): boolean {
-    return deleted > 0 && (this.#isQuiet || this.areCostly(deleted));
+    return deleted > 0 && (this.#isQuiet || this.pressure(deleted) >= 1);
   }
 }

@@ -32,7 +32,7 @@ const APPLIED_PARTS_MAX = 4;
 const PIECE_BYTES = 8128;
 
 /**
- * Flushes a large memtable in many small commits, between which the disk is free for other work. Like a
+ * Flushes a large memtable in many small commits at a limited pace, so that processors and disk are free for other work. Like a
  * single commit, it takes effect completely or not at all (E1). A single commit would write tens of megabytes at once and delay all
  * writes to the log.
  *

@@ -87,9 +87,9 @@ export class MemtableBudget {
     return 8 * this.#bytes >= 3 * this.#limit;
   }
 
-  /** Whether a flush in small commits, or of one replica at a time, may end too late. */
-  get isFlushUrgent(): boolean {
-    return 8 * this.#bytes >= 5 * this.#limit;
+  /** How urgent a flush is, from 0 at three eighths of the limit to 1 at five eighths. */
+  get pressure(): number {
+    return Math.min(1, Math.max(0, (8 * this.#bytes) / this.#limit - 3) / 2);
   }
 
   /** Whether flushes fall behind, so that applying will pause unless fewer writes are admitted. */

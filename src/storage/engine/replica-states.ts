@@ -213,7 +213,7 @@ export class ReplicaStates implements SharedStates {
     for (const other of this.#opened.values()) {
       if (!other) continue;
       if (other.flushableBytes > state.flushableBytes) return false;
-      if (other.isFlushing && !this.budget.isFlushUrgent) return false;
+      if (other.isFlushing && this.budget.pressure < 1) return false;
     }
     return true;
   }

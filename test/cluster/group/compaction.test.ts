@@ -12,7 +12,7 @@ function closing() {
     appliedIndex: 9,
     durableIndex: 0,
     needsFlush: true,
-    isFlushUrgent: false,
+    pressure: 0,
     isDiskFull: false,
     flush: () =>
       new Promise<void>((resolve) => {
@@ -80,13 +80,13 @@ test('[L3] after a flush the log lets go of what the engine has', async () => {
 });
 
 test.each([
-  { hasReplayingLeader: true, isFlushUrgent: false, begins: false },
-  { hasReplayingLeader: true, isFlushUrgent: true, begins: true },
-  { hasReplayingLeader: false, isFlushUrgent: false, begins: true },
+  { hasReplayingLeader: true, pressure: 0.9, begins: false },
+  { hasReplayingLeader: true, pressure: 1, begins: true },
+  { hasReplayingLeader: false, pressure: 0, begins: true },
 ])('[E10] only an urgent flush begins while a leader replays: %o', (given) => {
   const { compaction, priorities, state } = closing();
   priorities.hasReplayingLeader = given.hasReplayingLeader;
-  state.isFlushUrgent = given.isFlushUrgent;
+  state.pressure = given.pressure;
   compaction.afterApply(0);
   expect(compaction.flushing !== undefined).toBe(given.begins);
 });

@@ -212,16 +212,17 @@ describe('a flush that takes its time', () => {
     expect(blocked).toBe(0);
   });
 
-  it('[Q1] a flush is urgent while its own memtable keeps writes waiting', async () => {
+  // World 1 with large items: a quiet table waited for 4.8 s behind one transaction, while the flush paused most of the time.
+  it('[Q1] a flush does not pause while its own memtable keeps writes waiting', async () => {
     const { engine, settled } = heldEngine();
     const state = await settled(openReplicaStates(engine, { memtableBytes: 1_000 }).open(1));
     state.apply(1, 1, [put('a', 'x'.repeat(4_000))]);
     const flushed = state.flush({ pace: settle });
     await settle();
     expect(state.isFull).toBe(true);
-    expect(state.isFlushUrgent).toBe(true);
+    expect(state.pressure).toBe(1);
     await settled(flushed);
-    expect(state.isFlushUrgent).toBe(false);
+    expect(state.pressure).toBeLessThan(1);
   });
 
   it('[S4] one replica after the other is flushed for room, unless there is nearly none', async () => {
@@ -233,14 +234,14 @@ describe('a flush that takes its time', () => {
     a.apply(1, 1, [put('a', big), put('b', big)]);
     b.apply(1, 1, [put('a', big)]);
     expect([a.needsFlush, b.needsFlush]).toEqual([false, false]);
-    expect(a.isFlushUrgent).toBe(false);
+    expect(a.pressure).toBeLessThan(0.01);
     a.apply(2, 1, [put('c', big)]);
     expect([a.needsFlush, b.needsFlush]).toEqual([true, false]);
     const flushed = a.flush({ pace: settle });
     await settle();
     expect(b.needsFlush).toBe(false);
     b.apply(2, 1, [put('b', big), put('c', big)]);
-    expect(b.isFlushUrgent).toBe(true);
+    expect(b.pressure).toBe(1);
     expect(b.needsFlush).toBe(true);
     await settled(flushed);
     expect(b.needsFlush).toBe(false);
