@@ -122,8 +122,10 @@ export class BackgroundBudget {
       const rate = this.rateOf(priority);
       bucket.refill(this.#clock.monotonic(), rate, (rate * BURST_MS) / 1000);
     }
-    if (waiting.length === 0 || (at === 0 && lane.timer)) this.#releaseSoon(priority);
-    return new Promise((resolve) => waiting.splice(at, 0, { bytes, position, isUrgent, resolve }));
+    return new Promise((resolve) => {
+      waiting.splice(at, 0, { bytes, position, isUrgent, resolve });
+      if (waiting.length === 1 || (at === 0 && lane.timer)) this.#releaseSoon(priority);
+    });
   }
 
   /** Counts a request of a client that a replica on this node serves. */
