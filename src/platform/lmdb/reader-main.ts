@@ -68,6 +68,7 @@ class Reader {
     while (!this.#slots.isRetiring(this.#thread)) {
       if (this.#work()) continue;
       this.#tell();
+      this.#file.forgetLeaf(this.#tree);
       this.#slots.sleep(this.#thread);
     }
     while (this.#keyJobs.length > 0) this.#continueKey();

@@ -20,7 +20,7 @@ export class TimedFile implements LookupFile, RangeFile {
   /** Whether a read that does not wait starts the disk. */
   readonly hasNowait: boolean;
   readonly #scratch = Buffer.allocUnsafeSlow(VALUE_BYTES);
-  /** The page that was read last on each level. The pages of the upper levels are the same for many jobs. */
+  /** The page that was read last on each level. The upper ones are the same for many jobs, and so is the leaf for keys that come in order. */
   readonly #levels: { number: number; readonly page: Buffer }[] = [];
   #reads = 0;
   /** The number of the slow reads since `beginTiming`, and the time of all reads. */
@@ -56,12 +56,18 @@ export class TimedFile implements LookupFile, RangeFile {
     return namedTree(this.pageAt, main, RECORDS.name);
   }
 
+  /** Must be called before a pause, in which the leaf that was read last may leave the page cache. */
+  forgetLeaf({ depth }: Tree): void {
+    const held = this.#levels[depth];
+    if (held) held.number = -1;
+  }
+
   readonly pageAt: PageAt = (number, level, tree) => this.page(number, level, tree, true) as Buffer;
 
   page(number: number, level: number, { depth }: Tree, waits: boolean): Buffer | undefined {
     this.#levels[level] ??= { number: -1, page: Buffer.allocUnsafeSlow(PAGE_BYTES) };
     const held = this.#levels[level];
-    if (held.number === number && level < depth) return held.page;
+    if (held.number === number) return held.page;
     held.number = -1;
     if (!this.#read(held.page, PAGE_BYTES, number * PAGE_BYTES, waits)) return undefined;
     if (!isKind(held.page, level < depth ? BRANCH : LEAF)) {
