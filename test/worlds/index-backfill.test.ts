@@ -194,6 +194,27 @@ test('[I10] an entry that was read long ago revives nothing after another leader
   await expectComplete(world, 40);
 });
 
+test('[I5] [I10] a round keeps its work while another node leads for a moment, and sees what changes meanwhile', async () => {
+  const secondsOf = async (isDisturbed: boolean) => {
+    const world = await worldWithItems(3, 600, {}, { padding: 10_000 });
+    await ask(world, { kind: 'limit-background', bytesPerSecond: 50_000 });
+    await addIndex(world);
+    const beganAt = world.time.now;
+    await world.run(35_000);
+    const leader = world.leader(1)?.name as string;
+    const other = world.others(leader)[0] as string;
+    for (let i = 0; isDisturbed && i < 80; i++) {
+      handOver(world, 1, other);
+      await world.run(100);
+    }
+    await changeItems(world);
+    handOver(world, 1, leader);
+    await expectComplete(world);
+    return (world.time.now - beganAt) / 1000;
+  };
+  expect((await secondsOf(true)) - (await secondsOf(false))).toBeLessThan(15);
+});
+
 test('[I5] a backfill ends although leaders change far more often than a whole shard is sorted', async () => {
   const world = await worldWithItems(3, 600, {}, { padding: 10_000 });
   // A node needs ten seconds for its 2 MB.

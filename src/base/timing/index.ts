@@ -19,6 +19,8 @@ export const ELECTION_TIMEOUT_MS = ELECTION_TICKS * TICK_MS;
 export const CLIENT_SLICE_MS = TICK_MS / 4;
 /** Requests wait for an election, so that a node stays ready for this long without leaders. */
 export const LEADERLESS_MS = 3_000;
+/** A node that was unfit to lead must be healthy for this long before it gets its groups back (R8). */
+export const PROBATION_MS = 30_000;
 /** The interval at which a link sends a keep-alive, and checks the time. */
 export const KEEP_ALIVE_MS = 250;
 /** A peer that has sent nothing for this long counts as silent, and requests to it fail. */

@@ -1,5 +1,6 @@
 import { nameOf } from '../../../base/bytes/index.ts';
 import { DiskError } from '../../../base/ports/index.ts';
+import { PROBATION_MS } from '../../../base/timing/index.ts';
 import type { GroupId, HashRange, ShardId, TableId } from '../../../state/controller/index.ts';
 import { jsonLengthOf } from '../../../state/item/index.ts';
 import {
@@ -39,6 +40,8 @@ const ENTRY_COST_BYTES = 1536;
 const FILTER_SHARE = 1 / 32;
 /** The pause before entries are sent again, in milliseconds. */
 export const PAUSE_MS = 100;
+/** One stall costs a node its groups until its probation ends. A round may have the work of an hour, so it waits this long for them. */
+const LEADERSHIP_WAIT_MS = 2 * PROBATION_MS;
 /** In a simulation, a round may be so small that a table of a few items needs several runs and rounds, and its filter errs often. */
 const TINY = {
   step: { items: 2, bytes: STEP.bytes },
@@ -197,7 +200,13 @@ export class BackfillRound {
       // A group refuses the first message of a sender that does not know its time.
       if (++failures === 1 && isExpired) continue;
       // Other indexes may need the memory, so that a round waits no longer than it would take to repeat its work.
-      if (failures > 2 && clock.monotonic() - progressAt > progressAt - this.#beganAt) return false;
+      const [waitedMs, workMs] = [clock.monotonic() - progressAt, progressAt - this.#beganAt];
+      const unled = this.#parts.filter(({ isLost, group }) => !isLost && !this.#led(group));
+      if (unled.length > 0 && waitedMs > Math.min(workMs / 2, LEADERSHIP_WAIT_MS)) {
+        for (const part of unled) part.isLost = true;
+        continue;
+      }
+      if (failures > 2 && waitedMs > workMs) return false;
       runner.begin('map', () => client.refreshMap());
       await runner.pause(PAUSE_MS);
     }
@@ -216,7 +225,6 @@ export class BackfillRound {
       const { part: number, itemKey } = originOf(record);
       const part = this.#parts[number] as Part;
       if (!groups.has(part.group)) {
-        part.isLost ||= !this.#led(part.group);
         if (!part.isLost) message.rest.push(record);
         isRefused ||= !part.isLost;
       } else if (part.isLost) continue;

@@ -60,7 +60,7 @@ interface Missing {
  * the items that are there. An entry has the version of the item that was read, so that it never replaces a newer one.
  *
  * A node works in rounds, on all shards that it leads. After each, the controller keeps the ranges of hashes that are done. A round changes
- * pages all over the index, so that few large ones write least. But its work is lost if the node stops leading. The first round is therefore
+ * pages all over the index, so that few large ones write least. But its work is lost if the node stops leading for long. The first round is therefore
  * one step, and they grow only as long as they succeed. However often leaders change, each completes a part of what it begins.
  */
 export class IndexBackfill {

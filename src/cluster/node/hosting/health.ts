@@ -1,4 +1,4 @@
-import { ELECTION_TIMEOUT_MS } from '../../../base/timing/index.ts';
+import { ELECTION_TIMEOUT_MS, PROBATION_MS } from '../../../base/timing/index.ts';
 import type { WriteAheadLog } from '../../../storage/log/index.ts';
 import { OwnLoad } from './own-load.ts';
 
@@ -12,11 +12,9 @@ const SLOW_WRITE_MS = 100;
 const WINDOW_MS = 2_000;
 /** An event loop that was blocked for this long was most likely noticed by the followers. */
 const LOOP_STALL_MS = ELECTION_TIMEOUT_MS;
-/** Shorter stalls count if there are several within `RECOVERY_MS`, because together they delay clients as much. */
+/** Shorter stalls count if there are several within `PROBATION_MS`, because together they delay clients as much. */
 const SHORT_STALL_MS = 300;
 const SHORT_STALLS_MAX = 3;
-/** How long a node has to be healthy before it leads again, in milliseconds. */
-const RECOVERY_MS = 30_000;
 /** The links are compared at most this often, in milliseconds. That is every other tick, and each tick on a starved node. */
 const LINKS_INTERVAL_MS = 130;
 /** A fault is persistent if it has recurred for `LASTING_MS`, with no gap as long as `EPISODE_GAP_MS`. */
@@ -186,13 +184,13 @@ export class Health {
     const { isDiskFull } = this.#states;
     this.#inReserveSince = isDiskFull ? (this.#inReserveSince ?? now) : undefined;
     this.#lacksRoomMs =
-      now - this.#unfitAt < RECOVERY_MS ? undefined : now - (this.#inReserveSince ?? now);
+      now - this.#unfitAt < PROBATION_MS ? undefined : now - (this.#inReserveSince ?? now);
     const trouble = unfit ?? (isDiskFull ? DISK_FULL : undefined);
     const wasWell = this.isWell;
     if (trouble) this.#note(trouble, now, lateMs);
     // Failed links are soon closed, and the probation begins only when they are back.
     else if (this.#verdict?.kind === 'cut-off' && this.#links?.isIsolated) this.#troubleAt = now;
-    else if (now - this.#troubleAt >= RECOVERY_MS) this.#verdict = undefined;
+    else if (now - this.#troubleAt >= PROBATION_MS) this.#verdict = undefined;
     return wasWell ? trouble?.reason : undefined;
   }
 
@@ -223,7 +221,7 @@ export class Health {
     if (
       this.#verdict &&
       severityOf(verdict) < severityOf(this.#verdict) &&
-      now - this.#verdictAt < RECOVERY_MS
+      now - this.#verdictAt < PROBATION_MS
     )
       return;
     this.#verdict = verdict;
@@ -240,7 +238,7 @@ export class Health {
     if (lateMs < SHORT_STALL_MS) return undefined;
     const stall = `the event loop stood still for ${Math.round(lateMs)} ms`;
     if (lateMs >= LOOP_STALL_MS) return stall;
-    this.#shortStalls = this.#shortStalls.filter((at) => now - at < RECOVERY_MS);
+    this.#shortStalls = this.#shortStalls.filter((at) => now - at < PROBATION_MS);
     this.#shortStalls.push(now);
     const { length } = this.#shortStalls;
     return length >= SHORT_STALLS_MAX
