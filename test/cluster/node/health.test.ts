@@ -56,6 +56,13 @@ describe('[R8] a node is fit to lead', () => {
     },
   );
 
+  test('[H6] while long turns of its event loop, and not its disk, make the writes few', () => {
+    const machine = new Machine();
+    machine.log.inFlight = true;
+    const onTick = () => void machine.log.writes++;
+    expect(machine.run(10_000, { lateMs: 100, onTick })).toBeUndefined();
+  });
+
   test('though its log writes next to nothing', () => {
     const machine = new Machine();
     const onTick = () => {
@@ -182,4 +189,19 @@ test.each([
   for (; now < 10_000; now += 500) health.tick(now, 400);
   expect(health.verdict).toMatchObject({ ...verdict, isLasting: true });
   expect(excusedMs > 400).toBe(!verdict.isSick);
+});
+
+test.each([
+  ['a busy node keeps its groups', 0.9, true],
+  ['a starved node hands them over', 0.1, false],
+])('[R8] [H6] with a stall of half a second every ten seconds, %s', (_, share, isWell) => {
+  const { log, states } = new Machine();
+  let now = 0;
+  const health = new Health(log, states, { processorMs: () => share * now });
+  for (let tick = 1; now < 60_000; tick++) {
+    const lateMs = tick % 100 === 0 ? 500 : 0;
+    now += 100 + lateMs;
+    health.tick(now, lateMs);
+  }
+  expect(health.isWell).toBe(isWell);
 });

@@ -1,5 +1,6 @@
 import { ELECTION_TIMEOUT_MS, PROBATION_MS } from '../../../base/timing/index.ts';
 import type { WriteAheadLog } from '../../../storage/log/index.ts';
+import { TURNS_PER_TRIP } from '../../wire/index.ts';
 import { OwnLoad } from './own-load.ts';
 
 /**
@@ -15,6 +16,8 @@ const LOOP_STALL_MS = ELECTION_TIMEOUT_MS;
 /** Shorter stalls count if there are several within `PROBATION_MS`, because together they delay clients as much. */
 const SHORT_STALL_MS = 300;
 const SHORT_STALLS_MAX = 3;
+/** Those of a busy node must also add up to this. With thousands of connections, each full garbage collection is one, on every node alike. */
+const BUSY_STALLS_MS = PROBATION_MS / 10;
 /** The links are compared at most this often, in milliseconds. That is every other tick, and each tick on a starved node. */
 const LINKS_INTERVAL_MS = 130;
 /** A fault is persistent if it has recurred for `LASTING_MS`, with no gap as long as `EPISODE_GAP_MS`. */
@@ -100,7 +103,9 @@ export class Health {
   /** Undefined before the first tick, because the clock has an arbitrary origin. */
   #windowFrom: number | undefined;
   #windowWrites = 0;
-  #shortStalls: number[] = [];
+  /** The time by which each tick of the window was late. */
+  readonly #windowLateMs: number[] = [];
+  #shortStalls: { readonly at: number; readonly ms: number }[] = [];
   #tickedAt = 0;
   #troubleAt = -Infinity;
   #verdict: NodeHealth | undefined;
@@ -238,8 +243,10 @@ export class Health {
     if (lateMs < SHORT_STALL_MS) return undefined;
     const stall = `the event loop stood still for ${Math.round(lateMs)} ms`;
     if (lateMs >= LOOP_STALL_MS) return stall;
-    this.#shortStalls = this.#shortStalls.filter((at) => now - at < PROBATION_MS);
-    this.#shortStalls.push(now);
+    this.#shortStalls = this.#shortStalls.filter(({ at }) => now - at < PROBATION_MS);
+    this.#shortStalls.push({ at: now, ms: lateMs });
+    const stalledMs = this.#shortStalls.reduce((sum, { ms }) => sum + ms, 0);
+    if (this.#load.delayMs > 0 && stalledMs < BUSY_STALLS_MS) return undefined;
     const { length } = this.#shortStalls;
     return length >= SHORT_STALLS_MAX
       ? `${stall}, ${length} times within half a minute`
@@ -259,14 +266,19 @@ export class Health {
     if (!inFlight || lateMs >= SHORT_STALL_MS || this.#windowFrom === undefined) {
       this.#windowFrom = now;
       this.#windowWrites = writes;
+      this.#windowLateMs.length = 0;
       return undefined;
     }
+    this.#windowLateMs.push(Math.max(0, lateMs));
     const elapsed = now - this.#windowFrom;
     if (elapsed < WINDOW_MS) return undefined;
     const perWrite = elapsed / Math.max(1, writes - this.#windowWrites);
     this.#windowFrom = now;
     this.#windowWrites = writes;
-    if (perWrite < SLOW_WRITE_MS) return undefined;
+    // Several turns of the event loop pass between two writes, however fast the disk is. A tick is late by half a turn on average.
+    const late = this.#windowLateMs.splice(0);
+    const turnMs = (2 * late.reduce((sum, ms) => sum + ms)) / late.length;
+    if (perWrite < SLOW_WRITE_MS + TURNS_PER_TRIP * turnMs) return undefined;
     return `a write to the log takes ${Math.round(perWrite)} ms`;
   }
 
