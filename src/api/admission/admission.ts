@@ -1,6 +1,6 @@
 import type { Budgets } from '../../base/budgets/index.ts';
 import { CLIENT_SLICE_MS } from '../../base/timing/index.ts';
-import { CLASSES, type ClassName, classOf } from './classes.ts';
+import { CLASSES, type ClassName, classOf, LARGE_BYTES } from './classes.ts';
 import { COHORT_MS } from './concurrency-limiter.ts';
 import { Lane, OVERLOADED } from './lane.ts';
 import { ThrottleDelay } from './throttle-delay.ts';
@@ -8,7 +8,8 @@ import type { AdmissionCounters, Arrival, EventLoop, Handler } from './types.ts'
 
 /**
  * Node.js accepts one connection in each turn, so that a health check could wait for minutes behind
- * a burst of new clients. Turns that accept one begin no requests, for this long in a row.
+ * a burst of new clients. Turns that accept one begin no requests, for this long in a row. If more are waiting by
+ * then, requests get as much time before the next pause.
  */
 const ACCEPTING_MS = 100;
 /**
@@ -57,6 +58,7 @@ export class Admission<Request extends Arrival> {
   #turnBeganAt = 0;
   #hasAccepted = false;
   #acceptingSince: number | undefined;
+  #nextPauseAt = Number.NEGATIVE_INFINITY;
   #acceptedInRow = 0;
   #connectionsBefore = 0;
   #hasTimer = false;
@@ -67,7 +69,9 @@ export class Admission<Request extends Arrival> {
     this.#classifier = classifier;
     this.#counters = counters;
     this.#loop = loop;
-    this.throttleDelay = new ThrottleDelay(loop, budgets.heldRefusals);
+    this.throttleDelay = new ThrottleDelay(loop, budgets.heldRefusals, (now) =>
+      this.#lanes.some((lane) => lane.isSaturated(now)),
+    );
     const shared = {
       handler,
       counters,
@@ -96,16 +100,18 @@ export class Admission<Request extends Arrival> {
 
   /**
    * Whether a request of any operation that arrives now is to be answered with {@link OVERLOADED}. It
-   * is counted if so. The fast path asks before it allocates anything.
+   * is counted if so. The fast path asks before it allocates anything or collects the body.
    */
-  refuses(): boolean {
-    const { single } = this.#byClass;
-    return single.length >= CLASSES.single.burst && single.refuses(this.#loop.monotonic());
+  refuses(bodyBytes: number): boolean {
+    const { single, large } = this.#byClass;
+    const lane = bodyBytes >= LARGE_BYTES ? large : single;
+    return lane.length > 0 && lane.refuses(this.#loop.monotonic());
   }
 
   /** Must be called when the listener has accepted a connection. */
   accepted(): void {
     const now = this.#loop.monotonic();
+    if (now < this.#nextPauseAt && this.hasWaiting()) return;
     this.#hasAccepted = true;
     this.#acceptingSince ??= now;
     if (this.#acceptedInRow++ === 0) this.#connectionsBefore = this.#counters.connections;
@@ -127,6 +133,7 @@ export class Admission<Request extends Arrival> {
   readonly #endTurn = () => {
     const now = this.#loop.monotonic();
     const goesOnAccepting = this.#hasAccepted && this.#mayGoOnAccepting(now);
+    if (this.#hasAccepted && !goesOnAccepting) this.#nextPauseAt = now + ACCEPTING_MS;
     this.#hasAccepted = false;
     if (!goesOnAccepting && this.#acceptedInRow > 0) {
       this.#acceptingSince = undefined;

@@ -14,17 +14,12 @@ export interface RequestClass {
   readonly lateMs: number;
   /** No request waits longer. */
   readonly waitMsMax: number;
-  /**
-   * Whether an overload shortens the queue. That pays only if a refusal is cheap: the client of a large request
-   * would send its body again.
-   */
-  readonly adaptsToOverload: boolean;
   /** The memory that is set aside for the response while it is made, at least. 0: the response is made at once, or has a budget of its own. */
   readonly responseBytes: number;
 }
 
 /** The cost of a smaller body is mostly that of any request. */
-const LARGE_BYTES = 32 * 1024;
+export const LARGE_BYTES = 32 * 1024;
 
 const SINGLE: RequestClass = {
   unitBytes: 2048,
@@ -33,7 +28,6 @@ const SINGLE: RequestClass = {
   burst: 2048,
   lateMs: 1_000,
   waitMsMax: ADMISSION_WAIT_MS,
-  adaptsToOverload: true,
   responseBytes: 0,
 };
 
@@ -52,7 +46,6 @@ export const CLASSES = {
     burst: 1,
     lateMs: 2_000,
     waitMsMax: 4_000,
-    adaptsToOverload: false,
     responseBytes: 0,
   },
 } satisfies Record<string, RequestClass>;

@@ -1,5 +1,5 @@
 import { invariant } from '../../base/invariant/index.ts';
-import type { RequestClass } from './classes.ts';
+import { CLASSES, type RequestClass } from './classes.ts';
 import type { Arrival, Responder, Response } from './types.ts';
 
 /**
@@ -47,10 +47,11 @@ export class ConcurrencyLimiter {
     this.#onAnswer = onAnswer;
   }
 
-  hasRoom(now: number): boolean {
+  hasRoom(now: number, isOverloaded: boolean): boolean {
     if (now - this.#period.since >= PERIOD_MS) this.#measure(now);
     const cohorts = this.#cohorts;
-    const { countedMs } = this.#class;
+    // In an overload, large requests are slow without hanging, and further ones would only make them slower.
+    const { countedMs } = isOverloaded ? CLASSES.single : this.#class;
     while (now - (cohorts[0]?.since ?? now) >= countedMs) cohorts.shift();
     let weight = 0;
     for (const cohort of cohorts) weight += cohort.weight;

@@ -12,7 +12,8 @@
  * Begin with `pipeline.ts`. `classes.ts` has the table of request classes, each of which has one `Lane`.
  */
 export { Admission } from './admission.ts';
+export { LARGE_BYTES } from './classes.ts';
 export { OVERLOADED } from './lane.ts';
 export { type Api, type Front, requestPipeline } from './pipeline.ts';
-export { isThrottling, ThrottleDelay } from './throttle-delay.ts';
+export { isThrottling, type ThrottleDelay } from './throttle-delay.ts';
 export { type Arrival, type EventLoop, REQUEST_OVERHEAD_BYTES } from './types.ts';

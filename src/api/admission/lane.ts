@@ -1,7 +1,8 @@
 import { OVERLOAD_COOLDOWN_MS } from '../../base/budgets/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
+import { REFUSAL_MS } from '../../base/timing/index.ts';
 import { ApiError, errorResponse } from '../dynamodb/index.ts';
-import type { RequestClass } from './classes.ts';
+import { CLASSES, type RequestClass } from './classes.ts';
 import { ConcurrencyLimiter, type LimiterOptions } from './concurrency-limiter.ts';
 import {
   type AdmissionCounters,
@@ -14,6 +15,10 @@ import {
 
 /** In an overload, the queue still takes what the node serves in this time. Otherwise clients that it can serve would keep it overloaded. */
 const PLANNED_MS = 800;
+/** It takes at least this part of a burst. A request that is refused after its wait costs more than one that is refused on arrival. */
+const OVERLOAD_SHARE = 1 / 8;
+/** In an overload, no request waits longer, so that the rest of its client's timeout is enough for serving it. */
+const OVERLOAD_WAIT_MS = CLASSES.single.lateMs;
 /** When the listener closes, no request waits longer, so that all get their responses before it gives up (H5). */
 const CLOSING_MS = 1_000;
 
@@ -69,6 +74,11 @@ export class Lane<Request extends Arrival> {
     return this.#length;
   }
 
+  /** Whether the lane has refused requests of late, and still has more work than it can begin. */
+  isSaturated(now: number): boolean {
+    return this.#length > 0 && now < this.#overloadedUntil;
+  }
+
   /** Whether an earlier request of the same connection waits here. */
   holdsUp(request: Request): boolean {
     return this.#length > 0 && this.#lastOf.has(request.source);
@@ -77,9 +87,11 @@ export class Lane<Request extends Arrival> {
   /** Whether a request that arrives now must be answered with {@link OVERLOADED}. It is counted if so. */
   refuses(now: number): boolean {
     const isLate = now - (this.#first?.since ?? now) >= this.#class.lateMs;
+    const { burst } = this.#class;
     const wouldBeLate =
-      now < this.#overloadedUntil && this.#length >= this.#limiter.answersWithin(PLANNED_MS);
-    const isFull = this.#length >= this.#class.burst && (isLate || wouldBeLate);
+      now < this.#overloadedUntil &&
+      this.#length >= Math.max(OVERLOAD_SHARE * burst, this.#limiter.answersWithin(PLANNED_MS));
+    const isFull = wouldBeLate || (isLate && this.#length >= burst);
     if (!isFull && this.#bytes < this.#bytesMax) return false;
     this.#countRefusal(now);
     return true;
@@ -87,7 +99,7 @@ export class Lane<Request extends Arrival> {
 
   /** Begins a request if the turn has time and nothing is in its way. Otherwise the request waits. */
   take(request: Request, responder: Responder, now: number, hasTime: boolean): void {
-    if (hasTime && this.#length === 0 && this.#limiter.hasRoom(now)) {
+    if (hasTime && this.#length === 0 && this.#limiter.hasRoom(now, now < this.#overloadedUntil)) {
       this.#begin(request, responder, now);
       return;
     }
@@ -112,10 +124,12 @@ export class Lane<Request extends Arrival> {
     const first = this.#first;
     if (first === undefined) return false;
     const { request, responder, since, wallSince, next } = first;
+    // A client that has given up shows that the queue is too long, however few requests it has.
     const isTooLate =
-      now - since >= (now < this.#overloadedUntil ? this.#class.lateMs : this.#waitMsMax) ||
+      (now - since >= REFUSAL_MS && request.source.hasLeft?.()) ||
+      now - since >= (now < this.#overloadedUntil ? OVERLOAD_WAIT_MS : this.#waitMsMax) ||
       this.#clock.wall() - wallSince >= this.#class.waitMsMax;
-    if (!isTooLate && !this.#limiter.hasRoom(now)) return false;
+    if (!isTooLate && !this.#limiter.hasRoom(now, now < this.#overloadedUntil)) return false;
     this.#first = next;
     if (next === undefined) this.#last = undefined;
     // A link from an old object would keep all later ones alive until a full garbage collection.
@@ -142,7 +156,7 @@ export class Lane<Request extends Arrival> {
   }
 
   #countRefusal(now: number): void {
-    if (this.#class.adaptsToOverload) this.#overloadedUntil = now + OVERLOAD_COOLDOWN_MS;
+    this.#overloadedUntil = now + OVERLOAD_COOLDOWN_MS;
     this.#counters.overloadRefusals++;
   }
 }

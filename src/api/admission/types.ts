@@ -13,7 +13,11 @@ export interface Arrival {
   /** Keeps the body valid while the request waits (E8). */
   keepBody(): void;
   /** Identifies the connection: all of its requests share this object. */
-  readonly source: object & { readonly isFenced?: (() => boolean) | undefined };
+  readonly source: object & {
+    readonly isFenced?: (() => boolean) | undefined;
+    /** Whether the client has closed the connection, or at least its side. */
+    readonly hasLeft?: (() => boolean) | undefined;
+  };
   /** Set when the request begins. See `OnBackoff` of router/. */
   onBackoff?: (() => void) | undefined;
 }

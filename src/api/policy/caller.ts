@@ -24,6 +24,8 @@ export interface Source {
   readonly isSecure: boolean;
   /** Whether the node has been frozen since the connection was opened (S9). */
   readonly isFenced?: (() => boolean) | undefined;
+  /** Whether the client has closed the connection, or at least its side. */
+  readonly hasLeft?: (() => boolean) | undefined;
 }
 
 export function principalArn(name: string, account = ACCOUNT): string {

@@ -16,7 +16,7 @@ export const ELECTION_TICKS = 10;
 /** The shortest election timeout. */
 export const ELECTION_TIMEOUT_MS = ELECTION_TICKS * TICK_MS;
 /** In one turn of the event loop, requests begin for this long, and so do handshakes. Each step of Raft takes several turns (H6). */
-export const CLIENT_SLICE_MS = TICK_MS / 4;
+export const CLIENT_SLICE_MS = TICK_MS / 20;
 /** Requests wait for an election, so that a node stays ready for this long without leaders. */
 export const LEADERLESS_MS = 3_000;
 /** A node that was unfit to lead must be healthy for this long before it gets its groups back (R8). */
@@ -41,6 +41,10 @@ export const ATTEMPT_MS = 3_000;
 
 // One request of a client.
 
+/** The timeout that docs/clients.md recommends. A client that times out connects again, which costs as much as dozens of requests. */
+export const CLIENT_TIMEOUT_MS = 3_500;
+/** A refusal is sent within this time after its request was read. The rest of the client's timeout is left for sockets and the network. */
+export const REFUSAL_MS = CLIENT_TIMEOUT_MS - 1_000;
 /** A write waits this long for items that transactions have locked. Then the client learns of the conflict (T6). */
 export const LOCK_TIMEOUT_MS = 5_000;
 /** A write is sent again for this long while the records of streams and archives wait for a flush (Y5). */

@@ -61,13 +61,23 @@ test('[S4] [E8] large requests take turns in their order, and small ones pass th
 test('[S4] [F45] requests that hang let others begin, and those that would wait too long are refused untouched', async () => {
   const { time, begun, refused, send } = node();
   for (let number = 1; number <= 10; number++) send(number);
+  await time.pass(4_500);
+  expect(refused).toEqual([9, 10]);
+  expect(begun).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
+});
+
+test('[H6] in an overload of large requests, the queue stays short', async () => {
+  const { time, admission, begun, refused, send } = node();
+  for (let number = 1; number <= 10; number++) send(number);
   await time.pass(2_500);
   send(11);
-  expect(refused).toEqual([11]);
-  await time.pass(2_000);
-  expect(refused).toEqual([11, 9, 10]);
+  await time.pass(800);
+  expect(refused).toEqual([11, 7, 8, 9, 10]);
   send(12);
-  expect(begun).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 12]);
+  expect([admission.refuses(MIB), admission.refuses(100)]).toEqual([true, false]);
+  expect(begun).toHaveLength(6);
+  await time.pass(900);
+  expect(begun).toEqual([1, 2, 3, 4, 5, 6, 12]);
 });
 
 test('[S1] [F18] a large request that waited while the machine was suspended never begins', async () => {

@@ -4,6 +4,7 @@ import { IN_FLIGHT_MAX } from '../../../src/api/admission/concurrency-limiter.ts
 import { Admission, OVERLOADED } from '../../../src/api/admission/index.ts';
 import { STEP_REFUSALS, ThrottleDelay } from '../../../src/api/admission/throttle-delay.ts';
 import { budgetsOf } from '../../../src/base/budgets/index.ts';
+import { REFUSAL_MS } from '../../../src/base/timing/index.ts';
 import { performance, RealDate } from '../../../src/platform/timers/index.ts';
 import { HTTP_CLASSIFIER } from '../../../src/server/http/classifier.ts';
 import { HttpCounters, type HttpRequest, type Responder } from '../../../src/server/http/index.ts';
@@ -18,6 +19,7 @@ class Node {
   suspendedMs = 0;
   longestTurnMs = 0;
   refused = 0;
+  longestRefusalMs = 0;
   isStuck = false;
   /** The time that it takes to read a request and write any answer. */
   readMs = 0;
@@ -67,13 +69,15 @@ class Node {
     };
     const answer = (isRefused: boolean) => {
       this.#unanswered--;
-      if (isRefused) this.refused++;
-      else this.latencies.push(this.now - since);
+      if (isRefused) {
+        this.refused++;
+        this.longestRefusalMs = Math.max(this.longestRefusalMs, this.now - since);
+      } else this.latencies.push(this.now - since);
     };
     const responder: Responder = {
       respond: (reply) =>
         reply === OVERLOADED
-          ? this.admission.throttleDelay.pace(() => answer(true))
+          ? this.admission.throttleDelay.pace(() => answer(true), since)
           : answer(false),
     };
     this.#unanswered += count;
@@ -124,7 +128,7 @@ test.each([
     node.run(5_000, times * capacity);
     expect(node.latencies.length).toBeGreaterThanOrEqual(0.99 * 5 * capacity);
     expect(Math.max(...node.latencies)).toBeLessThan(1_100);
-    node.run(2_200);
+    node.run(REFUSAL_MS + 100);
     const { refused } = node;
     expect(node.counters.overloadRefusals).toBe(refused);
     node.run(5_000, capacity / 2);
@@ -155,18 +159,60 @@ test('[H6] an overload after a stall ends, if the node could serve its clients b
   expect(node.refused).toBe(refused);
 });
 
-test('[H6] [S4] few refusals leave at once, all within a second, and the held ones are bounded in bytes', () => {
+test('[H6] [S4] few refusals leave at once, all before their clients time out, and the held ones are bounded in bytes', () => {
   const node = new Node(0);
   let sent = 0;
   const refuse = (count: number, bytes?: number) => {
-    for (let i = 0; i < count; i++) node.admission.throttleDelay.pace(() => sent++, bytes);
+    for (let i = 0; i < count; i++)
+      node.admission.throttleDelay.pace(() => sent++, node.now, bytes);
   };
   refuse(10_000);
   expect(sent).toBe(STEP_REFUSALS);
-  node.run(1_060);
+  node.run(REFUSAL_MS + 60);
   expect(sent).toBe(10_000);
   refuse(1_000, 15 * 2 ** 20);
   expect(sent).toBe(11_000 - 4);
+});
+
+test('[H6] a saturated node holds refusals until their clients would time out', () => {
+  const node = Object.assign(new Node(0.8), { readMs: 0.2, clients: 4_000 });
+  node.run(5_000);
+  node.refused = 0;
+  node.run(2 * REFUSAL_MS);
+  expect(node.refused).toBeGreaterThan(0);
+  expect(node.refused).toBeLessThan(2 * node.clients);
+  node.clients = 0;
+  node.run(REFUSAL_MS);
+  expect(node.longestRefusalMs).toBeLessThan(REFUSAL_MS + 100);
+  expect(node.admission.hasWaiting()).toBe(false);
+});
+
+test('[H6] a burst is served only until its clients give up', () => {
+  const node = new Node(5);
+  const source = { address: '', isSecure: false, hasLeft: () => node.now >= 3_500 };
+  node.send(1_500, 'GetItem', { source });
+  node.run(8_000);
+  expect([node.latencies.length, node.refused]).toEqual([700, 800]);
+});
+
+test('[H6] [H2] the body of a refused request is skipped, and the next request is served', async () => {
+  const refuses = vi
+    .spyOn(Admission.prototype, 'refuses')
+    .mockImplementation((bytes) => bytes > 100);
+  onTestFinished(() => refuses.mockRestore());
+  const server = await startTestServer({
+    limits: { inFlightBytes: 100_000 },
+    handle: async ({ body }) => ({ status: 200, body: new Uint8Array(body), error: undefined }),
+  });
+  onTestFinished(() => server.close());
+  const client = new RawClient(server.port).send(
+    post('PutItem', 'x'.repeat(400_000)) + post('GetItem', 'next'),
+  );
+  const answers = answersIn(await client.until((text) => text.endsWith('next')));
+  expect(answers.map(({ body }) => body)).toEqual([
+    expect.stringContaining('#ThrottlingException'),
+    'next',
+  ]);
 });
 
 test('[H5] a listener that closes refuses what has waited for a second', () => {
@@ -240,7 +286,7 @@ test.each([
   crowd(calm);
   expect(node.latencies.length).toBe(0);
   crowd(20);
-  expect(node.latencies.length).toBe(5);
+  expect(node.latencies.length).toBeGreaterThanOrEqual(5);
 });
 
 test('[H6] a few clients that connect again and again do not hold up the others', () => {
@@ -329,6 +375,11 @@ test('[H6] [H2] both ways in refuse unread, and each waiting request gets its ow
   // A request that began later would make room in the full queue.
   const crowd = new RawClient(server.port).send(requests.slice(0, IN_FLIGHT_MAX).join(''));
   await until('no more can begin', () => begun === IN_FLIGHT_MAX);
+  // No refusal would become late while time stands still.
+  const pace = vi
+    .spyOn(ThrottleDelay.prototype, 'pace')
+    .mockImplementation((send) => void setImmediate(send));
+  onTestFinished(() => pace.mockRestore());
   crowd.send(requests.slice(IN_FLIGHT_MAX).join('') + last);
   await until('the node refuses', () => counters.overloadRefusals > 0);
   const texts = [fast, standard].map((client) =>
@@ -336,10 +387,9 @@ test('[H6] [H2] both ways in refuse unread, and each waiting request gets its ow
   );
   for (const text of await Promise.all(texts))
     expect(text.match(/#ThrottlingException/g)).toHaveLength(3);
-  // Beyond those that leave at once, refusals are held, and each client still gets its own.
+  // Refusals are held, and each client still gets its own.
   const many = Array.from({ length: 3 * STEP_REFUSALS }, () => new RawClient(server.port));
-  const pace = vi.spyOn(ThrottleDelay.prototype, 'pace');
-  onTestFinished(() => pace.mockRestore());
+  pace.mockClear();
   const refusals = many.map((client) => client.send(post('GetItem', '{}') + last).untilClosed());
   for (const text of await Promise.all(refusals))
     expect(text).toMatch(/#ThrottlingException.*200 OK/s);

@@ -1,4 +1,4 @@
-import type { Admission } from '../../../api/admission/index.ts';
+import { type Admission, LARGE_BYTES } from '../../../api/admission/index.ts';
 import type { Authenticator } from '../../auth/index.ts';
 import type { HttpRequest } from '../request.ts';
 import type { Exchange } from './exchange.ts';
@@ -22,7 +22,9 @@ export class Arrivals {
   }
 
   add(exchange: Exchange): void {
-    if (this.#exchanges.push(exchange) === ARRIVALS_MAX) this.begin();
+    // A large request may fill its queue, and then the next bodies need not be collected.
+    const isLarge = exchange.body.length >= LARGE_BYTES;
+    if (this.#exchanges.push(exchange) === ARRIVALS_MAX || isLarge) this.begin();
   }
 
   /** Must be called at the end of the turn. */

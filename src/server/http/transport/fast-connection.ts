@@ -33,8 +33,8 @@ export interface FastPathContext {
    * against clients.
    */
   now(): number;
-  /** Must be called when a connection has received something. */
-  reads(): void;
+  /** Must be called when a connection has received something. Returns the time of this turn's first read, by the monotonic clock. */
+  reads(): number;
   /**
    * Whether the responses of the connection wait for the end of this turn of the event loop, when
    * {@link FastConnection.flush} is called. They do while requests are read. If each response left at
@@ -106,6 +106,8 @@ export class FastConnection implements ExchangeOwner {
   /** All pending requests were refused, and the admission decides when the refusals are sent. */
   #isHeld = false;
   #movedAt: number;
+  /** The time of the last read, by the monotonic clock. */
+  #readAt = 0;
 
   readonly #onData = (chunk: Buffer) => this.#take(chunk);
   readonly #onEnd = () => this.#endOfInput();
@@ -126,16 +128,30 @@ export class FastConnection implements ExchangeOwner {
   #take(chunk: Buffer): void {
     if (this.#state !== 'reading') return;
     this.#movedAt = this.#context.now();
-    this.#context.reads();
+    this.#readAt = this.#context.reads();
     const partial = this.#partial;
     if (partial === undefined) {
       this.#read(chunk);
+      return;
+    }
+    if (partial.toSkip > 0) {
+      this.#skip(partial, chunk);
       return;
     }
     partial.append(chunk);
     if (partial.length < partial.wanted) this.#charge(partial);
     else if (partial.wanted === 0 && partial.pieces > HEAD_PIECES_MAX) this.#leave(partial.bytes());
     else this.#read(partial.bytes());
+  }
+
+  #skip(partial: PartialRequest, chunk: Buffer): void {
+    const rest = chunk.subarray(partial.toSkip);
+    partial.toSkip -= chunk.length;
+    if (partial.toSkip > 0) return;
+    this.#dropPartial();
+    this.#isUsed = true;
+    this.#pending.push(REFUSED);
+    this.#read(rest);
   }
 
   /** Parses the requests in the bytes, which must start at a request boundary. */
@@ -171,7 +187,7 @@ export class FastConnection implements ExchangeOwner {
     const { parser, budget, arrivals, admission } = this.#context;
     this.#dropPartial();
     this.#isUsed = true;
-    if (admission.refuses()) {
+    if (admission.refuses(end - bodyStart)) {
       this.#pending.push(REFUSED);
       return;
     }
@@ -234,6 +250,9 @@ export class FastConnection implements ExchangeOwner {
     }
     partial.wanted = wanted;
     this.#charge(partial);
+    const { admission, parser } = this.#context;
+    if (this.#partial && wanted > 0 && admission.refuses(parser.contentLength))
+      partial.toSkip = wanted - partial.length;
   }
 
   /**
@@ -289,7 +308,7 @@ export class FastConnection implements ExchangeOwner {
     this.#context.admission.throttleDelay.pace(() => {
       this.#isHeld = false;
       this.#writeReady();
-    });
+    }, this.#readAt);
   }
 
   /** Writes the responses that are ready at the head of the queue. */

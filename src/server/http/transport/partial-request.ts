@@ -10,6 +10,8 @@ export class PartialRequest {
   readonly since: number;
   /** The length of the whole request in bytes; 0 until its head is complete. */
   wanted = 0;
+  /** The bytes of a refused request that are still to come. They are dropped instead of appended. */
+  toSkip = 0;
   readonly #budget: ByteBudget;
   readonly #collector = new Collector();
   #pieces = 0;
