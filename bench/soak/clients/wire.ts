@@ -82,7 +82,8 @@ export interface Address {
 /** Opens a connection. With TLS it resumes sessions, as the agent of node:https does. */
 export function dial({ host, port, ca }: Address, onread?: OnReadOpts): Socket {
   if (ca === undefined) return createConnection({ host, port, onread, noDelay: true });
-  const secureContext = CONTEXTS.get(ca) ?? createSecureContext({ ca });
+  // This is OpenSSL's first choice. A machine may be set to prefer P-384, with which a handshake takes three times as long.
+  const secureContext = CONTEXTS.get(ca) ?? createSecureContext({ ca, ecdhCurve: 'X25519:P-256' });
   CONTEXTS.set(ca, secureContext);
   const options = { host, port, onread, secureContext, session: SESSIONS.get(port) };
   return connect(options)

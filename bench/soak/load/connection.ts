@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { Semaphore } from '../../../src/base/budgets/index.ts';
 import { type Address, dial } from '../clients/wire.ts';
 import { type OnReply, ReplyReader } from './reply-reader.ts';
 import type { RequestMaker } from './request-maker.ts';
@@ -13,6 +14,8 @@ const readBuffer = Buffer.allocUnsafe(READ_BYTES);
 
 /** Receives the events of connections. */
 export interface ConnectionOwner {
+  /** Limits the connections that are opened again at a time. */
+  readonly openings?: Semaphore | undefined;
   /** The connection is open, and there are no unanswered requests. */
   connected(connection: Connection): void;
   /** The oldest request was answered. `dueAt` is the value that was given to {@link Connection.send}. */
@@ -157,7 +160,7 @@ export class Connection {
     this.#kinds[slot] = kind;
     this.#keys[slot] = key;
     this.#dueAt[slot] = dueAt;
-    this.#sentAt = dueAt;
+    this.#sentAt = performance.now();
     this.attempt = 1;
     this.#unanswered++;
     return slot;
@@ -185,7 +188,7 @@ export class Connection {
     this.#isConnected = false;
   }
 
-  #connect(): void {
+  #connect(onOpened?: () => void): void {
     this.#isRetired = false;
     const read = (length: number) => {
       this.#reader.read(readBuffer.subarray(0, length), this.#onReply);
@@ -196,6 +199,8 @@ export class Connection {
     this.#socket = socket;
     let reason = 'connection closed';
     socket.once(this.#address.ca === undefined ? 'connect' : 'secureConnect', () => {
+      onOpened?.();
+      onOpened = undefined;
       this.#isConnected = true;
       this.#resend();
       this.#owner.connected(this);
@@ -203,7 +208,10 @@ export class Connection {
     socket.on('error', (error: NodeJS.ErrnoException) => {
       reason = error.code ?? error.message;
     });
-    socket.once('close', () => this.#disconnected(reason));
+    socket.once('close', () => {
+      onOpened?.();
+      this.#disconnected(reason);
+    });
   }
 
   #disconnected(reason: string): void {
@@ -218,8 +226,9 @@ export class Connection {
       this.#owner.lost(this, this.#kinds[slot] as Kind, this.#keys[slot] as number);
     }
     // The new connection writes into the same slots. It waits until the old socket is destroyed, which may still refer to their bytes.
-    setTimeout(() => {
-      if (!this.#isClosed) this.#connect();
+    setTimeout(async () => {
+      const onOpened = await this.#owner.openings?.take();
+      if (!this.#isClosed) this.#connect(onOpened);
     }, CONNECT_AGAIN_MS);
   }
 }

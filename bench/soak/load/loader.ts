@@ -3,6 +3,7 @@
  * that it measures on the same machine.
  */
 
+import { Semaphore } from '../../../src/base/budgets/index.ts';
 import { retryableAs } from '../../../src/sim/run/sdk-retries.ts';
 import type { Acknowledged } from './acknowledged.ts';
 import { Connection, type ConnectionOwner, type Kind } from './connection.ts';
@@ -17,8 +18,12 @@ const SECOND_MS = 1000;
 const AGAIN_MS = 20;
 /** How many requests an open loop gives to one connection at a time. */
 export const OPEN_BATCH = 8;
-/** An open loop opens so many connections at a time. More TLS handshakes would block the generator until its own requests time out. */
+/**
+ * An open loop opens so many connections at a time, and sends for so long in a turn. It stands for hundreds of processes, and would
+ * otherwise be blocked until its own requests time out.
+ */
 const OPENING_MAX = 50;
+const SENDING_MS = 100;
 /** How long {@link Loader.stop} waits for responses, in milliseconds. */
 const DRAIN_MS = 10_000;
 
@@ -29,6 +34,7 @@ export class Loader implements ConnectionOwner {
   /** Resolves when every key of the load is done, or when {@link stop} is. */
   readonly ended: Promise<void>;
 
+  readonly openings: Semaphore | undefined;
   readonly #load: Load;
   readonly #maker: RequestMaker;
   readonly #acknowledged: Acknowledged;
@@ -75,6 +81,7 @@ export class Loader implements ConnectionOwner {
       throw new Error(`batches have ${BATCH_ITEMS} items: ${keys.count} is no multiple`);
     }
     this.#load = load;
+    if (load.isSdk) this.openings = new Semaphore(OPENING_MAX);
     this.#acknowledged = acknowledged;
     this.#onSecond = onSecond;
     this.#maker = new RequestMaker(
@@ -241,7 +248,7 @@ export class Loader implements ConnectionOwner {
     this.#owed += ((now - this.#tickedAt) * perSecond) / 1000;
     this.#tickedAt = now;
     for (const connection of this.#free) {
-      if (this.#owed < count) break;
+      if (this.#owed < count || (this.#sdk && performance.now() - now > SENDING_MS)) break;
       this.#free.delete(connection);
       if (connection.room < count || connection.index >= connections) continue;
       connection.sendMany(this.#kindOf(), count, this.#openKey, dueAt);
