@@ -9,7 +9,9 @@ const RECOVERY_MS = 30_000;
 class Machine {
   readonly log = { inFlight: false, writes: 0, isFull: false };
   readonly states = { isDiskFull: false, budget: { isFull: false } };
-  readonly health = new Health(this.log, this.states);
+  /** The part of a core that the process uses. */
+  share = 0;
+  readonly health = new Health(this.log, this.states, { processorMs: () => this.share * this.now });
   now: number;
 
   constructor(now = 1_000_000) {
@@ -57,7 +59,7 @@ describe('[R8] a node is fit to lead', () => {
   );
 
   test('[H6] while long turns of its event loop, and not its disk, make the writes few', () => {
-    const machine = new Machine();
+    const machine = Object.assign(new Machine(), { share: 0.9 });
     machine.log.inFlight = true;
     const onTick = () => void machine.log.writes++;
     expect(machine.run(10_000, { lateMs: 100, onTick })).toBeUndefined();
@@ -96,6 +98,23 @@ describe('[R8] others shall lead', () => {
 
   test('[F45] when writes take long, each of them', () => {
     expect(new Machine().write(5_000, 300)).toMatch(/^a write to the log takes (2|3)\d\d ms$/);
+  });
+
+  test('[F45] when writes take long on a busy node that pauses now and then', () => {
+    const machine = Object.assign(new Machine(), { share: 0.9 });
+    for (let i = 0; i < 8; i++) {
+      machine.write(600, 150);
+      machine.run(1, { lateMs: 280, onTick: () => void machine.log.writes++ });
+    }
+    expect(machine.health.verdict?.kind).toBe('disk');
+  });
+
+  test('after a long stall, for which its disk is not blamed', () => {
+    const machine = new Machine();
+    machine.write(500, TICK_MS);
+    machine.run(1, { lateMs: 2_000 });
+    machine.write(500, TICK_MS);
+    expect(machine.health.verdict?.kind).toBe('stalled');
   });
 
   test.each(['log', 'engine'])('[L4] when the disk is full, as the %s says', (who) => {

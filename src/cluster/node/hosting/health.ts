@@ -204,12 +204,12 @@ export class Health {
     this.#load.tick(now, lateMs);
     const ofLinks = this.#linkTrouble(now);
     const stall = this.#loopTrouble(now, lateMs);
+    // These must see a stall, too, or they would count its time.
+    const [ofDisk, ofEngine] = [this.#diskTrouble(now, lateMs), this.#engineTrouble(now, lateMs)];
     if (stall !== undefined)
       return { kind: this.#load.delayMs > 0 ? 'busy' : 'stalled', reason: stall };
     if (this.#log.isFull) return DISK_FULL;
-    const ofDisk = this.#diskTrouble(now, lateMs);
     if (ofDisk !== undefined) return { kind: 'disk', reason: ofDisk };
-    const ofEngine = this.#engineTrouble(now, lateMs);
     return ofEngine === undefined ? ofLinks : { kind: 'busy', reason: ofEngine };
   }
 
@@ -275,9 +275,9 @@ export class Health {
     const perWrite = elapsed / Math.max(1, writes - this.#windowWrites);
     this.#windowFrom = now;
     this.#windowWrites = writes;
-    // Several turns of the event loop pass between two writes, however fast the disk is. A tick is late by half a turn on average.
-    const late = this.#windowLateMs.splice(0);
-    const turnMs = (2 * late.reduce((sum, ms) => sum + ms)) / late.length;
+    // Several turns of a busy event loop pass between two writes, however fast the disk is. The median tick is late by half a turn.
+    const late = this.#windowLateMs.splice(0).sort((a, b) => a - b);
+    const turnMs = this.#load.delayMs > 0 ? 2 * (late[late.length >> 1] ?? 0) : 0;
     if (perWrite < SLOW_WRITE_MS + TURNS_PER_TRIP * turnMs) return undefined;
     return `a write to the log takes ${Math.round(perWrite)} ms`;
   }
