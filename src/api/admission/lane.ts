@@ -86,14 +86,16 @@ export class Lane<Request extends Arrival> {
 
   /** Whether a request that arrives now must be answered with {@link OVERLOADED}. It is counted if so. */
   refuses(now: number): boolean {
-    const isLate = now - (this.#first?.since ?? now) >= this.#class.lateMs;
-    const { burst } = this.#class;
+    const waitedMs = now - (this.#first?.since ?? now);
+    const { burst, lateMs } = this.#class;
     const wouldBeLate =
       now < this.#overloadedUntil &&
       this.#length >= Math.max(OVERLOAD_SHARE * burst, this.#limiter.answersWithin(PLANNED_MS));
-    const isFull = wouldBeLate || (isLate && this.#length >= burst);
+    const isFull = wouldBeLate || (waitedMs >= lateMs && this.#length >= burst);
     if (!isFull && this.#bytes < this.#bytesMax) return false;
-    this.#countRefusal(now);
+    // The recent pace of a node that is often idle is below its capacity. Bursts would be refused forever if that prolonged the overload.
+    if (wouldBeLate && waitedMs < PLANNED_MS / 2) this.#counters.overloadRefusals++;
+    else this.#countRefusal(now);
     return true;
   }
 

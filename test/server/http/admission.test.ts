@@ -187,6 +187,25 @@ test('[H6] a saturated node holds refusals until their clients would time out', 
   expect(node.admission.hasWaiting()).toBe(false);
 });
 
+test.each([
+  [2_000, 0, 0.1],
+  [50, 100_000, 4],
+])('[H6] bursts of %d requests of %d bytes do not prolong an overload', (count, bytes, costMs) => {
+  const node = new Node(costMs);
+  const bursts = (times: number, stallMs = 0) => {
+    node.refused = 0;
+    for (let i = 0; i < times; i++) {
+      node.send(count, 'PutItem', { body: new Uint8Array(bytes) });
+      node.now += stallMs;
+      node.run(2_000);
+    }
+    return node.refused;
+  };
+  expect(bursts(1, 8_000)).toBeGreaterThan(0);
+  bursts(4);
+  expect(bursts(4)).toBe(0);
+});
+
 test('[H6] a burst is served only until its clients give up', () => {
   const node = new Node(5);
   const source = { address: '', isSecure: false, hasLeft: () => node.now >= 3_500 };
