@@ -1,5 +1,9 @@
-import { CLIENT_TIMEOUT_MS } from '../../../src/base/timing/index.ts';
-import { type Retryable, SDK_SOCKETS, SdkRetries } from '../../../src/sim/run/sdk-retries.ts';
+import {
+  type Retryable,
+  SDK_SOCKETS,
+  SDK_TIMEOUT_MS,
+  SdkRetries,
+} from '../../../src/sim/run/sdk-retries.ts';
 import type { Connection } from './connection.ts';
 
 const TIMEOUT_POLL_MS = 100;
@@ -14,7 +18,7 @@ export class SdkCalls {
   readonly #failures = new Map<Connection, Retryable>();
   readonly #timer: NodeJS.Timeout;
 
-  constructor(connections: readonly Connection[], timeoutMs = CLIENT_TIMEOUT_MS) {
+  constructor(connections: readonly Connection[], timeoutMs = SDK_TIMEOUT_MS) {
     this.#timer = setInterval(() => {
       const before = performance.now() - timeoutMs;
       for (const connection of connections) connection.timeOut(before);

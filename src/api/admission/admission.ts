@@ -69,9 +69,7 @@ export class Admission<Request extends Arrival> {
     this.#classifier = classifier;
     this.#counters = counters;
     this.#loop = loop;
-    this.throttleDelay = new ThrottleDelay(loop, budgets.heldRefusals, (now) =>
-      this.#lanes.some((lane) => lane.isSaturated(now)),
-    );
+    this.throttleDelay = new ThrottleDelay(loop, budgets.heldRefusals);
     const shared = {
       handler,
       counters,

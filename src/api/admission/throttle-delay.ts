@@ -1,12 +1,11 @@
 import { invariant } from '../../base/invariant/index.ts';
-import { REFUSAL_MS } from '../../base/timing/index.ts';
 import { type EventLoop, REQUEST_OVERHEAD_BYTES, type Response } from './types.ts';
 
-/** The number of throttling errors that each step sends without delay. That is 2000 a second. */
+/** The number of throttling errors that each step sends without delay. That is 2000 a second, which take about a twentieth of a core. */
 export const STEP_REFUSALS = 100;
 const STEP_MS = 50;
-/** The number for a saturated node. The retries could only be refused again, and would take time from the requests that it serves. */
-const SATURATED_STEP_REFUSALS = 1;
+/** A refusal is not held for longer than a request may wait in an overload. */
+const HELD_MS_MAX = 1_000;
 
 type Timers = Pick<EventLoop, 'monotonic' | 'after'>;
 
@@ -28,45 +27,43 @@ export function isThrottling({ error }: Response): boolean {
 export class ThrottleDelay {
   readonly #loop: Timers;
   readonly #bytesMax: number;
-  readonly #isSaturated: (now: number) => boolean;
-  #held: Held[] = [];
+  /** Oldest first. */
+  readonly #held: Held[] = [];
   #bytes = 0;
-  #leftInStep = 0;
+  #sentInStep = 0;
   #hasTimer = false;
 
-  constructor(loop: Timers, bytesMax: number, isSaturated: (now: number) => boolean) {
-    this.#isSaturated = isSaturated;
+  constructor(loop: Timers, bytesMax: number) {
     this.#bytesMax = bytesMax;
     this.#loop = loop;
   }
 
-  /** Calls `send`, at once or up to `REFUSAL_MS` after the time `since`, at which the request was read. `bodyBytes` stay in memory until then. */
-  pace(send: () => void, since: number, bodyBytes = 0): void {
-    if (!this.#hasTimer) this.#beginStep(this.#loop.monotonic());
+  /** Calls `send`, at once or within about a second. `bodyBytes` stay in memory until then. */
+  pace(send: () => void, bodyBytes = 0): void {
+    this.#awaitStep();
     const bytes = bodyBytes + REQUEST_OVERHEAD_BYTES;
-    if (this.#leftInStep-- > 0 || this.#bytes + bytes > this.#bytesMax) send();
-    else {
+    if (this.#sentInStep < STEP_REFUSALS || this.#bytes + bytes > this.#bytesMax) {
+      this.#sentInStep++;
+      send();
+    } else {
       this.#bytes += bytes;
-      this.#held.push({ send, since, bytes });
+      this.#held.push({ send, since: this.#loop.monotonic(), bytes });
     }
   }
 
-  #beginStep(now: number): void {
-    this.#leftInStep = this.#isSaturated(now) ? SATURATED_STEP_REFUSALS : STEP_REFUSALS;
+  #awaitStep(): void {
+    if (this.#hasTimer) return;
     this.#hasTimer = true;
     this.#loop.after(STEP_MS, () => this.#step());
   }
 
   #step(): void {
-    this.#hasTimer = false;
-    if (this.#held.length === 0) return;
     const now = this.#loop.monotonic();
-    this.#beginStep(now);
-    const isLate = ({ since }: Held) => now - since >= REFUSAL_MS;
-    const due = this.#held.filter(isLate);
-    this.#held = this.#held.filter((one) => !isLate(one));
-    due.push(...this.#held.splice(0, Math.max(0, this.#leftInStep - due.length)));
-    this.#leftInStep -= due.length;
+    const late = this.#held.findLastIndex(({ since }) => now - since >= HELD_MS_MAX) + 1;
+    const due = this.#held.splice(0, Math.max(late, STEP_REFUSALS));
+    this.#sentInStep = due.length;
+    this.#hasTimer = false;
+    if (due.length > 0) this.#awaitStep();
     for (const { send, bytes } of due) {
       this.#bytes -= bytes;
       invariant(this.#bytes >= 0, 'more refusals were sent than were held');

@@ -4,7 +4,6 @@ import { IN_FLIGHT_MAX } from '../../../src/api/admission/concurrency-limiter.ts
 import { Admission, OVERLOADED } from '../../../src/api/admission/index.ts';
 import { STEP_REFUSALS, ThrottleDelay } from '../../../src/api/admission/throttle-delay.ts';
 import { budgetsOf } from '../../../src/base/budgets/index.ts';
-import { REFUSAL_MS } from '../../../src/base/timing/index.ts';
 import { performance, RealDate } from '../../../src/platform/timers/index.ts';
 import { HTTP_CLASSIFIER } from '../../../src/server/http/classifier.ts';
 import { HttpCounters, type HttpRequest, type Responder } from '../../../src/server/http/index.ts';
@@ -19,7 +18,6 @@ class Node {
   suspendedMs = 0;
   longestTurnMs = 0;
   refused = 0;
-  longestRefusalMs = 0;
   isStuck = false;
   /** The time that it takes to read a request and write any answer. */
   readMs = 0;
@@ -69,15 +67,13 @@ class Node {
     };
     const answer = (isRefused: boolean) => {
       this.#unanswered--;
-      if (isRefused) {
-        this.refused++;
-        this.longestRefusalMs = Math.max(this.longestRefusalMs, this.now - since);
-      } else this.latencies.push(this.now - since);
+      if (isRefused) this.refused++;
+      else this.latencies.push(this.now - since);
     };
     const responder: Responder = {
       respond: (reply) =>
         reply === OVERLOADED
-          ? this.admission.throttleDelay.pace(() => answer(true), since)
+          ? this.admission.throttleDelay.pace(() => answer(true))
           : answer(false),
     };
     this.#unanswered += count;
@@ -128,7 +124,7 @@ test.each([
     node.run(5_000, times * capacity);
     expect(node.latencies.length).toBeGreaterThanOrEqual(0.99 * 5 * capacity);
     expect(Math.max(...node.latencies)).toBeLessThan(1_100);
-    node.run(REFUSAL_MS + 100);
+    node.run(2_200);
     const { refused } = node;
     expect(node.counters.overloadRefusals).toBe(refused);
     node.run(5_000, capacity / 2);
@@ -159,32 +155,18 @@ test('[H6] an overload after a stall ends, if the node could serve its clients b
   expect(node.refused).toBe(refused);
 });
 
-test('[H6] [S4] few refusals leave at once, all before their clients time out, and the held ones are bounded in bytes', () => {
+test('[H6] [S4] few refusals leave at once, all within a second, and the held ones are bounded in bytes', () => {
   const node = new Node(0);
   let sent = 0;
   const refuse = (count: number, bytes?: number) => {
-    for (let i = 0; i < count; i++)
-      node.admission.throttleDelay.pace(() => sent++, node.now, bytes);
+    for (let i = 0; i < count; i++) node.admission.throttleDelay.pace(() => sent++, bytes);
   };
   refuse(10_000);
   expect(sent).toBe(STEP_REFUSALS);
-  node.run(REFUSAL_MS + 60);
+  node.run(1_060);
   expect(sent).toBe(10_000);
   refuse(1_000, 15 * 2 ** 20);
   expect(sent).toBe(11_000 - 4);
-});
-
-test('[H6] a saturated node holds refusals until their clients would time out', () => {
-  const node = Object.assign(new Node(0.8), { readMs: 0.2, clients: 4_000 });
-  node.run(5_000);
-  node.refused = 0;
-  node.run(2 * REFUSAL_MS);
-  expect(node.refused).toBeGreaterThan(0);
-  expect(node.refused).toBeLessThan(2 * node.clients);
-  node.clients = 0;
-  node.run(REFUSAL_MS);
-  expect(node.longestRefusalMs).toBeLessThan(REFUSAL_MS + 100);
-  expect(node.admission.hasWaiting()).toBe(false);
 });
 
 test.each([

@@ -33,8 +33,8 @@ export interface FastPathContext {
    * against clients.
    */
   now(): number;
-  /** Must be called when a connection has received something. Returns the time of this turn's first read, by the monotonic clock. */
-  reads(): number;
+  /** Must be called when a connection has received something. */
+  reads(): void;
   /**
    * Whether the responses of the connection wait for the end of this turn of the event loop, when
    * {@link FastConnection.flush} is called. They do while requests are read. If each response left at
@@ -106,8 +106,6 @@ export class FastConnection implements ExchangeOwner {
   /** All pending requests were refused, and the admission decides when the refusals are sent. */
   #isHeld = false;
   #movedAt: number;
-  /** The time of the last read, by the monotonic clock. */
-  #readAt = 0;
 
   readonly #onData = (chunk: Buffer) => this.#take(chunk);
   readonly #onEnd = () => this.#endOfInput();
@@ -128,7 +126,7 @@ export class FastConnection implements ExchangeOwner {
   #take(chunk: Buffer): void {
     if (this.#state !== 'reading') return;
     this.#movedAt = this.#context.now();
-    this.#readAt = this.#context.reads();
+    this.#context.reads();
     const partial = this.#partial;
     if (partial === undefined) {
       this.#read(chunk);
@@ -308,7 +306,7 @@ export class FastConnection implements ExchangeOwner {
     this.#context.admission.throttleDelay.pace(() => {
       this.#isHeld = false;
       this.#writeReady();
-    }, this.#readAt);
+    });
   }
 
   /** Writes the responses that are ready at the head of the queue. */

@@ -3,7 +3,6 @@ import type { Admission } from '../../../api/admission/index.ts';
 import type { Fence } from '../../../cluster/router/index.ts';
 import {
   clearInterval,
-  performance,
   RealDate,
   setImmediate,
   setInterval,
@@ -54,7 +53,6 @@ export class FastPath implements FastPathContext {
   /** Connections whose responses leave at the end of this turn of the event loop. */
   #answered: FastConnection[] = [];
   #isReading = false;
-  #readingSince = 0;
   #now = 0;
 
   constructor(options: FastPathOptions) {
@@ -106,9 +104,8 @@ export class FastPath implements FastPathContext {
     return this.#now + this.#sweepMs;
   }
 
-  reads(): number {
-    if (this.#isReading) return this.#readingSince;
-    this.#readingSince = performance.now();
+  reads(): void {
+    if (this.#isReading) return;
     this.#isReading = true;
     setImmediate(() => {
       this.arrivals.begin();
@@ -117,7 +114,6 @@ export class FastPath implements FastPathContext {
       this.#answered = [];
       for (const connection of answered) connection.flush();
     });
-    return this.#readingSince;
   }
 
   waitsForOthers(connection: FastConnection): boolean {
