@@ -271,9 +271,9 @@ test.each([
 });
 
 test.each([
-  [1, 250],
-  [10, 45],
-])('[H6] new connections go first, but not for ever, in turns of %d ms', (turnMs, calm) => {
+  [1, 250, 15],
+  [10, 45, 8],
+])('[H6] new connections go first, but not for ever, in turns of %d ms', (turnMs, calm, served) => {
   const node = new Node(5);
   const crowd = (count: number) => {
     for (let i = 0; i < count; i++) {
@@ -287,7 +287,7 @@ test.each([
   crowd(calm);
   expect(node.latencies.length).toBe(0);
   crowd(20);
-  expect(node.latencies.length).toBeGreaterThanOrEqual(5);
+  expect(node.latencies.length).toBe(served);
 });
 
 test('[H6] a few clients that connect again and again do not hold up the others', () => {
@@ -376,11 +376,6 @@ test('[H6] [H2] both ways in refuse unread, and each waiting request gets its ow
   // A request that began later would make room in the full queue.
   const crowd = new RawClient(server.port).send(requests.slice(0, IN_FLIGHT_MAX).join(''));
   await until('no more can begin', () => begun === IN_FLIGHT_MAX);
-  // No refusal would become late while time stands still.
-  const pace = vi
-    .spyOn(ThrottleDelay.prototype, 'pace')
-    .mockImplementation((send) => void setImmediate(send));
-  onTestFinished(() => pace.mockRestore());
   crowd.send(requests.slice(IN_FLIGHT_MAX).join('') + last);
   await until('the node refuses', () => counters.overloadRefusals > 0);
   const texts = [fast, standard].map((client) =>
@@ -388,9 +383,10 @@ test('[H6] [H2] both ways in refuse unread, and each waiting request gets its ow
   );
   for (const text of await Promise.all(texts))
     expect(text.match(/#ThrottlingException/g)).toHaveLength(3);
-  // Refusals are held, and each client still gets its own.
+  // Beyond those that leave at once, refusals are held, and each client still gets its own.
   const many = Array.from({ length: 3 * STEP_REFUSALS }, () => new RawClient(server.port));
-  pace.mockClear();
+  const pace = vi.spyOn(ThrottleDelay.prototype, 'pace');
+  onTestFinished(() => pace.mockRestore());
   const refusals = many.map((client) => client.send(post('GetItem', '{}') + last).untilClosed());
   for (const text of await Promise.all(refusals))
     expect(text).toMatch(/#ThrottlingException.*200 OK/s);
