@@ -108,6 +108,17 @@ describe('an attempt that waits in a proxy', () => {
     expect(changed).toEqual([]);
   });
 
+  // World 76 of five nodes: the client took the cancellation of ExecuteTransaction for a failed condition.
+  test.each(['a put', 'a transaction', 'a transaction of statements'])(
+    '[S8] is not held if the retry of %s found no table, since no group can remember that',
+    async (kind) => {
+      const world = await formedWorld(5, { nodes: 1 });
+      const client = new LateClient(world, new Requests(world));
+      expect(await world.settle(client.retry(kind, new SimRandom(5, 'test')))).toBe(false);
+      expect(world.map?.tables.map(({ spec }) => spec.name)).toEqual([LATE_TABLE]);
+    },
+  );
+
   test('[S8] undid a newer write of every kind in 0.3.0', async () => {
     const { world, random } = await withTable(2, { nodes: 1, software: await releasedSoftware(5) });
     const clients = [];

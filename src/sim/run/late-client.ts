@@ -51,8 +51,10 @@ export class LateClient implements Client {
     if (held.attempt === 2) await this.#sendAttempt({ ...held, attempt: 1 }, random);
     const call = { id, attempts: held.attempt };
     const ending = await this.#requests.send({ ...held.call, call }, random);
-    if (isAnswered(ending) && ending.error === 'ResourceNotFoundException')
+    if (lacksTable(ending)) {
       await this.#requests.send(creationOf(LATE_TABLE), random);
+      return false;
+    }
     if (!isFinal(ending) || !isDone(await this.#requests.send(held.newer, random))) return false;
     this.#held.push(held);
     return true;
@@ -90,6 +92,14 @@ export class LateClient implements Client {
       await this.#requests.sleep(100);
     }
   }
+}
+
+/** No group remembers a call whose table is missing, so S8 does not cover it. ExecuteTransaction reports that as a cancellation. */
+function lacksTable(ending: Ending): boolean {
+  if (!isAnswered(ending)) return false;
+  return ending.error === 'TransactionCanceledException'
+    ? utf8Text(ending.body).includes('"Code":"ResourceNotFound"')
+    : ending.error === 'ResourceNotFoundException';
 }
 
 /** Whether the whole call has succeeded or failed its condition. */
