@@ -125,6 +125,17 @@ test('[Q2] a slightly longer interval gives the running backup more time, not le
   expect(withinMs()).toBeGreaterThan(before);
 });
 
+test('[Q2] the running backup keeps the whole new interval after a restart', async () => {
+  const { world, schedule, setSchedule, limit } = await started(1);
+  await limit(MIB / 64);
+  await schedule();
+  await setSchedule(10 * EVERY_MS);
+  world.kill('n1');
+  world.launch('n1');
+  await world.run(EVERY_MS / 2);
+  expect(nodeOf(world, 'n1').monitor.backups.scheduled?.withinMs).toBeGreaterThan(9 * EVERY_MS);
+});
+
 test('[Q2] nodes that have restarted still know what their items cost, beside larger shards of cheaper items', async () => {
   const { one, world, schedule, untilComplete } = await started(1 / 2, 3);
   await one.create('flags', 0, {

@@ -50,8 +50,6 @@ export class BackupDeadline {
   readonly #node: LocalNode;
   readonly #shardsMax: number;
   #measured = { size: 0, spent: 0, ms: 0 };
-  /** When the next backup was due as the running one was first seen. A change of the schedule makes it due at once. */
-  #first: { readonly cut: number | undefined; readonly dueAt: number } | undefined;
 
   /** The node copies at most `shardsMax` shards at a time. */
   constructor(node: LocalNode, shardsMax: number) {
@@ -103,7 +101,6 @@ export class BackupDeadline {
     monitor.backups.scheduled = undefined;
     if (!schedule) return;
     const { cut, cutAt } = jobs.find(({ isScheduled }) => isScheduled) ?? {};
-    if (!this.#first || this.#first.cut !== cut) this.#first = { cut, dueAt: schedule.dueAt };
     const { size, spent, ms } = this.#measured;
     const shards = this.#shardsLeft(cut);
     // An item costs more than its size, since it is verified, and copied as JSON.
@@ -112,10 +109,12 @@ export class BackupDeadline {
     if (bytesLeft === 0) return;
     let withinMs = schedule.everyMs;
     if (cutAt !== undefined) {
-      const share = schedule.dueAt === this.#first.dueAt ? LEAST_SHARE : 1;
+      const now = clusterClock.now();
+      // A change of the schedule makes the next backup due at once, which must not make this one overdue.
+      const share = schedule.dueAt > now ? LEAST_SHARE : 1;
       const wholeMs = Math.max(schedule.dueAt - cutAt, share * schedule.everyMs);
       const reserveMs = (1 - PLANNED_SHARE) * wholeMs;
-      withinMs = cutAt + wholeMs - clusterClock.now();
+      withinMs = cutAt + wholeMs - now;
       background.deadlineRate = (1000 * bytesLeft) / Math.max(withinMs - reserveMs, OVERDUE_MS);
     }
     const fastest = (1000 * spent * Math.min(shards.length, this.#shardsMax)) / ms;
