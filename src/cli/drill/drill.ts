@@ -32,11 +32,11 @@ interface DrillOptions extends ReaderFlags {
 
 /** `flotilla backup drill`: restores the newest state of the store into a scratch cluster, which cannot change the store (P16). */
 export async function drill(options: DrillOptions): Promise<void> {
+  prepareRuntime();
   const { store, keys } = await openForReading(options);
   const view = new OverlayStore(new EncryptedStore(store, { keys: () => keys }), storeInMemory());
   const files = scratchDirectory(options.scratch ?? tmpdir());
   const beganAt = Date.now();
-  prepareRuntime();
   try {
     const cluster = await ScratchCluster.start(files, view);
     // A retired key opens files, but no access keys.

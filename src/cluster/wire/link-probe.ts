@@ -58,7 +58,8 @@ interface Slot {
 }
 
 /**
- * Measures the round trips of a link, and notices within half a second that it has failed in either direction (R11).
+ * Measures the round trips of a link, and notices that it has failed in either direction. That takes half a second, or a second if the
+ * peer has just stalled (R11).
  *
  * Each probe echoes one of the peer's and says for how long that was held, as in RTCP. It therefore needs no frame of its own,
  * unless a watched link has had none for a tick. Any byte counts as a sign of life, since a probe may wait behind megabytes on a
