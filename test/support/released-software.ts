@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Api } from '../../src/api/admission/index.ts';
+import { supports } from '../../src/base/levels/index.ts';
 import type { Buggify, Clock, Random } from '../../src/base/ports/index.ts';
 import type { ItemFormats } from '../../src/cluster/backups/index.ts';
 import type { Node } from '../../src/cluster/node/index.ts';
@@ -105,6 +106,7 @@ const LOADERS: Record<ReleasedLevel, (present: Software) => Promise<Parts>> = {
 
   5: () => ownParts(5),
   6: () => ownParts(6),
+  7: () => ownParts(7),
 };
 
 async function ownParts(level: ReleasedLevel): Promise<Parts> {
@@ -150,6 +152,7 @@ async function shareErrors(level: ReleasedLevel, { errors }: Software): Promise<
 export async function releasedSoftware(level: ReleasedLevel, present = PRESENT): Promise<Software> {
   await shareErrors(level, present);
   const parts = await LOADERS[level](present);
+  if (supports(level, 'shared-imports')) return { level, errors: present.errors, ...parts };
   const openService: Software['openService'] = ({ transfers, ...ports }, options) =>
     parts.openService(
       { ...ports, transfers: transfers && { ...transfers, formats: rowByRow(transfers.formats) } },
@@ -158,7 +161,7 @@ export async function releasedSoftware(level: ReleasedLevel, present = PRESENT):
   return { level, errors: present.errors, ...parts, openService };
 }
 
-/** The released builds take the rows of a file one at a time, and not in batches. */
+/** The builds before 0.5.0 take the rows of a file one at a time, and not in batches. */
 function rowByRow(formats: ItemFormats): ItemFormats {
   async function* rows(...args: Parameters<ItemFormats['rows']>) {
     for await (const batch of formats.rows(...args)) yield* batch;

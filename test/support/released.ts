@@ -13,6 +13,7 @@ export const RELEASED = {
   4: 'ac16dfd5',
   5: 'aa6b6d3f',
   6: '3001a672',
+  7: 'ef281ec2',
 } as const;
 
 export type ReleasedLevel = keyof typeof RELEASED;

@@ -60,7 +60,7 @@ const BUSY = {
   endsInDisaster: false,
 } as const;
 
-test.each([3, 4, 5, 6] as const)(
+test.each([3, 4, 5, 6, 7] as const)(
   '[V1] [V2] a world that begins with the released build of level %i is upgraded under faults',
   async (level) => {
     const { wrong, occurred } = await runWorld({

@@ -10,7 +10,7 @@
 export type FeatureLevel = number;
 
 export const FIRST_LEVEL: FeatureLevel = 1;
-export const NEWEST_LEVEL: FeatureLevel = 7;
+export const NEWEST_LEVEL: FeatureLevel = 8;
 
 /** Each feature has its first level and a description for operators. */
 export const FEATURES = {
