@@ -13,7 +13,7 @@ const { status } = spawnSync(
   [scriptOf('vitest'), 'run', '--project', 'mit', ...positionals.flatMap((name) => ['-t', name])],
   {
     stdio: 'inherit',
-    env: { ...process.env, MIT_SEEDS: values.seeds, MIT_FROM: values.from },
+    env: { ...process.env, SEEDS: values.seeds, FIRST_SEED: values.from },
   },
 );
 const minutes = (performance.now() - began) / 60_000;

@@ -106,7 +106,7 @@ test('[Z4] every spelling of an IP address is certified as that address, also af
   const addresses = [
     ...['::ffff:10.0.0.1', '64:ff9b::192.0.2.33', '1:2:3:4:5:6:10.0.0.1', '::', '1::', 'FD00::A'],
     ...['1:0:0:2:0:0:0:3', '10:0:100:0:1000::', '0:1:2:3:4:5:6:0', '1:2:3:4:5:6:7::'],
-    ...fc.sample(fc.oneof(fc.ipV6(), fc.ipV4()), { seed: 1, numRuns: 200 }),
+    ...fc.sample(fc.oneof(fc.ipV6(), fc.ipV4()), { numRuns: 200 }),
   ];
   for (const hosts of [addresses, []]) {
     await createCertificates([{ name: 'a', hosts }], { dir, days: 30 });

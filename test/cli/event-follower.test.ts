@@ -59,5 +59,5 @@ test('[O5] a follower prints each event once, also of nodes that were missing fo
     expect(printed).toEqual(expect.arrayContaining(kept));
     expect(now - follower.wantedFrom).toBeLessThan(60_000);
   });
-  fc.assert(check, { seed: 1, numRuns: 500 });
+  fc.assert(check, { numRuns: 500 });
 });

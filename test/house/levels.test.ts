@@ -4,7 +4,16 @@ import { FEATURES, NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { withTable } from '../support/generated.ts';
 
 /** The first release that knows each level, beginning with level 1. */
-const RELEASES = ['the level 1 build', '0.1.0', '0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'];
+const RELEASES = [
+  'the level 1 build',
+  '0.1.0',
+  '0.1.0',
+  '0.2.0',
+  '0.3.0',
+  '0.4.0',
+  '0.5.0',
+  '0.6.0',
+];
 
 function expectTable(page: string, name: string, head: string[], rows: string[][]): void {
   const text = readFileSync(page, 'utf8');

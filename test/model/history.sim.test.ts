@@ -1,4 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
+import { seeds } from '../support/seeds.ts';
 import { playHistory } from './history.ts';
 import { SimulatedTarget, type Target } from './target.ts';
 
@@ -8,7 +9,7 @@ beforeAll(async () => {
 });
 
 test('[F50] every answer to a random history is that of a naive model', async () => {
-  for (const seed of [1, 2]) expect(await playHistory(database, seed, 60)).toBeUndefined();
+  for (const seed of seeds(2)) expect(await playHistory(database, seed, 60)).toBeUndefined();
 });
 
 test('a difference is shown by the shortest history that has it', async () => {

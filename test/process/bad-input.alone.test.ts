@@ -10,6 +10,7 @@ import {
   plainRequest,
   render,
 } from '../server/http/mutations.ts';
+import { FIRST_SEED, seeds } from '../support/seeds.ts';
 import { expectTimely } from '../support/timely.ts';
 import { type BadRequest, badRequest } from './bad-requests.ts';
 import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
@@ -120,9 +121,8 @@ test('[J1] names such as __proto__ are ordinary attributes', async () => {
   );
 });
 
-const BODIES = Number(process.env['FLOTILLA_BAD_BODIES'] ?? 6_000);
-const STREAMS = Number(process.env['FLOTILLA_BAD_STREAMS'] ?? 1_500);
-const SEED = Number(process.env['FLOTILLA_FUZZ_SEED'] ?? 1);
+const BODIES = seeds(6_000).length;
+const STREAMS = seeds(1_500).length;
 /** What HTTP says itself, in the same form. */
 const HTTP_STATUSES = [403, 404, 405, 417];
 
@@ -140,14 +140,14 @@ function expectKnownError(status: number, body: string, context: unknown): void 
   }
 }
 
-test(`[B4] [J1] [J2] [J3] thousands of bad bodies each get DynamoDB’s error, others notice nothing (seed ${SEED})`, async () => {
+test(`[B4] [J1] [J2] [J3] thousands of bad bodies each get DynamoDB’s error, others notice nothing (seed ${FIRST_SEED})`, async () => {
   const bystander = await startBystander();
   const agent = new http.Agent({ keepAlive: true, maxSockets: 16 });
   const names = OPERATIONS.map(({ name }) => name).filter((name) => name !== 'DeleteTable');
   const statuses = new Map<number, number>();
-  let next = SEED;
+  let next = FIRST_SEED;
   const lane = async () => {
-    while (next < SEED + BODIES) {
+    while (next < FIRST_SEED + BODIES) {
       const request = badRequest(drawFrom(next++), names);
       const { status, text } = await sendBody(request, agent);
       statuses.set(status, (statuses.get(status) ?? 0) + 1);
@@ -164,7 +164,7 @@ test(`[B4] [J1] [J2] [J3] thousands of bad bodies each get DynamoDB’s error, o
   await expectAlive();
 });
 
-test(`[B3] [F13] [H2] thousands of bad streams each get an answer or an end, others notice nothing (seed ${SEED})`, async () => {
+test(`[B3] [F13] [H2] thousands of bad streams each get an answer or an end, others notice nothing (seed ${FIRST_SEED})`, async () => {
   const bystander = await startBystander();
   // Heads and bodies that do not go on, and clients that do not read, stay there all the time.
   const slow = Array.from({ length: 300 }, (_, i) => {
@@ -179,10 +179,10 @@ test(`[B3] [F13] [H2] thousands of bad streams each get an answer or an end, oth
     stream.socket.pause();
     return stream;
   });
-  let next = SEED;
+  let next = FIRST_SEED;
   let answered = 0;
   const lane = async () => {
-    while (next < SEED + STREAMS) {
+    while (next < FIRST_SEED + STREAMS) {
       const draw = drawFrom(next++);
       let text = '';
       for (let count = 1 + draw(3); count > 0; count--) {

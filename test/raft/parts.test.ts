@@ -9,7 +9,7 @@ import { Writes } from '../../src/raft/writes.ts';
 import { Cluster, from, single } from './cluster.ts';
 import { bytes, configOf, logOf, member } from './harness.ts';
 
-const runs = { seed: 42, numRuns: 200 };
+const runs = { numRuns: 200 };
 
 describe('[R7] quorums against a plain reading of the definition', () => {
   const ids = fc.uniqueArray(fc.integer({ min: 1, max: 7 }), { minLength: 1, maxLength: 7 });

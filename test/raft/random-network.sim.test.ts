@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Member, Message, ReplicaId } from '../../src/raft/index.ts';
+import { seeds } from '../support/seeds.ts';
 import { Checker } from './checker.ts';
 import { bytes, configOf, member, Random, type SimOptions, SimReplica } from './harness.ts';
 
@@ -321,9 +322,7 @@ function run(seed: number, changes = false): World {
   return world;
 }
 
-// With RAFT_SEEDS=5000, the test runs more seeds.
-const { RAFT_SEEDS = '60' } = process.env;
-const SEEDS = Array.from({ length: Number(RAFT_SEEDS) }, (_, i) => i + 1);
+const SEEDS = seeds(60);
 
 test('[R1][R2][R6][G19] safety after every step of a faulty network, liveness after it heals', () => {
   let committed = 0;

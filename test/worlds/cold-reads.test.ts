@@ -4,6 +4,7 @@ import { SimRandom, type World } from '../../src/sim/index.ts';
 import type { Table } from '../../src/state/controller/index.ts';
 import { READ_MS, turnCold } from '../support/cold.ts';
 import { ask } from '../support/nodes.ts';
+import { seeds } from '../support/seeds.ts';
 import { Workload } from '../support/workload.ts';
 import {
   add,
@@ -112,7 +113,7 @@ test('[E12] a split, a move and the deletion of a table fetch what they read', a
   expect(world.failures).toEqual([]);
 });
 
-test.each([1, 2])(
+test.each(seeds(2))(
   '[E12] [R6] reads and writes that wait for the disk stay linearizable while flushes and leaders come and go (seed %i)',
   async (seed) => {
     const { world, table } = await coldWorld(seed, 0, 20);

@@ -5,6 +5,7 @@ import type { Machine, World } from '../../src/sim/index.ts';
 import type { Table } from '../../src/state/controller/index.ts';
 import { encodeStoredItem, hashToHex, storageKey } from '../../src/state/item/index.ts';
 import { encodeJsonValue } from '../../src/state/store/stored-value.ts';
+import { seeds } from '../support/seeds.ts';
 import { add, createTable, formedWorld, get, keyOf, put, routerOf } from '../support/world.ts';
 
 const KEY = 'counter';
@@ -124,7 +125,7 @@ describe('replicas that went apart', () => {
 });
 
 describe('a replica that went apart', () => {
-  test.each([1, 2, 3])(
+  test.each(seeds(3))(
     '[S3] [L2] begins anew when its node starts again, and counts for nothing (seed %i)',
     async (seed) => {
       const limits = { replica: { logBytesKept: 4 * 1024 }, memtableBytes: 8 * 1024 };

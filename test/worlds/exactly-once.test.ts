@@ -6,6 +6,7 @@ import { hashToHex } from '../../src/state/item/index.ts';
 import { RETRY_WINDOW_MS } from '../../src/state/store/index.ts';
 import { Prng } from '../support/prng.ts';
 import { anything, under } from '../support/scenario.ts';
+import { seeds } from '../support/seeds.ts';
 import { add, createTable, formedWorld, get, keyOf, put, routerOf } from '../support/world.ts';
 
 interface Place {
@@ -67,7 +68,7 @@ function beforeTheAnswer({ world, leader, client, group }: Place, then: (cut: ()
 }
 
 describe('a command takes effect once and gets its first answer', () => {
-  test.each([1, 2, 3])(
+  test.each(seeds(3))(
     '[S1] [G18] [F40] its answer is lost with the connection (seed %i)',
     async (seed) => {
       const place = await somewhere(seed);
@@ -83,7 +84,7 @@ describe('a command takes effect once and gets its first answer', () => {
     },
   );
 
-  test.each([1, 2, 3])('[S1] its answer is lost and the leader dies (seed %i)', async (seed) => {
+  test.each(seeds(3))('[S1] its answer is lost and the leader dies (seed %i)', async (seed) => {
     const place = await somewhere(seed);
     const { world, table, client, leader, key } = place;
     let died = false;
@@ -99,7 +100,7 @@ describe('a command takes effect once and gets its first answer', () => {
     expect(await world.settle(get(routerOf(world, client.name), table, key))).toBe('1');
   });
 
-  test.each([1, 2, 3])(
+  test.each(seeds(3))(
     '[S1] [G12] [F2] its answer survives a flush and a loss of power (seed %i)',
     async (seed) => {
       const place = await somewhere(seed);
@@ -187,7 +188,7 @@ describe('a command takes effect once and gets its first answer', () => {
 describe('a request that its client sends again', () => {
   const retry = new Prng(1).bytes(16);
 
-  test.each([1, 2, 3])(
+  test.each(seeds(3))(
     '[S1] [F40] takes effect once when it comes through two routers at the same time (seed %i)',
     async (seed) => {
       const { world, table, client, third, leader, key } = await somewhere(seed);
@@ -201,7 +202,7 @@ describe('a request that its client sends again', () => {
     },
   );
 
-  test.each([1, 2, 3])(
+  test.each(seeds(3))(
     '[S1] gets its first answer through another node after the first one died with it (seed %i)',
     async (seed) => {
       const place = await somewhere(seed);
@@ -249,7 +250,7 @@ describe('a request that its client sends again', () => {
     expect(await world.settle(add(routerOf(world, third.name), table, key, retry))).toBe(2);
   });
 
-  test.each([1, 2, 3, 4])('[S1] counts once whatever happens (seed %i)', async (seed) => {
+  test.each(seeds(4))('[S1] counts once whatever happens (seed %i)', async (seed) => {
     const counts = new Map<string, number[]>();
     let isOver = false;
     const clients: Promise<void>[] = [];

@@ -8,11 +8,8 @@ import {
   SUSPENSIONS,
 } from '../support/failover-world.ts';
 import { releasedExports, releasedSoftware } from '../support/released-software.ts';
+import { seeds } from '../support/seeds.ts';
 import type { SimulatedRequest } from '../support/simulated-sdk.ts';
-
-/** `CLIENT_WORLDS=200 npx vitest run worlds/failover-client` tries more seeds, from `CLIENT_SEED` on. */
-const WORLDS = Number(process.env['CLIENT_WORLDS'] ?? 1);
-const FIRST_SEED = Number(process.env['CLIENT_SEED'] ?? 1);
 
 /** The cluster has forgotten all responses after this time. */
 const SUSPENDED_MS = 200_000;
@@ -254,9 +251,7 @@ test('[FO3] no call fails while the clock of a seed or of the application is an 
   expect(await scene.violations()).toEqual([]);
 });
 
-const SEEDS = Array.from({ length: WORLDS }, (_, i) => FIRST_SEED + i);
-
-test.each(SEEDS)(
+test.each(seeds(1))(
   '[FO1] [FO2] [FO3] each call takes effect at most once under all faults, seed %i',
   async (seed) => {
     const scene = await FailoverWorld.start(seed, {

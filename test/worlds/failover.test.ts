@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { World } from '../../src/sim/index.ts';
+import { seeds } from '../support/seeds.ts';
 import { Workload } from '../support/workload.ts';
 import { createTable, formedWorld } from '../support/world.ts';
 
@@ -20,7 +21,7 @@ async function underLoad(seed: number, change: (world: World) => Promise<void>) 
 const FAIL_OVER_MS = 3_000;
 
 describe('fail-over', () => {
-  test.each([1, 2])(
+  test.each(seeds(2))(
     '[R10] [F23] a killed leader is missed for less than two seconds (seed %i)',
     async (seed) => {
       const workload = await underLoad(seed, async (world) => {
@@ -31,7 +32,7 @@ describe('fail-over', () => {
     },
   );
 
-  test.each([1, 2])(
+  test.each(seeds(2))(
     '[R10] [F18] a paused leader is missed for less than three seconds (seed %i)',
     async (seed) => {
       const workload = await underLoad(seed, async (world) => {
@@ -45,7 +46,7 @@ describe('fail-over', () => {
     },
   );
 
-  test.each([1, 2])(
+  test.each(seeds(2))(
     '[R10] [F1] a leader without power is missed for less than three seconds (seed %i)',
     async (seed) => {
       const workload = await underLoad(seed, async (world) => {
@@ -106,7 +107,7 @@ describe('fail-over', () => {
     expect(terms()).toEqual(before);
   });
 
-  test.each([1, 2])(
+  test.each(seeds(2))(
     '[R8] [F22] a node that stops hands over without a gap (seed %i)',
     async (seed) => {
       const workload = await underLoad(seed, async (world) => {

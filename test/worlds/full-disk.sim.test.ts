@@ -3,6 +3,7 @@ import { utf8Text } from '../../src/base/bytes/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { World } from '../../src/sim/index.ts';
 import type { Table } from '../../src/state/controller/index.ts';
+import { seeds } from '../support/seeds.ts';
 import {
   addOf,
   createTable,
@@ -139,7 +140,7 @@ async function writeUntilRefused(world: World, counters: Counters, via = NAMES):
 }
 
 describe('a full disk', () => {
-  test.each([1, 2, 3, 4])(
+  test.each(seeds(4))(
     '[L4] [F7] under all nodes: whatever was acknowledged is read consistently, and it heals (seed %i)',
     async (seed) => {
       const world = await formedWorld(seed, { limits: LIMITS });
@@ -155,7 +156,7 @@ describe('a full disk', () => {
     },
   );
 
-  test.each([1, 2, 3, 4])(
+  test.each(seeds(4))(
     '[L4] [F7] [S4] found out late, with memory full and more committed: that is applied yet, within bounds (seed %i)',
     async (seed) => {
       const world = await formedWorld(seed, { limits: LIMITS });
@@ -192,7 +193,7 @@ describe('a full disk', () => {
     },
   );
 
-  test.each([1, 2, 3, 4])(
+  test.each(seeds(4))(
     '[L4] [F7] [G6] leaders that change on full disks, engine and log, can still be read from (seed %i)',
     async (seed) => {
       // The log's reserve is a part of a segment, and each change of leaders takes some batches of it.
@@ -217,7 +218,7 @@ describe('a full disk', () => {
     },
   );
 
-  test.each([1, 2, 3, 4])(
+  test.each(seeds(4))(
     '[L4] [F7] [F20] a node that ends on a full disk starts again, and reads go on (seed %i)',
     async (seed) => {
       const world = await formedWorld(seed, { limits: LIMITS });
@@ -270,7 +271,7 @@ describe('a full disk', () => {
     },
   );
 
-  test.each([1, 2, 3])(
+  test.each(seeds(3))(
     '[L4] [F7] [S4] under both followers: the leader refuses what they cannot take, at once (seed %i)',
     async (seed) => {
       const limits = { memtableBytes: 1024 * KB, logSegmentBytes: 128 * KB };

@@ -9,6 +9,7 @@ import { type ShardRecord, shareOf, type Table } from '../../src/state/controlle
 import { deleted } from '../../src/state/controller/tables/indexes.ts';
 import { ENTRY_LIFE_MS } from '../../src/state/store/index.ts';
 import { ask, mapOf } from '../support/nodes.ts';
+import { seeds } from '../support/seeds.ts';
 import { formedWorld, nodeOf, routerOf, statusOf } from '../support/world.ts';
 
 const HOUR_MS = 3_600_000;
@@ -301,9 +302,7 @@ test('the status has no backfill for a table that is being deleted, as after a c
   expect(backfillsOf({ ...map, tables }, [])).toEqual([]);
 });
 
-const SEEDS = Number(process.env['BACKFILL_SEEDS'] ?? 3);
-
-test.each(upTo(SEEDS))(
+test.each(seeds(3))(
   '[I5] [I10] runs that spill give the right index under writes, moves, splits and crashes, seed %i',
   async (seed) => {
     const world = await worldWithItems(100 + seed, 150, TINY);

@@ -8,6 +8,7 @@ import { type Request, Requests, requestOf, uuid } from '../../src/sim/run/reque
 import { administrationOf } from '../support/nodes.ts';
 import { Regions, TWO, updates } from '../support/regions.ts';
 import { releasedSoftware } from '../support/released-software.ts';
+import { seeds } from '../support/seeds.ts';
 import { createTable, formedWorld, makeWorld, nodeOf } from '../support/world.ts';
 
 const MINUTE_MS = 60_000;
@@ -462,7 +463,7 @@ describe('requests without an invocation id that wait at a frozen node', () => {
   describe.each<Freeze>(['paused', 'suspended', 'suspended with all clocks'])(
     'which was %s',
     (freeze) => {
-      test.each([1, 2, 3])(
+      test.each(seeds(3))(
         '[S9] change nothing, and only that node closes its connections, once (seed %i)',
         async (seed) => {
           expect(await undone(freeze, seed)).toEqual({ kinds: [], fences: [0, 0, 0] });

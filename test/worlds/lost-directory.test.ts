@@ -4,6 +4,7 @@ import { checkGroups, checkNodes } from '../../src/server/doctor/cluster-checks.
 import type { World, WorldOptions } from '../../src/sim/index.ts';
 import type { Table } from '../../src/state/controller/index.ts';
 import { releasedSoftware } from '../support/released-software.ts';
+import { seeds } from '../support/seeds.ts';
 import { Workload } from '../support/workload.ts';
 import {
   createTable,
@@ -76,7 +77,7 @@ describe('[L6] the directory of a running node is deleted', () => {
     await world.settle(world.machine('n1').stop());
   });
 
-  test.each([1, 2])('one of three nodes exits, and the others serve (seed %i)', async (seed) => {
+  test.each(seeds(2))('one of three nodes exits, and the others serve (seed %i)', async (seed) => {
     const { world, table } = await filled(seed);
     const workload = new Workload(world, table, { seed, thinkMs: [20, 60] });
     await world.run(2_000);

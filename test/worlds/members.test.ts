@@ -4,6 +4,7 @@ import { SimRandom, type World } from '../../src/sim/index.ts';
 import type { ControllerOutcome, GroupRecord } from '../../src/state/controller/index.ts';
 import { ask } from '../support/nodes.ts';
 import { crashes, SMALL } from '../support/scenario.ts';
+import { seeds } from '../support/seeds.ts';
 import { Workload } from '../support/workload.ts';
 import { createTable, formedWorld } from '../support/world.ts';
 
@@ -96,7 +97,7 @@ describe('a replica that moves', () => {
     expect(recordsOf(world, 1)[0]?.replicas[0]?.replica).toBeGreaterThan(Math.max(...(ids ?? [])));
   });
 
-  test.each([1, 2, 3, 4, 5, 6])(
+  test.each(seeds(6))(
     '[R7] [F25] [F30] under crashes at any moment, of all (seed %i)',
     async (seed) => {
       const world = await formedWorld(seed, { nodes: 4, limits: SMALL });

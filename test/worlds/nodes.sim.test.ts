@@ -12,13 +12,12 @@ import {
   mapOf,
 } from '../support/nodes.ts';
 import { SMALL } from '../support/scenario.ts';
+import { seeds } from '../support/seeds.ts';
 import { Workload } from '../support/workload.ts';
 import { createTable, get, makeWorld, put, routerOf } from '../support/world.ts';
 
-const SEEDS = [1, 2, 3, 4];
-
 describe('a node joins', () => {
-  test.each(SEEDS)(
+  test.each(seeds(4))(
     '[C5] [C6] [C7] while writes go on it gets its share, and nothing is lost (seed %i)',
     async (seed) => {
       const world = await growingWorld(seed, { nodes: 5 });
@@ -50,7 +49,7 @@ describe('a node joins', () => {
     },
   );
 
-  test.each(SEEDS)(
+  test.each(seeds(4))(
     '[C7] [F15] several at once, and then every connection stays (seed %i)',
     async (seed) => {
       const world = await growingWorld(seed, { nodes: 7 });
@@ -227,20 +226,23 @@ describe('a node joins', () => {
 });
 
 describe('a node is drained', () => {
-  test.each(SEEDS)('[C5] [C6] while writes go on, and nothing is lost (seed %i)', async (seed) => {
-    const world = await growingWorld(seed);
-    const table = await createTable(world, 't');
-    const workload = new Workload(world, table, { seed, thinkMs: [10, 40], keys: 20 });
-    await world.join('n4');
-    await world.until(() => mapOf(world).nodes.length === 4 && isEven(world));
-    expect(await ask(world, { kind: 'drain-node', node: 'n4' })).toEqual({ kind: 'done' });
-    expect(await ask(world, { kind: 'drain-node', node: 'n4' })).toEqual({ kind: 'done' });
-    await world.until(() => !holds(world, 'n4') && isSettled(world));
-    expect(loads(world)).toEqual({ n1: 5, n2: 5, n3: 5, n4: 0 });
-    await expectNothingLost(world, workload);
-  });
+  test.each(seeds(4))(
+    '[C5] [C6] while writes go on, and nothing is lost (seed %i)',
+    async (seed) => {
+      const world = await growingWorld(seed);
+      const table = await createTable(world, 't');
+      const workload = new Workload(world, table, { seed, thinkMs: [10, 40], keys: 20 });
+      await world.join('n4');
+      await world.until(() => mapOf(world).nodes.length === 4 && isEven(world));
+      expect(await ask(world, { kind: 'drain-node', node: 'n4' })).toEqual({ kind: 'done' });
+      expect(await ask(world, { kind: 'drain-node', node: 'n4' })).toEqual({ kind: 'done' });
+      await world.until(() => !holds(world, 'n4') && isSettled(world));
+      expect(loads(world)).toEqual({ n1: 5, n2: 5, n3: 5, n4: 0 });
+      await expectNothingLost(world, workload);
+    },
+  );
 
-  test.each([...SEEDS, 5, 6])(
+  test.each(seeds(6))(
     '[C5] [C6] [F26] of the controller: another takes over, and who was removed is told so (seed %i)',
     async (seed) => {
       const world = await growingWorld(seed);
@@ -285,7 +287,7 @@ describe('a node is drained', () => {
 describe('a node dies', () => {
   const replaceAfterMs = 5_000;
 
-  test.each(SEEDS)(
+  test.each(seeds(4))(
     '[C5] [F26] [F34] its replicas go to others, the controller too, and it is as new when it comes back (seed %i)',
     async (seed) => {
       const world = await growingWorld(seed, { replaceAfterMs });

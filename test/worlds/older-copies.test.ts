@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Node } from '../../src/cluster/node/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { Backup, World } from '../../src/sim/index.ts';
+import { seeds } from '../support/seeds.ts';
 import { isWhole } from '../support/status.ts';
 import { Workload } from '../support/workload.ts';
 import { createTable, formedWorld, makeWorld } from '../support/world.ts';
@@ -48,7 +49,7 @@ describe('a data directory that is replaced by an older copy of itself', () => {
     expect(world.machine('n1').exits).toHaveLength(1);
   });
 
-  test.each([1, 2, 3])(
+  test.each(seeds(3))(
     '[F28] [R7] another node may fail as soon as the status shows that it is whole again (%i)',
     async (seed) => {
       const world = await formedWorld(seed);

@@ -3,6 +3,7 @@ import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { World } from '../../src/sim/index.ts';
 import { ask, isSettled, mapOf } from '../support/nodes.ts';
 import { SMALL } from '../support/scenario.ts';
+import { seeds } from '../support/seeds.ts';
 import { Workload } from '../support/workload.ts';
 import { batchesOf, createTable, formedWorld, put, routerOf } from '../support/world.ts';
 
@@ -24,7 +25,7 @@ function isWhole(world: World, name: string): boolean {
 }
 
 describe('a node whose log is damaged', () => {
-  test.each([1, 2, 3])(
+  test.each(seeds(3))(
     '[L2] [F4] [R7] takes no part in any quorum, and begins anew when its groups have a majority (seed %i)',
     async (seed) => {
       const world = await formedWorld(seed, { limits: SMALL });

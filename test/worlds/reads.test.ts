@@ -3,6 +3,7 @@ import { utf8Text } from '../../src/base/bytes/index.ts';
 import type { Machine } from '../../src/sim/index.ts';
 import type { Table } from '../../src/state/controller/index.ts';
 import { hashToHex } from '../../src/state/item/index.ts';
+import { seeds } from '../support/seeds.ts';
 import {
   createTable,
   formedWorld,
@@ -83,7 +84,7 @@ describe('reads', () => {
     }
   });
 
-  test.each([1, 2, 3])(
+  test.each(seeds(3))(
     '[F33] [D1] a leader that was cut off gives no old answer, while another one writes (seed %i)',
     async (seed) => {
       const world = await formedWorld(seed);

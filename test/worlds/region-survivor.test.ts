@@ -5,6 +5,7 @@ import { deletedEachOther } from '../../src/sim/regions/mutual-deletion.ts';
 import { DELETE_VALID_MS } from '../../src/state/controller/index.ts';
 import { pair, type Regions, TableName, THREE, TWO, updates } from '../support/regions.ts';
 import { releasedSoftware } from '../support/released-software.ts';
+import { seeds } from '../support/seeds.ts';
 
 const IN_USE = 'ResourceInUseException';
 const released = async () => ({ beginsOld: true, released: await releasedSoftware(6) });
@@ -138,20 +139,17 @@ describe('[U11] regions that delete each other at once', () => {
     expect(await survivors(regions)).toEqual([other]);
   });
 
-  test.each(Array.from({ length: Number(process.env['DELETION_SEEDS'] ?? 8) }, (_, i) => i + 1))(
-    'under lost and repeated messages and a crash, seed %i',
-    async (seed) => {
-      const options = {
-        east: { nodes: seed % 4 === 0 ? 3 : 1 },
-        west: {},
-        ...(seed % 2 && { north: {} }),
-      };
-      const { worlds } = await pair(options);
-      const random = new SimRandom(seed, 'deletions');
-      expect(await deletedEachOther(worlds, TableName, Object.keys(options), random)).toEqual([]);
-      expect(worlds.failures).toEqual([]);
-    },
-  );
+  test.each(seeds(8))('under lost and repeated messages and a crash, seed %i', async (seed) => {
+    const options = {
+      east: { nodes: seed % 4 === 0 ? 3 : 1 },
+      west: {},
+      ...(seed % 2 && { north: {} }),
+    };
+    const { worlds } = await pair(options);
+    const random = new SimRandom(seed, 'deletions');
+    expect(await deletedEachOther(worlds, TableName, Object.keys(options), random)).toEqual([]);
+    expect(worlds.failures).toEqual([]);
+  });
 });
 
 describe('[U11] deletions that follow each other', () => {

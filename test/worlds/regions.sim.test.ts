@@ -1,10 +1,9 @@
 import { expect, test } from 'vitest';
 import { nodeHost } from '../../src/platform/system/index.ts';
 import { runRegionWorld } from '../../src/sim/index.ts';
+import { seeds } from '../support/seeds.ts';
 
-const SEEDS = Array.from({ length: Number(process.env['REGION_SEEDS'] ?? 2) }, (_, i) => i + 1);
-
-test.each(SEEDS)(
+test.each(seeds(2))(
   '[U1] [U2] [U3] [U4] [U5] [U6] three regions agree on the newest versions after faults, seed %i',
   async (seed) => {
     const { faults, events, writes } = await runRegionWorld(seed, nodeHost());

@@ -17,6 +17,7 @@ import {
 } from '../support/nodes.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 import { SMALL } from '../support/scenario.ts';
+import { seeds } from '../support/seeds.ts';
 import { batchesOf, createTable, get, makeWorld, put, routerOf } from '../support/world.ts';
 
 function leads(world: World, name: string, group: number): boolean {
@@ -98,7 +99,7 @@ async function expectTwoEqualNodes(world: World): Promise<void> {
 }
 
 describe('groups that lost their majority for good', () => {
-  test.each([1, 2, 3, 4])(
+  test.each(seeds(4))(
     '[R7] [C5] go on with the replica that is left, and are three again when nodes join (seed %i)',
     async (seed) => {
       const { world, table, values, written } = await crippled(seed);
@@ -163,7 +164,7 @@ describe('groups that lost their majority for good', () => {
     }
   });
 
-  test.each([1, 2, 3, 4])(
+  test.each(seeds(4))(
     '[C4] [R7] a map of controllers that are lost, which others have seen, is adopted (seed %i)',
     async (seed) => {
       const world = await growingWorld(seed, { firstNodes: 4 });
@@ -188,7 +189,7 @@ describe('groups that lost their majority for good', () => {
     },
   );
 
-  test.each([1, 2, 3, 4])(
+  test.each(seeds(4))(
     '[R7] where more than one is left, go on with the most up-to-date log (seed %i)',
     async (seed) => {
       const world = await growingWorld(seed, { firstNodes: 4 });

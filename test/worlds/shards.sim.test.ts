@@ -3,6 +3,7 @@ import { SimRandom, type World } from '../../src/sim/index.ts';
 import type { ShardRecord } from '../../src/state/controller/index.ts';
 import { ask, expectNothingLost } from '../support/nodes.ts';
 import { crashes, SMALL } from '../support/scenario.ts';
+import { seeds } from '../support/seeds.ts';
 import { Workload } from '../support/workload.ts';
 import { createTable, formedWorld, get, put, routerOf } from '../support/world.ts';
 
@@ -126,7 +127,7 @@ describe('a shard that moves', () => {
     expect(world.failures).toEqual([]);
   });
 
-  test.each([1, 2, 3, 4, 5, 6, 7, 8])(
+  test.each(seeds(8))(
     '[C2] [C3] [F36] under crashes at any moment, of all (seed %i)',
     async (seed) => {
       const world = await formedWorld(seed, { limits: SMALL });
@@ -174,7 +175,7 @@ describe('shards that split and merge', () => {
     await expectNothingLost(world, workload);
   });
 
-  test.each([1, 2, 3, 4, 5, 6])(
+  test.each(seeds(6))(
     '[C2] [C3] [F37] beside moves, under crashes at any moment (seed %i)',
     async (seed) => {
       const world = await formedWorld(seed, { limits: SMALL });

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { checkNodes } from '../../src/server/doctor/cluster-checks.ts';
 import type { Machine, World, WorldOptions } from '../../src/sim/index.ts';
+import { seeds } from '../support/seeds.ts';
 import { Workload } from '../support/workload.ts';
 import {
   createTable,
@@ -15,7 +16,7 @@ import {
 } from '../support/world.ts';
 
 /** Each seed makes another node sick. */
-const SEEDS = [1, 2, 3];
+const SEEDS = seeds(3);
 
 async function underLoad(seed: number, options: Partial<WorldOptions> = {}) {
   const world = await formedWorld(seed, options);

@@ -4,6 +4,7 @@ import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { Machine, World } from '../../src/sim/index.ts';
 import { turnCold } from '../support/cold.ts';
 import { SMALL } from '../support/scenario.ts';
+import { seeds } from '../support/seeds.ts';
 import { Workload } from '../support/workload.ts';
 import { createTable, formedWorld, put, routerOf } from '../support/world.ts';
 
@@ -271,7 +272,7 @@ describe('a node that is far behind and the others', () => {
 });
 
 describe('the log on the disk', () => {
-  test.each([1, 2, 3])(
+  test.each(seeds(3))(
     '[L3] [R4] a follower that was away for a while gets from it what is in memory no more (seed %i)',
     async (seed) => {
       const limits = { ...SMALL, logSegmentBytes: 256 * 1024, logSegmentsMax: 4 };

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { differences } from '../../src/sim/check/contents.ts';
 import type { World } from '../../src/sim/index.ts';
+import { seeds } from '../support/seeds.ts';
 import { Workload } from '../support/workload.ts';
 import { createTable, formedWorld } from '../support/world.ts';
 
@@ -35,7 +36,7 @@ async function finished(world: World, workload: Workload) {
 }
 
 describe('stalls', () => {
-  test.each([1])(
+  test.each(seeds(1))(
     '[R8] [F9] a disk that stalls for 20 s leads no longer after a second, and nobody waits for it (seed %i)',
     async (seed) => {
       const world = await formedWorld(seed);
@@ -80,7 +81,7 @@ describe('stalls', () => {
     await finished(world, workload);
   });
 
-  test.each([1, 2])(
+  test.each(seeds(2))(
     '[R8] [F19] an event loop that stands still again and again leads no longer (seed %i)',
     async (seed) => {
       const world = await formedWorld(seed);

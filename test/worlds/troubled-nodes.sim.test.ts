@@ -1,11 +1,12 @@
 import { describe, test } from 'vitest';
 import { SimRandom } from '../../src/sim/index.ts';
 import { expectNothingLost, growingWorld, holds, isEven, mapOf } from '../support/nodes.ts';
+import { seeds } from '../support/seeds.ts';
 import { Workload } from '../support/workload.ts';
 import { createTable } from '../support/world.ts';
 
 describe('nodes come and go', () => {
-  test.each([1, 2, 3, 4, 5, 6])(
+  test.each(seeds(6))(
     '[F24] [F25] [F34] under partitions and crashes, of the leader of the controller most of all (seed %i)',
     async (seed) => {
       const world = await growingWorld(seed, { nodes: 5, replaceAfterMs: 10_000 });

@@ -403,7 +403,7 @@ test('whatever the text, parsers return or refuse it', () => {
         }
       }
     }),
-    { seed: 5, numRuns: 400 },
+    { numRuns: 400 },
   );
 });
 
@@ -418,7 +418,7 @@ test('tokens cover the text in order, apart from white space', () => {
       }
       expect(at).toBe(text.length);
     }),
-    { seed: 6, numRuns: 300 },
+    { numRuns: 300 },
   );
 });
 

@@ -96,6 +96,6 @@ test('[I2] an index with keys of any types finds each item once, in pages both w
         expect(await pages(false)).toEqual(forward.toReversed());
       }
     }),
-    { seed: 1, numRuns: 40 },
+    { numRuns: 40 },
   );
 });

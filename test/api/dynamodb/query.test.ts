@@ -373,6 +373,6 @@ test('[F50] any range, filter, limit and direction gives what a naive model give
         expect(got).toEqual(forward ? expected : expected.reverse());
       },
     ),
-    { seed: 7, numRuns: 60 },
+    { numRuns: 60 },
   );
 });

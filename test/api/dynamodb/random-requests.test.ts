@@ -145,7 +145,7 @@ test('[J1] [O2] every request is answered, and what is stored can be read back',
       expect([200, 400]).toContain(response.status);
       JSON.parse(new TextDecoder().decode(response.body));
     }),
-    { seed: 8, numRuns: 1500 },
+    { numRuns: 1500 },
   );
   expect(statuses.get(200)).toBeGreaterThan(50);
   await api.ok('Scan', { TableName: 'tab' });
@@ -158,6 +158,6 @@ test('any bytes at all are answered', async () => {
       const request = { target: `DynamoDB_20120810.${name}`, body: bytes };
       expect((await handle(request, { database, address: '' })).status).toBe(400);
     }),
-    { seed: 9, numRuns: 200 },
+    { numRuns: 200 },
   );
 });

@@ -59,7 +59,7 @@ test('[DB50] [DB5] [J1] [J2] any statement is answered, at once and without a fa
       });
       expect(batch.status).toBe(200);
     }),
-    { seed: 50, numRuns: 1000 },
+    { numRuns: 1000 },
   );
   expect(statuses.get(200)).toBeGreaterThan(50);
   expect(statuses.get(400)).toBeGreaterThan(100);
@@ -100,7 +100,7 @@ test('[DB50] a read by key finds what a scan finds', async () => {
       expect(byKey, where).toEqual(scanned);
       if (byKey.length > 0) compared++;
     }),
-    { seed: 51, numRuns: 800 },
+    { numRuns: 800 },
   );
   expect(compared).toBeGreaterThan(50);
 });

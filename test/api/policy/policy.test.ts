@@ -130,7 +130,7 @@ test('[Z1] policies of a key, a session and a table decide as a naive evaluator 
         return (found === 'allowed') === expected;
       },
     ),
-    { seed: 1, numRuns: 800 },
+    { numRuns: 800 },
   );
   expect(seen.size).toBe(6);
 });
@@ -143,7 +143,7 @@ test('[J2] wildcards match as regular expressions do, and end where those would 
       text('a', 'b', '😀', '*'),
       (pattern, value) => matches(patternOf(pattern), value) === like(pattern, value),
     ),
-    { seed: 1, numRuns: 2000 },
+    { numRuns: 2000 },
   );
   expect(matches(patternOf(`${'*a'.repeat(500)}b`), 'a'.repeat(4096))).toBe(false);
 });

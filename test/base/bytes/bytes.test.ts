@@ -35,7 +35,7 @@ test('crc32c continues over parts and notices every flipped bit', () => {
     fc.property(bytes, bytes, (a, b) => {
       expect(crc32c(b, crc32c(a))).toBe(crc32c(concatBytes([a, b])));
     }),
-    { seed: 1, numRuns: 200 },
+    { numRuns: 200 },
   );
   const data = utf8('a record of the log, about so long');
   const sum = crc32c(data);
@@ -145,7 +145,7 @@ test('what the writer wrote the reader reads', () => {
         reader.end();
       },
     ),
-    { seed: 1, numRuns: 300 },
+    { numRuns: 300 },
   );
 });
 
@@ -157,7 +157,7 @@ test('the reader refuses what is not there', () => {
         for (;;) reader.bytes();
       }).toThrow(MalformedError);
     }),
-    { seed: 1, numRuns: 200 },
+    { numRuns: 200 },
   );
   expect(() => new ByteReader(Uint8Array.of(2)).boolean()).toThrow(MalformedError);
   expect(() => new ByteReader(new Uint8Array(9).fill(255)).varint()).toThrow(MalformedError);
@@ -201,7 +201,7 @@ test('order and hex of bytes', () => {
       expect(startsWith(concatBytes([a, b]), a)).toBe(true);
       expect(fromHex(toHex(a))).toEqual(a);
     }),
-    { seed: 1, numRuns: 200 },
+    { numRuns: 200 },
   );
   expect(() => fromHex('abc')).toThrow(RangeError);
   expect(() => fromHex('zz')).toThrow(RangeError);
@@ -212,7 +212,7 @@ test('[J3] the length of a text in UTF-8, surrogates included', () => {
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       expect(byteLengthUtf8(text)).toBe(utf8(text).length);
     }),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
   expect(byteLengthUtf8('\ud800')).toBe(3);
 });

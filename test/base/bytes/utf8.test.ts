@@ -16,7 +16,7 @@ test('UTF-8 is that of Node.js, a lone surrogate three bytes', () => {
       expect(byteLengthUtf8(text)).toBe(expected.length);
       expect(utf8Text(expected)).toBe(Buffer.from(expected).toString());
     }),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
 });
 
@@ -30,6 +30,6 @@ test('writing in place touches nothing else', () => {
       expect(target.subarray(0, position).every((byte) => byte === 0)).toBe(true);
       if (text !== '') expect(() => utf8Into(text, target, position + 1)).toThrow(RangeError);
     }),
-    { seed: 2, numRuns: 200 },
+    { numRuns: 200 },
   );
 });

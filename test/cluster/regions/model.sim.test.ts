@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
+import { seeds } from '../../support/seeds.ts';
 import { SIMULATION_TIMEOUT_MS } from '../../timeouts.ts';
 import { History } from './model/history.ts';
 import { LEVEL_6_RULES, RULES, type Rule } from './model/rules.ts';
 
-const SEEDS = Number(process.env['REGION_MODEL_SEEDS'] ?? 100);
+const SEEDS = seeds(100);
 
 /** Few histories need these rules, so that the search begins where one was found. After a change of the model it goes on from there. */
 const FIRST_SEEDS: Partial<Record<Rule, number>> = {
@@ -24,10 +25,10 @@ const FIRST_SEEDS: Partial<Record<Rule, number>> = {
 const SEARCHED_MAX = 10_000;
 
 test('with all rules, the regions agree on the newest version of each key', {
-  timeout: SIMULATION_TIMEOUT_MS + 50 * SEEDS,
+  timeout: SIMULATION_TIMEOUT_MS + 50 * SEEDS.length,
 }, () => {
   const failed = [];
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const violations = new History(seed, undefined, seed % 2 === 0 ? 6 : 5).run();
     if (violations.length > 0) failed.push({ seed, violations });
   }

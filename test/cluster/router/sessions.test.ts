@@ -10,6 +10,7 @@ import {
   type SessionTag,
 } from '../../../src/state/store/index.ts';
 import { Sessions } from '../../../src/state/store/retries/sessions.ts';
+import { seeds } from '../../support/seeds.ts';
 import { WRITTEN } from './fake-cluster.ts';
 
 const SHARDS = 6;
@@ -168,7 +169,7 @@ const placeOf = (shard: number) => ({ table: shard, hash: { high: 0, low: 0 } })
 
 describe("a router's sessions", () => {
   test('[S1] [C3] each command takes effect once, whatever moves, is lost or comes late', () => {
-    for (let seed = 1; seed <= 60; seed++) {
+    for (const seed of seeds(60)) {
       const model = new Model(seed);
       for (let i = 0; i < 2_000; i++) model.step();
       expect(model.answered).toBeGreaterThan(100);

@@ -10,7 +10,7 @@ import {
 import { headerOf } from './frame-header.ts';
 
 const CLUSTER = '0123456789abcdef';
-const RUNS = { seed: 1, numRuns: 100 };
+const RUNS = { numRuns: 100 };
 const messages = fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 8 });
 
 function frameOf(bodies: readonly Uint8Array[]): Uint8Array {

@@ -9,7 +9,7 @@ import {
 } from '../../../src/cluster/wire/raft-codec.ts';
 import type { Message } from '../../../src/raft/index.ts';
 
-const RUNS = { seed: 1, numRuns: 400 };
+const RUNS = { numRuns: 400 };
 const INCARNATION = 'feedfacecafebeef';
 const number = fc.oneof(fc.nat(200), fc.maxSafeNat());
 

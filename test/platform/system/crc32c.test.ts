@@ -25,6 +25,6 @@ test('native code gives the same checksums, for any part of any view and any see
         expect(fast).toBe(portable);
       },
     ),
-    { seed: 1, numRuns: 200 },
+    { numRuns: 200 },
   );
 });

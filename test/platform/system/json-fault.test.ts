@@ -36,5 +36,5 @@ test('a text has a fault exactly if JSON.parse refuses it', () => {
     for (const text of [json, json.slice(0, at) + added + json.slice(at + cut)])
       expect(jsonFault(text) === undefined, text).toBe(isJson(text));
   });
-  fc.assert(agrees, { seed: 1, numRuns: 3_000 });
+  fc.assert(agrees, { numRuns: 3_000 });
 });

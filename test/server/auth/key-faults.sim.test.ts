@@ -1,5 +1,3 @@
-// KEY_SEEDS=200 runs more worlds.
-
 import { expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
 import type { Credentials } from '../../../src/platform/sigv4/index.ts';
@@ -8,10 +6,10 @@ import { Faults } from '../../../src/sim/faults/faults.ts';
 import { Operator } from '../../../src/sim/faults/operator.ts';
 import { isUp } from '../../../src/sim/faults/process-faults.ts';
 import { type FaultKind, SimRandom, type World } from '../../../src/sim/index.ts';
+import { seeds } from '../../support/seeds.ts';
 import { formedWorld } from '../../support/world.ts';
 import { on, policy, UNKNOWN } from './simulated-node.ts';
 
-const SEEDS = Array.from({ length: Number(process.env['KEY_SEEDS'] ?? 2) }, (_, i) => i + 1);
 const KINDS: readonly FaultKind[] = [
   'kill',
   'power',
@@ -114,7 +112,7 @@ function startFaults(world: World, random: SimRandom): Faults {
   return new Faults(world, random, KINDS, operator);
 }
 
-test.each(SEEDS)(
+test.each(seeds(2))(
   '[A7] under faults, a confirmed revocation holds and a valid key is never unknown: seed %d',
   async (seed) => {
     const world = await formedWorld(seed, { nodes: seed % 2 === 1 ? 3 : 6 });

@@ -4,12 +4,12 @@ import { HttpCounters } from '../../../src/server/http/metrics/counters.ts';
 import { HEADER_NAMES } from '../../../src/server/http/request.ts';
 import { HttpListener } from '../../../src/server/http/server.ts';
 import { Exchange } from '../../../src/server/http/transport/exchange.ts';
+import { FIRST_SEED, seeds } from '../../support/seeds.ts';
 import { type Draw, drawFrom, mutatedRequest, pieces, plainRequest, render } from './mutations.ts';
 
 // The fast path and node:http alone get the same bytes: what they read must be the same.
 
-const ROUNDS = Number(process.env['FLOTILLA_FUZZ_ROUNDS'] ?? 1_000);
-const FIRST_SEED = Number(process.env['FLOTILLA_FUZZ_SEED'] ?? 1);
+const ROUNDS = seeds(1_000).length;
 /** Cases that run at the same time, each with listeners of its own. */
 const LANES = 6;
 

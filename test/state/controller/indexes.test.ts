@@ -61,7 +61,7 @@ describe('[I5] the ranges that a new index has', () => {
           expect(hashesOf(shard)).toContain(one);
         }
       }),
-      { seed: 1, numRuns: 2_000 },
+      { numRuns: 2_000 },
     );
   });
 });

@@ -121,7 +121,7 @@ test('[C4] what has changed between any two maps makes the one of the other, and
       restored.restore(controller.state);
       expect(restored.map).toEqual(controller.machine.map);
     }),
-    { numRuns: 150, seed: 1 },
+    { numRuns: 150 },
   );
   // The steps have covered all kinds of changes.
   expect([...seen].sort()).toEqual([

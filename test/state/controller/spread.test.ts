@@ -94,7 +94,7 @@ test('[C15] the nodes of the preferred zone share the leaders, whichever nodes j
         for (const other of inZone) expect(leads(inZone[0]) - leads(other)).toBeLessThan(2);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 40 });
+  fc.assert(property, { numRuns: 40 });
 });
 
 function nodeOf(number: number, zone = '') {

@@ -280,7 +280,7 @@ export const projection: fc.Arbitrary<Path[]> = fc
   .array(fc.oneof(path, densePath), { minLength: 1, maxLength: 5 })
   .map((paths) => withoutOverlap(paths, (one) => one));
 
-/** A fixed seed and few runs: the test uses the same cases each time and takes only seconds. */
-export function runs(numRuns: number): { seed: number; numRuns: number } {
-  return { seed: 20_240_601, numRuns };
+/** Few runs, so that the test takes only seconds. */
+export function runs(numRuns: number): { numRuns: number } {
+  return { numRuns };
 }

@@ -21,7 +21,7 @@ import {
 import { addOf, putOf, wholeTable } from '../../support/world.ts';
 import { write } from './machine.ts';
 
-const RUNS = { seed: 1, numRuns: 300 };
+const RUNS = { numRuns: 300 };
 const number = fc.oneof(fc.nat(200), fc.maxSafeNat());
 const bytes = fc.uint8Array({ maxLength: 60 });
 const text = fc.string({ maxLength: 20 });

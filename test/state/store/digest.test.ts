@@ -34,7 +34,7 @@ describe('the digest of a set of items', () => {
         for (const [key, value] of [...items].reverse()) countIn(direct, keyOf(key), value);
         expect(digest).toEqual(direct);
       }),
-      { seed: 1, numRuns: 200 },
+      { numRuns: 200 },
     );
   });
 

@@ -309,5 +309,5 @@ test('[X3] the index has exactly the items, through changes of the setting, spli
       }
     },
   );
-  await fc.assert(property, { seed: 1, numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
 });

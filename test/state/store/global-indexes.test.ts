@@ -160,7 +160,7 @@ describe('a global index', () => {
         const [has, should] = pair.entries;
         expect(has).toEqual(should);
       }),
-      { seed: 1, numRuns: 150 },
+      { numRuns: 150 },
     );
   });
 

@@ -331,7 +331,7 @@ test('[S1] a model: found for the window, forgotten a generation later, by sessi
       );
       expect(readBytes).toBeLessThan(40_000);
     }),
-    { seed: 1, numRuns: 100 },
+    { numRuns: 100 },
   );
 });
 

@@ -253,6 +253,6 @@ test('[I2] [K1] [K4] an index is like its table, while the shards of both move a
         compare();
       },
     ),
-    { seed: 1, numRuns: 150, examples: [[OLD_COPY], [LATE_MESSAGE]] },
+    { numRuns: 150, examples: [[OLD_COPY], [LATE_MESSAGE]] },
   );
 });

@@ -151,7 +151,7 @@ describe('a shard with local indexes', () => {
         }
         await expectIndexed(replica);
       }),
-      { seed: 1, numRuns: 60 },
+      { numRuns: 60 },
     );
   });
 
@@ -280,6 +280,6 @@ test('[I1] entries are in the order of the index, then of the table', () => {
       const order = compareBytes(indexEntryKey(2, key(aSort), a), indexEntryKey(2, key(bSort), b));
       expect(Math.sign(order)).toBe(Math.sign(compareBytes(a, b) || compareBytes(aSort, bSort)));
     }),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
 });

@@ -132,7 +132,7 @@ describe('a shard that goes to another group', () => {
             );
           }
         }),
-        { seed: 1, numRuns: 20 },
+        { numRuns: 20 },
       );
       expect(begunAnew > begun).toBe(anew);
     },

@@ -22,6 +22,7 @@ import {
 } from '../../../src/storage/engine/index.ts';
 import { Prng } from '../../support/prng.ts';
 import { releasedTree } from '../../support/released.ts';
+import { seeds } from '../../support/seeds.ts';
 import { addOf, keyOf, putOf } from '../../support/world.ts';
 
 /** The members of a released state machine that have the same meaning in the present one. */
@@ -43,7 +44,7 @@ beforeAll(async () => {
   released = await import(pathToFileURL(path).href);
 });
 
-const SEEDS = 60;
+const SEEDS = seeds(60);
 const STEPS = 400;
 const SMALL = { answerBytesMax: 20_000, retryBlockBytes: 400 };
 const CHANGES = { min: 3, perItem: 0 };
@@ -274,6 +275,6 @@ async function run(seed: number): Promise<number> {
  */
 test('[V1] [V3] an entry has the same effect at the first level as in the released build', async () => {
   let steps = 0;
-  for (let seed = 1; seed <= SEEDS; seed++) steps += await run(seed);
-  expect(steps).toBeGreaterThan((SEEDS * STEPS) / 2);
+  for (const seed of SEEDS) steps += await run(seed);
+  expect(steps).toBeGreaterThan((SEEDS.length * STEPS) / 2);
 });

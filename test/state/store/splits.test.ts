@@ -89,7 +89,7 @@ describe('a shard that is split', () => {
           }
         },
       ),
-      { seed: 1, numRuns: 60 },
+      { numRuns: 60 },
     );
   });
 
@@ -200,7 +200,7 @@ describe('the middle of a shard', () => {
         const largest = Math.max(...sizes) + 20;
         expect(Math.abs((lower?.bytes ?? 0) - all / 2)).toBeLessThanOrEqual(largest);
       }),
-      { seed: 1, numRuns: 40 },
+      { numRuns: 40 },
     );
   });
 });
@@ -281,7 +281,7 @@ describe("a shard that is divided by its leader's count", () => {
           }
         },
       ),
-      { seed: 1, numRuns: 60 },
+      { numRuns: 60 },
     );
   });
 

@@ -1,13 +1,13 @@
-// MIGRATE_SEEDS=200 runs more migrations, and MIGRATE_FROM=7 begins with another seed.
 import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import { SimRandom } from '../../../src/sim/index.ts';
 import { forEach, pause, reasonOf } from '../../../src/tools/client/index.ts';
+import { seeds } from '../../support/seeds.ts';
 import { type MigrationScene, useScenes } from './migrate-scene.ts';
 import { Shell } from './support.ts';
 
-const COUNT = Number(process.env['MIGRATE_SEEDS'] ?? 20);
-const FIRST = Number(process.env['MIGRATE_FROM'] ?? 1);
+const SEEDS = seeds(20);
+const COUNT = SEEDS.length;
 /** A migration mostly waits for pages. */
 const AT_ONCE = 20;
 /** So many seeds share one with real processes. */
@@ -121,9 +121,8 @@ async function migrate(seed: number): Promise<string> {
 test('[M6] migrations from streams like those of DynamoDB, with writes and kills, end with equal tables', {
   timeout: 120_000 + 5_000 * COUNT,
 }, async () => {
-  const seeds = Array.from({ length: COUNT }, (_, i) => FIRST + i);
   const outcomes: Record<string, number[]> = { equal: [], refused: [] };
-  await forEach(seeds, AT_ONCE, async (seed) => {
+  await forEach(SEEDS, AT_ONCE, async (seed) => {
     const outcome = await migrate(seed).catch(reasonOf);
     outcomes[outcome] = [...(outcomes[outcome] ?? []), seed];
   });

@@ -1,0 +1,75 @@
+/**
+ * The program of .ci/nightly. It draws a first seed, or takes `--seed N`, and runs rounds of steps, each with seeds of its own. No step
+ * begins after `--minutes`. The first round also reports which functions nothing calls, without a threshold. The exit code is 1 if
+ * anything has failed.
+ */
+import { randomInt } from 'node:crypto';
+import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { Coverage } from './coverage.ts';
+import { stepsOfRound } from './steps.ts';
+
+const FOLDER = 'node_modules/.cache/nightly';
+/** No test takes more consecutive seeds than this. */
+const SEEDS_PER_STEP = 10_000;
+
+const { values } = parseArgs({
+  options: {
+    minutes: { type: 'string', default: '120' },
+    seed: { type: 'string', default: `${randomInt(SEEDS_PER_STEP, 2 ** 30)}` },
+    'no-coverage': { type: 'boolean', default: false },
+  },
+});
+const minutes = Number(values.minutes);
+let seed = Number(values.seed);
+if (!(minutes > 0) || !Number.isSafeInteger(seed) || seed < 1) {
+  console.error('--minutes is above 0, and --seed is a whole number above 0');
+  process.exit(2);
+}
+
+const raw = resolve(FOLDER, 'v8');
+rmSync(FOLDER, { recursive: true, force: true });
+mkdirSync(raw, { recursive: true });
+const coverage = new Coverage(resolve('dist'));
+const failures: string[] = [];
+let passed = 0;
+const began = performance.now();
+const elapsedMinutes = () => (performance.now() - began) / 60_000;
+
+/** Returns whether the round has ended in time. */
+async function runRound(round: number, hasCoverage: boolean): Promise<boolean> {
+  for (const step of stepsOfRound(hasCoverage, FOLDER)) {
+    if (elapsedMinutes() >= minutes) return false;
+    console.log(
+      `· minute ${elapsedMinutes().toFixed(0)}, round ${round}, seed ${seed}: ${step.name}`,
+    );
+    const outcome = await step.run(seed, hasCoverage ? { NODE_V8_COVERAGE: raw } : {});
+    coverage.collect(raw);
+    seed += SEEDS_PER_STEP;
+    passed += outcome.passed;
+    failures.push(...outcome.failures);
+    // The list survives a run that is interrupted.
+    for (const command of outcome.failures)
+      appendFileSync(join(FOLDER, 'failures.txt'), `${command}\n`);
+  }
+  return true;
+}
+
+const report: string[] = [];
+if (!values['no-coverage']) {
+  const isWhole = await runRound(1, true);
+  const path = join(FOLDER, 'uncalled.txt');
+  writeFileSync(path, `${coverage.uncalled().join('\n')}\n`);
+  report.push(
+    `Coverage of ${isWhole ? '' : 'a part of '}the first round; ${path} lists the others:`,
+  );
+  report.push(...coverage.summary().map((line) => `  ${line}`));
+}
+for (let round = report.length > 0 ? 2 : 1; await runRound(round, false); round++);
+
+console.log(`\n${elapsedMinutes().toFixed(0)} minutes from seed ${values.seed} on`);
+if (failures.length > 0) report.push('These commands repeat the failures:');
+for (const line of [...report, ...failures.map((command) => `  ${command}`)]) console.log(line);
+console.log(`${passed} passed, ${failures.length} failed`);
+process.exitCode = failures.length > 0 ? 1 : 0;

@@ -1,0 +1,16 @@
+// The seeds of all randomised tests. They are the same in every run, unless SEEDS or FIRST_SEED asks for others, as .ci/nightly does.
+
+function numberOf(variable: string): number | undefined {
+  const text = process.env[variable];
+  if (text === undefined) return undefined;
+  if (!/^[1-9]\d{0,14}$/.test(text))
+    throw new Error(`${variable} is a whole number above 0, and not "${text}"`);
+  return Number(text);
+}
+
+export const FIRST_SEED = numberOf('FIRST_SEED') ?? 1;
+
+/** Returns consecutive seeds from {@link FIRST_SEED} on. The variable SEEDS replaces `count`. */
+export function seeds(count: number): number[] {
+  return Array.from({ length: numberOf('SEEDS') ?? count }, (_, i) => FIRST_SEED + i);
+}
