@@ -13,6 +13,14 @@ export const LATE_ATTEMPT_MUTANTS: readonly Mutant[] = [
     test: { file, name: 'changes nothing after a restart' },
   },
   {
+    name: 'the controller executes a retry whose first attempt has left a receipt',
+    rule: 'S10',
+    file: 'state/controller/controller-machine.ts',
+    from: "if (receipt) return { outcome: { kind: 'repeated', receipt } };",
+    to: '',
+    test: { file: 'test/worlds/table-retries.test.ts', name: 'gets the first response' },
+  },
+  {
     name: 'a node without a map begins a retry',
     rule: 'S8',
     file: 'api/dynamodb/handle.ts',

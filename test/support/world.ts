@@ -3,6 +3,7 @@ import type { ClusterStatus, Node } from '../../src/cluster/node/index.ts';
 import type { Failure, Router } from '../../src/cluster/router/index.ts';
 import { nodeHost } from '../../src/platform/system/index.ts';
 import { World, type WorldOptions } from '../../src/sim/index.ts';
+import type { Request } from '../../src/sim/run/requests.ts';
 import type { Table, TableSpec } from '../../src/state/controller/index.ts';
 import {
   type AttributeValue,
@@ -184,4 +185,30 @@ export function batchesOf(
     if (MAGIC.every((byte, i) => bytes[at + i] === byte)) starts.push(at);
   }
   return { path, starts };
+}
+
+/** Writes a request to a socket of a node. Resolves when the node has read and answered it. */
+export function post(
+  world: World,
+  via: string,
+  { operation, body }: Request,
+  invocationId?: string,
+  number = 1,
+) {
+  const { process, api, fence } = world.machine(via);
+  const source = { address: '', isSecure: false, isFenced: fence?.register() };
+  const request = {
+    target: `DynamoDB_20120810.${operation}`,
+    body,
+    invocationId,
+    attempt: `attempt=${number}; max=9`,
+    source,
+  };
+  return new Promise<{ error: string | undefined; text: string }>((resolve) =>
+    process?.schedule(
+      'io',
+      0,
+      () => void api?.(request).then(({ error, body }) => resolve({ error, text: utf8Text(body) })),
+    ),
+  );
 }

@@ -9,7 +9,7 @@ import { administrationOf } from '../support/nodes.ts';
 import { Regions, TWO, updates } from '../support/regions.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 import { seeds } from '../support/seeds.ts';
-import { createTable, formedWorld, makeWorld, nodeOf } from '../support/world.ts';
+import { createTable, formedWorld, makeWorld, nodeOf, post } from '../support/world.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -24,32 +24,6 @@ async function withTable(seed: number, options: Partial<WorldOptions> = {}) {
   await createTable(world, LATE_TABLE);
   await world.run(2_000);
   return { world, random: new SimRandom(seed, 'test') };
-}
-
-/** Writes a request to a socket of a node. Resolves when the node has read and answered it. */
-function post(
-  world: World,
-  via: string,
-  { operation, body }: Request,
-  invocationId?: string,
-  number = 1,
-) {
-  const { process, api, fence } = world.machine(via);
-  const source = { address: '', isSecure: false, isFenced: fence?.register() };
-  const request = {
-    target: `DynamoDB_20120810.${operation}`,
-    body,
-    invocationId,
-    attempt: `attempt=${number}; max=9`,
-    source,
-  };
-  return new Promise<{ error: string | undefined; text: string }>((resolve) =>
-    process?.schedule(
-      'io',
-      0,
-      () => void api?.(request).then(({ error, body }) => resolve({ error, text: utf8Text(body) })),
-    ),
-  );
 }
 
 const ask = (...given: Parameters<typeof post>) => given[0].settle(post(...given));
@@ -146,8 +120,9 @@ describe('an attempt that waits in a proxy', () => {
     }));
     for (const { call, id } of calls) await ask(world, 'n1', call, id, 2);
     await pass(24 * HOUR_MS - MINUTE_MS);
+    // A later attempt on a table gets the first response instead (S10).
     for (const { call, id } of calls)
-      for (const attempt of [1, 2, 3])
+      for (const attempt of call.operation === 'TagResource' ? [1, 2] : [1, 2, 3])
         expect((await ask(world, 'n1', call, id, attempt)).error).toBe('InternalServerError');
     await pass(3.1 * HOUR_MS);
     for (const { call, id } of calls.slice(0, 1))
@@ -157,8 +132,17 @@ describe('an attempt that waits in a proxy', () => {
     ).toEqual([0]);
   });
 
-  test('[S8] does not undo newer operations on tables', async () => {
-    const { world, random } = await withTable(4, { store: new SimStore(4) });
+  // From level 8 on, such an attempt gets the first response (S10).
+  test.each([
+    [7, 'InternalServerError'],
+    [8, undefined],
+  ])('[S8] does not undo newer operations on tables at level %i', async (level, expected) => {
+    const world = makeWorld(4, { store: new SimStore(4) });
+    const random = new SimRandom(4, 'test');
+    for (const machine of world.machines) machine.maxLevel = level;
+    await world.start();
+    await world.until(() => world.machines.every(({ node }) => node?.map.level === level));
+    await createTable(world, TableName);
     const ResourceArn = `arn:aws:dynamodb:local:000000000000:table/${TableName}`;
     const toggle = (operation: string, parameters: (isOn: boolean) => object) =>
       [true, false].map((isOn) => requestOf(operation, { TableName, ...parameters(isOn) }));
@@ -204,7 +188,7 @@ describe('an attempt that waits in a proxy', () => {
       const tables = world.map?.tables;
       for (const attempt of [1, 4]) {
         const { error } = await ask(world, 'n3', call, id, attempt);
-        expect(error, call.operation).toBe('InternalServerError');
+        expect(error, call.operation).toBe(expected);
       }
       expect(world.map?.tables).toEqual(tables);
     }

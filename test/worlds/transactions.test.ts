@@ -9,6 +9,7 @@ import type { HttpRequest } from '../../src/server/http/request.ts';
 import type { Service } from '../../src/server/http/service.ts';
 import { openTransactions } from '../../src/sim/check/transactions.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
+import { requestOf } from '../../src/sim/run/requests.ts';
 import type { Table } from '../../src/state/controller/index.ts';
 import { hashToHex } from '../../src/state/item/index.ts';
 import { DataMachine } from '../../src/state/store/index.ts';
@@ -24,6 +25,7 @@ import {
   get,
   keyOf,
   nodeOf,
+  post,
   put,
   routerOf,
   wholeTable,
@@ -64,6 +66,31 @@ function countsOf({ machines }: World, what: 'waits' | 'conflicts'): number {
 }
 
 const atRest = (world: World) => world.until(() => openTransactions(world).length === 0, 20_000);
+
+test('[T7] a repeated transaction is priced by the items that it wrote or deleted', async () => {
+  const { world, a, b } = await cluster();
+  await world.until(() => world.map?.level === world.newestLevel);
+  await world.run(3_000);
+  const call = async (operation: string, input: object) =>
+    JSON.parse((await world.settle(post(world, 'n1', requestOf(operation, input)))).text || '{}');
+  const itemOf = (S: string, bytes: number) => ({ pk: { S }, v: { S: 'x'.repeat(bytes) } });
+  const deletion = { Delete: { TableName: 'tab', Key: { pk: { S: a } } } };
+  const putting = { Put: { TableName: 'tab', Item: itemOf(b, 5_000) } };
+  for (const [TransactItems, units] of [
+    [[deletion], 6],
+    [[deletion, putting], 10],
+  ] as const) {
+    await call('PutItem', { TableName: 'tab', Item: itemOf(a, 9_000) });
+    const input = {
+      TransactItems,
+      ClientRequestToken: `${units}`,
+      ReturnConsumedCapacity: 'TOTAL',
+    };
+    await call('TransactWriteItems', input);
+    const { ConsumedCapacity } = await call('TransactWriteItems', input);
+    expect(ConsumedCapacity).toMatchObject([{ ReadCapacityUnits: units }]);
+  }
+});
 
 test('[T6] the waiting attempts of a dead router cost one timeout together', async () => {
   const { world, table, a, b, addTo } = await cluster();

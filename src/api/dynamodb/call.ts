@@ -6,6 +6,7 @@ import type { Caller, DynamoDbAction, EvaluationBudget, Place, Source } from '..
 import type { Trail } from './access/trail.ts';
 import type { BatchReads } from './plan/batch-reads.ts';
 import type { RouteQuestion } from './route-question.ts';
+import type { TableAttempt } from './table-attempt.ts';
 
 /** Everything that the requests of one endpoint share. */
 export interface ApiContext {
@@ -43,6 +44,7 @@ export interface Access {
 
 /** One request of the API: everything that its operation gets beside the parameters in the body. */
 export interface Call extends Omit<ApiContext, 'isAudited'>, Origin {
+  readonly tableCall?: TableAttempt | undefined;
   /** The name of the operation, such as `PutItem`. */
   readonly operation: string;
   readonly access: Access;

@@ -130,6 +130,12 @@ export const FEATURES = {
     7,
     'all nodes read the objects of an import, and sort its items in the compact form',
   ],
+
+  receipts: [
+    8,
+    'a retried operation on a table or backup takes effect once, and gets its first response',
+  ],
+  'replay-sizes': [8, 'a repeated transaction is priced by the items that it wrote or deleted'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -4,7 +4,13 @@ import type { BackupJob, ClusterMap, Command, GroupId } from '../../state/contro
 import { copiesOfCut } from '../../state/controller/index.ts';
 import type { CutShardsCommand, CutTable, DataCommand } from '../../state/store/index.ts';
 import { decodeResult, encodeCommand } from '../../state/store/index.ts';
-import { type ClusterClient, ControllerClient, type Origin } from '../router/index.ts';
+import {
+  asStep,
+  type ClusterClient,
+  ControllerClient,
+  noting,
+  type Origin,
+} from '../router/index.ts';
 import { randomHex } from './folder.ts';
 
 /** The backoff after a failed attempt. It doubles, so that writes are not blocked repeatedly. */
@@ -48,7 +54,7 @@ export async function takeCut(
         ...backup,
         time: now(),
       },
-      origin,
+      asStep(origin),
     );
     if (begun?.kind === 'refused' || begun?.kind === 'no-table') {
       // The job of an earlier attempt would keep its tables from being deleted, and a schedule from trying again.
@@ -60,8 +66,11 @@ export async function takeCut(
     const job = map?.backups?.jobs.find(({ attempt }) => attempt === request);
     cut = job?.cut ?? cut;
     const cutAt = map && job && (await attemptCut(client, map, job.cut, now));
-    if (job && cutAt !== undefined) {
-      const noted = await controller.command({ kind: 'backup-cut', cut: job.cut, time: cutAt });
+    if (map && job && cutAt !== undefined) {
+      const noted = await controller.command(
+        { kind: 'backup-cut', cut: job.cut, time: cutAt },
+        noting(origin, noteOf(map, job, cutAt)),
+      );
       if (!noted) break;
       if (noted.kind === 'done') return { kind: 'cut', job: { ...job, cutAt } };
       // A late copy of an earlier attempt may have taken the place of the job.
@@ -75,6 +84,19 @@ export async function takeCut(
   if (cut !== undefined)
     void controller.command({ kind: 'end-backup', cut, end: 'uncut', time: now() });
   return { kind: 'unavailable' };
+}
+
+/** The note in the receipt of a CreateBackup (S10), as JSON. */
+export interface CutNote {
+  readonly id: string;
+  readonly time: number;
+  /** That of the table. */
+  readonly uuid: string;
+}
+
+function noteOf(map: ClusterMap, { id, cut }: BackupJob, time: number): string {
+  const uuid = copiesOfCut(map, cut)[0]?.table.uuid ?? '';
+  return JSON.stringify({ id, time, uuid } satisfies CutNote);
 }
 
 /** Resolves with the time of the cut if all groups have taken it. */

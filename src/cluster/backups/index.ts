@@ -41,6 +41,7 @@ export type { ExportedFile, FileRow, ItemFormats, TransferPorts } from './bucket
 export { TRANSFER_RECORD_MS, type TransferDraft, Transfers } from './buckets/transfers.ts';
 export { Catalogue, type NamedHead } from './catalogue.ts';
 export type { RestorePlan } from './cluster-restore.ts';
+export type { CutNote } from './cut.ts';
 export { isDoneIn } from './cut.ts';
 export { type DrilledTable, planDrill, recordedFault } from './drill.ts';
 export type { StoreAccess } from './folder.ts';

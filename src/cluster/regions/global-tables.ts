@@ -30,6 +30,10 @@ import { drainFeeds } from './feed-survey.ts';
 import { needsOperator, type RegionLinks } from './region-links.ts';
 import { replicaSpecOf } from './table-shapes.ts';
 
+/** The reason why the deletion of a replica that was draining is called off. */
+export const LAST_REPLICA =
+  'it has just lost its other replicas, and may have the only copy of some writes';
+
 /** For how long a request waits for a replica to be complete or gone. */
 const DRAIN_MS = 3_000;
 /** The same for a peer's request. Its sender must not time out, since it would consider this region unreachable. */
@@ -228,12 +232,7 @@ export class GlobalTables {
     if (now?.status !== 'ACTIVE')
       return { ...outcome, table: { ...outcome.table, status: 'DELETING' } };
     const isCancelled = now.deletion === outcome.table.deletion && !isDraining(now);
-    return isCancelled
-      ? {
-          kind: 'needed',
-          reason: 'it has just lost its other replicas, and may have the only copy of some writes',
-        }
-      : outcome;
+    return isCancelled ? { kind: 'needed', reason: LAST_REPLICA } : outcome;
   }
 
   async #obstacleTo(table: Table): Promise<string | undefined> {

@@ -10,7 +10,7 @@
 export { applyChanges } from './change-router.ts';
 export { drainFeeds, FeedSurvey, surveyFeeds } from './feed-survey.ts';
 export { type Feed, feedsOf, feedsOfTable } from './feeds.ts';
-export { GlobalTables, type ReplicaOutcome } from './global-tables.ts';
+export { GlobalTables, LAST_REPLICA, type ReplicaOutcome } from './global-tables.ts';
 export { decodeMessage, encodeMessage, type Message } from './messages.ts';
 export { needsOperator, RegionLinks } from './region-links.ts';
 export { type Gate, type Intent, RegionReceiver } from './region-receiver.ts';

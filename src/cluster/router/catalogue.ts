@@ -21,6 +21,7 @@ import {
   type Tag,
 } from '../../state/controller/index.ts';
 import type { GroupReply } from '../../state/store/index.ts';
+import { noting } from './call-registry.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import { ControllerClient } from './controller-client.ts';
 import { oldNodesOf } from './old-nodes.ts';
@@ -199,7 +200,7 @@ export class ClusterCatalogue implements Catalogue {
     const outcome = await this.#alter(
       spec.name,
       { kind: 'set-table-policy', request, table, policy, expected },
-      origin,
+      policy ? noting(origin, revision) : origin,
     );
     if (outcome.kind === 'altered') return { kind: 'done', revision };
     return outcome.kind === 'busy' ? { kind: 'refused' } : outcome;
@@ -215,7 +216,7 @@ export class ClusterCatalogue implements Catalogue {
     const policy = given && { ...given, revision };
     const request = this.#uuid();
     const command = { kind: 'set-stream-policy', request, stream, policy, expected } as const;
-    const outcome = await this.#submit(command, origin);
+    const outcome = await this.#submit(command, policy ? noting(origin, revision) : origin);
     if (outcome.kind !== 'done') return outcome;
     // This node must enforce the new policy as soon as it has responded.
     return (await this.#client.refreshMap()) ? { kind: 'done', revision } : UNAVAILABLE;

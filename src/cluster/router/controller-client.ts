@@ -4,6 +4,7 @@ import {
   type Configuration,
   type ControllerCommand,
   type ControllerOutcome,
+  type TableCall,
 } from '../../state/controller/index.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import type { Origin } from './types.ts';
@@ -34,12 +35,12 @@ export class ControllerClient {
 
   /**
    * Resolves with undefined if there was no response in time. Then the command may have been carried
-   * out or not. The same holds if the client's request is fenced or superseded.
+   * out or not. The same holds if the client's request is fenced, superseded or repeated.
    */
   async command(given: ControllerCommand, origin?: Origin): Promise<ControllerOutcome | undefined> {
     const { clock, random, buggify } = this.#client;
-    const call = origin?.tableCall && { ...origin.tableCall, time: this.#client.timeOfDay() };
-    const command = call ? { ...given, call } : given;
+    const call = origin?.tableCall;
+    const command = call ? { ...given, call: this.#named(call) } : given;
     const reply = await this.#client.askController({ kind: 'command', command }, origin);
     if (buggify('router: tell the controller again')) {
       const lateMs = random.uint32() % LATE_MS;
@@ -47,12 +48,20 @@ export class ControllerClient {
       clock.after(lateMs, again);
     }
     if (reply?.kind !== 'outcome') return undefined;
+    if (reply.outcome.kind === 'repeated' && call) {
+      call.onReceipt(reply.outcome.receipt);
+      return undefined;
+    }
     if (reply.outcome.kind === 'refused' && reply.outcome.reason === CALL_SUPERSEDED)
       return undefined;
     if (reply.outcome.kind === 'done' && OF_RIGHTS.includes(command.kind)) {
       await this.#client.askController({ kind: 'command', command }, origin);
     }
     return reply.outcome;
+  }
+
+  #named({ token, attempt, completes }: TableCall): TableCall {
+    return { token, attempt, completes, time: this.#client.timeOfDay() };
   }
 
   /** See `ClusterClient`. */

@@ -18,7 +18,7 @@ export {
   TRANSACTION_BYTES_MAX,
   tokenOf,
 } from '../../state/store/index.ts';
-export { CallRegistry } from './call-registry.ts';
+export { asStep, CallRegistry, noting } from './call-registry.ts';
 export type { Cluster } from './cluster.ts';
 export { ClusterClient } from './cluster-client.ts';
 export { ControllerClient } from './controller-client.ts';
@@ -35,6 +35,7 @@ export { isUnchanged, readRound, type SeenItem } from './transactions/read-round
 export { TransactionResolver } from './transactions/transaction-resolver.ts';
 export type {
   AlterTableOutcome,
+  AttemptOnTable,
   BatchWrite,
   CancellationReason,
   Catalogue,

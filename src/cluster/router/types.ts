@@ -1,6 +1,7 @@
 import type { Hash64 } from '../../base/bytes/index.ts';
 import type { Feature } from '../../base/levels/index.ts';
 import type {
+  CallReceipt,
   GlobalIndexSpec,
   IndexThroughput,
   Insights,
@@ -186,7 +187,12 @@ export interface Origin {
   /** Whether its connection is older than a freeze of this node. No change begins for it then (S9). */
   readonly isFenced?: (() => boolean) | undefined;
   /** Set for operations on tables that have an invocation id, from level 6 on (S8). */
-  readonly tableCall?: TableCall | undefined;
+  readonly tableCall?: AttemptOnTable | undefined;
+}
+
+export interface AttemptOnTable extends TableCall {
+  /** Called if another attempt of the call has taken effect (S10). The command of this one then ends as if there had been no response. */
+  readonly onReceipt: (receipt: CallReceipt) => void;
 }
 
 /** Positions count the records of a segment from 1 on. */

@@ -54,8 +54,8 @@ export interface Service {
   readonly receiver: RegionReceiver;
   readonly administration: Administration;
   readonly catchUp: CatchUp;
-  /** The two defences against late attempts (S8, S9). Local clusters have neither, since tests have breakpoints and fixed invocation ids. */
-  readonly calls: CallRegistry | undefined;
+  readonly calls: CallRegistry;
+  /** Local clusters have no fence (S9), since tests have breakpoints. */
   readonly fence: Fence | undefined;
 }
 
@@ -111,7 +111,7 @@ export async function openService(
   const globalTables = new GlobalTables(client, links, router);
   return {
     catchUp,
-    calls: isLocal ? undefined : new CallRegistry(client),
+    calls: new CallRegistry(client, isLocal),
     fence,
     node,
     client,

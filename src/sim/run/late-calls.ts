@@ -84,9 +84,13 @@ export const LATE_CALLS: Readonly<Record<string, (name: string) => LateCall>> = 
     (name) => ({ TransactStatements: [insert(name)] }),
     'delete',
   ),
-  'a tag': (name) => ({
+  'a tag': tagCall,
+};
+
+export function tagCall(name: string): LateCall {
+  return {
     call: requestOf('TagResource', { ResourceArn, Tags: [{ Key: name, Value: 'old' }] }),
     newer: requestOf('UntagResource', { ResourceArn, TagKeys: [name] }),
     read: requestOf('ListTagsOfResource', { ResourceArn }),
-  }),
-};
+  };
+}

@@ -1,9 +1,10 @@
 import { utf8Text } from '../../base/bytes/index.ts';
+import { supports } from '../../base/levels/index.ts';
 import { countIn } from '../counts.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
 import type { Client } from './client.ts';
-import { creationOf, LATE_CALLS, LATE_TABLE, type LateCall } from './late-calls.ts';
+import { creationOf, LATE_CALLS, LATE_TABLE, type LateCall, tagCall } from './late-calls.ts';
 import { type Ending, isAnswered, isDone, type Request, type Requests, uuid } from './requests.ts';
 
 const HELD_MAX = 40;
@@ -38,7 +39,26 @@ export class LateClient implements Client {
     const isUpgraded = machines.every(({ node }) => !node || node.map.level === newestLevel);
     if (!isUpgraded || this.#world.map?.level !== newestLevel || this.#held.length >= HELD_MAX)
       return;
-    await this.retry(random.pick(Object.keys(LATE_CALLS)), random);
+    const kind = random.pick(Object.keys(LATE_CALLS));
+    if (kind === 'a tag' && random.once(2)) await this.#retryAfterNewer(random);
+    else await this.retry(kind, random);
+  }
+
+  /** The response to a change of a table is lost, and another call undoes the change before the retry comes. It must stay undone (S10). */
+  async #retryAfterNewer(random: SimRandom): Promise<void> {
+    const id = uuid(random);
+    const held = { ...tagCall(id), kind: 'a tag', id, attempt: 1 };
+    if (!isDone(await this.#sendAttempt(held, random))) return;
+    if (!isDone(await this.#requests.send(held.newer, random))) return;
+    await this.#sendAttempt({ ...held, attempt: 2 }, random);
+    const tags = await this.#requests.send(held.read, random);
+    if (isAnswered(tags) && utf8Text(tags.body).includes(id) && this.#hasReceipts)
+      throw new Error(`[S10] the retry of TagResource has set the tag ${id} again`);
+    countIn(this.counts, 'retries on tables after a newer change');
+  }
+
+  get #hasReceipts(): boolean {
+    return supports(this.#world.newestLevel, 'receipts');
   }
 
   /** Makes a call whose first or second attempt is held back, and then a newer one. Resolves with whether both got their responses. */

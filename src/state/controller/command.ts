@@ -57,6 +57,16 @@ export interface TableCall {
   readonly token: string;
   /** Counts from 1. */
   readonly attempt: number;
+  /** Set if the command completes the call. From level 8 on, its change leaves a receipt. */
+  readonly completes?: Pick<CallReceipt, 'note'> | undefined;
+}
+
+/** What another attempt of a call needs to give the same response. */
+export interface CallReceipt {
+  /** Chosen by the sender of the command. */
+  readonly note?: string | undefined;
+  /** If the command concerns one table: its record as it was after the change, without its shards. */
+  readonly table?: Table | undefined;
 }
 
 /** From level 6 on, a command names the call of the client that has caused it (S8). */
@@ -459,9 +469,18 @@ type BackupCommand =
       readonly failure: NonNullable<TransferEnd['failure']>;
       readonly at?: { readonly share: number; readonly from: string | undefined } | undefined;
     }
-  /** A retry is about to get its response. It supersedes the attempts of its call up to a number, or all of them. */
-  | { readonly kind: 'finish-call'; readonly token: string; readonly upTo?: number | undefined }
-  /** Changes nothing. Its outcome says whether its `call` is superseded. */
+  /**
+   * A retry is about to get its response. It supersedes the attempts of its call up to a number, or all of them, except in a local cluster.
+   * If another attempt than this one has left a receipt, that is the outcome.
+   */
+  | {
+      readonly kind: 'finish-call';
+      readonly token: string;
+      readonly attempt?: number;
+      readonly upTo?: number | undefined;
+      readonly isLocal?: boolean;
+    }
+  /** Changes nothing, but may leave a receipt. Its outcome says whether its `call` is superseded or repeated. */
   | { readonly kind: 'check-call' }
   /** The store has the record of a job that has ended. */
   | { readonly kind: 'transfer-recorded'; readonly id: string }
@@ -504,6 +523,8 @@ export type ControllerOutcome =
   | { readonly kind: 'busy'; readonly table: Table }
   | { readonly kind: 'protected'; readonly table: Table }
   | { readonly kind: 'no-table' }
+  /** Nothing was done, because another attempt of the command's call has taken effect. Only from level 8 on. */
+  | { readonly kind: 'repeated'; readonly receipt: CallReceipt }
   /** Nothing was done, for this reason. */
   | { readonly kind: 'refused'; readonly reason: string };
 

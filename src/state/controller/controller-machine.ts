@@ -7,6 +7,7 @@ import { withArchives } from './backups/archives.ts';
 import { withImports } from './backups/transfers.ts';
 import { type Change, type ControllerState, refused } from './change.ts';
 import {
+  type CallReceipt,
   type ControllerCommand,
   type ControllerOutcome,
   decodeControllerCommand,
@@ -19,6 +20,7 @@ import { History } from './history.ts';
 import { changesBetween, EMPTY_MAP, optionalsOf } from './map-changes.ts';
 import { stateAfter } from './placement/steps.ts';
 import { isRebuildCommand, REBUILDING, Rebuild } from './rebuild/rebuild.ts';
+import { Receipts } from './receipts.ts';
 import { RecentMaps } from './recent-maps.ts';
 import type { RecordChanges } from './records.ts';
 import { withSharedSettings } from './regions/shared-settings.ts';
@@ -73,6 +75,7 @@ export class ControllerMachine {
   readonly #history = new History();
   readonly #answers = new Answers();
   readonly #finished = new FinishedCalls();
+  readonly #receipts = new Receipts();
   readonly #rebuild = new Rebuild();
   #awaitsRebuild = false;
 
@@ -115,6 +118,7 @@ export class ControllerMachine {
     this.#history.restore(state);
     this.#answers.restore(state);
     this.#finished.restore(state);
+    this.#receipts.restore(state);
     this.#rebuild.restore(state);
   }
 
@@ -146,13 +150,15 @@ export class ControllerMachine {
     const answered = this.#answered(command);
     if (answered) return { writes: [], result: encodeControllerOutcome(answered) };
     const change = this.#decide(command);
-    const writes = [...this.#change(change, data), ...this.#remember(command, change.outcome)];
+    const writes = [...this.#change(change, data), ...this.#remember(command, change)];
     return { writes, result: encodeControllerOutcome(change.outcome) };
   }
 
   #decide(command: ControllerCommand): Change {
     if (isRebuildCommand(command)) return this.#rebuild.decide(this.#state, command);
     if (this.#rebuild.isInProgress) return refused(REBUILDING);
+    const receipt = this.#receiptFor(command);
+    if (receipt) return { outcome: { kind: 'repeated', receipt } };
     const decided = withImports(this.#state, decide(this.#state, command), command.time);
     // An attempt that fails anyway keeps its own error, such as that the table exists.
     const succeeds = decided.head || decided.tables?.length || decided.outcome.kind === 'done';
@@ -173,15 +179,28 @@ export class ControllerMachine {
     return withStreams(this.#state, change, command.time);
   }
 
-  #remember(command: ControllerCommand, outcome: ControllerOutcome): Write[] {
+  #receiptFor(command: ControllerCommand): CallReceipt | undefined {
+    if (command.kind !== 'finish-call') return command.call && this.#receipts.find(command.call);
+    const { token, attempt, time = 0 } = command;
+    return attempt === undefined ? undefined : this.#receipts.find({ token, attempt, time });
+  }
+
+  #remember(command: ControllerCommand, change: Change): Write[] {
+    const { outcome } = change;
     if (isRebuildCommand(command)) {
       this.#awaitsRebuild = false;
       return outcome.kind === 'done' ? this.#rebuild.take(command) : [];
     }
     if (this.#rebuild.isInProgress) return [];
-    if (command.kind === 'finish-call')
-      return this.#finished.add(command.token, command.upTo, command.time);
-    return this.#answers.remember(command, outcome);
+    const hasReceipts = supports(this.map.level, 'receipts');
+    const isRepeated = outcome.kind === 'repeated';
+    if (command.kind === 'finish-call') {
+      if (command.isLocal && hasReceipts) return [];
+      return this.#finished.add(command.token, isRepeated ? undefined : command.upTo, command.time);
+    }
+    if (isRepeated) return [];
+    const receipt = hasReceipts ? this.#receipts.add(command, change, this.map) : [];
+    return [...this.#answers.remember(command, outcome), ...receipt];
   }
 
   /** Returns the outcome of a command that was applied before. */

@@ -10,7 +10,7 @@ const SPACE = 0x09;
 /** Calls are evicted by count rather than by age, so that eviction does not depend on a clock. */
 export const FINISHED_CALLS_MAX = 10_000;
 /** Groups keep the responses of writes as long. A wrong clock only decides between an error and a success without effect. */
-const AWAITED_MS = 150_000;
+export const AWAITED_MS = 150_000;
 
 interface Finished {
   /** The sequence number of the record, which is also its key. */

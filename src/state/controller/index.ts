@@ -65,7 +65,7 @@ export { claimOf, isSamePlace, storeIdOf } from './backups/store-claims.ts';
 export { BAD_ROWS, TOO_MANY_TRANSFERS, transfersOf } from './backups/transfers.ts';
 export type { ControllerState } from './change.ts';
 export { CALL_SUPERSEDED } from './change.ts';
-export type { TableCall } from './command.ts';
+export type { CallReceipt, TableCall } from './command.ts';
 export {
   type Command,
   type ControllerCommand,

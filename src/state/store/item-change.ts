@@ -93,6 +93,12 @@ export class ItemChange {
     return this.#value ? weightOf(this.#value) : 0;
   }
 
+  /** The size of the item before or after the effect, whichever is larger. */
+  largerSize({ layouts }: GroupState): number {
+    const before = this.#value ? uncheckedItem(this.#value, layouts).size : 0;
+    return Math.max(before, this.effect?.kind === 'put' ? this.effect.item.size : 0);
+  }
+
   /** Runs the action on the item as it is now, and keeps its effect. Changes nothing. */
   evaluate(action: Action, { level, layouts, onTable }: GroupState, meter?: Meter): WriteOutcome {
     onTable?.(this.#shard.table);

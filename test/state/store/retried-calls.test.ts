@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 import { mix128, state128, toHex, utf8 } from '../../../src/base/bytes/index.ts';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
+import { DONE } from '../../../src/state/controller/change.ts';
 import { FINISHED_CALLS_MAX, FinishedCalls } from '../../../src/state/controller/finished-calls.ts';
+import { EMPTY_MAP } from '../../../src/state/controller/index.ts';
+import { RECEIPT_BYTES_MAX, Receipts } from '../../../src/state/controller/receipts.ts';
 import { RetriedCalls } from '../../../src/state/store/retries/retried-calls.ts';
 import { tokenOf } from '../../../src/state/store/retries/retry-token.ts';
 import type { Reader, Write } from '../../../src/storage/engine/index.ts';
@@ -62,4 +65,19 @@ test('[S8] the controller keeps the newest finished calls, also through a restar
   const superseded = (token: string) =>
     [2, 4].filter((attempt) => calls.supersedes({ token, attempt }));
   expect(['0', '1', '2', 'newest'].map(superseded)).toEqual([[], [2, 4], [2], [2, 4]]);
+});
+
+test('[S10] the controller keeps the newest receipts within their budget, also through a restart', () => {
+  const state = new Records();
+  const receipts = new Receipts();
+  const note = 'x'.repeat(RECEIPT_BYTES_MAX / 4 - 200);
+  const add = (token: string) => {
+    const call = { token, attempt: 1, time: 0, completes: { note } };
+    state.write(receipts.add({ kind: 'check-call', call }, DONE, EMPTY_MAP));
+  };
+  for (const token of 'abcda') add(token);
+  receipts.restore(state);
+  add('e');
+  expect(state.all.size).toBe(4);
+  expect([...'abcde'].filter((token) => receipts.find({ token, attempt: 2 }))).toEqual([...'acde']);
 });

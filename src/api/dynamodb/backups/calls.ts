@@ -14,7 +14,7 @@ import type { Call } from '../call.ts';
 import { type Shape, string } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { ApiError, type ErrorName, validationError } from '../errors.ts';
-import { type Operation, operation } from '../operations/operation.ts';
+import { type Operation, operation, type Replay } from '../operations/operation.ts';
 import { describedTable, failureError } from '../plan/table.ts';
 
 // Helpers that the backup operations share.
@@ -46,26 +46,32 @@ export function backupOperation<I>(
   name: string,
   input: Shape<I>,
   run: (input: I, call: Call) => Promise<object>,
+  replay?: Replay<I, object>,
 ): Operation {
-  return operation(name, input, (parameters, call) =>
-    (call.backups?.within(STORE_MS_MAX, run(parameters, call)) ?? run(parameters, call)).then(
-      jsonBytes,
-      (error: unknown) => {
-        if (error instanceof BackupRefusal)
-          throw new ApiError(ERROR_NAMES[error.kind], error.message);
-        if (error instanceof StoreError)
-          throw new ApiError(
-            'InternalServerError',
-            'The backup store cannot be used now: try again. flotilla doctor shows why.',
-          );
-        if (error instanceof MissingKeyError)
-          throw validationError(`A master key is missing: ${error.message}`);
-        if (error instanceof DamagedError)
-          throw validationError(`The backup store is damaged: ${error.message}`);
-        throw error;
-      },
-    ),
+  return operation(
+    name,
+    input,
+    (parameters, call) => responseOf(call, run(parameters, call)),
+    replay &&
+      ((receipt, parameters, call) =>
+        responseOf(call, Promise.resolve(replay(receipt, parameters, call)))),
   );
+}
+
+function responseOf({ backups }: Call, output: Promise<object>): Promise<Uint8Array> {
+  return (backups?.within(STORE_MS_MAX, output) ?? output).then(jsonBytes, (error: unknown) => {
+    if (error instanceof BackupRefusal) throw new ApiError(ERROR_NAMES[error.kind], error.message);
+    if (error instanceof StoreError)
+      throw new ApiError(
+        'InternalServerError',
+        'The backup store cannot be used now: try again. flotilla doctor shows why.',
+      );
+    if (error instanceof MissingKeyError)
+      throw validationError(`A master key is missing: ${error.message}`);
+    if (error instanceof DamagedError)
+      throw validationError(`The backup store is damaged: ${error.message}`);
+    throw error;
+  });
 }
 
 export function backupsFor({ backups }: Call): Backups {

@@ -1,9 +1,11 @@
 import { restoredSpec, type TableSnapshot } from '../../../cluster/backups/index.ts';
 import {
+  type CallReceipt,
   type GlobalIndexSpec,
   type IndexProjection,
   type LocalIndexSpec,
   recordWith,
+  type Table,
   type TableSpec,
 } from '../../../state/controller/index.ts';
 import { EVERY } from '../../policy/index.ts';
@@ -25,6 +27,7 @@ import {
   planVectorIndex,
   vectorIndex,
 } from '../plan/vector-indexes.ts';
+import { tableIn } from '../table-calls.ts';
 import { backupsFor } from './calls.ts';
 
 /** The parameters with which both kinds of restore change the new table. */
@@ -62,9 +65,15 @@ export async function restoreTable(
   const spec = overridden(restoredSpec(snapshot.definition, overrides.TargetTableName), overrides);
   for (const action of TARGET_ACTIONS)
     authorize(call, action, spec, () => ({ leadingKeys: EVERY, attributes: EVERY }));
-  const backups = backupsFor(call);
-  const table = await backups.restore(snapshot, spec, {}, call);
-  await backups.settled(({ tables }) => !recordWith(tables, table.id)?.restore);
+  return responseOf(call, await backupsFor(call).restore(snapshot, spec, {}, call));
+}
+
+export function replayRestore(receipt: CallReceipt, _: unknown, call: Call): Promise<object> {
+  return responseOf(call, tableIn(receipt));
+}
+
+async function responseOf(call: Call, table: Table): Promise<object> {
+  await backupsFor(call).settled(({ tables }) => !recordWith(tables, table.id)?.restore);
   return { TableDescription: describeTable(call.place, table, undefined) };
 }
 

@@ -1,4 +1,4 @@
-import type { BackupEntry } from '../../../cluster/backups/index.ts';
+import type { BackupEntry, CutNote } from '../../../cluster/backups/index.ts';
 import { backupsOf, obstacleToBackup } from '../../../state/controller/index.ts';
 import {
   backupArn,
@@ -14,12 +14,14 @@ import {
   describeBackupSummary,
   describeFoundBackup,
 } from '../backups/descriptions.ts';
-import { restoreParameters, restoreTable } from '../backups/restore.ts';
+import { replayRestore, restoreParameters, restoreTable } from '../backups/restore.ts';
+import type { Call } from '../call.ts';
 import { optional, required, structure } from '../decode/collections.ts';
 import { integer, oneOf, timestamp } from '../decode/shape.ts';
 import { managedTableName, otherName } from '../decode/table-name.ts';
+import { jsonBytes } from '../encode/body.ts';
 import { ApiError, validationError } from '../errors.ts';
-import { refuseIfLate } from '../table-calls.ts';
+import { keepResponse, refuseIfLate } from '../table-calls.ts';
 
 const LIST_MAX = 100;
 const BackupArn = required(backupArnShape);
@@ -35,22 +37,18 @@ export const createBackup = backupOperation(
     const table = await tableToBackUp(call, TableName);
     const obstacle = obstacleToBackup(table);
     if (obstacle) throw new ApiError('TableInUseException', obstacle);
-    const backups = backupsFor(call);
-    const { id, cutAt: time = 0 } = await backups.create(name, [table], false, call);
-    await backups.settled((map) => !backupsOf(map).jobs.some((job) => job.id === id));
-    const entry = {
-      id,
-      name,
-      type: 'USER',
-      status: 'CREATING',
-      time,
-      tableName: TableName,
-      uuid: table.uuid,
-      bytes: 0,
-    } as const;
-    return { BackupDetails: describeBackupDetails(call.place, entry) };
+    const { id, cutAt: time = 0 } = await backupsFor(call).create(name, [table], false, call);
+    return createdBackup(call, TableName, name, { id, time, uuid: table.uuid });
   },
+  ({ note = '' }, { TableName, BackupName }, call) =>
+    createdBackup(call, TableName, BackupName, JSON.parse(note) as CutNote),
 );
+
+async function createdBackup(call: Call, tableName: string, name: string, cut: CutNote) {
+  await backupsFor(call).settled((map) => !backupsOf(map).jobs.some(({ id }) => id === cut.id));
+  const entry = { ...cut, name, type: 'USER', status: 'CREATING', tableName, bytes: 0 } as const;
+  return { BackupDetails: describeBackupDetails(call.place, entry) };
+}
 
 export const describeBackup = backupOperation(
   'DescribeBackup',
@@ -77,8 +75,11 @@ export const deleteBackup = backupOperation(
       );
     await refuseIfLate(call);
     await backupsFor(call).delete(backup.id);
-    return { BackupDescription: describeFoundBackup(call.place, backup, 'DELETED') };
+    const output = { BackupDescription: describeFoundBackup(call.place, backup, 'DELETED') };
+    await keepResponse(call, jsonBytes(output));
+    return output;
   },
+  ({ note = '' }) => JSON.parse(note) as object,
 );
 
 const listInput = structure('ListBackupsInput', {
@@ -130,4 +131,5 @@ export const restoreTableFromBackup = backupOperation(
       );
     return restoreTable(call, snapshot, parameters);
   },
+  replayRestore,
 );

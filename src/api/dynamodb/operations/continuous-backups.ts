@@ -22,13 +22,14 @@ import {
   presentTable,
   tableToBackUp,
 } from '../backups/calls.ts';
-import { restoreParameters, restoreTable } from '../backups/restore.ts';
+import { replayRestore, restoreParameters, restoreTable } from '../backups/restore.ts';
 import type { Call } from '../call.ts';
 import { optional, required, structure } from '../decode/collections.ts';
 import { boolean, integer, string, timestamp } from '../decode/shape.ts';
 import { managedTableName, otherName } from '../decode/table-name.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { tableNameOf } from '../plan/resource.ts';
+import { tableIn } from '../table-calls.ts';
 
 /** Tools such as Terraform describe the recovery of every table, and should not wait for a store that hangs. Milliseconds. */
 const HEAD_MS_MAX = 3_000;
@@ -72,13 +73,19 @@ export const updateContinuousBackups = backupOperation(
     if (!isOn && !table.archive) return describePointInTime(call, table, 0);
     const backups = backupsFor(call);
     await backups.setPointInTime(table, isOn ? days : undefined, call);
-    await backups.settled(
-      ({ tables }) => recordWith(tables, table.id)?.archive?.isRestorable !== false,
-    );
+    await whenRestorable(backups, table);
     const changed = recordWith(backups.client.cluster.map.tables, table.id) ?? table;
     return describePointInTime(call, changed, HEAD_MS_MAX);
   },
+  async (receipt, _, call) => {
+    await whenRestorable(backupsFor(call), tableIn(receipt));
+    return describePointInTime(call, tableIn(receipt), HEAD_MS_MAX);
+  },
 );
+
+function whenRestorable(backups: Backups, { id }: Table): Promise<void> {
+  return backups.settled(({ tables }) => recordWith(tables, id)?.archive?.isRestorable !== false);
+}
 
 /** Reads the head. If the table's window has just begun and has no whole second yet, it waits for the round that brings one. */
 async function withWholeSecond(
@@ -177,6 +184,7 @@ export const restoreTableToPointInTime = backupOperation(
     authorizeStored(call, name, present, found.definition);
     return restoreTable(call, found, parameters);
   },
+  replayRestore,
 );
 
 async function findSnapshot(

@@ -12,6 +12,7 @@ import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { ApiError } from '../errors.ts';
 import { failureError, oldNodesError, tableNotFound } from '../plan/table.ts';
+import { tableIn } from '../table-calls.ts';
 import { operation } from './operation.ts';
 
 // The setting is kept for tools that manage it, and has no effect. The console shows the hot keys of all tables.
@@ -39,14 +40,20 @@ export const updateContributorInsights = operation(
     if (outcome.kind === 'old-nodes') throw oldNodesError('Contributor insights', outcome);
     if (outcome.kind === 'no-table') throw tableNotFound(TableName);
     if (outcome.kind !== 'done') throw failureError(outcome, 'write');
-    return jsonBytes({
-      TableName,
-      IndexName,
-      ContributorInsightsStatus: mode ? 'ENABLING' : 'DISABLING',
-      ContributorInsightsMode: mode,
-    });
+    return responseOf(TableName, IndexName, mode);
   },
+  (receipt, { TableName, IndexName }) =>
+    responseOf(TableName, IndexName, tableIn(receipt).insights?.mode),
 );
+
+function responseOf(TableName: string, IndexName: string | undefined, mode?: Insights['mode']) {
+  return jsonBytes({
+    TableName,
+    IndexName,
+    ContributorInsightsStatus: mode ? 'ENABLING' : 'DISABLING',
+    ContributorInsightsMode: mode,
+  });
+}
 
 export const describeContributorInsights = operation(
   'DescribeContributorInsights',

@@ -2,9 +2,11 @@ import {
   hasVectorIndex,
   type KeyAttribute,
   TAGS_MAX,
+  type Table,
   type TableSpec,
 } from '../../../state/controller/index.ts';
 import { authorize } from '../access/authorize.ts';
+import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { boolean, type Decoded, oneOf, string } from '../decode/shape.ts';
 import { managedTableName } from '../decode/table-name.ts';
@@ -27,6 +29,7 @@ import {
   planVectorIndex,
   vectorIndex,
 } from '../plan/vector-indexes.ts';
+import { tableIn } from '../table-calls.ts';
 import { operation } from './operation.ts';
 import { ofTable } from './parameters.ts';
 
@@ -52,7 +55,11 @@ const input = ofTable(
 
 type Parameters = Decoded<typeof input>;
 
-export const createTable = operation('CreateTable', input, async (parameters, call) => {
+export const createTable = operation('CreateTable', input, run, (receipt, _, call) =>
+  responseOf(call, tableIn(receipt)),
+);
+
+async function run(parameters: Parameters, call: Call): Promise<Uint8Array> {
   const { TableName: name, ResourcePolicy: policy } = parameters;
   const spec = planTable(parameters);
   if (spec.tags.length > TAGS_MAX) {
@@ -74,8 +81,7 @@ export const createTable = operation('CreateTable', input, async (parameters, ca
   );
   switch (outcome.kind) {
     case 'created':
-      await call.database.catalogue.settled(outcome.table);
-      return jsonBytes({ TableDescription: describeTable(call.place, outcome.table, undefined) });
+      return responseOf(call, outcome.table);
     case 'exists':
       throw new ApiError('ResourceInUseException', `Table already exists: ${name}`);
     case 'old-nodes':
@@ -86,7 +92,12 @@ export const createTable = operation('CreateTable', input, async (parameters, ca
     default:
       throw failureError(outcome, 'write');
   }
-});
+}
+
+async function responseOf(call: Call, table: Table): Promise<Uint8Array> {
+  await call.database.catalogue.settled(table);
+  return jsonBytes({ TableDescription: describeTable(call.place, table, undefined) });
+}
 
 /** ImportTable has only some of the parameters. */
 type Definition = Pick<Parameters, 'TableName' | 'AttributeDefinitions' | 'KeySchema'> &

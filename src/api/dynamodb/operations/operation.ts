@@ -1,3 +1,4 @@
+import type { CallReceipt } from '../../../state/controller/index.ts';
 import type { Call } from '../call.ts';
 import { type JsonObject, parseBody } from '../decode/json.ts';
 import { parseBodyInTurns } from '../decode/members.ts';
@@ -15,15 +16,24 @@ export interface Operation {
   answer(call: Call): Promise<Uint8Array>;
 }
 
+export type Replay<I, Output> = (
+  receipt: CallReceipt,
+  input: I,
+  call: Call,
+) => Output | Promise<Output>;
+
 /**
  * Makes an operation that decodes and checks its parameters by their declaration, then runs. `run`
  * may trust what `input` declares. An operation that writes must take effect once, however often an
- * SDK sends it (S1): `run` gives the database what `attemptOf` says about the call.
+ * SDK sends it (S1): `run` gives the database what `attemptOf` says about the call. An operation that
+ * changes tables passes its call on, and has `replay`, which makes the response from the receipt of
+ * the attempt that has taken effect (S10).
  */
 export function operation<I>(
   name: string,
   input: Shape<I>,
   run: (input: I, call: Call) => Promise<Uint8Array>,
+  replay?: Replay<I, Uint8Array>,
 ): Operation {
   const { fields: parameters = new Map(), items, members } = input;
   const reportsCapacity = parameters.has('ReturnConsumedCapacity');
@@ -33,6 +43,7 @@ export function operation<I>(
       const { ReturnConsumedCapacity: asked } = given as { ReturnConsumedCapacity?: string };
       call.returnConsumedCapacity = asked ?? 'NONE';
     }
+    if (replay) call.tableCall?.replayWith(async (receipt) => replay(receipt, given, call));
     return run(given, call);
   };
   const inTurns = async (original: Call, places: MemberPlaces) => {

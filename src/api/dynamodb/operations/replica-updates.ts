@@ -1,4 +1,5 @@
 import type { GlobalTables, ReplicaOutcome } from '../../../cluster/regions/index.ts';
+import { asStep } from '../../../cluster/router/index.ts';
 import {
   type ReadOverride,
   type ReplicaMember,
@@ -150,8 +151,10 @@ async function updateReplicas(
       : [],
   );
   let altered = table;
-  for (const { member, set } of planned)
-    altered = changed(await globalTables.change(table, member, set, call), table, member.region);
+  for (const [i, { member, set }] of planned.entries()) {
+    const origin = i < planned.length - 1 ? asStep(call) : call;
+    altered = changed(await globalTables.change(table, member, set, origin), table, member.region);
+  }
   return altered;
 }
 

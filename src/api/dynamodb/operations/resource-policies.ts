@@ -1,3 +1,4 @@
+import type { CallReceipt } from '../../../state/controller/index.ts';
 import { optional, required, structure } from '../decode/collections.ts';
 import { boolean, string } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
@@ -18,6 +19,9 @@ export const getResourcePolicy = operation(
     return jsonBytes({ Policy: holder.policy.text, RevisionId: holder.revision });
   },
 );
+
+/** The note is the revision that was stored or deleted. */
+const replay = ({ note }: CallReceipt) => jsonBytes({ RevisionId: note });
 
 export const putResourcePolicy = operation(
   'PutResourcePolicy',
@@ -40,6 +44,7 @@ export const putResourcePolicy = operation(
       RevisionId: await changePolicy(holder, policy, parameters.ExpectedRevisionId),
     });
   },
+  replay,
 );
 
 export const deleteResourcePolicy = operation(
@@ -50,4 +55,5 @@ export const deleteResourcePolicy = operation(
     await changePolicy(holder, undefined, parameters.ExpectedRevisionId);
     return jsonBytes({ RevisionId: holder.policy && holder.revision });
   },
+  replay,
 );

@@ -1,7 +1,7 @@
 import { required, structure } from '../decode/collections.ts';
 import { string } from '../decode/shape.ts';
 import { ofResource } from '../plan/resource.ts';
-import { changeTags, planTags, tagList } from '../plan/tags.ts';
+import { changeTags, planTags, TAGS_CHANGED, tagList } from '../plan/tags.ts';
 import { operation } from './operation.ts';
 
 const input = ofResource(
@@ -11,6 +11,9 @@ const input = ofResource(
   }),
 );
 
-export const tagResource = operation('TagResource', input, async ({ ResourceArn, Tags }, call) =>
-  changeTags(call, ResourceArn, planTags(Tags), []),
+export const tagResource = operation(
+  'TagResource',
+  input,
+  async ({ ResourceArn, Tags }, call) => changeTags(call, ResourceArn, planTags(Tags), []),
+  () => TAGS_CHANGED,
 );

@@ -1,6 +1,6 @@
 import { visibleStatus } from '../../../state/controller/index.ts';
 import { required, structure } from '../decode/collections.ts';
-import { boolean, string } from '../decode/shape.ts';
+import { boolean, type Decoded, string } from '../decode/shape.ts';
 import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { validationError } from '../errors.ts';
@@ -61,6 +61,11 @@ export const updateTimeToLive = operation(
     if (outcome.kind === 'old-nodes') throw oldNodesError('Expiring items', outcome);
     if (outcome.kind === 'busy') throw tableInUse(outcome.table);
     if (outcome.kind !== 'altered') throw failureError(outcome, 'write');
-    return jsonBytes({ TimeToLiveSpecification: { AttributeName: attribute, Enabled } });
+    return responseTo(parameters.TimeToLiveSpecification);
   },
+  (_, parameters) => responseTo(parameters.TimeToLiveSpecification),
 );
+
+function responseTo({ AttributeName, Enabled }: Decoded<typeof specification>): Uint8Array {
+  return jsonBytes({ TimeToLiveSpecification: { AttributeName, Enabled } });
+}

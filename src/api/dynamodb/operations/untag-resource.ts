@@ -1,7 +1,7 @@
 import { list, required, structure } from '../decode/collections.ts';
 import { string } from '../decode/shape.ts';
 import { ofResource } from '../plan/resource.ts';
-import { changeTags, tagKey } from '../plan/tags.ts';
+import { changeTags, TAGS_CHANGED, tagKey } from '../plan/tags.ts';
 import { operation } from './operation.ts';
 
 const input = ofResource(
@@ -15,4 +15,5 @@ export const untagResource = operation(
   'UntagResource',
   input,
   async ({ ResourceArn, TagKeys }, call) => changeTags(call, ResourceArn, [], TagKeys),
+  () => TAGS_CHANGED,
 );

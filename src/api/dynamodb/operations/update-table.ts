@@ -1,5 +1,16 @@
-import type { AlterTableOutcome } from '../../../cluster/router/index.ts';
-import { type Table, type TableSettings, visibleStatus } from '../../../state/controller/index.ts';
+import { utf8 } from '../../../base/bytes/index.ts';
+import {
+  type AlterTableOutcome,
+  asStep,
+  noting,
+  type Origin,
+} from '../../../cluster/router/index.ts';
+import {
+  type CallReceipt,
+  type Table,
+  type TableSettings,
+  visibleStatus,
+} from '../../../state/controller/index.ts';
 import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { boolean, type Decoded, oneOf, string } from '../decode/shape.ts';
@@ -19,6 +30,7 @@ import { planStreamChange, streamSpecification } from '../plan/stream.ts';
 import { describedTable, failureError, oldNodesError, tableInUse } from '../plan/table.ts';
 import { planMaximum, planSettings, settingsParameters } from '../plan/table-settings.ts';
 import { capacity, startOfDay, throughput } from '../plan/throughput.ts';
+import { keepResponse } from '../table-calls.ts';
 import { operation } from './operation.ts';
 import { ofTable } from './parameters.ts';
 import { checkReplicaChange, replicaChange, replicaUpdates } from './replica-updates.ts';
@@ -58,7 +70,9 @@ type Changes = Partial<TableSettings>;
 /** A table of DynamoDB stays ACTIVE while these change. */
 const IMMEDIATE = ['deletionProtection', 'onDemandMaximum', 'warmThroughput'];
 
-export const updateTable = operation('UpdateTable', input, async (parameters, call) => {
+export const updateTable = operation('UpdateTable', input, run, replay);
+
+async function run(parameters: Parameters, call: Call): Promise<Uint8Array> {
   const { TableName: name } = parameters;
   requireChange(parameters);
   checkUnits(parameters);
@@ -67,7 +81,11 @@ export const updateTable = operation('UpdateTable', input, async (parameters, ca
   const status = parameters.ReplicaUpdates?.[0]?.Delete ? table.status : visibleStatus(table);
   if (status !== 'ACTIVE') throw tableInUse(table);
   const replicated = await replicaChange(call, table, parameters);
-  if (replicated) return responseOf(call, replicated, 'UPDATING');
+  if (replicated) {
+    const response = responseOf(call, replicated, 'UPDATING');
+    await keepResponse(call, response);
+    return response;
+  }
   const { GlobalSecondaryIndexUpdates: updates = [], AttributeDefinitions: defined } = parameters;
   const { BillingMode: billingMode = table.spec.billingMode } = parameters;
   const changes = planChanges(parameters, table);
@@ -79,42 +97,51 @@ export const updateTable = operation('UpdateTable', input, async (parameters, ca
     types,
     billingMode,
   );
-  const altered = await change(call, table, changes, indexes);
-  if (indexes.create || indexes.remove !== undefined || 'stream' in changes)
-    await call.database.catalogue.settled(altered);
   const isImmediate =
     updates.length === 0 &&
     !isChange(parameters.VectorIndexUpdates) &&
     Object.keys(changes).every((setting) => IMMEDIATE.includes(setting));
-  return responseOf(call, asBegun(table, altered, indexes), isImmediate ? 'ACTIVE' : 'UPDATING');
-});
+  const shown = isImmediate ? 'ACTIVE' : 'UPDATING';
+  const altered = await change(call, noting(call, shown), table, changes, indexes);
+  if (indexes.create || indexes.remove !== undefined || 'stream' in changes)
+    await call.database.catalogue.settled(altered);
+  return responseOf(call, asBegun(table, altered, indexes), shown);
+}
+
+/** The note is the status that the response shows. A receipt without a table has the whole response there. */
+async function replay({ table, note = 'UPDATING' }: CallReceipt, _: unknown, call: Call) {
+  if (!table) return utf8(note);
+  await call.database.catalogue.settled(table);
+  return responseOf(call, table, note);
+}
 
 function responseOf(call: Call, table: Table, TableStatus: string): Uint8Array {
   const description = describeTable(call.place, table, undefined, () => startOfDay(call));
   return jsonBytes({ TableDescription: { ...description, TableStatus } });
 }
 
-/** Makes the changes one after the other, and returns the table as it is then. */
+/** Makes the changes one after the other, and returns the table as it is then. The last one completes the call. */
 async function change(
-  call: Call,
+  { database }: Call,
+  origin: Origin,
   table: Table,
   changes: Changes,
   { create, remove, throughput }: IndexChanges,
 ): Promise<Table> {
-  const { database } = call;
+  const removes = remove !== undefined;
   let altered = table;
   const names = Object.keys(changes) as (keyof TableSettings)[];
   if (names.length > 0 || Object.keys(throughput).length > 0) {
     const clear = names.filter((setting) => changes[setting] === undefined);
-    altered = changed(await database.catalogue.alterTable(table, changes, clear, throughput, call));
+    const step = create || removes ? asStep(origin) : origin;
+    altered = changed(await database.catalogue.alterTable(table, changes, clear, throughput, step));
   }
   if (create)
     altered = changed(
-      await database.catalogue.createIndex(table, create, call),
+      await database.catalogue.createIndex(table, create, removes ? asStep(origin) : origin),
       create.vector && 'Vector indexes',
     );
-  if (remove !== undefined)
-    altered = changed(await database.catalogue.deleteIndex(table, remove, call));
+  if (removes) altered = changed(await database.catalogue.deleteIndex(table, remove, origin));
   return altered;
 }
 

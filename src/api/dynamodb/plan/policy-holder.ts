@@ -1,4 +1,4 @@
-import type { SetPolicyOutcome } from '../../../cluster/router/index.ts';
+import { noting, type SetPolicyOutcome } from '../../../cluster/router/index.ts';
 import {
   policyRevision,
   streamPolicyRevision,
@@ -23,6 +23,7 @@ export interface PolicyHolder {
   readonly obstacle?: Error | undefined;
   /** Whether the caller could replace this policy again. */
   isReplaceable(policy: TablePolicy): boolean;
+  /** The receipt notes the new revision, or else the one that is deleted. */
   store(policy: TablePolicy | undefined, expected: string | undefined): Promise<SetPolicyOutcome>;
 }
 
@@ -40,7 +41,12 @@ export async function policyHolderOf(call: Call, arn: string): Promise<PolicyHol
       isReplaceable: (policy) =>
         mayUseStream(call, guardOf(call, stream), streamLabel(stream), policy),
       store: (policy, expected) =>
-        database.catalogue.setStreamPolicy(stream, policy, expected, call),
+        database.catalogue.setStreamPolicy(
+          stream,
+          policy,
+          expected,
+          noting(call, streamPolicyRevision(stream)),
+        ),
     };
   }
   const table = await describedTable(call, tableNameOf(arn));
@@ -53,6 +59,12 @@ export async function policyHolderOf(call: Call, arn: string): Promise<PolicyHol
     obstacle: table.status === 'ACTIVE' ? undefined : tableInUse(table),
     isReplaceable: (policy) => isAllowed(call, 'PutResourcePolicy', { ...table.spec, policy }),
     store: (policy, expected) =>
-      database.catalogue.setPolicy(table, policy?.text, expected, policy?.keys, call),
+      database.catalogue.setPolicy(
+        table,
+        policy?.text,
+        expected,
+        policy?.keys,
+        noting(call, policyRevision(table)),
+      ),
   };
 }

@@ -6,6 +6,9 @@ import { invalidValue, validationError } from '../errors.ts';
 import { tableNameOf, tableOfArn } from './resource.ts';
 import { failureError, oldNodesError } from './table.ts';
 
+/** The response to a change of tags has no body. */
+export const TAGS_CHANGED = new Uint8Array(0);
+
 export const tagKey = string({ min: 1, max: 128 });
 
 export const tagList = list(
@@ -49,7 +52,7 @@ export async function changeTags(
   const outcome = await call.database.catalogue.tagTable(table, set, remove, call);
   switch (outcome.kind) {
     case 'done':
-      return new Uint8Array(0);
+      return TAGS_CHANGED;
     case 'refused':
       throw invalidValue(outcome.reason);
     case 'old-nodes':

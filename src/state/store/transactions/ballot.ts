@@ -20,7 +20,7 @@ import {
   TRANSACTION_BYTES_MAX,
 } from './attempt.ts';
 import type { CommittedItem } from './commit.ts';
-import { itemToken, type TransactionCall } from './request-token.ts';
+import { itemToken, partsOfTokenOutcome, type TransactionCall } from './request-token.ts';
 import { outcomeIn, REFUSED, readVote, type Vote, voteOf, writeVote } from './vote.ts';
 
 /** The votes with which the client gets a final response although its attempt does not commit. */
@@ -72,7 +72,7 @@ export function ballot(
 ): Vote[] {
   const { tokens, retries, retried, extra } = group;
   const ids = items.flatMap(({ token, place }) => (token ? [placed(token.id, place)] : []));
-  const fingerprints = tokens.againAll(ids, false, state, extra);
+  const outcomes = tokens.againAll(ids, false, state, extra);
   const calls = call
     ? items.map(({ key, place }) => placed(itemToken(call.token, key), place))
     : [];
@@ -82,8 +82,8 @@ export function ballot(
   const areRetried = retried.hasEach(calls, state);
   const room = { bytes: roomOf(attempt, group) };
   const votes = items.map((item, i) => {
-    const [fingerprint, denial, token] = [fingerprints[i], denials[i], calls[i]?.token];
-    if (fingerprint) return repeated(item, fingerprint, group);
+    const [committed, denial, token] = [outcomes[i], denials[i], calls[i]?.token];
+    if (committed) return repeated(item, committed, group);
     if (denial) return readVote(new ByteReader(denial));
     if (areRetried[i]) return voteOf('superseded');
     const vote = obstacle(item, group) ?? evaluated(item, room, group);
@@ -108,9 +108,17 @@ function placed(token: RetryToken, { table, hash }: StoragePlace): PlacedToken {
   return { token, table, hash };
 }
 
-/** A request that has taken effect before costs as much as a read of its items, so that the vote has the size. */
-function repeated({ token, change }: Candidate, fingerprint: Uint8Array, group: GroupState): Vote {
+/** A request that has taken effect before costs as much as a read of the items that it wrote or deleted, so that the vote has the size. */
+function repeated({ token, change }: Candidate, committed: Uint8Array, group: GroupState): Vote {
+  const { fingerprint, itemBytes: size } = partsOfTokenOutcome(committed);
   if (!token || !equalBytes(token.fingerprint, fingerprint)) return voteOf('mismatch');
+  if (size !== undefined)
+    return voteOf('replayed', {
+      kind: 'written',
+      attributes: undefined,
+      sizeBefore: size,
+      sizeAfter: size,
+    });
   const read = change.evaluate({ kind: 'get' }, group);
   return voteOf('replayed', read.kind === 'written' ? { ...read, attributes: undefined } : read);
 }

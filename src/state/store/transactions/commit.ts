@@ -1,3 +1,4 @@
+import { supports } from '../../../base/levels/index.ts';
 import type { Write } from '../../../storage/engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import { voidOpenCuts } from '../backups/cuts.ts';
@@ -5,7 +6,7 @@ import { type Mark, NO_MARK } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ItemChange } from '../item-change.ts';
 import type { Shard } from '../shards/shards.ts';
-import type { RequestToken } from './request-token.ts';
+import { type RequestToken, tokenOutcome } from './request-token.ts';
 
 export interface CommittedItem {
   readonly shard: Shard;
@@ -23,11 +24,13 @@ export function commitItem(
   mark = NO_MARK,
 ): void {
   const { shard, place, change, token } = item;
+  const isSized = token && supports(group.level, 'replay-sizes');
+  const itemBytes = isSized ? change.largerSize(group) : undefined;
   change.install(group, writes, 'client', mark);
   group.shards.touch(shard.id);
   if (!token) return;
   const { table, hash } = place;
-  const entry = { token: token.id, table, hash, outcome: token.fingerprint };
+  const entry = { token: token.id, table, hash, outcome: tokenOutcome(token, itemBytes) };
   group.tokens.remember(entry, group.extra, false);
   if (token.retry) group.retried.add(token.retry, place, group.extra);
 }

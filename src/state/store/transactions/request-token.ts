@@ -6,6 +6,7 @@ import {
   state128,
   writeU32,
 } from '../../../base/bytes/index.ts';
+import { READ_UNIT_BYTES } from '../../item/index.ts';
 import { TOKEN_KEYS } from '../keys.ts';
 import type { RetryKind } from '../retries/idempotency-store.ts';
 import { type ClientAttempt, RETRY_TOKEN_BYTES, type RetryToken } from '../retries/retry-token.ts';
@@ -34,7 +35,7 @@ export const FINGERPRINT_BYTES = 8;
 /** A token is remembered for at least this long after its last request, in milliseconds. */
 export const TOKEN_WINDOW_MS = 600_000;
 
-/** The tokens of committed transactions are remembered like the responses to single writes, with the fingerprint as the outcome. */
+/** The tokens of committed transactions are remembered like the responses to single writes, with {@link tokenOutcome}. */
 export const REQUEST_TOKENS: RetryKind = {
   keys: TOKEN_KEYS,
   rules: {
@@ -44,6 +45,24 @@ export const REQUEST_TOKENS: RetryKind = {
     windowMinMs: TOKEN_WINDOW_MS,
   },
 };
+
+/**
+ * What is remembered with the token of an item: the fingerprint, and from level 8 on the item's size in read units, by which a repeated
+ * request is priced.
+ */
+export function tokenOutcome({ fingerprint }: RequestToken, itemBytes?: number): Uint8Array {
+  if (itemBytes === undefined) return fingerprint;
+  return Uint8Array.of(...fingerprint, Math.ceil(itemBytes / READ_UNIT_BYTES));
+}
+
+/** Takes apart what {@link tokenOutcome} has made. The size is rounded up. */
+export function partsOfTokenOutcome(outcome: Uint8Array) {
+  const units = outcome[FINGERPRINT_BYTES];
+  return {
+    fingerprint: outcome.subarray(0, FINGERPRINT_BYTES),
+    itemBytes: units === undefined ? undefined : units * READ_UNIT_BYTES,
+  };
+}
 
 /** The token under which something is remembered with one item, so that it follows this item wherever its shard goes. */
 export function itemToken(token: RetryToken, key: Uint8Array): RetryToken {
