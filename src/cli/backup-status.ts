@@ -1,5 +1,11 @@
 import type { ClusterStatus } from '../cluster/node/index.ts';
-import { backupTroubles, failureText, isoTime, isRecent } from '../server/doctor/index.ts';
+import {
+  backupTroubles,
+  failureText,
+  isoTime,
+  isRecent,
+  waitText,
+} from '../server/doctor/index.ts';
 import type { BackupProgress, JobPace } from '../state/controller/index.ts';
 import { sizeText, timeText } from './progress.ts';
 import { styled } from './style.ts';
@@ -90,9 +96,13 @@ export function backupLines(status: ClusterStatus): string[] {
       ? styled('red', `${name} cannot use its backup store: ${vitals.backupStore.error}`)
       : [],
   );
+  const waits = status.nodes.flatMap(({ name, vitals }) =>
+    (vitals?.storeWaits ?? []).map((wait) => styled('yellow', waitText(name, wait))),
+  );
   return [
     ...away,
     ...(status.backups ? progressLines(status.backups) : []),
+    ...waits,
     ...backupTroubles(status).map(({ text }) => styled('yellow', text)),
   ];
 }

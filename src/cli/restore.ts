@@ -1,6 +1,7 @@
 import { timeText } from '../cluster/backups/index.ts';
 import type { ClusterStatus } from '../cluster/node/index.ts';
-import type { BackupProgress } from '../state/controller/index.ts';
+import { waitText } from '../server/doctor/index.ts';
+import { type BackupProgress, weightedShare } from '../state/controller/index.ts';
 import { askBackups, awaitProgress, progressPrinter } from './backup.ts';
 import { backfillLines, paceOfAll, paceText, percent } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
@@ -98,18 +99,21 @@ export async function restore(
   failIfIncomplete();
 }
 
-/** Only the status knows how far the indexes are, since the nodes report that and the map does not have it. */
+/** Only the status knows how far the indexes are and what a restore waits for, since the nodes report that and the map does not have it. */
 async function progressText(
   endpoint: string,
   restores: BackupProgress['restores'],
 ): Promise<string> {
-  const share = restores.reduce((sum, { done }) => sum + done, 0) / restores.length;
+  const share = weightedShare(restores);
   const loading = `${counted(restores.length, 'table')} left, ${percent(share)} of their items loaded${paceText(paceOfAll(restores))}`;
-  if (restores.every(({ done }) => done < 1)) return loading;
-  const { backfills = [] } = await send(new URL('/_flotilla/status?limit=0', endpoint))
+  const { backfills = [], nodes = [] } = await send(new URL('/_flotilla/status?limit=0', endpoint))
     .then(({ text }) => JSON.parse(text) as Partial<ClusterStatus>)
-    // The line about the items is worth printing without those about the indexes.
+    // The line about the items is worth printing without the others.
     .catch((): Partial<ClusterStatus> => ({}));
-  const own = backfills.filter((one) => restores.some(({ table }) => table === one.table));
-  return [loading, ...backfillLines(own)].join('\n');
+  const isOwn = (one: { readonly table: string }) =>
+    restores.some(({ table }) => table === one.table);
+  const waits = nodes.flatMap(({ name, vitals }) =>
+    (vitals?.storeWaits ?? []).filter(isOwn).map((wait) => waitText(name, wait)),
+  );
+  return [loading, ...waits, ...backfillLines(backfills.filter(isOwn))].join('\n');
 }

@@ -1,5 +1,7 @@
 import type { BackupStore } from '../base/ports/index.ts';
+import { GuardedStore } from '../cluster/backups/index.ts';
 import { openStore } from '../platform/object-store/index.ts';
+import { nodeClock } from '../platform/system/index.ts';
 import type { MasterKeys } from '../server/auth/index.ts';
 import { readMasterKeys } from './credentials.ts';
 import { fail } from './fail.ts';
@@ -9,7 +11,7 @@ export interface ReaderFlags extends StoreFlags {
   readonly masterKey?: string;
 }
 
-/** The store as it is, and the keys that decrypt it. The process exits with one line if the flags cannot be used. */
+/** The store, which fails while it is not mounted, and the keys that decrypt it. The process exits with one line if the flags cannot be used. */
 export async function openForReading(
   flags: ReaderFlags,
 ): Promise<{ readonly store: BackupStore; readonly keys: MasterKeys | undefined }> {
@@ -17,7 +19,7 @@ export async function openForReading(
   const store = await openStore(options);
   if (typeof store === 'string') fail(store);
   return {
-    store,
+    store: GuardedStore.ofReader(store, nodeClock),
     keys: flags.masterKey === undefined ? undefined : await readMasterKeys(flags.masterKey),
   };
 }

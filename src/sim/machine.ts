@@ -288,7 +288,10 @@ export class Machine {
           network: network.on(this.#place, process),
           disk: this.disk.process(),
           store: this.#options.store?.on(clock, name),
-          transfers: this.#options.store && { formats: this.#options.store.formats },
+          transfers: this.#options.store && {
+            formats: this.#options.store.formats,
+            buckets: this.#options.store.bucketsOn(clock, name),
+          },
           regions: this.#options.regions?.(process),
           openEngine: () => Promise.resolve(this.#engine),
           buggify: (site) => this.#isForced(site) || buggify(site),

@@ -76,6 +76,7 @@ const TABLES = [
       'archives',
       'damagedBackups',
       'scheduledBackup',
+      'storeWaits',
       'access',
       'vectorCache',
       'slowRequests',

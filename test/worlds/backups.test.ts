@@ -335,7 +335,7 @@ describe('backups', () => {
     );
   });
 
-  it('[P1] fails a backup, and doctor says why, if the nodes do not share their store', async () => {
+  it('[P1] [P21] keeps a backup waiting, and doctor says why, if the nodes do not share their store', async () => {
     const shared = new SimStore(7);
     const [other, on] = [new SimStore(8), shared.on.bind(shared)];
     let processes = 0;
@@ -343,13 +343,17 @@ describe('backups', () => {
     const one = await BackupWorld.start(7, { store: shared });
     await one.create('orders', 30);
     await one.world.run(8_000);
-    await one.backUp('orders');
-    expect(mapOf(one.world).backups?.failures).toMatchObject([
-      { reason: expect.stringContaining('do all nodes have the same backup store?') },
-    ]);
-    expect(checkBackups(await statusOf(one.world, 'n1')).map(({ message }) => message)).toContain(
-      'n1 does not find the files of n2 in its backup store',
+    const messages = async () =>
+      checkBackups(await statusOf(one.world, 'n1')).map(({ message }) => message);
+    expect(await messages()).toContain('n1 does not find the files of n2 in its backup store');
+    await one.ok('CreateBackup', { TableName: 'orders', BackupName: 'nightly' });
+    await one.world.run(20_000);
+    expect(await messages()).toContainEqual(
+      expect.stringMatching(/^the backup of table orders waits on n2: .* it is another one/),
     );
+    const [{ id = '' } = {}] = mapOf(one.world).backups?.jobs ?? [];
+    await one.world.settle(one.administration.run({ kind: 'delete', id }));
+    expect(mapOf(one.world).backups?.jobs).toEqual([]);
   });
 });
 

@@ -136,6 +136,11 @@ export const FEATURES = {
     'a retried operation on a table or backup takes effect once, and gets its first response',
   ],
   'replay-sizes': [8, 'a repeated transaction is priced by the items that it wrote or deleted'],
+  'bucket-views': [
+    8,
+    'nodes compare what they see in a bucket, so that a missing mount is noticed',
+  ],
+  'backup-sizes': [8, 'the progress of a backup weighs its tables by their sizes'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -37,7 +37,17 @@ export interface ScheduledBackupReport {
   readonly bytesPerSecondMax: number | null;
 }
 
+/** Work that this node cannot continue until it can use the backup store or a bucket. */
+export interface StoreWait {
+  /** A `backup` also stands for the copy of a table to its archive. */
+  readonly kind: 'backup' | 'restore' | 'import' | 'export';
+  readonly table: string;
+  readonly reason: string;
+}
+
 export interface BackupVitals {
+  /** Only while some work waits. */
+  readonly storeWaits?: readonly StoreWait[] | undefined;
   /** Only with a schedule, on a node that has something to copy. */
   readonly scheduledBackup?: ScheduledBackupReport | undefined;
   /** Only on a node that has a backup store. */
@@ -47,7 +57,7 @@ export interface BackupVitals {
   readonly damagedBackups?: readonly DamagedBackup[] | undefined;
 }
 
-/** The maximum number of archives that are reported to other nodes. */
+/** The maximum number of archives, backups and waits that are reported to other nodes. */
 const REPORTS_MAX = 20;
 
 /** The findings of the backup jobs on this node. */
@@ -60,15 +70,17 @@ export class BackupMonitor {
   gaps = 0;
   /** Empty unless the node leads the controller. */
   damaged: readonly DamagedBackup[] = [];
-  /** On the controller's leader: why the store is not recognized as this cluster's. */
-  unclaimed: string | undefined;
+  /** Each job that uses the store adds a function that returns its present waits. */
+  readonly waitSources: (() => readonly StoreWait[])[] = [];
 
   /** The report that is sent to other nodes. Empty members are left out. */
   report(): BackupVitals {
-    const { store, unclaimed, archives, damaged, scheduled } = this;
+    const { store, archives, damaged, scheduled } = this;
+    const waits = this.waitSources.flatMap((source) => source());
     return {
       ...(scheduled && { scheduledBackup: scheduled }),
-      ...(store && { backupStore: { ...store, error: store.error ?? unclaimed ?? null } }),
+      ...(store && { backupStore: store }),
+      ...(waits.length > 0 && { storeWaits: waits.slice(0, REPORTS_MAX) }),
       ...(archives.length > 0 && { archives: this.worstArchives() }),
       ...(damaged.length > 0 && { damagedBackups: damaged.slice(0, REPORTS_MAX) }),
     };

@@ -7,7 +7,7 @@
  */
 
 export type { BackfillReport } from './backfills.ts';
-export type { ArchiveReport, DamagedBackup } from './backups.ts';
+export type { ArchiveReport, DamagedBackup, StoreWait } from './backups.ts';
 export { EVENT_LEVELS, type EventLevel, type EventName, isOfTopology } from './event-kinds.ts';
 export {
   EVENTS_KEPT,

@@ -47,6 +47,7 @@ import {
   RECOVERY_DAYS_MAX,
   settingsOf,
 } from './format.ts';
+import { GuardedStore } from './guarded-store.ts';
 import type { TableSnapshot } from './snapshots.ts';
 import { isRestorableTo, nextSecond, snapshotInArchive, snapshotInBackup } from './snapshots.ts';
 
@@ -118,6 +119,7 @@ export class Backups {
   /** Every node that has a store has these. */
   readonly transferPorts: TransferPorts | undefined;
   readonly #controller: ControllerClient;
+  readonly #store: GuardedStore | undefined;
   readonly #catalogue: Catalogue | undefined;
   readonly #splitBytes: number;
 
@@ -130,7 +132,9 @@ export class Backups {
     this.transferPorts = transferPorts;
     this.client = client;
     this.#controller = new ControllerClient(client);
-    this.#catalogue = store && new Catalogue({ store, clock: client.clock, random: client.random });
+    const { clock, random } = client;
+    this.#store = store && GuardedStore.ofNode(store, clock, () => client.cluster.map);
+    this.#catalogue = this.#store && new Catalogue({ store: this.#store, clock, random });
     this.#splitBytes = splitBytes;
   }
 
@@ -143,9 +147,13 @@ export class Backups {
   }
 
   needStore(): Catalogue {
-    if (!this.#catalogue)
-      throw new BackupRefusal('no-store', 'This node runs without --backup-store');
+    if (!this.#catalogue) throw noStore();
     return this.#catalogue;
+  }
+
+  get store(): GuardedStore {
+    if (!this.#store) throw noStore();
+    return this.#store;
   }
 
   /** The cluster's time of day. */
@@ -439,6 +447,10 @@ function allTablesOf({ tables, level }: ClusterMap) {
     chosen: all.filter((table) => !isLeftOut(table)),
     leftOut: leftOut.length > 0 ? leftOut : undefined,
   };
+}
+
+function noStore(): BackupRefusal {
+  return new BackupRefusal('no-store', 'This node runs without --backup-store');
 }
 
 function unavailable(): BackupRefusal {

@@ -26,9 +26,16 @@ export const BACKUPS = 'backups';
 /** Has the manifest of each complete backup, under its id. */
 export const CATALOGUE = 'catalogue';
 export const ARCHIVES = 'archives';
+export const CLAIMS = 'claims';
+export const TRANSFERS = 'transfers';
 
 export function claimFolder(clusterId: string): string {
-  return `claims/${clusterId}`;
+  return `${CLAIMS}/${clusterId}`;
+}
+
+/** Each node writes a file here, which is named by its incarnation. */
+export function probesFolder(clusterId: string): string {
+  return `nodes/${clusterId}`;
 }
 
 /** The name of a head or of a claim's file: its number in 12 digits, a dash and 8 random hexadecimal digits. */

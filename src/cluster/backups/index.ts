@@ -5,7 +5,7 @@
  * In: a `BackupStore`, and for requests a `ClusterClient`. Out: files, and commands to the controller and the groups. Assumed: the
  * store may be slow, full, unreachable or wrong at any time. Promised: nothing that is read from the store is used before its
  * checksum is verified (P4). A failure of the store is a `StoreError`, and a file that stays missing or wrong is a `DamagedError`.
- * Neither stops a node (P8).
+ * Neither stops a node (P8). A store that is not mounted has failed, and has not lost its files (`guarded-store.ts`, P21).
  *
  * Begin with `format.ts`. `folder.ts` reads and writes files, `runs.ts` sorted records, and `backups.ts` is what the API calls.
  * `buckets/` has the same for exports and imports, whose jobs are in `jobs/buckets/`.
@@ -67,6 +67,7 @@ export {
   type Manifest,
   numberedName,
   numberOfName,
+  probesFolder,
   RECOVERY_DAYS_MAX,
   type Run,
   settingsOf,
@@ -75,6 +76,7 @@ export {
   type Undo,
   type Window,
 } from './format.ts';
+export { GuardedStore, STORE_ABSENT } from './guarded-store.ts';
 export { MemoryStore } from './memory-store.ts';
 export {
   ALL_HASHES,
@@ -122,6 +124,7 @@ export {
   timeText,
   wholeSeconds,
 } from './snapshots.ts';
+export { hasClaim, isPresent, mayAdopt } from './store-presence.ts';
 export type { Timeline } from './timeline.ts';
 export { advanced, afterClockRegression, agedTo, aheadSince, wasBehind } from './timeline.ts';
 export { type Verification, verifyArchive, verifyBackup } from './verify.ts';

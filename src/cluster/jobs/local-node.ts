@@ -53,6 +53,11 @@ export interface LocalNode {
   readonly leadsController: boolean;
   /** On the controller's leader: the map in its replica, which `map` may lag behind. */
   readonly ledMap: ClusterMap | undefined;
+  /** See `BucketViews` in node/. */
+  readonly bucketViews: {
+    look: (question: BucketQuestion) => Promise<BucketView>;
+    ask(node: NodeName, question: BucketQuestion): Promise<BucketView>;
+  };
   /** See `Continuity` in node/. */
   readonly continuity: { isKnown: boolean; ask(nodes: readonly NodeName[]): Promise<void> };
   /**
@@ -95,6 +100,16 @@ export interface LocalNode {
   /** Resolves with true once the node has recorded the level on its disk. */
   prepareLevel(node: NodeName, level: FeatureLevel): Promise<boolean>;
 }
+
+export interface BucketQuestion {
+  readonly bucket: string;
+  readonly prefix: string;
+}
+
+export type BucketView =
+  | { readonly objects: number; readonly version?: string | undefined }
+  | 'refused'
+  | 'failed';
 
 /** The memory and the disk that a node has for sorting. */
 export interface SpillSpace {

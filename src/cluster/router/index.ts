@@ -19,6 +19,7 @@ export {
   tokenOf,
 } from '../../state/store/index.ts';
 export { asStep, CallRegistry, noting } from './call-registry.ts';
+export { ClusterCatalogue } from './catalogue.ts';
 export type { Cluster } from './cluster.ts';
 export { ClusterClient } from './cluster-client.ts';
 export { ControllerClient } from './controller-client.ts';

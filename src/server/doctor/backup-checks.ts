@@ -5,6 +5,7 @@ import {
   failureText,
   isoTime,
   isRecent,
+  waitText,
 } from './backup-troubles.ts';
 import { type Finding, orOk, problem, skipped, warning } from './finding.ts';
 
@@ -61,10 +62,18 @@ export function checkBackups(status: ClusterStatus, now = Date.now()): readonly 
         ? []
         : problem(
             `${name} cannot use its backup store: ${error}`,
-            'Check its address, its credentials and its free space. Backups go on when it is back.',
+            'Check its mount or its address, its credentials and its free space. Backups go on when it is back.',
           ),
     ),
     ...unshared,
+    ...status.nodes.flatMap(({ name, vitals }) =>
+      (vitals?.storeWaits ?? []).map((wait) =>
+        warning(
+          waitText(name, wait),
+          'It goes on when that node has what it lacks. Deleting its table cancels a restore or an import, and flotilla backup delete cancels a backup or an export.',
+        ),
+      ),
+    ),
     ...backupTroubles(status, now).map(({ kind, text }) =>
       (kind === 'first' ? warning : problem)(text, ADVICE[kind]),
     ),

@@ -1,4 +1,4 @@
-import type { ArchiveReport } from '../../base/monitor/index.ts';
+import type { ArchiveReport, StoreWait } from '../../base/monitor/index.ts';
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import type { BackupFailure } from '../../state/controller/index.ts';
 
@@ -19,6 +19,10 @@ export function isRecent({ time }: { readonly time: number }, now = Date.now()):
 export function failureText({ kind, name, time, reason }: BackupFailure): string {
   if (kind === 'archive' || kind === 'store') return `at ${isoTime(time)}, ${reason}`;
   return `the ${kind === 'restore' ? 'restore of table' : kind} ${name} was given up at ${isoTime(time)}: ${reason}`;
+}
+
+export function waitText(node: string, { kind, table, reason }: StoreWait): string {
+  return `the ${kind} of table ${table} waits on ${node}: ${reason}`;
 }
 
 export interface BackupTrouble {

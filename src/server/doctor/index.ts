@@ -11,6 +11,7 @@ export {
   failureText,
   isoTime,
   isRecent,
+  waitText,
 } from './backup-troubles.ts';
 export { type Bundle, bundleOf, type Fetched } from './bundle.ts';
 export { type CheckFinding, checkStatus, noMapFinding } from './check-status.ts';

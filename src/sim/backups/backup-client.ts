@@ -31,6 +31,7 @@ import type { Client } from '../run/client.ts';
 import { isDone, parsed, type Requests, requestOf } from '../run/requests.ts';
 import type { World } from '../world.ts';
 import { definitionFor, itemsText, LEDGER_TABLES, Ledger, type LedgerItem } from './ledger.ts';
+import { MountFaults } from './mount-faults.ts';
 import type { SimStore, StoreMood } from './sim-store.ts';
 import { TransferClient } from './transfer-client.ts';
 
@@ -55,6 +56,7 @@ export class BackupClient {
   readonly #store: SimStore;
   readonly #requests: Requests;
   readonly #moods: readonly StoreMood[];
+  readonly #mounts: MountFaults;
   readonly #transfers: TransferClient | undefined;
   readonly #taken: Taken[] = [];
   readonly #wrong: string[] = [];
@@ -74,6 +76,7 @@ export class BackupClient {
     this.#store = store;
     this.#requests = requests;
     this.#moods = moods;
+    this.#mounts = new MountFaults(world, store);
     this.#transfers = hasTransfers
       ? new TransferClient(world, store, this.#ask.bind(this))
       : undefined;
@@ -92,7 +95,8 @@ export class BackupClient {
         if (this.#isHealed) return;
         this.#store.mood = random.once(2) ? 'well' : random.pick(['well', ...this.#moods]);
         this.#count(`the store was ${this.#store.mood}`);
-        this.#transfers?.cutOffNode(random);
+        const fault = this.#mounts.change(random);
+        if (fault) this.#count(fault);
       },
     };
     const files = this.#transfers;
@@ -157,6 +161,7 @@ export class BackupClient {
       if (left === undefined) break;
       if (time.now > until) throw new Error(`[P8] long after the store was healed, ${left}`);
     }
+    this.#wrong.push(...this.#mounts.faults());
     const { manifests, damaged } = await catalogue.backups();
     for (const error of damaged) this.#damaged(error);
     for (const taken of this.#taken) {
@@ -202,6 +207,7 @@ export class BackupClient {
   /** Describes the work that is still in progress or left over. */
   #unfinished(): string | undefined {
     const { map } = this.#world;
+    if (!this.#mounts.areAllMounted) return 'a mount is missing';
     if (map?.backups?.jobs.length) return 'a backup is in progress';
     if (map?.tables.some(({ restore }) => restore)) return 'a table is being restored';
     if (this.#transfers?.isIdle === false) return 'an export or an import is in progress';

@@ -1,5 +1,5 @@
 import { hexU32, mix128, state128 } from '../../base/bytes/index.ts';
-import type { BackupStore, Clock, FileCodec } from '../../base/ports/index.ts';
+import type { BackupStore, Bucket, Clock, FileCodec } from '../../base/ports/index.ts';
 import { StoreError, wait } from '../../base/ports/index.ts';
 import { type ItemFormats, MemoryStore } from '../../cluster/backups/index.ts';
 import { SimRandom } from '../random.ts';
@@ -16,8 +16,12 @@ export type StoreMood = 'well' | 'slow' | 'flaky' | 'full' | 'away' | 'garbling'
 /**
  * What one node cannot reach, while the others can.
  * - `store`: all its calls fail. `bucket`: it cannot list or read the objects of users. `rights`: it is refused those.
+ * - `answers`: none of its calls is answered. `bucket-answers`: those for the objects of users are not. `writes`: its mounts are read-only.
  */
-export type StoreLack = 'store' | 'bucket' | 'rights';
+export type StoreLack = 'store' | 'bucket' | 'rights' | 'answers' | 'bucket-answers' | 'writes';
+
+/** A real store gives up on a call after this long. */
+const CALL_MS_MAX = 60_000;
 
 /** The checksum is not SHA-256 and nothing is compressed, which the simulator cannot do without Node.js and does not need. */
 const CODEC: FileCodec = {
@@ -35,25 +39,72 @@ export class SimStore {
   mood: StoreMood = 'well';
   /** By the names of nodes. */
   readonly lacks = new Map<string, StoreLack>();
+  /** The nodes that have an empty directory of their own in place of the store, or of the buckets that are configured. */
+  readonly unmounted = { store: new Set<string>(), buckets: new Set<string>() };
+  /** Whether a write was refused, since a mount was read-only. */
+  hasRefused = false;
   /** Whether a write was acknowledged and not kept, or a read was wrong. Backups may fail from then on. */
   hasLied = false;
   /** The underlying store, without faults or latency. */
   readonly plain = new MemoryStore(CODEC);
   readonly formats: ItemFormats = simFormats(CODEC);
   readonly #random: SimRandom;
+  readonly #buckets: readonly string[] | undefined;
+  readonly #mountPoints = new Map<string, MemoryStore>();
 
-  constructor(seed: number) {
+  /** `buckets` stands for `--buckets` with directories. Their objects are kept in `plain`, under the same names as without that flag. */
+  constructor(seed: number, buckets?: readonly string[]) {
+    this.#buckets = buckets;
     this.#random = new SimRandom(seed, 'backup store');
+  }
+
+  /** What a node has written to its mount points. A mount hides these files, and they reappear when it is gone. */
+  mountPointOf(node: string): MemoryStore {
+    const found = this.#mountPoints.get(node) ?? new MemoryStore(CODEC);
+    this.#mountPoints.set(node, found);
+    return found;
+  }
+
+  /** The configured buckets, as a process with this clock sees them. */
+  bucketsOn(clock: Pick<Clock, 'after'>, node: string): ReadonlyMap<string, Bucket> | undefined {
+    if (!this.#buckets) return undefined;
+    const place = this.#mounted(clock, node, this.unmounted.buckets);
+    const bucketAt = (root: string): Bucket => ({
+      location: `simulated/${root}`,
+      put: (key, bytes) => place.put(root + key, bytes),
+      read: (object, ...range) => place.read({ ...object, key: root + object.key }, ...range),
+      hasFolder: async (name) => name === '',
+      async *objects(prefix) {
+        for await (const object of place.objects(root + prefix))
+          yield { ...object, key: object.key.slice(root.length) };
+      },
+    });
+    return new Map(this.#buckets.map((name) => [name, bucketAt(`buckets/${name}/`)]));
   }
 
   /** The store as a process with this clock sees it. A process that has exited gets no response, but its last write may take effect. */
   on(clock: Pick<Clock, 'after'>, node = ''): BackupStore {
+    return this.#mounted(clock, node, this.unmounted.store);
+  }
+
+  #mounted(clock: Pick<Clock, 'after'>, node: string, unmounted: ReadonlySet<string>): BackupStore {
     const random = this.#random;
-    const { plain } = this;
+    const files = () => (unmounted.has(node) ? this.mountPointOf(node) : this.plain);
+    const failIfLacking = async (lack: StoreLack) => {
+      if (this.lacks.get(node) !== lack) return;
+      await wait(clock, CALL_MS_MAX);
+      throw new StoreError(`no answer within ${CALL_MS_MAX / 1000} s`);
+    };
+    const changing = <T>(effect: () => Promise<T>) => {
+      if (this.lacks.get(node) !== 'writes') return effect();
+      this.hasRefused = true;
+      throw new StoreError('the file system is read-only', 'denied');
+    };
     const delay = () =>
       wait(clock, this.mood === 'slow' ? random.between(50, 1_500) : random.between(0.2, 3));
     const call = async <T>(isWrite: boolean, effect: () => Promise<T>): Promise<T> => {
       await delay();
+      await failIfLacking('answers');
       const mood = this.lacks.get(node) === 'store' ? 'away' : this.mood;
       if (mood === 'away' && random.once(4)) await wait(clock, 3_000);
       if (mood === 'away' || (mood === 'full' && isWrite) || (mood === 'flaky' && random.once(6)))
@@ -65,7 +116,8 @@ export class SimStore {
       return result;
     };
     const inBucket = <T>(effect: () => Promise<T>) =>
-      call(false, () => {
+      call(false, async () => {
+        await failIfLacking('bucket-answers');
         const lack = this.lacks.get(node);
         if (lack === 'rights') throw new StoreError('403', 'denied', 'AccessDenied');
         if (lack === 'bucket') throw new StoreError('the bucket is away');
@@ -89,25 +141,27 @@ export class SimStore {
       location: 'simulated',
       codec: CODEC,
       put: (name, bytes) =>
-        call(true, async () => {
-          const kept = lies('forgetful', 10) ? damaged(bytes) : bytes;
-          if (kept) await plain.put(name, kept);
-        }),
+        call(true, () =>
+          changing(async () => {
+            const kept = lies('forgetful', 10) ? damaged(bytes) : bytes;
+            if (kept) await files().put(name, kept);
+          }),
+        ),
       get: (name) =>
         call(false, async () => {
-          const bytes = await plain.get(name);
+          const bytes = await files().get(name);
           return bytes && lies('garbling', 4) ? damaged(bytes) : bytes;
         }),
-      delete: (name) => call(false, () => plain.delete(name)),
+      delete: (name) => call(false, () => changing(() => files().delete(name))),
       // The files of users have no checksums, so that no lie about them could be noticed.
-      read: (object, offset, length) => inBucket(() => plain.read(object, offset, length)),
+      read: (object, offset, length) => inBucket(() => files().read(object, offset, length)),
       async *objects(prefix) {
         await inBucket(async () => {});
-        yield* plain.objects(prefix);
+        yield* files().objects(prefix);
       },
       async *list(folder) {
         await call(false, async () => {});
-        for await (const name of plain.list(folder)) if (!lies('garbling', 10)) yield name;
+        for await (const name of files().list(folder)) if (!lies('garbling', 10)) yield name;
       },
     };
   }

@@ -42,7 +42,7 @@ interface Upload {
   readonly badRows: readonly string[];
 }
 
-const BUCKET = 'simulated';
+export const BUCKET = 'simulated';
 const EXPORTS_MAX = 4;
 const IMPORTS_MAX = 2;
 /** An export may ask for a time that its archive then loses, or of an archive that a recovery ends. */
@@ -76,14 +76,6 @@ export class TransferClient {
 
   get isIdle(): boolean {
     return !this.#world.map || transfersOf(this.#world.map).jobs.length === 0;
-  }
-
-  /** Now and then, one node cannot reach the bucket or the store until the next call. */
-  cutOffNode(random: SimRandom): void {
-    const { lacks } = this.#store;
-    lacks.clear();
-    if (random.once(3))
-      lacks.set(random.pick(this.#world.machines).name, random.pick(['bucket', 'store'] as const));
   }
 
   async operate(random: SimRandom): Promise<void> {
@@ -129,7 +121,8 @@ export class TransferClient {
         if (tokens.has(token) || (this.#begun.get(token) ?? arn) !== arn)
           check(arn, 'a token was used twice', [`[P12] the token ${token} has begun two jobs`]);
         tokens.add(token);
-        if (EXCUSES.includes(code)) continue;
+        const mayBeRefused = noun === 'Export' && this.#store.hasRefused;
+        if (EXCUSES.includes(code) || (mayBeRefused && code === 'S3AccessDenied')) continue;
         if (noun === 'Export')
           check(arn, 'an export was compared', await this.#faultsOfExport(arn, found, archived));
         else check(arn, 'an import was compared', await this.#faultsOfImport(found, random));

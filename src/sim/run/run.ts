@@ -1,6 +1,7 @@
 import { FIRST_LEVEL, supports } from '../../base/levels/index.ts';
 import { THRESHOLDS } from '../../state/controller/index.ts';
 import { SimStore } from '../backups/sim-store.ts';
+import { BUCKET } from '../backups/transfer-client.ts';
 import { differences, miscounted, misindexed, unrewritten } from '../check/contents.ts';
 import { blameExits, textOf } from '../check/exits.ts';
 import { mislisted } from '../check/expiry.ts';
@@ -145,7 +146,9 @@ export async function runWorld(options: RunOptions): Promise<Report> {
       journalBytesMin: drawn.journalBytesMin,
       ...(drawn.storeMoods && QUICK_BACKUPS),
     },
-    store: drawn.storeMoods && new SimStore(seed),
+    store:
+      drawn.storeMoods &&
+      new SimStore(seed, new SimRandom(seed, 'buckets').once(2) ? [BUCKET] : undefined),
     limits: {
       logSegmentBytes,
       memtableBytes,

@@ -3,6 +3,7 @@ import { deleteKey, putKey } from './access-keys.ts';
 import { archiveAdvanced, setPointInTime } from './backups/archives.ts';
 import {
   backupCut,
+  backupSized,
   beginBackup,
   endBackup,
   partCopied,
@@ -88,6 +89,7 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'record-clock-lag': { decide: recordClockLag, feature: 'clock-lags' },
   'begin-backup': { decide: beginBackup, feature: 'backups' },
   'backup-cut': { decide: backupCut, feature: 'backups' },
+  'backup-sized': { decide: backupSized, feature: 'backup-sizes' },
   'part-copied': { decide: partCopied, feature: 'backups' },
   'end-backup': { decide: endBackup, feature: 'backups' },
   'schedule-backups': { decide: scheduleBackups, feature: 'backups' },

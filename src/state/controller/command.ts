@@ -365,6 +365,12 @@ type BackupCommand =
     }
   /** All groups have taken the cut, so that the tables can be copied. */
   | { readonly kind: 'backup-cut'; readonly cut: number; readonly time: number }
+  /** Records the sizes of the tables of a backup, for its progress. */
+  | {
+      readonly kind: 'backup-sized';
+      readonly cut: number;
+      readonly sizes: Readonly<Record<TableId, number>>;
+    }
   | {
       readonly kind: 'part-copied';
       readonly table: TableId;

@@ -30,6 +30,7 @@ export {
   backupProgressOf,
   type JobPace,
   shareOf,
+  weightedShare,
 } from './backups/backup-progress.ts';
 export type {
   ArchivePointer,

@@ -24,13 +24,13 @@ const KEYS_LENGTH_MAX = 16 * 1024 * 1024;
 
 /** The bucket that a request names. No key leads outside it (P10). Methods reject with {@link TransferError}, or `StoreError` if they may succeed later. */
 export class NamedBucket {
-  readonly #name: string;
+  readonly name: string;
   readonly #place: Bucket;
   readonly #root: string;
   readonly #clock: StoreAccess['clock'];
 
   private constructor(name: string, place: Bucket, root: string, clock: StoreAccess['clock']) {
-    this.#name = name;
+    this.name = name;
     this.#place = place;
     this.#root = root;
     this.#clock = clock;
@@ -44,6 +44,29 @@ export class NamedBucket {
     if (!place || !isStoreName(name) || name.includes('/'))
       return refusalError('no-bucket', name, '');
     return new NamedBucket(name, place, configured ? '' : `${BUCKETS}/${name}/`, clock);
+  }
+
+  /** Whether the bucket has a location of its own. Otherwise it is a folder of the backup store, and is there if the store is. */
+  get isConfigured(): boolean {
+    return this.#root === '';
+  }
+
+  /** Whether it has a directory of its own, which each node may have mounted or not. */
+  get isMount(): boolean {
+    return this.isConfigured && this.#place.hasFolder !== undefined;
+  }
+
+  /** Rejects with `StoreError` if a bucket that is known to have had data has none, as when it is not mounted (P21). */
+  async checkMounted(): Promise<void> {
+    if (!this.isMount) return;
+    try {
+      for await (const { bytes } of this.#place.objects('')) if (bytes > 0) return;
+    } catch (error) {
+      // An empty directory would have had nothing to refuse.
+      if (error instanceof StoreError && error.refusal) return;
+      throw error;
+    }
+    throw new StoreError(`the bucket ${this.name} is empty: it is not mounted, or was emptied`);
   }
 
   put(key: string, bytes: Uint8Array): Promise<void> {
@@ -74,7 +97,7 @@ export class NamedBucket {
     if (this.#root === '' && this.#place.location.startsWith('s3://')) return;
     if (await this.#call('', true, async () => this.#place.hasFolder?.(this.#root.slice(0, -1))))
       return;
-    if ((await this.objects('', 1)).length === 0) throw refusalError('no-bucket', this.#name, '');
+    if ((await this.objects('', 1)).length === 0) throw refusalError('no-bucket', this.name, '');
   }
 
   /** Each piece is a call of its own, so that no connection stays open while the reader pauses. */
@@ -83,17 +106,26 @@ export class NamedBucket {
     for (let offset = 0; offset < object.bytes; offset += READ_BYTES) {
       const length = Math.min(READ_BYTES, object.bytes - offset);
       // The key comes from the bucket's own listing, and the bucket rejects any key that it cannot read safely.
-      yield await this.#call(object.key, true, () => this.#place.read(placed, offset, length));
+      const read = () => this.#place.read(placed, offset, length);
+      yield await this.#call(object.key, true, () =>
+        read().catch(async (error: unknown) => {
+          if (!(this.isMount && error instanceof StoreError && error.refusal === 'changed'))
+            throw error;
+          await this.checkMounted();
+          // The bucket may have been mounted just now.
+          return read();
+        }),
+      );
     }
   }
 
   async #call<T>(key: string, isValid: boolean, call: () => Promise<T>): Promise<T> {
-    if (!isValid) throw refusalError('denied', this.#name, key);
+    if (!isValid) throw refusalError('denied', this.name, key);
     try {
       return await repeated(this.#clock, call);
     } catch (error) {
       if (!(error instanceof StoreError && error.refusal)) throw error;
-      throw refusalError(error.refusal, this.#name, key, error);
+      throw refusalError(error.refusal, this.name, key, error);
     }
   }
 }

@@ -1,6 +1,7 @@
 import { crc32c, utf8 } from '../../../base/bytes/index.ts';
 import type { TransferJob, TransferKind } from '../../../state/controller/index.ts';
 import { Folder, type StoreAccess } from '../folder.ts';
+import { TRANSFERS } from '../format.ts';
 import type { InputFormat, OutputFormat } from './ports.ts';
 
 // The documents of exports and imports in the backup store, as docs/internals/backups.md describes them.
@@ -61,7 +62,7 @@ export class TransferFolders {
 
   constructor(access: StoreAccess, clusterId: string) {
     this.#access = access;
-    this.#path = `transfers/${clusterId}`;
+    this.#path = `${TRANSFERS}/${clusterId}`;
     this.records = new Folder(access, `${this.#path}/records`);
     this.work = new Folder(access, `${this.#path}/work`);
   }

@@ -29,8 +29,6 @@ export class ArchiveScrubber extends JobBase {
     }
     await claim.check();
     const damage = await this.#scrubber.pass(sets, () => this.node.leadsController);
-    // Files only appear to be missing if the store was unmounted meanwhile.
-    if (damage.size > 0) await claim.check();
     this.findings = sets.flatMap(({ archive, key }) => {
       const error = damage.get(key);
       return error ? { archive, damaged: key, problem: error.message } : [];

@@ -1,4 +1,5 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
+import type { Clock } from '../../../base/ports/index.ts';
 import {
   backupsOf,
   copiesOfCut,
@@ -11,6 +12,7 @@ import {
 } from '../../../state/controller/index.ts';
 import type { Shard } from '../../../state/store/index.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
+import { STALLED_MS } from './store-waits.ts';
 
 /** A backup aims to be done after this part of its time. The rest is for wrong estimates, failures and the manifest. */
 const PLANNED_SHARE = 0.8;
@@ -44,16 +46,22 @@ export interface ShardLeft {
 /**
  * Gives a scheduled backup the minimum rate that finishes it before the next one is due (Q2), and reports what `doctor` needs to tell
  * whether that is possible. Each node plans for the shards that it leads, and the plan is made anew from what is left. The rate therefore
- * rises if the node gets more shards, or other work takes a part of the rate.
+ * rises if the node gets more shards, or other work takes a part of the rate. The rate is that of all bulk work, so it applies only while
+ * the copies proceed.
  */
 export class BackupDeadline {
   readonly #node: LocalNode;
+  readonly #clock: Clock;
   readonly #shardsMax: number;
   #measured = { size: 0, spent: 0, ms: 0 };
+  #workedAt = Number.NEGATIVE_INFINITY;
+  /** Whether a copy has failed, and none has stored its files since. The steps of the next attempt only fill its buffers. */
+  #hasFailed = false;
 
   /** The node copies at most `shardsMax` shards at a time. */
-  constructor(node: LocalNode, shardsMax: number) {
+  constructor(node: LocalNode, clock: Clock, shardsMax: number) {
     this.#node = node;
+    this.#clock = clock;
     this.#shardsMax = shardsMax;
   }
 
@@ -85,12 +93,22 @@ export class BackupDeadline {
 
   record(work: CopyWork): void {
     const { size, spent, ms } = this.#measured;
+    if (work.items > 0) this.#workedAt = this.#clock.monotonic();
     const kept = ms > MEASURED_MS.max ? 1 / 2 : 1;
     this.#measured = {
       size: kept * size + sizeOf(work),
       spent: kept * spent + work.spent,
       ms: kept * ms + work.ms,
     };
+  }
+
+  failed(): void {
+    this.#hasFailed = true;
+    this.#node.background.deadlineRate = 0;
+  }
+
+  stored(): void {
+    this.#hasFailed = false;
   }
 
   /** Must be called every few seconds. */
@@ -115,7 +133,8 @@ export class BackupDeadline {
       const wholeMs = Math.max(schedule.dueAt - cutAt, share * schedule.everyMs);
       const reserveMs = (1 - PLANNED_SHARE) * wholeMs;
       withinMs = cutAt + wholeMs - now;
-      background.deadlineRate = (1000 * bytesLeft) / Math.max(withinMs - reserveMs, OVERDUE_MS);
+      if (!this.#hasFailed && this.#clock.monotonic() - this.#workedAt < STALLED_MS)
+        background.deadlineRate = (1000 * bytesLeft) / Math.max(withinMs - reserveMs, OVERDUE_MS);
     }
     const fastest = (1000 * spent * Math.min(shards.length, this.#shardsMax)) / ms;
     monitor.backups.scheduled = {

@@ -1,4 +1,4 @@
-import { Semaphore } from '../../../base/budgets/index.ts';
+import { ITEM_COST_BYTES, Semaphore } from '../../../base/budgets/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import type { BackupJob, ClusterMap, Command, Table } from '../../../state/controller/index.ts';
@@ -22,12 +22,14 @@ import {
   putBase,
   unlessDamaged,
 } from '../../backups/index.ts';
+import { ClusterCatalogue } from '../../router/index.ts';
 import { JobBase } from '../job-base.ts';
 import { Garbage } from './garbage.ts';
 
 /** A cut attempt that is this old is considered abandoned by its node. */
 const UNCUT_MS_MAX = 3 * REQUEST_TIMEOUT_MS;
-const UPLOADS_MAX = 8;
+/** The maximum number of tables whose lists of parts are written, or whose sizes are asked for, at a time. */
+const TABLES_MAX = 8;
 
 export const SCHEDULED_NAME = 'scheduled';
 
@@ -57,8 +59,19 @@ export class BackupReconciler extends JobBase {
       if (cutAt === undefined) {
         if (Math.abs(time - beganAt) > UNCUT_MS_MAX)
           runner.begin(cut, () => this.#end(cut, 'uncut'));
-      } else if (copiesOfCut(map, cut).every(({ copy }) => isCopied(copy.parts)))
+        continue;
+      }
+      const copies = copiesOfCut(map, cut);
+      const isUnsized = copies.length > 1 && copies[0]?.copy.size === undefined;
+      if (copies.every(({ copy }) => isCopied(copy.parts)))
         runner.begin(job.id, () => this.#complete(job, cutAt, map));
+      else if (isUnsized && supports(map.level, 'backup-sizes'))
+        runner.begin(`sizes ${cut}`, () =>
+          this.#measure(
+            cut,
+            copies.map(({ table }) => table),
+          ),
+        );
     }
     const cancelled = failures.flatMap(({ name, reason }) => (reason === CANCELLED ? name : []));
     this.#discarded = this.#discarded.filter((id) => cancelled.includes(id));
@@ -83,18 +96,34 @@ export class BackupReconciler extends JobBase {
     await this.context.backups.create(SCHEDULED_NAME, undefined, true);
   }
 
+  /** Without the sizes, a small table would count as much in the progress as a large one. */
+  async #measure(cut: number, tables: readonly Table[]): Promise<void> {
+    const { client, controller } = this.context;
+    const [catalogue, turns] = [new ClusterCatalogue(client), new Semaphore(TABLES_MAX)];
+    const sizes: Record<number, number> = {};
+    let isWanted = true;
+    const measure = async (table: Table) => {
+      isWanted &&= backupsOf(this.node.map).jobs.some((job) => job.cut === cut);
+      const found = isWanted ? await catalogue.tableStatistics(table) : undefined;
+      if (found?.kind === 'statistics')
+        sizes[table.id] = ITEM_COST_BYTES * found.items + found.bytes;
+      else isWanted = false;
+    };
+    await Promise.all(tables.map((table) => turns.run(() => measure(table))));
+    if (isWanted) await controller.command({ kind: 'backup-sized', cut, sizes });
+  }
+
   async #complete(
     { id, name, header, isScheduled, cut }: BackupJob,
     time: number,
     map: ClusterMap,
   ): Promise<void> {
     const { catalogue } = this.context.backups;
-    // A store that is not mounted yet would seem to have lost the files.
     if (!backupsOf(await this.context.claim.check()).jobs.some((job) => job.cut === cut)) return;
     const sequence = supports(map.level, 'wrong-clocks') ? cut : undefined;
     const backup = { sequence, id, name, clusterId: storeIdOf(map), time, isScheduled, header };
     const folder = new Folder(catalogue.access, folderOf(backup));
-    const turns = new Semaphore(UPLOADS_MAX);
+    const turns = new Semaphore(TABLES_MAX);
     try {
       const listed = new Set(await folder.sortedNames());
       const { leftOut, tables: definitions } = await catalogue.header(backup);

@@ -64,7 +64,6 @@ export class BackupScrubber extends JobBase {
       suspect: this.#suspects.get(manifest.id),
     }));
     const damage = await this.#scrubber.pass(sets, () => this.node.leadsController);
-    if (damage.size > 0) await claim.check();
 
     // The owner of an unreadable manifest can be determined only from its folder.
     const unreadable = [...damaged, ...locked].map(({ file, message }) => ({

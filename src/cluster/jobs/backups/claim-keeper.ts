@@ -2,7 +2,19 @@ import { supports } from '../../../base/levels/index.ts';
 import { StoreError, wait } from '../../../base/ports/index.ts';
 import type { ClusterMap, Command, StoreClaim } from '../../../state/controller/index.ts';
 import { claimOf, isSamePlace } from '../../../state/controller/index.ts';
-import { claimFolder, Folder, numberedName, numberOfName, randomHex } from '../../backups/index.ts';
+import {
+  Catalogue,
+  claimFolder,
+  Folder,
+  hasClaim,
+  isPresent,
+  mayAdopt,
+  numberedName,
+  numberOfName,
+  randomHex,
+  STORE_ABSENT,
+  type StoreAccess,
+} from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 
@@ -14,8 +26,6 @@ const POLL_MS = 100;
 /** A claim that starts over skips to a multiple of this number, so that its files differ from those that continue the former claim. */
 const ERA = 10_000_000;
 
-const OTHER_STORE =
-  'the backup store lacks the files of this cluster: it is another one, is not mounted, or was emptied';
 const OTHER_WRITER =
   'the backup store has later files of this cluster than its nodes know: their data directories are older copies or clones';
 const ALL_COPIED = 'the data directories of all running nodes are copies';
@@ -49,11 +59,8 @@ export class ClaimKeeper {
 
   /** Whether the claim needs a check even if no other job requests one: after a start, a leader change, or a failure. */
   isDue(): boolean {
-    const { map, leadsController, monitor } = this.#node;
-    if (!leadsController) {
-      [this.#own, this.#missingSince] = [undefined, undefined];
-      monitor.backups.unclaimed = undefined;
-    }
+    const { map, leadsController } = this.#node;
+    if (!leadsController) [this.#own, this.#missingSince] = [undefined, undefined];
     if (!map.backups || !this.#context.backups.hasStore || !supports(map.level, 'store-claims'))
       return false;
     const { copied, found } = claimOf(map);
@@ -86,10 +93,11 @@ export class ClaimKeeper {
     await this.#announce(before);
     const isCopy = await this.#isCopy();
     const { id, found: expected } = claimOf(before);
-    const folder = new Folder(backups.catalogue.access, claimFolder(id));
+    const { unguarded } = backups.store;
+    const folder = this.#folderOf(id);
     const stored = (await folder.sortedNames()).filter((name) => numberOfName(name) !== undefined);
     const pointer = this.#own ? undefined : before.backups?.archive;
-    const highestHead = pointer ? await backups.catalogue.highestHead(pointer.name) : 0;
+    const highestHead = pointer ? await new Catalogue(this.#access).highestHead(pointer.name) : 0;
     // Whatever this cluster has written is in a map that is read afterwards.
     const map = await backups.map();
     const claim = claimOf(map);
@@ -98,24 +106,22 @@ export class ClaimKeeper {
     const head = map.backups?.archive;
     const hasLaterHeads =
       head?.name === pointer?.name && highestHead > 1 + (numberOfName(head?.head ?? '') ?? 0);
-    if (isCopy || hasLaterHeads || stored.some((name) => isForeign(name, claim))) {
+    const isOvertaken = hasLaterHeads || stored.some((name) => isForeign(name, claim));
+    const isThere =
+      expected !== undefined && claim.found !== undefined
+        ? hasClaim(stored, expected)
+        : await isPresent(unguarded, map);
+    const mayLeave = !isThere && (await mayAdopt(unguarded, map));
+    if (isOvertaken || (isCopy && (isThere || mayLeave))) {
       const next = `${map.clusterId}-${randomHex(backups.client.random, 4)}`;
       return this.#renew(claim, [], { id: next, reason: isCopy ? ALL_COPIED : OTHER_WRITER });
     }
     const now = clock.monotonic();
     const renewalMs = RENEWAL_INTERVALS * thresholds.archiveMs;
-    if (
-      expected !== undefined &&
-      claim.found !== undefined &&
-      !stored.some((name) => name >= expected)
-    ) {
-      this.#missingSince ??= now;
-      if (now - this.#missingSince >= renewalMs)
-        return this.#renew(claim, stored, { reason: OTHER_STORE });
-      this.#node.monitor.backups.unclaimed = OTHER_STORE;
-      throw new StoreError(OTHER_STORE);
-    }
-    [this.#missingSince, this.#node.monitor.backups.unclaimed] = [undefined, undefined];
+    this.#noteAbsence(!isThere);
+    if (mayLeave && now - (this.#missingSince ?? now) >= renewalMs)
+      return this.#renew(claim, stored, { reason: STORE_ABSENT });
+    if (!isThere) throw new StoreError(STORE_ABSENT);
 
     const own = this.#own;
     if (!own || own.file !== claim.files.at(-1) || claim.copied.length > 0)
@@ -145,7 +151,7 @@ export class ClaimKeeper {
     } as const;
     if ((await backups.command(command)).kind !== 'done') return this.#check();
     this.#own = { file, at: clock.monotonic() };
-    [this.#missingSince, this.#node.monitor.backups.unclaimed] = [undefined, undefined];
+    this.#noteAbsence(false);
     if (anew) {
       this.#node.monitor.backups.gaps++;
       events.record(
@@ -153,11 +159,7 @@ export class ClaimKeeper {
         `${anew.reason}; backups and point-in-time recovery begin anew, and earlier files stay as they are`,
       );
     }
-    await this.#write(
-      new Folder(backups.catalogue.access, claimFolder(anew?.id ?? claim.id)),
-      file,
-      stored,
-    );
+    await this.#write(this.#folderOf(anew?.id ?? claim.id), file, stored);
     return backups.map();
   }
 
@@ -170,6 +172,22 @@ export class ClaimKeeper {
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
     }
+  }
+
+  /** The claim is what the guard of the store looks for, so that it is read and written without that guard. */
+  get #access(): StoreAccess {
+    const { catalogue, store } = this.#context.backups;
+    return { ...catalogue.access, store: store.unguarded };
+  }
+
+  #folderOf(id: string): Folder {
+    return new Folder(this.#access, claimFolder(id));
+  }
+
+  #noteAbsence(isAbsent: boolean): void {
+    const { backups, clock } = this.#context;
+    this.#missingSince = isAbsent ? (this.#missingSince ?? clock.monotonic()) : undefined;
+    backups.store.absence = isAbsent ? STORE_ABSENT : undefined;
   }
 
   #isUnplaced(map: ClusterMap): boolean {

@@ -87,8 +87,6 @@ export class RunMerger extends JobBase {
     } catch (error) {
       const damaged =
         error instanceof DamagedError && inputs.find((run) => error.file.includes(run.owner));
-      // Files only appear to be missing if the store is not mounted.
-      if (damaged) await this.context.claim.check();
       if (damaged) merge.result = { archive, damaged: damaged.owner, problem: error.message };
       throw error;
     } finally {

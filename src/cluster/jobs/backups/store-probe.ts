@@ -1,5 +1,6 @@
 import { utf8 } from '../../../base/bytes/index.ts';
 import { StoreError } from '../../../base/ports/index.ts';
+import { probesFolder } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
 
 /** The store is polled more often while something is wrong, but not for ever. */
@@ -8,25 +9,29 @@ const QUICK_PROBES = 10;
 
 /**
  * Writes a file for this node to the backup store once a minute, and looks for those of the others. This shows a store that is unavailable
- * before a backup needs it, and a directory that the nodes do not share. It also keeps the cluster's claim while no other job uses the
+ * before a backup needs it, and a directory that is not mounted or that the nodes do not share. It also keeps the cluster's claim while no other job uses the
  * store.
  */
 export class StoreProbe extends JobBase {
   #probeAt = 0;
+  #wasAbsent = false;
   #quickProbes = QUICK_PROBES;
 
   run(changed?: unknown): void {
     const { backups, claim, clock, runner } = this.context;
     if (claim.isDue()) runner.begin('claim', () => claim.keep());
     if (changed || !backups.hasStore || this.node.map.number === 0) return;
-    if (clock.monotonic() >= this.#probeAt) runner.begin('probe', () => this.#probe());
+    // Other work has found the store gone or back. The files of the nodes also decide whether an empty store is a new one.
+    const isAbsent = backups.store.absence !== undefined;
+    if (isAbsent !== this.#wasAbsent || clock.monotonic() >= this.#probeAt)
+      runner.begin('probe', () => this.#probe());
   }
 
   async #probe(): Promise<void> {
     const { backups, clock, events } = this.context;
     const { map, record, monitor, clusterClock } = this.node;
-    const { store } = backups.catalogue.access;
-    const folder = `nodes/${map.clusterId}`;
+    const store = backups.store.unguarded;
+    const folder = probesFolder(map.clusterId);
     const before = monitor.backups.store;
     let { writtenAt = null } = before ?? {};
     let [checkedAt, error] = [clusterClock.now(), null as string | null];
@@ -36,10 +41,12 @@ export class StoreProbe extends JobBase {
       checkedAt = clusterClock.now();
       writtenAt ??= checkedAt;
       for await (const name of store.list(folder)) found.add(name);
+      await backups.store.confirm();
     } catch (thrown) {
       if (!(thrown instanceof StoreError)) throw thrown;
       error = thrown.message;
     }
+    this.#wasAbsent = backups.store.absence !== undefined;
     const sees = map.nodes.flatMap(({ name, incarnation }) => (found.has(incarnation) ? name : []));
     monitor.backups.store = { location: store.location, checkedAt, writtenAt, sees, error };
     const subject = 'backup store';

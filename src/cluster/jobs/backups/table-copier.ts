@@ -7,7 +7,7 @@ import type {
   TableCopy,
   TableId,
 } from '../../../state/controller/index.ts';
-import { firstNotBelow, lookupOf, united } from '../../../state/controller/index.ts';
+import { firstNotBelow, lookupOf, missingIn, united } from '../../../state/controller/index.ts';
 import { hashBound, hashFromHex, JsonBuffer } from '../../../state/item/index.ts';
 import { type CopiedSlice, copiedItems, ITEM_SLICE } from '../../../state/store/index.ts';
 import type { KeyVersion } from '../../backups/index.ts';
@@ -17,7 +17,9 @@ import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 import { type RangeScan, RangeScanner, scansMaxOf } from '../range-scan.ts';
 import { ScanVerifier } from '../scan-verifier.ts';
+import { servedHere } from '../served-shard.ts';
 import { BackupDeadline, type CopyWork, type ShardLeft } from './backup-deadline.ts';
+import { StoreWaits, type Waiter } from './store-waits.ts';
 
 /** The memory of a copy, in files: the one that is uploaded, the next one in pieces and whole, and its buffers. */
 const FILES_IN_MEMORY = 4;
@@ -26,13 +28,14 @@ const FILES_IN_MEMORY = 4;
 export class TableCopier extends JobBase {
   readonly #scanner: RangeScanner;
   readonly #deadline: BackupDeadline;
+  readonly #waits = new StoreWaits(this.node, this.context.clock);
 
   constructor(node: LocalNode, context: JobContext) {
     super(node, context);
     const { machine, thresholds } = context;
     const shardsMax = scansMaxOf(machine, FILES_IN_MEMORY * thresholds.backupFileBytes);
     this.#scanner = new RangeScanner(node, context, shardsMax);
-    this.#deadline = new BackupDeadline(node, shardsMax);
+    this.#deadline = new BackupDeadline(node, context.clock, shardsMax);
   }
 
   run(changed?: readonly Table[]): void {
@@ -54,6 +57,10 @@ export class TableCopier extends JobBase {
             return parts && united(parts);
           },
           open: ({ id }, range) => this.#open(table, copy, id, range),
+          failed: (error) => {
+            this.#deadline.failed();
+            throw error;
+          },
         });
       }
     }
@@ -71,6 +78,18 @@ export class TableCopier extends JobBase {
     const buffer = new JsonBuffer();
     const view = copy.kind === 'backup' ? { cut: copy.id } : { archive: table.archive?.id ?? 0 };
     let [stamp, lastHash, isRefused] = [0, '', false];
+    const waiter: Waiter = {
+      key: `${copy.id} ${shard}`,
+      kind: 'backup',
+      table: table.spec.name,
+      isWanted: () => {
+        const [here, parts] = [
+          servedHere(this.node, shard),
+          this.#present(table.id, copy.id)?.parts,
+        ];
+        return Boolean(here && parts && missingIn(here.shard, united(parts)));
+      },
+    };
 
     // Another leader may have newer items. Once this one has had all that were committed when the copy began, later changes do not matter:
     // a backup has the items of its cut, and a base is corrected by the journal. A shard that has moved is another replica's copy.
@@ -99,7 +118,7 @@ export class TableCopier extends JobBase {
         !head || hashOf(head) >= (lastHash || range.hashStart),
         `the copy of shard ${shard} has gone back`,
       );
-      await writer.add(records);
+      await this.#waits.during(waiter, writer.add(records));
       stamp = Math.max(stamp, slice.stamp);
       const last = records.at(-1);
       if (last) lastHash = hashOf(last);
@@ -118,7 +137,9 @@ export class TableCopier extends JobBase {
       if (hashEnd !== '' && lastHash >= hashEnd) return;
       const { records: items, size: bytes } = writer.totals;
       const beganAt = clock.monotonic();
-      const part = { hashStart, hashEnd, files: await writer.files(), items, bytes, stamp };
+      const files = await this.#waits.during(waiter, writer.files());
+      if (items > 0) this.#deadline.stored();
+      const part = { hashStart, hashEnd, files, items, bytes, stamp };
       this.#deadline.record({ items: 0, bytes: 0, spent: 0, ms: clock.monotonic() - beganAt });
       folder.keep();
       const outcome = await controller.command({

@@ -1,7 +1,6 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import { supports } from '../../../base/levels/index.ts';
-import { MissingKeyError } from '../../../base/ports/index.ts';
 import type { HashRange, Table, TableId } from '../../../state/controller/index.ts';
 import { lookupOf, missingIn, recordWith } from '../../../state/controller/index.ts';
 import { inForm, jsonLengthOf } from '../../../state/item/index.ts';
@@ -20,6 +19,7 @@ import { JobBase } from '../job-base.ts';
 import { type RangeScan, RangeScanner, scansMaxOf } from '../range-scan.ts';
 import { servedHere } from '../served-shard.ts';
 import { isConfigured } from '../shards/shard-steps.ts';
+import { StoreWaits, type Waiter } from './store-waits.ts';
 
 /** The memory of a load apart from its runs, in files: one of the base with and without compression, and the batches. */
 const FILES_IN_MEMORY = 3;
@@ -38,6 +38,7 @@ export class TableLoader extends JobBase {
     this.context,
     scansMaxOf(this.context.machine, this.#loadBytes),
   );
+  readonly #waits = new StoreWaits(this.node, this.context.clock);
 
   run(changed?: readonly Table[]): void {
     const { backups, tables } = this.node.map;
@@ -54,8 +55,9 @@ export class TableLoader extends JobBase {
     }
   }
 
+  /** Only a file that is lost or altered is final. A store or a master key that this node lacks may still come (P21). */
   async #giveUp(table: TableId, error: unknown): Promise<void> {
-    if (!(error instanceof DamagedError || error instanceof MissingKeyError)) throw error;
+    if (!(error instanceof DamagedError)) throw error;
     const { map, clusterClock } = this.node;
     const { spec, restore, origin } = recordWith(map.tables, table) ?? {};
     if (!restore) return;
@@ -93,11 +95,20 @@ export class TableLoader extends JobBase {
     const records = itemsFrom(backups.catalogue.access, table.restore.source, range);
     const bytesMax = Math.min(BATCH_BYTES, group.commandBytesMax / 2);
     const batches = batchesOf(records, id, bytesMax, supports(map.level, 'compact-changes'));
+    const waiter: Waiter = {
+      key: `${shard.id}`,
+      kind: table.origin ? 'restore' : 'import',
+      table: table.spec.name,
+      isWanted: () => {
+        const [here, loaded] = [servedHere(this.node, shard.id), this.table(id)?.restore?.loaded];
+        return Boolean(here && loaded && missingIn(here.shard, loaded));
+      },
+    };
     let inFlight = Promise.resolve(true);
     return {
       step: async (_, first) => {
         // The next batch is read while the last one is being replicated.
-        const { value: items } = await batches.next();
+        const { value: items } = await this.#waits.during(waiter, batches.next());
         if (!(await inFlight)) return undefined;
         if (!items) return { next: undefined, bytes: 0 };
         const [item] = items;

@@ -1,10 +1,10 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { compareBytes, utf8 } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
-import { CLOCK_ERROR_MS, fromMs, toMs } from '../../../base/ports/index.ts';
+import { CLOCK_ERROR_MS, fromMs, StoreError, toMs } from '../../../base/ports/index.ts';
 import { type ClusterMap, type RestoreSource, shareOf } from '../../../state/controller/index.ts';
 import { decodeBase64, decodeStoredItem, encodeBase64 } from '../../../state/item/index.ts';
-import type { ExportedFile, ExportPlan, KeyVersion } from '../../backups/index.ts';
+import type { ExportedFile, ExportPlan, KeyVersion, NamedBucket } from '../../backups/index.ts';
 import {
   ALL_HASHES,
   archiveFolder,
@@ -69,7 +69,10 @@ export async function writeExport(
   const bucket = task.bucket(plan.bucket);
   const folder = exportFolderOf(plan, task.job.id);
   let state = await task.lastCheckpoint<ExportState>();
-  if (!state) await bucket.put(`${folder}_started`, new Uint8Array(0));
+  if (state) await bucket.checkMounted();
+  const checkMount = await task.watched(markFolder(task, bucket, `${folder}_started`));
+  const put = (key: string, bytes: Uint8Array) =>
+    task.watched(bucket.put(key, bytes).then(checkMount));
   if (!state || state.next !== undefined) {
     const first = decodeBase64(state?.next ?? '');
     invariant(first.ok, 'the checkpoint of an export has no key');
@@ -99,7 +102,7 @@ export async function writeExport(
         dataFileS3Key: `${folder}data/${name}`,
         bytes: content.length,
       };
-      await bucket.put(file.dataFileS3Key, content);
+      await put(file.dataFileS3Key, content);
       state = {
         files: [...files, file],
         next: next.done ? undefined : encodeBase64(next.value.key),
@@ -113,8 +116,8 @@ export async function writeExport(
     } while (!next.done);
   }
 
-  // Earlier leaders may have written to a directory that this node does not share.
   const listed = await bucket.objects(`${folder}data/`, 2 * state.files.length);
+  await checkMount();
   const sizes = new Map(listed.map(({ key, bytes }) => [key, bytes]));
   const lost = state.files.find(({ dataFileS3Key, bytes }) => sizes.get(dataFileS3Key) !== bytes);
   if (lost)
@@ -135,8 +138,33 @@ export async function writeExport(
     },
     { startTime: beganAt, endTime: time, exportTime: toMs(plan.stamp) },
   );
-  for (const [name, text] of manifests) await bucket.put(folder + name, utf8(text));
+  for (const [name, text] of manifests) await put(folder + name, utf8(text));
   await task.advance({ end: { time, status: 'COMPLETED' } });
+}
+
+/**
+ * Writes the object that marks the beginning of an export, and makes sure that the other nodes see it. Resolves with a check that rejects
+ * when the bucket is no longer mounted (P21).
+ */
+async function markFolder(
+  task: TransferTask,
+  bucket: NamedBucket,
+  key: string,
+): Promise<() => Promise<void>> {
+  const find = async () => (await bucket.objects(key, 1))[0];
+  const isNew = bucket.isMount ? !(await find()) : !task.job.checkpoint;
+  if (isNew) await bucket.put(key, new Uint8Array(0));
+  if (!bucket.isMount) return async () => {};
+  const unmounted = () =>
+    new StoreError(
+      `the bucket ${bucket.name} has lost the folder of the export, or is not mounted`,
+    );
+  const mark = await find();
+  if (!mark) throw unmounted();
+  await task.agreement.checkShared(bucket, mark);
+  return async () => {
+    if ((await find())?.version !== mark.version) throw unmounted();
+  };
 }
 
 async function* recordsFrom(

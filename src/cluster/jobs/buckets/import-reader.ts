@@ -68,16 +68,6 @@ export function sizeOfObjects(objects: readonly BucketObject[]): number {
   return objects.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** The objects of an import, in the order in which their rows count. */
-export async function listObjects(task: TransferTask, plan: ImportPlan): Promise<BucketObject[]> {
-  const bucket = task.bucket(plan.bucket);
-  // As in DynamoDB, a prefix without objects gives an empty table.
-  const found = await bucket.objects(plan.prefix);
-  if (found.length === 0) await bucket.checkExists();
-  // Empty objects represent folders, and are not valid gzip.
-  return found.filter(({ bytes }) => bytes > 0);
-}
-
 /**
  * Reads objects of an import, and sorts their items into runs in the backup store, from which the table is loaded like a
  * restored one (P11). The timestamps of the items rise with their rows, so that the last one with a key wins. The positions of the

@@ -3,7 +3,7 @@ import type { FileRef } from '../../../state/controller/index.ts';
 import type { ImportPlan } from '../../backups/index.ts';
 import { publishBadRows, withProblems } from './bad-rows.ts';
 import type { ReaderState, Reading } from './import-reader.ts';
-import { ImportReader, listObjects, NOTHING_READ, sizeOfObjects } from './import-reader.ts';
+import { ImportReader, NOTHING_READ, sizeOfObjects } from './import-reader.ts';
 import { deleteRuns, FAN_IN } from './import-runs.ts';
 import type { TransferTask } from './transfer-task.ts';
 
@@ -40,7 +40,7 @@ export async function readAlone(task: TransferTask, plan: ImportPlan): Promise<v
 }
 
 async function begin(task: TransferTask, plan: ImportPlan): Promise<ImportState> {
-  const objects = await task.folder.putDocument('objects', await listObjects(task, plan));
+  const objects = await task.folder.putDocument('objects', await task.listObjects(plan));
   const state = { objects, ...NOTHING_READ };
   await task.checkpoint(state, { counts: task.job.counts, done: 0 });
   return state;

@@ -5,8 +5,8 @@ import { JobBase } from '../job-base.ts';
 export const RENEWAL_MS = 5_000;
 /** A lease survives a renewal that is lost in an election. */
 const LEASE_MS = 4 * RENEWAL_MS;
-/** How long an import that all other nodes have declined waits for those that are away, as for a restart. */
-const ABSENCE_MS = 3 * LEASE_MS;
+/** How long an import waits for the word of nodes that are away, as for a restart. */
+export const ABSENCE_MS = 3 * LEASE_MS;
 
 /**
  * Watches the nodes that read imports. The controller's leader ends the leases of silent nodes. The other nodes only take the time, so that

@@ -5,6 +5,7 @@ import type {
   ImportShare,
   TransferJob,
 } from '../../../state/controller/index.ts';
+import type { StoreWaits } from '../backups/store-waits.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import { jobIn, Superseded, TransferTask } from './transfer-task.ts';
@@ -27,11 +28,12 @@ export class ShareTask extends TransferTask {
   constructor(
     node: LocalNode,
     context: JobContext,
+    waits: StoreWaits,
     map: ClusterMap,
     job: TransferJob,
     index: number,
   ) {
-    super(node, context, job);
+    super(node, context, waits, job);
     const share = job.sharing?.shares[index];
     invariant(share !== undefined, `the import ${job.id} has no share ${index}`);
     this.index = index;

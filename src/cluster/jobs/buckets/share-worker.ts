@@ -1,31 +1,34 @@
 import type { Semaphore } from '../../../base/budgets/index.ts';
-import { invariant } from '../../../base/invariant/index.ts';
 import type { Command, TransferJob } from '../../../state/controller/index.ts';
 import { hasShareFor } from '../../../state/controller/index.ts';
-import { TransferError, type TransferRequest } from '../../backups/index.ts';
+import { TransferError } from '../../backups/index.ts';
+import type { StoreWaits } from '../backups/store-waits.ts';
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
+import { Contact } from './contact.ts';
 import { RENEWAL_MS } from './share-leases.ts';
 import { ShareTask } from './share-task.ts';
 import { workOnShare } from './shared-import.ts';
 import { TransferFailures } from './transfer-failures.ts';
-import { jobIn, Superseded } from './transfer-task.ts';
+import { jobIn, Superseded, TransferTask, waiterOf } from './transfer-task.ts';
 
 const PAUSE_MS = 100;
 
 /**
  * On every node: takes shares of imports and reads them, one at a time for each import. A node that cannot use the bucket or the store
- * gives its share back, and never fails the import by itself.
+ * gives its share back, and never fails the import by itself. It takes and renews a lease only while both answer.
  */
 export class ShareWorker extends JobBase {
   readonly #turns: Semaphore;
-  readonly #failures = new TransferFailures(this.context.clock);
-  readonly #active = new Set<ShareTask>();
+  readonly #waits: StoreWaits;
+  readonly #failures = new TransferFailures(this.node.record.name, this.context.clock);
+  readonly #active = new Map<ShareTask, Contact>();
 
-  constructor(node: LocalNode, context: JobContext, turns: Semaphore) {
+  constructor(node: LocalNode, context: JobContext, turns: Semaphore, waits: StoreWaits) {
     super(node, context);
     this.#turns = turns;
+    this.#waits = waits;
   }
 
   run(jobs: readonly TransferJob[]): void {
@@ -35,10 +38,11 @@ export class ShareWorker extends JobBase {
       if (hasShareFor(job, this.node.record.name))
         runner.begin(`shares ${job.id}`, () => this.#turns.run(() => this.#work(job.id)));
     // Renewals do not wait for the work, so that a slow store or a low budget does not pass a share from node to node for ever.
-    for (const task of this.#active) {
-      if (clock.monotonic() - task.renewedAt < RENEWAL_MS) continue;
+    for (const [task, contact] of this.#active) {
+      if (clock.monotonic() - task.renewedAt < RENEWAL_MS || contact.isLost) continue;
       task.renewedAt = clock.monotonic();
       runner.begin(`renewal ${task.job.id}`, () => this.#take(task.job.id));
+      runner.begin(`contact ${task.job.id}`, () => contact.test());
     }
   }
 
@@ -52,8 +56,7 @@ export class ShareWorker extends JobBase {
           job,
           new TransferError('S3Unavailable', 'A node runs without --backup-store'),
         );
-      const task = await this.#begin(id);
-      if (!task || !(await this.#read(task))) await runner.pause(PAUSE_MS);
+      if (!(await this.#read(job))) await runner.pause(PAUSE_MS);
     }
   }
 
@@ -64,31 +67,39 @@ export class ShareWorker extends JobBase {
     const index =
       job?.sharing?.shares.findIndex(({ node }) => node === this.node.record.name) ?? -1;
     if (!map || !job || job.end || index < 0) return undefined;
-    return new ShareTask(this.node, this.context, map, job, index);
+    return new ShareTask(this.node, this.context, this.#waits, map, job, index);
   }
 
-  /** Resolves with true if the share is read. Rejects if this node should try again later. */
-  async #read(task: ShareTask): Promise<boolean> {
-    this.#active.add(task);
+  /** Resolves with true if a share is read. Rejects if this node should try again later. */
+  async #read(job: TransferJob): Promise<boolean> {
+    const contact = new Contact(new TransferTask(this.node, this.context, this.#waits, job));
+    let task: ShareTask | undefined;
     try {
-      const { plan } = await task.folder.getDocument<TransferRequest>(task.job.request);
-      invariant(plan.kind === 'import', `the export ${task.job.id} has shares`);
+      const plan = await contact.test();
+      task = await this.#begin(job.id);
+      if (!task) return false;
+      this.#active.set(task, contact);
       await workOnShare(task, plan);
       return true;
     } catch (error) {
-      this.#active.delete(task);
-      if (!(error instanceof Superseded)) await this.#giveBack(task, error);
+      if (task) this.#active.delete(task);
+      if (!(error instanceof Superseded)) await this.#giveBack(job, task, error);
       return false;
     } finally {
-      this.#active.delete(task);
+      if (task) this.#active.delete(task);
     }
   }
 
-  async #giveBack({ job, index, share }: ShareTask, error: unknown): Promise<void> {
+  async #giveBack(job: TransferJob, task: ShareTask | undefined, error: unknown): Promise<void> {
     const { map, record, isStopped } = this.node;
     const failure = this.#failures.of(jobIn(map, job.id) ?? job, error);
-    if (failure) return this.#decline(job, failure, { share: index, from: share.checkpoint?.name });
-    if (!isStopped)
+    const at = task && { share: task.index, from: task.share.checkpoint?.name };
+    if (failure) return this.#decline(job, failure, at);
+    this.#waits.failed(waiterOf(this.node, job), error);
+    // A lease may also be left from before a restart.
+    const hasLease =
+      task !== undefined || job.sharing?.shares.some(({ node }) => node === record.name);
+    if (hasLease && !isStopped)
       await this.context.controller.command({
         kind: 'release-share',
         id: job.id,

@@ -10,13 +10,7 @@ import {
   withProblems,
 } from './bad-rows.ts';
 import type { ReaderState, Reading } from './import-reader.ts';
-import {
-  ImportReader,
-  listObjects,
-  NOTHING_READ,
-  objectCostOf,
-  sizeOfObjects,
-} from './import-reader.ts';
+import { ImportReader, NOTHING_READ, objectCostOf, sizeOfObjects } from './import-reader.ts';
 import { deleteRuns } from './import-runs.ts';
 import type { ShareTask } from './share-task.ts';
 import type { TransferTask } from './transfer-task.ts';
@@ -102,7 +96,7 @@ async function read(task: ShareTask, plan: ImportPlan): Promise<void> {
 }
 
 async function list(task: ShareTask, plan: ImportPlan): Promise<Listing> {
-  const listing = sharesOf(await listObjects(task, plan), task.nodes, task.context.thresholds);
+  const listing = sharesOf(await task.listObjects(plan), task.nodes, task.context.thresholds);
   const file = await task.folder.putDocument('objects', listing);
   const state: ShareState = { ...NOTHING_READ, badRows: [] };
   await task.saveShare(state, {}, { file, shares: listing.length });

@@ -1,5 +1,5 @@
 import { type Clock, MissingKeyError, StoreError } from '../../../base/ports/index.ts';
-import type { TransferJob } from '../../../state/controller/index.ts';
+import type { NodeName, TransferJob } from '../../../state/controller/index.ts';
 import { DamagedError, TransferError } from '../../backups/index.ts';
 
 /** Errors of the stores are final if they keep a job from any checkpoint for this long. An export would otherwise keep old archives for ever. */
@@ -7,11 +7,13 @@ const RETRY_TIMEOUT_MS = 30 * 60_000;
 
 /** Tells the errors of exports and imports that a retry may cure from those that are final. */
 export class TransferFailures {
+  readonly #node: NodeName;
   readonly #clock: Clock;
   /** For each job whose last attempt has failed: its checkpoints, and when it first failed there. */
   readonly #stuck = new Map<string, { readonly at: string; readonly since: number }>();
 
-  constructor(clock: Clock) {
+  constructor(node: NodeName, clock: Clock) {
+    this.#node = node;
     this.#clock = clock;
   }
 
@@ -39,7 +41,7 @@ export class TransferFailures {
     const since = known?.at === at ? known.since : now;
     this.#stuck.set(job.id, { at, since });
     if (now - since < RETRY_TIMEOUT_MS) return undefined;
-    const message = `The bucket or the backup store could not be used for ${RETRY_TIMEOUT_MS / 60_000} minutes`;
+    const message = `The bucket or the backup store could not be used for ${RETRY_TIMEOUT_MS / 60_000} minutes on the node ${this.#node}`;
     return new TransferError('S3Unavailable', message, error);
   }
 }

@@ -13,14 +13,18 @@ import {
   unlessDamaged,
 } from '../../backups/index.ts';
 import { Garbage } from '../backups/garbage.ts';
+import { StoreWaits } from '../backups/store-waits.ts';
 import { JobBase } from '../job-base.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
+import { viewOf } from './bucket-agreement.ts';
 import { sourceOfExport, writeExport } from './export-writer.ts';
 import { readAlone } from './lone-import.ts';
 import { ShareLeases } from './share-leases.ts';
 import { ShareWorker } from './share-worker.ts';
 import { listBadRows } from './shared-import.ts';
 import { TransferFailures } from './transfer-failures.ts';
-import { jobIn, Superseded, TransferTask } from './transfer-task.ts';
+import { jobIn, Superseded, TransferTask, waiterOf } from './transfer-task.ts';
 
 /** The maximum number of exports and imports for which a node reads or writes files concurrently. The others wait. */
 const ACTIVE_MAX = 2;
@@ -33,11 +37,17 @@ const PAUSE_MS = 100;
 export class TransferReconciler extends JobBase {
   readonly #garbage = new Garbage(this.context.clock, this.context.thresholds.garbageMs);
   readonly #turns = new Semaphore(ACTIVE_MAX);
-  readonly #failures = new TransferFailures(this.context.clock);
-  readonly #worker = new ShareWorker(this.node, this.context, this.#turns);
+  readonly #failures = new TransferFailures(this.node.record.name, this.context.clock);
+  readonly #waits = new StoreWaits(this.node, this.context.clock);
+  readonly #worker = new ShareWorker(this.node, this.context, this.#turns, this.#waits);
   readonly #leases = new ShareLeases(this.node, this.context);
   /** For each export that waits for the archive: the head that was too old. */
   readonly #awaited = new Map<string, string | undefined>();
+
+  constructor(node: LocalNode, context: JobContext) {
+    super(node, context);
+    node.bucketViews.look = (question) => viewOf(context.backups, question);
+  }
 
   run(changed?: readonly Table[]): void {
     const { map, leadsController } = this.node;
@@ -73,7 +83,7 @@ export class TransferReconciler extends JobBase {
       const map = await client.refreshMap();
       const job = jobIn(map, id);
       if (!map || !job || !this.#hasWork(job, map)) return;
-      const task = new TransferTask(this.node, this.context, job);
+      const task = new TransferTask(this.node, this.context, this.#waits, job);
       if (job.end) return this.#record(job);
       try {
         await this.#step(task, map).catch((error: unknown) => this.#fail(task, error));
@@ -87,7 +97,8 @@ export class TransferReconciler extends JobBase {
   async #step(task: TransferTask, map: ClusterMap): Promise<void> {
     const { id, request, source, sharing } = task.job;
     if (sharing?.failure) throw new TransferError(sharing.failure.code, sharing.failure.message);
-    if (storeIdOf(await this.context.claim.check()) !== storeIdOf(map)) throw new Superseded();
+    if (storeIdOf(await task.watched(this.context.claim.check())) !== storeIdOf(map))
+      throw new Superseded();
     const { plan } = await task.folder.getDocument<TransferRequest>(request);
     const inTurn = (work: () => Promise<void>) => this.#turns.run(() => task.pause().then(work));
     if (plan.kind === 'import') return inTurn(() => readAlone(task, plan));
@@ -100,7 +111,10 @@ export class TransferReconciler extends JobBase {
   /** Fails the job, or rethrows the error if a retry may succeed. */
   async #fail(task: TransferTask, error: unknown): Promise<void> {
     const failure = this.#failures.of(task.job, error);
-    if (!failure) throw error;
+    if (!failure) {
+      this.#waits.failed(waiterOf(this.node, task.job), error);
+      throw error;
+    }
     const { code, message, cause } = failure;
     const time = this.node.clusterClock.now();
     await task.advance({ end: { time, status: 'FAILED', failure: { code, message } } });
@@ -114,7 +128,7 @@ export class TransferReconciler extends JobBase {
 
   async #record(job: TransferJob): Promise<void> {
     await this.context.claim.check();
-    const task = new TransferTask(this.node, this.context, job);
+    const task = new TransferTask(this.node, this.context, this.#waits, job);
     const { folder, folders } = task;
     const { sharing, ...recorded } = job;
     // The import has ended early, perhaps because of its store. The list of its bad rows must not keep its runs from being deleted.

@@ -1,9 +1,17 @@
+import type { BucketObject } from '../../../base/ports/index.ts';
 import type { ClusterMap, Command, TransferJob } from '../../../state/controller/index.ts';
-import { storeIdOf, transfersOf } from '../../../state/controller/index.ts';
-import type { Folder, ItemFormats, Run } from '../../backups/index.ts';
+import {
+  hasShareFor,
+  recordWith,
+  storeIdOf,
+  transfersOf,
+} from '../../../state/controller/index.ts';
+import type { Folder, ImportPlan, ItemFormats, Run } from '../../backups/index.ts';
 import { BackupRefusal, NamedBucket, TransferError, TransferFolders } from '../../backups/index.ts';
+import type { StoreWaits, Waiter } from '../backups/store-waits.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
+import { BucketAgreement } from './bucket-agreement.ts';
 
 /** The job has ended, or its checkpoint has changed, or another node does the work. Its next task starts from the state in the map. */
 export class Superseded extends Error {
@@ -21,13 +29,17 @@ export class TransferTask {
   readonly context: JobContext;
   readonly folders: TransferFolders;
   readonly folder: Folder;
+  readonly agreement: BucketAgreement;
   /** The state of the job at the last checkpoint. */
   job: TransferJob;
   protected readonly node: LocalNode;
+  readonly #waits: StoreWaits;
   #unpaid = 0;
   #pausedAt: number;
 
-  constructor(node: LocalNode, context: JobContext, job: TransferJob) {
+  constructor(node: LocalNode, context: JobContext, waits: StoreWaits, job: TransferJob) {
+    this.#waits = waits;
+    this.agreement = new BucketAgreement(node, context);
     this.node = node;
     this.context = context;
     this.job = job;
@@ -46,6 +58,22 @@ export class TransferTask {
     const bucket = NamedBucket.find(this.context.backups, name);
     if (bucket instanceof TransferError) throw bucket;
     return bucket;
+  }
+
+  /** Shows in the status what these calls wait for. */
+  watched<T>(calls: Promise<T>): Promise<T> {
+    return this.#waits.during(waiterOf(this.node, this.job), calls);
+  }
+
+  listObjects({ bucket, prefix }: ImportPlan): Promise<BucketObject[]> {
+    const waiter = { ...waiterOf(this.node, this.job), key: `listing ${this.job.id}` };
+    const onWait = (reason: string) => {
+      this.#waits.note(waiter, reason);
+      return this.pause();
+    };
+    return this.agreement
+      .objects(this.bucket(bucket), prefix, onWait)
+      .finally(() => this.#waits.end(waiter));
   }
 
   async lastCheckpoint<State>(): Promise<State | undefined> {
@@ -75,6 +103,7 @@ export class TransferTask {
     });
     if (outcome?.kind !== 'done') throw new Superseded();
     this.job = { ...this.job, ...change.set };
+    this.#waits.end(waiterOf(this.node, this.job));
   }
 
   /** Ends the reading of an import. Its table is loaded from these runs. */
@@ -113,6 +142,21 @@ export class TransferTask {
     const job = jobIn(this.node.map, this.job.id);
     return job !== undefined && !job.end && this.node.leadsController;
   }
+}
+
+/** A node's work on the files of an export or an import. */
+export function waiterOf(node: LocalNode, { id, kind, tableName }: TransferJob): Waiter {
+  return {
+    key: id,
+    kind,
+    table: tableName,
+    isWanted() {
+      const job = jobIn(node.map, id);
+      if (!job || job.end) return false;
+      if (job.sharing) return hasShareFor(job, node.record.name);
+      return node.leadsController && !recordWith(node.map.tables, job.table)?.restore?.source;
+    },
+  };
 }
 
 export function jobIn(map: ClusterMap | undefined, id: string): TransferJob | undefined {

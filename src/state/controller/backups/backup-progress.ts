@@ -14,7 +14,7 @@ export interface JobPace {
   readonly secondsLeft: number;
 }
 
-/** The work in progress, as the map shows it. `done` is the share of the hashes, from 0 to 1. */
+/** The work in progress, as the map shows it. `done` is the share of the hashes, from 0 to 1, in which the tables of a backup count by their sizes. */
 export interface BackupProgress extends Pick<BackupState, 'schedule' | 'failures'> {
   readonly backups: readonly {
     readonly id: string;
@@ -26,6 +26,8 @@ export interface BackupProgress extends Pick<BackupState, 'schedule' | 'failures
   readonly restores: readonly {
     readonly id: TableId;
     readonly table: string;
+    /** The size of its items, if that is known. */
+    readonly bytes?: number | undefined;
     readonly done: number;
     readonly pace?: JobPace | undefined;
   }[];
@@ -45,8 +47,9 @@ export function backupProgressOf(map: ClusterMap, now: number): BackupProgress {
   const { jobs, schedule, failures } = backupsOf(map);
   const backups = jobs.map(({ id, name, beganAt, cut, cutAt }) => {
     const copies = copiesOfCut(map, cut);
-    const done =
-      copies.reduce((sum, { copy }) => sum + shareOf(copy.parts), 0) / Math.max(1, copies.length);
+    const done = weightedShare(
+      copies.map(({ copy }) => ({ done: shareOf(copy.parts), bytes: copy.size })),
+    );
     const bytes = copies
       .flatMap(({ copy }) => copy.parts)
       .reduce((sum, part) => sum + part.bytes, 0);
@@ -61,6 +64,7 @@ export function backupProgressOf(map: ClusterMap, now: number): BackupProgress {
       return {
         id,
         table: spec.name,
+        bytes: restore.source?.bytes,
         done,
         pace: paceOf(done, createdAt, now, 'bytesPerSecond', bytes),
       };
@@ -100,6 +104,19 @@ function paceOf(
     ...(amount > 0 && { [unit]: Math.round(amount / seconds) }),
     secondsLeft: Math.ceil((seconds * (1 - done)) / done),
   };
+}
+
+/** The progress of several tables together. An empty table counts a little, so that the whole is not done before it is. */
+export function weightedShare(
+  tables: readonly { readonly done: number; readonly bytes?: number | undefined }[],
+): number {
+  let [done, all] = [0, 0];
+  for (const table of tables) {
+    const weight = Math.max(1, table.bytes ?? 0);
+    done += weight * table.done;
+    all += weight;
+  }
+  return done / Math.max(1, all);
 }
 
 export function shareOf(ranges: readonly HashRange[]): number {

@@ -42,8 +42,13 @@ export type TableCopy = {
   readonly folder: string;
   /** In the order of their hashes. They do not overlap. */
   readonly parts: readonly CopiedPart[];
-} & (
-  | { readonly kind: 'backup'; readonly space: number; readonly isCut: boolean }
+} /** `size` is only for showing the progress: about the work of the whole copy, in bytes. A backup of one table has none. */ & (
+  | {
+      readonly kind: 'backup';
+      readonly space: number;
+      readonly isCut: boolean;
+      readonly size?: number | undefined;
+    }
   /** The copy has all changes up to the timestamp `after`. */
   | { readonly kind: 'base'; readonly after: number }
 );

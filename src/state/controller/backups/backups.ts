@@ -149,6 +149,16 @@ export function backupCut({ map }: ControllerState, { cut, time }: Command<'back
   return { ...DONE, head, tables: changed(tables) };
 }
 
+export function backupSized(
+  { map }: ControllerState,
+  { cut, sizes }: Command<'backup-sized'>,
+): Change {
+  const tables = copiesOfCut(map, cut).flatMap(({ table, copy }) =>
+    copy.size === undefined ? withCopy(table, copy, { ...copy, size: sizes[table.id] ?? 0 }) : [],
+  );
+  return tables.length > 0 ? { ...DONE, tables: changed(tables) } : DONE;
+}
+
 /** Backups keep their cadence, so that a daily one stays at its time of day. Missed backups are skipped. */
 function nextDue({ dueAt, everyMs }: NonNullable<BackupState['schedule']>, time: number): number {
   return dueAt + everyMs * Math.max(1, Math.floor((time - dueAt) / everyMs) + 1);

@@ -1,0 +1,80 @@
+import type { BackupStore } from '../../base/ports/index.ts';
+import type { ClusterMap } from '../../state/controller/index.ts';
+import { claimOf, countHosts, isCopied, lookupOf } from '../../state/controller/index.ts';
+import {
+  ARCHIVES,
+  CATALOGUE,
+  CLAIMS,
+  claimFolder,
+  numberOfName,
+  probesFolder,
+  TRANSFERS,
+} from './format.ts';
+
+// Whether the store that a node sees is the cluster's store (P21). A directory on which nothing is mounted looks like a store that has lost
+// all its files, so only what the store does have can tell them apart.
+
+/** A file of the claim is a root with the name of a node. */
+const CLAIM_BYTES_MAX = 1_024;
+
+/** Whether the store has the cluster's claim. While no claim has been found, any store that is in use or may be adopted counts. */
+export async function isPresent(store: BackupStore, map: ClusterMap): Promise<boolean> {
+  const { id, found } = claimOf(map);
+  if (found !== undefined) {
+    const folder = claimFolder(id);
+    if (await store.get(`${folder}/${found}`, CLAIM_BYTES_MAX)) return true;
+    return hasClaim(await namesIn(store, folder), found);
+  }
+  if (await isInUse(store)) return true;
+  // The request of a cluster's first import is written before its claim.
+  return (await isShared(store, map)) && (!isLoading(map) || (await hasFiles(store, TRANSFERS)));
+}
+
+/**
+ * Whether these names of the claim's folder include the one that was `found`, or have replaced it since the map was made. A claim that goes
+ * on keeps two files. A single later one may have been written just as the store was unmounted.
+ */
+export function hasClaim(names: readonly string[], found: string): boolean {
+  const later = names.filter((name) => numberOfName(name) !== undefined && name > found);
+  return names.includes(found) || later.length > 1;
+}
+
+/**
+ * Whether the cluster may take a store without its claim for a new one. A table that is being loaded would then miss its files and be deleted,
+ * so that it has to be complete first, or be deleted by its user.
+ */
+export async function mayAdopt(store: BackupStore, map: ClusterMap): Promise<boolean> {
+  return !isLoading(map) && (await isShared(store, map));
+}
+
+/** Whether any cluster has a backup, an archive or a claim in the store. No node writes these to a store that is not present. */
+export async function isInUse(store: BackupStore): Promise<boolean> {
+  for (const folder of [CLAIMS, CATALOGUE, ARCHIVES])
+    if (await hasFiles(store, folder)) return true;
+  return false;
+}
+
+/** Whether most hosts have written to this store. An empty mount point has only the files of its own host. */
+async function isShared(store: BackupStore, { clusterId, nodes }: ClusterMap): Promise<boolean> {
+  if (countHosts(nodes) === 1) return true;
+  const probes = new Set(await namesIn(store, probesFolder(clusterId)));
+  const sharing = nodes.filter(({ incarnation }) => probes.has(incarnation));
+  return 2 * countHosts(sharing) > countHosts(nodes);
+}
+
+function isLoading({ tables }: ClusterMap): boolean {
+  return lookupOf(tables)
+    .changing()
+    .some(({ restore }) => restore && !isCopied(restore.loaded));
+}
+
+async function hasFiles(store: BackupStore, folder: string): Promise<boolean> {
+  for await (const _ of store.list(folder)) return true;
+  return false;
+}
+
+async function namesIn(store: BackupStore, folder: string): Promise<string[]> {
+  const names: string[] = [];
+  for await (const name of store.list(folder)) names.push(name);
+  return names;
+}
