@@ -11,7 +11,7 @@ export interface Resources {
 /** Returns the text of a file, or undefined if it cannot be read. */
 type ReadFile = (path: string) => string | undefined;
 
-/** The cores and the memory that this process may use. The operating system has already left out cores beyond its cpuset. */
+/** The cores and the memory that this process may use. */
 export function availableResources(): Resources {
   return withinControlGroups(
     { cores: availableParallelism(), memoryBytes: totalmem() },
@@ -34,9 +34,26 @@ export function withinControlGroups(machine: Resources, read: ReadFile): Resourc
     ['memory.max', 'memory.high', 'memory.limit_in_bytes'].map((file) => numberIn(folder, file)),
   );
   return {
-    cores: Math.max(1, Math.floor(lowest(machine.cores, quotas))),
+    cores: Math.max(1, Math.floor(lowest(allowedCores(read) || machine.cores, quotas))),
     memoryBytes: lowest(machine.memoryBytes, sizes),
   };
+}
+
+/**
+ * The number of cores that are online and in the affinity mask of this process, or 0 if Linux does not say. `availableParallelism` is only
+ * the fallback: libuv 1.49 and 1.50 multiply the quota by `cpu.weight` or `cpu.shares`, which follow a pod's request and limit nothing.
+ */
+function allowedCores(read: ReadFile): number {
+  const allowed = /^Cpus_allowed_list:(.*)$/m.exec(read('/proc/self/status') ?? '')?.[1];
+  const online = new Set(coresIn(read('/sys/devices/system/cpu/online')));
+  return coresIn(allowed).filter((core) => online.has(core)).length;
+}
+
+/** The numbers in a list such as `0-3,8`. */
+function coresIn(list = ''): number[] {
+  return [...list.matchAll(/(\d+)(?:-(\d+))?/g)].flatMap(([, first, last = first]) =>
+    Array.from({ length: Number(last) - Number(first) + 1 }, (_, i) => Number(first) + i),
+  );
 }
 
 /** Without a limit, a file is missing or has `max` or -1. */

@@ -57,3 +57,22 @@ test('without control groups, the whole machine is available', () => {
   expect(within({})).toEqual(MACHINE);
   expect(availableResources().cores).toBeGreaterThanOrEqual(1);
 });
+
+test.each([
+  ['0-15', '0-15', 8],
+  ['2-4,9', '0-15', 4],
+  ['0-127', '0-1,4-6', 5],
+])(
+  'with the cores %s allowed and %s online, a pod gets %d, whatever libuv makes of its weight',
+  (allowed, online, cores) => {
+    const files: Record<string, string> = {
+      '/proc/self/mountinfo': SECOND_VERSION,
+      '/proc/self/cgroup': '0::/\n',
+      '/proc/self/status': `Name:\tnode\nCpus_allowed:\tffff\nCpus_allowed_list:\t${allowed}\n`,
+      '/sys/devices/system/cpu/online': `${online}\n`,
+      '/sys/fs/cgroup/cpu.max': '800000 100000\n',
+      '/sys/fs/cgroup/cpu.weight': '39\n',
+    };
+    expect(withinControlGroups({ ...MACHINE, cores: 3 }, (path) => files[path]).cores).toBe(cores);
+  },
+);
