@@ -75,6 +75,14 @@ groups:
           summary: The disk of {{ $labels.instance }} has less than a tenth of its room left, or only its reserve.
           description: Enlarge it, or add nodes.
 
+      - alert: FlotillaDirectoryLost
+        expr: flotilla_directory_lost == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} has lost its data directory, and fails every write.'
+          description: Do not stop it, since its open files may be the last copy of the data. Run `flotilla doctor`.
+
       - alert: FlotillaBackupStore
         expr: flotilla_backup_store_up == 0
         for: 5m
@@ -162,3 +170,18 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is overloaded and refuses {{ $value | humanize }} requests a second.'
           description: Spread the clients over all nodes, limit the rates of their keys, or add nodes.
+
+      - alert: FlotillaServerErrors
+        # The wait is longer than the window, so that the errors of a single failover raise no alert.
+        expr: >-
+          sum by (job, instance) (
+            rate(flotilla_api_requests_total{outcome="InternalServerError"}[2m]) or rate(flotilla_http_failures_total[2m])
+          ) / sum by (job, instance) (
+            rate(flotilla_api_requests_total[2m]) or rate(flotilla_http_failures_total[2m])
+          ) > 0.01
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} answers {{ $value | humanizePercentage }} of its requests with a server error.'
+          description: Run `flotilla doctor`, and read the log of the node.

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync, statfsSync } from 'node:fs';
+import { readFileSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Backups } from '../../src/cluster/backups/index.ts';
@@ -229,6 +229,32 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
     recording.expectAlerts();
     await pass(4, () => overload(3_000));
     recording.expectAlerts('Overloaded n1');
+  });
+
+  test('name a real node that has lost its directory, and its server errors only if they last', async () => {
+    const cluster = await ProcessCluster.start(1);
+    onTestFinished(() => cluster.stop());
+    await cluster.createTable('tab');
+    const [{ httpPort, directory }] = cluster.nodes as [ClusterNode];
+    const recording = new Recording();
+    const write = async () =>
+      (await call(httpPort, 'PutItem', { TableName: 'tab', Item: { pk: { S: 'k' } } })).status;
+    const scrape = async () => (await fetch(`http://127.0.0.1:${httpPort}/metrics`)).text();
+    const pass = async (minutes: number, request: () => Promise<unknown>) => {
+      for (let i = 0; i < scrapesIn(minutes); i++) {
+        await request();
+        recording.add(new Map([['n1', await scrape()]]));
+      }
+    };
+    await pass(1, write);
+    recording.expectAlerts();
+    rmSync(directory, { recursive: true, maxRetries: 5 });
+    await until('writes fail', async () => (await write()) === 500);
+    await pass(0.5, write);
+    await pass(5, () => call(httpPort, 'GetItem', {}));
+    recording.expectAlerts('DirectoryLost n1');
+    await pass(4, write);
+    recording.expectAlerts('DirectoryLost n1', 'ServerErrors n1');
   });
 
   test('and the dashboard work on a real node, whose certificate ends and whose disk fills', async (context) => {

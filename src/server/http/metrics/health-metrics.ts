@@ -78,7 +78,7 @@ function reaches(node: Node, name: NodeName): boolean {
   return node.levelOf(name) !== undefined;
 }
 
-function machineMetrics({ monitor, diskSpace }: Node): readonly Metric[] {
+function machineMetrics({ monitor, diskSpace, lostDirectory }: Node): readonly Metric[] {
   const { durations, pendingMs } = monitor.logWrites;
   const { disk, files, scrub } = monitor.host();
   return [
@@ -106,6 +106,11 @@ function machineMetrics({ monitor, diskSpace }: Node): readonly Metric[] {
       'flotilla_disk_full',
       '1 if only the reserve of the disk is left.',
       Number(diskSpace.isFull),
+    ),
+    gauge(
+      'flotilla_directory_lost',
+      '1 if files of the data directory were deleted or replaced while the node ran. It then takes no writes.',
+      Number(lostDirectory !== undefined),
     ),
     gauge(
       'flotilla_scrub_age_seconds',
