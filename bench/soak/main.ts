@@ -8,6 +8,7 @@ import { releasedTree } from '../../test/support/released.ts';
 import { away } from './away.ts';
 import { background } from './background.ts';
 import { backup, storeOf } from './backup.ts';
+import { bursts } from './bursts.ts';
 import { catchUp, catchUpArguments } from './catch-up.ts';
 import { endurance } from './endurance/endurance.ts';
 import { expiry } from './expiry.ts';
@@ -50,6 +51,7 @@ const PLAYS: Readonly<
   steady,
   overload,
   storm,
+  bursts,
   reconnect,
   'shard-move': shardMove,
   grow,

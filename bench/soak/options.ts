@@ -44,6 +44,7 @@ npm run soak -- SCENARIO [options]
               batchGet); a connection has up to --depth 16 requests under way; at most --crowd 12000 connections go to --nodes 3
   storm       9900 clients of one node try again without backing off, for each --work; with --sdk, the clients of these two
               scenarios have one request each, and time out and retry as SDKs do
+  bursts      the AWS SDK sends all calls of --rows small,pooled,batches,large at once to one node
   reconnect   2000 clients come back at once after all nodes were restarted
   shard-move  the largest shard, a third of --items 768000 or less, moves to another group under load; --size 4096 makes
               that as much as a shard holds before it splits: 1 GiB
@@ -69,6 +70,7 @@ export const SCENARIOS = [
   'steady',
   'overload',
   'storm',
+  'bursts',
   'reconnect',
   'shard-move',
   'grow',
@@ -117,6 +119,7 @@ const ITEMS: Readonly<Record<Scenario, number>> = {
   steady: 100_000,
   overload: 10_000,
   storm: 10_000,
+  bursts: 1,
   reconnect: 10_000,
   'shard-move': 768_000,
   grow: 100_000,
@@ -156,6 +159,7 @@ const SECONDS: Readonly<Record<Scenario, number>> = {
   steady: 5,
   overload: 10,
   storm: 10,
+  bursts: 1,
   reconnect: 10,
   'shard-move': 10,
   grow: 10,

@@ -5,7 +5,7 @@ import {
   isThrottling,
   requestPipeline,
 } from '../api/admission/index.ts';
-import type { ApiRequest, ApiResponse } from '../api/dynamodb/index.ts';
+import { type ApiRequest, type ApiResponse, mayBeRetry } from '../api/dynamodb/index.ts';
 import type { Budgets } from '../base/budgets/index.ts';
 import type { Monitor } from '../base/monitor/index.ts';
 import type { Clock } from '../base/ports/index.ts';
@@ -26,6 +26,7 @@ interface SimRequest extends Arrival {
 const FRONT: Front<SimRequest> = {
   isOfApi: () => true,
   targetOf: ({ request }) => request.target,
+  mayBeRetry: ({ request }) => mayBeRetry(request),
   serve:
     (api) =>
     ({ request, reject, onBackoff }, responder) => {

@@ -1,4 +1,9 @@
 import { describe, expect, test } from 'vitest';
+import {
+  REQUEST_TIMEOUT_MS,
+  WRITE_QUEUE_MS,
+  WRITE_STALL_TIMEOUT_MS,
+} from '../../src/base/timing/index.ts';
 import { differences } from '../../src/sim/check/contents.ts';
 import type { World } from '../../src/sim/index.ts';
 import type { Table } from '../../src/state/controller/index.ts';
@@ -46,6 +51,19 @@ describe('overload', () => {
     expect(world.failures).toEqual([]);
   });
 
+  test('[H6] large items wait while the commits of their leader are late', async () => {
+    const limits = { logSegmentBytes: 8 * 1024 * 1024 };
+    const world = await formedWorld(4, { nodes: 1, groups: 1, limits });
+    const table = await createTable(world, 't');
+    const write = async () => (await put(routerOf(world, 'n1'), table, 'k', KB.repeat(390))).kind;
+    await world.settle(write());
+    world.machine('n1').diskLatencyMs = [800, 800];
+    const first = Array.from({ length: 4 }, write);
+    await world.run(1_300);
+    const kinds = await world.settle(Promise.all([...first, write()]));
+    expect(new Set(kinds)).toEqual(new Set(['written']));
+  });
+
   test('[S4] an engine that does not keep up stops writes before memory is full, and it passes', async () => {
     const limits = { memtableBytes: 8 * 1024, replica: { unappliedBytesMax: 32 * 1024 } };
     const world = await formedWorld(2, { limits });
@@ -59,8 +77,7 @@ describe('overload', () => {
       writes.push(put(routerOf(world, 'n1'), table, `k${i}`, KB).then(({ kind }) => kind));
       if (i % 10 === 0) await world.run(5);
     }
-    // Writes wait for a second and a half before they are refused.
-    await world.run(1_000);
+    await world.run(WRITE_STALL_TIMEOUT_MS);
     for (const { node } of world.machines) {
       for (const { replica } of node?.replicas.allData() ?? []) {
         expect(replica.status.logBytes).toBeLessThan(400 * 1024);
@@ -78,21 +95,24 @@ describe('overload', () => {
     expect(world.failures).toEqual([]);
   });
 
-  test('[S4] large items that would wait too long behind others are refused at once', async () => {
+  test('[S4] [H6] large items wait for a flush, and are refused with nothing done if it does not come', async () => {
     const limits = { memtableBytes: 8 * 1024, logSegmentBytes: 8 * 1024 * 1024 };
-    const world = await formedWorld(4, { nodes: 1, limits });
+    const world = await formedWorld(4, { nodes: 1, groups: 1, limits });
     const table = await createTable(world, 't');
     const held: (() => void)[] = [];
     world.machine('n1').holdEngine = (step) => held.push(step);
-    const write = async () => (await put(routerOf(world, 'n1'), table, 'k', KB.repeat(390))).kind;
-    const first = Array.from({ length: 5 }, write);
-    await world.run(1_200);
+    const write = async (key = 'k') =>
+      (await put(routerOf(world, 'n1'), table, key, KB.repeat(390))).kind;
+    await world.settle(write());
     const began = world.time.now;
-    expect(await world.settle(write())).toBe('overloaded');
-    expect(world.time.now - began).toBeLessThan(100);
+    expect(await world.settle(write('refused'))).toBe('overloaded');
+    expect(world.time.now - began).toBeLessThan(REQUEST_TIMEOUT_MS);
+    const waiting = Array.from({ length: 5 }, () => write());
+    await world.run(3 * WRITE_QUEUE_MS);
     world.machine('n1').holdEngine = undefined;
     for (const step of held) step();
-    expect(new Set(await world.settle(Promise.all(first)))).toEqual(new Set(['written']));
+    expect(new Set(await world.settle(Promise.all(waiting)))).toEqual(new Set(['written']));
+    expect(await world.settle(get(routerOf(world, 'n1'), table, 'refused'))).toBeUndefined();
     expect(await world.settle(write())).toBe('written');
   });
 

@@ -17,7 +17,7 @@ test.each(Object.entries(REQUESTS))(
   async (_, request) => {
     const world = await formedWorld(1);
     await createTable(world, TableName);
-    const plan = { clients: 80, durationMs: 4_000, request };
+    const plan = { clients: 80, durationMs: 7_000, request };
     const report = await new Overload(world, world.machine('n1'), 1, plan).play();
     expect(report.wrong).toEqual([]);
     expect(report.attempts['ThrottlingException']).toBeGreaterThan(1_000);

@@ -1,6 +1,6 @@
 import type { Budgets } from '../../base/budgets/index.ts';
 import { CLIENT_SLICE_MS } from '../../base/timing/index.ts';
-import { CLASSES, type ClassName, classOf, LARGE_BYTES } from './classes.ts';
+import { CLASSES, type ClassName, classOf, LARGE_BYTES, type RequestClass } from './classes.ts';
 import { COHORT_MS } from './concurrency-limiter.ts';
 import { Lane, OVERLOADED } from './lane.ts';
 import { ThrottleDelay } from './throttle-delay.ts';
@@ -24,13 +24,15 @@ export interface Classifier<Request> {
   isOfApi(request: Request): boolean;
   /** The header X-Amz-Target. */
   targetOf(request: Request): string | undefined;
+  /** See `mayBeRetry` of dynamodb/. */
+  mayBeRetry(request: Request): boolean;
 }
 
 export interface AdmissionOptions<Request> {
   readonly classifier: Classifier<Request>;
   readonly loop: EventLoop;
   readonly counters: AdmissionCounters;
-  readonly budgets: Pick<Budgets, 'admissionQueue' | 'heldRefusals' | 'requests'>;
+  readonly budgets: Pick<Budgets, RequestClass['budget'] | 'heldRefusals' | 'requests'>;
   /**
    * The transport's remaining bytes of `budgets.requests`. It is negative while clients do not read their responses. By default, the
    * transport holds nothing.
@@ -76,7 +78,8 @@ export class Admission<Request extends Arrival> {
       handler,
       counters,
       loop,
-      bytesMax: budgets.admissionQueue,
+      budgets,
+      mayBeRetry: (request: Request) => classifier.mayBeRetry(request),
       freeBytes,
       onAnswer: this.#wake,
     };

@@ -1,4 +1,3 @@
-import { ADMISSION_WAIT_MS } from '../../base/timing/index.ts';
 import { operationOf } from '../dynamodb/index.ts';
 
 /** The limits of the requests that share a queue. Times are in milliseconds. */
@@ -8,12 +7,10 @@ export interface RequestClass {
   readonly weightMax: number;
   /** A request counts for at most this long, so that a leader that hangs does not hold up the requests for other groups (Q1). */
   readonly countedMs: number;
-  /** The number of queued requests that does not count as overload yet, since they may be a burst on a slow machine. */
-  readonly burst: number;
-  /** A longer queue counts as overload if its first request has waited this long. */
-  readonly lateMs: number;
-  /** No request waits longer. */
-  readonly waitMsMax: number;
+  /** The budget for the waiting requests. */
+  readonly budget: 'admissionQueue' | 'largeQueue';
+  /** In an overload, at least this many requests may wait. */
+  readonly overloadLengthMin: number;
   /** The memory that is set aside for the response while it is made, at least. 0: the response is made at once, or has a budget of its own. */
   readonly responseBytes: number;
 }
@@ -25,9 +22,8 @@ const SINGLE: RequestClass = {
   unitBytes: 2048,
   weightMax: 16,
   countedMs: 2_000,
-  burst: 2048,
-  lateMs: 1_000,
-  waitMsMax: ADMISSION_WAIT_MS,
+  budget: 'admissionQueue',
+  overloadLengthMin: 256,
   responseBytes: 0,
 };
 
@@ -43,9 +39,8 @@ export const CLASSES = {
     unitBytes: 2048,
     weightMax: Number.POSITIVE_INFINITY,
     countedMs: 1_000,
-    burst: 1,
-    lateMs: 2_000,
-    waitMsMax: 4_000,
+    budget: 'largeQueue',
+    overloadLengthMin: 1,
     responseBytes: 0,
   },
 } satisfies Record<string, RequestClass>;

@@ -1,5 +1,5 @@
 import { invariant } from '../../base/invariant/index.ts';
-import { CLASSES, type RequestClass } from './classes.ts';
+import type { RequestClass } from './classes.ts';
 import type { Arrival, Responder, Response } from './types.ts';
 
 /**
@@ -29,13 +29,20 @@ export interface LimiterOptions {
   readonly onAnswer: () => void;
 }
 
-/** Limits the requests of one class that have begun and have no response yet, by their work and by the memory for their responses. */
+/**
+ * Limits the requests of one class that have begun and have no response yet, by their work and by the memory for their responses. A slow
+ * request soon stops counting against other tables (Q1), but still counts against its own. The rest of a burst therefore waits in the lane,
+ * where the router's timeout has not begun (H6).
+ */
 export class ConcurrencyLimiter {
   readonly #class: RequestClass;
   readonly #freeBytes: () => number;
   readonly #onAnswer: () => void;
   /** Oldest first. */
   readonly #cohorts: Cohort[] = [];
+  /** The weight of the requests without a response, by the queue in which they have waited, and in all. */
+  readonly #openOf = new Map<number, number>();
+  #open = 0;
   #period = { since: 0, requests: 0, largestBytes: 0 };
   #requestsPerMs = 0;
   /** The size of the largest response of late. It is halved in each period that has only smaller ones. */
@@ -47,16 +54,25 @@ export class ConcurrencyLimiter {
     this.#onAnswer = onAnswer;
   }
 
-  hasRoom(now: number, isOverloaded: boolean): boolean {
+  hasRoom(now: number): boolean {
     if (now - this.#period.since >= PERIOD_MS) this.#measure(now);
     const cohorts = this.#cohorts;
-    // In an overload, large requests are slow without hanging, and further ones would only make them slower.
-    const { countedMs } = isOverloaded ? CLASSES.single : this.#class;
+    const { countedMs } = this.#class;
     while (now - (cohorts[0]?.since ?? now) >= countedMs) cohorts.shift();
     let weight = 0;
     for (const cohort of cohorts) weight += cohort.weight;
     if (weight >= IN_FLIGHT_MAX) return false;
     return this.#setAsideBytes(now) <= this.#freeBytes();
+  }
+
+  /** Whether the requests of a queue leave room for another one. Without a queue, this says whether all queues have room. */
+  hasRoomFor(queue?: number): boolean {
+    return (queue === undefined ? this.#open : (this.#openOf.get(queue) ?? 0)) < IN_FLIGHT_MAX;
+  }
+
+  #countOpen(queue: number | undefined, weight: number): void {
+    this.#open += weight;
+    if (queue !== undefined) this.#openOf.set(queue, (this.#openOf.get(queue) ?? 0) + weight);
   }
 
   #setAsideBytes(now: number): number {
@@ -82,7 +98,7 @@ export class ConcurrencyLimiter {
   }
 
   /** Counts a request until the returned responder is called, or the request is in backoff. */
-  add(request: Arrival, responder: Responder, now: number): Responder {
+  add(request: Arrival, responder: Responder, now: number, queue?: number): Responder {
     let cohort = this.#cohorts.at(-1);
     if (cohort === undefined || now - cohort.since >= COHORT_MS) {
       cohort = { since: now, weight: 0, requests: 0 };
@@ -92,8 +108,14 @@ export class ConcurrencyLimiter {
     const weight = Math.min(weightMax, 1 + Math.floor(request.body.length / unitBytes));
     cohort.weight += weight;
     cohort.requests++;
+    this.#countOpen(queue, weight);
     let isCounted = true;
-    const release = () => {
+    let isOpen = true;
+    const release = (awaitsRoom = false) => {
+      if (isOpen && !awaitsRoom) {
+        this.#countOpen(queue, -weight);
+        isOpen = false;
+      }
       if (isCounted) {
         cohort.weight -= weight;
         cohort.requests--;

@@ -1,9 +1,11 @@
-import { OVERLOAD_COOLDOWN_MS } from '../../base/budgets/index.ts';
+import { type Budgets, OVERLOAD_COOLDOWN_MS } from '../../base/budgets/index.ts';
+import { FairQueue } from '../../base/collections/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
-import { REFUSAL_MS, TICK_MS } from '../../base/timing/index.ts';
+import { ADMISSION_WAIT_MS, BURST_WAIT_MS, REFUSAL_MS, TICK_MS } from '../../base/timing/index.ts';
 import { ApiError, errorResponse } from '../dynamodb/index.ts';
-import { CLASSES, type RequestClass } from './classes.ts';
+import type { RequestClass } from './classes.ts';
 import { ConcurrencyLimiter, type LimiterOptions } from './concurrency-limiter.ts';
+import { queueKeyOf } from './queue-key.ts';
 import {
   type AdmissionCounters,
   type Arrival,
@@ -15,10 +17,14 @@ import {
 
 /** In an overload, the queue still takes what the node serves in this time. Otherwise clients that it can serve would keep it overloaded. */
 const PLANNED_MS = 800;
-/** It takes at least this part of a burst. A request that is refused after its wait costs more than one that is refused on arrival. */
-const OVERLOAD_SHARE = 1 / 8;
 /** In an overload, no request waits longer, so that the rest of its client's timeout is enough for serving it. */
-const OVERLOAD_WAIT_MS = CLASSES.single.lateMs;
+const OVERLOAD_WAIT_MS = 1_000;
+/**
+ * The queue is too long for its clients when this many have given up. Each one that has waited for its response makes up for a part of
+ * one, so that a few impatient clients do not end the burst of another.
+ */
+const GIVEN_UP_MAX = 16;
+const PATIENT_WEIGHT = 1 / 8;
 /** When the listener closes, no request waits longer, so that all get their responses before it gives up (H5). */
 const CLOSING_MS = 1_000;
 
@@ -30,8 +36,8 @@ export interface LaneOptions<Request> extends LimiterOptions {
   readonly handler: Handler<Request>;
   readonly counters: AdmissionCounters;
   readonly loop: EventLoop;
-  /** The bound for the waiting requests. */
-  readonly bytesMax: number;
+  readonly budgets: Pick<Budgets, RequestClass['budget']>;
+  readonly mayBeRetry: (request: Request) => boolean;
 }
 
 interface Waiting<Request> {
@@ -40,10 +46,14 @@ interface Waiting<Request> {
   readonly since: number;
   /** Only the time of day passes while the machine is suspended (F18). */
   readonly wallSince: number;
-  next: Waiting<Request> | undefined;
+  readonly waitMsMax: number;
+  readonly queue: number;
 }
 
-/** The queue of one class of requests, which distinguishes a burst from an overload. */
+/**
+ * The waiting requests of one class, whose tables take turns (Q1). Waiting is the backpressure on clients that wait for their responses,
+ * however many they are. It counts as an overload only when clients give up, or when a bound for time or memory is reached (H6).
+ */
 export class Lane<Request extends Arrival> {
   readonly #class: RequestClass;
   readonly #handler: Handler<Request>;
@@ -53,12 +63,13 @@ export class Lane<Request extends Arrival> {
   readonly #bytesMax: number;
   /** The last waiting request of each connection. */
   readonly #lastOf = new Map<object, Waiting<Request>>();
-  #first: Waiting<Request> | undefined;
-  #last: Waiting<Request> | undefined;
+  readonly #mayBeRetry: (request: Request) => boolean;
+  readonly #queues = new FairQueue<Waiting<Request>>();
   #length = 0;
   #bytes = 0;
   #overloadedUntil = 0;
-  #waitMsMax: number;
+  #givenUp = 0;
+  #isClosing = false;
 
   constructor(requestClass: RequestClass, options: LaneOptions<Request>) {
     this.#class = requestClass;
@@ -66,8 +77,8 @@ export class Lane<Request extends Arrival> {
     this.#counters = options.counters;
     this.#limiter = new ConcurrencyLimiter(requestClass, options);
     this.#clock = options.loop;
-    this.#bytesMax = options.bytesMax;
-    this.#waitMsMax = requestClass.waitMsMax;
+    this.#bytesMax = options.budgets[requestClass.budget];
+    this.#mayBeRetry = options.mayBeRetry;
   }
 
   get length(): number {
@@ -87,13 +98,12 @@ export class Lane<Request extends Arrival> {
 
   /** Whether a request that arrives now must be answered with {@link OVERLOADED}. It is counted if so. */
   refuses(now: number): boolean {
-    const waitedMs = now - (this.#first?.since ?? now);
-    const { burst, lateMs } = this.#class;
     const wouldBeLate =
       now < this.#overloadedUntil &&
-      this.#length >= Math.max(OVERLOAD_SHARE * burst, this.#limiter.answersWithin(PLANNED_MS));
-    const isFull = wouldBeLate || (waitedMs >= lateMs && this.#length >= burst);
-    if (!isFull && this.#bytes < this.#bytesMax) return false;
+      this.#length >=
+        Math.max(this.#class.overloadLengthMin, this.#limiter.answersWithin(PLANNED_MS));
+    if (!wouldBeLate && this.#bytes < this.#bytesMax) return false;
+    const waitedMs = now - (this.#queues.findFirst(() => true)?.since ?? now);
     // The recent pace of a node that is often idle is below its capacity. Bursts would be refused forever if that prolonged the overload.
     if (wouldBeLate && waitedMs < PLANNED_MS / 2) this.#counters.overloadRefusals++;
     else this.#countRefusal(now);
@@ -102,64 +112,101 @@ export class Lane<Request extends Arrival> {
 
   /** Begins a request if the turn has time and nothing is in its way. Otherwise the request waits. */
   take(request: Request, responder: Responder, now: number, hasTime: boolean): void {
-    if (hasTime && this.#length === 0 && this.#limiter.hasRoom(now, now < this.#overloadedUntil)) {
+    if (hasTime && this.#length === 0 && this.#limiter.hasRoomFor() && this.#limiter.hasRoom(now)) {
       this.#begin(request, responder, now);
       return;
     }
     request.keepBody();
+    const mayBeRetry = this.#mayBeRetry(request);
     const waiting = {
       request,
       responder,
       since: now,
       wallSince: this.#clock.wall(),
-      next: undefined,
+      waitMsMax: mayBeRetry ? ADMISSION_WAIT_MS : BURST_WAIT_MS,
+      queue: this.#lastOf.get(request.source)?.queue ?? queueKeyOf(request.body, mayBeRetry),
     };
-    if (this.#last === undefined) this.#first = waiting;
-    else this.#last.next = waiting;
-    this.#last = waiting;
+    if (this.#length === 0) this.#givenUp = 0;
+    this.#queues.push(waiting.queue, waiting);
     this.#lastOf.set(request.source, waiting);
     this.#length++;
     this.#bytes += request.body.length + REQUEST_OVERHEAD_BYTES;
   }
 
-  /** Begins or refuses the first waiting request. Returns false if there is none, or it must wait. */
+  /** Begins or refuses one waiting request. Returns false if there is none, or all must wait. */
   advance(now: number): boolean {
-    const first = this.#first;
-    if (first === undefined) return false;
-    const { request, responder, since, wallSince, next } = first;
-    // A client that has given up shows that the queue is too long, however few requests it has.
-    const isTooLate =
-      (now - since >= REFUSAL_MS && request.source.hasLeft?.()) ||
-      now - since >= (now < this.#overloadedUntil ? OVERLOAD_WAIT_MS : this.#waitMsMax) ||
-      this.#clock.wall() - wallSince >= this.#class.waitMsMax;
-    if (!isTooLate && !this.#limiter.hasRoom(now, now < this.#overloadedUntil)) return false;
-    this.#first = next;
-    if (next === undefined) this.#last = undefined;
-    // A link from an old object would keep all later ones alive until a full garbage collection.
-    first.next = undefined;
-    if (this.#lastOf.get(request.source) === first) this.#lastOf.delete(request.source);
+    if (this.#length === 0) return false;
+    const queues = this.#queues;
+    const limiter = this.#limiter;
+    const hasRoom = limiter.hasRoom(now);
+    const waiting = queues.findFirst(
+      (one) =>
+        (hasRoom && limiter.hasRoomFor(one.queue)) ||
+        this.#isTooLate(one, now) ||
+        isAbandoned(one, now),
+    );
+    if (waiting === undefined) return false;
+    const { request, responder, since, queue } = waiting;
+    queues.shift(queue);
+    if (this.#lastOf.get(request.source) === waiting) this.#lastOf.delete(request.source);
     this.#length--;
     this.#bytes -= request.body.length + REQUEST_OVERHEAD_BYTES;
     invariant(this.#length >= 0 && this.#bytes >= 0, 'a queue has given up more than it took');
-    if (isTooLate) {
+    if (isAbandoned(waiting, now)) {
+      this.#countClient(true);
+      this.#counters.overloadRefusals++;
+      responder.respond(OVERLOADED);
+    } else if (!(hasRoom && limiter.hasRoomFor(queue)) || this.#isTooLate(waiting, now)) {
       this.#countRefusal(now);
       responder.respond(OVERLOADED);
     } else {
-      this.#begin(request, responder, now);
+      const wasLong = now - since >= OVERLOAD_WAIT_MS;
+      this.#begin(request, wasLong ? this.#watched(request, responder) : responder, now, queue);
     }
     return true;
   }
 
   close(): void {
-    this.#waitMsMax = CLOSING_MS;
+    this.#isClosing = true;
   }
 
-  #begin(request: Request, responder: Responder, now: number): void {
-    this.#handler(request, this.#limiter.add(request, responder, now));
+  #isTooLate({ since, wallSince, waitMsMax }: Waiting<Request>, now: number): boolean {
+    const waitedMs = now - since;
+    return (
+      Math.max(waitedMs, this.#clock.wall() - wallSince) >= waitMsMax ||
+      (now < this.#overloadedUntil && waitedMs >= OVERLOAD_WAIT_MS) ||
+      (this.#isClosing && waitedMs >= CLOSING_MS)
+    );
+  }
+
+  /** A client may also give up after its request has begun. All work would be in vain if the queue stayed just short enough for that. */
+  #watched({ source }: Request, responder: Responder): Responder {
+    return {
+      respond: (response) => {
+        this.#countClient(source.hasLeft?.() ?? false);
+        responder.respond(response);
+      },
+    };
+  }
+
+  #countClient(hasGivenUp: boolean): void {
+    this.#givenUp = Math.max(0, this.#givenUp + (hasGivenUp ? 1 : -PATIENT_WEIGHT));
+    if (this.#givenUp < GIVEN_UP_MAX) return;
+    this.#givenUp = 0;
+    this.#overloadedUntil = this.#clock.monotonic() + OVERLOAD_COOLDOWN_MS;
+  }
+
+  #begin(request: Request, responder: Responder, now: number, queue?: number): void {
+    this.#handler(request, this.#limiter.add(request, responder, now, queue));
   }
 
   #countRefusal(now: number): void {
     this.#overloadedUntil = now + OVERLOAD_COOLDOWN_MS;
     this.#counters.overloadRefusals++;
   }
+}
+
+/** A client that has only closed its side of the connection looks the same, and is served if that happens soon. */
+function isAbandoned({ request, since }: Waiting<Arrival>, now: number): boolean {
+  return now - since >= REFUSAL_MS && (request.source.hasLeft?.() ?? false);
 }

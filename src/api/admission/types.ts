@@ -19,7 +19,7 @@ export interface Arrival {
     readonly hasLeft?: (() => boolean) | undefined;
   };
   /** Set when the request begins. See `OnBackoff` of router/. */
-  onBackoff?: (() => void) | undefined;
+  onBackoff?: ((awaitsRoom?: boolean) => void) | undefined;
 }
 
 export interface Response {

@@ -28,7 +28,7 @@ export { isChanging, OPERATIONS } from './operations.ts';
 export { summaryOf } from './partiql/summary.ts';
 export { BatchReads } from './plan/batch-reads.ts';
 export { PAGE_ITEMS_MIN } from './plan/page-limits.ts';
-export { attemptNumber } from './plan/retry-token.ts';
+export { attemptNumber, mayBeRetry } from './plan/retry-token.ts';
 export { type EarlierItem, ReadProbe, type ReadReport } from './read-probe.ts';
 export { decodeIterator, END_POSITION } from './streams/names.ts';
 export { throttled } from './throttled-database.ts';

@@ -20,6 +20,8 @@ const AT_DEFAULT = {
   requests: 256 * MIB,
   /** The requests that wait in one class of admission. The budget above forgets those of closed connections. */
   admissionQueue: 72 * MIB,
+  /** The same for the class of large requests. It holds a burst of 400 items of the largest size. */
+  largeQueue: 160 * MIB,
   /** Throttled requests whose responses are held back. */
   heldRefusals: 64 * MIB,
   /** Requests that wait for a group which does not respond. */

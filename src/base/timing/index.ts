@@ -47,16 +47,22 @@ export const CLIENT_TIMEOUT_MS = 3_500;
 export const REFUSAL_MS = CLIENT_TIMEOUT_MS - 1_000;
 /** A write waits this long for items that transactions have locked. Then the client learns of the conflict (T6). */
 export const LOCK_TIMEOUT_MS = 5_000;
-/** A write is sent again for this long while the records of streams and archives wait for a flush (Y5). */
+/** A write is sent again for this long while its leader has no room for it, as in a burst (H6) or before a flush (Y5). */
 export const WRITE_STALL_TIMEOUT_MS = 5_500;
+/** The longest pause between these attempts. */
+export const WRITE_STALL_PAUSE_MS = WRITE_QUEUE_MS / 3;
 /** The timeout of a request in the router, with all of its attempts. It begins after admission. The client gets a retryable error. */
 export const REQUEST_TIMEOUT_MS = 8_000;
-/** No request waits longer for its admission. */
+/** No attempt that may be a retry waits longer for its admission, since it must find the response of an earlier one (S1). */
 export const ADMISSION_WAIT_MS = 8_000;
+/** No other request waits longer. A first attempt only has to reach its group while the response of a later one is remembered. */
+export const BURST_WAIT_MS = 30_000;
 /** A process that has missed more than this may have requests whose clients have long since retried elsewhere (S9). */
 export const FENCE_MS = REQUEST_TIMEOUT_MS;
-/** How long after its arrival a request may still take effect: it waits in a frozen node's socket, in admission, and for its group. */
+/** How long after its arrival a retry may still take effect: it waits in a frozen node's socket, in admission, and for its group. */
 export const TRANSIT_MS = FENCE_MS + ADMISSION_WAIT_MS + REQUEST_TIMEOUT_MS;
+/** The same for a first attempt. */
+export const FIRST_TRANSIT_MS = FENCE_MS + BURST_WAIT_MS + REQUEST_TIMEOUT_MS;
 /**
  * The timeout of the tools for one attempt. Admission and router together may take longer, so that an attempt which has timed out may
  * still take effect. Its retry is safe, since it has the same invocation id (S1, S8).
@@ -87,7 +93,7 @@ export function assertDeadlineOrder(): void {
     'a conflict must be reported before its request times out',
   );
   invariant(
-    WRITE_STALL_TIMEOUT_MS + WRITE_QUEUE_MS < REQUEST_TIMEOUT_MS,
+    WRITE_STALL_TIMEOUT_MS + WRITE_STALL_PAUSE_MS + WRITE_QUEUE_MS < REQUEST_TIMEOUT_MS,
     'a stalled write must be throttled before its request times out',
   );
   invariant(REQUEST_TIMEOUT_MS < TOOL_TIMEOUT_MS, 'a tool must see the error of the router');

@@ -170,7 +170,8 @@ export class ClusterClient {
       const bytes = request.shed ? BACKOFF_OVERHEAD_BYTES + 2 * (request.bytes ?? 0) : 0;
       if (request.shed && bytes > this.#backoffBytesFree) return request.shed();
       this.#backoffBytesFree -= bytes;
-      if (verdict.kind !== 'stale') onBackoff?.();
+      if (verdict.kind === 'no-room') attempts.awaitRoom();
+      if (verdict.kind !== 'stale') onBackoff?.(verdict.kind === 'no-room');
       try {
         const map = verdict.kind === 'stale' ? await this.refreshMap() : undefined;
         const onMap = map && request.judgeMap?.(map);

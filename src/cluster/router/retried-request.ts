@@ -9,6 +9,8 @@ export type RetryDecision<Answer> =
   | { readonly kind: 'at-once' }
   /** The next attempt follows after a pause. */
   | { readonly kind: 'again' }
+  /** The leader has no room for the request yet. It is asked again after a longer pause. */
+  | { readonly kind: 'no-room' }
   /**
    * The group does not serve the shard. The map of this node is old, or the shard has just moved,
    * split or merged.
@@ -17,6 +19,7 @@ export type RetryDecision<Answer> =
 
 export const AT_ONCE: RetryDecision<never> = { kind: 'at-once' };
 export const AGAIN: RetryDecision<never> = { kind: 'again' };
+export const NO_ROOM: RetryDecision<never> = { kind: 'no-room' };
 export const STALE: RetryDecision<never> = { kind: 'stale' };
 
 /** No reply came, so that the attempt may have taken effect or not. */

@@ -1,6 +1,6 @@
 import { backoffMs } from '../../base/budgets/index.ts';
 import type { Random } from '../../base/ports/index.ts';
-import { ATTEMPT_MS, REQUEST_TIMEOUT_MS } from '../../base/timing/index.ts';
+import { ATTEMPT_MS, REQUEST_TIMEOUT_MS, WRITE_STALL_PAUSE_MS } from '../../base/timing/index.ts';
 import type { GroupId, NodeName } from '../../state/controller/index.ts';
 import type { RequestTime } from './request-time.ts';
 
@@ -28,6 +28,7 @@ export class RetryState {
   #immediateRetries = 0;
   #changes = false;
   #asksSuccessor = false;
+  #awaitsRoom = false;
 
   /** `deadline` is a time of `RequestTime.now`. */
   constructor(time: RequestTime, random: Random, deadline = time.now() + REQUEST_TIMEOUT_MS) {
@@ -54,6 +55,12 @@ export class RetryState {
   /** Chooses the node for the next attempt, because a reply has named it as the leader. */
   redirect(to: NodeName): void {
     this.#redirected = to;
+  }
+
+  /** Lets the next attempt go to the same node after a long pause, since early attempts would only take the time of a busy leader. */
+  awaitRoom(): void {
+    this.#redirected = this.#asked;
+    this.#awaitsRoom = true;
   }
 
   /** Whether a reply has named the node for the next attempt. */
@@ -122,7 +129,10 @@ export class RetryState {
    */
   pause(sleepers?: Set<() => void>): Promise<void> {
     this.#immediateRetries = 0;
-    const ceiling = backoffMs(this.#pauses++, PAUSE_MIN_MS, PAUSE_MAX_MS);
+    const ceiling = this.#awaitsRoom
+      ? WRITE_STALL_PAUSE_MS
+      : backoffMs(this.#pauses++, PAUSE_MIN_MS, PAUSE_MAX_MS);
+    this.#awaitsRoom = false;
     const delay = ceiling / 2 + (ceiling / 2) * (this.#random.uint32() / 0x1_0000_0000);
     return new Promise((resolve) => {
       const wake = () => {

@@ -177,9 +177,10 @@ export type SetPolicyOutcome =
 
 /**
  * Called, perhaps repeatedly, when a request has to wait for a group that does not respond. It causes no work meanwhile, and should not count
- * against the requests for other groups (Q1).
+ * against the requests for other groups (Q1). With `awaitsRoom`, the group responds but has too many writes, so that further ones of the
+ * table should wait before they begin (H6).
  */
-export type OnBackoff = (() => void) | undefined;
+export type OnBackoff = ((awaitsRoom?: boolean) => void) | undefined;
 
 /** The client's request on whose behalf something is changed. */
 export interface Origin {

@@ -26,6 +26,7 @@ import { type Done, PendingWrite } from './pending-write.ts';
 import {
   AGAIN,
   AT_ONCE,
+  NO_ROOM,
   type RetriedRequest,
   type RetryDecision,
   STALE,
@@ -103,7 +104,7 @@ export abstract class SessionWrite<Outcome>
       case 'overloaded':
       case 'index-behind':
       case 'disk-full':
-        if (awaitsFlush(reply) && attempts.ageMs < WRITE_STALL_TIMEOUT_MS) return AGAIN;
+        if (isStall(reply) && attempts.ageMs < WRITE_STALL_TIMEOUT_MS) return NO_ROOM;
         return overloaded(pending, this.#memory.client.refusals.of(reply));
       case 'locked': {
         // The error says that nothing was done, which is not known of an earlier attempt of the client.
@@ -280,6 +281,9 @@ function overloaded({ isUncertain }: PendingWrite, answer: Failure): RetryDecisi
   return isUncertain ? AGAIN : { kind: 'answer', answer };
 }
 
-function awaitsFlush(reply: GroupReply): boolean {
-  return reply.kind === 'overloaded' && reply.reason === 'journal-flush';
+/** Whether the leader has refused only because of the writes before this one, so that waiting helps. */
+function isStall(reply: GroupReply): boolean {
+  if (reply.kind !== 'overloaded') return false;
+  const { reason } = reply;
+  return reason === 'table-writes' || reason === 'journal-flush';
 }

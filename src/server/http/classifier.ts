@@ -1,5 +1,7 @@
 import type { Front } from '../../api/admission/index.ts';
+import { mayBeRetry } from '../../api/dynamodb/index.ts';
 import { CONSOLE_API_PATH } from './console/paths.ts';
+import { invocationOf } from './handlers/api.ts';
 import type { HttpRequest } from './request.ts';
 import { ADMIN_PREFIX } from './routes.ts';
 
@@ -12,4 +14,5 @@ export const HTTP_CLASSIFIER: Omit<Front<HttpRequest>, 'serve'> = {
     method === 'POST' &&
     (path === '/' || !path.startsWith(ADMIN_PREFIX) || path === CONSOLE_API_PATH),
   targetOf: (request) => request.header('x-amz-target'),
+  mayBeRetry: (request) => mayBeRetry(invocationOf(request)),
 };

@@ -47,7 +47,7 @@ export interface HttpRequest extends SignedRequest {
   /** Set when the signature was checked. */
   caller: Caller | undefined;
   /** Set by admission. */
-  onBackoff?: (() => void) | undefined;
+  onBackoff?: ((awaitsRoom?: boolean) => void) | undefined;
 }
 
 /** The response to a request. Length, checksum, request id and date are added when it is written. */

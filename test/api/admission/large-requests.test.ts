@@ -16,21 +16,27 @@ function node() {
   const begun: number[] = [];
   const responders: Responder[] = [];
   const refused: number[] = [];
+  const requests: Arrival[] = [];
   const handler = ({ body }: Arrival, responder: Responder) => {
     const number = body[0] as number;
     begun.push(number);
     responders.push(responder);
   };
   const admission = new Admission(handler, {
-    classifier: { isOfApi: () => true, targetOf: () => 'DynamoDB_20120810.PutItem' },
+    classifier: {
+      isOfApi: () => true,
+      mayBeRetry: () => false,
+      targetOf: () => 'DynamoDB_20120810.PutItem',
+    },
     loop: { ...clock, wall: () => time.now + wall.aheadMs },
     counters: { connections: 0, overloadRefusals: 0 },
     budgets: budgetsOf(),
   });
   // All bodies lie in the same memory, as those of one socket may.
   const memory = new Uint8Array(16 * MIB);
-  const send = (number: number, bytes = MIB) => {
+  const send = (number: number, bytes = MIB, TableName = 'table') => {
     memory[0] = number;
+    memory.set(Buffer.from(JSON.stringify({ TableName })), 1);
     const request = {
       body: memory.subarray(0, bytes),
       source: {},
@@ -38,13 +44,14 @@ function node() {
         this.body = this.body.slice();
       },
     };
+    requests.push(request);
     admission.handle(request, {
       respond(response) {
         if (response === OVERLOADED) refused.push(number);
       },
     });
   };
-  return { time, wall, admission, begun, responders, refused, send };
+  return { time, wall, admission, begun, requests, responders, refused, send };
 }
 
 test('[S4] [E8] large requests take turns in their order, and small ones pass them', async () => {
@@ -58,26 +65,42 @@ test('[S4] [E8] large requests take turns in their order, and small ones pass th
   expect(begun).toEqual([1, 5, 2, 3]);
 });
 
-test('[S4] [F45] requests that hang let others begin, and those that would wait too long are refused untouched', async () => {
-  const { time, begun, refused, send } = node();
+test('[S4] [F45] [H6] requests that hang let those of other tables begin, but not the rest of their burst', async () => {
+  const { time, begun, responders, refused, send } = node();
   for (let number = 1; number <= 10; number++) send(number);
   await time.pass(4_500);
-  expect(refused).toEqual([9, 10]);
-  expect(begun).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
+  send(11, MIB, 'other');
+  await time.pass(1);
+  expect([begun, refused]).toEqual([[1, 2, 3, 4, 11], []]);
+  responders[2]?.respond(DONE);
+  await time.pass(1);
+  expect(begun.at(-1)).toBe(5);
 });
 
-test('[H6] in an overload of large requests, the queue stays short', async () => {
-  const { time, admission, begun, refused, send } = node();
+test.each([
+  ['has no room', true, 4],
+  ['does not respond', false, 10],
+])('[H6] [Q1] of ten requests whose group %s (%s), %d begin', async (_, awaitsRoom, count) => {
+  const { time, begun, requests, send } = node();
   for (let number = 1; number <= 10; number++) send(number);
-  await time.pass(2_500);
-  send(11);
-  await time.pass(800);
-  expect(refused).toEqual([11, 7, 8, 9, 10]);
+  for (let turn = 0; turn < 10; turn++) {
+    for (const request of requests) request.onBackoff?.(awaitsRoom);
+    await time.pass(1);
+  }
+  expect(begun).toHaveLength(count);
+});
+
+test('[H6] [S4] large requests are refused when their memory is full, and the queue then stays short', async () => {
+  const { time, admission, begun, refused, send } = node();
+  for (let number = 1; number <= 11; number++) send(number, 16 * MIB);
+  expect(refused).toEqual([]);
   send(12);
+  await time.pass(1_300);
+  expect(refused.toSorted((a, b) => a - b)).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);
+  for (const number of [13, 14, 15]) send(number, 16 * MIB);
   expect([admission.refuses(MIB), admission.refuses(100)]).toEqual([true, false]);
-  expect(begun).toHaveLength(6);
-  await time.pass(900);
-  expect(begun).toEqual([1, 2, 3, 4, 5, 6, 12]);
+  await time.pass(1);
+  expect(begun).toEqual([1, 13]);
 });
 
 test('[S1] [F18] a large request that waited while the machine was suspended never begins', async () => {

@@ -21,7 +21,11 @@ function node() {
   const inFlight: Responder[] = [];
   const memory = { unread: 0 };
   const admission = new Admission<Request>((_, responder) => void inFlight.push(responder), {
-    classifier: { isOfApi: () => true, targetOf: (one) => `DynamoDB_20120810.${one.operation}` },
+    classifier: {
+      isOfApi: () => true,
+      mayBeRetry: () => false,
+      targetOf: (one) => `DynamoDB_20120810.${one.operation}`,
+    },
     loop: clock,
     counters: { connections: 0, overloadRefusals: 0 },
     budgets,

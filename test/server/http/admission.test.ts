@@ -1,14 +1,22 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { CLASSES } from '../../../src/api/admission/classes.ts';
 import { IN_FLIGHT_MAX } from '../../../src/api/admission/concurrency-limiter.ts';
 import { Admission, OVERLOADED } from '../../../src/api/admission/index.ts';
 import { STEP_REFUSALS, ThrottleDelay } from '../../../src/api/admission/throttle-delay.ts';
 import { budgetsOf } from '../../../src/base/budgets/index.ts';
-import { CLIENT_TIMEOUT_MS, REFUSAL_MS } from '../../../src/base/timing/index.ts';
+import {
+  ADMISSION_WAIT_MS,
+  BURST_WAIT_MS,
+  CLIENT_TIMEOUT_MS,
+  REFUSAL_MS,
+} from '../../../src/base/timing/index.ts';
 import { performance, RealDate } from '../../../src/platform/timers/index.ts';
 import { HTTP_CLASSIFIER } from '../../../src/server/http/classifier.ts';
 import { HttpCounters, type HttpRequest, type Responder } from '../../../src/server/http/index.ts';
-import { CLOSES_PER_TURN, FastPath } from '../../../src/server/http/transport/fast-path.ts';
+import {
+  CLOSES_PER_TURN,
+  FastPath,
+  READ_BYTES_PER_TURN,
+} from '../../../src/server/http/transport/fast-path.ts';
 import { until } from '../../process/processes.ts';
 import { answersIn, isAnswered, post, RawClient, startTestServer } from './helpers.ts';
 
@@ -26,6 +34,8 @@ class Node {
   readMs = 0;
   /** So many clients send their next request as soon as they have a response. */
   clients = 0;
+  /** Clients close their connections after this time. */
+  timeoutMs = Number.POSITIVE_INFINITY;
   #unanswered = 0;
   readonly stuck: Responder[] = [];
   readonly latencies: number[] = [];
@@ -58,14 +68,16 @@ class Node {
 
   send(count: number, operation = 'GetItem', other: Partial<HttpRequest> = {}): void {
     const since = this.now;
-    const header = () => `DynamoDB_20120810.${operation}`;
+    const header = (name: string) =>
+      name === 'x-amz-target' ? `DynamoDB_20120810.${operation}` : undefined;
+    const hasLeft = () => this.now - since >= this.timeoutMs;
     const request = {
       method: 'POST',
       path: '/',
       body: OK.body,
       header,
       keepBody() {},
-      source: {},
+      source: { hasLeft },
       ...other,
     };
     const answer = (isRefused: boolean) => {
@@ -106,25 +118,27 @@ class Node {
 test.each([
   [2_000, 3],
   [10_000, 0.1],
+  [5_000, 5],
 ])('[H6] a burst of %d requests of %d ms is served, in short turns', (count, costMs) => {
   const node = new Node(costMs);
   node.send(count);
   expect(node.now).toBeLessThan(30);
-  node.run(7_000);
+  node.run(BURST_WAIT_MS);
   expect(node.latencies.length).toBe(count);
   expect(node.longestTurnMs).toBeLessThan(30);
 });
 
 test.each([
-  [2, 0.25],
-  [10, 0.25],
-  [2, 20],
+  [2, 0.25, Number.POSITIVE_INFINITY, 20_000],
+  [10, 0.25, Number.POSITIVE_INFINITY, 20_000],
+  [2, 20, CLIENT_TIMEOUT_MS, 20_000],
+  [2, 20, Number.POSITIVE_INFINITY, 2 * BURST_WAIT_MS + 5_000],
 ])(
-  '[H6] %d times the load of requests of %d ms: the rest is refused, until it ends',
-  (times, costMs) => {
-    const node = new Node(costMs);
+  '[H6] %d times the load of requests of %d ms with a timeout of %d ms: the rest is refused, until it ends',
+  (times, costMs, timeoutMs, onsetMs) => {
+    const node = Object.assign(new Node(costMs), { timeoutMs });
     const capacity = 1000 / costMs;
-    node.run(20_000, times * capacity);
+    node.run(onsetMs, times * capacity);
     node.latencies.length = 0;
     node.run(5_000, times * capacity);
     expect(node.latencies.length).toBeGreaterThanOrEqual(0.99 * 5 * capacity);
@@ -140,7 +154,7 @@ test.each([
 );
 
 test('[H6] clients that try again at once leave the processor to those that are served', () => {
-  const node = Object.assign(new Node(0.48), { readMs: 0.02, clients: 5_000 });
+  const node = Object.assign(new Node(0.48), { readMs: 0.02, clients: 5_000, timeoutMs: 2_000 });
   node.run(5_000);
   node.latencies.length = 0;
   node.run(5_000);
@@ -149,15 +163,80 @@ test('[H6] clients that try again at once leave the processor to those that are 
 });
 
 test('[H6] an overload after a stall ends, if the node could serve its clients before', () => {
-  const node = Object.assign(new Node(0.1), { clients: 6_000 });
+  const node = Object.assign(new Node(0.1), { clients: 6_000, timeoutMs: CLIENT_TIMEOUT_MS });
   node.run(1_000);
   expect(node.refused).toBe(0);
-  node.now += 1_200;
+  node.now += CLIENT_TIMEOUT_MS;
   node.run(5_000);
   const { refused } = node;
   expect(refused).toBeGreaterThan(0);
   node.run(2_000);
   expect(node.refused).toBe(refused);
+});
+
+test('[H6] a fixed number of clients that wait for their responses are never refused, not even after a stall', () => {
+  const node = Object.assign(new Node(2), { clients: 9_000 });
+  node.run(30_000);
+  node.now += 5_000;
+  node.run(30_000);
+  expect(node.refused).toBe(0);
+  expect(node.latencies.length).toBeGreaterThan(29_000);
+});
+
+test('[H6] a few clients that give up do not end the burst of another', () => {
+  const node = new Node(2);
+  for (let i = 0; i < 250; i++) {
+    node.send(20);
+    node.send(1, 'GetItem', { source: { address: '', isSecure: false, hasLeft: () => true } });
+  }
+  node.run(12_000);
+  expect(node.latencies.length).toBeGreaterThanOrEqual(5_000);
+  expect(node.refused).toBeGreaterThan(150);
+});
+
+test('[H6] clients that give up just after their requests have begun show an overload, too', () => {
+  const node = Object.assign(new Node(1), { clients: 2_000, timeoutMs: 1_500 });
+  node.run(5_000);
+  node.latencies.length = 0;
+  node.run(2_000);
+  expect(Math.max(...node.latencies)).toBeLessThan(1_100);
+});
+
+/** A request of an SDK on a connection of its own. */
+function attempt(number: number, parameters: object = {}): Partial<HttpRequest> {
+  const headers: Record<string, string> = {
+    'amz-sdk-invocation-id': '0'.repeat(32),
+    'amz-sdk-request': `attempt=${number}; max=4`,
+  };
+  return { header: (name) => headers[name], body: Buffer.from(JSON.stringify(parameters)) };
+}
+
+test.each([
+  [1, BURST_WAIT_MS],
+  [2, ADMISSION_WAIT_MS],
+])('[S1] [H6] attempt %d begins within %d ms or never', (number, waitMs) => {
+  const node = new Node(10);
+  node.send(4_000, '', attempt(number));
+  node.run(BURST_WAIT_MS + 2 * REFUSAL_MS);
+  expect(Math.max(...node.latencies)).toBeCloseTo(waitMs, -2);
+  expect(node.latencies.length + node.refused).toBe(4_000);
+});
+
+const Item = { v: { S: 'x'.repeat(2_000) } };
+test.each([
+  ['a retry', attempt(2, { TableName: 'busy' })],
+  ['another table at the beginning', attempt(1, { TableName: 'quiet', Item })],
+  ['another table at the end', attempt(1, { Item, TableName: 'quiet' })],
+  ['a batch for another table', attempt(1, { RequestItems: { quiet: [Item] } })],
+])('[H6] [Q1] a burst does not hold up %s', (_, other) => {
+  const node = new Node(2);
+  node.send(2_000, '', attempt(1, { TableName: 'busy' }));
+  node.send(2_000, '', attempt(1, { Item }));
+  node.run(1_000);
+  node.latencies.length = 0;
+  node.send(1, '', other);
+  node.run(10);
+  expect(Math.min(...node.latencies)).toBeLessThan(10);
 });
 
 test('[H6] [S4] few refusals leave at once, all before their clients time out, and the held ones are bounded in bytes', () => {
@@ -187,9 +266,14 @@ test('[H6] refusals that are all late after a stall leave over several turns', (
 });
 
 test('[H6] a saturated node holds refusals until their clients would time out', () => {
-  const node = Object.assign(new Node(0.8), { readMs: 0.2, clients: 4_000 });
+  const node = Object.assign(new Node(0.8), {
+    readMs: 0.2,
+    clients: 4_000,
+    timeoutMs: CLIENT_TIMEOUT_MS,
+  });
   node.run(5_000);
   node.refused = 0;
+  node.longestRefusalMs = 0;
   node.run(2 * REFUSAL_MS);
   expect(node.refused).toBeGreaterThan(0);
   expect(node.refused).toBeLessThan(2 * node.clients);
@@ -197,10 +281,14 @@ test('[H6] a saturated node holds refusals until their clients would time out', 
 });
 
 test('[H6] when the crowd is gone, the held refusals leave while the queue still has work', () => {
-  const node = Object.assign(new Node(0.8), { readMs: 0.2, clients: 4_000 });
+  const node = Object.assign(new Node(0.8), {
+    readMs: 0.2,
+    clients: 4_000,
+    timeoutMs: CLIENT_TIMEOUT_MS,
+  });
   node.run(10_000);
   node.clients = 0;
-  node.run(200);
+  node.run(100);
   node.refused = 0;
   node.run(300);
   expect(node.refused).toBeGreaterThanOrEqual(5 * STEP_REFUSALS);
@@ -260,7 +348,7 @@ test.each([
     }
     return node.refused;
   };
-  expect(bursts(1, 8_000)).toBeGreaterThan(0);
+  expect(bursts(1, BURST_WAIT_MS)).toBeGreaterThan(0);
   bursts(4);
   expect(bursts(4)).toBe(0);
 });
@@ -293,6 +381,25 @@ test('[H6] [H2] the body of a refused request is skipped, and the next request i
   ]);
 });
 
+test('[H6] large bodies that arrive at once are read over several turns', async () => {
+  const server = await startTestServer({ handle: async () => ({ ...OK, error: undefined }) });
+  onTestFinished(() => server.close());
+  const clients = Array.from({ length: 60 }, () => new RawClient(server.port));
+  await Promise.all(clients.map((client) => client.send(post('GetItem', '{}')).until(isAnswered)));
+  const reads = vi.spyOn(FastPath.prototype, 'reads');
+  onTestFinished(() => reads.mockRestore());
+  const request = post('PutItem', 'x'.repeat(400_000));
+  for (const client of clients) client.send(request);
+  const turns: number[] = [];
+  for (let left = clients.length * request.length; left > 0; left -= turns.at(-1) as number) {
+    await new Promise((resolve) => setImmediate(resolve));
+    turns.push(reads.mock.calls.reduce((sum, [bytes]) => sum + bytes, 0));
+    reads.mockClear();
+  }
+  expect(Math.max(...turns)).toBeLessThanOrEqual(READ_BYTES_PER_TURN + clients.length * 2 ** 16);
+  for (const client of clients) await client.until((text) => text.split('200 OK').length === 3);
+});
+
 test('[H5] a listener that closes refuses what has waited for a second', () => {
   const node = new Node(3);
   node.send(2_000);
@@ -320,7 +427,7 @@ test('[H6] requests without answers hold up others for two seconds, and batches 
 test('[H6] [S4] the queue is bounded in bytes, and health and administration pass it', () => {
   const node = new Node(30);
   node.send(5_000, 'PutItem', { body: new Uint8Array(32 * 1024 - 1) });
-  expect(node.counters.overloadRefusals).toBe(5_000 - CLASSES.single.burst - 2);
+  expect(node.counters.overloadRefusals).toBe(5_000 - 2_048 - 2);
   node.send(1, '', { method: 'GET', path: '/readyz' });
   node.send(1, '', { path: '/_flotilla/commands' });
   expect(node.latencies.length).toBe(3);
@@ -329,10 +436,8 @@ test('[H6] [S4] the queue is bounded in bytes, and health and administration pas
 test('[H6] in an overload without responses, the requests in flight stay bounded', () => {
   const node = new Node(0);
   node.isStuck = true;
-  node.run(5_000, 5_000);
-  node.stuck.length = 0;
-  node.run(2_000, 5_000);
-  expect(node.stuck.length).toBe(IN_FLIGHT_MAX);
+  node.run(7_000, 5_000);
+  expect(node.stuck.length).toBe(2 * IN_FLIGHT_MAX);
 });
 
 test.each([

@@ -1,6 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { CLASSES } from '../../../src/api/admission/classes.ts';
-import { FENCE_MS, REQUEST_TIMEOUT_MS, TRANSIT_MS } from '../../../src/base/timing/index.ts';
+import {
+  ADMISSION_WAIT_MS,
+  FENCE_MS,
+  REQUEST_TIMEOUT_MS,
+  TRANSIT_MS,
+} from '../../../src/base/timing/index.ts';
 import { RETRY_WINDOW_MS } from '../../../src/state/store/retries/idempotency-store.ts';
 import { type NodeList, NodePool, type Timers } from '../../../src/tools/client/index.ts';
 import { Standby } from '../../../src/tools/client/standby.ts';
@@ -544,8 +548,7 @@ describe('a write whose first attempt the client has given up', () => {
 
 test('[FO1] the ages up to which writes are sent again follow from the times of the server', () => {
   expect(REMEMBERED_MS.usual).toBe(RETRY_WINDOW_MS);
-  const admissionMs = Math.max(...Object.values(CLASSES).map(({ waitMsMax }) => waitMsMax));
-  expect(TRANSIT_MS).toBeGreaterThanOrEqual(FENCE_MS + admissionMs + REQUEST_TIMEOUT_MS);
+  expect(TRANSIT_MS).toBeGreaterThanOrEqual(FENCE_MS + ADMISSION_WAIT_MS + REQUEST_TIMEOUT_MS);
 });
 
 describe('a tool', () => {

@@ -1,10 +1,11 @@
+import { REQUEST_TIMEOUT_MS } from '../../../../src/base/timing/index.ts';
 import { OK, THROTTLED } from '../caller.ts';
 import { increment, KB, NOISY, nestedMaps } from '../requests.ts';
 import type { Row } from '../scene.ts';
 
 const CLIENTS = 500;
-/** A request may wait 2 s to be admitted. The rest is for opening 500 connections and for the response. */
-const THROTTLED_WITHIN_MS = 2500;
+/** A write waits for room at its leader, and is throttled before it would time out. */
+const THROTTLED_WITHIN_MS = REQUEST_TIMEOUT_MS;
 
 export const hotCounter: Row = {
   name: 'hot-counter',

@@ -36,6 +36,14 @@ export function attemptOf(call: Call): ClientAttempt | undefined {
     : { token, isFirst };
 }
 
+/** Whether an attempt may depend on the remembered response of an earlier one (S1). */
+export function mayBeRetry({
+  invocationId,
+  attempt,
+}: Partial<Pick<Call, 'invocationId' | 'attempt'>>): boolean {
+  return invocationId !== undefined && !FIRST.test(attempt ?? '');
+}
+
 /** The number of an attempt, from 1 on. It is 1 if the client does not say. */
 export function attemptNumber(header: string | undefined): number {
   const [, earlier, own] = NUMBERED.exec(header ?? '') ?? [];

@@ -154,7 +154,6 @@ export class Proposer {
       const mayPass = isNewlyFull() && mayAwaitFlush(held, command, items);
       return mayPass ? JOURNAL_FLUSH : overloaded(held, full);
     }
-    if (full === undefined && items.length > 0 && replica.isLate) return overloaded(held, full);
     if (isBulk(command) && replica.state.isNearlyFull) return overloaded(held, full);
     return backlogs.refusal(held, items);
   }

@@ -1,6 +1,6 @@
+import { FairQueue } from '../../../base/collections/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import type { Work } from '../../../storage/engine/index.ts';
-import { FairQueue } from './fair-queue.ts';
 
 /**
  * Bounds the reads of one turn of the event loop, however many requests there are (E9). Reads run at once until they have done a certain

@@ -1,8 +1,8 @@
+import { FairQueue } from '../../../base/collections/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import { WRITE_QUEUE_MS } from '../../../base/timing/index.ts';
 import type { Work } from '../../../storage/engine/index.ts';
-import { FairQueue } from './fair-queue.ts';
 import { WINDOW_MAX, WorkWindow } from './work-window.ts';
 
 /** A table may always have this much in flight, so that a quiet one does not wait for a turn. */

@@ -71,7 +71,7 @@ function isMisdirected(attempt: string, { discovery }: Service): boolean {
  * Newer SDKs number their attempts in one header and older ones in another. The SDKs for PHP and
  * Android have other names for the id and the number.
  */
-function invocationOf(request: HttpRequest): Pick<ApiRequest, 'invocationId' | 'attempt'> {
+export function invocationOf(request: HttpRequest): Pick<ApiRequest, 'invocationId' | 'attempt'> {
   const invocationId = request.header('amz-sdk-invocation-id');
   if (invocationId !== undefined) {
     const attempt = request.header('amz-sdk-request') ?? request.header('amz-sdk-retry');

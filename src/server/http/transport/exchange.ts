@@ -24,7 +24,7 @@ export class Exchange implements HttpRequest, Responder {
   readonly charge: number;
   caller: Caller | undefined;
   verdict: AuthOutcome | undefined;
-  onBackoff: (() => void) | undefined;
+  onBackoff: ((awaitsRoom?: boolean) => void) | undefined;
   readonly #owner: ExchangeOwner;
   readonly #head: string;
   readonly #spans: readonly number[];

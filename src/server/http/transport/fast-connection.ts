@@ -1,6 +1,11 @@
 import type { Socket } from 'node:net';
 import type { Admission } from '../../../api/admission/index.ts';
-import { isThrottling, OVERLOADED, REQUEST_OVERHEAD_BYTES } from '../../../api/admission/index.ts';
+import {
+  isThrottling,
+  LARGE_BYTES,
+  OVERLOADED,
+  REQUEST_OVERHEAD_BYTES,
+} from '../../../api/admission/index.ts';
 import type { Source } from '../../../api/policy/index.ts';
 import { dataViewOf } from '../../../base/bytes/index.ts';
 import type { Fence } from '../../../cluster/router/index.ts';
@@ -34,7 +39,9 @@ export interface FastPathContext {
    */
   now(): number;
   /** Must be called when a connection has received something. Returns the time of this turn's first read, by the monotonic clock. */
-  reads(): number;
+  reads(bytes: number): number;
+  /** If this turn has read enough, it returns true and calls `resume` in a later one. Hundreds of large bodies at once would stall the node (H6). */
+  defersReading(resume: () => void): boolean;
   /**
    * Whether the responses of the connection wait for the end of this turn of the event loop, when
    * {@link FastConnection.flush} is called. They do while requests are read. If each response left at
@@ -111,12 +118,17 @@ export class FastConnection implements ExchangeOwner {
   /** The time of the last read, by the monotonic clock. */
   #readAt = 0;
 
-  readonly #onData = (chunk: Buffer) => this.#take(chunk);
+  readonly #onData = (chunk: Buffer) => {
+    this.#take(chunk);
+    if (chunk.length >= LARGE_BYTES && this.#partial && this.#context.defersReading(this.#resume))
+      this.#socket.pause();
+  };
   readonly #onEnd = () => this.#endOfInput();
   readonly #onDrain = () => this.#drained();
   readonly #onClosed = () => this.#detach();
   readonly #onTimeout = () => this.drop();
   readonly #onError = () => {};
+  readonly #resume = () => this.#state === 'reading' && this.#socket.resume();
 
   constructor(context: FastPathContext, socket: Socket) {
     this.#context = context;
@@ -130,7 +142,7 @@ export class FastConnection implements ExchangeOwner {
   #take(chunk: Buffer): void {
     if (this.#state !== 'reading') return;
     this.#movedAt = this.#context.now();
-    this.#readAt = this.#context.reads();
+    this.#readAt = this.#context.reads(chunk.length);
     const partial = this.#partial;
     if (partial === undefined) {
       this.#read(chunk);

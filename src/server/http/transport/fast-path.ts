@@ -40,6 +40,10 @@ const SWEEP_MS_MIN = 50;
 const SWEEP_MS_MAX = 1000;
 /** Closing a TLS connection takes about a tenth of a millisecond, most of it in later callbacks, so that it cannot be timed. */
 export const CLOSES_PER_TURN = 10 * CLIENT_SLICE_MS;
+/** Reading and collecting a body takes about two milliseconds for each MiB. */
+export const READ_BYTES_PER_TURN = (CLIENT_SLICE_MS / 2) * 2 ** 20;
+/** This many items of the largest size have about as many bytes. */
+const RESUMES_PER_TURN = Math.floor(READ_BYTES_PER_TURN / 400_000);
 
 /** All connections of the fast path. One timer serves all of them, rather than one or two for each request. */
 export class FastPath implements FastPathContext {
@@ -56,7 +60,9 @@ export class FastPath implements FastPathContext {
   readonly #sweepMs: number;
   /** Connections whose responses leave at the end of this turn of the event loop. */
   #answered: FastConnection[] = [];
-  readonly #closes: (() => void)[] = [];
+  readonly #closeInTurn = spreadOverTurns(CLOSES_PER_TURN);
+  readonly #resumeInTurn = spreadOverTurns(RESUMES_PER_TURN);
+  #readBytes = 0;
   #isReading = false;
   #readingSince = 0;
   #now = 0;
@@ -110,13 +116,15 @@ export class FastPath implements FastPathContext {
     return this.#now + this.#sweepMs;
   }
 
-  reads(): number {
+  reads(bytes: number): number {
+    this.#readBytes += bytes;
     if (this.#isReading) return this.#readingSince;
     this.#readingSince = performance.now();
     this.#isReading = true;
     setImmediate(() => {
       this.arrivals.begin();
       this.#isReading = false;
+      this.#readBytes = 0;
       const answered = this.#answered;
       this.#answered = [];
       for (const connection of answered) connection.flush();
@@ -130,13 +138,15 @@ export class FastPath implements FastPathContext {
   }
 
   closeInTurn(close: () => void): void {
-    if (this.#closes.push(close) === 1) setImmediate(this.#closeSome);
+    this.#closeInTurn(close);
   }
 
-  readonly #closeSome = () => {
-    for (const close of this.#closes.splice(0, CLOSES_PER_TURN)) close();
-    if (this.#closes.length > 0) setImmediate(this.#closeSome);
-  };
+  defersReading(resume: () => void): boolean {
+    // A socket that is paused reads one more chunk, which the budget does not count.
+    if (this.#readBytes < READ_BYTES_PER_TURN || this.budget.isTight) return false;
+    this.#resumeInTurn(resume);
+    return true;
+  }
 
   isClosing(): boolean {
     return this.#options.isClosing();
@@ -157,4 +167,16 @@ export class FastPath implements FastPathContext {
   handOver(socket: Socket): void {
     this.#options.handOver(socket);
   }
+}
+
+/** Returns a function that queues a call. The calls are made at the ends of turns of the event loop, at most `perTurn` in each. */
+function spreadOverTurns(perTurn: number): (call: () => void) => void {
+  const calls: (() => void)[] = [];
+  const callSome = () => {
+    for (const call of calls.splice(0, perTurn)) call();
+    if (calls.length > 0) setImmediate(callSome);
+  };
+  return (call) => {
+    if (calls.push(call) === 1) setImmediate(callSome);
+  };
 }

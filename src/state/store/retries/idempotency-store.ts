@@ -8,7 +8,7 @@ import {
 } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import { type FeatureLevel, FIRST_LEVEL, supports } from '../../../base/levels/index.ts';
-import { TRANSIT_MS } from '../../../base/timing/index.ts';
+import { FIRST_TRANSIT_MS, TRANSIT_MS } from '../../../base/timing/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import { BLOCK_BYTES } from '../block-stream.ts';
@@ -57,6 +57,10 @@ const RULES: Rules = {
   windowMinMs: 60_000,
 };
 invariant(TRANSIT_MS < RULES.windowMinMs, 'a response must outlast the transit of a retry');
+invariant(
+  FIRST_TRANSIT_MS < RULES.windowMinMs,
+  'the response of a retry must outlast the first attempt',
+);
 
 /** One kind of remembered responses: where they are, and for how long. */
 export interface RetryKind {

@@ -1,0 +1,19 @@
+import { crc32c, utf8, utf8TextIn } from '../../base/bytes/index.ts';
+
+/** Tables share this many queues by their hash, since a client can make up any number of names. */
+const TABLE_QUEUES = 256;
+/** SDKs write the parameters in the order of their model, of the alphabet or of the application. The table is then near one end. */
+const END_BYTES = 512;
+const TABLE = /"(?:TableName"\s*:|RequestItems"\s*:\s*\{)\s*"([^"]*)"/;
+
+/**
+ * The queue of its lane in which a request waits. The table is only guessed, since the body is neither parsed nor authenticated yet. A wrong
+ * guess changes nothing but the order of requests. Retries have queues of their own, since they may not wait as long as a burst.
+ */
+export function queueKeyOf(body: Uint8Array, mayBeRetry: boolean): number {
+  const { length } = body;
+  const found =
+    TABLE.exec(utf8TextIn(body, 0, Math.min(length, END_BYTES))) ??
+    TABLE.exec(utf8TextIn(body, Math.max(0, length - END_BYTES), length));
+  return (crc32c(utf8(found?.[1] ?? '')) % TABLE_QUEUES) + (mayBeRetry ? TABLE_QUEUES : 0);
+}
