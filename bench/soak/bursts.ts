@@ -1,5 +1,5 @@
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
-import { watchHealth } from './crowd.ts';
+import { termsOf } from './crowd.ts';
 import type { Stage } from './stage.ts';
 
 const BURSTS = {
@@ -14,7 +14,7 @@ export async function bursts({ cluster, settings, options, verdicts }: Stage): P
   const { access, ports } = cluster;
   const [port = 0, TableName] = [ports[0], settings.table];
   const { accessKeyId, secretAccessKey } = access.credentials;
-  const judgeHealth = await watchHealth(cluster);
+  const terms = await termsOf(cluster);
   for (const [name, { calls, items, bytes, maxSockets }] of Object.entries(BURSTS)) {
     if (options.rows?.includes(name) === false) continue;
     const agent = { maxSockets, ca: access.ca };
@@ -49,5 +49,5 @@ export async function bursts({ cluster, settings, options, verdicts }: Stage): P
     );
     verdicts.atMost(`${name}: calls that failed, of ${calls}`, errors.length, 0, '');
   }
-  await judgeHealth(verdicts);
+  verdicts.atMost('elections', (await termsOf(cluster)) - terms, 0, '');
 }

@@ -11,7 +11,7 @@ import type { Options } from './options.ts';
 import type { Stage } from './stage.ts';
 import type { Verdicts } from './verdicts.ts';
 
-/** The targets for the served requests. The latency of an SDK includes its pauses, and has none. */
+/** The targets for the served requests. The latency has none for SDKs, which pause, and for the clients of a storm, which all wait. */
 const KEPT_PERCENT = 90;
 const SDK_KEPT_PERCENT = 80;
 const P99_MS = 2_500;
@@ -21,7 +21,7 @@ const PEAK_REQUESTS = 1536;
 const PEAK_BATCHES = 192;
 const PEAK_BYTES = 8 * 400_000;
 /** A crowd has room for many more requests than the nodes let wait, so that it can keep sending. */
-const CROWD_REQUESTS = 48_000;
+const CROWD_REQUESTS = 96_000;
 /** Each connection gets a request within this time, before a node closes it as unused. */
 const UNUSED_SECONDS = 6;
 const UNLIMITED = 1e7;
@@ -62,7 +62,7 @@ export function offeredOf({ successes, failures, seconds }: Summary): number {
 
 /** Gives the verdicts on the requests that were served in an overload, against the peaks before and after it. */
 export function judgeServed(
-  { verdicts, options: { isSdk } }: Stage,
+  { verdicts, options: { isSdk, scenario } }: Stage,
   work: string,
   { before, during, after }: Record<'before' | 'during' | 'after', Summary>,
 ): void {
@@ -73,7 +73,8 @@ export function judgeServed(
     isSdk ? SDK_KEPT_PERCENT : KEPT_PERCENT,
     '%',
   );
-  if (!isSdk) verdicts.atMost(`${work}: p99 of the served`, during.p99, P99_MS, 'ms');
+  if (!isSdk && scenario !== 'storm')
+    verdicts.atMost(`${work}: p99 of the served`, during.p99, P99_MS, 'ms');
   verdicts.atMost(`${work}: errors that are not to retry`, notRetryable(during.failures), 0, '');
 }
 
@@ -111,7 +112,7 @@ function probe({ access }: SoakCluster, port: number): Promise<number> {
   );
 }
 
-async function termsOf(cluster: SoakCluster): Promise<number> {
+export async function termsOf(cluster: SoakCluster): Promise<number> {
   const statuses = await Promise.all(cluster.nodes.map((node) => cluster.statusBy(node)));
   return Math.max(...statuses.map(({ groups }) => groups.reduce((sum, { term }) => sum + term, 0)));
 }

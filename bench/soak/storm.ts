@@ -8,12 +8,12 @@ import { measure, printPhase, printPhaseHeader, type Stage } from './stage.ts';
 const CLIENTS = 9_900;
 const WARM_UP_SECONDS = 10;
 const SETTLE_SECONDS = 5;
-/** After such a stop, the queue counts as an overload even if it was served in time before. */
+/** After such a stop, clients with a timeout may give up even if they were served in time before. */
 const STOP_MS = 1_200;
 
 /**
- * One node has as many clients as it accepts. Like SDKs, they have one request each in progress. Without `--sdk`, they do not back
- * off, so that their retries alone could keep up the overload.
+ * One node has as many clients as it accepts. Like SDKs, they have one request each in progress. Without `--sdk`, they have no
+ * timeout, so that all of them wait.
  */
 export async function storm(stage: Stage): Promise<void> {
   const { cluster, options } = stage;
