@@ -16,8 +16,9 @@ import {
   startMidway,
   tagsOfLogbook,
   unpackMidway,
+  WRECK,
 } from '../fixtures/midway.ts';
-import type { Item } from '../fixtures/writer.ts';
+import { ask, type Item } from '../fixtures/writer.ts';
 import { type ClusterNode, PROGRAM, ProcessCluster, until } from './processes.ts';
 import { recordsOf } from './recorded.ts';
 
@@ -27,33 +28,41 @@ const LATER_MS = 3_600_000;
 const byKey = (items: readonly Item[]) =>
   Object.fromEntries(items.map((item) => [(item['pk'] as { S: string }).S, item]));
 
-test('[V1] [S8] [Y1] a cluster of 0.4.0 that was killed finishes its import and its backfill, has its stream, and remembers its retried calls', async () => {
-  const cluster = await ProcessCluster.create();
-  onTestFinished(() => cluster.stop());
-  const [first, second] = cluster.nodes as [ClusterNode, ClusterNode];
-  const { endedAt, importArn, stream, records } = unpackMidway(6, cluster);
-  await startMidway(cluster, new Era(PROGRAM, endedAt + LATER_MS));
-  await until('the level has risen', async () => (await levelOf(first)) === NEWEST_LEVEL);
-  await limitBackground(first, null);
+test.each([6, 7])(
+  '[V1] [S8] [Y1] a cluster of level %i that was killed finishes its import, backfill and deletion, has its stream, and remembers its retried calls',
+  async (level) => {
+    const cluster = await ProcessCluster.create();
+    onTestFinished(() => cluster.stop());
+    const [first, second] = cluster.nodes as [ClusterNode, ClusterNode];
+    const { endedAt, importArn, stream, records } = unpackMidway(level, cluster);
+    await startMidway(cluster, new Era(PROGRAM, endedAt + LATER_MS));
+    await until('the level has risen', async () => (await levelOf(first)) === NEWEST_LEVEL);
+    await limitBackground(first, null);
 
-  const byId = (all: typeof records) => Object.fromEntries(all.map((one) => [one.eventID, one]));
-  expect(byId(await recordsOf(second, stream))).toEqual(byId(records));
+    const byId = (all: typeof records) => Object.fromEntries(all.map((one) => [one.eventID, one]));
+    expect(byId(await recordsOf(second, stream))).toEqual(byId(records));
 
-  await sendRetriedCalls(second, 1);
-  const isNew = { state: { S: 'new' } };
-  expect(byKey(await itemsOf(first, LOGBOOK))).toMatchObject({
-    ...{ put: isNew, a: isNew, b: isNew, c: isNew },
-    counter: { n: { N: '1' } },
-  });
-  expect(await tagsOfLogbook(first)).toEqual([{ Key: 'state', Value: 'new' }]);
+    await sendRetriedCalls(second, 1);
+    const isNew = { state: { S: 'new' } };
+    expect(byKey(await itemsOf(first, LOGBOOK))).toMatchObject({
+      ...{ put: isNew, a: isNew, b: isNew, c: isNew },
+      counter: { n: { N: '1' } },
+    });
+    expect(await tagsOfLogbook(first)).toEqual([{ Key: 'state', Value: 'new' }]);
 
-  await until('the index is active', async () => (await indexOf(first)).IndexStatus === 'ACTIVE');
-  expect(byKey(await itemsOf(first, CARGO))).toEqual(byKey(CARGO_ITEMS));
-  expect(byKey(await itemsOf(first, CARGO, INDEX))).toEqual(byKey(CARGO_ITEMS));
+    await until('the index is active', async () => (await indexOf(first)).IndexStatus === 'ACTIVE');
+    expect(byKey(await itemsOf(first, CARGO))).toEqual(byKey(CARGO_ITEMS));
+    expect(byKey(await itemsOf(first, CARGO, INDEX))).toEqual(byKey(CARGO_ITEMS));
 
-  const described = () => importOf(first, importArn);
-  await until('the import ends', async () => (await described()).ImportStatus !== 'IN_PROGRESS');
-  const ended = await described();
-  expect(ended.ImportStatus, JSON.stringify(ended)).toBe('COMPLETED');
-  expect(byKey(await itemsOf(first, IMPORTED))).toEqual(byKey(IMPORTED_ROWS));
-});
+    const described = () => importOf(first, importArn);
+    await until('the import ends', async () => (await described()).ImportStatus !== 'IN_PROGRESS');
+    const ended = await described();
+    expect(ended.ImportStatus, JSON.stringify(ended)).toBe('COMPLETED');
+    expect(byKey(await itemsOf(first, IMPORTED))).toEqual(byKey(IMPORTED_ROWS));
+
+    const names = async () => (await ask(first, 'ListTables', {})).body['TableNames'] as string[];
+    await until('the deleted table is gone', async () => !(await names()).includes(WRECK));
+    await cluster.createTable(WRECK);
+    expect(await itemsOf(first, WRECK)).toEqual([]);
+  },
+);
