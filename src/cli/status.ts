@@ -3,7 +3,7 @@ import type { ClusterStatus } from '../cluster/node/index.ts';
 import { backfillLines, backupLines } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
 import { hostColumn } from './host-column.ts';
-import { progressText, sizeText } from './progress.ts';
+import { counted, progressText, sizeText } from './progress.ts';
 import { SHARD_HEAD, shardCells } from './shard-cells.ts';
 import { hotKeys, slowRequests } from './status-load.ts';
 import { styled } from './style.ts';
@@ -78,10 +78,15 @@ function troubles({ nodes, groups }: ClusterStatus): string[] {
   return lines.length > 0 ? [lines.join('\n')] : [];
 }
 
-/** Reports what is left to copy, and which background work has failed lately. */
+/** Reports what is left to copy or to delete, and which background work has failed lately. */
 function background(cluster: ClusterStatus): string[] {
   const { nodes, backgroundLimit, leaderZone } = cluster;
-  const lines = nodes.flatMap(({ name, receiving, drain, vitals }) => [
+  const lines = nodes.flatMap(({ name, receiving, drain, recordsToDelete, vitals }) => [
+    ...(recordsToDelete
+      ? [
+          `${name} frees the space of deleted tables: about ${counted(recordsToDelete, 'record')} left`,
+        ]
+      : []),
     ...(receiving ? [`${name} receives copies: ${progressText(receiving)}`] : []),
     ...(drain
       ? [

@@ -47,6 +47,7 @@ const TABLES = [
       'processHttp',
       'state',
       'diskFull',
+      'recordsToDelete',
       'mistakes',
       'lostDirectory',
       'isRedundant',

@@ -1,5 +1,6 @@
 import { BACKUP_MUTANTS } from './backups.ts';
 import { COMPACT_MUTANTS } from './compact-items.ts';
+import { DROP_MUTANTS } from './drops.ts';
 import { EXPIRY_MUTANTS } from './expiry.ts';
 import { FAILOVER_MUTANTS } from './failover.ts';
 import { LATE_ATTEMPT_MUTANTS } from './late-attempts.ts';
@@ -818,6 +819,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   ...LATE_ATTEMPT_MUTANTS,
   ...FAILOVER_MUTANTS,
+  ...DROP_MUTANTS,
   ...EXPIRY_MUTANTS,
   ...COMPACT_MUTANTS,
   ...VECTOR_MUTANTS,

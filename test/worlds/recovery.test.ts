@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { checkShards } from '../../src/server/doctor/cluster-checks.ts';
 import { areAtHome, areCaughtUp, differences, miscounted } from '../../src/sim/check/contents.ts';
+import { undeleted } from '../../src/sim/check/dropped.ts';
 import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import type { World } from '../../src/sim/index.ts';
 import {
@@ -216,17 +217,18 @@ describe.each([
     expect(await recover(world)).toContainEqual(expect.stringContaining(named));
   });
 
-  test('[C10] [S6] a table that was deleted and created again under its name', async () => {
+  test('[C10] [S6] [K7] a table that was created again under its name, while the old one stays deleted', async () => {
     const world = await without('n1');
     await world.settle(routerOf(world, 'n5').deleteTable(tableOf(world)));
-    await world.until(() => mapOf(world).tables.length === 0);
+    await world.until(() => mapOf(world).tables.length === 0 && areAtHome(world));
     const table = await createTable(world, 't', 'n5');
     await fill(world, table, KEYS, 'new ');
     const hole = keysIn(shardOn(world, 1));
     await strike(world, restartsAll);
-    await recover(world);
-    // Without a map that knows of the deletion, the old table is back, with holes where it was purged.
-    const names = restartsAll ? ['t', `recovered-${table.id}`] : ['t'];
+    const findings = await recover(world);
+    expect(findings.some((text) => text.includes('table t stays deleted'))).toBe(restartsAll);
+    expect(undeleted(world)).toEqual([]);
+    const names = restartsAll ? [`recovered-${table.id}`] : ['t'];
     expect(mapOf(world).tables.map(({ spec }) => spec.name)).toEqual(names);
     await expectValues(
       world,

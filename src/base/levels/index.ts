@@ -141,6 +141,10 @@ export const FEATURES = {
     'nodes compare what they see in a bucket, so that a missing mount is noticed',
   ],
   'backup-sizes': [8, 'the progress of a backup weighs its tables by their sizes'],
+  'table-drops': [
+    8,
+    'a table or index is deleted by a few entries, and each node then deletes its records',
+  ],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

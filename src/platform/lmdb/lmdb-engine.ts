@@ -1,10 +1,11 @@
 import { dirname } from 'node:path';
 import type { Transaction } from 'lmdb';
-import { InvariantError } from '../../base/invariant/index.ts';
+import { InvariantError, invariant } from '../../base/invariant/index.ts';
 import { AT_ONCE, DiskError, type Pace } from '../../base/ports/index.ts';
 import {
   type Commit,
   type Cursor,
+  type Deleted,
   damageText,
   type Engine,
   type EngineDamage,
@@ -14,6 +15,7 @@ import {
   type Range,
   type ScrubStatus,
   type Wanted,
+  type WantedRange,
   type Write,
 } from '../../storage/engine/index.ts';
 import { endCleanly } from './check-directory.ts';
@@ -37,7 +39,7 @@ import {
 import type { ScrubRecord } from './scrub-record.ts';
 import { ScrubSchedule } from './scrub-schedule.ts';
 import type { ScrubStep } from './scrubber.ts';
-import type { Answer, Failed, WriterThread } from './writer-thread.ts';
+import type { Answer, Failed, Order, WriterThread } from './writer-thread.ts';
 
 /** If the file system has this much free space, that within the file is not worth asking for. */
 const PLENTY_BYTES = 4 * 1024 ** 3;
@@ -201,17 +203,28 @@ export class LmdbEngine implements Engine {
     });
   }
 
-  #scrubStep(from: Uint8Array, bytesMax: number): Promise<ScrubStep> {
+  async deleteFirst({ from, to, keys, bytes }: WantedRange): Promise<Deleted> {
+    // A key may be a view of a slab, which would be copied to the thread as a whole.
+    const range = { from: new Uint8Array(from), to: new Uint8Array(to), keys, bytes };
+    const answer = await this.#ask({ kind: 'delete', range });
+    if (answer.kind === 'failed') throw await this.#refusal(answer);
+    invariant(answer.kind === 'deleted', `a deletion was answered with ${answer.kind}`);
+    return answer.deleted;
+  }
+
+  async #scrubStep(from: Uint8Array, bytesMax: number): Promise<ScrubStep> {
+    const answer = await this.#ask({ kind: 'scrub', from, bytesMax });
+    if (answer.kind === 'failed') throw this.#unreadable(NO_KEY, answer.code, answer.message);
+    invariant(answer.kind === 'scrubbed', `a step of the scrub was answered with ${answer.kind}`);
+    return answer.step;
+  }
+
+  #ask(order: Order): Promise<Answer> {
     return new Promise((resolve, reject) => {
-      const take = (answer: Answer) => {
-        if (answer.kind === 'scrubbed') resolve(answer.step);
-        else if (answer.kind === 'failed')
-          reject(this.#unreadable(NO_KEY, answer.code, answer.message));
-      };
       this.#inOrder(async () => {
         if (this.#failure) throw this.#failure;
-        this.#expect({ resolve: take, reject });
-        this.#thread.send({ kind: 'scrub', from, bytesMax }, []);
+        this.#expect({ resolve, reject });
+        this.#thread.send(order, []);
         return { durable: Promise.resolve() };
       }).durable.catch(reject);
     });

@@ -57,6 +57,8 @@ class Writer {
       tell(this.#commit(order));
     } else if (order.kind === 'stored') {
       tell(this.#transaction(() => database.writeStored(order.keys)));
+    } else if (order.kind === 'delete') {
+      tell(orFailed(() => ({ kind: 'deleted', deleted: database.deleteFirst(order.range) })));
     } else if (order.kind === 'scrub') {
       tell(
         orFailed(() => ({ kind: 'scrubbed', step: database.scrub(order.from, order.bytesMax) })),

@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
+import type { Deleted, WantedRange } from '../../storage/engine/index.ts';
 import type { WatchdogData } from '../watchdog/index.ts';
 import type { ScrubStep } from './scrubber.ts';
 import { threadSources } from './thread-sources.ts';
@@ -13,21 +14,23 @@ export interface Part {
 
 /**
  * The requests to the thread. A commit consists of one or more parts, as `packWrites` made them, and `isAborted` cancels it.
- * `stored` commits the writes that are stored in values of the database. `scrub` is one step of the search for damage.
+ * `stored` commits the writes that are stored in values of the database. `delete` commits the deletion of the beginning of a range. `scrub` is one step of the search for damage.
  */
 export type Order =
   | Part
   | { readonly kind: 'stored'; readonly keys: readonly Uint8Array[] }
+  | { readonly kind: 'delete'; readonly range: WantedRange }
   | { readonly kind: 'scrub'; readonly from: Uint8Array; readonly bytesMax: number }
   | { readonly kind: 'close' };
 
 /**
- * The responses of the thread. `ready` comes first. `done`, `scrubbed`, `closed` and `failed` respond to the requests, in order.
+ * The responses of the thread. `ready` comes first. `done`, `deleted`, `scrubbed`, `closed` and `failed` respond to the requests, in order.
  * `free` returns a buffer, and `damaged` reports a record. Codes are those of LMDB.
  */
 export type Answer =
   | { readonly kind: 'ready' | 'done' | 'closed' }
   | Failed
+  | { readonly kind: 'deleted'; readonly deleted: Deleted }
   | { readonly kind: 'free'; readonly buffer: ArrayBuffer }
   | {
       readonly kind: 'damaged';

@@ -2,9 +2,11 @@ import { closeSync, fstatSync, fsyncSync, ftruncateSync, openSync, readSync } fr
 import { join } from 'node:path';
 import { ByteWriter } from '../../base/bytes/index.ts';
 import {
+  type Deleted,
   PACKED_DELETE,
   PACKED_HEADER_BYTES,
   PACKED_ROOM_BYTES,
+  type WantedRange,
 } from '../../storage/engine/index.ts';
 import { checksum } from './checksum.ts';
 import { Digests, type OnDamage } from './digests.ts';
@@ -84,6 +86,25 @@ export class WrittenDatabase {
     return this.#root.close();
   }
 
+  /** See `Engine.deleteFirst`. It is a transaction of its own. */
+  deleteFirst({ from: start, to: end, ...limits }: WantedRange): Deleted {
+    const deleted = { keys: 0, bytes: 0, last: undefined as Uint8Array | undefined };
+    this.transaction(() => {
+      // The library may reuse the buffer of a key, and its cursor must not be open while records are removed.
+      const found = this.#records.getKeys({ start, end, limit: limits.keys });
+      for (const key of Array.from(found, (one) => new Uint8Array(one))) {
+        if (deleted.bytes >= limits.bytes) break;
+        const value = this.#records.getBinaryFast(key);
+        deleted.keys++;
+        deleted.bytes += key.length + (value?.length ?? CHECKSUM_BYTES) - CHECKSUM_BYTES;
+        deleted.last = key;
+        this.#count(key, this.#checksumIn(key, value), undefined);
+        this.#records.remove(key);
+      }
+    });
+    return deleted;
+  }
+
   /** Makes the writes that are stored in the values of these keys. */
   writeStored(keys: readonly Uint8Array[]): void {
     this.#stored.reset();
@@ -99,7 +120,7 @@ export class WrittenDatabase {
       const valueAt = keyAt + view.getUint16(at, true);
       const valueLength = view.getUint32(at + 2, true);
       const key = chunk.subarray(keyAt, valueAt);
-      const old = this.#oldChecksum(key);
+      const old = this.#checksumIn(key, this.#records.getBinaryFast(key));
       if (valueLength === PACKED_DELETE) {
         at = valueAt;
         if (old === undefined) continue;
@@ -135,8 +156,7 @@ export class WrittenDatabase {
     }
   }
 
-  #oldChecksum(key: Uint8Array): number | undefined {
-    const old = this.#records.getBinaryFast(key);
+  #checksumIn(key: Uint8Array, old: Uint8Array | undefined): number | undefined {
     if (!old) return undefined;
     const { length } = old;
     if (length < CHECKSUM_BYTES) {

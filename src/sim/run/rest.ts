@@ -1,5 +1,6 @@
 import type { FeatureLevel } from '../../base/levels/index.ts';
 import { areAtHome, areCaughtUp } from '../check/contents.ts';
+import { undeleted } from '../check/dropped.ts';
 import { unsettledExpiry } from '../check/expiry.ts';
 import { unsettledIndexes } from '../check/global-indexes.ts';
 import { dataReplicasOf } from '../check/inspect.ts';
@@ -102,7 +103,7 @@ function restlessOf(
   }
   if (!operator.isIdle) restless.push('an operator waits');
   restless.push(...unsettledIndexes(world), ...openTransactions(world));
-  restless.push(...unsettledExpiry(world));
+  restless.push(...unsettledExpiry(world), ...undeleted(world));
   // A new member on the machine that has lost data may never become one, unless the machine reports the loss.
   restless.push(...(damaged === undefined ? misplaced(world) : inQuarantine(world)));
   return restless;

@@ -82,6 +82,11 @@ export class DataMachine {
     return this.#group.shards.summed;
   }
 
+  /** The ids of the tables that the group has dropped last (K7). */
+  get dropped(): readonly number[] {
+    return this.#group.dropped.ids;
+  }
+
   /** The shards of one table, or of all tables. */
   shards(table?: number): IterableIterator<Readonly<Shard>> {
     return this.#group.shards.all(table);
@@ -182,6 +187,7 @@ export class DataMachine {
       if (!journal.isEmpty || journal.stamp > 0) for (const sum of journal.sums) writer.varint(sum);
       if (layouts.bytes > 0) writer.varint(layouts.bytes);
       if (!retried.isEmpty) writer.varint(retried.count);
+      for (const table of this.dropped.slice(-1)) writer.varint(table);
     } else {
       const sorted = [...shards.all()].sort((a, b) => a.id - b.id);
       for (const shard of sorted) writer.bytes(encodeShard(shard));

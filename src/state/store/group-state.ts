@@ -12,6 +12,7 @@ import { IdempotencyStore } from './retries/idempotency-store.ts';
 import { RetriedCalls } from './retries/retried-calls.ts';
 import { Sessions } from './retries/sessions.ts';
 import { ChangeLog, type ChangeLogLimits } from './shards/change-log.ts';
+import { DroppedTables } from './shards/dropped-tables.ts';
 import { Shards } from './shards/shards.ts';
 import { Deletions } from './transactions/deletions.ts';
 import { Ledger } from './transactions/ledger.ts';
@@ -40,6 +41,7 @@ export interface MachineLimits {
 export class GroupState {
   readonly sliceItems: number | undefined;
   readonly shards = new Shards((id) => this.codes.forget(id));
+  readonly dropped = new DroppedTables();
   /** A cache, which differs between replicas. */
   readonly codes: GroupCodes;
   readonly sessions: Sessions;
@@ -99,6 +101,7 @@ export class GroupState {
     this.retries.restore(state);
     this.retried.restore(state);
     this.shards.restore(state);
+    this.dropped.restore(state);
     this.layouts.restore(state);
     this.codes.clear();
     this.outbox.restore(state, this.sessions.time);

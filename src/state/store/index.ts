@@ -108,6 +108,7 @@ export { type SearchRequest, scannedBytes } from './queries/search-vectors.ts';
 export {
   contentsWith,
   countJsonItems,
+  isUnserved,
   isVacant,
   itemsOf,
   localIndexFaults,

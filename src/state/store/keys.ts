@@ -31,6 +31,8 @@ import type { ItemId } from './transactions/attempt.ts';
  *     20 · id, u32                     a layout that items share: layout-dictionary.ts
  *     20 · table, u32 · number, u32    a name that the items of a table share: likewise
  *     21                               like 05, for the tokens of retried calls: retried-calls.ts. 22 is reserved for them
+ *     23                               the ids of the tables that were dropped last: shards/dropped-tables.ts
+ *     ff                               the engine's range tombstones: written by commands/drop-table.ts, and never read here
  */
 const ITEM = 0x01;
 const SHARD = 0x02;
@@ -52,6 +54,7 @@ const JOURNAL_BLOCK = 0x15;
 const LAYOUT = 0x20;
 const RETRIED = 0x21;
 const RETRIED_OUTCOMES = 0x22;
+const DROPPED = 0x23;
 
 /** The records that a replica reads when it is opened. After minutes of writes, the retry tokens alone have tens of megabytes. */
 export const RESTORED_RANGES: readonly Range[] = [
@@ -60,6 +63,7 @@ export const RESTORED_RANGES: readonly Range[] = [
   kinds(LEDGER, TOKENS),
   kinds(JOURNAL),
   kinds(LAYOUT, RETRIED),
+  kinds(DROPPED),
 ];
 
 function kinds(first: number, last = first): Range {
@@ -71,6 +75,8 @@ export const SESSION_TIME_KEY = Uint8Array.of(SESSION_TIME);
 export const CONFIG_KEY = Uint8Array.of(CONFIG);
 
 export const LEVEL_KEY = Uint8Array.of(LEVEL);
+
+export const DROPPED_KEY = Uint8Array.of(DROPPED);
 
 /** Where one kind of remembered responses is kept (idempotency-store.ts). */
 export interface RetryKeys {
@@ -122,6 +128,16 @@ export function shardKey(shard: number): Uint8Array {
   key[0] = SHARD;
   writeU32(key, 1, shard);
   return key;
+}
+
+/** The prefix of the keys of all items of a table, or of all entries of an index. */
+export function tablePrefix(table: number): Uint8Array {
+  return withKind(ITEM, shardKey(table));
+}
+
+/** The prefix of the keys of all logged changes of a shard. */
+export function changesPrefix(shard: number): Uint8Array {
+  return withKind(CHANGE, shardKey(shard));
 }
 
 export function sessionKey(router: number): Uint8Array {

@@ -6,7 +6,7 @@ const DELETED_MAX = 20_000;
 /** A flush costs about as much as skipping this many deleted keys, which may be a few keys many times, as in a queue. */
 const PASSED_MAX = 100_000;
 /** A memtable is flushed when the number of its deleted keys has not changed for this long. */
-const QUIET_MS = 5_000;
+export const QUIET_MS = 5_000;
 /** Skipping fewer keys than this costs less than a request does, and is not worth a flush. */
 const QUIET_DELETED_MIN = 100;
 

@@ -69,6 +69,11 @@ export interface Engine extends Reader {
    * again.
    */
   commitStored(keys: readonly Uint8Array[]): Commit;
+  /**
+   * Deletes the beginning of a range by one commit, without reading it on this thread. No other commit may write to the range. Resolves
+   * when that is durable, and rejects like a commit. It may use the last free space on the disk.
+   */
+  deleteFirst(range: WantedRange): Promise<Deleted>;
   /** Estimates how many more bytes the engine can store, including the free space that deletes have freed. Never rejects. */
   freeSpace(): Promise<number>;
   /** Closes the engine after the commits in progress. */
@@ -116,6 +121,14 @@ export interface Commit {
   readonly visible: Promise<void>;
   /** Rejects with DiskError (`full` or `failed`) if the disk refused the commit. Nothing of it takes effect then. */
   readonly durable: Promise<void>;
+}
+
+export interface Deleted {
+  readonly keys: number;
+  /** The size of the keys and values. */
+  readonly bytes: number;
+  /** The last key that was deleted. Undefined if the range was empty. */
+  readonly last: Uint8Array | undefined;
 }
 
 export interface Range {

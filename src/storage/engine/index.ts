@@ -20,7 +20,7 @@
  * - It closes a range, or reads it to its end, in the turn in which it was opened. It closes views soon, since they keep memory and
  *   pages of the disk in use.
  * - It copies what it needs of a lent record before it reads anything else (`LentRecord`).
- * - It calls `deleteSpaces` when `hasDeletedSpaces` is true, with the pace at which old states are deleted.
+ * - It calls `deleteGarbage` when `hasGarbage` is true, with the pace at which old states and the records below range tombstones are deleted.
  * - While `isCold` is true, it calls `prefetch` before it reads, since a read from the disk stops the event loop (E12).
  * - It sets `onDamage`, and stops serving a replica whose state is reported as damaged. Reads that meet damage throw (F4).
  *
@@ -39,6 +39,7 @@ export { SLICE_DELETED_MAX } from './deleted-keys.ts';
 export { DISK_RESERVE_BYTES } from './disk-reserve.ts';
 export {
   type Commit,
+  type Deleted,
   damageText,
   type Engine,
   type EngineDamage,
@@ -73,6 +74,7 @@ export {
   packedBytes,
 } from './packed.ts';
 export type { FetchFor } from './prefetcher.ts';
+export { rangeTombstone } from './range-tombstones.ts';
 export { ReplicaState, type ReplicaStateOptions } from './replica-state.ts';
 export { openReplicaStates, ReplicaStates } from './replica-states.ts';
 export { SnapshotDamagedError } from './snapshot-format.ts';

@@ -1,13 +1,15 @@
 import { compareBytes, readU32 } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
-import { type Cursor, DelegatingCursor } from './cursor.ts';
-import type { Engine, Reader, StateRange } from './engine.ts';
+import type { Cursor } from './cursor.ts';
+import type { Engine, Range, Reader, StateRange } from './engine.ts';
 import { type Memtable, NOW } from './memtable.ts';
 import { MergedCursor } from './merged-cursor.ts';
 import type { Prefetcher } from './prefetcher.ts';
+import { isHidden, visibleRange } from './range-tombstones.ts';
 import { inSpace, spacePrefix } from './space.ts';
 import { SpaceCursor } from './space-cursor.ts';
 import type { SpaceSnapshot } from './space-snapshot.ts';
+import { type Rest, VerifiedScan } from './verified-scan.ts';
 import type { Work } from './work.ts';
 
 /** Few records are shorter than this, including their keys. */
@@ -20,11 +22,11 @@ export interface Layers {
   readonly engine: Engine;
   /** The key prefix of the replica's space in the engine. */
   readonly prefix: Uint8Array;
+  /** The ranges of the range tombstones, in order. */
+  readonly hidden: readonly Range[];
   readonly work: Work;
   readonly prefetcher: Prefetcher;
 }
-
-type Rest = Partial<Pick<StateRange, 'from' | 'deletedMax'>>;
 
 /**
  * The state after one applied entry, which does not change any more. It must be closed soon, since it keeps memory and pages of the
@@ -51,6 +53,15 @@ export function rangeOf(
   range: StateRange,
   onClose: (passed: number) => void,
 ): Cursor {
+  if (layers.hidden.length === 0) return presentRange(layers, range, onClose);
+  return visibleRange(layers.hidden, range, (part) => presentRange(layers, part, onClose));
+}
+
+function presentRange(
+  layers: Layers,
+  range: StateRange,
+  onClose: (passed: number) => void,
+): Cursor {
   const tables = retained(layers, NOW);
   return mergedRange(layers, tables, layers.engine, range, (passed) => {
     onClose(passed);
@@ -69,18 +80,25 @@ export function viewOf(
   const epoch = active.pin();
   const memtables = retained(layers, epoch);
   const tables = (): TableAt[] => [...memtables, space.beforeImages];
-  let whole: Reader | undefined;
+  const hidden = [...layers.hidden];
   let open = true;
   let isConsumed = false;
   const check = (continues = false) => {
     if (!open) throw new InvariantError('the view is closed');
     if (isConsumed && !continues) throw new InvariantError('the view has been consumed');
   };
-  const verified = (from: Uint8Array) => space.reader.verified({ from, to: endOf(prefix) });
-  const rangeFrom = (rest: Rest, some = tables(), onClose = (_passed: number) => {}) => {
-    if (!whole || !rest.from) whole = verified(prefix);
-    return mergedRange(layers, some, whole, rest, onClose);
-  };
+  const scanOf = () =>
+    new VerifiedScan({
+      hidden,
+      verified: (from, to) =>
+        space.reader.verified({
+          from: inSpace(prefix, from),
+          to: to ? inSpace(prefix, to) : endOf(prefix),
+        }),
+      open: (reader, range, isRenewed, onClose) =>
+        mergedRange(layers, isRenewed ? tablesFrom(range.from) : tables(), reader, range, onClose),
+    });
+  let consumed: VerifiedScan | undefined;
   /** The view's next key in the active memtable. It is remembered, since a search for it passes all keys that were added later. */
   let nextActive: Uint8Array | undefined = new Uint8Array(0);
   const tablesFrom = (from: Uint8Array): TableAt[] => {
@@ -94,6 +112,7 @@ export function viewOf(
     appliedTerm,
     get: (key) => {
       check();
+      if (hidden.length > 0 && isHidden(hidden, key)) return undefined;
       for (const { table, epoch } of tables()) {
         const value = table.get(key, epoch);
         if (value !== undefined) return value ?? undefined;
@@ -102,36 +121,19 @@ export function viewOf(
     },
     range: (range) => {
       check();
-      return mergedRange(layers, tables(), space.reader, range, () => {});
+      const read = (part: StateRange) =>
+        mergedRange(layers, tables(), space.reader, part, () => {});
+      return hidden.length === 0 ? read(range) : visibleRange(hidden, range, read);
     },
     all: () => {
       check();
-      return rangeFrom({});
+      return scanOf().cursor({});
     },
     consume: (rest = {}) => {
       check(rest.from !== undefined);
       isConsumed = true;
-      let { deletedMax = Number.POSITIVE_INFINITY } = rest;
-      const onClose = (passed: number) => {
-        deletedMax -= passed;
-      };
-      let current = rangeFrom(rest, tables(), onClose);
-      const lend = () => {
-        space.saveBeforeImages();
-        let record = current.lend();
-        const from = record && space.onRecord(record);
-        if (from) {
-          current.close();
-          space.renew();
-          whole = verified(inSpace(prefix, from));
-          current = rangeFrom({ from, deletedMax }, tablesFrom(from), onClose);
-          record = current.lend();
-        }
-        cursor.pausedAt = current.pausedAt;
-        return record;
-      };
-      const cursor: Cursor = new DelegatingCursor(lend, () => current.close());
-      return cursor;
+      consumed ??= scanOf();
+      return consumed.cursor(rest, space);
     },
     // This follows the present tree. The pages that a flush has replaced since the view was made were in memory for that.
     prefetch: (from, bytes) => {
@@ -175,7 +177,7 @@ function mergedRange(
   { prefix, work, engine: { hasStrictLoans } }: Layers,
   tables: readonly TableAt[],
   reader: Reader,
-  range: Partial<StateRange>,
+  range: Partial<Omit<StateRange, 'to'>> & { readonly to?: Uint8Array | undefined },
   onClose: (passed: number) => void,
 ): Cursor {
   const { from, to, reverse = false, keysOnly = false, deletedMax = Infinity } = range;

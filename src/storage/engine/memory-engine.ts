@@ -5,6 +5,7 @@ import type { CacheModel } from './cache-model.ts';
 import { type Cursor, DelegatingCursor, LentRecord } from './cursor.ts';
 import {
   type Commit,
+  type Deleted,
   type Engine,
   type EngineDamage,
   EngineDamagedError,
@@ -13,6 +14,7 @@ import {
   type Reader,
   type ReplacedReader,
   type Wanted,
+  type WantedRange,
   type Write,
 } from './engine.ts';
 import { DIGEST_PREFIX_BYTES, MAX_KEY_BYTES } from './limits.ts';
@@ -199,6 +201,21 @@ export class MemoryEngine implements Engine {
   commitStored(keys: readonly Uint8Array[]): Commit {
     this.#check();
     return this.#commit(() => copied(unpacked(concatBytes(keys.map((key) => this.#stored(key))))));
+  }
+
+  async deleteFirst(range: WantedRange): Promise<Deleted> {
+    this.#check();
+    const writes: Write[] = [];
+    let bytes = 0;
+    const cursor = this.#visible.tree.range(range);
+    while (writes.length < range.keys && bytes < range.bytes) {
+      const pair = cursor.next();
+      if (!pair) break;
+      writes.push({ key: pair.key, value: undefined });
+      bytes += pair.key.length + pair.value.length;
+    }
+    await this.commit(writes).durable;
+    return { keys: writes.length, bytes, last: writes.at(-1)?.key };
   }
 
   #stored(key: Uint8Array): Uint8Array {

@@ -2,17 +2,11 @@ import { InvariantError } from '../../base/invariant/index.ts';
 import { AT_ONCE, type Pace } from '../../base/ports/index.ts';
 import { ChunkPool } from './arena.ts';
 import { DiskReserve } from './disk-reserve.ts';
-import {
-  type Engine,
-  type EngineDamage,
-  EngineDamagedError,
-  type Range,
-  type Wanted,
-  type Write,
-} from './engine.ts';
+import type { Engine, EngineDamage, Range, Wanted, Write } from './engine.ts';
 import { committedFlush, committedPieces, committedRecord } from './flush.ts';
 import { MemtableBudget } from './memtable-budget.ts';
 import { Prefetcher } from './prefetcher.ts';
+import { DELETE_STEP } from './range-deleter.ts';
 import { ReplicaState, type ReplicaStateOptions, type SharedStates } from './replica-state.ts';
 import {
   DELETED_SPACE_RANGE,
@@ -31,13 +25,6 @@ import {
   spacePrefix,
 } from './space.ts';
 import { Work } from './work.ts';
-
-/**
- * The maximum number of keys or bytes that one commit deletes. They are few, so that the commits of flushes do not wait long: the engine
- * reads each value that it deletes.
- */
-const DELETE_KEYS_MAX = 500;
-const DELETE_BYTES_MAX = 512 * 1024;
 
 const ONE = Uint8Array.of(1);
 
@@ -187,18 +174,25 @@ export class ReplicaStates implements SharedStates {
     };
   }
 
-  /** Whether `deleteSpaces` has anything to do. */
-  get hasDeletedSpaces(): boolean {
-    for (const space of this.#deleted) if (!this.#filling.has(space)) return true;
-    return false;
+  /** Whether `deleteGarbage` can do anything now. */
+  get hasGarbage(): boolean {
+    return this.#nextDeletedSpace() !== undefined || this.#nextWithHidden() !== undefined;
+  }
+
+  /** An estimate of the records below the range tombstones of all replicas. It is 0 only if none is left. */
+  get hiddenRecords(): number {
+    let records = 0;
+    for (const state of this.#opened.values()) records += state?.hiddenRecords ?? 0;
+    return records;
   }
 
   /**
-   * Deletes the data of replaced and removed replicas in small commits, at this pace. Resolves when nothing is left. After a crash, the
-   * next call continues. If a call is in flight, its promise is returned. Rejects with DiskError, and must then be called again later.
+   * Deletes the data of replaced and removed replicas, and the records below range tombstones, in small commits at this pace. Resolves when
+   * {@link hasGarbage} is false. After a crash, the next call continues.
+   * If a call is in flight, its promise is returned. Rejects with DiskError, and must then be called again later.
    */
-  deleteSpaces(pace: Pace = AT_ONCE): Promise<void> {
-    this.#deleting ??= this.#deleteSpaces(pace).finally(() => {
+  deleteGarbage(pace: Pace = AT_ONCE): Promise<void> {
+    this.#deleting ??= this.#deleteGarbage(pace).finally(() => {
       this.#deleting = undefined;
     });
     return this.#deleting;
@@ -283,45 +277,37 @@ export class ReplicaStates implements SharedStates {
     return record;
   }
 
-  async #deleteSpaces(pace: Pace): Promise<void> {
+  async #deleteGarbage(pace: Pace): Promise<void> {
     for (;;) {
-      const space = [...this.#deleted].find((listed) => !this.#filling.has(listed));
-      if (space === undefined) return;
-      const range = { from: spacePrefix(space), to: spacePrefix(space + 1) };
-      for (;;) {
-        await this.prefetcher.forJob({ ...range, keys: DELETE_KEYS_MAX, bytes: DELETE_BYTES_MAX });
-        const { writes, bytes } = this.#firstIn(range);
-        const last = writes.at(-1);
-        if (!last) break;
-        await this.engine.commit(writes).durable;
-        range.from = last.key;
-        await pace(bytes);
-      }
-      await this.engine.commit([{ key: deletedSpaceKey(space), value: undefined }]).durable;
-      this.#deleted.delete(space);
+      const space = this.#nextDeletedSpace();
+      const state = space === undefined ? this.#nextWithHidden() : undefined;
+      if (space !== undefined) await this.#deleteSpace(space, pace);
+      else if (state) await pace(await state.deleteHidden());
+      else return;
     }
   }
 
-  /** Returns the writes that delete the first records of a range, and the size of these records. */
-  #firstIn(range: Range): { readonly writes: readonly Write[]; readonly bytes: number } {
-    const writes: Write[] = [];
-    let bytes = 0;
-    const cursor = this.engine.range(range);
-    try {
-      while (writes.length < DELETE_KEYS_MAX && bytes < DELETE_BYTES_MAX) {
-        const pair = cursor.next();
-        if (!pair) break;
-        writes.push({ key: pair.key, value: undefined });
-        bytes += pair.key.length + pair.value.length;
-      }
-    } catch (error) {
-      // The values are read only for their sizes, and may be damaged.
-      if (!(error instanceof EngineDamagedError) || range.keysOnly) throw error;
-      return this.#firstIn({ ...range, keysOnly: true });
-    } finally {
-      cursor.close();
+  #nextDeletedSpace(): number | undefined {
+    for (const space of this.#deleted) if (!this.#filling.has(space)) return space;
+    return undefined;
+  }
+
+  #nextWithHidden(): ReplicaState | undefined {
+    for (const state of this.#opened.values()) if (state?.canDeleteHidden) return state;
+    return undefined;
+  }
+
+  async #deleteSpace(space: number, pace: Pace): Promise<void> {
+    const range = { from: spacePrefix(space), to: spacePrefix(space + 1), ...DELETE_STEP };
+    for (;;) {
+      await this.prefetcher.forJob({ ...range });
+      const { last, bytes } = await this.engine.deleteFirst({ ...range });
+      if (!last) break;
+      range.from = last;
+      await pace(bytes);
     }
-    return { writes, bytes };
+    await this.engine.commit([{ key: deletedSpaceKey(space), value: undefined }]).durable;
+    this.#deleted.delete(space);
   }
 }
 

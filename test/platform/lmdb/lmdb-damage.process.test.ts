@@ -245,7 +245,7 @@ describe('damage in the file of LMDB', () => {
       reopened.onDamage((_, damage) => resolve(damage));
     });
     expect(outcome).toBeGreaterThan(RECORDS);
-    await reopened.deleteSpaces();
+    await reopened.deleteGarbage();
     await again.close();
     await (await openLmdb(directory)).close();
   });

@@ -182,6 +182,15 @@ describe('the middle of a shard', () => {
     throw new Error('it does not end');
   };
 
+  test('is not searched item by item if the shard has one partition key', async () => {
+    const replica = await TestReplica.open();
+    replica.apply(0, install());
+    replica.apply(1, putting(7, 1, 'only', 'x'.repeat(50_000)));
+    const { bytes } = replica.state.work;
+    expect(middleOf(replica)).toBeUndefined();
+    expect(replica.state.work.bytes - bytes).toBe(0);
+  });
+
   test('is where half of its bytes are on either side, as far as partitions allow', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.nat(400), { maxLength: 60 }), async (sizes) => {

@@ -223,6 +223,21 @@ export function engineContract(harness: () => EngineHarness): void {
     ]);
   });
 
+  it('[E14] deletes the beginning of a range, up to a number of keys or of bytes', async () => {
+    const engine = await start();
+    await engine.commit([...'abcdef'].map((key) => put(key, 'four'))).durable;
+    const range = { from: bytes('b'), to: bytes('f') };
+    const deleted = async (keys: number, size: number) => {
+      const { last, ...counts } = await engine.deleteFirst({ ...range, keys, bytes: size });
+      return { ...counts, last: last && String.fromCharCode(...last) };
+    };
+    expect(await deleted(1, 100)).toEqual({ keys: 1, bytes: 5, last: 'b' });
+    expect(await deleted(9, 6)).toEqual({ keys: 2, bytes: 10, last: 'd' });
+    expect(await deleted(9, 100)).toEqual({ keys: 1, bytes: 5, last: 'e' });
+    expect(await deleted(9, 100)).toEqual({ keys: 0, bytes: 0, last: undefined });
+    expect(rangeOf(engine, { from: bytes('a'), to: bytes('z') })).toEqual(['a=four', 'f=four']);
+  });
+
   it('[E1] a commit may be lazy and large, and is there as one', async () => {
     const engine = await start();
     const count = 20_000;

@@ -387,12 +387,12 @@ describe('several replicas in one engine', () => {
       return count;
     };
     const counts = [left()];
-    await states.deleteSpaces(async () => {
+    await states.deleteGarbage(async () => {
       state.apply(state.appliedIndex + 1, 1, [put('a', '2')]);
       await state.flush();
       counts.push(left());
     });
-    expect(states.hasDeletedSpaces).toBe(false);
+    expect(states.hasGarbage).toBe(false);
     expect(counts).toEqual([1200, 700, 200, 0]);
     expect(told).toEqual([]);
     expect(texts(state)).toEqual(['a=2']);
@@ -412,7 +412,7 @@ describe('several replicas in one engine', () => {
       onBlocked: () => blocked++,
     });
     const steps: number[] = [];
-    await states.deleteSpaces(async (bytes) => void steps.push(bytes));
+    await states.deleteGarbage(async (bytes) => void steps.push(bytes));
     expect(steps).toEqual(Array(10).fill(3 * 200_008));
     expect(blocked).toBe(0);
   });
@@ -428,18 +428,18 @@ describe('several replicas in one engine', () => {
     const full = engine.bytes;
     await gone.remove();
     expect(() => gone.apply(2, 1, [])).toThrow('removed');
-    expect(states.hasDeletedSpaces).toBe(true);
+    expect(states.hasGarbage).toBe(true);
     // The third commit of the deletion is refused. The first two remain in effect.
     let commits = 0;
     engine.fault = () => (++commits === 3 ? 'failed' : undefined);
-    await expect(states.deleteSpaces()).rejects.toMatchObject({ code: 'failed' });
+    await expect(states.deleteGarbage()).rejects.toMatchObject({ code: 'failed' });
     expect(engine.bytes).toBeLessThan(full);
     engine = engine.crash();
     const again = openReplicaStates(engine);
     expect(again.replicas()).toEqual([2]);
-    expect(again.hasDeletedSpaces).toBe(true);
-    await again.deleteSpaces();
-    expect(again.hasDeletedSpaces).toBe(false);
+    expect(again.hasGarbage).toBe(true);
+    await again.deleteGarbage();
+    expect(again.hasGarbage).toBe(false);
     expect(texts(await again.open(2))).toEqual(['a=1']);
     expect(engine.bytes).toBeLessThan(200);
     // A later replica with the same id starts empty.
@@ -490,7 +490,7 @@ describe('installing a snapshot', () => {
       expect(found.appliedTerm).toBe(isNew ? 7 : 1);
       expect(texts(found)).toHaveLength(isNew ? 3000 : 1);
       let deleted = false;
-      void states.deleteSpaces().then(() => {
+      void states.deleteGarbage().then(() => {
         deleted = true;
       });
       while (!deleted) await step();
@@ -521,7 +521,7 @@ describe('installing a snapshot', () => {
     view.close();
     state.apply(51, 7, [put('new 7', 'changed')]);
     await state.flush();
-    await states.deleteSpaces();
+    await states.deleteGarbage();
     const found = await stateOf(engine.crash());
     expect(found.appliedIndex).toBe(51);
     expect(textAt(found, 'new 7')).toBe('changed');
@@ -559,16 +559,16 @@ describe('installing a snapshot', () => {
     while (engine.bytes === before) await Promise.resolve(); // The space is listed for deletion and is still empty.
     const listed = engine.bytes;
     while (engine.bytes === listed) await Promise.resolve(); // The first pairs are in it.
-    expect(states.hasDeletedSpaces).toBe(false);
-    await states.deleteSpaces();
+    expect(states.hasGarbage).toBe(false);
+    await states.deleteGarbage();
     await installed;
     expect(texts(state)).toHaveLength(3000);
     // The old space is still listed after a crash.
     const next = engine.crash();
     const again = openReplicaStates(next);
-    expect(again.hasDeletedSpaces).toBe(true);
+    expect(again.hasGarbage).toBe(true);
     const both = next.bytes;
-    await again.deleteSpaces();
+    await again.deleteGarbage();
     expect(both - next.bytes).toBeGreaterThan(100_000);
     expect(texts(await again.open(1))).toHaveLength(3000);
   });
@@ -597,7 +597,7 @@ describe('installing a snapshot', () => {
     });
     expect(texts(state)).toEqual(['old=1']);
     expect(engine.bytes).toBeGreaterThan(before);
-    await states.deleteSpaces();
+    await states.deleteGarbage();
     expect(engine.bytes).toBeLessThan(before + 20);
     state.apply(2, 1, []);
     await state.flush();

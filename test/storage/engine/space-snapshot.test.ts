@@ -113,8 +113,8 @@ test.each(['replaced', 'removed'])('[E3] a view outlives a state that is %s', as
   const view = state.view();
   const expected = textsOf(collect(view.all()));
   await (how === 'removed' ? state.remove() : state.installSnapshot(sourceOf(snapshotOf(state))));
-  await states.deleteSpaces(drain);
-  expect(states.hasDeletedSpaces).toBe(false);
+  await states.deleteGarbage(drain);
+  expect(states.hasGarbage).toBe(false);
   const { read, pairs } = consumer(view);
   read(KEYS);
   expect(textsOf(pairs)).toEqual(expected);

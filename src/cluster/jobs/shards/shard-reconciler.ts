@@ -3,16 +3,19 @@ import { supports } from '../../../base/levels/index.ts';
 import {
   type GroupId,
   lookupOf,
+  overlaps,
   recordWith,
   type ShardId,
   type ShardRecord,
   successors,
   type Table,
+  type TableId,
 } from '../../../state/controller/index.ts';
 import {
   type Counts,
   type DataCommand,
   encodeCommand,
+  isUnserved,
   isVacant,
   type Shard,
   splitExcessOf,
@@ -26,13 +29,15 @@ import { isConfigured, isUncounted, ShardSteps } from './shard-steps.ts';
 
 /**
  * Makes the groups hold the shards that the map gives them, and no others. It installs the shards
- * of new tables, splits and merges shards, and deletes the items of shards that have moved away or
- * whose tables are deleted. It tells the controller when a change is done that the controller waits
+ * of new tables, splits and merges shards, deletes the items of shards that have moved away, and
+ * drops deleted tables. It tells the controller when a change is done that the controller waits
  * for.
  */
 export class ShardReconciler extends JobBase {
   readonly #steps = new ShardSteps(this.context);
   readonly #rounds = new ShardRounds();
+  /** The deleted tables whose shards this node has retired. They leave the map without a further change that would name them. */
+  readonly #retired = new Set<TableId>();
 
   run(changed?: readonly Table[]): void {
     const { number, tables } = this.node.map;
@@ -50,6 +55,12 @@ export class ShardReconciler extends JobBase {
       }
     }
     if (changed) return;
+    for (const id of this.#retired) {
+      if (recordWith(tables, id)) continue;
+      this.#retired.delete(id);
+      for (const group of led.values())
+        for (const shard of group.shards(id)) this.#review(group, shard, undefined);
+    }
     // The map does not show what is left over in a group, as after a purge whose leader was lost.
     for (const group of led.values()) {
       for (const shard of this.#rounds.next(group))
@@ -176,9 +187,11 @@ export class ShardReconciler extends JobBase {
 
   async #empty(group: LedGroup, table: Table, record: ShardRecord): Promise<void> {
     const { id: shard, epoch, movingTo } = record;
-    if (!(await this.#steps.empty(group, record, this.node.map.number))) return;
+    if (!(await this.#steps.retire(group, record, this.node.map.number))) return;
+    this.#retired.add(table.id);
     // A split or merge that the map has abandoned may have been made. Its shards may still have transactions (T9).
-    if (!group.query(isVacant({ ...record, table: table.id }))) return;
+    const isFree = supports(group.level, 'table-drops') ? isUnserved : isVacant;
+    if (!group.query(isFree({ ...record, table: table.id }))) return;
     await this.context.controller.command({
       kind: 'shard-gone',
       shard,
@@ -192,8 +205,32 @@ export class ShardReconciler extends JobBase {
     // The group refuses the purge if it has followed a newer map than the one that the decision is based on.
     const config = this.node.map.number;
     const copy = group.shard(shard);
-    const isNeeded = table && table.status !== 'DELETING' && copy && copy.state !== 'purging';
+    if (!copy) return;
+    const isDeleted = !table || table.status === 'DELETING';
+    if (isDeleted && supports(group.level, 'table-drops'))
+      return this.#drop(group, copy, table?.shards ?? [], config);
+    const isNeeded = !isDeleted && copy.state !== 'purging';
     if (isNeeded && !(await isServedElsewhere(copy, table, this.context.client))) return;
     await this.#steps.purge(group, shard, epoch, config);
+  }
+
+  /**
+   * Drops a deleted table once the map has no shard of it for this group (K7). Until then, a shard may still arrive with its transactions
+   * (T9), and a copy in its way is purged item by item.
+   */
+  async #drop(
+    group: LedGroup,
+    copy: Readonly<Shard>,
+    left: readonly ShardRecord[],
+    config: number,
+  ): Promise<void> {
+    const { id, epoch, table } = copy;
+    if (!(await this.#steps.retire(group, { id, epoch, movingTo: 0 }, config))) return;
+    const awaited = left.filter((one) => one.group === group.id || one.movingTo === group.id);
+    const held = [...group.shards(table)];
+    if (awaited.some((one) => one.movingTo === group.id && overlaps(one, copy)))
+      await this.#steps.purge(group, id, epoch, config);
+    else if (awaited.length === 0 && held.every(({ state }) => state === 'purging'))
+      await this.#steps.drop(group, table, config);
   }
 }

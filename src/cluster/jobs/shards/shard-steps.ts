@@ -12,6 +12,7 @@ import {
   type ShardRecord,
   streamSettingsOf,
   type Table,
+  type TableId,
 } from '../../../state/controller/index.ts';
 import {
   type DataCommand,
@@ -148,14 +149,32 @@ export class ShardSteps {
     return this.#purge(group, { kind: 'purge-shard', shard, epoch, config });
   }
 
-  /** Deletes a shard of a table that is being deleted, unless its move has gone too far to be abandoned. */
-  async empty(
+  /**
+   * Stops serving a shard of a table that is being deleted, unless its move has gone too far to be abandoned. A group that cannot drop
+   * tables deletes the shard, too.
+   */
+  async retire(
     group: LedGroup,
-    { id: shard, epoch, movingTo }: ShardRecord,
+    { id: shard, epoch, movingTo }: Pick<ShardRecord, 'id' | 'epoch' | 'movingTo'>,
     config: number,
   ): Promise<boolean> {
     const sparesFenced = movingTo === 0 ? undefined : true;
-    return this.#purge(group, { kind: 'purge-shard', shard, epoch, config, sparesFenced });
+    const command = { kind: 'purge-shard', shard, epoch, config, sparesFenced } as const;
+    if (!supports(group.level, 'table-drops')) return this.#purge(group, command);
+    const isServed = () => (group.shard(shard)?.state ?? 'purging') !== 'purging';
+    if (isServed()) await this.#ifLate();
+    if (isServed()) await group.propose(encodeCommand({ ...command, keys: 0 }));
+    return !isServed();
+  }
+
+  /** Deletes all shards that the group has of a deleted table, at once. It is refused until each of them is retired. */
+  async drop(group: LedGroup, table: TableId, config: number): Promise<void> {
+    await this.#ifLate();
+    await group.propose(encodeCommand({ kind: 'drop-table', table, config }));
+  }
+
+  async #ifLate(): Promise<void> {
+    if (this.#buggify('jobs: a late purge')) await this.#runner.pause(LATE_MS);
   }
 
   /** Deletes a copy of a shard that is not complete. */
@@ -169,7 +188,7 @@ export class ShardSteps {
     command: Omit<PurgeShardCommand, 'keys'>,
     isDue?: (shard: Readonly<Shard>) => boolean,
   ): Promise<boolean> {
-    if (this.#buggify('jobs: a late purge')) await this.#runner.pause(LATE_MS);
+    await this.#ifLate();
     const commandOf = (keys: number) => ({ ...command, keys });
     const isDone = await this.#take(group, command, commandOf, isDue);
     return isDone && !group.shard(command.shard);

@@ -65,6 +65,11 @@ export class DiskSpaceMonitor {
     return this.#options.states.reserve.spareBytes;
   }
 
+  /** An estimate of the records of deleted tables and indexes that this node has yet to delete. */
+  get recordsToDelete(): number {
+    return this.#options.states.hiddenRecords;
+  }
+
   /** Whether some group has no majority with free space. */
   get isAnyGroupFull(): boolean {
     if (!this.#isAnyPeerFull && !this.isFull) return false;
@@ -121,8 +126,8 @@ export class DiskSpaceMonitor {
     this.#fullTicks = this.#isAnyPeerFull || this.isFull ? this.#fullTicks + 1 : 0;
     this.#announce();
     this.#boundJournals();
-    if (this.#isDeleting || !states.hasDeletedSpaces) return;
-    if (!this.#isBeingDrained || this.#needsSpace) this.#deleteSpaces();
+    if (this.#isDeleting || !states.hasGarbage) return;
+    if (!this.#isBeingDrained || this.#needsSpace) this.#deleteGarbage();
   }
 
   /**
@@ -185,13 +190,13 @@ export class DiskSpaceMonitor {
     if (journaled.some(isTight)) this.#onTightJournal();
   }
 
-  /** Deletes the states of replicas that were replaced or removed. If the disk is full, a later tick tries again. */
-  #deleteSpaces(): void {
+  /** Deletes the states of replicas that were replaced or removed, and the records of dropped tables. If the disk is full, a later tick tries again. */
+  #deleteGarbage(): void {
     const { node, states, isStopped } = this.#options;
     const needsSpace = () => this.#needsSpace;
     this.#isDeleting = true;
     states
-      .deleteSpaces((bytes) => node.background.spend('bulk', bytes, needsSpace))
+      .deleteGarbage((bytes) => node.background.spend('bulk', bytes, needsSpace))
       .catch((error) => {
         const isFull = error instanceof DiskError && error.code === 'full';
         if (!isFull && !isStopped()) node.fatal(error);

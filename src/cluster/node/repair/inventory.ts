@@ -96,6 +96,7 @@ function holdingsOf(held: DataReplica, lastKnownTable: TableId): ReplicaHoldings
     group: replica.group,
     config: machine.config,
     shards: [...machine.shards()].map(describe),
+    dropped: machine.dropped,
     applied: replica.state.appliedIndex,
     isCurrent: replica.isCurrent,
   };

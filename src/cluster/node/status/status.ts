@@ -41,6 +41,7 @@ export interface NodeStatus {
   readonly level?: FeatureLevel;
   readonly mistakes?: readonly OptionMistake[];
   readonly diskFull?: boolean;
+  readonly recordsToDelete?: number | undefined;
   readonly lostDirectory?: string | undefined;
   readonly isRedundant?: true | undefined;
   readonly unfit?: NodeHealth | undefined;
@@ -124,6 +125,8 @@ export interface ClusterStatus {
     readonly level: FeatureLevel | null;
     /** Whether its disk has no more free space than the reserve for deletes. */
     readonly diskFull: boolean;
+    /** An estimate of the records of deleted tables and indexes that it has yet to delete. Undefined if there are none. */
+    readonly recordsToDelete?: number | undefined;
     /** Undefined if its options have none. */
     readonly mistakes?: readonly OptionMistake[] | undefined;
     /** Which of its files was deleted or replaced while it ran. Undefined as long as its data directory is intact. */
@@ -285,6 +288,7 @@ export function nodeStatus(
     level,
     stopped,
     diskFull: diskSpace.isFull,
+    recordsToDelete: diskSpace.recordsToDelete || undefined,
     lostDirectory: loss(),
     isRedundant: isRedundant() || undefined,
     unfit: health.verdict,
@@ -515,6 +519,7 @@ export function clusterStatus(
       damage: reports.get(name)?.damage ?? [],
       level: levelIn(reports.get(name)),
       diskFull: reports.get(name)?.diskFull ?? false,
+      recordsToDelete: reports.get(name)?.recordsToDelete,
       mistakes: reports.get(name)?.mistakes,
       lostDirectory: reports.get(name)?.lostDirectory,
       isRedundant: reports.get(name)?.isRedundant,

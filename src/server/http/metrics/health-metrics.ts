@@ -113,6 +113,11 @@ function machineMetrics({ monitor, diskSpace, lostDirectory }: Node): readonly M
       Number(lostDirectory !== undefined),
     ),
     gauge(
+      'flotilla_records_to_delete',
+      'Estimated records of deleted tables and indexes whose space this node has yet to free.',
+      diskSpace.recordsToDelete,
+    ),
+    gauge(
       'flotilla_scrub_age_seconds',
       'Time since the scrub last completed a pass over all stored data, or since it began the first one.',
       scrub ? scrub.ageMs / 1000 : [],

@@ -15,6 +15,8 @@ export interface Holdings {
   /** The number of the newest map that the group has followed. */
   readonly config: ConfigNumber;
   readonly shards: readonly HeldShard[];
+  /** The tables that it has dropped last. It takes no shard of them (K7). Builds before level 8 do not report any. */
+  readonly dropped?: readonly TableId[];
 }
 
 /** A copy of a shard, as its group records it (store/shards/shards.ts). */

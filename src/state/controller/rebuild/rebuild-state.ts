@@ -195,6 +195,7 @@ function freshIds(
     nextTable: after(controller.nextTable, TABLES_OF_A_MAP, [
       ...[...map.tables, ...indexes].map(({ id }) => id),
       ...held.map(({ table }) => table),
+      ...holdings.flatMap(({ dropped = [] }) => dropped),
     ]),
     nextShard: after(
       controller.nextShard,

@@ -34,6 +34,8 @@ class Rebuilder {
   readonly #map: ClusterMap;
   readonly #survey: TablesSurvey;
   readonly #copies = new Map<TableId, Copy[]>();
+  /** Their deletion was decided by a map that may be lost. */
+  readonly #dropped: ReadonlySet<TableId>;
   readonly #tables: Table[] = [];
   readonly #findings: string[] = [];
   #nextTable: TableId;
@@ -43,6 +45,7 @@ class Rebuilder {
   constructor({ map, nextTable, nextShard }: ControllerState, survey: TablesSurvey) {
     this.#map = map;
     this.#survey = survey;
+    this.#dropped = new Set(survey.holdings.flatMap(({ dropped = [] }) => dropped));
     this.#nextTable = nextTable;
     this.#nextShard = nextShard;
     for (const { group, shards } of survey.holdings) {
@@ -57,7 +60,9 @@ class Rebuilder {
   run(): RebuiltTables {
     for (const table of this.#map.tables) {
       if (table.status === 'DELETING') this.#tables.push(...this.#deleting(table));
-      else if (table.indexOf === undefined) this.#rebuild(table);
+      else if (table.indexOf !== undefined) continue;
+      else if (this.#dropped.has(table.id)) this.#leaveOut(table);
+      else this.#rebuild(table);
     }
     for (const table of this.#unknownTables()) this.#rebuild(table);
     return {
@@ -91,9 +96,21 @@ class Rebuilder {
       .map((shard) => {
         const { group, movingTo } = shard;
         const isStuck = this.#isAffected(group) || this.#isAffected(movingTo);
-        return isStuck ? { ...shard, movingTo: 0, home: group } : shard;
+        return isStuck || this.#hasDropped(movingTo, table.id)
+          ? { ...shard, movingTo: 0, home: group }
+          : shard;
       });
     return shards.length > 0 ? [{ ...table, shards }] : [];
+  }
+
+  #hasDropped(group: GroupId, table: TableId): boolean {
+    return this.#survey.holdings.some((one) => one.group === group && one.dropped?.includes(table));
+  }
+
+  /** The groups drop what is left of a table that the map does not have, and so of its indexes. */
+  #leaveOut({ spec }: Table): void {
+    this.#differ = true;
+    this.#findings.push(`table ${spec.name} stays deleted: a lost map had begun its deletion`);
   }
 
   /** The tables with items that were created after the map. A group that has followed no newer map holds only deleted ones. */
@@ -108,6 +125,7 @@ class Rebuilder {
       isLive(copy) && (copy.items > 0 || copy.state === 'reclaiming');
     return [...this.#copies].flatMap(([id, copies]) => {
       if (id <= lastKnownTable || indexes.has(id) || !copies.some(isLive)) return [];
+      if (this.#dropped.has(id)) return [];
       if (!copies.some(isWanted)) {
         this.#findings.push(
           `table ${id}, whose name is lost, is dropped: the shards that are left of it are empty`,
@@ -209,8 +227,9 @@ class Rebuilder {
 
   #isIntact(entries: Table): boolean {
     const unfit = unfitAmong(entries.shards, this.#copiesOf(entries.id), this.#survey.groups, true);
-    this.#differ ||= unfit.size > 0;
-    return unfit.size === 0 && !this.#hasAffected(entries);
+    const isWhole = unfit.size === 0 && !this.#dropped.has(entries.id);
+    this.#differ ||= !isWhole;
+    return isWhole && !this.#hasAffected(entries);
   }
 
   /** The global indexes of a table. Shard settings from a newer map take precedence over this one. */

@@ -8,6 +8,7 @@ import { countIndexes } from './count-indexes.ts';
 import { cutShards } from './cut-shards.ts';
 import { divideShard } from './divide-shard.ts';
 import { dropSegment } from './drop-segment.ts';
+import { dropTable } from './drop-table.ts';
 import { expireItems } from './expire-items.ts';
 import { fenceShard } from './fence-shard.ts';
 import { forgetChanges } from './forget-changes.ts';
@@ -40,6 +41,7 @@ const KINDS = [
   writeBatch,
   installShard,
   purgeShard,
+  dropTable,
   listChanges,
   fenceShard,
   receiveShard,

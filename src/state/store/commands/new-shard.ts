@@ -50,6 +50,7 @@ export function addShard(command: NewShard, as: ShardState, group: GroupState): 
   const { shards } = group;
   if (!follows(command, shards)) return refused(group);
   const { shard: id, table, epoch, hashStart, hashEnd } = command;
+  if (group.dropped.has(table)) return refused(group);
   const held = shards.get(id);
   // An earlier copy of the shard has to be purged first.
   if (held && held.epoch !== epoch) return refused(group);

@@ -9,7 +9,7 @@ import { type CommandKind, done, refused } from './command-kind.ts';
 import { follows, type Planned } from './planned.ts';
 import { checksOverlaps } from './rules.ts';
 
-/** The group stops serving a shard, and deletes up to `keys` of its keys. The command is repeated until the shard is gone. */
+/** The group stops serving a shard, and deletes up to `keys` of its keys. The command is repeated until the shard is gone, or its table is dropped. */
 export interface PurgeShardCommand extends Planned {
   readonly kind: 'purge-shard';
   readonly shard: number;

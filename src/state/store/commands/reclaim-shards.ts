@@ -36,6 +36,7 @@ export const reclaimShards: CommandKind<ReclaimShardsCommand> = {
   apply(command, group) {
     const { shards } = group;
     if (!command.shards.every((shard) => follows(shard, shards))) return refused(group);
+    if (command.shards.some(({ table }) => group.dropped.has(table))) return refused(group);
     const made = command.shards
       .filter(({ shard }) => !shards.get(shard))
       .map(({ shard: id, table, epoch, hashStart, hashEnd }) => {

@@ -69,6 +69,11 @@ export function entryIn(bytes: Uint8Array): ExpiryEntry & { readonly id: number 
   return { id, second, key: bytes.subarray(KEY_OFFSET) };
 }
 
+/** The prefix of the keys of all entries of a setting. */
+export function entriesPrefix(id: number): Uint8Array {
+  return entryKey(id, 0).slice(0, SECOND_OFFSET);
+}
+
 /** The entries of all settings from this id on. */
 export function entriesFromSetting(id: number): Range {
   return { from: entryKey(id, 0), to: Uint8Array.of(EXPIRY + 1) };

@@ -66,6 +66,11 @@ export function isVacant(range: ShardRange): Query<boolean> {
   return ({ shards }) => shards.overlapping(range).length === 0;
 }
 
+/** Whether the group has stopped serving all shards that have hashes in common with this range, and has no transactions on them (T9). */
+export function isUnserved(range: ShardRange): Query<boolean> {
+  return ({ shards }) => shards.overlapping(range).every(({ state }) => state === 'purging');
+}
+
 /** The contents that an incoming shard will hold after this part, which is the next one. Undefined: no such shard is being received. */
 export function contentsWith(id: number, { pieces }: ShardPart): Query<Contents | undefined> {
   return ({ shards }, state) => {

@@ -4,6 +4,7 @@ import { compareHash, hashToHex, storagePlace } from '../../item/index.ts';
 import { storageKeyOf } from '../keys.ts';
 import type { Shard } from '../shards/shards.ts';
 import { sizeIn } from '../stored-value.ts';
+import { onlyPartitionOf } from './only-partition.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 /** The number of items and of bytes in one slice, which takes less than 5 ms (E7). */
@@ -18,10 +19,13 @@ export function splitPointOf(id: number): Query<string | undefined | 'more'> {
     const range = shard && shards.range(shard, search?.finder.from);
     return range ? [[{ ...range, keys: SLICE_ITEMS, bytes: SLICE_BYTES }]] : [];
   };
-  return withAhead(ahead, ({ shards, sliceItems }, state) => {
+  return withAhead(ahead, (group, state) => {
+    const { shards, sliceItems } = group;
     const shard = shards.get(id);
     if (!shard) return undefined;
     const range = (first: Uint8Array) => shards.range(shard, first);
+    // A shard with a single partition key has no bound for its size, and would be read to its end.
+    if (!search && onlyPartitionOf(id)(group, state)) return undefined;
     search ??= { shard, finder: new SplitPointFinder(range, shard.bytes, sliceItems) };
     // The shard may have gone between two steps.
     return search.shard === shard ? search.finder.step(state) : undefined;

@@ -1,0 +1,58 @@
+import { readU32 } from '../../base/bytes/index.ts';
+import { supports } from '../../base/levels/index.ts';
+import type { Engine } from '../../storage/engine/index.ts';
+import type { World } from '../world.ts';
+import { unlessDamaged } from './inspect.ts';
+
+// This reads the engines by the layout in docs/internals/on-disk.md, since the replicas hide these records.
+const ITEM = 0x01;
+const TOMBSTONE_TABLES = 2 ** 30;
+const IMAGE_TABLES = 2 ** 31;
+
+/** Names the nodes that still store records of a table that their group has dropped (K7, E14). */
+export function undeleted({ machines }: World): string[] {
+  return machines.flatMap(({ name, node, engine }) => {
+    const held = [...(node?.replicas.allData() ?? [])].filter(({ machine }) =>
+      supports(machine.level, 'table-drops'),
+    );
+    if (!node || held.some(({ replica }) => replica.quarantined)) return [];
+    const dropped = new Set(held.flatMap(({ machine }) => machine.dropped));
+    if (dropped.size === 0) return [];
+    const isLeft = ({ space, table }: StoredTable) => {
+      const replica = held.find(({ replica }) => replica.state.space === space);
+      return replica?.machine.dropped.includes(table);
+    };
+    const left = unlessDamaged(() => tablesIn(engine))?.find(isLeft);
+    if (left) return `${name} stores records of the dropped table ${left.table}`;
+    const isDeleting = held.some(({ replica }) => replica.state.hiddenRecords > 0);
+    return isDeleting ? `${name} has range tombstones` : [];
+  });
+}
+
+interface StoredTable {
+  readonly space: number;
+  readonly table: number;
+}
+
+/** Reads one key of each table in each space. */
+function tablesIn(engine: Engine): StoredTable[] {
+  const found: StoredTable[] = [];
+  for (let from = keyOf(1, 0); ; ) {
+    const cursor = engine.range({ from, to: keyOf(2 ** 32 - 1, 0), keysOnly: true });
+    const key = cursor.next()?.key;
+    cursor.close();
+    if (!key) return found;
+    const space = readU32(key, 0);
+    const table = key[4] === ITEM ? readU32(key, 5) : IMAGE_TABLES;
+    if (table < IMAGE_TABLES) found.push({ space, table: table % TOMBSTONE_TABLES });
+    from = table < IMAGE_TABLES ? keyOf(space, table + 1) : keyOf(space + 1, 0);
+  }
+}
+
+function keyOf(space: number, table: number): Uint8Array {
+  const key = new Uint8Array(9).fill(ITEM);
+  const view = new DataView(key.buffer);
+  view.setUint32(0, space);
+  view.setUint32(5, table);
+  return key;
+}
