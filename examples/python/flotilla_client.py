@@ -13,6 +13,7 @@ import json
 import logging
 import os
 import re
+import ssl
 import struct
 import threading
 import time
@@ -20,9 +21,9 @@ from urllib.parse import urlsplit
 
 from botocore import UNSIGNED
 from botocore.awsrequest import AWSRequest
-from botocore.exceptions import BotoCoreError, ConnectTimeoutError, EndpointConnectionError, ProxyConnectionError
+from botocore.exceptions import BotoCoreError
 from botocore.httpsession import URLLib3Session
-from botocore.utils import get_environ_proxies
+from urllib3.exceptions import ConnectTimeoutError, NewConnectionError, ProxyError, SSLError
 
 __all__ = ["OutcomeUnknownError", "with_failover"]
 
@@ -32,8 +33,9 @@ log = logging.getLogger(__name__)
 def with_failover(database, endpoints=(), zone=None, route_by_key=True):
     """Lets a client or resource of boto3 use all nodes of its cluster, and returns it.
 
-    `endpoints` are the URLs of further nodes, in case the client's own is down when the application starts. With
-    `zone`, reads prefer the replicas there. Without `route_by_key`, the nodes get requests in turn.
+    The client's own endpoint decides which cluster gets the calls. `endpoints` are the URLs of further nodes, in case
+    that one is down when the application starts. With `zone`, reads prefer the replicas there. Without
+    `route_by_key`, the nodes get requests in turn.
     """
     client = getattr(database.meta, "client", database)
     seeds = [url.rstrip("/") for url in [client.meta.endpoint_url, *endpoints]]
@@ -230,8 +232,17 @@ ADDRESS = re.compile(r"([\w.-]+|\[[0-9a-fA-F:.]+\]):\d{1,5}", re.ASCII)
 PROBE_INTERVAL = 5
 FAILED_PROBE_INTERVAL = PROBE_INTERVAL / 5
 PROBE_TIMEOUT = 2
-# A discovered address whose last list is older gets no calls, since another cluster may have taken it over (FO2).
+# Another address than the endpoint whose last list is older gets no calls, since it may have a new owner (FO2).
 LIST_AGE_MAX = 2 * PROBE_INTERVAL
+# Such an address also gets calls only for this long after the endpoint was asked for its cluster (FO2).
+LEASE = 1
+# Calls renew the lease at this age, so that a busy client does not wait for it.
+RENEWAL = LEASE / 2
+# An endpoint counts as silent if its probe takes longer. A load balancer or a name may now lead to a distant cluster, and
+# a node's own address hardly does. One that stays silent must not delay every call of a quiet client for long.
+PATIENCE = {"alias": LEASE, "node": LEASE - RENEWAL, "silent": LEASE / 10}
+# A node refuses with this what is signed at another time than its own, whichever cluster it belongs to (FO3).
+WRONG_TIME = re.compile(rb"Signature (expired|not yet current)")
 # A node is slow if its probe takes this much longer than three times the fastest one. Threads wait for each other, too.
 SLOW_MARGIN = PROBE_TIMEOUT / 4
 # After a failed call, a node is the second choice for this long, even if it answers probes.
@@ -266,6 +277,7 @@ class NodeList:
         body = json.loads(text)
         self.asked_at = asked_at
         self.cluster, self.node = str(body["cluster"]), str(body["node"])
+        self.names = (self.node, body.get("processName"))
         self.nodes, self.processes = entries(body["nodes"]), entries(body.get("processes", ()))
         # Nodes of 0.4.0 have no ids.
         self.process = body.get("process")
@@ -277,22 +289,45 @@ class NodeList:
         others = [entry.ready for entry in self.nodes if entry.name != self.node]
         self.works_with_peers = self.is_ready and (not others or any(others))
 
+    def entry_at(self, url):
+        """The entry that has this address, whoever responds there."""
+        return next((entry for entry in self.nodes + self.processes if is_at(entry, url)), None)
+
+    def agrees_with(self, other):
+        """Whether both may come from one running cluster. A node without peers cannot be told from its copy."""
+        can_tell = self.ids and other.ids and self.works_with_peers and other.works_with_peers
+        return self.cluster == other.cluster and not (can_tell and self.ids.isdisjoint(other.ids))
+
+
+def is_at(entry, url):
+    scheme, _, address = url.lower().partition("://")
+    return entry.address.lower() in (address, f"{address}:{443 if scheme == 'https' else 80}")
+
 
 class Member:
-    """One address. A seed is an address that the application has given."""
+    """One address. A seed is an address that the application has given, and the first seed is the client's endpoint."""
 
     def __init__(self, url, is_seed):
         self.url, self.is_seed = url, is_seed
-        self.list = None  # Its last list.
+        self.list = None  # The list in its last response, if that had one.
         self.entry = None  # What the cluster says about it.
         self.listed_at = Moment()
         self.is_alias = True  # Whether it is a load balancer, a second name, or the shared port of processes that have their own.
         self.is_process = False  # Whether it is the own port of a process.
         self.is_admitted = self.was_admitted = False
-        self.is_down = self.is_probing = self.refuses_probes = False
+        self.is_down = self.is_probing = False
+        # Whether a probe has ended, and whether the last one has got no useful response, or has timed out.
+        self.was_probed = self.is_unreachable = self.is_silent = False
         self.probed_at = self.failed_at = None
+        self.responded_at = None  # When the last probe was sent that it has answered.
         self.latency = 0
         self.calls = self.probes = None  # Its connections.
+        self.connected_at = Moment()
+
+    @property
+    def has_own_address(self):
+        listed = self.list
+        return listed is not None and any(is_at(one, self.url) for one in listed.nodes + listed.processes if one.name in listed.names)
 
 
 class RunningCluster:
@@ -330,8 +365,14 @@ class Pool:
     def __init__(self, seeds, connect):
         self.members = {url: Member(url, True) for url in seeds}
         self.seeds = list(self.members.values())
+        self.endpoint = self.seeds[0]
         self.cluster = None
         self.list = None  # The newest list of a ready node of the cluster.
+        self.renewed_at = None  # When the lease began.
+        # Whether the endpoint responds without a list, and nothing shows that it belongs to the cluster.
+        self.is_apart = False
+        self.kept = self.endpoint  # It gets all calls if the nodes wait for indexes.
+        self.is_closed = False
         self.connect = connect
         self.changed = threading.Condition(threading.Lock())
         self.turn = 0
@@ -344,38 +385,85 @@ class Pool:
         if self.cluster:
             pool.cluster = RunningCluster(self.cluster.id, list(self.cluster.ids))
             pool.cluster.is_provisional = self.cluster.is_provisional
+        pool.is_apart = self.is_apart
         return pool
 
     def choose(self, call, sign):
-        """Waits for probes only if no known address works."""
-        self._start_probes(sign)
-        with self.changed:
-            ranked = self._ranked()
-            deadline = time.monotonic() + PROBE_TIMEOUT
-            while all(rank == DOWN for rank, _ in ranked) and time.monotonic() < deadline:
-                if not any(member.is_probing for member in self.members.values()):
-                    break
-                self.changed.wait(deadline - time.monotonic())
-                ranked = self._ranked()
-            # A node that waits for indexes does so only for the writes that it has acknowledged itself.
-            is_sticky = self.list is None or self.list.waits_for_indexes
+        """Returns a member, and the id of the cluster that a request to it must name."""
+        began = Moment()
+        self.is_closed = False
+        while True:
+            self._start_probes(sign, began)
+            with self.changed:
+                seconds = self._wait_for_lease(began) or self._wait_for_others(began)
+                if not seconds:
+                    member = self._best(call, began)
+                    return member, self.cluster.id if self.cluster and member is not self.endpoint else None
+                self.changed.wait(seconds)
 
-            def order(rank, member):
-                health = (rank >= NOT_READY, call.failures[member], rank)
-                return health if is_sticky else (*health, member.is_alias, -call.points_of(member))
+    def _best(self, call, began):
+        ranks = dict(self._ranked()) if self._holds_lease(began) else {self.endpoint: HEALTHY}
+        listed = self.endpoint.list or self.list
+        # A node that waits for indexes does so only for the writes that it has acknowledged itself.
+        is_sticky = listed is not None and listed.waits_for_indexes
 
-            orders = [order(*one) for one in ranked]
-            least = min(orders, default=None)
-            best = [member for (_, member), one in zip(ranked, orders) if one == least] or self.seeds[:1]
-            self.turn += 1
-            return best[0 if is_sticky else self.turn % len(best)]
+        def order(member):
+            rank = ranks[member]
+            health = (rank >= NOT_READY, call.failures[member])
+            if is_sticky:
+                return (*health, rank >= NOT_READY and rank, member is not self.kept)
+            return (*health, rank, member.is_alias, -call.points_of(member))
+
+        orders = {member: order(member) for member in ranks}
+        least = min(orders.values())
+        best = [member for member, one in orders.items() if one == least]
+        self.turn += 1
+        if is_sticky and ranks.get(self.kept, DOWN) >= NOT_READY:
+            self.kept = best[0]
+        return best[0 if is_sticky else self.turn % len(best)]
+
+    def _needs_lease(self):
+        """Whether a call could go to another address than the endpoint, now or after the probes in flight."""
+        return any(self.endpoint.is_down or self._belongs(one) for one in self.members.values() if one is not self.endpoint)
+
+    def _holds_lease(self, moment):
+        """A failure or a silence renews the lease as a response does, since an endpoint that is down leads to no other cluster."""
+        if self.renewed_at and moment.since(self.renewed_at) < LEASE:
+            return True
+        return self.endpoint.is_probing and self._patience_left() <= 0
+
+    def _patience_left(self):
+        endpoint = self.endpoint
+        kind = "silent" if endpoint.is_silent else "node" if endpoint.has_own_address else "alias"
+        # The thread of a probe that was sent before a suspension has yet to read its response.
+        age = Moment().since(endpoint.probed_at)
+        return PATIENCE[kind] - age if age < LIST_AGE_MAX else PATIENCE["silent"]
+
+    def _wait_for_lease(self, began):
+        """In seconds, as the next method."""
+        if not self._needs_lease() or self._holds_lease(began) or Moment().since(began) > PROBE_TIMEOUT:
+            return 0
+        return max(self._patience_left(), 0) if self.endpoint.is_probing else 0
+
+    def _wait_for_others(self, began):
+        """After a quiet period only the endpoint can be chosen until the others have answered a probe, which is worth waiting for if it is sick."""
+        ranks = dict(self._ranked())
+        if any(rank < NOT_READY for rank in ranks.values()):
+            return 0
+        awaited = [one for one in self.members.values() if one.is_probing and one not in ranks]
+        if self.endpoint.is_probing and not self.endpoint.was_probed and len(self.seeds) > 1:
+            awaited.append(self.endpoint)
+        elif any(rank != DOWN for rank in ranks.values()):
+            # An address that drops packets would delay every call, so only those count that have worked or are new.
+            awaited = [one for one in awaited if not one.is_down and (one.is_admitted or not one.was_probed) and not self.is_apart]
+        return max(PROBE_TIMEOUT + SLOW_MARGIN - Moment().since(began), 0) if awaited else 0
 
     def connections_to(self, url):
         """Each address has a session, since one of botocore keeps the connections to only ten."""
         with self.changed:
             member = self.members.get(url)
             if member and member.calls is None:
-                member.calls = self.connect(url, False)
+                member.calls = self.connect(False)
             return member and member.calls
 
     def has_other_than(self, tried):
@@ -389,8 +477,8 @@ class Pool:
             member.is_down, member.failed_at = True, Moment()
 
     def answered(self, member):
-        """A discovered address must prove by a probe that it still belongs to the cluster."""
-        if member.is_seed:
+        """Another address than the endpoint must prove by a probe that it still belongs to the cluster."""
+        if member is self.endpoint:
             member.is_down = False
 
     def cluster_time(self, moment):
@@ -402,29 +490,39 @@ class Pool:
 
     def close(self):
         with self.changed:
+            self.is_closed = True
             for member in self.members.values():
                 for session in filter(None, (member.calls, member.probes)):
                     session.close()
 
     def _ranked(self):
-        """The members that may get a call, with their ranks. The seeds come first."""
+        """The members that may get a call, with their ranks. The endpoint comes first."""
         now = Moment()
         usable = [member for member in self.members.values() if self._is_usable(member, now)]
         fastest = min((one.latency for one in usable if one.list and not one.is_down), default=0)
-        return [(self._rank(member, now, 3 * fastest + SLOW_MARGIN), member) for member in usable]
+        return [(member, self._rank(member, now, 3 * fastest + SLOW_MARGIN)) for member in usable]
 
     def _is_usable(self, member, now):
-        if not member.is_seed:
-            is_proven = member.is_admitted and not member.is_down and not member.refuses_probes
-            return is_proven and now.since(member.list.asked_at) <= LIST_AGE_MAX
-        if member.is_admitted or member.list is None or self.cluster is None:
+        if member is self.endpoint:
             return True
-        return self.cluster.is_provisional and member.list.cluster == self.cluster.id
+        return self._belongs(member) and not member.is_down and now.since(member.responded_at) <= LIST_AGE_MAX
+
+    def _belongs(self, member):
+        if self.is_apart or member.responded_at is None:
+            return False
+        if member.list:
+            return member.is_admitted
+        # A seed without a list cannot show where it belongs. The cluster must vouch for it, unless it is all that is left.
+        return member.is_seed and (self._is_vouched_for(member) if self.cluster else self.endpoint.is_unreachable)
+
+    def _is_vouched_for(self, member):
+        entry = self.list and self.list.entry_at(member.url)
+        return bool(entry and entry.ready)
 
     def _rank(self, member, now, slow):
         if member.is_down:
             return DOWN
-        if member.list is None or member.refuses_probes:
+        if member.list is None:
             return UNKNOWN
         if member.latency > slow or (member.is_probing and now.since(member.probed_at) > slow):
             return SLOW
@@ -432,10 +530,10 @@ class Pool:
             return NOT_READY
         return IN_PROBATION if member.failed_at and now.since(member.failed_at) < PROBATION else HEALTHY
 
-    def _start_probes(self, sign):
+    def _start_probes(self, sign, began):
         now = Moment()
         with self.changed:
-            due = [member for member in self.members.values() if self._is_due(member, now)]
+            due = [member for member in self.members.values() if self._is_due(member, began)]
             for member in due:
                 member.is_probing, member.probed_at = True, now
         try:
@@ -453,40 +551,66 @@ class Pool:
     def _is_due(self, member, now):
         if member.is_probing or member.probed_at is None:
             return not member.is_probing
-        is_settled = member.refuses_probes or (member.is_admitted and member.list.is_ready and not member.is_down)
-        return now.since(member.probed_at) >= (PROBE_INTERVAL if is_settled else FAILED_PROBE_INTERVAL)
+        age = now.since(member.probed_at)
+        if member is self.endpoint and age >= RENEWAL and self._needs_lease():
+            return True
+        # Probes of an address that has never responded, as behind a firewall, would only cost threads.
+        is_settled = not member.is_down and (member.list is None or (member.is_admitted and member.list.is_ready))
+        return age >= (PROBE_INTERVAL if is_settled or not (member.is_seed or member.responded_at) else FAILED_PROBE_INTERVAL)
 
     def _probe(self, member, request, asked_at):
-        listed, has_responded, began = None, False, time.monotonic()
+        is_endpoint = member is self.endpoint
+        status, text, latency = self._ask(member, request, asked_at)
+        # A load balancer that is switched closes its connections, and only a new one shows where it leads.
+        if is_endpoint and status is None and latency < PROBE_TIMEOUT and member.was_probed and not member.is_unreachable:
+            status, text, latency = self._ask(member, request, asked_at)
+        # These responses leave open who is at the address, as the error of a load balancer without nodes does.
+        says_nothing = status is None or status >= 502 or status in (408, 429) or bool(status != 200 and WRONG_TIME.search(text))
         try:
-            member.probes = member.probes or self.connect(member.url, True)
+            listed = NodeList(text, asked_at) if status == 200 else None
+        except (*MALFORMED, RecursionError):
+            listed = None
+        with self.changed:
+            if self.is_closed and member.probes:
+                member.probes.close()
+            member.is_probing, member.was_probed, member.latency = False, True, latency
+            member.is_unreachable, member.is_silent = says_nothing, status is None and latency >= PROBE_TIMEOUT
+            if is_endpoint:
+                self.renewed_at = Moment() if member.is_silent else asked_at
+            # A response says nothing about a failure that came after its request.
+            is_outdated = member.failed_at is not None and member.failed_at.monotonic > asked_at.monotonic
+            member.is_down = says_nothing or (is_outdated and member.is_down)
+            if not says_nothing:
+                member.list, member.is_admitted, member.responded_at = listed, False, asked_at
+            self._review(member if listed else None)
+            self.changed.notify_all()
+
+    def _ask(self, member, request, asked_at):
+        """Returns the status, which is None without a response, the body, and the seconds that it took."""
+        began = time.monotonic()
+        try:
+            # An open connection would never show that a name or a load balancer leads elsewhere now.
+            if member is self.endpoint and member.probes and asked_at.since(member.connected_at) >= LIST_AGE_MAX:
+                member.probes.close()
+                member.connected_at = asked_at
+            member.probes = member.probes or self.connect(True)
             began = time.monotonic()
             response = member.probes.send(request)
             text = response.raw.read(LIST_BYTES_MAX)
             if len(text) == LIST_BYTES_MAX:
                 response.raw.close()
-            # A node that has not joined its cluster responds with 503.
-            has_responded = response.status_code < 500
-            listed = NodeList(text, asked_at) if response.status_code == 200 else None
+            return response.status_code, text, time.monotonic() - began
         except Exception as error:  # Whatever has happened, the address has no list.
             log.debug("the probe of %s has failed: %s", member.url, error)
-        with self.changed:
-            member.is_probing, member.latency = False, time.monotonic() - began
-            member.refuses_probes = has_responded and listed is None
-            # A response says nothing about a failure that came after its request.
-            is_outdated = member.failed_at is not None and member.failed_at.monotonic > asked_at.monotonic
-            member.is_down = not has_responded or (is_outdated and member.is_down)
-            if listed:
-                member.list, member.is_admitted = listed, False
-            self._review(member if listed else None)
-            self.changed.notify_all()
+            return None, b"", time.monotonic() - began
 
     def _review(self, source):
         self._admit()
-        founder = self._next_founder()
+        founder, endpoint = self._next_founder(), self.endpoint
         if founder:
             log.info("following the cluster %s at %s", founder.list.cluster, founder.url)
             self.cluster, self.list = RunningCluster(founder.list.cluster, founder.list.ids), None
+            self.kept = endpoint
             for member in self.members.values():
                 member.is_admitted = member.was_admitted = False
             self._admit()
@@ -494,6 +618,11 @@ class Pool:
         source = founder or source
         if source and source.is_admitted and (source.list.is_ready or self.list is None):
             self._adopt(source.list)
+        if endpoint.is_unreachable:
+            # An endpoint that was switched from the cluster to another service stays apart while it is down.
+            self.is_apart &= endpoint.was_admitted
+        elif endpoint.was_probed:
+            self.is_apart = endpoint.list is None and not self._is_vouched_for(endpoint)
 
     def _admit(self):
         """An admitted member may vouch for one that was passed over before."""
@@ -505,34 +634,44 @@ class Pool:
                     member.is_admitted = member.was_admitted = is_growing = True
 
     def _next_founder(self):
-        """The member whose cluster replaces the current one. The first seed decides, as it does for boto3 alone."""
-        first = next((seed for seed in self.seeds if seed.list), None)
-        responding = [one for one in self.members.values() if one.list and not one.is_down and not one.refuses_probes]
-        if self.cluster is None:
-            return first if first in responding else None
-        insiders = [one for one in responding if one.is_admitted]
-        # A node that has just restarted has no peers yet, and is not ready.
-        outsiders = [
-            one for one in responding if not one.is_admitted and (one.list.is_ready or one.list.cluster != self.cluster.id)
-        ]
-        namesakes = [one for one in outsiders if one.list.cluster == self.cluster.id]
-        if first in outsiders:
-            is_cut_off = first in namesakes and not first.list.works_with_peers
-            if not (first.was_admitted or is_cut_off) or not any(one.is_seed for one in insiders):
-                return first
-        seeds = [one for one in namesakes if one.is_seed]
-        working = [one for one in seeds if one.list.works_with_peers]
-        if working and self.cluster.is_provisional:
-            return working[0]
-        if insiders:
+        """The member whose cluster replaces the current one. The endpoint decides, and others stand in only for what it cannot say."""
+        endpoint, cluster = self.endpoint, self.cluster
+        responding = [one for one in self.members.values() if one.list and not one.is_unreachable]
+        outsiders = [one for one in responding if not one.is_admitted]
+        # A node that has just restarted or is cut off has no peers by which it could be recognized.
+        if endpoint in outsiders and (not cluster or endpoint.list.cluster != cluster.id or endpoint.list.works_with_peers):
+            return endpoint
+        seeds = [one for one in outsiders if one.is_seed and one is not endpoint]
+
+        def is_fellow(member):
+            """A copy lists the addresses of its original, but is not reached at one of them."""
+            return member.has_own_address and member.list.entry_at(endpoint.url) is not None
+
+        def stand_in(candidates, may_vote=True):
+            found = list(filter(is_fellow, candidates))
+            if not found and may_vote and all(one.was_probed and not is_fellow(one) for one in self.seeds[1:]):
+                lists = [one.list for one in candidates]
+                found = [one for one in candidates if 2 * sum(map(one.list.agrees_with, lists)) > len(lists)]
+            return min(found, key=lambda one: not one.list.works_with_peers, default=None)
+
+        if cluster is None:
+            return stand_in(seeds, endpoint.is_unreachable)
+        if not endpoint.list and not endpoint.was_admitted and any(map(is_fellow, seeds)):
+            if not any(one.is_admitted and is_fellow(one) for one in self.members.values()):
+                return stand_in(seeds)
+        if len(responding) > len(outsiders) and not cluster.is_provisional:
             return None
-        # All nodes have restarted, and the first seed is gone. A copy would have to take over most of their addresses.
+        # The cluster is known only from a node without peers, or all nodes have restarted. A copy would have to take
+        # over most of their addresses.
+        namesakes = [one for one in outsiders if one.list.cluster == cluster.id and one.list.works_with_peers]
         former = [one for one in namesakes if one.was_admitted]
 
         def has_majority(listed):
             return 2 * len({one.list.node for one in former if one.list.process in listed.ids}) > len(listed.nodes)
 
-        return next(iter(seeds or [one for one in former if has_majority(one.list)]), None)
+        # A seed that was never admitted to a working cluster may have been a copy all along.
+        seeds = [one for one in seeds if one in namesakes and (cluster.is_provisional or one in former or is_fellow(one))]
+        return stand_in(seeds) or next((one for one in former if has_majority(one.list)), None)
 
     def _adopt(self, listed):
         self.list = listed
@@ -563,12 +702,27 @@ class Pool:
 # A cluster remembers the response to a write for 150 s, and an attempt may take 24 s to reach its group (FO1).
 RETRY_AGE_MAX = 126
 READ_OPERATION = re.compile(r"Get|BatchGet|TransactGet|Query|Scan|Search|Describe|List")
-# After these, the request has not left.
-UNSENT = (EndpointConnectionError, ConnectTimeoutError, ProxyConnectionError)
+# With this status, a node refuses a request that names another cluster (FO2).
+MISDIRECTED = 421
 # With these, a node refuses what another one may accept, for example because its clock is wrong (FO3).
 REJECTED_CODE = re.compile(r"InvalidSignature|UnrecognizedClient|ExpiredToken")
 REJECTED_STATUSES = (401, 403, 404, 405)
 CALL = "flotilla_call"
+
+
+def is_unsent(exception):
+    """Whether an error of botocore proves that no byte of the request has left.
+
+    Its class does not tell: urllib3 also raises a ProxyError or an SSLError while it reads the response. Only the opening
+    of a socket raises the first two errors below, and only a handshake or the opening of a tunnel the others.
+    """
+    error = getattr(exception, "kwargs", {}).get("error")
+    while isinstance(error, (ProxyError, SSLError)) and error.args:
+        error = error.args[-1]
+    if isinstance(error, (NewConnectionError, ConnectTimeoutError, ssl.SSLCertVerificationError)):
+        return True
+    # urllib3 has a class of its own for a certificate that lacks the host's name, and has moved it between modules.
+    return type(error).__name__ == "CertificateError" or (type(error) is OSError and str(error).startswith("Tunnel connection failed"))
 
 
 class Call:
@@ -581,7 +735,7 @@ class Call:
         # The second counter has the points of each host's further processes, to which its shared port also leads.
         self.points, self.further_points, self.zone_points = collections.Counter(), collections.Counter(), 1
         self.asked = self.header = None  # The key that its header speaks of.
-        self.member = self.sent_at = self.sent_at_cluster_time = None
+        self.member = self.cluster = self.sent_at = self.sent_at_cluster_time = None
         # Of the first attempt that has failed, and may have taken effect nevertheless.
         self.undecided_since = self.expires = None
         self.was_rejected = self.was_not_executed = False
@@ -640,10 +794,13 @@ class Failover:
         self.session = session = client._endpoint.http_session
         config, verify, socket_options = client.meta.config, session._verify, session._socket_options
 
-        def connect(url, is_for_probes):
+        # botocore has decided for the endpoint whether to use a proxy. An entry of no_proxy need not name every node.
+        proxies = session._proxy_config._proxies
+
+        def connect(is_for_probes):
             return URLLib3Session(
                 verify=verify,
-                proxies=get_environ_proxies(url) if config.proxies is None else config.proxies,
+                proxies=proxies,
                 proxies_config=config.proxies_config,
                 client_cert=config.client_cert,
                 socket_options=socket_options,
@@ -695,7 +852,7 @@ class Failover:
         call.check_age()
         if self.route_by_key and ROUTED.fullmatch(operation_name):
             call.plan(request.data, routes, pool.turn)
-        call.member = pool.choose(call, sign)
+        call.member, call.cluster = pool.choose(call, sign)
         call.sent_at = Moment()
         call.sent_at_cluster_time = pool.cluster_time(call.sent_at)
         request.url = call.member.url + "/"
@@ -707,20 +864,22 @@ class Failover:
         call.check_age()
         if call.header:
             request.headers[ROUTE_HEADER] = call.header
-        # The process may still be suspended before it sends, so the node checks the age, too. botocore does not sign this header.
+        # The process may still be suspended before it sends, and the address may have a new owner, so the node checks
+        # both, too. botocore does not sign this header.
         attempt = request.headers.get("amz-sdk-request")
-        if call.expires and attempt and "amz-sdk-request" not in request.headers.get("Authorization", ""):
-            request.headers.replace_header("amz-sdk-request", f"{attempt}; expires={int(call.expires)}")
+        if attempt and "amz-sdk-request" not in request.headers.get("Authorization", ""):
+            parts = [attempt, call.cluster and f"cluster={call.cluster}", call.expires and f"expires={int(call.expires)}"]
+            request.headers.replace_header("amz-sdk-request", "; ".join(filter(None, parts)))
 
     def _on_response(self, context, response_dict, parsed_response, exception, **_):
         call = context.get(CALL)
         if call is None:
             return
         pool, routes = self.state()
-        if exception is not None:
+        if exception is not None or (call.cluster and response_dict["status_code"] == MISDIRECTED):
             pool.fail(call.member)
-            call.was_not_executed = isinstance(exception, UNSENT)
-            has_failed = True
+            call.was_not_executed = exception is None or is_unsent(exception)
+            has_failed, may_have_run = True, not call.was_not_executed
         else:
             pool.answered(call.member)
             status, hint = response_dict["status_code"], response_dict["headers"].get(ROUTE_HEADER)
@@ -731,9 +890,11 @@ class Failover:
             call.was_not_executed = not call.was_rejected and bool(status in REJECTED_STATUSES or REJECTED_CODE.match(code))
             call.was_rejected |= call.was_not_executed
             has_failed = call.was_not_executed or status >= 500
+            # boto3 also retries a success whose checksum is wrong.
+            may_have_run = not 400 <= status < 500
         if has_failed:
             call.failures[call.member] += 1
-        if has_failed and not (call.was_not_executed or call.is_read or call.undecided_since):
+        if may_have_run and not (call.is_read or call.undecided_since):
             call.undecided_since = call.sent_at
             call.expires = call.sent_at_cluster_time and call.sent_at_cluster_time + 1000 * RETRY_AGE_MAX
 
@@ -743,7 +904,10 @@ class Failover:
         if call is None:
             return self.needs_retry(attempts, operation, request_dict, *outcome)
         is_harmless = call.was_not_executed and not call.undecided_since
-        if is_harmless and call.failures[call.member] == 1 and self.state()[0].has_other_than(call.failures):
+        has_other = is_harmless and call.failures[call.member] == 1 and self.state()[0].has_other_than(call.failures)
+        # boto3 does not know this refusal, and the endpoint never sends it.
+        is_misdirected = call.cluster and outcome[0] and outcome[0][0].status_code == MISDIRECTED and call.failures[call.member] == 1
+        if has_other or is_misdirected:
             call.free_attempts += 1
             return True
         return self.needs_retry(attempts - call.free_attempts, operation, request_dict, *outcome)

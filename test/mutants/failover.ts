@@ -56,6 +56,14 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     test: { file, name: 'if the first seed is cut off from its peers' },
   },
   {
+    name: 'a client uses other nodes without asking its endpoint for the cluster',
+    rule: 'FO2',
+    file: 'tools/client/endpoint-lease.ts',
+    from: 'return elapsedMs(this.#renewedAt, moment) <',
+    to: 'return 0 <',
+    test: { file, name: 'the endpoint decides which cluster gets the calls' },
+  },
+  {
     name: 'a client signs for all nodes with the one offset of the SDK',
     rule: 'FO3',
     file: 'tools/failover/middleware.ts',

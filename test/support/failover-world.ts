@@ -34,6 +34,8 @@ import { createTable, formedWorld, makeWorld } from './world.ts';
 // and for the list of nodes. Of `--auth`, only the check of a signature's time is made.
 
 const TableName = 'Calls';
+/** A call that begins this long after a switch of its endpoint must not reach the old cluster (FO2). */
+const SWITCH_MS = 1_000;
 const HANDLERS = { callApi, listNodes };
 
 /** What stands still while an application is suspended: only its process, also the monotonic clock, or all clocks of its machine. */
@@ -44,9 +46,10 @@ export type Suspension = (typeof SUSPENSIONS)[number];
 interface Write {
   readonly key: string;
   readonly operation: 'PutItem' | 'UpdateItem';
-  readonly cluster: World;
+  /** The clusters in which it may take effect. Only a write around a switch of its endpoint has several. */
+  readonly clusters: Set<World>;
   outcome: string | undefined;
-  overwritten?: Promise<unknown>;
+  readonly overwritten: Map<World, Promise<unknown>>;
 }
 
 export interface ApplicationOptions extends SdkOptions, RouterOptions {
@@ -69,6 +72,10 @@ export class FailoverWorld {
   /** Whether the nodes list an own port for each process, which is one above the shared one. */
   hasProcessPorts = false;
   readonly #clusters: World[];
+  /** The addresses of load balancers, which use only nodes that are ready. */
+  readonly #balancers = new Set<string>();
+  /** For each address, the functions that close its connections with requests in flight. */
+  readonly #connections = new Map<string, Set<() => void>>();
   readonly #seed: number;
   readonly #options: Partial<WorldOptions>;
   #olderHandlers = HANDLERS;
@@ -114,6 +121,28 @@ export class FailoverWorld {
     return copy;
   }
 
+  /** Starts a cluster with another id and the same table. It is published on port 7000 of the same hosts. */
+  async stranger(): Promise<World> {
+    const region = { time: this.world.time, regions: undefined };
+    const stranger = makeWorld(this.#seed + 2_000_000, { groups: 3, region });
+    stranger.checks.end();
+    await stranger.start();
+    await stranger.until(() =>
+      stranger.machines.every(({ node }) => node?.isReady && node.map.level >= 6),
+    );
+    await createTable(stranger, TableName);
+    this.#clusters.push(stranger);
+    this.#publish(stranger, 7000);
+    return stranger;
+  }
+
+  /** Lets a load balancer at this address lead to the cluster from now on. It closes its connections. */
+  balance(address: string, { machines }: World): void {
+    this.#balancers.add(address);
+    this.addresses.set(address, machines);
+    for (const close of [...(this.#connections.get(address) ?? [])]) close();
+  }
+
   #publish({ machines }: World, port: number): void {
     for (const machine of machines) {
       const mates = machines.filter(({ first }) => first === machine.first);
@@ -130,7 +159,10 @@ export class FailoverWorld {
   serve(request: SimulatedRequest, respond: (response: SimulatedResponse | string) => void): void {
     const address = `${request.hostname}:${request.port}`;
     if (this.silent.has(address)) return;
-    const running = this.addresses.get(address)?.filter(({ api }) => api) ?? [];
+    const running =
+      this.addresses
+        .get(address)
+        ?.filter(({ api, node }) => api && (node?.isReady || !this.#balancers.has(address))) ?? [];
     if (running.length === 0) {
       respond('ECONNREFUSED');
       return;
@@ -138,10 +170,15 @@ export class FailoverWorld {
     const machine = this.random.pick(running);
     const { process, node, api, fence } = machine;
     if (!process || !node || !api) throw new Error(`${machine.name} serves without a node`);
-    const stopObserving = this.world.time.observe(() => {
-      if (process.isAlive) return;
+    const connections = this.#connections.get(address) ?? new Set();
+    const end = (response: SimulatedResponse | string) => {
       stopObserving();
-      respond('ECONNRESET');
+      if (connections.delete(close)) respond(response);
+    };
+    const close = () => end('ECONNRESET');
+    this.#connections.set(address, connections.add(close));
+    const stopObserving = this.world.time.observe(() => {
+      if (!process.isAlive) close();
     });
     const { headers, method, body } = request;
     const source = { address: '', isSecure: false, isFenced: fence?.register() };
@@ -158,10 +195,9 @@ export class FailoverWorld {
     } as unknown as Service;
     const handlers = machine.runs === this.#options.released ? this.#olderHandlers : HANDLERS;
     const reply = ({ status, body: bytes, headers: [name, value] = [] }: HttpReply) => {
-      stopObserving();
-      if (status === 200 && body) this.#overwrite(body);
+      if (status === 200 && body) this.#overwrite(body, machine);
       const date = new Date(process.clock.wall()).toUTCString();
-      respond({
+      end({
         statusCode: status,
         headers: { date, ...(name && { [name]: value }) },
         body: bytes,
@@ -176,21 +212,22 @@ export class FailoverWorld {
     });
   }
 
-  #overwrite(body: Uint8Array): void {
+  #overwrite(body: Uint8Array, machine: Machine): void {
     const write = this.writes.get(JSON.parse(utf8Text(body)).Item?.pk.S);
-    if (!write) return;
+    const cluster = this.#clusters.find(({ machines }) => machines.includes(machine));
+    if (!write || !cluster || write.overwritten.has(cluster)) return;
     const Item = { pk: { S: write.key }, n: { N: '2' } };
-    write.overwritten ??= new Requests(write.cluster).bodyOf(
-      'PutItem',
-      { TableName, Item },
-      this.random,
-    );
+    const put = new Requests(cluster).bodyOf('PutItem', { TableName, Item }, this.random);
+    write.overwritten.set(cluster, put);
   }
 
   /** The broken promises, in words. All clusters must be working. */
   async violations(): Promise<string[]> {
     const { world, writes } = this;
-    await world.settle(Promise.all([...writes.values()].map(async (one) => one.overwritten)));
+    await world.settle(
+      Promise.all([...writes.values()].flatMap((one) => [...one.overwritten.values()])),
+    );
+    const missing = new Set([...writes.values()].filter(({ outcome }) => outcome === 'done'));
     const found: string[] = [];
     for (const cluster of this.#clusters) {
       type Page = { Items: { pk: { S: string }; n: { N: string } }[]; LastEvaluatedKey?: object };
@@ -207,9 +244,10 @@ export class FailoverWorld {
       for (const write of writes.values()) {
         const fault = faultOf(write, values.get(write.key), cluster);
         if (fault) found.push(`${fault}: ${write.key}`);
+        if (values.has(write.key) && write.clusters.has(cluster)) missing.delete(write);
       }
     }
-    return found;
+    return [...found, ...[...missing].map(({ key }) => `an acknowledged write is missing: ${key}`)];
   }
 }
 
@@ -236,13 +274,11 @@ function withSharedPorts(reply: HttpReply): HttpReply {
 }
 
 function faultOf(write: Write, value: number | undefined, cluster: World): string | undefined {
-  if (write.cluster !== cluster)
-    return value === undefined ? undefined : '[FO2] a write has reached the other cluster';
-  if (value === undefined)
-    return write.outcome === 'done' ? 'an acknowledged write is missing' : undefined;
+  if (value === undefined) return undefined;
+  if (!write.clusters.has(cluster)) return '[FO2] a write has reached the other cluster';
   if (write.operation === 'UpdateItem')
     return value > 1 ? '[FO1] an update has counted twice' : undefined;
-  return write.overwritten && value !== 2 ? '[FO1] a newer put was undone' : undefined;
+  return write.overwritten.has(cluster) && value !== 2 ? '[FO1] a newer put was undone' : undefined;
 }
 
 export class Application {
@@ -260,13 +296,15 @@ export class Application {
   readonly #scene: FailoverWorld;
   readonly #process: SimProcess;
   readonly #sdk: SimulatedSdk;
-  readonly #cluster: World;
+  /** The clusters to which a call may go that begins now. */
+  readonly #clusters: World[];
+  readonly #pending = new Set<Write>();
 
   constructor(scene: FailoverWorld, options: ApplicationOptions) {
     const { world, random } = scene;
     const [endpoint, ...seeds] = options.seeds.map((address) => new URL(`http://${address}`));
     this.#scene = scene;
-    this.#cluster = options.cluster ?? world;
+    this.#clusters = [options.cluster ?? world];
     this.#process = world.time.process('application', { wallErrorMs: () => this.wallErrorMs });
     this.#sdk = new SimulatedSdk(this.#process, this.#transmit, endpoint as URL, random, options);
     if (options.install) options.install(this.#sdk, seeds);
@@ -287,6 +325,13 @@ export class Application {
     });
   }
 
+  /** Tells the checks that its endpoint leads to this cluster from now on. The SDK alone would retry unfinished calls there. */
+  expectSwitchTo(cluster: World): void {
+    for (const { clusters } of this.#pending) clusters.add(cluster);
+    this.#clusters.push(cluster);
+    this.#scene.world.time.after(SWITCH_MS, () => this.#clusters.shift());
+  }
+
   call(operation: string, input: object): Promise<unknown> {
     return this.#sdk.call(operation, input);
   }
@@ -297,7 +342,9 @@ export class Application {
     const { writes } = this.#scene;
     const key = `call ${writes.size}`;
     const operation = writes.size % 2 === 0 ? 'UpdateItem' : 'PutItem';
-    const write: Write = { key, operation, cluster: this.#cluster, outcome: undefined };
+    const clusters = new Set(this.#clusters);
+    const write: Write = { key, operation, clusters, outcome: undefined, overwritten: new Map() };
+    this.#pending.add(write);
     writes.set(key, write);
     const [pk, n] = [{ S: key }, { N: '1' }];
     const input =
@@ -308,6 +355,7 @@ export class Application {
       () => 'done',
       (error: Error & { code?: string }) => error.code ?? error.name,
     );
+    this.#pending.delete(write);
     return write.outcome;
   }
 

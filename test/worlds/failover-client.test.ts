@@ -16,6 +16,7 @@ const SUSPENDED_MS = 200_000;
 const HOUR_MS = 3_600_000;
 const ALL = ['n1:8000', 'n2:8000', 'n3:8000'];
 const COPIES = ['n1:9000', 'n2:9000', 'n3:9000'];
+const BALANCER = 'balancer:8080';
 const FIRST = ['n1:8000'];
 
 const isFirst = ({ headers }: SimulatedRequest) =>
@@ -183,6 +184,53 @@ describe('a copy of the data directories', () => {
   });
 });
 
+test.each(seeds(1))(
+  '[FO2] the endpoint decides which cluster gets the calls, through switches and with foreign entries, seed %i',
+  async (seed) => {
+    const scene = await FailoverWorld.start(seed);
+    const { world, random, silent } = scene;
+    const ports = new Map([
+      [world, 8000],
+      [await scene.copy(), 9000],
+      [await scene.stranger(), 7000],
+    ]);
+    const clusters = [...ports.keys()];
+    const addressIn = (cluster: World) =>
+      `${random.pick(cluster.machines).name}:${ports.get(cluster)}`;
+    const applications: Application[] = [];
+    let current = world;
+    scene.balance(BALANCER, current);
+    for (let round = 0; round < 4; round++) {
+      // A new application sends its first calls at once, and its entries belong to any cluster.
+      const entries = [...new Set([0, 1, 2].map(() => addressIn(random.pick(clusters))))];
+      const added = scene.application({
+        seeds: [BALANCER, ...entries],
+        cluster: current,
+        requestTimeoutMs: 3_500,
+      });
+      expect(await added.load(20, 0)).toEqual(['done']);
+      added.fateOf = () => (random.once(10) ? 'reset' : 'arrives');
+      applications.push(added);
+      const calls = applications.flatMap((application) =>
+        Array.from({ length: random.pick([3, 30]) }, () =>
+          application.write(random.between(0, 5_000)),
+        ),
+      );
+      if (random.once(2)) silent.add(addressIn(random.pick(clusters)));
+      await world.run(random.between(500, 2_500));
+      current = random.pick(clusters.filter((cluster) => cluster !== current));
+      for (const application of applications) application.expectSwitchTo(current);
+      scene.balance(BALANCER, current);
+      const outcomes = await world.settle(Promise.all(calls));
+      expect(outcomes.filter((outcome) => outcome === 'done').length).toBeGreaterThan(
+        calls.length / 2,
+      );
+      silent.clear();
+    }
+    expect(await scene.violations()).toEqual([]);
+  },
+);
+
 describe('discovery goes on', () => {
   test('[FO2] if the first seed is cut off from its peers when the application starts', async () => {
     const scene = await FailoverWorld.start(10);
@@ -214,7 +262,7 @@ describe('discovery goes on', () => {
     expect(await reachesAll()).toEqual(ALL);
     scene.addresses.delete('n1:8000');
     await restart(world, 'n2');
-    expect(await reachesAll()).toEqual(ALL);
+    expect(await reachesAll()).toEqual(ALL.slice(1));
     await restart(world, 'n1', 'n2', 'n3');
     expect(await reachesAll()).toEqual(expect.arrayContaining(ALL.slice(1)));
   });
@@ -263,8 +311,9 @@ test.each(seeds(1))(
     let hasFaults = true;
     const applications = Array.from({ length: 8 }, (_, i) => {
       const addresses = i % 4 === 3 ? COPIES : ALL;
+      const foreign = random.once(2) ? [random.pick(addresses === ALL ? COPIES : ALL)] : [];
       return scene.application({
-        seeds: random.once(2) ? addresses : [random.pick(addresses)],
+        seeds: [...(random.once(2) ? addresses : [random.pick(addresses)]), ...foreign],
         cluster: addresses === COPIES ? copy : world,
         requestTimeoutMs: random.once(2) ? undefined : 3_500,
         clones: random.once(2),

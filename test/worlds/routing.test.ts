@@ -118,6 +118,8 @@ describe('a client that routes by key', () => {
     await ask(world, { kind: 'drain-node', node: near as string });
     await atRest(world);
     const next = near === 'n2' ? 'n5' : 'n2';
+    // A node that has just taken replicas is listed as not ready for a moment, and clients avoid it.
+    await world.until(() => world.machine('n1').node?.isFit(next) === true);
     expect(await readers(anywhere)).toEqual(replicas.map((n) => (n === near ? next : n)).sort());
     expect(await readers(inB)).toEqual([next]);
   });

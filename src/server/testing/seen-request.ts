@@ -79,7 +79,7 @@ export class SeenRequest {
 
   get isFirstAttempt(): boolean {
     const { attempt } = this.raw;
-    return attempt === undefined || /\battempt=1\b|^0\//.test(attempt);
+    return attempt === undefined || /\battempt=1\b|^0\/|^cluster=/.test(attempt);
   }
 }
 

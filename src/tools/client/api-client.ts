@@ -1,3 +1,4 @@
+import { attemptHeader } from './attempt-header.ts';
 import { Backoff, type Host, type Retries } from './backoff.ts';
 import { ApiRefusal, isRefusal, isTransient } from './errors.ts';
 
@@ -105,9 +106,12 @@ export function apiHeaders(
   target: string,
   invocationId?: string,
   attempt = 1,
+  cluster?: string,
 ): Record<string, string> {
   const id = invocationId === undefined ? {} : { 'amz-sdk-invocation-id': invocationId };
-  const retry = attempt > 1 && { 'amz-sdk-request': `attempt=${attempt}` };
+  const number = attempt > 1 ? attempt : undefined;
+  const text = attemptHeader(number, undefined, { cluster });
+  const retry = text !== '' && { 'amz-sdk-request': text };
   return { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': target, ...id, ...retry };
 }
 

@@ -1,16 +1,32 @@
 const EXPIRES = /; expires=(\d+)$/;
 const PROCESS = /; process=([^;]+)/;
+const CLUSTER = /(?:^|; )cluster=([^;]+)/;
 
-/** With this status, a node refuses an attempt that names another process. */
+/** With this status, a node refuses an attempt that names another process or cluster. */
 export const MISDIRECTED = 421;
 
+/** For whom an attempt is meant. The id of a process implies its cluster. */
+export interface Addressee {
+  readonly process?: string | undefined;
+  readonly cluster?: string | undefined;
+}
+
 /**
- * The header `amz-sdk-request`. Nodes refuse the attempt once the cluster's time has passed `expires` (FO1), or if `process` is not their
- * id (FO2). Those of 0.4.0 ignore both.
+ * The header `amz-sdk-request`. Nodes refuse the attempt once the cluster's time has passed `expires` (FO1), or if they are not its addressee
+ * (FO2). Those of 0.4.0 ignore both, and those of 0.5.0 ignore the cluster.
  */
-export function attemptHeader(number: number, expires?: number, process?: string): string {
-  const to = process === undefined ? '' : `; process=${process}`;
-  return `attempt=${number}${to}${expires === undefined ? '' : `; expires=${Math.floor(expires)}`}`;
+export function attemptHeader(
+  number: number | undefined,
+  expires?: number,
+  addressee: Addressee = {},
+): string {
+  const { process, cluster } = addressee;
+  const parts = [
+    number !== undefined && `attempt=${number}`,
+    process ? `process=${process}` : cluster && `cluster=${cluster}`,
+    expires !== undefined && `expires=${Math.floor(expires)}`,
+  ];
+  return parts.filter(Boolean).join('; ');
 }
 
 /** The time in such a header, in milliseconds since the Unix epoch. */
@@ -19,7 +35,6 @@ export function expiryOf(header: string): number | undefined {
   return found ? Number(found[1]) : undefined;
 }
 
-/** The id of the process for which an attempt is meant. */
-export function addresseeOf(header: string): string | undefined {
-  return PROCESS.exec(header)?.[1];
+export function addresseeOf(header: string): Addressee {
+  return { process: PROCESS.exec(header)?.[1], cluster: CLUSTER.exec(header)?.[1] };
 }

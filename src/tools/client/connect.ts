@@ -19,6 +19,7 @@ import {
 import { type Credentials, signedHeaders } from '../../platform/sigv4/index.ts';
 import { performance, RealDate } from '../../platform/timers/index.ts';
 import { ApiClient, apiHeaders, jsonIn, type Send, type Transport } from './api-client.ts';
+import { MISDIRECTED } from './attempt-header.ts';
 import type { Host, Retries } from './backoff.ts';
 import { ApiRefusal, isRefusal, Unreachable } from './errors.ts';
 import { REQUEST_ID_PREFIX } from './node-list.ts';
@@ -48,7 +49,10 @@ export interface Endpoint {
   readonly failover?: boolean | undefined;
 }
 
-type Unsigned = Parameters<typeof signedHeaders>[0] & { readonly url: URL };
+type Unsigned = Parameters<typeof signedHeaders>[0] & {
+  readonly url: URL;
+  readonly closes?: boolean;
+};
 
 const NODE: Host = { now: performance.now, pause, newId: () => randomBytes(16).toString('hex') };
 
@@ -77,6 +81,7 @@ export function connect(options: Endpoint): Required<Transport> {
     plan?: RoutePlan,
   ) => {
     const headers = signedHeaders(unsigned, credentials, RealDate.now(), region);
+    if (unsigned.closes) headers['connection'] = 'close';
     if (userAgent) headers['user-agent'] = userAgent;
     if (plan?.header !== undefined) headers[ROUTE_HEADER] = plan.header;
     try {
@@ -92,18 +97,26 @@ export function connect(options: Endpoint): Required<Transport> {
     }
   };
   const standbyWith = (credentials: Credentials): Standby =>
-    new Standby(tables.url, async (url, signal) => {
+    new Standby(tables.url, async (url, signal, { closes }) => {
       if (isClosed) throw new Unreachable('the client is closed');
       const probe = { method: 'GET', url, headers: {}, body: Buffer.alloc(0) };
-      return sendSigned(probe, credentials, probes, signal);
+      return sendSigned({ ...probe, closes }, credentials, probes, signal);
     });
   const sendWith = (credentials: Credentials, ...[target, text, id, attempt]: Parameters<Send>) => {
     const connections = target.startsWith('DynamoDBStreams') ? streams : tables;
-    const headers = apiHeaders(target, id, attempt);
-    const request = { method: 'POST', headers, body: Buffer.from(text) };
+    const body = Buffer.from(text);
     const plan = standby && planOf(router, target, text);
-    const sendTo = (url: URL, signal?: AbortSignal) =>
-      sendSigned({ ...request, url }, credentials, connections, signal, plan);
+    const sendTo = async (url: URL, signal?: AbortSignal, cluster?: string) => {
+      const request = {
+        method: 'POST',
+        url,
+        headers: apiHeaders(target, id, attempt, cluster),
+        body,
+      };
+      const response = await sendSigned(request, credentials, connections, signal, plan);
+      if (response.status !== MISDIRECTED || cluster === undefined) return response;
+      throw new Unreachable(`no node answers at ${url.origin}: it belongs to another cluster now`);
+    };
     return standby ? standby.send(sendTo, plan?.affinity) : sendTo(connections.url);
   };
   return {
@@ -121,6 +134,7 @@ export function connect(options: Endpoint): Required<Transport> {
     },
     close() {
       isClosed = true;
+      standby?.close();
       for (const { agent } of [tables, streams, probes])
         void Promise.resolve(agent).then((one) => one.destroy());
     },

@@ -10,7 +10,13 @@
  */
 
 export { TRIGGER_AGENT } from './api-client.ts';
-export { addresseeOf, attemptHeader, expiryOf, MISDIRECTED } from './attempt-header.ts';
+export {
+  type Addressee,
+  addresseeOf,
+  attemptHeader,
+  expiryOf,
+  MISDIRECTED,
+} from './attempt-header.ts';
 export { clientOn, connect, type Endpoint } from './connect.ts';
 export {
   type ListedNode,
@@ -19,7 +25,7 @@ export {
   type NodeList,
   REQUEST_ID_PREFIX,
 } from './node-list.ts';
-export { type Affinity, NodePool } from './node-pool.ts';
+export { type Affinity, NodePool, type PoolOptions, type ProbeOptions } from './node-pool.ts';
 export { PENALTY, type PoolMember } from './pool-member.ts';
 export * from './portable.ts';
 export {
@@ -37,4 +43,5 @@ export {
   momentOf,
   type Timers,
 } from './timers.ts';
+export { isUnsent } from './unsent.ts';
 export { pause, reasonOf, within } from './waiting.ts';

@@ -1,3 +1,4 @@
+import { EndpointLease } from './endpoint-lease.ts';
 import { hrefOf, NODES_PATH, type NodeList, parseNodeList } from './node-list.ts';
 import { PENALTY, PoolMember, works } from './pool-member.ts';
 import { nextFounder, processesIn, RunningCluster } from './running-cluster.ts';
@@ -17,16 +18,28 @@ const PROBE_TIMEOUT_MS = 2_000;
  * the quota's period of 100 ms, so that it would count as slow only when its queue is long already.
  */
 const LAG = { slackShare: 1 / 5, avoidedMs: 1_500 };
+/** Leaving a node that waits for indexes makes queries miss writes, so the slack is then at least this. */
+const STICKY_SLACK_MS = PROBE_TIMEOUT_MS / 4;
+/** A node refuses with this what is signed at another time than its own, whichever cluster it belongs to (FO3). */
+const WRONG_TIME = /Signature (expired|not yet current)/;
+
+export interface ProbeOptions {
+  /** The URL of the member. */
+  readonly endpoint: URL;
+  /** Whether the connection must be closed afterwards. An open one would never show that a name or a load balancer leads elsewhere now. */
+  readonly closes: boolean;
+}
+
+interface ProbeResponse {
+  readonly status: number;
+  readonly text: string;
+}
 
 export interface PoolOptions {
-  /** The first seed that has listed its nodes determines the cluster; see `nextFounder`. */
+  /** The first one is the SDK's endpoint, which determines the cluster; see `nextFounder`. */
   readonly seeds: readonly URL[];
-  /** Sends a signed GET for the member whose URL is `endpoint`. Rejects if there is no response, or when the signal is aborted. */
-  readonly get: (
-    url: URL,
-    signal: AbortSignal,
-    endpoint: URL,
-  ) => Promise<{ status: number; text: string }>;
+  /** Sends a signed GET. Rejects if there is no response, or when the signal is aborted. */
+  readonly get: (url: URL, signal: AbortSignal, options: ProbeOptions) => Promise<ProbeResponse>;
   /** A member is slow if its probe takes this much longer than three times that of the fastest one. */
   readonly slackMs: number;
   readonly timers: Timers;
@@ -52,6 +65,20 @@ export class NodePool {
   /** Keyed by URL, with the seeds first. */
   readonly #members = new Map<string, PoolMember>();
   readonly #suspects = new Set<PoolMember>();
+  /** The address to which the SDK alone would send all calls. */
+  readonly endpoint: PoolMember;
+  readonly #lease: EndpointLease;
+  /** Each ends one probe in flight. */
+  readonly #probeEnds = new Set<() => void>();
+  #isClosed = false;
+  /** Whether the last probe of the endpoint has failed. */
+  #isUnreachable = false;
+  /** Whether the endpoint responds without a list, and nothing shows that it belongs to the cluster. It then gets all calls. */
+  #isApart = false;
+  #switches = 0;
+  #connectedAt: Moment;
+  /** The member that gets all calls if the nodes wait for indexes. */
+  #kept: PoolMember;
   #usable: readonly PoolMember[];
   /** The callbacks that wait for the end of a probe. */
   readonly #waiting = new Set<() => void>();
@@ -68,16 +95,39 @@ export class NodePool {
   constructor(options: PoolOptions) {
     this.#options = options;
     for (const url of options.seeds) this.#members.set(url.href, new PoolMember(url, true));
-    this.#usable = [...this.#members.values()];
+    const members = [...this.#members.values()];
+    this.endpoint = members[0] as PoolMember;
+    this.#kept = this.endpoint;
+    this.#usable = options.seedsOnly ? members : [this.endpoint];
+    this.#lease = new EndpointLease(this.endpoint, options.timers, () => this.#wake());
+    this.#connectedAt = momentOf(options.timers);
   }
 
-  /** The members at which a node of the same running cluster has responded, and the seeds that are not known to lead elsewhere. It always has a seed. */
+  /** The endpoint, and the members at which a node of its running cluster has responded. */
   get members(): readonly PoolMember[] {
     return this.#usable;
   }
 
+  get clusterId(): string | undefined {
+    return this.#isApart ? undefined : this.#cluster?.id;
+  }
+
+  /** How often the endpoint has led away from the cluster that got the calls. */
+  get switches(): number {
+    return this.#switches;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   get hedgesWrites(): boolean {
-    return this.#list?.hedgeWrites === true;
+    return !this.#isApart && this.#list?.hedgeWrites === true;
+  }
+
+  /** Whether one member gets all calls while it works. A node that waits for indexes does so only for the writes that it has acknowledged (D3). */
+  get isSticky(): boolean {
+    return !this.#options.seedsOnly && (this.endpoint.list ?? this.#list)?.waitsForIndexes === true;
   }
 
   /** Whether most nodes have recently been slow or down, which points to overload rather than to one sick node. */
@@ -98,6 +148,18 @@ export class NodePool {
   /** Must be called for each request. Probes the members in the background if that is due. */
   refresh(): void {
     const now = momentOf(this.#options.timers);
+    this.#isClosed = false;
+    this.#probeIfDue(now);
+  }
+
+  /** Ends the probes in flight, and starts no others until the next request. */
+  close(): void {
+    this.#isClosed = true;
+    this.#refreshedAt = undefined;
+    for (const end of [...this.#probeEnds]) end();
+  }
+
+  #probeIfDue(now: Moment): void {
     const isTroubled =
       this.#cluster?.isProvisional ||
       this.#usable.some((member) => now.monotonic < member.probationEnd && !this.#hasLeft(member));
@@ -120,8 +182,10 @@ export class NodePool {
     isExcluded: Exclusion = () => false,
   ): (() => void) | undefined {
     const { timers } = this.#options;
-    const since = timers.now();
-    if (!this.#awaitsProbe(since, isExcluded)) {
+    const since = momentOf(timers);
+    const mustWait = () =>
+      this.#awaitsLease(since) || this.#awaitsProbe(since.monotonic, isExcluded);
+    if (!mustWait()) {
       callback();
       return undefined;
     }
@@ -131,7 +195,7 @@ export class NodePool {
       release?.();
     };
     const check = () => {
-      if (this.#awaitsProbe(since, isExcluded)) return;
+      if (mustWait()) return;
       cancel();
       callback();
     };
@@ -139,8 +203,9 @@ export class NodePool {
     return cancel;
   }
 
-  /** Takes the healthiest members, and among them those with the highest affinity, in turn. Returns undefined only if the seeds are excluded. */
+  /** Takes the healthiest members, and among them those with the highest affinity, in turn. Returns undefined only if the endpoint is excluded. */
   choose(isExcluded: Exclusion = () => false, affinity?: Affinity): PoolMember | undefined {
+    if (this.isSticky) return this.#chooseKept(isExcluded);
     let chosen: PoolMember | undefined;
     let highest = Number.NEGATIVE_INFINITY;
     for (const member of this.#healthiest(isExcluded)) {
@@ -177,14 +242,51 @@ export class NodePool {
     this.#suspects.clear();
   }
 
+  /** Whether a call could go to another address than the endpoint, now or after the probes in flight. */
+  get #needsLease(): boolean {
+    if (this.#options.seedsOnly) return false;
+    return this.#usable.length > 1 || (this.endpoint.state === 'down' && this.#members.size > 1);
+  }
+
+  #renewLease(now: Moment): void {
+    if (this.#needsLease && this.#lease.isDueAt(now)) this.#probeEndpoint();
+  }
+
+  #awaitsLease(since: Moment): boolean {
+    if (!this.#needsLease || this.#lease.holdsAt(since)) return false;
+    this.#probeEndpoint();
+    return this.endpoint.probe !== undefined;
+  }
+
+  /** Only the comparison with a witness shows whether it is slow, so it gets one if it has been, or if its response is overdue. */
+  #probeEndpoint(): void {
+    const { endpoint } = this;
+    if (endpoint.probe) return;
+    const { timers, slackMs } = this.#options;
+    const askWitness = () => {
+      const others = this.#usable.filter((member) => !member.isSameMachine(endpoint));
+      this.#probeAll([endpoint, ...byHealth(others, timers.now()).slice(0, 1)]);
+    };
+    if (endpoint.state === 'slow') askWitness();
+    else this.#probeAll([endpoint]);
+    const { probe } = this.endpoint;
+    timers.after(slackMs / 2, () => {
+      if (probe && endpoint.probe === probe && this.#waiting.size > 0) askWitness();
+    });
+  }
+
+  #wake(): void {
+    for (const check of [...this.#waiting]) check();
+  }
+
   /**
-   * After a quiet period only the seeds can be chosen until the others have answered a probe, which is worth waiting for if no seed works. If
+   * After a quiet period only the endpoint can be chosen until the others have answered a probe, which is worth waiting for if it is sick. If
    * all that can be chosen are down, so is the probe of any other member. Later probes of those do not count, or the wait might never end.
    */
   #awaitsProbe(since: number, isExcluded: Exclusion): boolean {
     const now = momentOf(this.#options.timers);
     const candidates = this.#usable.filter((member) => !isExcluded(member));
-    const verified = candidates.filter((one) => isVerified(one, now));
+    const verified = candidates.filter((one) => this.#isVerified(one, now));
     if (verified.some((one) => one.penalty(now.monotonic) < PENALTY.unready)) return false;
     if (candidates.some((one) => one.probe && one.state === 'up' && !verified.includes(one)))
       return true;
@@ -195,10 +297,35 @@ export class NodePool {
     );
   }
 
+  /** Any other address may lead to another process after a failure or a quiet period, so it gets no calls until it has answered a probe (FO2). */
+  #isVerified(member: PoolMember, now: Moment): boolean {
+    if (member === this.endpoint || this.#options.seedsOnly) return true;
+    const { state, listedAt } = member;
+    return state !== 'down' && listedAt !== undefined && elapsedMs(listedAt, now) < VERIFIED_MS;
+  }
+
+  #candidates(now: Moment): readonly PoolMember[] {
+    this.#renewLease(now);
+    if (this.#needsLease && !this.#lease.holdsAt(now)) return [this.endpoint];
+    return this.#usable.filter((member) => this.#isVerified(member, now));
+  }
+
+  /** A return to a node that has recovered would lose sight of recent writes again, so the kept member changes only when it is sick. */
+  #chooseKept(isExcluded: Exclusion): PoolMember | undefined {
+    const now = momentOf(this.#options.timers);
+    const candidates = this.#candidates(now);
+    const ranked = byHealth(candidates, now.monotonic);
+    const isWell = (member: PoolMember) => member.penalty(now.monotonic) < PENALTY.unready;
+    if (!candidates.includes(this.#kept) || !isWell(this.#kept))
+      this.#kept = ranked.find(isWell) ?? this.#kept;
+    const preferred = ranked.filter((member) => member === this.#kept && isWell(member));
+    return [...preferred, ...ranked].find((member) => !isExcluded(member));
+  }
+
   #healthiest(isExcluded: Exclusion): readonly PoolMember[] {
     const moment = momentOf(this.#options.timers);
     const now = moment.monotonic;
-    const candidates = this.#usable.filter((one) => isVerified(one, moment) && !isExcluded(one));
+    const candidates = this.#candidates(moment).filter((member) => !isExcluded(member));
     const faultless = candidates.filter((member) => member.penalty(now) === 0);
     // Probation alone never concentrates the load on fewer than half of the nodes.
     const half = candidates.filter((member) => this.#countsAsNode(member)).length / 2;
@@ -229,7 +356,9 @@ export class NodePool {
   }
 
   #probeAll(members: readonly PoolMember[], suspects: readonly PoolMember[] = []): void {
-    const { timers, slackMs } = this.#options;
+    if (this.#isClosed) return;
+    const { timers } = this.#options;
+    const slackMs = Math.max(this.#options.slackMs, this.isSticky ? STICKY_SLACK_MS : 0);
     const sent = momentOf(timers);
     const sentAt = sent.monotonic;
     let isFirst = true;
@@ -257,6 +386,8 @@ export class NodePool {
       if (!probe || probe.isLate || probe.sentAt > sentBy) continue;
       probe.isLate = true;
       member.fail('slow', this.#options.timers.now());
+      // The cluster itself has a working node at this address.
+      if (member === this.endpoint && member.entryIn(this.#list)?.ready) this.#lease.endPatience();
     }
   }
 
@@ -264,38 +395,57 @@ export class NodePool {
     const { timers } = this.#options;
     const probe = { sentAt: sent.monotonic, isLate: false };
     member.probe = probe;
-    const response = await this.#askForList(member.url);
+    const isEndpoint = member === this.endpoint;
+    if (isEndpoint) this.#lease.probeBegan(sent);
+    const closes = isEndpoint && elapsedMs(this.#connectedAt, sent) >= VERIFIED_MS;
+    if (closes) this.#connectedAt = sent;
+    const ask = () => this.#askForList({ endpoint: member.url, closes });
+    let response = await ask();
+    // A load balancer that is switched closes its connections, and only a new one shows where it leads.
+    const mayBeSwitched = isEndpoint && member.wasProbed && !this.#isUnreachable;
+    if (response === 'failed' && mayBeSwitched && !this.#isClosed) response = await ask();
     member.probe = undefined;
-    if (!response || response.status >= 500) {
-      member.fail('down', timers.now());
-      this.#review();
-    } else {
+    if (isEndpoint) this.#lease.probeEnded(sent, response === 'timed out');
+    if (response === 'closed') return this.#wake();
+    member.wasProbed = true;
+    const telling = typeof response === 'string' || saysNothing(response) ? undefined : response;
+    if (isEndpoint) this.#isUnreachable = !telling;
+    if (telling) {
       member.state = probe.isLate ? 'slow' : 'up';
-      member.status = response.status;
-      member.setList(parseNodeList(response.text));
-      if (member.list) member.listedAt = sent;
+      member.status = telling.status;
+      member.setList(parseNodeList(telling.text));
+      member.listedAt = sent;
       this.#review(member);
       // The response has waited through a suspension of this process.
       if (elapsedMs(sent, momentOf(timers)) >= VERIFIED_MS) this.#probeAll([member]);
       else if (this.#usable.includes(member)) onResponse();
+    } else {
+      member.fail('down', timers.now());
+      this.#review();
     }
-    for (const check of [...this.#waiting]) check();
+    this.#wake();
   }
 
-  /** Resolves with undefined if there is no response in time, also if `get` ignores its signal. */
-  #askForList(endpoint: URL): Promise<Awaited<ReturnType<PoolOptions['get']>> | undefined> {
+  /** Resolves in time, also if `get` ignores its signal. */
+  #askForList(options: ProbeOptions): Promise<ProbeResponse | 'failed' | 'timed out' | 'closed'> {
     const { timers, get, slackMs } = this.#options;
-    const url = new URL(endpoint);
+    const url = new URL(options.endpoint);
     url.pathname = url.pathname.replace(/\/?$/, NODES_PATH);
     return new Promise((resolve) => {
-      const timeout = new AbortController();
-      const cancel = afterResponses(timers, slackMs + PROBE_TIMEOUT_MS, () => {
-        timeout.abort();
-        resolve(undefined);
-      });
-      void get(url, timeout.signal, endpoint)
-        .then(resolve, () => resolve(undefined))
-        .finally(cancel);
+      const abort = new AbortController();
+      const end: typeof resolve = (result) => {
+        cancel();
+        this.#probeEnds.delete(close);
+        resolve(result);
+      };
+      const giveUp = (reason: 'timed out' | 'closed') => {
+        end(reason);
+        abort.abort();
+      };
+      const close = () => giveUp('closed');
+      const cancel = afterResponses(timers, slackMs + PROBE_TIMEOUT_MS, () => giveUp('timed out'));
+      this.#probeEnds.add(close);
+      get(url, abort.signal, options).then(end, () => end('failed'));
     });
   }
 
@@ -310,8 +460,8 @@ export class NodePool {
       // Without its name, no later list could correct what its peers have reported.
       member.isReadyForPeers = true;
     }
+    this.#reviewApartness();
     const usable = members.filter((member) => this.#isUsable(member));
-    if (!usable.some(({ isSeed }) => isSeed)) usable.unshift(members[0] as PoolMember);
     const own = usable.filter(({ hasOwnAddress }) => hasOwnAddress);
     const byPrecedence = [...usable, ...own, ...own.filter(({ isProcess }) => isProcess)];
     const byMachine = new Map(byPrecedence.map((member) => [member.list?.node, member]));
@@ -325,12 +475,28 @@ export class NodePool {
   #followCluster(): void {
     const members = [...this.#members.values()];
     this.#cluster?.update(members);
-    const founder = nextFounder(this.#cluster, members);
+    const founder = nextFounder(this.#cluster, members, this.#isUnreachable);
     if (!founder?.list) return;
+    if (this.#cluster && (founder === this.endpoint || founder.list.cluster !== this.#cluster.id)) {
+      this.#switches++;
+      this.#kept = this.endpoint;
+    }
     this.#cluster = new RunningCluster(founder, founder.list);
     this.#cluster.update(members);
     this.#clock = undefined;
+    // What the former cluster has reported does not hold in this one.
+    for (const member of members) member.isReadyForPeers = true;
     this.#adopt(founder.list, founder.url.protocol);
+  }
+
+  /** An endpoint that was switched from the cluster to another service stays apart while it is down. */
+  #reviewApartness(): void {
+    const { endpoint } = this;
+    const wasApart = this.#isApart;
+    this.#isApart = this.#isUnreachable
+      ? wasApart && this.#cluster?.hasIncluded(endpoint) === true
+      : endpoint.wasProbed && !endpoint.list && !endpoint.entryIn(this.#list)?.ready;
+    if (this.#isApart && !wasApart && this.#cluster) this.#switches++;
   }
 
   #learnFrom(source: PoolMember): void {
@@ -359,12 +525,13 @@ export class NodePool {
   }
 
   #isUsable(member: PoolMember): boolean {
-    const { list, isSeed, isReady } = member;
-    if (!list || this.#options.seedsOnly) return isSeed;
-    // A node that has just restarted cannot show where it belongs, and a provisional cluster rules out no seed.
-    const isOpen = !isReady || this.#cluster?.isProvisional === true;
-    const mayBelong = isSeed && isOpen && list.cluster === this.#cluster?.id;
-    return mayBelong || this.#cluster?.includes(member) === true;
+    if (this.#options.seedsOnly) return member.isSeed;
+    if (member === this.endpoint) return true;
+    if (this.#isApart) return false;
+    if (member.list) return this.#cluster?.includes(member) === true;
+    // A seed without a list cannot show where it belongs. The cluster must vouch for it, unless it is all that is left.
+    if (!member.isSeed || member.status === undefined) return false;
+    return this.#cluster ? member.entryIn(this.#list)?.ready === true : this.#isUnreachable;
   }
 
   #adopt(list: NodeList, protocol: string): void {
@@ -388,8 +555,8 @@ function byHealth(members: readonly PoolMember[], now: number): PoolMember[] {
   return members.toSorted((a, b) => a.penalty(now) - b.penalty(now) || remaining(a) - remaining(b));
 }
 
-/** A discovered address may lead to another process after a failure or a quiet period, so it gets no calls until it has answered a probe (FO2). */
-function isVerified({ isSeed, state, listedAt }: PoolMember, now: Moment): boolean {
-  if (isSeed) return true;
-  return state !== 'down' && listedAt !== undefined && elapsedMs(listedAt, now) < VERIFIED_MS;
+/** Whether the response leaves open who is at the address, as the error of a load balancer without nodes does. */
+function saysNothing({ status, text }: ProbeResponse): boolean {
+  if (status === 400 || status === 403) return WRONG_TIME.test(text);
+  return status >= 502 || status === 408 || status === 429;
 }

@@ -15,9 +15,11 @@ export class PoolMember {
   readonly isSeed: boolean;
   /** Its last response to a probe. */
   list: NodeList | undefined;
-  /** The status of that response. */
+  /** Whether a probe of it has ended, with or without a response. */
+  wasProbed = false;
+  /** The status of its last response. */
   status: number | undefined;
-  /** When the last probe was sent that got a list from it, or from a node that has vouched for it. */
+  /** When the last probe was sent that got a response from it, or a list from a node that has vouched for it. */
   listedAt: Moment | undefined;
   /** The entry of that list for the machine that has responded, or for the process if this is its own port. Hints have the same name. */
   entry: ListedNode | undefined;
@@ -80,6 +82,16 @@ export class PoolMember {
   isReadyIn({ nodes, processes = [] }: NodeList): boolean {
     const entries = this.isProcess ? processes : nodes;
     return entries.some(({ name, ready }) => name === this.entry?.name && ready);
+  }
+
+  /** Whether its last list has the address of the other member. */
+  lists(other: PoolMember): boolean {
+    return other.entryIn(this.list) !== undefined;
+  }
+
+  /** The entry that has its address, whoever responds there. */
+  entryIn(list: NodeList | undefined): ListedNode | undefined {
+    return [...(list?.nodes ?? []), ...(list?.processes ?? [])].find((entry) => this.#isAt(entry));
   }
 
   #isAt(entry: ListedNode | undefined): boolean {

@@ -8,6 +8,7 @@ import { NodePool } from './node-pool.ts';
 import { type PoolMember, works } from './pool-member.ts';
 import { ProgressTimeouts } from './progress-timeouts.ts';
 import { BACKGROUND_TIMERS as TIMERS } from './timers.ts';
+import { isUnsent } from './unsent.ts';
 import { reasonOf } from './waiting.ts';
 import { watchedAttempt } from './watched-attempt.ts';
 
@@ -19,7 +20,6 @@ const WATCH_MS = 500;
 /** The regions of a local cluster forward all requests, whose responses may be large. */
 const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 const TLS_FAILURE = /CERT|UNABLE_TO_|INVALID_(CA|PURPOSE)|^ERR_SSL_|^EPROTO$/;
-const NOT_CONNECTED = ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN'];
 
 /** The cluster of a region, as the operator has named it. */
 export interface RegionAccess {
@@ -116,8 +116,7 @@ export class RegionEndpoints {
         if (response.status === 200 || !request.isIdempotent) return response;
         if (!refusal || response.headers['x-amzn-requestid']) refusal = response;
       } catch (error) {
-        const isUnsent = isTlsFailure(error) || NOT_CONNECTED.includes(codeOf(error));
-        if (!isUnsent && !request.isIdempotent) throw error;
+        if (!isUnsent(error) && !request.isIdempotent) throw error;
         if (!isTlsFailure(failure)) failure = error;
       }
     }

@@ -105,36 +105,61 @@ export class RunningCluster {
 }
 
 /**
- * Returns the member whose cluster replaces the current one, or undefined if the pool stays where it is (FO2).
- *
- * The first seed decides, as it does for a client without a pool. Only if it leaves a cluster in which other seeds still respond does the
- * pool stay with those. A provisional cluster gives way to any seed that works and has the same cluster id.
+ * Returns the member whose cluster replaces the current one, or undefined if the pool stays where it is (FO2). The endpoint, which is the
+ * first member, decides. Others stand in only for what it cannot say. `isUnreachable` says that its last probe has failed.
  */
 export function nextFounder(
   current: RunningCluster | undefined,
   members: readonly PoolMember[],
+  isUnreachable: boolean,
 ): PoolMember | undefined {
-  const first = members.find(({ isSeed, listedAt }) => isSeed && listedAt);
+  const endpoint = members[0] as PoolMember;
   const responding = members.filter(({ list, state }) => list && state !== 'down');
-  if (!current) return responding.find((member) => member === first);
-  const insiders = responding.filter((member) => current.includes(member));
-  // A node that has just restarted has no peers yet, and is not ready.
-  const outsiders = responding.filter(
-    (member) =>
-      !current.includes(member) && (member.isReady || member.list?.cluster !== current.id),
+  const insiders = responding.filter((member) => current?.includes(member));
+  const outsiders = responding.filter((member) => !insiders.includes(member));
+  // A node that has just restarted or is cut off has no peers by which it could be recognized.
+  const decides = endpoint.list?.cluster !== current?.id || worksWithPeers(endpoint);
+  if (outsiders.includes(endpoint) && decides) return endpoint;
+  const others = members.filter((member) => member.isSeed && member !== endpoint);
+  const seeds = others.filter((member) => outsiders.includes(member));
+  // A copy lists the addresses of its original, but is not reached at one of them.
+  const isFellow = (member: PoolMember) => member.hasOwnAddress && member.lists(endpoint);
+  const mayVote = others.every((member) => member.wasProbed && !isFellow(member));
+  const standIn = (candidates: readonly PoolMember[]) =>
+    best(candidates.filter((one) => isFellow(one) || (mayVote && isOfMost(one, candidates))));
+  if (!current) return isUnreachable ? standIn(seeds) : best(seeds.filter(isFellow));
+  const isGuess =
+    !current.hasIncluded(endpoint) &&
+    !members.some((one) => current.includes(one) && isFellow(one));
+  if (isGuess && !endpoint.list && seeds.some(isFellow)) return standIn(seeds);
+  const isNamesake = (one: PoolMember) => one.list?.cluster === current.id && worksWithPeers(one);
+  if (insiders.length > 0 && !current.isProvisional) return undefined;
+  // The cluster is known only from a node without peers, or all nodes have restarted. A copy would have to take over most of their addresses.
+  const former = outsiders.filter((member) => isNamesake(member) && current.hasIncluded(member));
+  // A seed that was never admitted to a working cluster may have been a copy all along.
+  const mayBelong = (one: PoolMember) =>
+    current.isProvisional || former.includes(one) || isFellow(one);
+  return (
+    standIn(seeds.filter(isNamesake).filter(mayBelong)) ??
+    former.find((one) => hasMajority(one, former))
   );
-  if (first && outsiders.includes(first)) {
-    const isCutOff = first.list?.cluster === current.id && !worksWithPeers(first);
-    const decides = !current.hasIncluded(first) && !isCutOff;
-    if (decides || !insiders.some(({ isSeed }) => isSeed)) return first;
-  }
-  const namesakes = outsiders.filter(({ list }) => list?.cluster === current.id);
-  const working = namesakes.find((member) => member.isSeed && worksWithPeers(member));
-  if (working && current.isProvisional) return working;
-  if (insiders.length > 0) return undefined;
-  // All nodes have restarted, and the first seed is gone. A copy would have to take over most of their addresses to be mistaken for them.
-  const former = namesakes.filter((member) => current.hasIncluded(member));
-  return namesakes.find(({ isSeed }) => isSeed) ?? former.find((one) => hasMajority(one, former));
+}
+
+function best(members: readonly PoolMember[]): PoolMember | undefined {
+  return members.find(worksWithPeers) ?? members[0];
+}
+
+/** Whether more than half of the members may belong to the same running cluster as this one. */
+function isOfMost(member: PoolMember, members: readonly PoolMember[]): boolean {
+  const ids = member.list ? processesIn(member.list) : [];
+  const agrees = (other: PoolMember) => {
+    const { list } = other;
+    if (!list || list.cluster !== member.list?.cluster) return false;
+    const canTell = ids.length > 0 && list.process !== undefined;
+    if (!canTell || !worksWithPeers(member) || !worksWithPeers(other)) return true;
+    return processesIn(list).some((id) => ids.includes(id));
+  };
+  return 2 * members.filter(agrees).length > members.length;
 }
 
 /** A node that has lost its peers stays ready for a moment, so it must also see another ready node, if there are others. */

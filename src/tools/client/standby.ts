@@ -20,14 +20,21 @@ export class Standby {
   constructor(url: URL, get: PoolOptions['get'], timers = BACKGROUND_TIMERS) {
     this.#pool = new NodePool({ seeds: [url], get, slackMs: SLACK_MS, timers });
     this.#timers = timers;
-    this.#given = this.#pool.members[0] as PoolMember;
+    this.#given = this.#pool.endpoint;
     this.#current = this.#given;
     this.#pool.refresh();
   }
 
-  /** Makes one attempt, and aborts it if its node fails meanwhile. The caller's retry then goes to another node. Only requests for items have `affinity`. */
+  close(): void {
+    this.#pool.close();
+  }
+
+  /**
+   * Makes one attempt, and aborts it if its node fails meanwhile. The caller's retry then goes to another node. Only requests for items have `affinity`.
+   * An attempt that is given a cluster must name it, since it does not go to the endpoint.
+   */
   async send<Response extends { readonly status: number }>(
-    attempt: (url: URL, signal?: AbortSignal) => Promise<Response>,
+    attempt: (url: URL, signal?: AbortSignal, cluster?: string) => Promise<Response>,
     affinity?: Affinity,
   ): Promise<Response> {
     if (isProxy(this.#given)) return attempt(this.#given.url);
@@ -41,10 +48,11 @@ export class Standby {
       pool: this.#pool,
       timers: this.#timers,
       intervalMs: isAway ? WATCH_MS / 4 : WATCH_MS,
-      hasAlternative: () => works(this.#choose()),
+      hasAlternative: () => this.#pool.members.some((other) => other !== member && works(other)),
       leavesLagging: isAway,
     };
-    return watchedAttempt(member, watch, attempt);
+    const cluster = member === this.#given ? undefined : this.#pool.clusterId;
+    return watchedAttempt(member, watch, (url, signal) => attempt(url, signal, cluster));
   }
 
   #choose(): PoolMember {
@@ -62,7 +70,7 @@ function isProxy({ url, entry }: PoolMember): boolean {
   return entry !== undefined && !entry.address.endsWith(`:${port}`);
 }
 
-/** A node that waits for indexes does so only for the writes that it has acknowledged itself (D3). One of 0.4.0 does not say whether it waits. */
+/** A node that waits for indexes keeps all requests (D3), and one of 0.4.0 does not say whether it waits. */
 function mayRoute({ list }: PoolMember): boolean {
   return list?.processName !== undefined && !list.waitsForIndexes;
 }

@@ -1,3 +1,5 @@
+import { isUnsent } from '../client/index.ts';
+
 /**
  * - `batch`: a write that may succeed in part. A copy could apply what the response calls unprocessed, so only a failover makes one.
  * - `other`: an operation on tables or backups. It is never copied.
@@ -59,18 +61,16 @@ const NETWORK_CODE = /^(E(?!RR_)[A-Z_]+$|HPE_|ERR_(TLS|SSL|SOCKET|STREAM)_|UND_E
 interface SdkError {
   readonly name?: string;
   readonly code?: unknown;
-  readonly syscall?: string;
   readonly cause?: { readonly code?: unknown };
   readonly $metadata?: { readonly httpStatusCode?: number };
 }
 
 export function errorKind(error: unknown): ErrorKind {
-  const { name = '', cause, code = cause?.code, syscall, $metadata }: SdkError = Object(error);
+  const { name = '', cause, code = cause?.code, $metadata }: SdkError = Object(error);
   const status = $metadata?.httpStatusCode ?? 0;
   if (name === 'AbortError') return 'final';
   if (error instanceof OutcomeUnknownError) return 'retryable';
-  if (code === 'ECONNREFUSED' || syscall === 'connect' || syscall === 'getaddrinfo')
-    return 'unsent';
+  if (isUnsent(error)) return 'unsent';
   // The SDK also gives this name to a reset connection, which keeps its code.
   if (name === 'TimeoutError' && (code === undefined || code === 'ETIMEDOUT')) return 'server';
   if (typeof code === 'string' && NETWORK_CODE.test(code)) return 'lost';

@@ -11,7 +11,7 @@ import type { SdkClient } from './sdk.ts';
 
 // The exported types must import nothing, because the build also uses their declarations for `require`.
 export interface FailoverOptions {
-  /** The URLs of further nodes of the same cluster, in case the client's own endpoint is down when the application starts. */
+  /** The URLs of further nodes of the same cluster, in case the client's own endpoint is down when the application starts. That endpoint decides which cluster gets the calls. */
   readonly endpoints?: readonly string[] | undefined;
   /** The zone of the application, as in `--zone`. Reads then prefer the replicas in that zone. */
   readonly zone?: string | undefined;

@@ -27,14 +27,15 @@ export function addFailover(
   timers: Timers,
   options: RouterOptions = {},
 ): void {
-  middlewareStack.addRelativeTo(middlewareFor(config, seeds, timers, options), {
+  const { middleware, close } = middlewareFor(config, seeds, timers, options);
+  middlewareStack.addRelativeTo(middleware, {
     name: 'flotillaFailoverMiddleware',
     relation: 'before',
     // Newer SDKs keep this name as an alias of their httpSigningMiddleware.
     toMiddleware: 'awsAuthMiddleware',
     override: true,
   });
-  config.requestHandler = withAttemptControl(config.requestHandler, timers);
+  config.requestHandler = withAttemptControl(config.requestHandler, timers, close);
   config.signer = withAttemptDates(config.signer);
 }
 
@@ -43,32 +44,50 @@ function middlewareFor(
   seeds: readonly URL[],
   timers: Timers,
   options: RouterOptions,
-): (next: Next) => Next {
+): { readonly middleware: (next: Next) => Next; readonly close: () => void } {
   const routingFor = (endpoint: string) => {
     const clocks = new NodeClocks(config, timers);
-    const { get } = new Prober(config, clocks);
+    const prober = new Prober(config, clocks);
+    const { get } = prober;
     const all = [new URL(endpoint), ...seeds];
     const pool = new NodePool({ seeds: all, get, slackMs: SLACK_MS, timers, namesProcesses: true });
-    return { pool, hedges: new HedgePolicy(), timers, clocks, router: new KeyRouter(options) };
+    return {
+      pool,
+      prober,
+      hedges: new HedgePolicy(),
+      timers,
+      clocks,
+      router: new KeyRouter(options),
+    };
   };
   // The SDK resolves the endpoint for each call.
   const routings = new Map<string, ReturnType<typeof routingFor>>();
   const calls = new Calls();
-  return (next) => (args) => {
-    const { request } = args;
-    if (isDynamoDbHost(request.hostname)) return next(args);
-    const endpoint = endpointOf(request);
-    const routing = routings.get(endpoint) ?? routingFor(endpoint);
-    routings.set(endpoint, routing);
-    const plan = routing.router.plan(targetOf(request), args.input);
-    return calls.try(request, (call) => {
-      call.affinity = plan.affinity;
-      return race(
-        routing,
-        call,
-        (attempt) => sendAttempt(next, args, attempt, routing.clocks, plan),
-        () => abortSignalOf(next, args),
-      );
-    });
+  // The SDK lets a destroyed client make further calls, so what is known of the cluster stays.
+  const close = () => {
+    for (const { pool, prober } of routings.values()) {
+      pool.close();
+      prober.close();
+    }
   };
+  const middleware =
+    (next: Next): Next =>
+    (args) => {
+      const { request } = args;
+      if (isDynamoDbHost(request.hostname)) return next(args);
+      const endpoint = endpointOf(request);
+      const routing = routings.get(endpoint) ?? routingFor(endpoint);
+      routings.set(endpoint, routing);
+      const plan = routing.router.plan(targetOf(request), args.input);
+      return calls.try(request, (call) => {
+        call.affinity = plan.affinity;
+        return race(
+          routing,
+          call,
+          (attempt) => sendAttempt(next, args, attempt, routing.clocks, plan),
+          () => abortSignalOf(next, args),
+        );
+      });
+    };
+  return { middleware, close };
 }

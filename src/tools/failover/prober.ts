@@ -1,6 +1,6 @@
 import http from 'node:http';
 import https from 'node:https';
-import { NODE_LIST_BYTES_MAX } from '../client/index.ts';
+import { NODE_LIST_BYTES_MAX, type ProbeOptions } from '../client/index.ts';
 import type { NodeClocks } from './node-clocks.ts';
 import { locationOf, type SdkConfig, type SdkRequest } from './sdk.ts';
 
@@ -28,22 +28,38 @@ export class Prober {
     this.#clocks = clocks;
   }
 
-  readonly get = async (url: URL, signal: AbortSignal, endpoint: URL): Promise<ProbeResponse> => {
+  readonly get = async (
+    url: URL,
+    signal: AbortSignal,
+    { endpoint, closes }: ProbeOptions,
+  ): Promise<ProbeResponse> => {
     const signingDate = this.#clocks.dateFor(endpoint);
-    const response = await this.#send(url, signingDate, signal);
+    const response = await this.#send(url, signingDate, signal, closes);
     if (!this.#clocks.correct(endpoint, signingDate, response.status, response.date))
       return response;
-    return this.#send(url, this.#clocks.dateFor(endpoint), signal);
+    return this.#send(url, this.#clocks.dateFor(endpoint), signal, closes);
   };
 
-  async #send(url: URL, signingDate: Date, signal: AbortSignal): Promise<ProbeResponse> {
+  /** Closes the connections. */
+  close(): void {
+    for (const agent of this.#agents.values()) agent.destroy();
+  }
+
+  async #send(
+    url: URL,
+    signingDate: Date,
+    signal: AbortSignal,
+    closes: boolean,
+  ): Promise<ProbeResponse> {
     const config = this.#config;
     const unsigned = { method: 'GET', ...locationOf(url), query: {}, headers: { host: url.host } };
     const request = await (await config.signer()).sign(unsigned, { signingDate });
     const agent = await this.#agentFor(url, request);
+    // An agent would open a connection for an aborted request, too, and keep it.
+    signal.throwIfAborted();
+    // No call may inherit a connection of the SDK's handler.
+    if (closes || !agent) request.headers['connection'] = 'close';
     if (!agent) {
-      // No call may inherit this connection.
-      request.headers['connection'] = 'close';
       const { response } = await config.requestHandler.handle(request, { abortSignal: signal });
       const text = await this.#textOf(response.body);
       return { status: response.statusCode, date: response.headers?.['date'], text };

@@ -71,6 +71,8 @@ class Race<T> {
   #failure: { readonly error: unknown; readonly mayHaveRun: boolean } | undefined;
   #nextCopyAt = Number.NEGATIVE_INFINITY;
   #rejections = 0;
+  /** The pool's count when the first attempt was sent. */
+  #switches = 0;
   #cancelWatch: (() => void) | undefined;
 
   constructor(routing: Routing, call: Call, caller: Caller<T>) {
@@ -87,7 +89,8 @@ class Race<T> {
       const ageMsMax = retryAgeMsMax(this.#call);
       const ageMs = this.#ageMs(this.#oldest);
       if (ageMs > ageMsMax) return this.#caller.reject(new OutcomeUnknownError(ageMs));
-      const other = last && this.#choose([last], PENALTY.unready);
+      this.#switches = pool.switches;
+      const other = last && !pool.isSticky ? this.#choose([last], PENALTY.unready) : undefined;
       this.#send(other ?? (pool.choose(undefined, this.#call.affinity) as PoolMember), ageMsMax);
       this.#watchLater();
     });
@@ -116,9 +119,15 @@ class Race<T> {
     });
   }
 
+  /** Another cluster would not know that a write has taken effect, so only the SDK's own retry may take it there (FO2). */
+  get #wasSwitched(): boolean {
+    return this.#routing.pool.switches !== this.#switches;
+  }
+
   get #isCopyable(): boolean {
     const { kind } = this.#call;
-    if (kind === 'write' || kind === 'batch') return this.#routing.pool.hedgesWrites;
+    if (kind === 'write' || kind === 'batch')
+      return this.#routing.pool.hedgesWrites && !this.#wasSwitched;
     return kind === 'read';
   }
 
@@ -157,7 +166,12 @@ class Race<T> {
   }
 
   /** No check in this process can rule out a suspension right after it, so the node also learns when the attempt expires. */
-  #dispatch(member: PoolMember, oldest: Sending | undefined, ageMsMax: number): Attempt<T> {
+  #dispatch(
+    member: PoolMember,
+    oldest: Sending | undefined,
+    ageMsMax: number,
+    isCopy: boolean,
+  ): Attempt<T> {
     const { pool, timers } = this.#routing;
     const call = this.#call;
     const number = ++call.attempts;
@@ -171,15 +185,18 @@ class Race<T> {
       if (ageMs > ageMsMax) throw new OutcomeUnknownError(ageMs);
     };
     const clusterTime = call.kind === 'read' ? undefined : pool.clusterTimeAt(sent);
-    const { url, isProcess, isSeed, list } = member;
-    // The application has chosen a seed, whichever process responds there.
-    const process = isProcess && !isSeed ? list?.process : undefined;
-    const response = this.#caller.send({ url, number, abort, expires, process, checkAge });
+    const { url, isProcess, list } = member;
+    // The SDK alone would send its attempt to whoever responds at the endpoint.
+    const addressee =
+      member === pool.endpoint
+        ? { cluster: isCopy ? pool.clusterId : undefined }
+        : { cluster: pool.clusterId, process: isProcess ? list?.process : undefined };
+    const response = this.#caller.send({ url, number, abort, expires, addressee, checkAge });
     return { member, number, sent, clusterTime, abort, response };
   }
 
   #send(member: PoolMember, ageMsMax = AGE_MS_MAX.copy): void {
-    const attempt = this.#dispatch(member, this.#oldest, ageMsMax);
+    const attempt = this.#dispatch(member, this.#oldest, ageMsMax, this.#inFlight.size > 0);
     this.#attempts.push(attempt);
     this.#inFlight.add(attempt);
     attempt.response.then(
@@ -236,8 +253,9 @@ class Race<T> {
       (isRejected && !member.list) || this.#attempts.some((one) => one.member === member);
     this.#whenVerified(() => {
       const preferred = isRejected ? undefined : this.#afterFailedConnections(isExcluded);
-      const next =
-        !this.#isTooOldToCopy && (preferred ?? pool.choose(isExcluded, this.#call.affinity));
+      const mayGoOn = !this.#isTooOldToCopy && !(this.#wasSwitched && this.#oldest);
+      if (mayGoOn) this.#switches = pool.switches;
+      const next = mayGoOn && (preferred ?? pool.choose(isExcluded, this.#call.affinity));
       if (next) this.#send(next);
       else giveUp();
     }, isExcluded);
@@ -269,8 +287,10 @@ class Race<T> {
       const waitedMs = now - sent.monotonic;
       if (waitedMs >= Math.min(hedges.delayMs, SUSPECT_MS_MAX)) pool.suspect(member);
       const isHopeless = member.state === 'down' || (this.#failure && this.#isCopyable);
-      if (waitedMs < ABANDON_MS || !isHopeless) continue;
-      if (pool.members.length < 2 || !this.#mayAbandon) continue;
+      // The pool no longer probes the nodes of a former cluster.
+      const isLeft = !pool.members.includes(member);
+      if (waitedMs < ABANDON_MS || !(isLeft || (isHopeless && pool.members.length > 1))) continue;
+      if (!this.#mayAbandon) continue;
       const error = new Error(`${member.url.origin} has not responded in ${ABANDON_MS / 1000} s`);
       // The SDK retries errors of this name.
       this.#onError(attempt, Object.assign(error, { name: 'TimeoutError' }), true);
@@ -301,9 +321,9 @@ class Race<T> {
   }
 
   #hedgeTarget(now: number): PoolMember | undefined {
-    const { hedges } = this.#routing;
+    const { hedges, pool } = this.#routing;
     const { member, sent } = this.#attempts[0] as Attempt;
-    if (this.#call.kind === 'batch' || this.#call.attempts > 1) return undefined;
+    if (this.#call.kind === 'batch' || this.#call.attempts > 1 || pool.isSticky) return undefined;
     if (now - sent.monotonic < hedges.delayMs || !hedges.hasBudget) return undefined;
     const target = this.#choose([member], PENALTY.probation);
     if (target) hedges.spend();
@@ -337,7 +357,8 @@ class Race<T> {
   async #fenceCopies(winner: Attempt, copies: readonly Attempt[]): Promise<void> {
     const outcomes = await Promise.all(copies.map((copy) => this.#getsOutcome(copy)));
     if (outcomes.includes(true) || this.#ageMs(winner) > AGE_MS_MAX.copy) return;
-    await this.#getsOutcome(this.#dispatch(winner.member, winner, AGE_MS_MAX.copy));
+    if (this.#wasSwitched || this.#routing.pool.isClosed) return;
+    await this.#getsOutcome(this.#dispatch(winner.member, winner, AGE_MS_MAX.copy, true));
   }
 
   #getsOutcome({ abort, response }: Attempt): Promise<boolean> {

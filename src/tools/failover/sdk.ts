@@ -1,6 +1,7 @@
 // The parts of the AWS SDK for JavaScript v3 that the middleware uses. They are described here, since the SDK is the application's.
 import { ROUTE_HEADER } from '../../base/hints/index.ts';
 import {
+  type Addressee,
   attemptHeader,
   MISDIRECTED,
   NODES_PATH,
@@ -30,8 +31,8 @@ export interface Outgoing {
   readonly abort: AttemptAbort;
   /** The cluster's time from which nodes must refuse it (FO1). */
   readonly expires: number | undefined;
-  /** The id of the process for which it is meant, if the URL is that one's own port (FO2). */
-  readonly process: string | undefined;
+  /** Any other node must refuse it (FO2). */
+  readonly addressee: Addressee;
   /** Throws if it has become too late to send it. */
   readonly checkAge: () => void;
 }
@@ -123,7 +124,7 @@ export async function sendAttempt(
   clocks: Clocks,
   plan: RoutePlan,
 ): Promise<unknown> {
-  const { url, number, expires, process } = attempt;
+  const { url, number, expires, addressee } = attempt;
   const control: AttemptControl = {
     attempt,
     clocks,
@@ -135,7 +136,7 @@ export async function sendAttempt(
   const headers = {
     ...args.request.headers,
     host: url.host,
-    'amz-sdk-request': attemptHeader(number, expires, process),
+    'amz-sdk-request': attemptHeader(number, expires, addressee),
     [ATTEMPT]: control,
   };
   const request = changed(args.request, { ...locationOf(url), headers });
@@ -145,7 +146,7 @@ export async function sendAttempt(
     const metadata = Object(Object(error).$metadata);
     // The SDK retries an error with this mark, but sets it only by its own offset.
     if (control.wasSkewed) metadata.clockSkewCorrected = true;
-    // The process that was meant is not at this address. No version of the SDK retries the status, but all retry this code.
+    // The node that was meant is not at this address. No version of the SDK retries the status, but all retry this code.
     if (metadata.httpStatusCode === MISDIRECTED) Object(error).code = 'ECONNREFUSED';
     throw error;
   } finally {
@@ -193,13 +194,18 @@ export function withAttemptDates(signerFor: SdkConfig['signer']): SdkConfig['sig
   };
 }
 
-/** Lets single attempts be aborted, and ramps up TLS connections. */
-export function withAttemptControl(handler: RequestHandler, timers: Timers): RequestHandler {
+/** Lets single attempts be aborted, and ramps up TLS connections. `onDestroy` is called when the client is destroyed. */
+export function withAttemptControl(
+  handler: RequestHandler,
+  timers: Timers,
+  onDestroy: () => void,
+): RequestHandler {
   /** Keyed by the URLs of the pool's members, so that an entry ends with its member. */
   const ramps = new WeakMap<URL, ConnectionRamp>();
   const queued = new Set<AttemptAbort>();
   const destroy = () => {
     for (const attempt of queued) attempt.abort();
+    onDestroy();
     handler.destroy?.();
   };
   const rampFor = (endpoint: URL) => {

@@ -56,7 +56,7 @@ const orUnknown = (call) => call.catch((error) => {
   console.error('unknown');
 });
 subscribe('http.client.request.start', ({ request }) => {
-  if (request.getHeader('amz-sdk-request') === 'attempt=1') request.on('finish', () => {
+  if (/^attempt=1(;|$)/.test(request.getHeader('amz-sdk-request'))) request.on('finish', () => {
     if (++written < ${WRITES}) return;
     console.log('stops');
     process.kill(process.pid, 'SIGSTOP');

@@ -9,7 +9,7 @@ import { RETRY_WINDOW_MS } from '../../../src/state/store/retries/idempotency-st
 import { type NodeList, NodePool, type Timers } from '../../../src/tools/client/index.ts';
 import { Standby } from '../../../src/tools/client/standby.ts';
 import { type Call, REMEMBERED_MS } from '../../../src/tools/failover/call.ts';
-import type { OperationKind } from '../../../src/tools/failover/classify.ts';
+import { errorKind, type OperationKind } from '../../../src/tools/failover/classify.ts';
 import { HedgePolicy } from '../../../src/tools/failover/hedge-policy.ts';
 import { type Routing, race } from '../../../src/tools/failover/race.ts';
 
@@ -68,6 +68,7 @@ class Scene {
   hedgeWrites = true;
   waitsForIndexes: true | undefined;
   probes = 0;
+  probesOfFirst = 0;
 
   constructor(seeds = ['a']) {
     const pool = new NodePool({ seeds: seeds.map(urlOf), get: this.get, slackMs: 100, timers });
@@ -84,6 +85,7 @@ class Scene {
 
   readonly get = async (url: URL, signal: AbortSignal) => {
     this.probes++;
+    if (url.hostname === 'a') this.probesOfFirst++;
     const own = await this.#reach(url, signal);
     const { cluster, listsNodes, status, process } = own;
     if (!listsNodes) return { status, text: '' };
@@ -226,9 +228,11 @@ describe('seeds that have left the cluster', () => {
 
   test('do not cause more rounds of probes', async () => {
     const scene = await withRemovedSeeds();
-    scene.probes = 0;
+    Object.assign(scene, { probes: 0, probesOfFirst: 0 });
     await scene.load(1_000);
-    expect(scene.probes).toBe(2 * 5);
+    expect(scene.probes - scene.probesOfFirst).toBe(2 * 4);
+    // The endpoint is asked twice a second, and in those two rounds.
+    expect(scene.probesOfFirst).toBeLessThanOrEqual(2 * 10 + 2);
   });
 });
 
@@ -277,7 +281,9 @@ test.each([
   'a call of the kind %s, with hedgeWrites %s, gets %i copies',
   async (kind, hedgeWrites, copies) => {
     const scene = Object.assign(new Scene(), { hedgeWrites });
-    await scene.load(1);
+    // After a longer pause, a call would wait for the probe of the endpoint, and never go there.
+    scene.routing.pool.refresh();
+    await pass(10);
     scene.nodes.a.linkMs = () => NEVER;
     await scene.load(3, kind);
     expect(scene.count(/^a1/)).toBe(1);
@@ -390,7 +396,7 @@ describe('in the life of an application', () => {
   });
 
   test.each([
-    ['abc', 'a', 'bc'],
+    ['abc', 'a', 'a'],
     ['abc', 'b', 'ac'],
     ['abc', 'abc', 'abc'],
     ['a', 'a', 'a'],
@@ -403,14 +409,6 @@ describe('in the life of an application', () => {
       expect(await usedBy(scene)).toBe(used);
     },
   );
-
-  test('[FO2] the first seed is followed to a new cluster once the other seeds are gone', async () => {
-    const scene = new Scene([...NAMES]);
-    await usedBy(scene);
-    scene.nodes.a.cluster = 'theirs';
-    for (const node of [scene.nodes.b, scene.nodes.c]) node.isDead = true;
-    expect(await usedBy(scene)).toBe('a');
-  });
 
   test('[FO2] the first call after an hour waits for probes, and goes to no address that has changed its cluster', async () => {
     const scene = new Scene();
@@ -492,6 +490,38 @@ describe('in the life of an application', () => {
     }
     expect(get).toHaveBeenCalledTimes(2);
   });
+});
+
+test.each([
+  ['a refused connection', { code: 'ECONNREFUSED', syscall: 'connect' }, 'unsent'],
+  ['a name that is not found', { code: 'EAI_AGAIN', syscall: 'getaddrinfo' }, 'unsent'],
+  [
+    'a name with two dead addresses',
+    { code: 'ETIMEDOUT', errors: [{ syscall: 'connect' }, REFUSED] },
+    'unsent',
+  ],
+  ['an unknown authority', { code: 'UNABLE_TO_VERIFY_LEAF_SIGNATURE' }, 'unsent'],
+  ['a certificate for another host', { cause: { code: 'ERR_TLS_CERT_ALTNAME_INVALID' } }, 'unsent'],
+  ['an open connection that a firewall rejects', { code: 'ECONNREFUSED', syscall: 'read' }, 'lost'],
+  ['a damaged record', { code: 'ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC' }, 'lost'],
+])('[FO1] the error of %s is classified', (_, error, kind) => {
+  expect(errorKind(error)).toBe(kind);
+});
+
+test('[FO2] a write that is in flight when the endpoint is switched gets no copy in the new cluster', async () => {
+  const scene = new Scene();
+  await scene.load(1);
+  const { a, b } = scene.nodes;
+  b.workMs = () => NEVER;
+  scene.sent.length = 0;
+  const affinity = ({ url }: { url: URL }) => Number(url.hostname === 'b');
+  const outcome = scene.call({ kind: 'write', attempts: 0, affinity }).catch(({ name }) => name);
+  await pass(10);
+  a.cluster = 'theirs';
+  await pass(5_000);
+  b.linkMs = () => NEVER;
+  await pass(6_000);
+  expect([await outcome, scene.sent]).toEqual(['TimeoutError', ['b1']]);
 });
 
 test('a write without an invocation id is not given up, since its retry would count again', async () => {
@@ -606,6 +636,25 @@ describe('a tool', () => {
     void send().then(async (first) => outcomes.push(first, await send()));
     await pass(1_200);
     expect(outcomes).toEqual(['failed', expect.stringMatching(/^[ab]$/)]);
+  });
+
+  test('[FO2] follows its endpoint to another cluster within a second, and names its cluster to other nodes', async () => {
+    const scene = new Scene();
+    const standby = new Standby(urlOf('a'), scene.get, timers);
+    const sent: string[] = [];
+    for (const cluster of ['ours', 'theirs']) {
+      scene.nodes.a.cluster = cluster;
+      await pass(1_000);
+      const attempt = async ({ hostname }: URL, _?: AbortSignal, named = 'any') => {
+        sent.push(`${hostname} ${named}`);
+        return { status: 200 };
+      };
+      await Promise.all([
+        standby.send(attempt, ({ url }) => Number(url.hostname === 'c')),
+        pass(10),
+      ]);
+    }
+    expect(sent).toEqual(['c ours', 'a any']);
   });
 
   test('does not bypass a proxy', async () => {

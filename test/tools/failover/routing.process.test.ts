@@ -179,7 +179,8 @@ async function expectRouted(endpoints: readonly string[]): Promise<void> {
 describe('with six nodes', () => {
   let cluster: Cluster;
   beforeAll(async () => {
-    cluster = await startCluster({ nodes: 6 });
+    // Nodes that wait for indexes keep all calls of a client.
+    cluster = await startCluster({ nodes: 6, waitForIndexes: false });
   });
   afterAll(() => cluster.stop());
 

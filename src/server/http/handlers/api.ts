@@ -21,7 +21,7 @@ const EXPIRED = errorReply(
 
 const FOR_ANOTHER_PROCESS = errorReply(
   'InternalServerError',
-  'This attempt is meant for another process, and was not executed',
+  'This attempt is meant for another process or cluster, and was not executed',
   MISDIRECTED,
 );
 
@@ -60,11 +60,12 @@ function hasExpired(attempt: string, { discovery }: Service): boolean {
   return expires !== undefined && (discovery?.node.clusterClock.remembered ?? 0) > expires;
 }
 
-/** `flotilla/client` does not probe the port of each process, at which a copy of the cluster may respond by now (FO2). */
+/** Another cluster may take over an address between two probes of a client, which does not even probe the port of each process (FO2). */
 function isMisdirected(attempt: string, { discovery }: Service): boolean {
-  const addressee = addresseeOf(attempt);
+  const { process, cluster } = addresseeOf(attempt);
   const node = discovery?.node;
-  return addressee !== undefined && addressee !== node?.processOf(node.record.name);
+  if (process !== undefined) return process !== node?.processOf(node.record.name);
+  return cluster !== undefined && cluster !== node?.map.clusterId;
 }
 
 /**
