@@ -7,6 +7,7 @@ import http, {
 import https from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
+import { setTimeout } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
 import { MISDIRECTED } from '../../../src/tools/client/index.ts';
 
@@ -35,6 +36,8 @@ export class ScriptedNode {
   /** Nodes of 0.5.0 serve a request that names another cluster. */
   checksCluster = false;
   answer: () => Answer | Promise<Answer> = () => [200];
+  /** The time that its link adds to a probe. */
+  latencyMs = 0;
   /** Replaces its list. */
   refusal: readonly [status: number, text: string] | undefined;
   /** The headers of the calls that it has not refused as misdirected. */
@@ -48,6 +51,7 @@ export class ScriptedNode {
 
   async serve({ method, headers, socket }: IncomingMessage, response: ServerResponse) {
     if (method === 'GET') {
+      if (this.latencyMs > 0) await setTimeout(this.latencyMs);
       const [status, text] = this.refusal ?? [200, JSON.stringify(this.#list)];
       return void response.writeHead(status).end(text);
     }

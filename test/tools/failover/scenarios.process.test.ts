@@ -277,6 +277,8 @@ const SCENARIOS: Record<string, Scenario> = {
     await scene.settled();
     scene.a.isReady = false;
     await scene.settle();
+    // Over loopback, their lists would often be there before the client chooses.
+    for (const node of [scene.b, scene.c]) node.latencyMs = 100;
     for (let i = 0; i < 3; i++) {
       await scene.client.skip(11_000);
       expect(await scene.during(() => scene.succeed(1, 'GetItem'))).toMatch(/^[bc]$/);
