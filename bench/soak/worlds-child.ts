@@ -1,5 +1,6 @@
 /** Runs simulated worlds. Each line of the input has a seed, a number of nodes and perhaps the word `outside`, and each result is a line of JSON. */
 
+import '../../test/nightly/record-calls.ts';
 import { createInterface } from 'node:readline';
 import type { Drawn, Outcome } from '../../src/sim/index.ts';
 import type { ReleasedLevel } from '../../test/support/released.ts';

@@ -1,4 +1,4 @@
-// Sums up the files that V8 writes under NODE_V8_COVERAGE: which functions of the portable layers has no process called?
+// Sums up the files of record-calls.ts: which functions of the portable layers has no process called?
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { SourceMap } from 'node:module';
@@ -22,7 +22,7 @@ export class Coverage {
     this.#dist = dist;
   }
 
-  /** Counts the files in `folder` and deletes them, because each has megabytes. */
+  /** Counts the files in `folder` and deletes them. */
   collect(folder: string): void {
     const prefix = `${pathToFileURL(this.#dist)}/`;
     for (const name of readdirSync(folder)) {
@@ -76,7 +76,7 @@ const layerOf = (file: string) => file.slice(0, file.indexOf('/'));
 
 function scriptsOf(path: string): Profiler.ScriptCoverage[] {
   try {
-    return JSON.parse(readFileSync(path, 'utf8')).result;
+    return JSON.parse(readFileSync(path, 'utf8'));
   } catch {
     // The process was killed while it wrote the file.
     return [];

@@ -28,7 +28,7 @@ if (!(minutes > 0) || !Number.isSafeInteger(seed) || seed < 1) {
   process.exit(2);
 }
 
-const raw = resolve(FOLDER, 'v8');
+const raw = resolve(FOLDER, 'calls');
 rmSync(FOLDER, { recursive: true, force: true });
 mkdirSync(raw, { recursive: true });
 const coverage = new Coverage(resolve('dist'));
@@ -44,7 +44,7 @@ async function runRound(round: number, hasCoverage: boolean): Promise<boolean> {
     console.log(
       `· minute ${elapsedMinutes().toFixed(0)}, round ${round}, seed ${seed}: ${step.name}`,
     );
-    const outcome = await step.run(seed, hasCoverage ? { NODE_V8_COVERAGE: raw } : {});
+    const outcome = await step.run(seed, hasCoverage ? { CALLS_DIRECTORY: raw } : {});
     coverage.collect(raw);
     seed += SEEDS_PER_STEP;
     passed += outcome.passed;

@@ -83,7 +83,6 @@ function program(name: string, flags: string): Step {
     name: `${name} ${flags}`,
     async run(firstSeed) {
       const args = words(`${flags} --seed ${firstSeed}`);
-      // Coverage would slow the requests, whose processor time is judged.
       const { isClean } = await node(['--import', 'tsx', `test/${name}/main.ts`, ...args], {});
       if (isClean) return { passed: 1, failures: [] };
       return { passed: 0, failures: [`npm run test:${name} -- ${args.join(' ')}`] };
