@@ -67,7 +67,10 @@ groups:
           description: Look for other load on its disk and processors, or move the node to a faster disk.
 
       - alert: FlotillaDiskNearlyFull
-        expr: flotilla_disk_free_bytes / flotilla_disk_size_bytes < 0.1 or flotilla_disk_full == 1
+        # Nodes before 0.6.0 do not report their reusable bytes.
+        expr: >-
+          (flotilla_disk_free_bytes + flotilla_engine_reusable_bytes or flotilla_disk_free_bytes)
+          / flotilla_disk_size_bytes < 0.1 or flotilla_disk_full == 1
         for: 1m
         labels:
           severity: warning

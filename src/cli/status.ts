@@ -1,5 +1,5 @@
 import { regionsIn } from '../base/monitor/index.ts';
-import type { ClusterStatus } from '../cluster/node/index.ts';
+import type { ClusterStatus, NodeVitals } from '../cluster/node/index.ts';
 import { backfillLines, backupLines } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
 import { hostColumn } from './host-column.ts';
@@ -141,21 +141,35 @@ function summary({ tables, totals, next }: ClusterStatus): string[] {
   return [next === undefined ? sums : `${sums}\nfor the next tables, add --after ${next}`];
 }
 
+function sizesOf(engine: NodeVitals['engine']): string[] {
+  return engine ? [engine.usedBytes, engine.reusableBytes].map(sizeText) : ['', ''];
+}
+
 function render(cluster: ClusterStatus): string {
   if (cluster.configNumber === 0)
     return `the node has no map yet: ${cluster.waiting ? `it ${cluster.waiting.message}` : 'the cluster is being formed, or the node waits for it'}`;
   const bold = (text: string) => styled('bold', text);
   const state = (text: string, good: string) => styled(text === good ? 'green' : 'red', text);
   const hosts = hostColumn(cluster.nodes);
+  const hasFiles = cluster.nodes.some(({ vitals }) => vitals?.engine);
   const nodes = table(
-    ['node', ...hosts.head, 'state', 'http', 'peer', 'zone'],
-    cluster.nodes.map(({ name, host, state: is, http, peer, zone }) => [
+    [
+      'node',
+      ...hosts.head,
+      'state',
+      'http',
+      'peer',
+      'zone',
+      ...(hasFiles ? ['used', 'reusable'] : []),
+    ],
+    cluster.nodes.map(({ name, host, state: is, http, peer, zone, vitals }) => [
       name,
       ...hosts.cellsOf({ name, host }),
       state(is, 'up'),
       http,
       peer,
       zone,
+      ...(hasFiles ? sizesOf(vitals?.engine) : []),
     ]),
   );
   const groups = table(

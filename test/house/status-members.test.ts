@@ -67,6 +67,7 @@ const TABLES = [
       'clock',
       'disk',
       'logWrites',
+      'engine',
       'scrub',
       'files',
       'certificates',

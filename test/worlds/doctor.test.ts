@@ -107,6 +107,8 @@ test('the doctor judges room, files and certificates, and allows for slow answer
 
   expect(withFirst({ disk: { freeBytes: 25, sizeBytes: 100 } })).toBeUndefined();
   expect(withFirst({ disk: { freeBytes: 15, sizeBytes: 100 } })).toMatch(/^warning: .* 85 % full/);
+  const engine = { usedBytes: 85, reusableBytes: 10 };
+  expect(withFirst({ disk: { freeBytes: 5, sizeBytes: 100 }, engine })).toMatch(/ 85 % full/);
   expect(withFirst({ disk: { freeBytes: 5, sizeBytes: 100 } })).toMatch(/^problem: .* 95 % full/);
   expect(withFirst({ logWrites: { meanMs: null, pendingMs: 9_000 } })).toMatch(
     /^problem: .* not ended/,

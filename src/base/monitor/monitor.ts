@@ -13,6 +13,8 @@ import { WriteTimes } from './write-times.ts';
 export interface HostVitals {
   /** The file system of the data directory. */
   readonly disk?: { readonly freeBytes: number; readonly sizeBytes: number } | undefined;
+  /** The parts of the storage engine's file that have records, and that new records take before it grows. */
+  readonly engine?: { readonly usedBytes: number; readonly reusableBytes: number } | undefined;
   /** The time since the scrub of the engine last ended a pass, or since it began the first one. */
   readonly scrub?: { readonly ageMs: number; readonly hasCompleted: boolean } | undefined;
   /** Files and connections of the process. */

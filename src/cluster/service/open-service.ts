@@ -76,7 +76,7 @@ export async function openService(
   const { notice, warn = notice } = options;
   const monitor = new Monitor(
     clock,
-    () => ({ ...host?.(), scrub: engine.scrub }),
+    () => ({ ...host?.(), engine: engine.usage, scrub: engine.scrub }),
     logEvent ?? ((event) => (event.level === 'warning' ? warn : notice)(eventText(event))),
   );
   const node = await Node.start({

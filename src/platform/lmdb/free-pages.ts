@@ -1,3 +1,5 @@
+import type { EngineUsage } from '../../storage/engine/index.ts';
+
 interface TreeStats {
   readonly treeBranchPageCount: number;
   readonly treeLeafPageCount: number;
@@ -24,14 +26,23 @@ export class FreePages {
 
   /** Returns the free space in bytes, given the newest figures. */
   freeSpace(stats: PageStats): number {
-    const used = pagesOf(stats) + pagesOf(stats.free);
-    const free = Math.max(0, stats.lastPageNumber - used);
+    const { used, free } = pagesIn(stats);
     if (stats.lastPageNumber > this.#last) this.#passedOver = this.#free;
     this.#passedOver = Math.min(this.#passedOver, free, used);
     this.#last = stats.lastPageNumber;
     this.#free = free;
     return (free - this.#passedOver) * stats.pageSize;
   }
+}
+
+export function usageOf(stats: PageStats): EngineUsage {
+  const { used, free } = pagesIn(stats);
+  return { usedBytes: used * stats.pageSize, reusableBytes: free * stats.pageSize };
+}
+
+function pagesIn(stats: PageStats) {
+  const used = pagesOf(stats) + pagesOf(stats.free);
+  return { used, free: Math.max(0, stats.lastPageNumber - used) };
 }
 
 function pagesOf(tree: TreeStats): number {

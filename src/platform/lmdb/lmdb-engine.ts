@@ -11,6 +11,7 @@ import {
   type EngineDamage,
   EngineDamagedError,
   type EngineSnapshot,
+  type EngineUsage,
   MAX_KEY_BYTES,
   type Range,
   type ScrubStatus,
@@ -20,7 +21,7 @@ import {
 } from '../../storage/engine/index.ts';
 import { endCleanly } from './check-directory.ts';
 import { writeDamageNote } from './damage-note.ts';
-import { FreePages } from './free-pages.ts';
+import { FreePages, type PageStats, usageOf } from './free-pages.ts';
 import { freeBytes, isFull } from './free-space.ts';
 import { codeOf, isDamageCode, reasonOf } from './lmdb-error.ts';
 import { LmdbSnapshot, type SnapshotParts } from './lmdb-snapshot.ts';
@@ -245,12 +246,22 @@ export class LmdbEngine implements Engine {
 
   async freeSpace(): Promise<number> {
     const free = Math.floor(this.#diskShare * (await freeBytes(dirname(this.#file))));
-    if (free >= PLENTY_BYTES || !this.#open || this.#failure) return free;
+    const stats = free < PLENTY_BYTES ? this.#stats() : undefined;
+    return stats ? free + this.#freePages.freeSpace(stats) : free;
+  }
+
+  get usage(): EngineUsage | undefined {
+    const stats = this.#stats();
+    return stats && usageOf(stats);
+  }
+
+  #stats(): PageStats | undefined {
+    if (!this.#open || this.#failure) return undefined;
     try {
-      return free + this.#freePages.freeSpace(this.#records.getStats());
+      return this.#records.getStats();
     } catch (error) {
       this.#unreadable(NO_KEY, codeOf(error), reasonOf(error));
-      return free;
+      return undefined;
     }
   }
 

@@ -68,10 +68,12 @@ export function checkDisks(status: ClusterStatus): readonly Finding[] {
   return [...marked, ...measured];
 }
 
-function roomOf({ name, disk }: Measured): readonly Finding[] {
+/** The file system counts the free pages of the engine's file as used. */
+function roomOf({ name, disk, engine }: Measured): readonly Finding[] {
   if (!disk) return [];
-  const used = 1 - disk.freeBytes / disk.sizeBytes;
-  const message = `the disk of ${name} is ${Math.round(100 * used)} % full, with ${gib(disk.freeBytes)} free`;
+  const freeBytes = disk.freeBytes + (engine?.reusableBytes ?? 0);
+  const used = 1 - freeBytes / disk.sizeBytes;
+  const message = `the disk of ${name} is ${Math.round(100 * used)} % full, with ${gib(freeBytes)} free`;
   return judged(used, USED_SHARE, message, 'Enlarge it, or add nodes.');
 }
 

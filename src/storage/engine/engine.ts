@@ -76,8 +76,17 @@ export interface Engine extends Reader {
   deleteFirst(range: WantedRange): Promise<Deleted>;
   /** Estimates how many more bytes the engine can store, including the free space that deletes have freed. Never rejects. */
   freeSpace(): Promise<number>;
+  /** Undefined if the engine has no file, or cannot read it. */
+  readonly usage: EngineUsage | undefined;
   /** Closes the engine after the commits in progress. */
   close(): Promise<void>;
+}
+
+/** The two parts of the engine's file, in bytes. */
+export interface EngineUsage {
+  readonly usedBytes: number;
+  /** The free pages, which new records take before the file grows. */
+  readonly reusableBytes: number;
 }
 
 export interface ScrubStatus {

@@ -45,6 +45,7 @@ export {
   type EngineDamage,
   EngineDamagedError,
   type EngineSnapshot,
+  type EngineUsage,
   FETCHES_MAX,
   type Range,
   type Reader,

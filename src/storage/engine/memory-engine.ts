@@ -66,6 +66,7 @@ export class MemoryEngine implements Engine {
   isGarbage: (key: Uint8Array) => boolean = () => false;
   scrubPace = AT_ONCE;
   readonly scrub = undefined;
+  readonly usage = undefined;
   #failure: DiskError | undefined;
   readonly #damagedKeys = new Map<string, Uint8Array>();
   #lostKeys: readonly Uint8Array[] = [];

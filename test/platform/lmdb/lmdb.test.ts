@@ -18,6 +18,22 @@ async function transactionsIn(path: string): Promise<number> {
 }
 
 describe('LMDB', () => {
+  it('counts the pages of deleted records as reusable', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'flotilla-lmdb-'));
+    const engine = await openLmdb(directory);
+    const value = new Uint8Array(8_000);
+    const megabytes = () =>
+      Object.values(engine.usage ?? {}).map((bytes) => Math.round(bytes / 1e6));
+    await engine.commit(
+      Array.from({ length: 500 }, (_, i) => ({ key: utf8(`${1000 + i}`), value })),
+    ).durable;
+    expect(megabytes()).toEqual([4, 0]);
+    await engine.deleteFirst({ from: utf8('0'), to: utf8('9'), keys: 375, bytes: 1e9 });
+    expect(megabytes()).toEqual([1, 3]);
+    await engine.close();
+    await rm(directory, { recursive: true });
+  });
+
   it('[E1] small commits that come at once share transactions, and each is there', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'flotilla-lmdb-'));
     let engine = await openLmdb(directory);

@@ -17,6 +17,7 @@ export function NodeCard(props: {
 }) {
   const { node, status, onAsk } = props;
   const { name, state, zone, http, diskFull, unfit, unreached = [], damage } = node;
+  const engine = node.vitals?.engine;
   const held = groupsOn(status, name);
   const led = held.filter(({ leader }) => leader === name);
   const isDrained = node.drain !== undefined;
@@ -65,6 +66,14 @@ export function NodeCard(props: {
         <dd>
           <Disk node={node} />
         </dd>
+        {engine && (
+          <>
+            <dt>Data</dt>
+            <dd>
+              {formatBytes(engine.usedBytes)} used, {formatBytes(engine.reusableBytes)} reusable
+            </dd>
+          </>
+        )}
       </dl>
       {unfit?.isLasting && unfit.kind !== 'full' && (
         <p>

@@ -80,7 +80,7 @@ function reaches(node: Node, name: NodeName): boolean {
 
 function machineMetrics({ monitor, diskSpace, lostDirectory }: Node): readonly Metric[] {
   const { durations, pendingMs } = monitor.logWrites;
-  const { disk, files, scrub } = monitor.host();
+  const { disk, engine, files, scrub } = monitor.host();
   return [
     histogram(
       'flotilla_log_write_duration_seconds',
@@ -101,6 +101,16 @@ function machineMetrics({ monitor, diskSpace, lostDirectory }: Node): readonly M
       'flotilla_disk_size_bytes',
       'Size of the file system of the data directory, without reserved blocks.',
       disk?.sizeBytes ?? [],
+    ),
+    gauge(
+      'flotilla_engine_used_bytes',
+      "The part of the storage engine's file that has records.",
+      engine?.usedBytes ?? [],
+    ),
+    gauge(
+      'flotilla_engine_reusable_bytes',
+      "The free part of the storage engine's file, which new items take before the file grows.",
+      engine?.reusableBytes ?? [],
     ),
     gauge(
       'flotilla_disk_full',
