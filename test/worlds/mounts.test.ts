@@ -85,6 +85,27 @@ describe('a bucket that is not mounted', () => {
     await expectImported(arn);
   });
 
+  it('[P21] does not give an empty table if the nodes that have it are refused', async () => {
+    const { store, beginImport, ended } = await mounted(1);
+    const arn = await beginImport(() => {
+      store.unmounted.buckets.add('n1');
+      for (const name of ['n2', 'n3']) store.lacks.set(name, 'rights');
+    });
+    expect(await ended(arn)).toMatchObject({ FailureCode: 'S3AccessDenied' });
+  });
+
+  it('[P21] does not outvote a node that is up, however slow its listing is', async () => {
+    const { world, store, jobs, beginImport, expectImported } = await mounted(1);
+    const arn = await beginImport(() => {
+      for (const name of ['n1', 'n2']) store.unmounted.buckets.add(name);
+      store.lacks.set('n3', 'bucket-answers');
+    });
+    await world.run(150_000);
+    expect(jobs()).toHaveLength(1);
+    store.lacks.clear();
+    await expectImported(arn);
+  });
+
   it('[P21] on any node after a restart is waited for by an import', async () => {
     const { world, store, status, beginImport, untilMidway, restartWithout, expectImported } =
       await mounted(3);
@@ -172,6 +193,36 @@ describe('a store that is not mounted', () => {
     expect(mapOf(world).backups?.failures).toMatchObject([
       { kind: 'restore', reason: expect.stringMatching(/items.* is missing/) },
     ]);
+  });
+
+  it.each([0, 1])('[P19] is not assumed if the store has lost file %i of the claim', async (i) => {
+    const { one, world, store, archived } = await mounted(7, 1);
+    const { files } = store.plain;
+    const claims = () => [...files.keys()].filter((name) => name.startsWith('claims/')).sort();
+    await archived(3);
+    await world.until(() => claims().length === 2);
+    const archive = mapOf(world).backups?.archive?.name;
+    files.delete(claims()[i] ?? '');
+    await one.ok('ListBackups', {});
+    await world.run(70_000);
+    expect(mapOf(world).backups).toMatchObject({ archive: { name: archive }, failures: [] });
+  });
+
+  it("[P21] is not assumed if the store is another cluster's, and read-only", async () => {
+    const [other, { one, world, store }] = [await mounted(16, 1), await mounted(17, 2)];
+    await other.one.create('theirs', 5);
+    const id = (await other.one.backUp('theirs')).slice(-23);
+    await one.create('ours', 1);
+    await one.backUp('ours');
+    for (const name of ['n1', 'n2']) store.lacks.set(name, 'writes');
+    store.plain.files.clear();
+    for (const [name, bytes] of other.store.plain.files) store.plain.files.set(name, bytes);
+    await world.run(5_000);
+    await one.ok('ListBackups', {});
+    const { administration } = one;
+    expect((await world.settle(administration.list())).backups).toMatchObject([{ id }]);
+    const plan = administration.run({ kind: 'plan', backup: id, suffix: '', withKeys: false });
+    expect(await world.settle(plan)).toMatchObject({ tables: ['theirs'] });
   });
 
   it.each([8_000, 70_000])('[P21] on any node for %i ms is waited for by an import', async (ms) => {

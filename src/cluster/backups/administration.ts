@@ -106,7 +106,7 @@ export class BackupAdministration {
   }
 
   async #list(): Promise<BackupListing> {
-    const { catalogue } = this.#backups;
+    const catalogue = this.#backups.sources;
     const map = await this.#backups.map();
     const found = await catalogue.backups();
     const damaged = found.damaged.map(({ message }) => message);

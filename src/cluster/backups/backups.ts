@@ -121,6 +121,7 @@ export class Backups {
   readonly #controller: ControllerClient;
   readonly #store: GuardedStore | undefined;
   readonly #catalogue: Catalogue | undefined;
+  readonly #sources: Catalogue | undefined;
   readonly #splitBytes: number;
 
   constructor(
@@ -133,7 +134,10 @@ export class Backups {
     this.client = client;
     this.#controller = new ControllerClient(client);
     const { clock, random } = client;
-    this.#store = store && GuardedStore.ofNode(store, clock, () => client.cluster.map);
+    const mapOf = () => client.cluster.map;
+    this.#store = store && GuardedStore.ofNode(store, clock, mapOf);
+    this.#sources =
+      store && new Catalogue({ store: GuardedStore.ofSources(store, clock, mapOf), clock, random });
     this.#catalogue = this.#store && new Catalogue({ store: this.#store, clock, random });
     this.#splitBytes = splitBytes;
   }
@@ -144,6 +148,12 @@ export class Backups {
 
   get catalogue(): Catalogue {
     return this.needStore();
+  }
+
+  /** The catalogue for requests that only read. It also accepts the store of another cluster. */
+  get sources(): Catalogue {
+    if (!this.#sources) throw noStore();
+    return this.#sources;
   }
 
   needStore(): Catalogue {
@@ -265,10 +275,10 @@ export class Backups {
 
   /** The tables of the backups that concern this cluster, oldest first. */
   async list(): Promise<readonly BackupEntry[]> {
-    if (!this.#catalogue) return [];
+    if (!this.#sources) return [];
     // A backup that is completed meanwhile is in the store before it leaves the map.
     const map = await this.map();
-    const { manifests } = await this.#catalogue.backups();
+    const { manifests } = await this.#sources.backups();
     const complete = new Set(manifests.map(({ id }) => id));
     const entries = [
       ...listedOf(manifests, map),
@@ -281,7 +291,7 @@ export class Backups {
 
   /** Undefined: there is no such backup of a table of this name. */
   async find(id: string, tableName: string): Promise<FoundBackup | undefined> {
-    const catalogue = this.#catalogue;
+    const catalogue = this.#sources;
     if (!catalogue) return undefined;
     const isIt = (entry: BackupEntry | undefined) =>
       entry?.id === id && entry.tableName === tableName;

@@ -61,7 +61,7 @@ export class ClusterRestore {
   /** Finds the source, and checks everything that can be known before anything is changed. */
   async plan(request: PlanRequest): Promise<RestorePlan> {
     const map = await this.#backups.map();
-    const { catalogue } = this.#backups;
+    const catalogue = this.#backups.sources;
     const { source, warnings } = await findSource(this.#backups, map, request);
     const open = await this.#open(source);
     const { time, offered, settings } = open;
@@ -186,7 +186,7 @@ export class ClusterRestore {
   }
 
   async #openBackup(id: string): Promise<OpenSource> {
-    const { catalogue } = this.#backups;
+    const catalogue = this.#backups.sources;
     const manifest = await catalogue.manifest(id);
     if (!manifest) throw new BackupRefusal('no-backup', `the store has no complete backup ${id}`);
     const header = await catalogue.header(manifest);
@@ -210,7 +210,7 @@ export class ClusterRestore {
     head: file,
     stamp,
   }: Exclude<ClusterSource, { backup: string }>): Promise<OpenSource> {
-    const { catalogue } = this.#backups;
+    const catalogue = this.#backups.sources;
     const head = await catalogue.head({ name: archive, head: file });
     const folder = new Folder(catalogue.access, archiveFolder(archive));
     const newest = await folder.getDocument<HeadSettings>(head.settings);

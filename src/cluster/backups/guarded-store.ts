@@ -1,7 +1,7 @@
 import type { BackupStore, BucketObject, Clock, FileCodec } from '../../base/ports/index.ts';
 import { StoreError } from '../../base/ports/index.ts';
 import type { ClusterMap } from '../../state/controller/index.ts';
-import { isInUse, isPresent } from './store-presence.ts';
+import { isInUse, isOfOtherCluster, isPresent } from './store-presence.ts';
 
 export const STORE_ABSENT =
   'the backup store lacks the files of this cluster: it is another one, is not mounted, or was emptied';
@@ -52,6 +52,19 @@ export class GuardedStore implements BackupStore {
     mapOf: () => ClusterMap,
   ): GuardedStore {
     const check = async () => ((await isPresent(store, mapOf())) ? undefined : STORE_ABSENT);
+    return new GuardedStore(store, clock, check, () => !mapOf().backups);
+  }
+
+  /** The store in which a user of a node looks for something to restore. It may be that of another cluster, and may be read-only. */
+  static ofSources(
+    store: BackupStore,
+    clock: Pick<Clock, 'monotonic'>,
+    mapOf: () => ClusterMap,
+  ): GuardedStore {
+    const check = async () =>
+      (await isPresent(store, mapOf())) || (await isOfOtherCluster(store, mapOf()))
+        ? undefined
+        : STORE_ABSENT;
     return new GuardedStore(store, clock, check, () => !mapOf().backups);
   }
 

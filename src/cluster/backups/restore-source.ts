@@ -39,7 +39,7 @@ export async function findSource(
   return request.backup === undefined
     ? inArchives(backups, map, request)
     : {
-        source: { backup: await backupNamed(backups.catalogue, map, request.backup) },
+        source: { backup: await backupNamed(backups.sources, map, request.backup) },
         warnings: [],
       };
 }
@@ -79,7 +79,7 @@ async function inArchives(
   map: ClusterMap,
   { archive, time = 'latest', tables: names }: SourceRequest,
 ): Promise<FoundSource> {
-  const { catalogue } = backups;
+  const catalogue = backups.sources;
   const own = map.backups?.archive;
   const headOf = (name: string) =>
     catalogue.newestHead(name, name === own?.name ? own.head : undefined);

@@ -1,11 +1,20 @@
 import type { BackupStore } from '../../base/ports/index.ts';
 import type { ClusterMap } from '../../state/controller/index.ts';
-import { claimOf, countHosts, isCopied, lookupOf } from '../../state/controller/index.ts';
+import {
+  claimOf,
+  countHosts,
+  isCopied,
+  lookupOf,
+  storeIdOf,
+} from '../../state/controller/index.ts';
 import {
   ARCHIVES,
+  BACKUPS,
   CATALOGUE,
   CLAIMS,
   claimFolder,
+  headsFolder,
+  isStoreId,
   numberOfName,
   probesFolder,
   TRANSFERS,
@@ -23,7 +32,7 @@ export async function isPresent(store: BackupStore, map: ClusterMap): Promise<bo
   if (found !== undefined) {
     const folder = claimFolder(id);
     if (await store.get(`${folder}/${found}`, CLAIM_BYTES_MAX)) return true;
-    return hasClaim(await namesIn(store, folder), found);
+    return hasClaim(store, map, await namesIn(store, folder), found);
   }
   if (await isInUse(store)) return true;
   // The request of a cluster's first import is written before its claim.
@@ -32,11 +41,29 @@ export async function isPresent(store: BackupStore, map: ClusterMap): Promise<bo
 
 /**
  * Whether these names of the claim's folder include the one that was `found`, or have replaced it since the map was made. A claim that goes
- * on keeps two files. A single later one may have been written just as the store was unmounted.
+ * on keeps two files. A single later one may have been written just as the store was unmounted, or the store has lost the other. Only in the
+ * second case does it have a head or a manifest, since the leader writes those after its check of the claim.
  */
-export function hasClaim(names: readonly string[], found: string): boolean {
+export async function hasClaim(
+  store: BackupStore,
+  { backups }: ClusterMap,
+  names: readonly string[],
+  found: string,
+): Promise<boolean> {
   const later = names.filter((name) => numberOfName(name) !== undefined && name > found);
-  return names.includes(found) || later.length > 1;
+  if (names.includes(found) || later.length > 1) return true;
+  if (later.length === 0) return false;
+  const archive = backups?.archive?.name;
+  if (archive !== undefined && (await hasFiles(store, headsFolder(archive)))) return true;
+  return hasFiles(store, CATALOGUE);
+}
+
+/** Whether another cluster has a claim or a backup in the store, which no mount point of this cluster can have. */
+export async function isOfOtherCluster(store: BackupStore, map: ClusterMap): Promise<boolean> {
+  for (const folder of [CLAIMS, BACKUPS])
+    for await (const id of store.list(folder))
+      if (isStoreId(id) && id !== storeIdOf(map)) return true;
+  return false;
 }
 
 /**

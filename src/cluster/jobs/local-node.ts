@@ -104,11 +104,13 @@ export interface LocalNode {
 export interface BucketQuestion {
   readonly bucket: string;
   readonly prefix: string;
+  readonly countMax: number;
 }
 
 export type BucketView =
   | { readonly objects: number; readonly version?: string | undefined }
-  | 'refused'
+  | { readonly code: string; readonly message: string }
+  | 'no-bucket'
   | 'failed';
 
 /** The memory and the disk that a node has for sorting. */

@@ -92,6 +92,22 @@ export class NamedBucket {
     });
   }
 
+  /** Counts the objects that are not empty, up to `countMax`. `version` is that of the first object of any size. */
+  count(
+    prefix: string,
+    countMax: number,
+  ): Promise<{ readonly objects: number; readonly version: string | undefined }> {
+    return this.#call(prefix, isListedPrefix(prefix), async () => {
+      let objects = 0;
+      let version: string | undefined;
+      for await (const object of this.#place.objects(this.#root + prefix)) {
+        version ??= object.version;
+        if (object.bytes > 0 && ++objects === countMax) break;
+      }
+      return { objects, version };
+    });
+  }
+
   /** Rejects if the bucket is a missing directory, or a folder in S3 without any object. */
   async checkExists(): Promise<void> {
     if (this.#root === '' && this.#place.location.startsWith('s3://')) return;

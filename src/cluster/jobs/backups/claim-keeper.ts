@@ -109,7 +109,7 @@ export class ClaimKeeper {
     const isOvertaken = hasLaterHeads || stored.some((name) => isForeign(name, claim));
     const isThere =
       expected !== undefined && claim.found !== undefined
-        ? hasClaim(stored, expected)
+        ? await hasClaim(unguarded, map, stored, expected)
         : await isPresent(unguarded, map);
     const mayLeave = !isThere && (await mayAdopt(unguarded, map));
     if (isOvertaken || (isCopy && (isThere || mayLeave))) {

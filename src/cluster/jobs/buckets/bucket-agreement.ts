@@ -19,15 +19,14 @@ interface Answer {
 /** The response to another node's question. */
 export async function viewOf(
   backups: Backups,
-  { bucket: name, prefix }: BucketQuestion,
+  { bucket: name, prefix, countMax }: BucketQuestion,
 ): Promise<BucketView> {
   const bucket = backups.hasStore && NamedBucket.find(backups, name);
-  if (!(bucket instanceof NamedBucket)) return 'refused';
+  if (!(bucket instanceof NamedBucket)) return 'no-bucket';
   try {
-    const found = await bucket.objects(prefix);
-    return { objects: withData(found).length, version: found[0]?.version };
+    return await bucket.count(prefix, countMax);
   } catch (error) {
-    if (error instanceof TransferError) return 'refused';
+    if (error instanceof TransferError) return { code: error.code, message: error.message };
     if (isBackupFailure(error)) return 'failed';
     throw error;
   }
@@ -37,8 +36,8 @@ export async function viewOf(
 export class BucketAgreement extends JobBase {
   /**
    * The objects of an import, in the order in which their rows count. A listing counts only if no other node finds more. An empty one also
-   * needs the word of every node, or of most hosts once the others have been silent for as long as a restart may take. `onWait` is called
-   * meanwhile with the reason.
+   * needs the word of every node, or of most hosts once the others have been down for as long as a restart may take. `onWait` is called
+   * meanwhile with the reason. Rejects with `TransferError` if a node is refused a directory that is empty here.
    */
   async objects(
     bucket: NamedBucket,
@@ -51,29 +50,36 @@ export class BucketAgreement extends JobBase {
       let own = await list();
       if (own.length === 0) await bucket.checkExists();
       if (!(own.length === 0 ? bucket.isConfigured : bucket.isMount)) return own;
-      const answers = await this.#ask(bucket, prefix);
+      const answers = await this.#ask(bucket, prefix, own.length + 1);
       const withMore = () =>
-        answers.filter(({ view }) => typeof view === 'object' && view.objects > own.length);
+        answers.filter(({ view }) => isListing(view) && view.objects > own.length);
       // Objects may have been added in between.
       if (withMore().length > 0) own = await list();
       if (withMore().length > 0)
         throw new StoreError(
           `the bucket ${bucket.name} lacks objects that it has on ${namesOf(withMore())}: it is another one, or is not mounted`,
         );
+      if (own.length > 0) return own;
+      // An empty mount point has nothing to refuse, so that the node which is refused is the one that has the bucket.
+      const refusal = answers.map(({ view }) => view).find(isRefusal);
+      if (refusal && bucket.isMount) throw new TransferError(refusal.code, refusal.message);
       const silent = answers.filter(({ view }) => view === 'failed');
       // As in DynamoDB, a prefix without objects gives an empty table.
-      if (own.length > 0 || silent.length === 0) return own;
+      if (silent.length === 0) return own;
+      // The only node that has the directory may be the one whose listing is slow.
+      const isSlow =
+        bucket.isMount && silent.some(({ node }) => this.node.levelOf(node.name) !== undefined);
       const reason = `the bucket ${bucket.name} has no object with the prefix, and ${namesOf(silent)} has not confirmed that`;
       if (clock.monotonic() < until) await onWait(reason);
-      else if (this.#isMajority(answers, (view) => view !== 'failed')) return own;
+      else if (!isSlow && this.#isMajority(answers, isListing)) return own;
       else throw new StoreError(reason);
     }
   }
 
   /** Makes sure that most hosts see an object that this node has written. Its version tells it from a copy in a mount point. */
   async checkShared(bucket: NamedBucket, { key, version }: BucketObject): Promise<void> {
-    const answers = await this.#ask(bucket, key);
-    const isSame = (view: BucketView) => typeof view === 'object' && view.version === version;
+    const answers = await this.#ask(bucket, key, 1);
+    const isSame = (view: BucketView) => isListing(view) && view.version === version;
     if (this.#isMajority(answers, isSame)) return;
     const others = answers.filter(({ view }) => !isSame(view));
     throw new StoreError(
@@ -81,25 +87,33 @@ export class BucketAgreement extends JobBase {
     );
   }
 
-  async #ask({ name: bucket }: NamedBucket, prefix: string): Promise<Answer[]> {
+  async #ask({ name: bucket }: NamedBucket, prefix: string, countMax: number): Promise<Answer[]> {
     const { map, record, bucketViews } = this.node;
     if (!supports(map.level, 'bucket-views')) return [];
     const others = map.nodes.filter(({ name }) => name !== record.name);
     return Promise.all(
       others.map(async (node) => ({
         node,
-        view: await bucketViews.ask(node.name, { bucket, prefix }),
+        view: await bucketViews.ask(node.name, { bucket, prefix, countMax }),
       })),
     );
   }
 
-  /** This node agrees with itself, and nodes without the bucket have no say. */
+  /** This node agrees with itself, and nodes without access to the bucket have no say. */
   #isMajority(answers: readonly Answer[], agrees: (view: BucketView) => boolean): boolean {
     const hostsOf = (some: readonly Answer[]) =>
       countHosts([this.node.record, ...some.map(({ node }) => node)]);
-    const voting = answers.filter(({ view }) => view !== 'refused');
+    const voting = answers.filter(({ view }) => view !== 'no-bucket' && !isRefusal(view));
     return 2 * hostsOf(voting.filter(({ view }) => agrees(view))) > hostsOf(voting);
   }
+}
+
+function isListing(view: BucketView): view is Extract<BucketView, { objects: number }> {
+  return typeof view === 'object' && 'objects' in view;
+}
+
+function isRefusal(view: BucketView): view is Extract<BucketView, { code: string }> {
+  return typeof view === 'object' && 'code' in view;
 }
 
 /** Empty objects represent folders, and are not valid gzip. */

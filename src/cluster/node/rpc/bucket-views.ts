@@ -5,15 +5,18 @@ import type { PeerService, Rpc } from './rpc.ts';
 interface BucketQuestion {
   readonly bucket: string;
   readonly prefix: string;
+  /** The listing stops at this number of objects, since a whole one may take longer than the timeout. */
+  readonly countMax: number;
 }
 
 /**
- * What a node finds under a prefix: the number of objects that are not empty, and the version of the first object of any size. `refused`: it
- * has no such bucket, or may not list it. `failed`: it cannot tell now.
+ * What a node finds under a prefix: the number of objects that are not empty and the version of the first object of any size, or why it may
+ * not list them. `no-bucket`: it has no such bucket. `failed`: it cannot tell now.
  */
 type BucketView =
   | { readonly objects: number; readonly version?: string | undefined }
-  | 'refused'
+  | { readonly code: string; readonly message: string }
+  | 'no-bucket'
   | 'failed';
 
 const BUCKET_VIEW: PeerService<BucketQuestion, BucketView> = {
