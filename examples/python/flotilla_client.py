@@ -241,6 +241,8 @@ RENEWAL = LEASE / 2
 # An endpoint counts as silent if its probe takes longer. A load balancer or a name may now lead to a distant cluster, and
 # a node's own address hardly does. One that stays silent must not delay every call of a quiet client for long.
 PATIENCE = {"alias": LEASE, "node": LEASE - RENEWAL, "silent": LEASE / 10}
+# The timeout of a socket does not end the lookup of a name, so the calls watch the endpoint's probe, too.
+PROBE_AGE_MAX = PROBE_TIMEOUT
 # A node refuses with this what is signed at another time than its own, whichever cluster it belongs to (FO3).
 WRONG_TIME = re.compile(rb"Signature (expired|not yet current)")
 # A node is slow if its probe takes this much longer than three times the fastest one. Threads wait for each other, too.
@@ -319,6 +321,7 @@ class Member:
         # Whether a probe has ended, and whether the last one has got no useful response, or has timed out.
         self.was_probed = self.is_unreachable = self.is_silent = False
         self.probed_at = self.failed_at = None
+        self.overdue_at = None  # When a call first saw that the probe in flight is too old.
         self.responded_at = None  # When the last probe was sent that it has answered.
         self.latency = 0
         self.calls = self.probes = None  # Its connections.
@@ -395,11 +398,12 @@ class Pool:
         while True:
             self._start_probes(sign, began)
             with self.changed:
+                self._fail_overdue_probe()
                 seconds = self._wait_for_lease(began) or self._wait_for_others(began)
                 if not seconds:
                     member = self._best(call, began)
                     return member, self.cluster.id if self.cluster and member is not self.endpoint else None
-                self.changed.wait(seconds)
+                self.changed.wait(min(seconds, PATIENCE["silent"]))
 
     def _best(self, call, began):
         ranks = dict(self._ranked()) if self._holds_lease(began) else {self.endpoint: HEALTHY}
@@ -435,9 +439,18 @@ class Pool:
     def _patience_left(self):
         endpoint = self.endpoint
         kind = "silent" if endpoint.is_silent else "node" if endpoint.has_own_address else "alias"
+        now = Moment()
+        if now.since(endpoint.probed_at) < PROBE_AGE_MAX:
+            return PATIENCE[kind] - now.since(endpoint.probed_at)
         # The thread of a probe that was sent before a suspension has yet to read its response.
-        age = Moment().since(endpoint.probed_at)
-        return PATIENCE[kind] - age if age < LIST_AGE_MAX else PATIENCE["silent"]
+        endpoint.overdue_at = endpoint.overdue_at or now
+        return PATIENCE["silent"] - now.since(endpoint.overdue_at)
+
+    def _fail_overdue_probe(self):
+        endpoint = self.endpoint
+        if endpoint.is_probing and not endpoint.is_unreachable and self._patience_left() <= 0 and endpoint.overdue_at:
+            endpoint.was_probed = endpoint.is_down = endpoint.is_unreachable = endpoint.is_silent = True
+            self._review(None)
 
     def _wait_for_lease(self, began):
         """In seconds, as the next method."""
@@ -526,6 +539,8 @@ class Pool:
             return UNKNOWN
         if member.latency > slow or (member.is_probing and now.since(member.probed_at) > slow):
             return SLOW
+        if member is self.endpoint and member.is_probing and self._patience_left() <= 0:
+            return SLOW
         if not member.list.is_ready or (member.entry and not member.entry.ready):
             return NOT_READY
         return IN_PROBATION if member.failed_at and now.since(member.failed_at) < PROBATION else HEALTHY
@@ -535,7 +550,7 @@ class Pool:
         with self.changed:
             due = [member for member in self.members.values() if self._is_due(member, began)]
             for member in due:
-                member.is_probing, member.probed_at = True, now
+                member.is_probing, member.probed_at, member.overdue_at = True, now, None
         try:
             while due:
                 # The calling thread signs, so that no other one holds the lock of the credentials when the process forks.

@@ -11,8 +11,8 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     name: 'a client that wakes copies writes of any age before it reads their responses',
     rule: 'FO1',
     file: 'tools/failover/race.ts',
-    from: 'this.#cancelWatch = afterResponses(this.#routing.timers, WATCH_MS, () => this.#watch());',
-    to: 'AGE_MS_MAX.copy = Infinity; this.#cancelWatch = this.#routing.timers.after(WATCH_MS, () => this.#watch());',
+    from: 'this.#cancelWatch = afterResponses(timers, ms, watch);',
+    to: 'AGE_MS_MAX.copy = Infinity; this.#cancelWatch = timers.after(ms, watch);',
     test: ALL_FAULTS,
   },
   {

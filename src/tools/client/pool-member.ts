@@ -39,6 +39,9 @@ export class PoolMember {
   probationEnd = Number.NEGATIVE_INFINITY;
   /** Until then it ranks as in probation, although it has not failed. */
   avoidedUntil = Number.NEGATIVE_INFINITY;
+  /** The number of attempts of calls that wait for its responses, and when the last one has succeeded. */
+  inFlight = 0;
+  servedAt = Number.NEGATIVE_INFINITY;
   /** The probe in flight. */
   probe: { readonly sentAt: number; isLate: boolean } | undefined;
   #probationMs = 0;

@@ -17,12 +17,17 @@ const WATCH_MS = 50;
 /** Its node is probed after the delay for hedges, but no later than this. */
 const SUSPECT_MS_MAX = 150;
 /**
- * An older attempt is given up if there is a further sign that it is lost. It may still run, since admission and router each allow it 8 s,
+ * An older attempt is given up if there is a further sign that it is lost. It may still wait for its admission or run,
  * so that it counts as one that may have taken effect.
  */
 const ABANDON_MS = 10_000;
 /** Copies would add to the load of a congested cluster, so a slow node must then be silent for this long. */
 const SILENT_MS = 500;
+/**
+ * A node with more attempts in flight than the SDK has sockets by default is working off a burst. Its probes then wait as its calls do, and
+ * copies would turn the burst into an overload (H6). It must first serve nothing for about the time that the copies would cost.
+ */
+const BACKLOG = { attemptsMin: 50, msPerAttempt: 2, watches: 8 };
 const ATTEMPTS_MAX = 8;
 /** How long an attempt may go on after another one has won. Aborting it closes its connection, which costs a later call a handshake. */
 const LINGER_MS = 1_000;
@@ -39,6 +44,8 @@ interface Attempt<T = unknown> extends Sending {
   readonly member: PoolMember;
   readonly abort: AttemptAbort;
   readonly response: Promise<T>;
+  /** How long it has been in flight, without the stalls of this process, in which it may not even have left. */
+  watchedMs: number;
 }
 
 /** Sends a request, and copies of it as needed. Settles with the first final response, or with an error when nothing is in flight any more. */
@@ -98,15 +105,16 @@ class Race<T> {
 
   /** No attempt is in flight during this wait, so the race itself must watch the application's signal. */
   #whenVerified(proceed: () => void, isExcluded?: (member: PoolMember) => boolean): void {
+    const { pool, timers } = this.#routing;
     let isOver = false;
     let stopListening: (() => void) | undefined;
-    const cancel = this.#routing.pool.whenVerified(() => {
+    const cancel = pool.whenVerified(() => {
       isOver = true;
       stopListening?.();
       proceed();
     }, isExcluded);
     if (!cancel) return;
-    void this.#caller.abortSignal?.().then((signal) => {
+    const listen = (signal: AbortSignal | undefined) => {
       if (isOver || !signal) return;
       const abort = () => {
         cancel();
@@ -116,6 +124,10 @@ class Race<T> {
       if (signal.aborted) return abort();
       signal.addEventListener('abort', abort, { once: true });
       stopListening = () => signal.removeEventListener('abort', abort);
+    };
+    // Each call after a pause waits for one probe, which is too short to be worth a signature.
+    stopListening = afterResponses(timers, WATCH_MS, () => {
+      void this.#caller.abortSignal?.().then(listen);
     });
   }
 
@@ -192,7 +204,15 @@ class Race<T> {
         ? { cluster: isCopy ? pool.clusterId : undefined }
         : { cluster: pool.clusterId, process: isProcess ? list?.process : undefined };
     const response = this.#caller.send({ url, number, abort, expires, addressee, checkAge });
-    return { member, number, sent, clusterTime, abort, response };
+    member.inFlight++;
+    response.then(
+      () => {
+        member.inFlight--;
+        member.servedAt = timers.now();
+      },
+      () => member.inFlight--,
+    );
+    return { member, number, sent, clusterTime, abort, response, watchedMs: 0 };
   }
 
   #send(member: PoolMember, ageMsMax = AGE_MS_MAX.copy): void {
@@ -275,7 +295,16 @@ class Race<T> {
   }
 
   #watchLater(): void {
-    this.#cancelWatch = afterResponses(this.#routing.timers, WATCH_MS, () => this.#watch());
+    const { timers } = this.#routing;
+    // Polling thousands of calls at the usual interval would cost more than making them.
+    const ms = Math.max(WATCH_MS, backlogMs(this.#call.last) / BACKLOG.watches);
+    const since = timers.now();
+    const watch = () => {
+      const watchedMs = Math.min(timers.now() - since, 2 * ms);
+      for (const attempt of this.#inFlight) attempt.watchedMs += watchedMs;
+      this.#watch();
+    };
+    this.#cancelWatch = afterResponses(timers, ms, watch);
   }
 
   #watch(): void {
@@ -286,11 +315,13 @@ class Race<T> {
       const { member, sent, abort } = attempt;
       const waitedMs = now - sent.monotonic;
       if (waitedMs >= Math.min(hedges.delayMs, SUSPECT_MS_MAX)) pool.suspect(member);
-      const isHopeless = member.state === 'down' || (this.#failure && this.#isCopyable);
+      // In a burst, probes also time out at a node that works.
+      const isSilent = member.state === 'down' && now - member.servedAt >= ABANDON_MS;
+      const isHopeless = isSilent || (this.#failure && this.#isCopyable);
       // The pool no longer probes the nodes of a former cluster.
       const isLeft = !pool.members.includes(member);
       if (waitedMs < ABANDON_MS || !(isLeft || (isHopeless && pool.members.length > 1))) continue;
-      if (!this.#mayAbandon) continue;
+      if (!this.#mayAbandon || waitsItsTurn(attempt, now, ABANDON_MS)) continue;
       const error = new Error(`${member.url.origin} has not responded in ${ABANDON_MS / 1000} s`);
       // The SDK retries errors of this name.
       this.#onError(attempt, Object.assign(error, { name: 'TimeoutError' }), true);
@@ -298,6 +329,7 @@ class Race<T> {
     }
     if (this.#inFlight.size === 0 || this.#attempts.length >= ATTEMPTS_MAX) return;
     if (!this.#isCopyable || this.#isTooOldToCopy || now < this.#nextCopyAt) return;
+    if ([...this.#inFlight].some((attempt) => waitsItsTurn(attempt, now))) return;
     const target = this.#failoverTarget(now) ?? this.#hedgeTarget(now);
     if (target) this.#send(target);
   }
@@ -370,4 +402,16 @@ class Race<T> {
       )
       .finally(cancel);
   }
+}
+
+/** How long the member must serve nothing before its attempts get copies. It is 0 without a backlog. */
+function backlogMs(member: PoolMember | undefined): number {
+  const attempts = member?.inFlight ?? 0;
+  return attempts > BACKLOG.attemptsMin ? attempts * BACKLOG.msPerAttempt : 0;
+}
+
+/** Whether the attempt is part of a backlog, and its node has served a call lately. */
+function waitsItsTurn({ member, watchedMs }: Attempt, now: number, silentMsMin = 0): boolean {
+  const ms = backlogMs(member);
+  return ms > 0 && Math.min(watchedMs, now - member.servedAt) < Math.max(ms, silentMsMin);
 }

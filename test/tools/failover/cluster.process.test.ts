@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { cpSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -7,6 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { exchange } from '../../../src/platform/exchange/index.ts';
+import { MISDIRECTED } from '../../../src/tools/client/index.ts';
+import { apiHeaders } from '../../../src/tools/client/portable.ts';
 import { withFailover } from '../../../src/tools/failover/index.ts';
 import {
   call,
@@ -117,6 +120,21 @@ test('[FO1] an application that wakes from SIGSTOP repeats none of its writes', 
     code: 0,
     values: expected,
   });
+});
+
+test('[FO2] a node executes no request that names another cluster', async () => {
+  const url = `http://127.0.0.1:${port}`;
+  const own: string = Object(await (await fetch(`${url}/_flotilla/nodes`)).json()).cluster;
+  const body = JSON.stringify({ TableName, Key: { pk: { S: 'none' } } });
+  const statusOf = async (cluster: string, attempt: number) => {
+    const headers = apiHeaders('DynamoDB_20120810.DeleteItem', randomUUID(), attempt, cluster);
+    return (await fetch(url, { method: 'POST', headers, body })).status;
+  };
+  for (const attempt of [1, 2])
+    expect([await statusOf('other', attempt), await statusOf(own, attempt)]).toEqual([
+      MISDIRECTED,
+      200,
+    ]);
 });
 
 test('[FO2] a copy of a volume that is published on another port gets all writes', async () => {

@@ -324,6 +324,84 @@ test('nodes that stall in turn under overload cause no failovers', async () => {
   expect(scene.sent.length).toBeLessThanOrEqual(305);
 });
 
+describe('a burst of writes for one node', () => {
+  const affinity = ({ url }: { url: URL }) => Number(url.hostname === 'b');
+
+  /** The node needs `workMs` for one write after another. Returns the different outcomes after `ms`, and the number of copies. */
+  async function burst(
+    count: number,
+    workMs: number,
+    fault: (nodes: Scene['nodes']) => unknown,
+    ms: number,
+  ) {
+    const scene = new Scene();
+    scene.routing.pool.refresh();
+    await pass(10);
+    let queued = 0;
+    scene.nodes.b.workMs = () => ++queued * workMs;
+    const outcomes = Array<string>(count).fill('waits');
+    for (const i of outcomes.keys())
+      scene.call({ kind: 'write', attempts: 0, affinity }).then(
+        () => outcomes.splice(i, 1, 'done'),
+        ({ name }: Error) => outcomes.splice(i, 1, name),
+      );
+    await pass(5);
+    fault(scene.nodes);
+    // Running the promises after each of so many timers would take seconds.
+    for (let passed = 0; passed < ms; passed += 20)
+      await vi.advanceTimersByTime(19).advanceTimersByTimeAsync(1);
+    return { outcomes: [...new Set(outcomes)], copies: scene.count(/^[ac]/) };
+  }
+  const delayProbes = (ms: number, ...nodes: ScriptedNode[]) => {
+    for (const node of nodes) node.linkMs = () => ms;
+  };
+
+  test('is not copied while the node works it off, although its probes are late', async () => {
+    expect(await burst(80, 20, ({ b }) => delayProbes(300, b), 400)).toEqual({
+      outcomes: ['done', 'waits'],
+      copies: 0,
+    });
+  });
+
+  test('is not given up while the node works it off, although all probes time out', async () => {
+    const { outcomes } = await burst(
+      6,
+      1_800,
+      ({ a, b, c }) => delayProbes(NEVER, a, b, c),
+      11_000,
+    );
+    expect(outcomes).toEqual(['done']);
+  });
+
+  test('is not given up for the time that the client itself is stalled', async () => {
+    const stall = ({ a, b, c }: Scene['nodes']) => {
+      delayProbes(NEVER, a, b, c);
+      vi.setSystemTime(Date.now() + 11_000);
+    };
+    expect((await burst(52, 2_400, stall, 2_500)).outcomes).toEqual(['done', 'waits']);
+  });
+
+  test('is copied within half a second if the node is silent', async () => {
+    expect(await burst(120, 10_000, ({ b }) => delayProbes(NEVER, b), 500)).toEqual({
+      outcomes: ['done'],
+      copies: 120,
+    });
+  });
+});
+
+test('a call that waits briefly for the endpoint is not signed twice to find its abort signal', async () => {
+  const scene = new Scene();
+  await scene.load(1);
+  await pass(60_000);
+  const abortSignal = vi.fn(async () => undefined);
+  const call: Call = { kind: 'read', attempts: 0 };
+  await Promise.all([
+    race(scene.routing, call, ({ url }) => scene.serve(url), abortSignal),
+    pass(100),
+  ]);
+  expect(abortSignal).not.toHaveBeenCalled();
+});
+
 test('a retryable error does not win while an attempt is in flight', async () => {
   const scene = new Scene(['a', 'b']);
   const { a, b, c } = scene.nodes;

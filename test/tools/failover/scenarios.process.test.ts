@@ -247,6 +247,27 @@ const SCENARIOS: Record<string, Scenario> = {
     const options = { endpoints: urlsOf(x, c), hasRealTime: true };
     expect(await scene.reachedAtOnce(options)).toMatch(/^[bc]+$/);
   },
+  async '[FO2] other entries stand in for an endpoint whose probe never ends'(scene) {
+    const { c, x, balancer } = scene;
+    // No timeout of a socket ends this response, just as none ends the lookup of a name.
+    x.serve = async (_, response) => {
+      const timer = setInterval(() => response.write(' '), 100);
+      response.on('close', () => clearInterval(timer));
+    };
+    balancer.switchTo(x);
+    const options = { endpoint: balancer.url, endpoints: urlsOf(c), hasRealTime: true };
+    expect(await scene.reachedAtOnce(options)).toMatch(/^[abc]+$/);
+    await scene.client.skip(11_000);
+    expect(await scene.reached()).toMatch(/^[abc]+$/);
+  },
+  async 'calls that have waited in vain for the endpoint go to other nodes'(scene) {
+    // A node counts as slow only after three times the latency of the others.
+    for (const node of scene.ours) node.latencyMs = 100;
+    await scene.settled({ routeByKey: false, hasRealTime: true });
+    scene.a.port.isSilent = true;
+    await scene.client.skip(1_000);
+    await scene.succeed(6);
+  },
   async '[FO2] the client of a copy never calls the original'({ a, settled, reached }) {
     link([a], 'copy');
     await settled();
