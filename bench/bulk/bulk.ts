@@ -43,8 +43,13 @@ if (vs.length > 0 && (share || run.profiler))
   giveUp('--vs goes with neither --share nor --profile');
 if (vs.length > 0) requireTools(MONGODB_TOOLS);
 const rows = run.options.rows.filter((row) => !share || row !== 'replace');
+// The restored table is the neighbour that a deletion must spare.
+const needsCopy = rows.includes('restore') || rows.includes('delete');
 const needed = namesOf(ROWS).filter(
-  (row) => rows.includes(row) || row === 'import' || (row === 'backup' && rows.includes('restore')),
+  (row) =>
+    rows.includes(row) ||
+    row === 'import' ||
+    (needsCopy && (row === 'backup' || row === 'restore')),
 );
 
 interface Subject {

@@ -22,6 +22,7 @@ const RESULTS: Readonly<Record<Row, readonly [table: string, index?: string]>> =
   replace: [TABLE],
   index: [TABLE, indexNameOf(INDEXED)],
   restore: [RESTORED],
+  delete: [RESTORED],
 };
 
 export interface Bucket {
@@ -72,6 +73,7 @@ export async function startFlotillaRound(
       },
       index: () => operator.addIndex(TABLE, INDEXED),
       restore: () => operator.restore(TABLE, RESTORED),
+      delete: () => operator.deleteTable(TABLE),
     },
     async flush() {
       if (!keepsRunning) await cluster.stop();

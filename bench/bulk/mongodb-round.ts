@@ -105,6 +105,7 @@ export async function startMongoDbRound(
           ...[uri, '--gzip', `--dir=${dump}`, `--numInsertionWorkersPerCollection=${workers}`],
           ...[`--nsFrom=${DATABASE}.${COLLECTION}`, `--nsTo=${DATABASE}.${RESTORED}`],
         ]),
+      delete: () => database.command({ drop: COLLECTION }),
     },
     async flush() {
       // When all members have acknowledged this write, they have everything before it.
@@ -118,7 +119,7 @@ export async function startMongoDbRound(
     async count(row) {
       // The last member is the new one after a replacement. Without a query, it would answer from its statistics.
       const { n } = await (clients.at(-1) ?? first).db(DATABASE).command<{ n: number }>({
-        count: row === 'restore' ? RESTORED : COLLECTION,
+        count: row === 'restore' || row === 'delete' ? RESTORED : COLLECTION,
         query: { email: { $gte: '' } },
         ...(row === 'index' && { hint: INDEX }),
       });

@@ -131,12 +131,19 @@ export class Operator {
     });
   }
 
-  /** Resolves when the shards of the table are purged, too. */
+  /** Resolves when all nodes have freed the space of the table, too. */
   async deleteTable(TableName: string): Promise<void> {
+    const began = performance.now();
     await waitUntil(`${TableName} is deleted`, async () => {
       const table = await this.#describe(TableName);
       if (table && table.TableStatus !== 'DELETING') await this.#ask('DeleteTable', { TableName });
-      return !table && (await this.#cluster.status('limit=0')).totals.changing === 0;
+      return !table;
+    });
+    const seconds = (performance.now() - began) / 1000;
+    console.log(`the name ${TableName} was free after ${seconds.toFixed(1)} s`);
+    await waitUntil(`the space of ${TableName} is free`, async () => {
+      const { nodes, totals } = await this.#cluster.status('limit=0');
+      return totals.changing === 0 && !nodes.some(({ recordsToDelete }) => recordsToDelete);
     });
   }
 

@@ -7,6 +7,7 @@ export const ROWS = {
   replace: 'a node replaced',
   index: 'a new index of keys only',
   restore: 'restore',
+  delete: 'DeleteTable',
 };
 
 export type Row = keyof typeof ROWS;
