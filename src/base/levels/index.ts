@@ -145,6 +145,7 @@ export const FEATURES = {
     8,
     'a table or index is deleted by a few entries, and each node then deletes its records',
   ],
+  fragments: [8, 'large items take the space of deleted small ones'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -1,3 +1,4 @@
+import { decodeStub, fragmentKey, type Stub, stubBytes } from './fragments.ts';
 import type { Tree } from './page-format.ts';
 import * as format from './page-format.ts';
 import { childFor, indexOf } from './tree-reader.ts';
@@ -18,6 +19,12 @@ export interface Lookup {
   number: number;
   level: number;
   end: number;
+  /** The searches for the fragments of the value that are not complete. */
+  fragments: Lookup[];
+}
+
+export function lookupOf(key: Uint8Array, tree: Tree): Lookup {
+  return { key, tree, number: tree.root ?? 0, level: 1, end: 0, fragments: [] };
 }
 
 /** Continues a lookup until it needs a page that is not in memory, and returns whether it is complete. It may wait for the first page. */
@@ -35,7 +42,24 @@ export function advance(file: LookupFile, lookup: Lookup, waitsOnce: boolean): b
     if (count === 0) return false;
     lookup.number += count;
   }
-  return true;
+  if (lookup.fragments.length > 0) lookup.fragments = advanceAll(file, lookup.fragments, waits);
+  return lookup.fragments.length === 0;
+}
+
+/** Continues several lookups, so that their reads are in flight together. Returns those that are not complete. */
+export function advanceAll(file: LookupFile, lookups: Lookup[], waitsOnce: boolean): Lookup[] {
+  return lookups.filter((lookup, i) => !advance(file, lookup, waitsOnce && i === 0));
+}
+
+/** The stub in a node of a leaf, if there is one. */
+export function stubAt(leaf: Buffer, i: number): Stub | undefined {
+  const length = format.firstWord(leaf, i);
+  if (length === undefined || format.valueBytes(leaf, i) !== stubBytes(length)) return undefined;
+  return decodeStub(format.key(leaf, i), format.value(leaf, i));
+}
+
+export function fragmentLookups(key: Uint8Array, { checksums }: Stub, tree: Tree): Lookup[] {
+  return checksums.map((_, number) => lookupOf(fragmentKey(key, number), tree));
 }
 
 function findValue(lookup: Lookup, leaf: Buffer): void {
@@ -44,4 +68,6 @@ function findValue(lookup: Lookup, leaf: Buffer): void {
   const run = isThere ? format.valueRun(leaf, i) : undefined;
   lookup.number = run?.from ?? 0;
   lookup.end = run?.to ?? 0;
+  const stub = isThere ? stubAt(leaf, i) : undefined;
+  if (stub) lookup.fragments = fragmentLookups(lookup.key, stub, lookup.tree);
 }

@@ -21,6 +21,7 @@ import {
 } from '../../storage/engine/index.ts';
 import { endCleanly } from './check-directory.ts';
 import { writeDamageNote } from './damage-note.ts';
+import { FRAGMENT_BYTES, ownerOf } from './fragments.ts';
 import { FreePages, type PageStats, usageOf } from './free-pages.ts';
 import { freeBytes, isFull } from './free-space.ts';
 import { codeOf, isDamageCode, reasonOf } from './lmdb-error.ts';
@@ -36,6 +37,7 @@ import {
   type ReadFaults,
   type ReadOptions,
   RecordReader,
+  withoutFragments,
 } from './record-reader.ts';
 import type { ScrubRecord } from './scrub-record.ts';
 import { ScrubSchedule } from './scrub-schedule.ts';
@@ -44,6 +46,11 @@ import type { Answer, Failed, Order, WriterThread } from './writer-thread.ts';
 
 /** If the file system has this much free space, that within the file is not worth asking for. */
 const PLENTY_BYTES = 4 * 1024 ** 3;
+/**
+ * Long values are stored in fragments while the free pages exceed this share of those in use. Otherwise they get adjacent pages, which a
+ * disk reads faster.
+ */
+const REUSABLE_SHARE_MAX = 1 / 16;
 
 export interface LmdbParts {
   readonly file: string;
@@ -73,6 +80,7 @@ export class LmdbEngine implements Engine {
   onFailure: ((error: DiskError) => void) | undefined;
   onScrubbed: ((records: number) => void) | undefined;
   isGarbage: (key: Uint8Array) => boolean = () => false;
+  mayFragment = () => false;
   scrubPace: Pace = AT_ONCE;
   readonly ready: Promise<void>;
   readonly #file: string;
@@ -96,6 +104,8 @@ export class LmdbEngine implements Engine {
   #failure: DiskError | undefined;
   /** Single keys are read in one transaction until the next commit. lmdb-js would renew its own every millisecond, with a timer. */
   #present: ReadOptions | undefined;
+  /** The free space outside the file when it was last measured. */
+  #outsideBytes = Number.POSITIVE_INFINITY;
   #isDamaged = false;
   #isThreadAlive = true;
   #open = true;
@@ -199,12 +209,20 @@ export class LmdbEngine implements Engine {
       await this.#checkRoom();
       if (this.#failure) throw this.#failure;
       const durable = this.#answer();
-      this.#thread.send({ kind: 'stored', keys }, []);
+      this.#thread.send({ kind: 'stored', keys, inFragments: this.#needsFragments() }, []);
       return { durable };
     });
   }
 
-  async deleteFirst({ from, to, keys, bytes }: WantedRange): Promise<Deleted> {
+  #needsFragments(): boolean {
+    const usage = this.mayFragment() ? this.usage : undefined;
+    if (!usage) return false;
+    return usage.reusableBytes > Math.min(REUSABLE_SHARE_MAX * usage.usedBytes, this.#outsideBytes);
+  }
+
+  async deleteFirst(wanted: WantedRange): Promise<Deleted> {
+    const { keys, bytes } = wanted;
+    const { from, to } = withoutFragments(wanted);
     // A key may be a view of a slab, which would be copied to the thread as a whole.
     const range = { from: new Uint8Array(from), to: new Uint8Array(to), keys, bytes };
     const answer = await this.#ask({ kind: 'delete', range });
@@ -246,6 +264,7 @@ export class LmdbEngine implements Engine {
 
   async freeSpace(): Promise<number> {
     const free = Math.floor(this.#diskShare * (await freeBytes(dirname(this.#file))));
+    this.#outsideBytes = free;
     const stats = free < PLENTY_BYTES ? this.#stats() : undefined;
     return stats ? free + this.#freePages.freeSpace(stats) : free;
   }
@@ -287,8 +306,8 @@ export class LmdbEngine implements Engine {
 
   /** Reports damage; see `OnDamage`. The caller throws the result. */
   #damaged(key: Uint8Array, reason: string, isOneRecord = false): EngineDamagedError {
-    const damage = { file: this.#file, key: key.slice(), reason };
-    if (isOneRecord && this.isGarbage(key)) return new EngineDamagedError(damage);
+    const damage = { file: this.#file, key: ownerOf(key).slice(), reason };
+    if (isOneRecord && this.isGarbage(ownerOf(key))) return new EngineDamagedError(damage);
     this.#isDamaged = true;
     writeDamageNote(dirname(this.#file), damageText(damage));
     this.#onDamage?.(damage);
@@ -305,7 +324,8 @@ export class LmdbEngine implements Engine {
       if (this.#failure) throw this.#failure;
       durable ??= this.#answer();
       const transfer = chunk ? [chunk.buffer] : [];
-      this.#thread.send({ kind: 'part', chunk, isLast, isAborted }, transfer);
+      const inFragments = (chunk?.length ?? 0) > FRAGMENT_BYTES && this.#needsFragments();
+      this.#thread.send({ kind: 'part', chunk, isLast, isAborted, inFragments }, transfer);
     };
     try {
       await packWrites(writes, this.#buffers, async (chunk, isLast) => {

@@ -19,6 +19,7 @@ import {
   type ReadFaults,
   type ReadOptions,
   type RecordReader,
+  withoutFragments,
 } from './record-reader.ts';
 
 /** The parts of the engine that its snapshots use. */
@@ -55,7 +56,7 @@ export class LmdbSnapshot implements EngineSnapshot {
   verified(whole: Pick<Range, 'from' | 'to'>): Reader {
     this.#check();
     const digests = this.#digestsIn(() => this.#options);
-    const found = new RangeCheck(digests, whole);
+    const found = new RangeCheck(digests, withoutFragments(whole));
     return { get: (key) => this.get(key), range: (range) => this.#counting(range, found) };
   }
 

@@ -7,6 +7,7 @@ import {
   type Write,
 } from '../../storage/engine/index.ts';
 import { performance, setImmediate } from '../timers/index.ts';
+import { isAmongFragments } from './fragments.ts';
 import { BUFFERS_MAX } from './options.ts';
 
 /** The size of a buffer, in bytes. A longer write gets one of its own. */
@@ -81,6 +82,7 @@ export async function packWrites(
       if (key.length === 0 || key.length > MAX_KEY_BYTES) {
         throw new RangeError(`a key has ${key.length} bytes; 1 to ${MAX_KEY_BYTES} are allowed`);
       }
+      if (isAmongFragments(key)) throw new InvariantError('a key is reserved for fragments');
       if (previousLength >= 0 && !ascends(previousChunk, previousAt, previousLength, key)) {
         throw new InvariantError('writes of a commit must ascend by their keys');
       }

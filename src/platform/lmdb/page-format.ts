@@ -213,6 +213,13 @@ export function value(leaf: Buffer, i: number): Buffer {
   return leaf.subarray(data, data + leaf.readUInt32LE(node));
 }
 
+/** The first four bytes of a value, as a number, if they are in the leaf. */
+export function firstWord(leaf: Buffer, i: number): number | undefined {
+  const node = nodeAt(leaf, i);
+  if (has(leaf, node, IN_OVERFLOW) || leaf.readUInt32LE(node) < 4) return undefined;
+  return leaf.readUInt32BE(dataAt(leaf, node));
+}
+
 /** The tree whose head is in this node, if there is one. */
 export function tree(leaf: Buffer, i: number): Tree | undefined {
   const node = nodeAt(leaf, i);

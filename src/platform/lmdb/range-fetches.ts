@@ -1,11 +1,11 @@
 import type { WantedRange } from '../../storage/engine/index.ts';
 import type { FetchJob, FetchResult } from './fetch-slots.ts';
-import type { LookupFile } from './key-lookups.ts';
+import { advanceAll, fragmentLookups, type Lookup, type LookupFile, stubAt } from './key-lookups.ts';
 import type { PageRun, Tree } from './page-format.ts';
 import * as format from './page-format.ts';
 import { eachLeaf, indexOf, type PageAt } from './tree-reader.ts';
 
-export interface RangeFile extends Pick<LookupFile, 'pages'> {
+export interface RangeFile extends LookupFile {
   readonly pageAt: PageAt;
   /** Whether the present job has waited so long that other threads should help. */
   readonly isSlow: () => boolean;
@@ -40,6 +40,7 @@ function fetchAll(file: RangeFile, tree: Tree, range: WantedRange, leavesMin: nu
   let leavesRead = 0;
   let leavesLeft = 0;
   const runs: PageRun[] = [];
+  const fragments: Lookup[] = [];
   eachLeaf(file.pageAt, tree, { start: reverse ? to : from, reverse }, (number) => {
     const leaf = file.pageAt(number, tree.depth, tree);
     const count = format.count(leaf);
@@ -49,18 +50,23 @@ function fetchAll(file: RangeFile, tree: Tree, range: WantedRange, leavesMin: nu
       const i = reverse ? high - 1 - n : low + n;
       const run = format.valueRun(leaf, i);
       if (run) runs.push(run);
+      const stub = stubAt(leaf, i);
+      if (stub) fragments.push(...fragmentLookups(format.key(leaf, i), stub, tree));
       if (keys-- <= 0 || bytes <= 0) return false;
-      bytes -= format.valueBytes(leaf, i);
+      bytes -= stub?.length ?? format.valueBytes(leaf, i);
     }
     fetchValues(file, runs.splice(0));
     if (reverse ? low > 0 : high < count) return false;
-    if (++leavesRead < leavesMin || !file.isSlow()) return true;
+    // Other threads would read only the leaves.
+    if (++leavesRead < leavesMin || fragments.length > 0 || !file.isSlow()) return true;
     let leafBytes = 1;
     for (let i = 0; i < count; i++) leafBytes += format.valueBytes(leaf, i);
     leavesLeft = Math.max(1, Math.ceil(Math.min((keys + 1) / count, bytes / leafBytes)));
     return false;
   });
   fetchValues(file, runs);
+  // The walk has ended, so that its pages may be overwritten.
+  for (let left = fragments; left.length > 0; ) left = advanceAll(file, left, true);
   return { leavesRead, leavesLeft };
 }
 

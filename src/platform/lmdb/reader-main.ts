@@ -3,7 +3,7 @@ import { performance } from 'node:perf_hooks';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { WantedRange } from '../../storage/engine/index.ts';
 import { type FetchJob, type FetchResult, FetchSlots } from './fetch-slots.ts';
-import { advance, type Lookup } from './key-lookups.ts';
+import { advance, type Lookup, lookupOf } from './key-lookups.ts';
 import type { Tree } from './page-format.ts';
 import { fetchRange } from './range-fetches.ts';
 import type { ReaderData } from './reader-thread.ts';
@@ -119,8 +119,7 @@ class Reader {
 
   #beginKey(slot: number, key: Uint8Array): void {
     try {
-      const tree = this.#findTree();
-      const job = { slot, key, tree, number: tree.root ?? 0, level: 1, end: 0, diskMs: 0 };
+      const job = Object.assign(lookupOf(key, this.#findTree()), { slot, diskMs: 0 });
       if (!advance(this.#file, job, false)) {
         this.#keyJobs.push(job);
         return;

@@ -1,5 +1,6 @@
 import { murmur3In } from '../../base/bytes/index.ts';
 import type { LentRecord } from '../../storage/engine/index.ts';
+import { decodeStub, type Stub } from './fragments.ts';
 import { CHECKSUM_BYTES } from './options.ts';
 
 /** Views of a buffer that lmdb-js reuses. They are kept, since making one takes as long as reading a record. */
@@ -25,6 +26,7 @@ class Views {
 export class RecordDecoder {
   readonly #keys = new Views();
   readonly #values = new Views();
+  readonly #checksum = Buffer.alloc(CHECKSUM_BYTES);
   #keyStart = 0;
   #keyEnd = 0;
   /** The length of the value. It is negative if the record is too short to have a checksum. */
@@ -62,6 +64,16 @@ export class RecordDecoder {
   noteValue(bytes: Uint8Array, length: number): void {
     this.#values.turnTo(bytes);
     this.#length = length - CHECKSUM_BYTES;
+  }
+
+  /** Decodes the record that was read last, if it is a stub. */
+  stubOf(key: Uint8Array): Stub | undefined {
+    return decodeStub(key, this.#values.bytes, this.#length + CHECKSUM_BYTES);
+  }
+
+  /** Makes this the stored checksum, as if its record had been read last. */
+  noteChecksum(sum: number): void {
+    this.noteValue(this.#checksum, this.#checksum.writeUInt32BE(sum));
   }
 
   lendKey(record: LentRecord): void {

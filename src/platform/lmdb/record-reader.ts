@@ -6,6 +6,13 @@ import {
   type Range,
 } from '../../storage/engine/index.ts';
 import { checksum } from './checksum.ts';
+import {
+  FRAGMENT_BYTES,
+  FRAGMENTS,
+  fragmentKey,
+  isAmongFragments,
+  type Stub,
+} from './fragments.ts';
 import type { PageStats } from './free-pages.ts';
 import type { RecordDecoder } from './record-decoder.ts';
 
@@ -69,7 +76,7 @@ export class RecordReader {
     if (!this.#find(key, options)) return undefined;
     const record = new LentRecord();
     record.setKey(key, 0, key.length);
-    this.#lendValue(record, checksum(0, key, 0, key.length) | 0);
+    this.#lendValue(record, checksum(0, key, 0, key.length) | 0, options);
     return record.value();
   }
 
@@ -80,7 +87,8 @@ export class RecordReader {
 
   /** Calls `check` before each step. */
   range(range: Range, options: ReadOptions | undefined, check: () => void): Cursor {
-    const { from, to, reverse = false, keysOnly } = range;
+    const { from, to } = withoutFragments(range);
+    const { reverse = false, keysOnly } = range;
     const records = this.#records.getRange({
       start: reverse ? to : from,
       end: reverse ? from : to,
@@ -100,13 +108,13 @@ export class RecordReader {
         throw this.#faults.unreadable(from, error);
       }
       this.#decoder.lendKey(record);
-      if (!keysOnly) this.#lendValue(record, this.#decoder.keyChecksum);
+      if (!keysOnly) this.#lendValue(record, this.#decoder.keyChecksum, options);
       return record;
     };
     return new DelegatingCursor(lend, () => steps.return?.());
   }
 
-  #find(key: Uint8Array, options: ReadOptions): boolean {
+  #find(key: Uint8Array, options: ReadOptions | undefined): boolean {
     let found: Uint8Array<ArrayBuffer> | undefined;
     try {
       found = this.#records.getBinaryFast(key, options);
@@ -118,9 +126,41 @@ export class RecordReader {
   }
 
   /** Points the record at the value that was read last. Throws if that does not belong to the record's key. */
-  #lendValue(record: LentRecord, keyChecksum: number): void {
-    if (this.#decoder.lendValue(record, keyChecksum)) return;
-    const reason = `a record of ${record.end} bytes fails its checksum`;
-    throw this.#faults.damaged(record.key(), reason, true);
+  #lendValue(record: LentRecord, keyChecksum: number, options: ReadOptions | undefined): void {
+    const decoder = this.#decoder;
+    if (decoder.lendValue(record, keyChecksum)) return;
+    const key = record.key();
+    const stub = decoder.stubOf(key);
+    if (!stub)
+      throw this.#faults.damaged(key, `a record of ${record.end} bytes fails its checksum`, true);
+    const { storedChecksum } = decoder;
+    record.own(key, this.#joinFragments(key, stub, options));
+    decoder.noteChecksum(storedChecksum);
   }
+
+  #joinFragments(owner: Uint8Array, stub: Stub, options: ReadOptions | undefined): Uint8Array {
+    // The fragments fill all of it.
+    const value = new Uint8Array(Buffer.allocUnsafeSlow(stub.length).buffer);
+    const fragment = new LentRecord();
+    for (const [number, sum] of stub.checksums.entries()) {
+      const key = fragmentKey(owner, number);
+      const at = number * FRAGMENT_BYTES;
+      if (!this.#find(key, options))
+        throw this.#faults.damaged(owner, `fragment ${number} of its value is missing`);
+      const isIntact =
+        this.#decoder.lendValue(fragment, checksum(0, key, 0, key.length) | 0) &&
+        this.lastChecksum === sum &&
+        fragment.end === Math.min(FRAGMENT_BYTES, stub.length - at);
+      if (!isIntact)
+        throw this.#faults.damaged(owner, `fragment ${number} fails its checksum`, true);
+      value.set(fragment.bytes.subarray(0, fragment.end), at);
+    }
+    return value;
+  }
+}
+
+/** Returns the part of a range that the engine's users can have keys in. */
+export function withoutFragments({ from, to }: Range): Range {
+  if (!isAmongFragments(to)) return { from, to };
+  return { from: isAmongFragments(from) ? FRAGMENTS : from, to: FRAGMENTS };
 }

@@ -8,6 +8,7 @@ import {
   type OnDamage,
 } from './digests.ts';
 import type { DirectFile } from './direct-file.ts';
+import { decodeStub } from './fragments.ts';
 import { CHECKSUM_BYTES, DIGESTS, RECORDS } from './options.ts';
 import * as format from './page-format.ts';
 import { type FileHead, HEAD_BYTES, PAGE_BYTES } from './page-format.ts';
@@ -155,7 +156,9 @@ export class Scrubber {
     }
     const length = value.length - CHECKSUM_BYTES;
     const stored = length < 0 ? 0 : value.readUInt32BE(length);
-    if (length < 0 || stored !== checksum(checksum(0, key, 0, key.length), value, 0, length)) {
+    const isOrdinary =
+      length >= 0 && stored === checksum(checksum(0, key, 0, key.length), value, 0, length);
+    if (!isOrdinary && !decodeStub(key, value)) {
       this.#options.onDamage(key, `a record of ${value.length} bytes fails its checksum`, true);
     }
     changeDigest(now.found, undefined, stored);

@@ -56,7 +56,7 @@ class Writer {
     if (order.kind === 'part') {
       tell(this.#commit(order));
     } else if (order.kind === 'stored') {
-      tell(this.#transaction(() => database.writeStored(order.keys)));
+      tell(this.#transaction(() => database.writeStored(order.keys, order.inFragments)));
     } else if (order.kind === 'delete') {
       tell(orFailed(() => ({ kind: 'deleted', deleted: database.deleteFirst(order.range) })));
     } else if (order.kind === 'scrub') {
@@ -97,7 +97,8 @@ class Writer {
   #commitTogether(orders: readonly Part[]): void {
     const chunks = orders.flatMap(({ chunk }) => chunk ?? []);
     const answer = this.#transaction(() => {
-      for (const chunk of chunks) this.#database.writeChunk(chunk);
+      for (const { chunk, inFragments } of orders)
+        if (chunk) this.#database.writeChunk(chunk, inFragments);
     });
     for (const _ of orders) tell(answer);
     for (const { buffer } of chunks) tell({ kind: 'free', buffer }, [buffer]);
@@ -122,7 +123,7 @@ class Writer {
       }
     };
     const answer = this.#transaction(() => {
-      each((chunk) => this.#database.writeChunk(chunk));
+      each((chunk) => this.#database.writeChunk(chunk, part.inFragments));
       if (part.isAborted) throw new Error('aborted');
     });
     if (answer.kind === 'failed') each(() => {});

@@ -10,15 +10,17 @@ export interface Part {
   readonly chunk: Uint8Array<ArrayBuffer> | undefined;
   readonly isLast: boolean;
   readonly isAborted: boolean;
+  readonly inFragments: boolean;
 }
 
 /**
  * The requests to the thread. A commit consists of one or more parts, as `packWrites` made them, and `isAborted` cancels it.
  * `stored` commits the writes that are stored in values of the database. `delete` commits the deletion of the beginning of a range. `scrub` is one step of the search for damage.
+ * With `inFragments`, long values are stored as fragments.ts describes.
  */
 export type Order =
   | Part
-  | { readonly kind: 'stored'; readonly keys: readonly Uint8Array[] }
+  | { readonly kind: 'stored'; readonly keys: readonly Uint8Array[]; readonly inFragments: boolean }
   | { readonly kind: 'delete'; readonly range: WantedRange }
   | { readonly kind: 'scrub'; readonly from: Uint8Array; readonly bytesMax: number }
   | { readonly kind: 'close' };

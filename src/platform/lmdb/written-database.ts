@@ -11,6 +11,14 @@ import {
 import { checksum } from './checksum.ts';
 import { Digests, type OnDamage } from './digests.ts';
 import { DirectFile } from './direct-file.ts';
+import {
+  decodeStub,
+  encodeStub,
+  FRAGMENT_BYTES,
+  fragmentKey,
+  hasFragments,
+  type Stub,
+} from './fragments.ts';
 import { insertNew, type NewRecord } from './new-records.ts';
 import { CHECKSUM_BYTES, DATA_FILE, DIGESTS, RECORDS } from './options.ts';
 import { type FileHead, head, META_BYTES, PAGE_BYTES } from './page-format.ts';
@@ -35,6 +43,7 @@ export class WrittenDatabase {
    * little else that V8 would collect such buffers only when they add up to 64 MiB, which can take an hour.
    */
   readonly #stored = new ByteWriter();
+  readonly #fragment = Buffer.alloc(FRAGMENT_BYTES + CHECKSUM_BYTES);
 
   /** See `ScrubberOptions` for `isAwaited`. */
   constructor(
@@ -95,24 +104,28 @@ export class WrittenDatabase {
       for (const key of Array.from(found, (one) => new Uint8Array(one))) {
         if (deleted.bytes >= limits.bytes) break;
         const value = this.#records.getBinaryFast(key);
+        const stub = value && decodeStub(key, value);
+        const bytes = stub?.length ?? (value?.length ?? CHECKSUM_BYTES) - CHECKSUM_BYTES;
         deleted.keys++;
-        deleted.bytes += key.length + (value?.length ?? CHECKSUM_BYTES) - CHECKSUM_BYTES;
+        deleted.bytes += key.length + bytes;
         deleted.last = key;
         this.#count(key, this.#checksumIn(key, value), undefined);
         this.#records.remove(key);
+        if (stub) this.#removeFragments(key, stub);
       }
     });
     return deleted;
   }
 
   /** Makes the writes that are stored in the values of these keys. */
-  writeStored(keys: readonly Uint8Array[]): void {
+  writeStored(keys: readonly Uint8Array[], inFragments = false): void {
     this.#stored.reset();
     for (const key of keys) this.#stored.raw(this.#storedPiece(key));
-    this.writeChunk(this.#stored.view());
+    this.writeChunk(this.#stored.view(), inFragments);
   }
 
-  writeChunk(chunk: Uint8Array): void {
+  /** `inFragments`: long values are stored in fragments. */
+  writeChunk(chunk: Uint8Array, inFragments = false): void {
     const view = new DataView(chunk.buffer, chunk.byteOffset, chunk.byteLength);
     const added: NewRecord[] = [];
     for (let at = 0; at < chunk.length; ) {
@@ -120,7 +133,10 @@ export class WrittenDatabase {
       const valueAt = keyAt + view.getUint16(at, true);
       const valueLength = view.getUint32(at + 2, true);
       const key = chunk.subarray(keyAt, valueAt);
-      const old = this.#checksumIn(key, this.#records.getBinaryFast(key));
+      const stored = this.#records.getBinaryFast(key);
+      const old = this.#checksumIn(key, stored);
+      const stub = stored && decodeStub(key, stored);
+      if (stub) this.#removeFragments(key, stub);
       if (valueLength === PACKED_DELETE) {
         at = valueAt;
         if (old === undefined) continue;
@@ -129,16 +145,43 @@ export class WrittenDatabase {
       } else {
         const end = valueAt + valueLength;
         at = end + PACKED_ROOM_BYTES;
-        const seed = checksum(0, chunk, keyAt, valueAt);
-        const sum = checksum(seed, chunk, valueAt, end);
-        view.setUint32(end, sum);
-        this.#count(key, old, sum);
-        const value = chunk.subarray(valueAt, at);
+        let value = chunk.subarray(valueAt, at);
+        if (inFragments && hasFragments(valueLength)) {
+          value = encodeStub(key, this.#putFragments(key, chunk.subarray(valueAt, end)));
+          this.#count(key, old, this.#checksumIn(key, value));
+        } else {
+          const sum = checksum(checksum(0, chunk, keyAt, valueAt), chunk, valueAt, end);
+          view.setUint32(end, sum);
+          this.#count(key, old, sum);
+        }
         if (old === undefined) added.push({ key, value });
         else this.#records.put(key, value);
       }
     }
     insertNew(this.#records, added);
+  }
+
+  #putFragments(owner: Uint8Array, value: Uint8Array): Stub {
+    const checksums: number[] = [];
+    const fragment = this.#fragment;
+    for (let at = 0; at < value.length; at += FRAGMENT_BYTES) {
+      const key = fragmentKey(owner, checksums.length);
+      const part = value.subarray(at, at + FRAGMENT_BYTES);
+      fragment.set(part);
+      const sum = checksum(checksum(0, key, 0, key.length), fragment, 0, part.length);
+      this.#count(key, undefined, sum);
+      this.#records.put(key, fragment.subarray(0, fragment.writeUInt32BE(sum, part.length)));
+      checksums.push(sum);
+    }
+    return { length: value.length, checksums };
+  }
+
+  #removeFragments(owner: Uint8Array, { checksums }: Stub): void {
+    for (const [number, sum] of checksums.entries()) {
+      const key = fragmentKey(owner, number);
+      this.#count(key, sum, undefined);
+      this.#records.remove(key);
+    }
   }
 
   #count(key: Uint8Array, old: number | undefined, now: number | undefined): void {

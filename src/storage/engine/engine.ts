@@ -3,7 +3,7 @@ import type { DiskError, Pace } from '../../base/ports/index.ts';
 import type { Cursor } from './cursor.ts';
 
 /**
- * The engine port: one ordered key-value store per node. Keys are compared as unsigned bytes.
+ * The engine port: one ordered key-value store per node. Keys are compared as unsigned bytes, and none may begin with four bytes ff.
  *
  * A commit is visible to readers that begin after `visible` has resolved, and it survives a crash after `durable` has resolved
  * (E2). Both happen to the whole commit at once.
@@ -23,6 +23,8 @@ export interface Engine extends Reader {
    * stays in use. Damage in the tree always counts.
    */
   isGarbage: (key: Uint8Array) => boolean;
+  /** Says whether long values may be stored in fragments (E15), which builds before level 8 would take for damage. */
+  mayFragment: () => boolean;
   /**
    * Called once if nothing can be read or written any more although the data on the disk is intact. An engine that is opened again
    * finds all of it. Until then, commits and reads fail with the same error.

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes/index.ts';
 import { openLmdb } from '../../../src/platform/lmdb/index.ts';
-import { advance, type LookupFile } from '../../../src/platform/lmdb/key-lookups.ts';
+import { advance, type LookupFile, lookupOf } from '../../../src/platform/lmdb/key-lookups.ts';
 import { nowaitRead } from '../../../src/platform/lmdb/nowait-read.ts';
 import { DATA_FILE, ENVIRONMENT, RECORDS } from '../../../src/platform/lmdb/options.ts';
 import type { Tree } from '../../../src/platform/lmdb/page-format.ts';
@@ -53,7 +53,7 @@ function pagesOf(key: Uint8Array, isCached: () => boolean): number[] {
     page: (number, _level, _tree, waits) => (has(number, waits) ? pageAt(number) : undefined),
     pages: (from, _to, waits) => Number(has(from, waits)),
   };
-  const lookup = { key, tree, number: tree.root ?? 0, level: 1, end: 0 };
+  const lookup = lookupOf(key, tree);
   let calls = 0;
   while (!advance(source, lookup, calls > 0)) calls++;
   expect(waited).toBe(calls);
@@ -79,7 +79,7 @@ test('[E12] the adjacent values of a range share their reads', () => {
     lengths.push(to - from);
     return to - from;
   };
-  const source = { pageAt, pages, isSlow: () => false };
+  const source = { pageAt, page: pageAt, pages, isSlow: () => false };
   const wanted = { from: pieceOf(100), to: pieceOf(900), keys: COUNT, bytes: 1e9 };
   fetchRange(source, tree, wanted, { wanted, leaves: 1, first: 0, stride: 0 });
   expect(lengths.reduce((sum, length) => sum + length)).toBe(800);
