@@ -1,5 +1,6 @@
 import { invariant } from '../../base/invariant/index.ts';
 import type { RequestClass } from './classes.ts';
+import { tableOf } from './queue-key.ts';
 import type { Arrival, Responder, Response } from './types.ts';
 
 /**
@@ -40,7 +41,7 @@ export class ConcurrencyLimiter {
   readonly #onAnswer: () => void;
   /** Oldest first. */
   readonly #cohorts: Cohort[] = [];
-  /** The weight of the requests without a response, by the queue in which they have waited, and in all. */
+  /** The weight of the requests without a response, by the table in whose queues they have waited, and in all. */
   readonly #openOf = new Map<number, number>();
   #open = 0;
   #period = { since: 0, requests: 0, largestBytes: 0 };
@@ -65,14 +66,18 @@ export class ConcurrencyLimiter {
     return this.#setAsideBytes(now) <= this.#freeBytes();
   }
 
-  /** Whether the requests of a queue leave room for another one. Without a queue, this says whether all queues have room. */
+  /** Whether the requests of a queue's table leave room for another one. Without a queue, this says whether all queues have room. */
   hasRoomFor(queue?: number): boolean {
-    return (queue === undefined ? this.#open : (this.#openOf.get(queue) ?? 0)) < IN_FLIGHT_MAX;
+    return (
+      (queue === undefined ? this.#open : (this.#openOf.get(tableOf(queue)) ?? 0)) < IN_FLIGHT_MAX
+    );
   }
 
   #countOpen(queue: number | undefined, weight: number): void {
     this.#open += weight;
-    if (queue !== undefined) this.#openOf.set(queue, (this.#openOf.get(queue) ?? 0) + weight);
+    if (queue === undefined) return;
+    const table = tableOf(queue);
+    this.#openOf.set(table, (this.#openOf.get(table) ?? 0) + weight);
   }
 
   #setAsideBytes(now: number): number {

@@ -17,3 +17,8 @@ export function queueKeyOf(body: Uint8Array, mayBeRetry: boolean): number {
     TABLE.exec(utf8TextIn(body, Math.max(0, length - END_BYTES), length));
   return (crc32c(utf8(found?.[1] ?? '')) % TABLE_QUEUES) + (mayBeRetry ? TABLE_QUEUES : 0);
 }
+
+/** The same number for both queues of a table. */
+export function tableOf(queue: number): number {
+  return queue % TABLE_QUEUES;
+}

@@ -6,6 +6,7 @@ import { nodeHost } from '../../../src/platform/system/index.ts';
 import { VirtualTime } from '../../../src/sim/index.ts';
 
 const MIB = 1024 * 1024;
+const FIRST_RETRY = 100;
 const DONE = { status: 200, body: new Uint8Array(0) };
 
 /** Requests have numbers, and get no responses by themselves. */
@@ -25,7 +26,7 @@ function node() {
   const admission = new Admission(handler, {
     classifier: {
       isOfApi: () => true,
-      mayBeRetry: () => false,
+      mayBeRetry: ({ body }) => (body[0] as number) >= FIRST_RETRY,
       targetOf: () => 'DynamoDB_20120810.PutItem',
     },
     loop: { ...clock, wall: () => time.now + wall.aheadMs },
@@ -75,6 +76,13 @@ test('[S4] [F45] [H6] requests that hang let those of other tables begin, but no
   responders[2]?.respond(DONE);
   await time.pass(1);
   expect(begun.at(-1)).toBe(5);
+});
+
+test('[H6] the retries for a table share its room with the first attempts', async () => {
+  const { time, begun, send } = node();
+  for (const number of [1, 2, 3, 4, 5, FIRST_RETRY, FIRST_RETRY + 1, FIRST_RETRY + 2]) send(number);
+  await time.pass(4_500);
+  expect(begun).toEqual([1, 2, 3, FIRST_RETRY]);
 });
 
 test.each([
