@@ -3,20 +3,23 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Sample } from '../harness/comparison.ts';
 import { counts, namesOf, someOf } from '../harness/options.ts';
-import { quiet } from '../harness/proc.ts';
+import { quiet, sleep } from '../harness/proc.ts';
 import { giveUp, requireTools } from '../harness/processes.ts';
 import { median } from '../harness/ratios.ts';
 import { inRounds } from '../harness/rounds.ts';
 import { BUILDS, PUBLISH, Run, SERVERS } from '../harness/run.ts';
 import { documentOf } from '../items/mongodb-store.ts';
+import { latenciesBeside } from '../load/loops.ts';
 import { Draws, itemOf } from '../shapes.ts';
 import { BYTES, countCosts, MICROSECONDS } from './cost.ts';
 import { type Bucket, startFlotillaRound } from './flotilla-round.ts';
 import { MONGODB_TOOLS, startMongoDbRound } from './mongodb-round.ts';
 import { writeObjects } from './objects.ts';
+import { MIXES, measureReuse } from './reuse.ts';
 import { ROWS, type Round, type Row } from './round.ts';
 
 const WARM_UP_ITEMS_MAX = 60_000;
+const [NEIGHBOUR_WARM_UP_MS, NEIGHBOUR_MS] = [20_000, 5_000];
 /** The least and the desired growth of the rate, as parts of the growth of the cluster. */
 const GROWTH = { must: 0.8, aim: 1 };
 
@@ -28,6 +31,9 @@ const run = new Run({
     objects: 36,
     rounds: 3,
     warm: false,
+    beside: false,
+    reuse: someOf(namesOf(MIXES), []),
+    'reuse-rounds': 30,
     vs: someOf(['mongodb'], []),
     nodes: counts(3),
     share: 0,
@@ -42,6 +48,12 @@ if (Math.min(...sizes) < 3) giveUp('--nodes takes at least 3');
 if (vs.length > 0 && (share || run.profiler))
   giveUp('--vs goes with neither --share nor --profile');
 if (vs.length > 0) requireTools(MONGODB_TOOLS);
+for (const mix of run.options.reuse) {
+  await run.compare(`the file, ${mix}`, await run.builds(), (build) =>
+    measureReuse(build, run.directory, mix, run.options['reuse-rounds']),
+  );
+}
+if (run.options.reuse.length > 0) await run.finish();
 const rows = run.options.rows.filter((row) => !share || row !== 'replace');
 // The restored table is the neighbour that a deletion must spare.
 const needsCopy = rows.includes('restore') || rows.includes('delete');
@@ -130,11 +142,17 @@ async function measureRound({ name, nodes, start }: Subject): Promise<Map<Row, S
 }
 
 async function measure(row: Row, round: Round, nodes: number): Promise<Sample> {
-  await quiet(round.pids);
+  const neighbour = run.options.beside && row === 'delete' ? round.neighbour : undefined;
+  const p99Beside = async (work: Promise<unknown>) =>
+    (neighbour ? await latenciesBeside(work, neighbour) : {})['p99 ms'] ?? Number.NaN;
+  if (neighbour) await p99Beside(sleep(NEIGHBOUR_WARM_UP_MS));
+  const p99Before = neighbour ? await p99Beside(sleep(NEIGHBOUR_MS)) : Number.NaN;
+  if (!neighbour) await quiet(round.pids);
   const [costs, began] = [countCosts(round, items), performance.now()];
-  let [seconds, cores] = [0, 0];
+  let [seconds, cores, p99] = [0, 0, 0];
   const untilRest = async () => {
-    await round.work[row]();
+    const work = round.work[row]();
+    [p99] = await Promise.all([p99Beside(work), work]);
     seconds = (performance.now() - began) / 1000;
     cores = ((costs()[MICROSECONDS] ?? 0) * items) / 1e6 / seconds;
     await quiet(round.pids);
@@ -147,6 +165,7 @@ async function measure(row: Row, round: Round, nodes: number): Promise<Sample> {
     seconds,
     ...sample,
     [BYTES]: (sample[BYTES] ?? 0) - (round.pipedBytes?.[row] ?? 0) / items,
+    ...(neighbour && { 'p99 of another table, ms': p99, 'that p99 ÷ before': p99 / p99Before }),
     ...(share > 0 && { '% of the shares used': (100 * cores) / ((share / 100) * nodes) }),
   };
 }

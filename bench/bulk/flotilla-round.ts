@@ -15,6 +15,9 @@ const [TABLE, RESTORED, WARM_UP, INDEXED, REPLACED] = [
   'n3',
 ];
 
+const NEIGHBOUR = 'neighbour';
+const NEIGHBOUR_ITEM = { pk: { S: 'a' }, sk: { S: 'b' } };
+
 /** The table and the index that must have all items after a row. */
 const RESULTS: Readonly<Record<Row, readonly [table: string, index?: string]>> = {
   import: [TABLE],
@@ -54,6 +57,7 @@ export async function startFlotillaRound(
   const operator = new Operator(cluster, input.items);
   // A table gets a shard only in the groups that exist by then.
   await untilBalanced(cluster);
+  await operator.createTable(NEIGHBOUR);
   if (warmUp) await rehearse(new Operator(cluster, warmUp.items));
   if (share) {
     await untilBalanced(cluster);
@@ -75,6 +79,7 @@ export async function startFlotillaRound(
       restore: () => operator.restore(TABLE, RESTORED),
       delete: () => operator.deleteTable(TABLE),
     },
+    neighbour: () => cluster.client.ask('PutItem', { TableName: NEIGHBOUR, Item: NEIGHBOUR_ITEM }),
     async flush() {
       if (!keepsRunning) await cluster.stop();
     },

@@ -16,6 +16,8 @@ export type Row = keyof typeof ROWS;
 export interface Round extends Pick<Subject, 'pids'> {
   /** Each resolves when its work is done. */
   readonly work: Readonly<Record<Row, () => Promise<unknown>>>;
+  /** Overwrites a small item beside the table that is deleted. */
+  readonly neighbour?: () => Promise<unknown>;
   /** Bytes that a tool only passes to the next one through a pipe. */
   readonly pipedBytes?: Readonly<Partial<Record<Row, number>>>;
   /** Makes the servers write what they have only in memory and in their logs. This is part of a row's cost. */
