@@ -1,7 +1,10 @@
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
-import { releasedTree } from '../support/released.ts';
+import { itemsOf } from '../fixtures/kept.ts';
+import { createWreck, limitBackground, SLOWLY, WRECK } from '../fixtures/midway.ts';
+import { ask } from '../fixtures/writer.ts';
+import { RELEASED, releasedTree } from '../support/released.ts';
 import { type ClusterNode, PROGRAM, ProcessCluster, until } from './processes.ts';
 import { replace, SdkClients, TABLE } from './rolling.ts';
 
@@ -41,4 +44,35 @@ test('[V2] [V4] [F32] a cluster of the released build is upgraded node by node u
   expect(refused.stderr.trim().split('\n')).toEqual([expect.stringContaining('has format 13')]);
   cluster.startNode(first);
   await cluster.ready();
+});
+
+test('[V2] [K7] a cluster of 0.5.0 is upgraded node by node while it deletes a table', async () => {
+  const old = [process.execPath, join(releasedTree(RELEASED[7]), 'dist/cli/main.js')];
+  cluster = await ProcessCluster.create();
+  const [first] = cluster.nodes as [ClusterNode];
+  for (const node of cluster.nodes) cluster.startNode(node, undefined, old);
+  await cluster.ready();
+  await cluster.createTable(TABLE);
+  await createWreck(cluster, 20_000);
+  await limitBackground(first, SLOWLY);
+  const clients = new SdkClients(cluster.nodes);
+  onTestFinished(() => clients.stop());
+  const described = async () =>
+    JSON.stringify(await ask(first, 'DescribeTable', { TableName: WRECK }));
+  await ask(first, 'DeleteTable', { TableName: WRECK });
+  for (const node of cluster.nodes) {
+    expect(await described()).toContain('"DELETING"');
+    await replace(cluster, node, [process.execPath, PROGRAM], clients);
+  }
+  await until('the level rises', async () => (await cluster.status()).level === NEWEST_LEVEL);
+  await until('the name is free', async () => (await described()).includes('ResourceNotFound'));
+  await cluster.createTable(WRECK);
+  expect(await itemsOf(first, WRECK)).toEqual([]);
+  await limitBackground(first, null);
+  await until('the space is free', async () => {
+    const { nodes } = await cluster.status();
+    return nodes.every(({ engine }) => engine && engine.usedBytes < 5e6);
+  });
+  await clients.stop();
+  expect(clients.errors).toEqual([]);
 });

@@ -41,7 +41,7 @@ export class ConcurrencyLimiter {
   readonly #onAnswer: () => void;
   /** Oldest first. */
   readonly #cohorts: Cohort[] = [];
-  /** The weight of the requests without a response, by the table in whose queues they have waited, and in all. */
+  /** The weight of the requests without a response, by their table if that was guessed, and in all. */
   readonly #openOf = new Map<number, number>();
   #open = 0;
   #period = { since: 0, requests: 0, largestBytes: 0 };

@@ -3,7 +3,7 @@ import { FairQueue } from '../../base/collections/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
 import { ADMISSION_WAIT_MS, BURST_WAIT_MS, REFUSAL_MS, TICK_MS } from '../../base/timing/index.ts';
 import { ApiError, errorResponse } from '../dynamodb/index.ts';
-import type { RequestClass } from './classes.ts';
+import { LARGE_BYTES, type RequestClass } from './classes.ts';
 import { ConcurrencyLimiter, type LimiterOptions } from './concurrency-limiter.ts';
 import { queueKeyOf } from './queue-key.ts';
 import {
@@ -113,7 +113,10 @@ export class Lane<Request extends Arrival> {
   /** Begins a request if the turn has time and nothing is in its way. Otherwise the request waits. */
   take(request: Request, responder: Responder, now: number, hasTime: boolean): void {
     if (hasTime && this.#length === 0 && this.#limiter.hasRoomFor() && this.#limiter.hasRoom(now)) {
-      this.#begin(request, responder, now);
+      // Guessing the table would slow down small requests, of which twice as many in flight do little harm.
+      const { body } = request;
+      const queue = body.length >= LARGE_BYTES ? queueKeyOf(body, false) : undefined;
+      this.#begin(request, responder, now, queue);
       return;
     }
     request.keepBody();

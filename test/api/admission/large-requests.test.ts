@@ -72,21 +72,21 @@ test('[S4] [F45] [H6] requests that hang let those of other tables begin, but no
   await time.pass(4_500);
   send(11, MIB, 'other');
   await time.pass(1);
-  expect([begun, refused]).toEqual([[1, 2, 3, 4, 11], []]);
-  responders[2]?.respond(DONE);
+  expect([begun, refused]).toEqual([[1, 2, 11], []]);
+  responders[1]?.respond(DONE);
   await time.pass(1);
-  expect(begun.at(-1)).toBe(5);
+  expect(begun.at(-1)).toBe(3);
 });
 
 test('[H6] the retries for a table share its room with the first attempts', async () => {
   const { time, begun, send } = node();
-  for (const number of [1, 2, 3, 4, 5, FIRST_RETRY, FIRST_RETRY + 1, FIRST_RETRY + 2]) send(number);
+  for (const number of [1, 2, 3, FIRST_RETRY, FIRST_RETRY + 1]) send(number);
   await time.pass(4_500);
-  expect(begun).toEqual([1, 2, 3, FIRST_RETRY]);
+  expect(begun).toEqual([1, 2]);
 });
 
 test.each([
-  ['has no room', true, 4],
+  ['has no room', true, 2],
   ['does not respond', false, 10],
 ])('[H6] [Q1] of ten requests whose group %s (%s), %d begin', async (_, awaitsRoom, count) => {
   const { time, begun, requests, send } = node();
@@ -105,7 +105,7 @@ test('[H6] [S4] large requests are refused when their memory is full, and the qu
   send(12);
   await time.pass(1_300);
   expect(refused.toSorted((a, b) => a - b)).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);
-  for (const number of [13, 14, 15]) send(number, 16 * MIB);
+  for (const number of [13, 14, 15]) send(number, 16 * MIB, 'other');
   expect([admission.refuses(MIB), admission.refuses(100)]).toEqual([true, false]);
   await time.pass(1);
   expect(begun).toEqual([1, 13]);
