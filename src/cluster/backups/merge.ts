@@ -59,7 +59,9 @@ export async function* merged(
   let last: KeyVersion | undefined;
   for (let cursor = cursors.pop(); cursor; cursor = cursors.pop()) {
     const record = headOf(cursor);
-    if (!last || compareVersions(last, record) !== 0) {
+    const order = last ? compareVersions(last, record) : -1;
+    invariant(order <= 0, 'a source of a merge is not sorted');
+    if (order < 0) {
       batch.push(record);
       bytes += record.key.length + record.item.length;
     }

@@ -1,6 +1,5 @@
 import { nameOf } from '../../../base/bytes/index.ts';
 import { DiskError } from '../../../base/ports/index.ts';
-import { PROBATION_MS } from '../../../base/timing/index.ts';
 import type { GroupId, HashRange, ShardId, TableId } from '../../../state/controller/index.ts';
 import { jsonLengthOf } from '../../../state/item/index.ts';
 import {
@@ -20,6 +19,7 @@ import { ScanVerifier } from '../scan-verifier.ts';
 import { servedHere } from '../served-shard.ts';
 import { entryIn, originOf, recordOf } from './entry-record.ts';
 import type { EntrySender, Sending } from './entry-sender.ts';
+import { retryDecision } from './retry-decision.ts';
 import { SpillSorter } from './spill-sorter.ts';
 
 const MIB = 1024 * 1024;
@@ -41,8 +41,6 @@ const ENTRY_COST_BYTES = 1536;
 const FILTER_SHARE = 1 / 32;
 /** The pause before entries are sent again, in milliseconds. */
 export const PAUSE_MS = 100;
-/** One stall costs a node its groups until its probation ends. A round may have the work of an hour, so it waits this long for them. */
-const LEADERSHIP_WAIT_MS = 2 * PROBATION_MS;
 /** In a simulation, a round may be so small that a table of a few items needs several runs and rounds, and its filter errs often. */
 const TINY = {
   step: { items: 2, bytes: STEP.bytes },
@@ -198,16 +196,17 @@ export class BackfillRound extends JobBase {
       records = rest;
       if (!isRefused) continue;
       this.#confirmed = undefined;
-      // A group refuses the first message of a sender that does not know its time.
-      if (++failures === 1 && isExpired) continue;
-      // Other indexes may need the memory, so that a round waits no longer than it would take to repeat its work.
-      const [waitedMs, workMs] = [clock.monotonic() - progressAt, progressAt - this.#beganAt];
       const unled = this.#parts.filter(({ isLost, group }) => !isLost && !this.led(group));
-      if (unled.length > 0 && waitedMs > Math.min(workMs / 2, LEADERSHIP_WAIT_MS)) {
-        for (const part of unled) part.isLost = true;
-        continue;
-      }
-      if (failures > 2 && waitedMs > workMs) return false;
+      const decision = retryDecision({
+        failures: ++failures,
+        isExpired,
+        waitedMs: clock.monotonic() - progressAt,
+        workMs: progressAt - this.#beganAt,
+        hasUnledParts: unled.length > 0,
+      });
+      if (decision === 'give-up') return false;
+      if (decision === 'drop-unled-parts') for (const part of unled) part.isLost = true;
+      if (decision !== 'pause') continue;
       runner.begin('map', () => client.refreshMap());
       await runner.pause(PAUSE_MS);
     }
