@@ -21,6 +21,11 @@ export type ReleasedLevel = keyof typeof RELEASED;
 /** The level of the last release, which soak runs and benchmarks use by default. */
 export const LAST_RELEASED = Math.max(...Object.keys(RELEASED).map(Number)) as ReleasedLevel;
 
+function lmdbVersionIn(tree: string): string {
+  const { packages } = JSON.parse(readFileSync(join(tree, 'package-lock.json'), 'utf8'));
+  return packages['node_modules/lmdb'].version;
+}
+
 /**
  * Builds a released version from the history of this repository, with the packages that are installed here. Returns the directory. The
  * first call takes some seconds.
@@ -42,6 +47,10 @@ export function releasedTree(commit: string = RELEASED[1]): string {
     );
   }
   execFileSync('tar', ['-x', '-C', made], { input: archive.stdout });
+  // The released build must write its files with the library that it shipped with.
+  const [released, present] = [made, REPOSITORY].map(lmdbVersionIn);
+  if (released !== present)
+    throw new Error(`${commit} needs lmdb ${released}, and would be built with ${present}`);
   // No test uses the console of a released build, and bundling it would take longer than all the rest.
   writeFileSync(join(made, 'scripts/build-console.mjs'), '');
   // Its types were checked when it was released.
