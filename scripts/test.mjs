@@ -133,12 +133,10 @@ function recordDurations(files) {
   );
 }
 
-/** The real durations of test/support/timely.ts. Outside of the tier `release`, a missed one is only shown. */
+/** The real durations of test/support/timely.ts. Outside of the tier `release`, a missed one is only written to a file. */
 function recordTimings(all) {
   const lines = all.flatMap(({ fullName, meta }) =>
     (meta?.timings ?? []).map((timing) => `${timing}: ${fullName}\n`),
   );
   writeFileSync(TIMINGS, lines.join(''));
-  const missed = lines.filter((line) => line.startsWith('MISSED')).slice(0, SLOWEST_FILES);
-  if (missed.length > 0) console.log(`slow in real time (${TIMINGS} has all):\n${missed.join('')}`);
 }

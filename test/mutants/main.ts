@@ -1,9 +1,9 @@
 /**
  * `npm run sim:mutants`: switches on known mistakes, one at a time, and looks for a seed with which the simulator finds each.
- * Each is a copy of the source with one place changed, and built. With `--write` their rows in docs/internals/mutants.md are replaced.
+ * Each is a copy of the source with one place changed, and built. With `--write`, the seeds that found them are kept in seeds.json.
  */
 
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -33,9 +33,8 @@ const { values } = parseArgs({
 const ROOT = join(import.meta.dirname, '../..');
 const CACHE = join(ROOT, 'node_modules/.cache/mutants');
 const HUNT = join(CACHE, 'hunt.mjs');
-const DOCUMENT = join(ROOT, 'docs/internals/mutants.md');
+const SEEDS = join(import.meta.dirname, 'seeds.json');
 const NODES = 3;
-const COMMIT = execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim();
 
 export interface Found {
   readonly mutant: Mutant;
@@ -54,7 +53,7 @@ buildSync({
   packages: 'external',
 });
 
-const page = readFileSync(DOCUMENT, 'utf8').split('\n');
+const knownSeeds: Record<string, number> = JSON.parse(readFileSync(SEEDS, 'utf8'));
 const chosen = MUTANTS.filter(({ name }) => values.only.some((text) => name.includes(text)));
 const found: Found[] = [];
 /** The fault that each world reports without a mutant, or undefined if it is clean. */
@@ -79,7 +78,7 @@ await Promise.all(
 );
 const missed = found.filter(({ seed }) => seed === undefined);
 console.log(`${found.length - missed.length} of ${found.length} mutants were found`);
-if (values.write) writeFileSync(DOCUMENT, table(found));
+if (values.write) writeSeeds();
 process.exitCode = missed.length > 0 ? 1 : 0;
 
 async function hunt(mutant: Mutant, number: number): Promise<Found> {
@@ -119,15 +118,11 @@ async function hunt(mutant: Mutant, number: number): Promise<Found> {
   return { mutant, seed: Number(seed), what: what.join(' ') };
 }
 
-/** Tries the seed that the page has for the mutant, and then all seeds in their order. Resolves with the output of the last hunt. */
+/** Tries the seed that has found the mutant before, and then all seeds in their order. Resolves with the output of the last hunt. */
 async function search(mutant: Mutant, built: string, kind: string, nodes: number): Promise<string> {
-  const known = Number(rowOf(mutant)?.split(' | ')[4]);
+  const known = knownSeeds[mutant.name] ?? 1;
   const output = known > 1 ? await run(built, kind, nodes, '1', String(known)) : '';
   return foundIn(output) === undefined ? run(built, kind, nodes, values.seeds) : output;
-}
-
-function rowOf({ name }: Mutant): string | undefined {
-  return page.find((row) => row.includes(` | ${name} | `));
 }
 
 /** The kind of the worlds in which a mutant is tried. */
@@ -194,33 +189,11 @@ function run(
   });
 }
 
-/** In the order of the list, so that a change shows. A mutant that was not tried keeps its row. */
-function table(tried: readonly Found[]): string {
-  const rows = MUTANTS.flatMap((mutant) => {
-    const { rule, name, file, nodes = NODES } = mutant;
-    const result = tried.find((one) => one.mutant === mutant);
-    if (!result) return rowOf(mutant) ?? [];
-    const { seed = 'not found', what } = result;
-    const where = mutant.test?.file ?? `${kindFor(mutant)}, ${nodes} nodes`;
-    return `| ${rule} | ${name} | src/${file} | ${where} | ${seed} | ${what} |`;
-  });
-  return `# Mutants
-
-A mutant is a copy of the source with one known mistake in it. The simulator has to find each of them, which shows that
-its checks work. The table has the seed that found it, in worlds with one simulated minute of faults. Worlds of the kind
-\`any\` draw all options, and \`test/mutants/worlds.ts\` has the others. A row that names a test is found by that one instead.
-The page was last written at commit ${COMMIT}; any change of the
-code makes other worlds of the seeds. A run tries the seed of the table first, and then counts up from 1.
-
-\`npm run sim:mutants -- --write\` writes this page. \`--only TEXT\` tries just the mutants with this text in their
-names, and the other rows stay. \`--seeds N\` is the most seeds for one mutant, \`--jobs N\` the number of processes.
-
-Two mistakes that real implementations made ([rules.md](rules.md), G) cannot be made here. With joint consensus, a
-change of members does no harm if the leader has not committed anything yet (G1). And there are no leases, so that no
-clock can break one (G10).
-
-| rule | mistake | place | worlds | seed | what the simulator reported |
-| --- | --- | --- | --- | --- | --- |
-${rows.join('\n')}
-`;
+/** In the order of the list, so that a change shows. A mutant that was not found keeps its seed. */
+function writeSeeds(): void {
+  const entries = MUTANTS.map((mutant) => {
+    const seed = found.find((one) => one.mutant === mutant)?.seed;
+    return [mutant.name, seed ?? knownSeeds[mutant.name] ?? 1] as const;
+  }).filter(([, seed]) => seed > 1);
+  writeFileSync(SEEDS, `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`);
 }
