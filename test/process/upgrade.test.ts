@@ -71,7 +71,7 @@ test('[V2] [K7] a cluster of 0.5.0 is upgraded node by node while it deletes a t
   await limitBackground(first, null);
   await until('the space is free', async () => {
     const { nodes } = await cluster.status();
-    return nodes.every(({ engine }) => engine && engine.usedBytes < 5e6);
+    return nodes.every(({ vitals }) => vitals?.engine && vitals.engine.usedBytes < 5e6);
   });
   await clients.stop();
   expect(clients.errors).toEqual([]);
