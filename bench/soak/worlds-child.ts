@@ -3,6 +3,8 @@
 import '../../test/nightly/record-calls.ts';
 import { createInterface } from 'node:readline';
 import type { Drawn, Outcome } from '../../src/sim/index.ts';
+import { SimRandom } from '../../src/sim/random.ts';
+import { SimBuggify } from '../../src/sim/run/buggify.ts';
 import type { ReleasedLevel } from '../../test/support/released.ts';
 import { releasedSoftware } from '../../test/support/released-software.ts';
 import { TRANSACTING } from '../../test/support/transacting.ts';
@@ -15,6 +17,7 @@ export interface WorldKind {
   readonly transactions: boolean;
   readonly large: boolean;
   readonly bulk: boolean;
+  readonly gathered: boolean;
   readonly midway: boolean;
   readonly regions: boolean;
   /** The released build with which the worlds begin. */
@@ -50,10 +53,10 @@ const BULK = {
 process.on('SIGINT', () => {});
 process.stdout.on('error', () => process.exit(1));
 
-const { nodeHost, runWorld, runOutsideWorld, runRegionWorld, PRESENT } = await built();
-const { minutes, transactions, large, bulk, midway, regions, released, build } = JSON.parse(
-  process.argv[2] ?? '',
-) as WorldKind;
+const { nodeHost, runWorld, runOutsideWorld, runRegionWorld, PRESENT } =
+  await built();
+const { minutes, transactions, large, bulk, gathered, midway, regions, released, build } =
+  JSON.parse(process.argv[2] ?? '') as WorldKind;
 const builds = {
   ...(released && { released: await releasedSoftware(released, PRESENT) }),
   ...(build && { software: await releasedSoftware(build, PRESENT) }),
@@ -74,7 +77,10 @@ for await (const line of createInterface({ input: process.stdin })) {
   const options = { seed, nodes, minutes, host: nodeHost(), ...builds };
   const report = await (line.endsWith('outside')
     ? runOutsideWorld(options)
-    : runWorld({ ...options, drawn }));
+    : runWorld({
+        ...options,
+        drawn: gathered ? { ...drawn, buggify: withGathering(seed) } : drawn,
+      }));
   const { outcome, wrong, simulatedMs, trace, occurred } = report;
   const happened = [...occurred].filter(([, count]) => count > 0);
   const result: WorldResult = {
@@ -87,6 +93,12 @@ for await (const line of createInterface({ input: process.stdin })) {
     occurred: happened,
   };
   console.log(JSON.stringify(result));
+}
+
+/** The rare events that the seed would have anyway, and the gathering. */
+function withGathering(seed: number): Drawn['buggify'] {
+  const { sites } = new SimBuggify(new SimRandom(seed, 'buggify'));
+  return [...new Set([...sites, 'jobs: changes for indexes are gathered' as const])];
 }
 
 async function regionWorld(seed: number, nodes: number): Promise<WorldResult> {

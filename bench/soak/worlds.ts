@@ -5,7 +5,7 @@
  * upgraded; `--level` names an earlier one by its level. With `--never-upgraded` that build runs in the place of the present one. With
  * `--released --midway` the level rises in the middle of the faults, beside moves, streams and backups. With
  * `--transactions` most requests are transactions, from the beginning on. With `--large` all worlds have large items, not one in four.
- * With `--bulk` all worlds have imports, restores and backfills.
+ * With `--bulk` all worlds have imports, restores and backfills. With `--gathered` all worlds gather the changes for global indexes at any rate.
  * With `--backups` the seeds of worlds without backups are skipped, and do not count. With `--outside` all worlds have wrong clocks, stores
  * and directories, which one in seven has without any of these flags. With `--regions` all worlds are three regions with a global table.
  */
@@ -90,6 +90,7 @@ export async function worlds(): Promise<boolean> {
       transactions: { type: 'boolean', default: false },
       large: { type: 'boolean', default: false },
       bulk: { type: 'boolean', default: false },
+      gathered: { type: 'boolean', default: false },
       midway: { type: 'boolean', default: false },
       released: { type: 'boolean', default: false },
       'never-upgraded': { type: 'boolean', default: false },
@@ -109,6 +110,7 @@ export async function worlds(): Promise<boolean> {
     transactions: values.transactions,
     large: values.large,
     bulk: values.bulk,
+    gathered: values.gathered,
     midway: values.midway,
     regions: values.regions,
     released: values.released && !values['never-upgraded'] ? level : undefined,
@@ -122,6 +124,7 @@ export async function worlds(): Promise<boolean> {
       'transactions',
       'large',
       'bulk',
+      'gathered',
       'outside',
       'regions',
     ] as const

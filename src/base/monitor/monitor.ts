@@ -92,6 +92,8 @@ export class Monitor {
   /** How many requests admission has refused. Set by what puts admission in front of the node. */
   admissionRefusals: () => number = () => 0;
   readonly indexReads: IndexReadCounts = { waits: 0, timeouts: 0 };
+  /** How often the delivery to global indexes has waited for more changes (I11). */
+  gatheredIndexSteps = 0;
   readonly keyUses: KeyUses = {
     read: { local: 0, forwarded: 0 },
     write: { local: 0, forwarded: 0 },

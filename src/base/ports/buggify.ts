@@ -44,6 +44,7 @@ export const BUGGIFY_SITES = [
   'node: a read waits long for its turn',
   'router: items are prepared singly',
   'group: the node is busy',
+  'jobs: changes for indexes are gathered',
 ] as const;
 
 export type BuggifySite = (typeof BUGGIFY_SITES)[number];

@@ -33,7 +33,14 @@ export interface LocalNode {
   readonly background: BackgroundBudget;
   readonly monitor: Pick<
     Monitor,
-    'job' | 'events' | 'expiry' | 'backups' | 'backfills' | 'regions' | 'tombstones'
+    | 'job'
+    | 'events'
+    | 'expiry'
+    | 'backups'
+    | 'backfills'
+    | 'regions'
+    | 'tombstones'
+    | 'gatheredIndexSteps'
   >;
   /**
    * The median of the hosts' clocks, in milliseconds since the Unix epoch. Only a `confirmed` time may delete anything, and only a time that
@@ -68,6 +75,9 @@ export interface LocalNode {
 
   /** Calls back when a table has a change for global indexes or another region after it had none, and when a reader begins to wait for one. */
   onPendingChange(listener: () => void): void;
+
+  /** Sets the one listener that is called when a data group which this node leads gets a command. */
+  onProposal(listener: () => void): void;
 
   /** `onObstacle` is called with a transaction for which a request on this node has waited long enough. */
   readonly locks: { onObstacle: (attempt: Attempt) => void };

@@ -48,6 +48,7 @@ const ONCE_IN: Readonly<Record<BuggifySite, number>> = {
   'node: a read waits long for its turn': 4,
   'router: items are prepared singly': 10,
   'group: the node is busy': 40,
+  'jobs: changes for indexes are gathered': 1,
 };
 
 /** It slows every change of the cluster down, so that only a world which asks for it has it. */

@@ -100,7 +100,12 @@ async function feederOf(indexes: readonly SecondaryIndex[]) {
   } as never as LedGroup;
   const { runner } = runnerOn(clock);
   const context = { client, clock, buggify: NEVER, runner } as never as JobContext;
-  const node = { led: () => [group], onPendingChange: () => {} } as never as LocalNode;
+  const node = {
+    led: () => [group],
+    onPendingChange: () => {},
+    onProposal: () => {},
+    monitor: { gatheredIndexSteps: 0 },
+  } as never as LocalNode;
   const feeder = new IndexFeeder(node, context);
 
   let sequence = 0;

@@ -14,6 +14,7 @@ import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 import { DISK_FULL_MS, EntrySender, type Sending } from './entry-sender.ts';
+import { Gathering } from './gathering.ts';
 import { OutboxCursor, type StepItems } from './outbox-cursor.ts';
 
 /** The longest pause after messages that came too late, in milliseconds. */
@@ -25,12 +26,6 @@ const ENTRIES_MAX = 2_000;
 const STEP_BYTES = 1024 * 1024;
 /** The steps that all tables of the node have in flight together. */
 const STEPS_MAX = 8;
-/**
- * If a step has delivered at least this many entries and a small backlog has come meanwhile, the table is written steadily. The next step
- * then waits for more changes, so that they share its four entries of the log. A reader cuts that short.
- */
-const STEADY_ENTRIES = 16;
-const GATHER_MS = 40;
 /** The pause after a step in which some index has not applied everything, in milliseconds. */
 const PAUSE_MS = 50;
 /** The pause while a reader waits for the changes (D3). */
@@ -44,25 +39,26 @@ const SEND_TIMEOUT_MS = 500;
  * Delivers the changes of items to the global indexes (I2). The leader of a group reads the changes that are pending there, sends
  * what the indexes have to apply, and notes which of them have done so. The next leader continues with the rest. A change that is
  * sent again does no harm. Each table has steps of its own, so that a backlog of one does not delay the indexes of another (Q1).
+ * The steps of a steadily written table wait for more changes (I11).
  */
 export class IndexFeeder extends JobBase {
   readonly #sender = new EntrySender(this.context.client, SEND_TIMEOUT_MS);
   readonly #slots = new Semaphore(STEPS_MAX);
-  /** Ends the pause of a task, if it is one that a reader may cut short. */
-  readonly #resumes = new Map<string, () => void>();
+  readonly #gathering = new Gathering(this.context.clock, this.context.buggify);
   readonly #confirmed = new Map<GroupId, Sending>();
 
   constructor(node: LocalNode, context: JobContext) {
     super(node, context);
     node.onPendingChange(() => this.run());
+    node.onProposal(() => this.#gathering.proposed());
   }
 
   run(): void {
     for (const [id, { isRecent }] of this.#confirmed) if (!isRecent) this.#confirmed.delete(id);
     for (const { id, outbox } of this.node.led()) {
       for (const table of outbox.tables()) {
+        if (outbox.isAwaited(table)) this.#gathering.hurry(table);
         this.context.runner.begin(`${id} ${table}`, () => this.#feed(id, table));
-        if (outbox.isAwaited(table)) this.#resumes.get(`${id} ${table}`)?.();
       }
     }
   }
@@ -75,10 +71,16 @@ export class IndexFeeder extends JobBase {
       const isAll = held.length === recordWith(tables, table)?.spec.globalIndexes?.length;
       return !isAll && group.query(hasPendingExcept(table, held));
     };
-    const groups = [...this.node.led()].filter((group) =>
-      [...group.outbox.tables()].some((table) => isOwing(group, table)),
-    );
-    return groups.map(({ id }) => id);
+    const behind = new Set<GroupId>();
+    for (const group of this.node.led()) {
+      for (const table of group.outbox.tables()) {
+        if (!isOwing(group, table)) continue;
+        // While changes are gathered, an outbox is hardly ever empty.
+        this.#gathering.hurry(table);
+        behind.add(group.id);
+      }
+    }
+    return [...behind];
   }
 
   /** Works until the table has no change left or another node leads the group. */
@@ -86,17 +88,27 @@ export class IndexFeeder extends JobBase {
     const cursor = new OutboxCursor();
     let expiries = 0;
     const isAwaited = () => this.led(id)?.outbox.isAwaited(table) ?? false;
-    for (;;) {
+    for (let isCaughtUp = true; ; ) {
+      if (isCaughtUp && this.#mayGather(id, table)) {
+        this.node.monitor.gatheredIndexSteps++;
+        await this.#gathering.untilBeat(table);
+      }
       const from = cursor.next(this.context.clock.monotonic(), isAwaited());
       const step = await this.#slots.run(() => this.#step(id, table, from));
+      if (!step) return;
+      const { group, done, visited, isExpired, isDiskFull, readMs } = step;
+      this.#gathering.count(table, done.length);
+      // The slot is free meanwhile, so that other tables do not wait.
+      if (step.left === 0 && done.length > 0 && this.#mayGather(id, table))
+        await this.#gathering.untilProposal(table);
+      // After a refusal the changes are still there, and the next step must not follow at once.
+      const left = (await forget(group, done)) ? step.left : Math.max(step.left, 1);
       const items = this.led(id)?.outbox.itemsOf(table) ?? 0;
-      if (!step || items === 0) return;
-      const { sent, left, isExpired, isDiskFull, readMs } = step;
-      cursor.advance(step, items);
+      if (items === 0) return;
+      cursor.advance({ visited, left }, items);
       expiries = isExpired ? expiries + 1 : 0;
-      if (left === 0 && sent >= STEADY_ENTRIES && this.#mayGather(id, table))
-        await this.#pause(`${id} ${table}`, GATHER_MS);
-      if (left === 0 || expiries % 2 === 1) continue;
+      isCaughtUp = left === 0;
+      if (isCaughtUp || expiries % 2 === 1) continue;
       // The second message knew the time and came too late. More of them at once would keep a congested connection congested.
       if (isExpired)
         await this.context.runner.pause(Math.min(PAUSE_MS * expiries, CONGESTED_MS_MAX));
@@ -106,27 +118,17 @@ export class IndexFeeder extends JobBase {
       await this.context.runner.pause(
         (isFull ? DISK_FULL_MS : AWAITED_PAUSE_MS) + PAUSE_SHARE * readMs,
       );
-      if (!isFull && !isAwaited()) await this.#pause(`${id} ${table}`, PAUSE_MS - AWAITED_PAUSE_MS);
+      if (!isFull && !isAwaited()) await this.#gathering.pause(table, PAUSE_MS - AWAITED_PAUSE_MS);
     }
   }
 
+  /** A backlog that fills a good part of a step gains nothing by waiting. */
   #mayGather(id: GroupId, table: TableId): boolean {
+    if (!this.#gathering.isOn(table)) return false;
     const outbox = this.led(id)?.outbox;
     if (!outbox || outbox.isAwaited(table)) return false;
     const { changes, owedBytes } = outbox.sizeOf(table);
     return 4 * changes < CHANGES_MAX && owedBytes < STEP_BYTES;
-  }
-
-  #pause(task: string, ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const resume = () => {
-        timer.cancel();
-        this.#resumes.delete(task);
-        resolve();
-      };
-      const timer = this.context.clock.after(ms, resume);
-      this.#resumes.set(task, resume);
-    });
   }
 
   /**
@@ -148,7 +150,15 @@ export class IndexFeeder extends JobBase {
     if (!group) return undefined;
     const sending = await this.#confirmedSending(group);
     if (!sending)
-      return { sent: 0, visited: 1, left: 1, isExpired: false, isDiskFull: false, readMs: 0 };
+      return {
+        group,
+        done: [],
+        visited: 1,
+        left: 1,
+        isExpired: false,
+        isDiskFull: false,
+        readMs: 0,
+      };
     const began = this.context.clock.monotonic();
     const changes = changesOf(group.query(pendingEntries(table, skipped)));
     const readMs = this.context.clock.monotonic() - began;
@@ -161,17 +171,17 @@ export class IndexFeeder extends JobBase {
     if (isExpired) this.#confirmed.delete(id);
     // The responses of slow indexes count as well.
     late
-      ?.then(() => forget(group, changes, taken))
+      ?.then(() => forget(group, progressOf(changes, taken).done))
       .catch((error) => this.context.runner.failed(error));
-    const left = await forget(group, changes, taken);
     const visited = Math.max(1, changes.filter(({ isLastOfItem }) => isLastOfItem).length);
-    return { sent: entries.length, visited, left, isExpired, isDiskFull, readMs };
+    return { group, ...progressOf(changes, taken), visited, isExpired, isDiskFull, readMs };
   }
 }
 
 interface Step extends StepItems {
-  /** The number of entries. */
-  readonly sent: number;
+  readonly group: LedGroup;
+  /** The changes that further indexes have applied. */
+  readonly done: readonly RestOfChange[];
   /** See `Sent`. */
   readonly isExpired: boolean;
   readonly isDiskFull: boolean;
@@ -179,12 +189,11 @@ interface Step extends StepItems {
   readonly readMs: number;
 }
 
-/** Notes which indexes have applied the changes. Returns the number of items with changes that some index has yet to apply. */
-async function forget(
-  group: LedGroup,
+/** Finds out which indexes have applied the changes, and how many items have changes that some index has yet to apply. */
+function progressOf(
   changes: readonly PendingEntries[],
   taken: ReadonlySet<string>,
-): Promise<number> {
+): Pick<Step, 'done' | 'left'> {
   const done: RestOfChange[] = [];
   let left = 0;
   let isItemLeft = false;
@@ -196,10 +205,12 @@ async function forget(
     const indexes = idsOf(rest);
     if (indexes.length === 0 || indexes.length < idsOf(entries).length) done.push({ id, indexes });
   }
-  if (done.length === 0) return left;
-  // After a refusal the changes are still there, and the next step must not follow at once.
-  const isNoted = await group.propose(encodeCommand({ kind: 'forget-changes', changes: done }));
-  return isNoted ? left : Math.max(left, 1);
+  return { done, left };
+}
+
+/** Notes the progress in the group's log. Resolves with false if the group has refused that. */
+async function forget(group: LedGroup, changes: readonly RestOfChange[]): Promise<boolean> {
+  return changes.length === 0 || group.propose(encodeCommand({ kind: 'forget-changes', changes }));
 }
 
 function idsOf(entries: readonly GlobalEntry[]): readonly number[] {

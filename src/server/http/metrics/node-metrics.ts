@@ -113,6 +113,11 @@ function indexMetrics(node: Node): readonly Metric[] {
       lagMs / 1000,
     ),
     counter(
+      'flotilla_index_gathered_steps_total',
+      'Deliveries to global indexes that waited for more changes, because their table was written steadily.',
+      node.monitor.gatheredIndexSteps,
+    ),
+    counter(
       'flotilla_index_read_waits_total',
       'Reads of global indexes that waited for writes which this node had acknowledged.',
       node.monitor.indexReads.waits,
