@@ -18,7 +18,7 @@ const BENCHMARKS: Readonly<Record<string, readonly [module: string, about: strin
   'index-waits': ['index-waits', 'the cost of --wait-for-indexes'],
   streams: ['streams', 'small writes with a stream, and the delay of its records'],
   protection: ['protection', 'the cost of authentication and TLS'],
-  shop: ['shop/shop', 'calls that come one by one, from the shop of the endurance run'],
+  steady: ['steady', 'writes at an even, moderate rate, with and without indexes, beside etcd'],
   counts: ['counts/counts', 'system calls, frames, log writes and allocated bytes of a request'],
   extremes: ['extremes/extremes', 'extreme items and requests at the sizes n and 10 n'],
   growth: ['growth', 'how costs grow with items, tables, shards and age'],

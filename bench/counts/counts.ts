@@ -10,7 +10,6 @@ import { printFigures, printHeader, row } from '../harness/tables.ts';
 import { WORKS } from '../harness/work.ts';
 import { withCost } from '../load/cost.ts';
 import { dataOf, startFlotilla } from '../systems/flotilla.ts';
-import { askPreload, PRELOAD } from './preloaded.ts';
 import { countSystemCalls } from './system-calls.ts';
 
 const COLUMN = 32;
@@ -30,7 +29,7 @@ const { loads, settings } = planOf(
   run.directory,
 );
 const options = run.build();
-const nodeOptions = ['--import', PRELOAD];
+const nodeOptions = ['--import', join(import.meta.dirname, 'preload.mjs')];
 const { system, nodes } = await startFlotilla(settings, { ...options, nodeOptions });
 const countAll = async () => {
   const all: Counts = new Map();
@@ -91,6 +90,21 @@ async function countsOf(node: ChildProcess, port: number, data: string): Promise
 
 function numberIn(text: string, pattern: RegExp): number {
   return Number(pattern.exec(text)?.[1] ?? giveUp(`nothing matches ${pattern}`));
+}
+
+function askPreload(
+  node: ChildProcess,
+): Promise<Record<'frames' | 'frameBytes' | 'allocated', number>> {
+  return new Promise((resolve) => {
+    const listen = (text: string) => {
+      const json = /^COUNTS (.*)$/m.exec(text)?.[1];
+      if (json === undefined) return;
+      node.stdout?.off('data', listen);
+      resolve(JSON.parse(json));
+    };
+    node.stdout?.on('data', listen);
+    node.kill('SIGUSR2');
+  });
 }
 
 function commitsOf(data: string): number {

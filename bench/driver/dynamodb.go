@@ -17,6 +17,8 @@ import (
 var (
 	head    = flag.String("head", "", "the headers, with the gaps that load/sdk-request.ts describes")
 	routing = flag.String("route", "none", "none, or where consistent reads are routed: leader or replicas")
+	values  = flag.Int("values", 0, "if above 0, items have the attributes a, b and c, with this many different values")
+	inPairs = flag.Bool("transact", false, "a put is a transaction that puts another item, too")
 )
 
 const (
@@ -113,7 +115,18 @@ func (d *dynamodb) addItem(key string) {
 	for _, name := range fields {
 		d.add(`,"`, name, `":{"S":"`, d.source.value(), `"}`)
 	}
+	for _, name := range indexed() {
+		d.add(`,"`, name, `":{"S":"value-`, strconv.Itoa(1+d.source.Intn(*values)), `"}`)
+	}
 	d.add(`}`)
+}
+
+// indexed returns the attributes that items have for global indexes, as in load/wrk.lua.
+func indexed() []string {
+	if *values == 0 {
+		return nil
+	}
+	return []string{"a", "b", "c"}
 }
 
 // call sends the body that was added, and leaves that of the response in d.response. A request without a key is not routed.
@@ -182,8 +195,9 @@ func (d *dynamodb) exchange(c *connection) (isSuccess bool, err error) {
 // items counts the items in the response, and fails unless all of them are whole.
 func (d *dynamodb) items(otherAttributes int) (int, error) {
 	attributes := bytes.Count(d.response, attribute) - otherAttributes
-	count := attributes / (1 + len(fields))
-	if attributes%(1+len(fields)) != 0 || len(d.response) < count*len(fields)*fieldBytes {
+	each := 1 + len(fields) + len(indexed())
+	count := attributes / each
+	if attributes%each != 0 || len(d.response) < count*len(fields)*fieldBytes {
 		return 0, fmt.Errorf("an item is incomplete: %.200s", d.response)
 	}
 	return count, nil
@@ -201,7 +215,24 @@ func (d *dynamodb) read(key string, isConsistent bool) error {
 	return err
 }
 
+func (d *dynamodb) transact(key string) error {
+	other := key
+	for other == key {
+		other = keyOf(d.source.Int63n(*records))
+	}
+	token := d.source.uuid()
+	d.add(`{"ClientRequestToken":"`, string(token[:]), `","TransactItems":[{"Put":{"TableName":"`, *table, `",`)
+	d.addItem(key)
+	d.add(`}},{"Put":{"TableName":"`, *table, `",`)
+	d.addItem(other)
+	d.add(`}}]}`)
+	return d.call("TransactWriteItems", key, true)
+}
+
 func (d *dynamodb) put(key string) error {
+	if *inPairs && *records > 1 {
+		return d.transact(key)
+	}
 	d.add(`{"TableName":"`, *table, `",`)
 	d.addItem(key)
 	d.add(`}`)

@@ -13,6 +13,8 @@ export interface Settings {
   readonly isYcsb?: boolean;
   /** How many different values each of the attributes a, b and c has. Undefined: the items do not have them. */
   readonly indexValues?: number;
+  /** Whether each put is a transaction that puts another item, too. */
+  readonly isTransacting?: boolean;
   /** The directory for the data of every system, so that all use the same disk. */
   readonly directory: string;
 }

@@ -53,7 +53,7 @@ export function spent(pids: readonly number[]): Spent {
 }
 
 /** The main thread of Node.js is followed by one for delayed tasks and by V8's four workers. */
-export const V8_THREADS = 5;
+const V8_THREADS = 5;
 
 /** The processor time of V8's background threads in those of the processes that run Node.js, or 0 on a system without /proc. */
 export function compilerSeconds(pids: readonly number[]): number {

@@ -11,8 +11,7 @@ export const NO_INDEX = 'no index';
 interface Target {
   readonly rival: string;
   readonly action: Action;
-  /** Undefined for the target of an open loop, which is about p99. There, less is better. */
-  readonly connections?: number;
+  readonly connections: number;
   readonly must: number;
   readonly aim: number;
 }
@@ -23,7 +22,6 @@ const TARGETS: readonly Target[] = [
   { rival: 'etcd', action: 'put', connections: 256, must: 1.35, aim: 1.8 },
   { rival: 'etcd', action: 'get', connections: 64, must: 3.5, aim: 4 },
   { rival: 'etcd', action: 'get', connections: 256, must: 3.5, aim: 4 },
-  { rival: 'etcd', action: 'put', must: 1, aim: 0.5 },
   { rival: NO_INDEX, action: 'put', connections: 64, must: 0.6, aim: 0.7 },
   ...YCSB.toSorted().map((action) => ({
     rival: 'MongoDB',
@@ -38,7 +36,6 @@ export interface Verdict extends Pick<Target, 'must' | 'aim'> {
   readonly title: string;
   /** The ratio of the medians. */
   readonly ratio: number;
-  readonly isLessBetter: boolean;
   readonly reached: 'aim' | 'must' | 'neither';
 }
 
@@ -46,22 +43,17 @@ export interface Verdict extends Pick<Target, 'must' | 'aim'> {
 export function verdictsOf(results: readonly Result[]): Verdict[] {
   return TARGETS.flatMap(({ rival, action, connections, must, aim }) =>
     results.flatMap((result): Verdict[] => {
-      const isOpen = connections === undefined;
-      const fits = isOpen
-        ? result.rate
-        : !result.rate && result.connections === roundUp(connections);
-      const ratio = ratioTo(result, rival, isOpen ? 'p99' : 'ops/s');
+      const fits = !result.rate && result.connections === roundUp(connections);
+      const ratio = ratioTo(result, rival, 'ops/s');
       if (result.action !== action || !fits || ratio === undefined) return [];
-      const reaches = (bound: number) => (isOpen ? ratio < bound : ratio >= bound);
-      const reached = reaches(aim) ? 'aim' : reaches(must) ? 'must' : 'neither';
-      return [{ title: titleOf(result, rival), ratio, must, aim, isLessBetter: isOpen, reached }];
+      const reached = ratio >= aim ? 'aim' : ratio >= must ? 'must' : 'neither';
+      return [{ title: titleOf(result, rival), ratio, must, aim, reached }];
     }),
   );
 }
 
-function titleOf({ action, connections, rate }: Result, rival: string): string {
+function titleOf({ action, connections }: Result, rival: string): string {
   const { name } = WORKS[action];
-  if (rate) return `p99 of ${name} ÷ ${rival}, at ${rate} a second`;
   if (rival === NO_INDEX) return `${name} with one global index ÷ without`;
   return `${name} ÷ ${rival}, ${connectionsText(connections)}`;
 }
@@ -74,8 +66,8 @@ export function printVerdicts(results: readonly Result[]): void {
   if (verdicts.length === 0) return;
   console.log();
   row(['verdict'], ['median', 'must', 'aim', ''], COLUMN);
-  for (const { title, ratio, must, aim, isLessBetter, reached } of verdicts) {
-    const bounds = [must, aim].map((bound) => `${isLessBetter ? '<' : '>='} ${bound}`);
+  for (const { title, ratio, must, aim, reached } of verdicts) {
+    const bounds = [must, aim].map((bound) => `>= ${bound}`);
     row([title], [ratio.toFixed(2), ...bounds, WORDS[reached]], COLUMN);
   }
   if (results.some(({ systems }) => systems.some(({ rounds }) => rounds.length < ROUNDS_MIN)))

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { compare, fillAll } from '../harness/alternate.ts';
 import { BY_NUMBER_OF_INDEXES, fillIndexedTables } from '../harness/indexed-tables.ts';
 import { run as execute } from '../harness/processes.ts';
-import { medianOf, type Result } from '../harness/results.ts';
+import type { Result } from '../harness/results.ts';
 import { Run, SERVERS, TIMING, TREE } from '../harness/run.ts';
 import type { Settings } from '../harness/settings.ts';
 import { printHeader } from '../harness/tables.ts';
@@ -28,8 +28,6 @@ const LATER: readonly Load[] = [
   { action: 'put', connections: 1 },
   { action: 'get', connections: 1 },
 ];
-/** The open loop offers this share of the writes that the slower of Flotilla and etcd has reached. */
-const OFFERED_SHARE = 0.5;
 
 /** Each section has this share of `--keys` as its items, so that no fill takes long. */
 const SHARES = { requests: 1, indexes: 0.1, ycsb: 0.5 } as const;
@@ -65,10 +63,6 @@ async function requests(settings: Settings): Promise<Result[]> {
   for (const load of FIRST) results.push(await compare([...both, ...earlier], load, timing));
   for (const system of earlier) await system.stop();
   for (const load of LATER) results.push(await compare(both, load, timing));
-  const peaks =
-    results[0]?.systems.slice(0, both.length).map((one) => medianOf(one, 'ops/s')) ?? [];
-  const rate = Number((OFFERED_SHARE * Math.min(...peaks)).toPrecision(2));
-  results.push(await compare(both, { action: 'put', connections: MANY, rate }, timing));
   for (const system of both) await system.stop();
   return results;
 }

@@ -18,7 +18,7 @@ const FIGURES = ['a second', 'p50', 'p99', 'processor time'];
 export function headlineOf(report: Report): string {
   const [writes, reads] = ['put', 'get'].map((action) =>
     report.sections.requests.find(
-      (one) => one.action === action && one.connections === roundUp(64) && !one.rate,
+      (one) => one.action === action && one.connections === roundUp(64),
     ),
   );
   const production = report.tables?.['writes']?.rows.find(
@@ -78,9 +78,8 @@ function overview(report: Report): string {
 }
 
 function requests({ sections, items, valueBytes }: Report): string {
-  const closed = inOrder(sections.requests.filter(({ rate }) => !rate));
-  const open = sections.requests.find(({ rate }) => rate);
-  if (!open) return blocks('### Requests', NOT_MEASURED);
+  const results = inOrder(sections.requests);
+  if (results.length === 0) return blocks('### Requests', NOT_MEASURED);
 
   return blocks(
     '### Requests',
@@ -89,15 +88,13 @@ function requests({ sections, items, valueBytes }: Report): string {
     table(
       ['requests', 'connections'],
       [...FIGURES, '÷ etcd'],
-      closed.map((result) => [
+      results.map((result) => [
         WORKS[result.action].name,
         String(result.connections),
         ...ownCells(result),
         ratioCell(result, 'etcd'),
       ]),
     ),
-    prose(`At an even ${figure(open.rate ?? 0)} writes a second, and counted from the moment at which a write was due, the p50 and p99 are
-      ${open.systems.map((system) => `${latenciesOf(system).join(' and ')} for ${system.name}`).join(', and ')}.`),
   );
 }
 

@@ -18,11 +18,13 @@ export interface Network {
   readonly sites: readonly Site[];
 }
 
-/** The namespaces are removed at the end of the run. */
-export async function makeNetwork(
+/** Makes namespaces, and runs this command again at their switch. Only that second process returns, and the first one exits with it. */
+export async function enterNetwork(
   hosts: number,
   prepare?: (namespaces: Namespaces) => void,
 ): Promise<Network> {
+  const given = process.env[NETWORK];
+  if (given !== undefined) return JSON.parse(given) as Network;
   const { hasNamespaces, Namespaces } = await import('../../test/process/namespaces.ts');
   if (!hasNamespaces) giveUp('network namespaces need root, and ip of iproute2');
   const namespaces = new Namespaces(hosts);
@@ -32,26 +34,17 @@ export async function makeNetwork(
     address: namespaces.address(host),
     program: namespaces.program(host),
   });
-  return {
+  const network: Network = {
     hub: siteOf(0),
     sites: Array.from({ length: hosts }, (_, i) => siteOf(i + 1)),
   };
-}
-
-/** The option of `nsenter` for a program that runs at the switch. `ip netns exec` would hide the control groups. */
-export function atSwitch({ hub }: Network): string {
-  return `--net=/run/netns/${hub.program.at(-1)}`;
-}
-
-/** Makes namespaces, and runs this command again at their switch. Only that second process returns, and the first one exits with it. */
-export async function enterNetwork(
-  hosts: number,
-  prepare?: (namespaces: Namespaces) => void,
-): Promise<Network> {
-  const given = process.env[NETWORK];
-  if (given !== undefined) return JSON.parse(given) as Network;
-  const network = await makeNetwork(hosts, prepare);
-  const args = [atSwitch(network), process.execPath, ...process.execArgv, ...process.argv.slice(1)];
+  // `ip netns exec` would hide the control groups.
+  const args = [
+    `--net=/run/netns/${network.hub.program.at(-1)}`,
+    process.execPath,
+    ...process.execArgv,
+    ...process.argv.slice(1),
+  ];
   const child = launch('the run', 'nsenter', args, { [NETWORK]: JSON.stringify(network) });
   mayEnd(child);
   // It has to end its own children.

@@ -53,8 +53,7 @@ const BULK = {
 process.on('SIGINT', () => {});
 process.stdout.on('error', () => process.exit(1));
 
-const { nodeHost, runWorld, runOutsideWorld, runRegionWorld, PRESENT } =
-  await built();
+const { nodeHost, runWorld, runOutsideWorld, runRegionWorld, PRESENT } = await built();
 const { minutes, transactions, large, bulk, gathered, midway, regions, released, build } =
   JSON.parse(process.argv[2] ?? '') as WorldKind;
 const builds = {

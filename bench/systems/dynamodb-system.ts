@@ -155,17 +155,25 @@ export class DynamoDbSystem extends Servers implements System {
     return JSON.parse(text) as Body;
   }
 
-  /** wrk has no open loop, does not know YCSB, and cannot route. */
+  /** wrk has no open loop, does not know YCSB, cannot route, and needs a list of the shards for transactions. */
   load(action: Action, connections: number, seconds: number, rate?: number): Promise<Figures> {
-    if (rate || isYcsb(action) || this.#routing)
+    if (rate || isYcsb(action) || this.#routing || this.#settings.isTransacting)
       return this.#driver.load(this.#route, action, connections, seconds, rate);
     return loadByWrk(this.#settings, this.ports, action, connections, seconds);
   }
 
   get #route(): Route {
+    const { indexValues = 0, isTransacting = false } = this.#settings;
     return {
       ports: this.ports,
-      flags: ['-head', headWithGaps(this.ports[0] ?? 0), '-route', this.#routing ?? 'none'],
+      flags: [
+        '-head',
+        headWithGaps(this.ports[0] ?? 0),
+        '-route',
+        this.#routing ?? 'none',
+        `-values=${indexValues}`,
+        `-transact=${isTransacting}`,
+      ],
     };
   }
 

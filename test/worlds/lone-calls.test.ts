@@ -5,12 +5,7 @@
  */
 import { expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
-import {
-  type Machine,
-  PRESENT,
-  SimRandom,
-  type World,
-} from '../../src/sim/index.ts';
+import { type Machine, PRESENT, SimRandom, type World } from '../../src/sim/index.ts';
 import { N, tableOf } from '../api/dynamodb/helpers.ts';
 import { LAST_RELEASED } from '../support/released.ts';
 import { releasedSoftware } from '../support/released-software.ts';
@@ -71,7 +66,12 @@ async function shopWorld(more: readonly object[] = []) {
 }
 
 /** Keeps sending calls at an even rate, through any of these nodes. Returns a function that ends this. */
-function pace(world: World, make: Call, perSecond: number, nodes = ['n1', 'n2']): () => Promise<unknown> {
+function pace(
+  world: World,
+  make: Call,
+  perSecond: number,
+  nodes = ['n1', 'n2'],
+): () => Promise<unknown> {
   const random = new SimRandom(1, 'clients');
   const sent: Promise<unknown>[] = [];
   let isOver = false;
@@ -92,7 +92,13 @@ function pace(world: World, make: Call, perSecond: number, nodes = ['n1', 'n2'])
  * Writes items through n1, and measures the times from their responses until a query of an index shows them. Simulated nodes have
  * `--wait-for-indexes`, so that a reader on n1 waits for the indexes, and one on n3, which gets no write, does not.
  */
-async function delaysOf(world: World, TableName: string, items: number, gapMs: number, reader = 'n3') {
+async function delaysOf(
+  world: World,
+  TableName: string,
+  items: number,
+  gapMs: number,
+  reader = 'n3',
+) {
   const delays: number[] = [];
   for (let id = -1; id >= -items; id--) {
     const began = world.time.now;

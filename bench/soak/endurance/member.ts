@@ -55,10 +55,6 @@ export class Member {
     return child?.exitCode === null && child.signalCode === null ? child.pid : undefined;
   }
 
-  get process(): ChildProcess | undefined {
-    return this.#process;
-  }
-
   async start(tree: string, settings: Settings, isLimited: boolean): Promise<void> {
     const { name, zone, data, peer } = this;
     const file = join(this.directory, 'flotilla.toml');

@@ -33,10 +33,7 @@ const SHOP_POLICY = {
 };
 
 /** The name changes with the tables and their items, so that an outdated cache is not used. */
-export function cacheOf(
-  { filled, parent, release }: Pick<Options, 'filled' | 'parent' | 'release'>,
-  catalog: Catalog,
-): string {
+export function cacheOf({ filled, parent, release }: Options, catalog: Catalog): string {
   const tables = Object.values(catalog).map((contents) => [contents, itemOf(contents, 10, 1)]);
   const digest = createHash('sha256')
     .update(JSON.stringify([tables, SHOP_POLICY]))
@@ -47,13 +44,11 @@ export function cacheOf(
   );
 }
 
-/** The nodes run the build `tree` afterwards, by default the one that has loaded the items. */
 export async function setUp(
   deployment: Deployment,
   catalog: Catalog,
   cache: string,
   output: Output,
-  tree = deployment.main.tree,
 ): Promise<void> {
   const { directory, regions, main, remote } = deployment;
   if (existsSync(cache)) {
@@ -69,10 +64,7 @@ export async function setUp(
   }
   // Pages that are cached already would not count towards the memory of the nodes.
   for (const { data } of deployment.members) evict(data);
-  for (const region of regions) {
-    region.tree = tree;
-    await region.setPeer(deployment.peerOf(region));
-  }
+  for (const region of regions) await region.setPeer(deployment.peerOf(region));
   await Promise.all(
     regions.flatMap((region) => region.members.map((member) => region.start(member))),
   );

@@ -3,7 +3,7 @@ import { until } from '../../systems/system.ts';
 import { Histogram } from '../load/histogram.ts';
 import { openLoop } from '../sick-node/paced.ts';
 import type { Output } from './output.ts';
-import type { Kind, Shop } from './shop/shop.ts';
+import type { Shop } from './shop/shop.ts';
 
 const WARM_UP_CALLS = 100;
 const SLOW_MS = 1_000;
@@ -74,15 +74,11 @@ export class Traffic {
   }
 
   /** Keeps up an open loop during `work`. A call's latency counts from when it was due, and includes the SDK's retries. */
-  async during(
-    perSecond: number,
-    work: (pause: Pause) => Promise<unknown>,
-    kind?: Kind,
-  ): Promise<Tally> {
+  async during(perSecond: number, work: (pause: Pause) => Promise<unknown>): Promise<Tally> {
     const tally = new Tally();
     let sent = 0;
     const send = (dueAt: number) => {
-      const { name, response } = this.#call(kind);
+      const { name, response } = this.#call();
       const end = (error?: string) => {
         const ms = performance.now() - dueAt;
         for (const one of [tally, this.#recent]) one.add(ms, error !== undefined);
@@ -110,8 +106,8 @@ export class Traffic {
     return tally;
   }
 
-  #call(kind?: Kind): ReturnType<Shop['call']> {
+  #call(): ReturnType<Shop['call']> {
     this.calls += 1;
-    return this.#shop.call(kind);
+    return this.#shop.call();
   }
 }

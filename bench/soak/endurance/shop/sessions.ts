@@ -20,13 +20,15 @@ export class Sessions {
   isRemoteClosed = false;
   writes = 0;
   readonly #context: Context;
+  readonly #remote: DynamoDB;
   readonly #ledger: Ledger;
   /** The expiry of each guest's session that has not been read back, oldest first. */
   readonly #guests = new Map<number, number>();
   #next: number;
 
-  constructor(context: Context, contents: Contents) {
+  constructor(context: Context, contents: Contents, remote: DynamoDB) {
     this.#context = context;
+    this.#remote = remote;
     this.#ledger = new Ledger(contents, context.violations);
     this.#next = contents.count;
   }
@@ -93,6 +95,6 @@ export class Sessions {
 
   #homeOf(id: number): DynamoDB | undefined {
     if (id % 2 === 0) return this.#context.client;
-    return this.isRemoteClosed ? undefined : this.#context.remote;
+    return this.isRemoteClosed ? undefined : this.#remote;
   }
 }

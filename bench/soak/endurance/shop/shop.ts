@@ -12,39 +12,9 @@ import { Orders } from './orders.ts';
 import { Products } from './products.ts';
 import { Sessions } from './sessions.ts';
 import type { Catalog } from './tables.ts';
-import type { Call, Context } from './workload.ts';
+import type { Call } from './workload.ts';
 
-type Operation = readonly [weight: number, name: string, send: (shop: Shop) => Call];
-
-const OPERATIONS = {
-  place: [10, 'place or delete an order', ({ orders }) => orders.placeOrDelete()],
-  update: [15, 'update an order', ({ orders }) => orders.update()],
-  read: [28, 'read an order', ({ orders }) => orders.read()],
-  query: [10, 'query orders', ({ orders }) => orders.query()],
-  transfer: [8, 'transfer', ({ accounts }) => accounts.transfer()],
-  audit: [1, 'audit a branch', ({ accounts }) => accounts.audit()],
-  refresh: [5, 'refresh a session', ({ sessions }) => sessions.refresh()],
-  contest: [2, 'contest a session', ({ sessions }) => sessions.contest()],
-  open: [5, 'open a session', ({ sessions }) => sessions.openGuest()],
-  return: [9, 'read a session', ({ sessions }) => sessions.readGuest()],
-  product: [2, 'update a product', ({ products }) => products.update()],
-  search: [2, 'search products', ({ products }) => products.search()],
-  campaign: [3, 'run a campaign', ({ campaigns }) => campaigns.step()],
-} as const satisfies Record<string, Operation>;
-
-const MIX = Object.values<Operation>(OPERATIONS).flatMap((one) =>
-  Array.from({ length: one[0] }, () => one),
-);
-
-/** The kinds of calls that can be sent alone at any rate. The others wait until something is due. */
-export type Kind = Exclude<keyof typeof OPERATIONS, 'return' | 'campaign'>;
-
-export const nameOf = (kind: Kind): string => OPERATIONS[kind][1];
-
-/** Makes the client of the application from that of the SDK. */
-export type Wrap = (client: DynamoDB, options: { endpoints: string[] }) => DynamoDB;
-
-type Clients = Record<'client' | 'remote', DynamoDB>;
+type Operation = readonly [weight: number, name: string, send: () => Call];
 
 /** The application: its clients, and the mix of its calls. */
 export class Shop {
@@ -53,31 +23,39 @@ export class Shop {
   readonly sessions: Sessions;
   readonly products: Products;
   readonly campaigns: Campaigns;
-  readonly #deployment: Deployment;
   readonly #keys = new Map<Region, AccessKey>();
-  readonly #clients = new Map<Wrap, Clients>();
-  readonly #context: Context;
+  readonly #random: Prng;
+  readonly #mix: readonly Operation[];
 
   constructor(
-    deployment: Deployment,
+    { main, remote }: Deployment,
     catalog: Catalog,
     seed: number,
     violations: Violations,
-    wrap: Wrap = withFailover,
   ) {
-    this.#deployment = deployment;
-    const context = { ...this.#clientsOf(wrap), random: new Prng(seed), violations };
-    this.#context = context;
+    this.#random = new Prng(seed);
+    const context = { client: this.#clientOf(main), random: this.#random, violations };
     this.orders = new Orders(context, catalog.orders);
     this.accounts = new Accounts(context, catalog.accounts);
-    this.sessions = new Sessions(context, catalog.sessions);
+    this.sessions = new Sessions(context, catalog.sessions, this.#clientOf(remote));
     this.products = new Products(context, catalog.products);
     this.campaigns = new Campaigns(context);
-  }
-
-  /** Sends the next calls with other clients. */
-  use(wrap: Wrap): void {
-    Object.assign(this.#context, this.#clientsOf(wrap));
+    const operations: Operation[] = [
+      [10, 'place or delete an order', () => this.orders.placeOrDelete()],
+      [15, 'update an order', () => this.orders.update()],
+      [28, 'read an order', () => this.orders.read()],
+      [10, 'query orders', () => this.orders.query()],
+      [8, 'transfer', () => this.accounts.transfer()],
+      [1, 'audit a branch', () => this.accounts.audit()],
+      [5, 'refresh a session', () => this.sessions.refresh()],
+      [2, 'contest a session', () => this.sessions.contest()],
+      [5, 'open a session', () => this.sessions.openGuest()],
+      [9, 'read a session', () => this.sessions.readGuest()],
+      [2, 'update a product', () => this.products.update()],
+      [2, 'search products', () => this.products.search()],
+      [3, 'run a campaign', () => this.campaigns.step()],
+    ];
+    this.#mix = operations.flatMap((one) => Array.from({ length: one[0] }, () => one));
   }
 
   /** Reads the shop's key for a region, as after its rotation. */
@@ -85,13 +63,11 @@ export class Shop {
     this.#keys.set(region, region.key('shop'));
   }
 
-  /** Sends one call, by default of the mix. */
-  call(kind?: Kind): { readonly name: string; readonly response: Promise<unknown> } {
+  /** Sends one call. */
+  call(): { readonly name: string; readonly response: Promise<unknown> } {
     for (;;) {
-      const [, name, send] = kind
-        ? OPERATIONS[kind]
-        : (MIX[this.#context.random.below(MIX.length)] as Operation);
-      const response = send(this);
+      const [, name, send] = this.#mix[this.#random.below(this.#mix.length)] as Operation;
+      const response = send();
       if (response) return { name, response };
     }
   }
@@ -104,17 +80,7 @@ export class Shop {
     );
   }
 
-  #clientsOf(wrap: Wrap): Clients {
-    const { main, remote } = this.#deployment;
-    const clients = this.#clients.get(wrap) ?? {
-      client: this.#clientOf(main, wrap),
-      remote: this.#clientOf(remote, wrap),
-    };
-    this.#clients.set(wrap, clients);
-    return clients;
-  }
-
-  #clientOf(region: Region, wrap: Wrap): DynamoDB {
+  #clientOf(region: Region): DynamoDB {
     this.loadKey(region);
     const client = new DynamoDB({
       ...configOf(region.first.endpoint),
@@ -130,6 +96,6 @@ export class Shop {
         httpsAgent: { secureContext: createSecureContext({ ca: region.ca }) },
       },
     });
-    return wrap(client, { endpoints: region.members.map(({ endpoint }) => endpoint) });
+    return withFailover(client, { endpoints: region.members.map(({ endpoint }) => endpoint) });
   }
 }

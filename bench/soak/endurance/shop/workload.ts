@@ -16,8 +16,6 @@ interface Page {
 export interface Context {
   /** The client of the main region. */
   readonly client: DynamoDB;
-  /** The client of the second region. */
-  readonly remote: DynamoDB;
   readonly random: Prng;
   readonly violations: Violations;
 }
