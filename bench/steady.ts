@@ -54,7 +54,8 @@ for (const build of await run.builds()) {
   await fillAll([system]);
   subjects.put.push(system);
   const indexed = { name: build.name, indexed: ['a', 'b'] };
-  subjects.indexes.push(...(await fillIndexedTables(settings, cluster, [indexed])));
+  if (rows.includes('indexes'))
+    subjects.indexes.push(...(await fillIndexedTables(settings, cluster, [indexed])));
   const inPairs = { ...settings, isTransacting: true };
   subjects.transaction.push(new DynamoDbSystem(build.name, inPairs, system.ports, nodes));
 }

@@ -40,14 +40,14 @@ async function call({ api }: Machine, operation: string, parameters: object): Pr
   return utf8Text(response.body);
 }
 
-function indexedTable(name: string, indexed = INDEXED): object {
+function indexedTable(name: string): object {
   return {
     ...tableOf(name, 'id:N'),
-    AttributeDefinitions: ['id', ...indexed].map((AttributeName) => ({
+    AttributeDefinitions: ['id', ...INDEXED].map((AttributeName) => ({
       AttributeName,
       AttributeType: 'N',
     })),
-    GlobalSecondaryIndexes: indexed.map((AttributeName) => ({
+    GlobalSecondaryIndexes: INDEXED.map((AttributeName) => ({
       IndexName: `by-${AttributeName}`,
       KeySchema: [{ AttributeName, KeyType: 'HASH' }],
       Projection: { ProjectionType: 'ALL' },
@@ -100,8 +100,10 @@ async function delaysOf(
   reader = 'n3',
 ) {
   const delays: number[] = [];
-  for (let id = -1; id >= -items; id--) {
+  while (delays.length < items) {
     const began = world.time.now;
+    // No earlier write had this value.
+    const id = -Math.floor(1000 * began);
     await world.settle(call(world.machine('n1'), ...putInto(TableName)(id)));
     const written = world.time.now;
     const query = {
@@ -127,7 +129,7 @@ const gatheredSteps = (world: World) =>
 // The ceilings are about a tenth above the counts.
 test.each([
   ['a bare write', putInto('accounts'), { frames: 8.5, logWrites: 3.3 }],
-  ['a write with two indexes', UPDATE, { frames: 13, logWrites: 5.5 }],
+  ['a write with two indexes', UPDATE, { frames: 12.9, logWrites: 5.3 }],
   ['a transaction', TRANSFER, { frames: 26, logWrites: 10.2 }],
 ])('%s, 100 times a second, stays below its ceilings', async (name, make, ceilings) => {
   const calls = 200;

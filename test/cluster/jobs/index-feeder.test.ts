@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { NEVER } from '../../../src/base/ports/index.ts';
+import { type Buggify, NEVER } from '../../../src/base/ports/index.ts';
 import {
   IndexFeeder,
   type JobContext,
@@ -37,7 +37,7 @@ function indexOf(id: number, projected?: readonly string[]): SecondaryIndex {
 }
 
 /** A group with a table, and two groups with an index each, of which one does not answer. */
-async function feederOf(indexes: readonly SecondaryIndex[]) {
+async function feederOf(indexes: readonly SecondaryIndex[], buggify: Buggify = NEVER) {
   const [record] = tableOf(1).shards;
   if (!record) throw new Error('a shard');
   const tables = indexes.map(({ id }, i) => {
@@ -98,12 +98,14 @@ async function feederOf(indexes: readonly SecondaryIndex[]) {
       return true;
     },
   } as never as LedGroup;
+  const proposals: (() => void)[] = [];
   const { runner } = runnerOn(clock);
-  const context = { client, clock, buggify: NEVER, runner } as never as JobContext;
+  const context = { client, clock, buggify, runner } as never as JobContext;
   const node = {
+    map: cluster.map,
     led: () => [group],
     onPendingChange: () => {},
-    onProposal: () => {},
+    onProposal: (listener: () => void) => proposals.push(listener),
     monitor: { gatheredIndexSteps: 0 },
   } as never as LocalNode;
   const feeder = new IndexFeeder(node, context);
@@ -125,7 +127,7 @@ async function feederOf(indexes: readonly SecondaryIndex[]) {
     } as const;
     table.apply(0, write(1, ++sequence, pk, { key: storageKey(1, keyOf(pk)), operation }));
   };
-  return { cluster, feeder, table, got, answerAgain, steps, put, leadership };
+  return { cluster, feeder, table, got, answerAgain, steps, put, leadership, clock, proposals };
 }
 
 test('[I2] [K3] an index that does not answer keeps the changes from no other, and gets them later', async () => {
@@ -245,4 +247,66 @@ test('[I2] one confirmation of the leadership serves the steps of a second, whil
   await cluster.time.pass(1_000);
   leadership.isCurrent = false;
   expect((await deliver())[1]).toBe(4);
+});
+
+/** A feeder that gathers at any rate, 10 ms after a beat. */
+async function gatheringFeederOf(indexes: readonly SecondaryIndex[]) {
+  const made = await feederOf(indexes, (site) => site === 'jobs: changes for indexes are gathered');
+  await made.cluster.time.pass(110 - (made.clock.wall() % 100));
+  const { outbox } = made.table.machine as unknown as { outbox: IndexOutbox };
+  return { ...made, outbox };
+}
+
+test('[I11] changes for 20 indexes leave together on the beat, and are forgotten with the next proposal, or else within the beat', async () => {
+  const ids = Array.from({ length: 20 }, (_, i) => SILENT + 1 + i);
+  const { cluster, feeder, outbox, got, steps, put, proposals } = await gatheringFeederOf(
+    ids.map((id) => indexOf(id)),
+  );
+  for (let i = 0; i < 8; i++) {
+    put(`p${i}`, 'a');
+    feeder.run();
+    await cluster.time.pass(10);
+  }
+  expect(got.size).toBe(0);
+  await cluster.time.pass(20);
+  expect(ids.map((id) => got.get(id)?.length)).toEqual(ids.map(() => 8));
+  expect([steps.length, outbox.size.changes]).toEqual([1, 8]);
+  for (const proposed of proposals) proposed();
+  await cluster.time.pass(1);
+  expect(outbox.size.changes).toBe(0);
+
+  put('last', 'a');
+  feeder.run();
+  await cluster.time.pass(170);
+  expect([steps.length, outbox.size.changes]).toEqual([2, 0]);
+});
+
+test.each([
+  ['a reader', 'for the beat', 10],
+  ['a reader', 'for a proposal', 100],
+  ['a test that has moved the clock', 'for the beat', 10],
+  ['a test that has moved the clock', 'for a proposal', 100],
+])('[I11] [D3] %s ends the wait %s', async (who, _, afterMs) => {
+  const { cluster, feeder, outbox, put } = await gatheringFeederOf([indexOf(GOOD)]);
+  put('first', 'a');
+  feeder.run();
+  await cluster.time.pass(afterMs);
+  expect(outbox.size.changes).toBe(1);
+  if (who === 'a reader') {
+    outbox.onProgress(1, () => {});
+    feeder.run();
+  } else expect(feeder.behind()).toEqual([1]);
+  await cluster.time.pass(5);
+  expect(outbox.size.changes).toBe(0);
+});
+
+test.each([
+  ['items of 400 KB', 3, 400_000],
+  ['small items', 1_100, 0],
+])('[I11] a backlog of %s does not wait for the beat', async (_, items, bytes) => {
+  const { cluster, feeder, got, put } = await gatheringFeederOf([indexOf(GOOD)]);
+  for (let i = 0; i < items; i++) put(`p${i}`, 'a', 'm'.repeat(bytes));
+  feeder.run();
+  await cluster.time.pass(20);
+  expect(got.get(GOOD)?.length).toBe(items);
 });

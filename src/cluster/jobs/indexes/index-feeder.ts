@@ -96,10 +96,10 @@ export class IndexFeeder extends JobBase {
       const from = cursor.next(this.context.clock.monotonic(), isAwaited());
       const step = await this.#slots.run(() => this.#step(id, table, from));
       if (!step) return;
-      const { group, done, visited, isExpired, isDiskFull, readMs } = step;
+      const { group, done, visited, isCut, isExpired, isDiskFull, readMs } = step;
       this.#gathering.count(table, done.length);
       // The slot is free meanwhile, so that other tables do not wait.
-      if (step.left === 0 && done.length > 0 && this.#mayGather(id, table))
+      if (step.left === 0 && !isCut && done.length > 0 && this.#mayGather(id, table))
         await this.#gathering.untilProposal(table);
       // After a refusal the changes are still there, and the next step must not follow at once.
       const left = (await forget(group, done)) ? step.left : Math.max(step.left, 1);
@@ -107,8 +107,8 @@ export class IndexFeeder extends JobBase {
       if (items === 0) return;
       cursor.advance({ visited, left }, items);
       expiries = isExpired ? expiries + 1 : 0;
-      isCaughtUp = left === 0;
-      if (isCaughtUp || expiries % 2 === 1) continue;
+      isCaughtUp = left === 0 && !isCut;
+      if (left === 0 || expiries % 2 === 1) continue;
       // The second message knew the time and came too late. More of them at once would keep a congested connection congested.
       if (isExpired)
         await this.context.runner.pause(Math.min(PAUSE_MS * expiries, CONGESTED_MS_MAX));
@@ -154,13 +154,14 @@ export class IndexFeeder extends JobBase {
         group,
         done: [],
         visited: 1,
+        isCut: false,
         left: 1,
         isExpired: false,
         isDiskFull: false,
         readMs: 0,
       };
     const began = this.context.clock.monotonic();
-    const changes = changesOf(group.query(pendingEntries(table, skipped)));
+    const { changes, isCut } = changesOf(group.query(pendingEntries(table, skipped)));
     const readMs = this.context.clock.monotonic() - began;
     const entries = changes.flatMap((change) => change.entries ?? []);
     await this.context.runner.spend('index', changes.at(-1)?.bytes ?? 0);
@@ -174,7 +175,7 @@ export class IndexFeeder extends JobBase {
       ?.then(() => forget(group, progressOf(changes, taken).done))
       .catch((error) => this.context.runner.failed(error));
     const visited = Math.max(1, changes.filter(({ isLastOfItem }) => isLastOfItem).length);
-    return { group, ...progressOf(changes, taken), visited, isExpired, isDiskFull, readMs };
+    return { group, ...progressOf(changes, taken), visited, isCut, isExpired, isDiskFull, readMs };
   }
 }
 
@@ -182,6 +183,8 @@ interface Step extends StepItems {
   readonly group: LedGroup;
   /** The changes that further indexes have applied. */
   readonly done: readonly RestOfChange[];
+  /** The step has reached one of its limits. The rest may have waited for a beat already. */
+  readonly isCut: boolean;
   /** See `Sent`. */
   readonly isExpired: boolean;
   readonly isDiskFull: boolean;
@@ -218,7 +221,10 @@ function idsOf(entries: readonly GlobalEntry[]): readonly number[] {
 }
 
 /** The changes of one step. It ends within an item's changes only if they are very many, because the next step would send the item again. */
-function changesOf(pending: Iterable<PendingEntries>): readonly PendingEntries[] {
+function changesOf(pending: Iterable<PendingEntries>): {
+  readonly changes: readonly PendingEntries[];
+  readonly isCut: boolean;
+} {
   const changes: PendingEntries[] = [];
   let entries = 0;
   let keyBytes = 0;
@@ -227,8 +233,10 @@ function changesOf(pending: Iterable<PendingEntries>): readonly PendingEntries[]
     keyBytes += change.change.length;
     for (const { key } of change.entries ?? []) keyBytes += key.length;
     entries += change.entries?.length ?? 0;
-    if (changes.length === CHANGES_MAX || entries >= ENTRIES_MAX || keyBytes >= STEP_BYTES) break;
-    if (change.isLastOfItem && change.bytes >= STEP_BYTES) break;
+    const isFull =
+      changes.length === CHANGES_MAX || entries >= ENTRIES_MAX || keyBytes >= STEP_BYTES;
+    if (isFull || (change.isLastOfItem && change.bytes >= STEP_BYTES))
+      return { changes, isCut: true };
   }
-  return changes;
+  return { changes, isCut: false };
 }
