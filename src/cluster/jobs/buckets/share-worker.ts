@@ -22,7 +22,7 @@ const PAUSE_MS = 100;
 export class ShareWorker extends JobBase {
   readonly #turns: Semaphore;
   readonly #waits: StoreWaits;
-  readonly #failures = new TransferFailures(this.node.record.name, this.context.clock);
+  readonly #failures = new TransferFailures(this.node, this.context.clock);
   readonly #active = new Map<ShareTask, Contact>();
 
   constructor(node: LocalNode, context: JobContext, turns: Semaphore, waits: StoreWaits) {

@@ -1,18 +1,26 @@
 import { type Clock, MissingKeyError, StoreError } from '../../../base/ports/index.ts';
-import type { NodeName, TransferJob } from '../../../state/controller/index.ts';
+import {
+  countHosts,
+  type ImportSharing,
+  type TransferJob,
+} from '../../../state/controller/index.ts';
 import { DamagedError, TransferError } from '../../backups/index.ts';
+import type { LocalNode } from '../local-node.ts';
+import { ABSENCE_MS } from './share-leases.ts';
 
 /** Errors of the stores are final if they keep a job from any checkpoint for this long. An export would otherwise keep old archives for ever. */
 const RETRY_TIMEOUT_MS = 30 * 60_000;
+/** The errors that are about the objects of an import, and not about a node's access to them. */
+const OF_OBJECTS = ['S3ObjectChanged', 'LimitExceeded'];
 
 /** Tells the errors of exports and imports that a retry may cure from those that are final. */
 export class TransferFailures {
-  readonly #node: NodeName;
+  readonly #node: LocalNode;
   readonly #clock: Clock;
   /** For each job whose last attempt has failed: its checkpoints, and when it first failed there. */
   readonly #stuck = new Map<string, { readonly at: string; readonly since: number }>();
 
-  constructor(node: NodeName, clock: Clock) {
+  constructor(node: LocalNode, clock: Clock) {
     this.#node = node;
     this.#clock = clock;
   }
@@ -40,8 +48,20 @@ export class TransferFailures {
     const known = this.#stuck.get(job.id);
     const since = known?.at === at ? known.since : now;
     this.#stuck.set(job.id, { at, since });
-    if (now - since < RETRY_TIMEOUT_MS) return undefined;
-    const message = `The bucket or the backup store could not be used for ${RETRY_TIMEOUT_MS / 60_000} minutes on the node ${this.#node}`;
+    const agreed = this.#failureOfMostHosts(job);
+    // This node would find the same objects as most hosts, so that it is waited for no longer than a node that is away.
+    const timeoutMs = agreed && OF_OBJECTS.includes(agreed.code) ? ABSENCE_MS : RETRY_TIMEOUT_MS;
+    if (now - since < timeoutMs) return undefined;
+    // The import fails with the error of the last node that declines it.
+    if (agreed) return new TransferError(agreed.code, agreed.message, error);
+    const message = `The bucket or the backup store could not be used for ${RETRY_TIMEOUT_MS / 60_000} minutes on the node ${this.#node.record.name}`;
     return new TransferError('S3Unavailable', message, error);
+  }
+
+  /** The last error with which an import was declined, once most hosts have done so. */
+  #failureOfMostHosts({ sharing }: TransferJob): ImportSharing['failure'] {
+    const { nodes } = this.#node.map;
+    const declined = nodes.filter(({ name }) => sharing?.declinedBy.includes(name));
+    return 2 * countHosts(declined) > countHosts(nodes) ? sharing?.failure : undefined;
   }
 }
