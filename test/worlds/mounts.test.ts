@@ -128,6 +128,29 @@ describe('a bucket that is not mounted', () => {
     expect(await ended(arn)).toMatchObject({ FailureCode: 'S3ObjectChanged' });
   });
 
+  it('[P21] on one node does not hide that the others miss an object', async () => {
+    const { world, store, ended, beginImport, untilMidway } = await mounted(3);
+    const arn = await beginImport();
+    await untilMidway();
+    store.plain.files.delete('buckets/exchange/in/8');
+    store.unmounted.buckets.add('n3');
+    const since = world.time.now;
+    expect.soft(await ended(arn)).toMatchObject({ FailureCode: 'S3ObjectChanged' });
+    expect(world.time.now - since).toBeLessThan(120_000);
+  });
+
+  it('[P21] on most nodes is waited for, even if the other one misses an object', async () => {
+    const { world, store, jobs, beginImport, untilMidway, expectImported } = await mounted(3);
+    const arn = await beginImport();
+    await untilMidway();
+    await store.mountPointOf('n1').put('buckets/exchange/stray', new Uint8Array(1));
+    for (const name of NODES) store.unmounted.buckets.add(name);
+    await world.run(120_000);
+    expect(jobs()[0]?.sharing?.declinedBy).toEqual(['n1']);
+    store.unmounted.buckets.clear();
+    await expectImported(arn);
+  });
+
   it.each(['before', 'during'])('[P21] %s an export gets none of its files', async (when) => {
     const { one, world, store, jobs, leader, archived, begin, ended, exported, status } =
       await mounted(4);
@@ -209,16 +232,23 @@ describe('a store that is not mounted', () => {
   });
 
   it("[P21] is not assumed if the store is another cluster's, and read-only", async () => {
-    const [other, { one, world, store }] = [await mounted(16, 1), await mounted(17, 2)];
+    const other = await mounted(16, 1);
+    const { one, world, store, restartWithout } = await mounted(17, 2);
     await other.one.create('theirs', 5);
     const id = (await other.one.backUp('theirs')).slice(-23);
     await one.create('ours', 1);
-    await one.backUp('ours');
+    const BackupArn = await one.backUp('ours');
+    await one.ok('UpdateContinuousBackups', { TableName: 'ours', ...ON });
+    await world.until(() => mapOf(world).backups?.archive !== undefined);
     for (const name of ['n1', 'n2']) store.lacks.set(name, 'writes');
     store.plain.files.clear();
     for (const [name, bytes] of other.store.plain.files) store.plain.files.set(name, bytes);
+    await restartWithout(new Set(), ['n1', 'n2']);
     await world.run(5_000);
-    await one.ok('ListBackups', {});
+    expect((await one.ok('ListBackups', {})).BackupSummaries).toMatchObject([
+      { TableName: 'theirs' },
+    ]);
+    expect(await one.call('DescribeBackup', { BackupArn })).toBe('BackupNotFoundException');
     const { administration } = one;
     expect((await world.settle(administration.list())).backups).toMatchObject([{ id }]);
     const plan = administration.run({ kind: 'plan', backup: id, suffix: '', withKeys: false });
@@ -332,6 +362,20 @@ describe('a node whose calls are never answered', () => {
     await world.run(8_000);
     expect(await status()).toMatch(/the restore of table copy waits on n2: .* not answered/);
   });
+});
+
+it('[P21] a restore waits while a node lacks the master key, and names both', async () => {
+  const { one, world, store, status, beginRestore } = await mounted(18);
+  await beginRestore(() => void store.lacks.set('n2', 'key'));
+  await world.run(70_000);
+  expect(await status()).toMatch(
+    /the restore of table copy waits on n2: .* is encrypted with the master key .*--master-key/,
+  );
+  store.lacks.clear();
+  await one.untilIdle();
+  expect(await one.scan('copy')).toEqual(await one.scan('orders'));
+  expect(await status()).not.toContain('waits on');
+  expect(mapOf(world).backups?.failures).toEqual([]);
 });
 
 it.each(['writes', 'answers'] as const)(

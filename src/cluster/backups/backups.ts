@@ -50,6 +50,7 @@ import {
 import { GuardedStore } from './guarded-store.ts';
 import type { TableSnapshot } from './snapshots.ts';
 import { isRestorableTo, nextSecond, snapshotInArchive, snapshotInBackup } from './snapshots.ts';
+import { isOfOtherCluster, isPresent } from './store-presence.ts';
 
 /** The reason why a request about backups was not carried out. */
 export class BackupRefusal extends Error {
@@ -136,9 +137,8 @@ export class Backups {
     const { clock, random } = client;
     const mapOf = () => client.cluster.map;
     this.#store = store && GuardedStore.ofNode(store, clock, mapOf);
-    this.#sources =
-      store && new Catalogue({ store: GuardedStore.ofSources(store, clock, mapOf), clock, random });
     this.#catalogue = this.#store && new Catalogue({ store: this.#store, clock, random });
+    this.#sources = store && this.#catalogue?.through(GuardedStore.ofSources(store, clock, mapOf));
     this.#splitBytes = splitBytes;
   }
 
@@ -283,7 +283,9 @@ export class Backups {
     const entries = [
       ...listedOf(manifests, map),
       ...backupsOf(map).jobs.flatMap((job) => (complete.has(job.id) ? [] : entriesOfJob(job, map))),
-      ...((await this.head(map))?.tables ?? []).flatMap((table) => systemEntryOf(table) ?? []),
+      ...((await this.#headInSources(map))?.tables ?? []).flatMap(
+        (table) => systemEntryOf(table) ?? [],
+      ),
     ];
     const placeOf = ({ id, tableName }: BackupEntry) => `${id} ${tableName}`;
     return entries.sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1));
@@ -314,7 +316,7 @@ export class Backups {
         definition && { ...entry, definition, items: 0, snapshot: undefined, tables: tables.length }
       );
     }
-    const head = await this.head(map);
+    const head = await this.#headInSources(map);
     const table = head?.tables.find((one) => isIt(systemEntryOf(one)));
     const entry = table && systemEntryOf(table);
     if (!head || !table || !entry) return undefined;
@@ -408,6 +410,16 @@ export class Backups {
     );
     if (outcome.kind === 'created') return outcome.table;
     throw new BackupRefusal('exists', `Table already exists: ${spec.name}`);
+  }
+
+  /** Like {@link head}, for requests that also accept the store of another cluster, which lacks the archives of this one. */
+  #headInSources(map: ClusterMap): Promise<NamedHead | undefined> {
+    return this.head(map).catch(async (error: unknown) => {
+      const store = this.store.unguarded;
+      const isAbsent = error instanceof StoreError && !(await isPresent(store, map));
+      if (isAbsent && (await isOfOtherCluster(store, map))) return undefined;
+      throw error;
+    });
   }
 
   async #needLevel(feature: Feature = 'backups', subject = 'Backups'): Promise<void> {

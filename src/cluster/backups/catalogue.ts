@@ -38,13 +38,21 @@ const DAMAGED_HEADS_MAX = 20;
 export class Catalogue {
   readonly access: StoreAccess;
   readonly #folder: Folder;
-  /** Manifests never change. */
-  readonly #manifests = new Map<string, Manifest>();
-  #head: NamedHead | undefined;
+  /** Manifests and heads never change. */
+  #cache: { readonly manifests: Map<string, Manifest>; head?: NamedHead } = {
+    manifests: new Map(),
+  };
 
   constructor(access: StoreAccess) {
     this.access = access;
     this.#folder = new Folder(access, CATALOGUE);
+  }
+
+  /** A view of this catalogue through another guard of the same store. It shares what has been read. */
+  through(store: StoreAccess['store']): Catalogue {
+    const view = new Catalogue({ ...this.access, store });
+    view.#cache = this.#cache;
+    return view;
   }
 
   /** All complete backups, oldest first, and the errors of the manifests that cannot be read or are lost. */
@@ -57,25 +65,26 @@ export class Catalogue {
     readonly lost: readonly DamagedError[];
   }> {
     const { listed: ids, lost } = await this.ids();
-    for (const id of this.#manifests.keys()) if (!ids.has(id)) this.#manifests.delete(id);
+    const cached = this.#cache.manifests;
+    for (const id of cached.keys()) if (!ids.has(id)) cached.delete(id);
     const damaged: DamagedError[] = [];
     const locked: MissingKeyError[] = [];
     const turns = new Semaphore(READS_MAX);
     const read = (id: string) =>
-      this.manifest(id).catch((error: unknown) => {
+      this.manifest(id).catch((error: unknown): undefined => {
         if (error instanceof DamagedError) damaged.push(error);
         else if (error instanceof MissingKeyError) locked.push(error);
         else throw error;
       });
-    await Promise.all(
-      [...ids].filter((id) => !this.#manifests.has(id)).map((id) => turns.run(() => read(id))),
+    // A concurrent call with an older listing may drop entries from the cache meanwhile.
+    const manifests = await Promise.all(
+      [...ids].map((id) => cached.get(id) ?? turns.run(() => read(id))),
     );
     const missing = lost.map((name) =>
       this.#folder.damaged({ name }, 'is missing, but the other files of its backup are there'),
     );
-    const manifests = [...ids].flatMap((id) => this.#manifests.get(id) ?? []);
     return {
-      manifests: inSequence(manifests),
+      manifests: inSequence(manifests.flatMap((one) => one ?? [])),
       damaged: [...damaged, ...missing],
       locked,
       lost: missing,
@@ -109,7 +118,7 @@ export class Catalogue {
     const manifest = await this.#folder.findRoot<Manifest>(id);
     if (manifest && manifest.id !== id)
       throw this.#folder.damaged({ name: id }, `is the manifest of ${manifest.id}`);
-    if (manifest) this.#manifests.set(id, manifest);
+    if (manifest) this.#cache.manifests.set(id, manifest);
     return manifest;
   }
 
@@ -195,10 +204,11 @@ export class Catalogue {
   }
 
   async head({ name, head: file }: ArchivePointer): Promise<NamedHead> {
-    if (this.#head?.archive === name && this.#head.file === file) return this.#head;
+    const known = this.knownHead(name);
+    if (known?.file === file) return known;
     const head = await new Folder(this.access, headsFolder(name)).getRoot<Head>(file);
     const named = { ...head, archive: name, file };
-    this.#head = named;
+    this.#cache.head = named;
     return named;
   }
 
@@ -213,7 +223,8 @@ export class Catalogue {
 
   /** The head that was read last, if it belongs to this archive. It may be outdated. */
   knownHead(name: string | undefined): NamedHead | undefined {
-    return this.#head?.archive === name ? this.#head : undefined;
+    const { head } = this.#cache;
+    return head?.archive === name ? head : undefined;
   }
 
   /**

@@ -23,6 +23,7 @@ import type {
   Shard,
 } from '../../state/store/index.ts';
 import type { Range } from '../../storage/engine/index.ts';
+import type { BucketQuestion, BucketView } from '../node/index.ts';
 
 /** The node that the jobs run on, as they see it. `Node` in node/ has all of this. */
 export interface LocalNode {
@@ -110,18 +111,6 @@ export interface LocalNode {
   /** Resolves with true once the node has recorded the level on its disk. */
   prepareLevel(node: NodeName, level: FeatureLevel): Promise<boolean>;
 }
-
-export interface BucketQuestion {
-  readonly bucket: string;
-  readonly prefix: string;
-  readonly countMax: number;
-}
-
-export type BucketView =
-  | { readonly objects: number; readonly version?: string | undefined }
-  | { readonly code: string; readonly message: string }
-  | 'no-bucket'
-  | 'failed';
 
 /** The memory and the disk that a node has for sorting. */
 export interface SpillSpace {

@@ -25,6 +25,7 @@ export { quarantineAll } from './records/lost-engine.ts';
 export { readRoster } from './records/roster.ts';
 export { StartError } from './records/start-error.ts';
 export { type Consent, forgetNodes } from './repair/forget.ts';
+export type { BucketQuestion, BucketView } from './rpc/bucket-views.ts';
 export type { Absence } from './status/answers.ts';
 export type { CopyProgress } from './status/copies.ts';
 export type { ClusterEvent, ClusterEvents } from './status/events.ts';

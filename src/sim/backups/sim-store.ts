@@ -1,6 +1,6 @@
 import { hexU32, mix128, state128 } from '../../base/bytes/index.ts';
 import type { BackupStore, Bucket, Clock, FileCodec } from '../../base/ports/index.ts';
-import { StoreError, wait } from '../../base/ports/index.ts';
+import { MissingKeyError, StoreError, wait } from '../../base/ports/index.ts';
 import { type ItemFormats, MemoryStore } from '../../cluster/backups/index.ts';
 import { SimRandom } from '../random.ts';
 import { simFormats } from './sim-formats.ts';
@@ -17,8 +17,16 @@ export type StoreMood = 'well' | 'slow' | 'flaky' | 'full' | 'away' | 'garbling'
  * What one node cannot reach, while the others can.
  * - `store`: all its calls fail. `bucket`: it cannot list or read the objects of users. `rights`: it is refused those.
  * - `answers`: none of its calls is answered. `bucket-answers`: those for the objects of users are not. `writes`: its mounts are read-only.
+ * - `key`: it lacks the master key with which the files of the store are encrypted.
  */
-export type StoreLack = 'store' | 'bucket' | 'rights' | 'answers' | 'bucket-answers' | 'writes';
+export type StoreLack =
+  | 'store'
+  | 'bucket'
+  | 'rights'
+  | 'answers'
+  | 'bucket-answers'
+  | 'writes'
+  | 'key';
 
 /** A real store gives up on a call after this long. */
 const CALL_MS_MAX = 60_000;
@@ -150,6 +158,7 @@ export class SimStore {
       get: (name) =>
         call(false, async () => {
           const bytes = await files().get(name);
+          if (bytes && this.lacks.get(node) === 'key') throw new MissingKeyError(name, 'simulated');
           return bytes && lies('garbling', 4) ? damaged(bytes) : bytes;
         }),
       delete: (name) => call(false, () => changing(() => files().delete(name))),

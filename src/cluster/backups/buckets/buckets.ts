@@ -59,14 +59,12 @@ export class NamedBucket {
   /** Rejects with `StoreError` if a bucket that is known to have had data has none, as when it is not mounted (P21). */
   async checkMounted(): Promise<void> {
     if (!this.isMount) return;
-    try {
-      for await (const { bytes } of this.#place.objects('')) if (bytes > 0) return;
-    } catch (error) {
-      // An empty directory would have had nothing to refuse.
-      if (error instanceof StoreError && error.refusal) return;
-      throw error;
-    }
-    throw new StoreError(`the bucket ${this.name} is empty: it is not mounted, or was emptied`);
+    // An empty directory would have had nothing to refuse.
+    const found = await this.count('', 1).catch((error: unknown) => {
+      if (!(error instanceof TransferError)) throw error;
+    });
+    if (found?.objects === 0)
+      throw new StoreError(`the bucket ${this.name} is empty: it is not mounted, or was emptied`);
   }
 
   put(key: string, bytes: Uint8Array): Promise<void> {
@@ -110,7 +108,7 @@ export class NamedBucket {
 
   /** Rejects if the bucket is a missing directory, or a folder in S3 without any object. */
   async checkExists(): Promise<void> {
-    if (this.#root === '' && this.#place.location.startsWith('s3://')) return;
+    if (this.isConfigured && this.#place.location.startsWith('s3://')) return;
     if (await this.#call('', true, async () => this.#place.hasFolder?.(this.#root.slice(0, -1))))
       return;
     if ((await this.objects('', 1)).length === 0) throw refusalError('no-bucket', this.name, '');

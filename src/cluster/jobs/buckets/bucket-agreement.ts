@@ -2,8 +2,8 @@ import { supports } from '../../../base/levels/index.ts';
 import { type BucketObject, StoreError } from '../../../base/ports/index.ts';
 import { countHosts, type NodeRecord } from '../../../state/controller/index.ts';
 import { type Backups, isBackupFailure, NamedBucket, TransferError } from '../../backups/index.ts';
+import type { BucketQuestion, BucketView } from '../../node/index.ts';
 import { JobBase } from '../job-base.ts';
-import type { BucketQuestion, BucketView } from '../local-node.ts';
 import { ABSENCE_MS } from './share-leases.ts';
 
 // A bucket belongs to its users, and cannot hold a claim as the backup store does. A node learns from the others whether it sees the bucket

@@ -2,7 +2,7 @@ import type { NodeName } from '../../../state/controller/index.ts';
 import { json } from './codecs.ts';
 import type { PeerService, Rpc } from './rpc.ts';
 
-interface BucketQuestion {
+export interface BucketQuestion {
   readonly bucket: string;
   readonly prefix: string;
   /** The listing stops at this number of objects, since a whole one may take longer than the timeout. */
@@ -13,7 +13,7 @@ interface BucketQuestion {
  * What a node finds under a prefix: the number of objects that are not empty and the version of the first object of any size, or why it may
  * not list them. `no-bucket`: it has no such bucket. `failed`: it cannot tell now.
  */
-type BucketView =
+export type BucketView =
   | { readonly objects: number; readonly version?: string | undefined }
   | { readonly code: string; readonly message: string }
   | 'no-bucket'
