@@ -8,6 +8,9 @@ import { pathToFileURL } from 'node:url';
 /** Only tests that run in one process are counted, so the layers that need real processes are left out. */
 const LAYERS = ['api', 'cluster', 'state', 'storage', 'raft', 'base'];
 
+/** V8 reports the initial values of the fields of a class as functions. */
+const INITIALIZERS = /^<(instance_members|static)_initializer>$/;
+
 interface Seen {
   readonly name: string;
   isCalled: boolean;
@@ -32,6 +35,7 @@ export class Coverage {
         const known = this.#files.get(file) ?? new Map<number, Seen>();
         this.#files.set(file, known);
         for (const { functionName, ranges } of functions) {
+          if (INITIALIZERS.test(functionName)) continue;
           const { startOffset = 0, count = 0 } = ranges[0] ?? {};
           const seen = known.get(startOffset) ?? { name: functionName, isCalled: false };
           seen.isCalled ||= count > 0;
