@@ -1,12 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import { StoreError } from '../../src/base/ports/index.ts';
 import type { ArchiveIndex, RestorePlan } from '../../src/cluster/backups/index.ts';
-import { archiveFolder, Folder, verifyArchive } from '../../src/cluster/backups/index.ts';
+import {
+  archiveFolder,
+  BackupAdministration,
+  Backups,
+  Folder,
+  verifyArchive,
+} from '../../src/cluster/backups/index.ts';
 import { SimStore } from '../../src/sim/index.ts';
 import type { ArchivePointer, KeySettings } from '../../src/state/controller/index.ts';
+import { encodeCommand } from '../../src/state/store/index.ts';
 import { BackupWorld, ON } from '../support/backups.ts';
 import { forget, mapOf } from '../support/nodes.ts';
 import { tableNamed } from '../support/streams.ts';
+import { nodeOf } from '../support/world.ts';
 
 // What happens around backups, archives and restores: merges, garbage, cancellations and the loss of nodes.
 
@@ -305,4 +313,64 @@ describe('restores', () => {
       { ...replaced, id: 0 },
     ]);
   });
+});
+
+it('[P9] deletes an archive only when no cluster has written to it for ten minutes', async () => {
+  const { one, world } = await started(31, { nodes: 1 });
+  await one.create('orders', 5);
+  await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
+  await world.run(3_000);
+  const id = mapOf(world).backups?.archive?.name ?? '';
+  const remove = ({ world, administration }: BackupWorld) =>
+    world.settle(administration.run({ kind: 'delete', id }));
+  await expect(remove(one)).rejects.toThrow('this cluster uses the archive');
+
+  const other = await BackupWorld.start(32, { nodes: 1 });
+  const { files } = other.store.plain;
+  for (const [name, bytes] of one.store.plain.files) files.set(name, bytes);
+  await other.create('ours', 1);
+  const BackupArn = await other.backUp('ours');
+  await expect(remove(other)).rejects.toThrow('within the last ten minutes');
+  other.world.kill('n1');
+  await other.world.run(11 * 60_000);
+  await other.world.start('n1');
+  await other.world.until(() => other.world.isReady);
+  const ofArchive = () => [...files.keys()].filter((name) => name.includes(id));
+  expect(ofArchive().length).toBeGreaterThan(2);
+  expect(await remove(other)).toEqual({ deleted: 'archive' });
+  expect(ofArchive()).toEqual([]);
+  expect(await other.restored({ BackupArn })).toHaveLength(1);
+});
+
+it('[P2] completes no backup from a shard that has lost its cut', async () => {
+  const { one, world, hooks } = await started(33, { nodes: 1 });
+  await one.create('orders', 20);
+  hooks.fails = (name) => name.includes('items');
+  await one.ok('CreateBackup', { TableName: 'orders', BackupName: 'nightly' });
+  await world.run(500);
+  const { cut = 0, id } = mapOf(world).backups?.jobs[0] ?? {};
+  const progress = await world.settle(one.administration.progress());
+  expect(progress.backups).toMatchObject([{ name: 'nightly' }]);
+  const tables = mapOf(world).tables.map((table) => ({ table: table.id, space: 0, shards: [] }));
+  for (const group of nodeOf(world, 'n1').led())
+    await world.settle(
+      group.propose(encodeCommand({ kind: 'cut-shards', step: 'drop', cut, tables })),
+    );
+  await one.fill('orders', 20, 'second');
+  hooks.fails = () => false;
+  await one.untilIdle();
+  expect(mapOf(world).backups?.failures).toMatchObject([
+    { name: id, reason: expect.stringContaining('of table orders has lost its cut') },
+  ]);
+  expect((await one.ok('ListBackups', {})).BackupSummaries).toEqual([]);
+});
+
+it('lists no backups on a node without a store, and refuses what needs one', async () => {
+  const one = await BackupWorld.start(34, { nodes: 1 });
+  const backups = new Backups(one.backups.client, undefined);
+  expect(await backups.list()).toEqual([]);
+  const schedule = { everyMs: 60_000, keep: 1 };
+  const asked = new BackupAdministration(backups, () => []).run({ kind: 'schedule', schedule });
+  await expect(one.world.settle(asked)).rejects.toThrow('This node runs without --backup-store');
+  expect(mapOf(one.world).backups?.schedule).toBeUndefined();
 });

@@ -100,3 +100,20 @@ test('[O5] events need no cluster, and a node of a lower level is named', async 
     'peer-connected',
   ]);
 });
+
+test('collects the profiles and the histories of the nodes that answer, and names the others', async () => {
+  const world = await formedWorld(9);
+  const profile = { version: 'v', runtime: {}, options: {}, metrics: [] };
+  // n1 stands for a node that has not started completely.
+  nodeOf(world, 'n2').monitor.profile = async () => profile;
+  world.kill('n3');
+  await world.run(3_000);
+  const node = nodeOf(world, 'n1');
+  expect((await world.settle(node.diagnostics.profiles())).nodes).toEqual([
+    { name: 'n1', state: 'slow' },
+    { name: 'n2', state: 'up', ...profile },
+    { name: 'n3', state: 'down' },
+  ]);
+  const { nodes } = await world.settle(node.history(60_000));
+  expect(nodes.map(({ state }) => state)).toEqual(['up', 'up', 'down']);
+});

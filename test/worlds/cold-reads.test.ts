@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { differences } from '../../src/sim/check/contents.ts';
+import { unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import { SimRandom, type World } from '../../src/sim/index.ts';
 import type { Table } from '../../src/state/controller/index.ts';
+import { splitPointOf } from '../../src/state/store/index.ts';
 import { READ_MS, turnCold } from '../support/cold.ts';
 import { ask } from '../support/nodes.ts';
 import { seeds } from '../support/seeds.ts';
@@ -11,8 +13,10 @@ import {
   createTable,
   formedWorld,
   get,
+  keyOf,
   nodeOf,
   put,
+  putOf,
   routerOf,
   wholeTable,
 } from '../support/world.ts';
@@ -110,6 +114,40 @@ test('[E12] a split, a move and the deletion of a table fetch what they read', a
   await world.settle(router.deleteTable(table));
   await world.until(() => world.map?.tables.length === 0);
   expect(later.reads).toBeLessThan(100);
+  expect(world.failures).toEqual([]);
+});
+
+test('[E12] batches, the filling of an index and the search for a point to split at fetch what they read', async () => {
+  const { world, table, router, blocked } = await coldWorld(4, 500, 10_000);
+  for (let first = 0; first < 500; first += 25) {
+    const writes = Array.from({ length: 25 }, (_, position) => {
+      const name = `i${first + position}`;
+      return { table, key: keyOf(name), operation: putOf(name, 'new'), position };
+    });
+    await world.settle(router.writeBatch(writes));
+  }
+  await world.run(1_000);
+  expect.soft(blocked.reads, 'batches').toBeLessThan(30);
+
+  const searching = await turnCold(world);
+  const { id, group } = table.shards[0] as ShardRecord;
+  const led = [...(world.leader(group)?.node?.led() ?? [])].find((one) => one.id === group);
+  expect(await world.settle(Promise.resolve(led?.inSlices(splitPointOf(id))))).toMatch(/^\w{16}$/);
+  expect.soft(searching.reads, 'split').toBeLessThan(10);
+
+  const filling = await turnCold(world);
+  await world.settle(
+    router.createIndex(table, {
+      name: 'by-v',
+      table: 0,
+      partitionKey: [{ name: 'v', type: 'S' }],
+      sortKey: [],
+      projection: { kind: 'ALL' },
+      throughput: { readCapacity: 0, writeCapacity: 0 },
+    }),
+  );
+  await world.until(() => unsettledIndexes(world).length === 0);
+  expect.soft(filling.reads, 'index').toBeLessThan(100);
   expect(world.failures).toEqual([]);
 });
 

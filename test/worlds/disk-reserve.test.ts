@@ -2,10 +2,11 @@ import { expect, test } from 'vitest';
 import { handle } from '../../src/api/dynamodb/index.ts';
 import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import { checkDisks } from '../../src/server/doctor/machine-checks.ts';
-import { areCaughtUp } from '../../src/sim/check/contents.ts';
+import { areAtHome, areCaughtUp } from '../../src/sim/check/contents.ts';
 import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
 import type { World } from '../../src/sim/index.ts';
 import { tableOf } from '../api/dynamodb/helpers.ts';
+import { ask } from '../support/nodes.ts';
 import { SMALL } from '../support/scenario.ts';
 import { formedWorld, routerOf, statusOf } from '../support/world.ts';
 
@@ -117,6 +118,19 @@ test('[L4] [F7] [F20] DeleteTable makes room on full disks, also after a restart
   expect(await call(world, 'ListTables', {})).toBe('{"TableNames":["other"]}');
 });
 
+test('[L4] shards are split on full disks, and keep their items', async () => {
+  const { world, count } = await filledWorld(6, ALL);
+  const shards = () => world.map?.tables[0]?.shards ?? [];
+  const { length } = shards();
+  await ask(world, { kind: 'split-shard', shard: shards()[0]?.id ?? 0 });
+  await world.until(() => shards().length > length && areAtHome(world));
+  expect(await fullNodes(world)).toEqual(ALL);
+  expect(
+    await call(world, 'Scan', { TableName: 'large', Select: 'COUNT', ConsistentRead: true }),
+  ).toContain(`"Count":${count},`);
+  expect(world.failures).toEqual([]);
+});
+
 test('[L4] [I5] a new index leaves the reserve alone, and is filled when there is room', async () => {
   const { world } = await filledWorld(4, ALL);
   const { engine } = world.machine('n1');
@@ -208,6 +222,17 @@ test('[Q1] while the disk of a follower is crowded, its leader proposes one larg
   await world.run(1_500);
   expect(await burst()).toBe(1);
   expect(await fullNodes(world)).toEqual([]);
+  // A shard's part of a batch is one entry, unless it is too heavy for the room that is left.
+  const large = Array.from({ length: 25 }, (_, i) => ({
+    PutRequest: { Item: { id: { S: `${i}` }, text: { S: 'y'.repeat(14 * KB) } } },
+  }));
+  const { lastIndex } = leader.raft;
+  expect(await call(world, 'BatchWriteItem', { RequestItems: { large } })).toBe(
+    '{"UnprocessedItems":{}}',
+  );
+  expect(leader.raft.lastIndex - lastIndex).toBeGreaterThan(
+    (world.map?.tables[0]?.shards.length ?? 0) + 4,
+  );
   follower.engine.capacityBytes = Number.POSITIVE_INFINITY;
   await world.run(1_500);
   expect(await burst()).toBeGreaterThan(4);

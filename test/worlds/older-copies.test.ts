@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Node } from '../../src/cluster/node/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { Backup, World } from '../../src/sim/index.ts';
+import { ask } from '../support/nodes.ts';
 import { seeds } from '../support/seeds.ts';
 import { isWhole } from '../support/status.ts';
 import { Workload } from '../support/workload.ts';
@@ -47,6 +48,22 @@ describe('a data directory that is replaced by an older copy of itself', () => {
     await world.until(() => areCaughtUp(world));
     expect(differences(world)).toEqual([]);
     expect(world.machine('n1').exits).toHaveLength(1);
+  });
+
+  test('[F28] does not begin a replica afresh that the node received after the copy was made', async () => {
+    const world = await formedWorld(2);
+    const backup = world.machine('n1').backup();
+    await ask(world, { kind: 'join', groups: [{ id: 9, nodes: ['n1', 'n2', 'n3'] }] });
+    const own = () => world.machine('n1').node?.replicas.get(9);
+    await world.until(() => own() !== undefined && areCaughtUp(world));
+    await world.run(3_000);
+    const forgotten = own()?.raft.id;
+    await rollBack(world, backup);
+    await isNoticed(world);
+    await world.until(() => own()?.raft.quarantine === 0 && areCaughtUp(world), 30_000);
+    expect(own()?.raft.id).not.toBe(forgotten);
+    expect(world.machine('n1').notices.join()).toContain(`replica ${forgotten} of group 9 is `);
+    expect(differences(world)).toEqual([]);
   });
 
   test.each(seeds(3))(

@@ -12,6 +12,7 @@ import {
   type Table,
 } from '../../src/state/controller/index.ts';
 import { hashToHex } from '../../src/state/item/index.ts';
+import { BackupWorld, ON } from '../support/backups.ts';
 import { administrationOf, ask, forget, isSettled, mapOf } from '../support/nodes.ts';
 import { SMALL } from '../support/scenario.ts';
 import {
@@ -101,10 +102,10 @@ async function strike(world: World, restartsAll = false): Promise<void> {
 }
 
 /** Forgets the lost nodes, waits until the cluster has settled, and returns what the command has found. */
-async function recover(world: World): Promise<readonly string[]> {
-  const outcome = await forget(world, 'n1', LOST, true);
+async function recover(world: World, lost = LOST): Promise<readonly string[]> {
+  const outcome = await forget(world, 'n1', lost, true);
   expect(outcome).toMatchObject({ kind: 'done' });
-  await world.until(() => mapOf(world).nodes.every(({ name }) => !LOST.includes(name)));
+  await world.until(() => mapOf(world).nodes.every(({ name }) => !lost.includes(name)));
   // This is long enough for every purge.
   await world.run(15_000);
   await world.until(() => world.isReady && isSettled(world) && areCaughtUp(world));
@@ -335,6 +336,63 @@ describe('the replica that is left of a data group has missed changes', () => {
     await expectValues(world, tableOf(world));
   });
 });
+
+test.each([
+  ['and so does its archive', ['n4', 'n5'], [3, 4]],
+  ['but not its archive if the controller may have', LOST, [1, 2]],
+])(
+  '[C10] [I7] [P9] the index of a table that has lost nothing goes on, %s',
+  async (_, lost, groups) => {
+    const one = await BackupWorld.start(1, { nodes: 5, limits: SMALL });
+    const { world } = one;
+    // These groups lose their majorities, and get no shards.
+    await ask(world, { kind: 'leave', groups });
+    await one.create('orders', 10);
+    await world.settle(routerOf(world, 'n1').createIndex(tableOf(world, 'orders'), INDEX));
+    await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
+    await world.run(3_000);
+    await world.until(() => unsettledIndexes(world).length === 0 && areCaughtUp(world));
+    const before = tableOf(world, 'orders');
+    const [items, RestoreDateTime] = [await one.scan('orders'), await one.now()];
+    for (const name of lost) world.takeAway(name);
+    await world.run(6_000);
+    const isRenewed = lost === LOST;
+    expect(await recover(world, lost)).toEqual(
+      isRenewed ? [expect.stringContaining('point-in-time recovery begins anew')] : [],
+    );
+    const { spec, archive } = tableOf(world, 'orders');
+    expect(spec.globalIndexes).toEqual(before.spec.globalIndexes);
+    expect(archive?.id !== before.archive?.id).toBe(isRenewed);
+    expect(unlikeTheirTables(world)).toEqual([]);
+    if (isRenewed) return;
+    await one.fill('orders', 10, 'second');
+    expect(await one.restored({ SourceTableName: 'orders', RestoreDateTime })).toEqual(items);
+  },
+);
+
+test.each(['table', 'index'])(
+  '[C10] [K7] the deletion of a %s that has begun ends',
+  async (what) => {
+    const world = await without('n4');
+    const router = routerOf(world, 'n1');
+    await world.settle(router.createIndex(tableOf(world), INDEX));
+    await world.until(() => unsettledIndexes(world).length === 0);
+    void (what === 'table'
+      ? router.deleteTable(tableOf(world))
+      : router.deleteIndex(tableOf(world), INDEX.name));
+    const isDeleting = () =>
+      nodeOf(world, 'n1').map.tables.some(({ status }) => status === 'DELETING');
+    await world.until(isDeleting);
+    await strike(world);
+    expect(isDeleting()).toBe(true);
+    await recover(world);
+    expect(undeleted(world)).toEqual([]);
+    expect(mapOf(world).tables.map(({ spec }) => [spec.name, spec.globalIndexes])).toEqual(
+      what === 'table' ? [] : [['t', undefined]],
+    );
+    if (what === 'index') await expectValues(world, tableOf(world));
+  },
+);
 
 test('[C10] a group of which nothing is left is given up only if the operator says so', async () => {
   const world = await without('n4');

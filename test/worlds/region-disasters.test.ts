@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import { CLOCK_ERROR_MS, fromMs } from '../../src/base/ports/index.ts';
+import { JUMP_HOLD_MS } from '../../src/cluster/node/index.ts';
 import { decodeMessage } from '../../src/cluster/regions/index.ts';
 import { ClusterClient, ControllerClient } from '../../src/cluster/router/index.ts';
 import { Administration } from '../../src/cluster/service/administration.ts';
@@ -135,6 +136,12 @@ describe('deleting a replica', () => {
       peers: [],
       retention: { regions: ['west'] },
     });
+    // The tombstones are kept for two weeks, in case the writes of that region are recovered.
+    for (const days of [13, 15]) {
+      await restart(regions, 'east', days * 86_400_000);
+      await regions.pass(JUMP_HOLD_MS + 10_000);
+      expect(regions.table('east')?.replication?.retention !== undefined).toBe(days < 14);
+    }
   });
 
   test('[U9] a table stays when the only replica that is not being deleted is removed', async () => {

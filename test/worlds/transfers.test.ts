@@ -5,6 +5,7 @@ import { transfersOf } from '../../src/state/controller/index.ts';
 import { forget, mapOf } from '../support/nodes.ts';
 import { callerWith } from '../support/policies.ts';
 import { comparable, importOf, line, lines, started } from '../support/transfers.ts';
+import { vectorIndex } from '../support/vectors.ts';
 
 // The simulator's files are lines of DynamoDB's JSON. test/server/library/buckets.process.test.ts has the real formats.
 
@@ -416,4 +417,23 @@ it('[P10] needs the rights to the table and to all keys of the prefix', async ()
     );
   expect(await describing('orders')).toBe('AccessDeniedException');
   expect(await describing('orders/export/*')).toBeTypeOf('object');
+});
+
+it('gives an import the rules of a vector index, so that a row with a key of another type is bad', async () => {
+  const { one, put, begin, ended } = await started(41);
+  const row = (pk: string, tenant: object) =>
+    `${JSON.stringify({ Item: { pk: { S: pk }, tenant } })}\n`;
+  await put('in/0', row('good', { S: 'a' }) + row('bad', { N: '1' }));
+  const more = {
+    AttributeDefinitions: ['pk', 'tenant'].map((AttributeName) => ({
+      AttributeName,
+      AttributeType: 'S',
+    })),
+    VectorIndexes: [vectorIndex('own', {}, { tenant: 'HASH' })],
+  };
+  expect(await ended(await begin('Import', importOf('in/', 'copy', more)))).toMatchObject({
+    FailureCode: 'ItemValidationError',
+    ErrorCount: 1,
+  });
+  expect(await one.scan('copy')).toEqual(comparable(row('good', { S: 'a' })));
 });

@@ -7,6 +7,7 @@ import { checkStatus } from '../../src/server/doctor/check-status.ts';
 import { checkIndex } from '../../src/server/doctor/index-checks.ts';
 import { unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import { SimRandom, type World } from '../../src/sim/index.ts';
+import { turnCold } from '../support/cold.ts';
 import { numbers, vectorIndex, vectorTable } from '../support/vectors.ts';
 import { formedWorld, makeWorld, nodeOf, routerOf, statusOf } from '../support/world.ts';
 
@@ -231,4 +232,20 @@ test('[V5] a vector index needs level 5 on every node', async () => {
   await call(world, 'CreateTable', vectorTable('old', []));
   const update = { TableName: 'old', VectorIndexUpdates: [{ Create }] };
   expect((await call(world, 'UpdateTable', update)).message).toMatch(refusal);
+});
+
+test('[E12] a search fetches the entries that it reads, also those that have changed since the last one', async () => {
+  const world = await formedWorld(7, { nodes: 1 });
+  const items = Object.fromEntries(Array.from({ length: 60 }, (_, x) => [`k${x}`, v(x, 2)]));
+  for (const name of ['unread', 'cached']) {
+    await call(world, 'CreateTable', vectorTable(name, [vectorIndex('all')]));
+    await put(world, name, items);
+  }
+  await search(world, 'cached', 'all');
+  await put(world, 'cached', { k1: v(1, 1) });
+  await world.run(500);
+  const blocked = await turnCold(world);
+  expect(scores(await search(world, 'unread', 'all'))[0]).toEqual(['k1', 2]);
+  expect(scores(await search(world, 'cached', 'all'))[0]).toEqual(['k1', 1]);
+  expect(blocked.reads).toBe(0);
 });

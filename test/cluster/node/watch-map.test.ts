@@ -35,7 +35,12 @@ async function asked(leader: number, leaderNode: string | undefined): Promise<st
       waits = run;
     },
   };
-  watchMap(watching as never, clock as never, () => names.length > 1);
+  watchMap(
+    watching as never,
+    clock as never,
+    () => names.length > 1,
+    () => [],
+  );
   for (let i = 0; i < 10; i++) {
     await Promise.resolve();
     waits?.();

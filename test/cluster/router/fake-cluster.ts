@@ -98,12 +98,20 @@ export class FakeCluster implements Cluster {
   onController: (node: NodeName, request: ControllerRequest) => ControllerReply;
   readonly router: Router;
 
-  constructor(map: ClusterMap) {
+  constructor(map: ClusterMap, backoffBytes?: number) {
     this.map = map;
     this.onGroup = () => ({ kind: 'unknown' });
     this.onController = () => ({ kind: 'map', map: this.map });
     const { clock } = this.time.process('router');
-    this.router = new Router(new ClusterClient(this, clock, new SimRandom(1, 'router')));
+    this.router = new Router(
+      new ClusterClient(
+        this,
+        clock,
+        new SimRandom(1, 'router'),
+        undefined,
+        backoffBytes === undefined ? {} : { backoffBytes },
+      ),
+    );
   }
 
   learnMap(map: ClusterMap): void {

@@ -139,6 +139,9 @@ test('a view has the attributes of its item', () => {
       );
       expect(attributeMapText(new Map(found))).toBe(attributeMapText(one));
       expect([new Map(view), view.size, view.has('absent')]).toEqual([one, one.size, false]);
+      const visited: AttributeValue[] = [];
+      view.forEach((value) => void visited.push(value));
+      expect([[...view.values()], visited]).toEqual([[...one.values()], [...one.values()]]);
     }),
     runs(200),
   );

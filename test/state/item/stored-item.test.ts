@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes/index.ts';
 import { decodeStoredItem, encodeStoredItem, type Item } from '../../../src/state/item/index.ts';
+import { PartialItem } from '../../../src/state/item/partial-item.ts';
 import { expectFastestRunWithin } from '../../support/timely.ts';
 import { AWKWARD_NAMES, item as anyItem, runs } from './arbitraries.ts';
 import { item, nested, textOf } from './build.ts';
@@ -109,3 +110,12 @@ describe('stored items', () => {
     expect(decodeStoredItem(encodeStoredItem(large).json)).toEqual(large);
   });
 });
+
+test.each(['{"a}', '{"a":"b"}', '{"a":{"S":"b}}'])(
+  'no attribute is picked from the damaged item %s',
+  (json) => {
+    expect(() => new PartialItem({ json: utf8(json), size: 2 }, new Set('a'))).toThrow(
+      /^a stored item is damaged at \d+ of \d+$/,
+    );
+  },
+);

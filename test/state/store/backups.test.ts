@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { utf8 } from '../../../src/base/bytes/index.ts';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
+import type { ShardEpoch } from '../../../src/state/controller/index.ts';
 import { encodeAction, storageKey } from '../../../src/state/item/index.ts';
 import {
   type ArchiveState,
@@ -62,8 +63,8 @@ function resolvedIn({ machine, state }: TestReplica): number | undefined {
     ?.resolved;
 }
 
-function copyOf({ machine, state }: TestReplica): string {
-  const slice = machine.query(copiedItems(1, { cut: 5 }, key), state);
+function copyOf({ machine, state }: TestReplica, shard = 1): string {
+  const slice = machine.query(copiedItems(shard, { cut: 5 }, key), state);
   return typeof slice === 'string'
     ? slice
     : slice.items.map(({ json }) => JSON.parse(new TextDecoder().decode(json)).v.S).join();
@@ -130,4 +131,27 @@ it('[P7] a late batch of a restore does not overwrite the write of a client', as
     'wrong-shard',
     'wrong-shard',
   ]);
+});
+
+it.each([
+  ['both', [1, 2], 'old'],
+  ['only one', [1], 'no-cut'],
+])('[P2] a merged shard has a cut only if both parts had it: %s', async (_, ids, copy) => {
+  const replica = await TestReplica.open();
+  const middle = '8000000000000000';
+  const shard = keyOf('a').hash.high < 0x8000_0000 ? 1 : 2;
+  const [lower, upper] = [1, 2].map((id) => ({ shard: id, epoch: 1 })) as [ShardEpoch, ShardEpoch];
+  const tables = [{ table: 1, space: 5, shards: ids.map((id) => ({ shard: id, epoch: 1 })) }];
+  const commands: DataCommand[] = [
+    { kind: 'raise-level', level: NEWEST_LEVEL },
+    install(1, { hashEnd: middle }),
+    install(2, { hashStart: middle }),
+    { ...putting(1, 1, 'a', 'old'), shard },
+    { kind: 'cut-shards', step: 'open', cut: 5, tables },
+    { kind: 'cut-shards', step: 'take', cut: 5, tables },
+    { kind: 'merge-shards', from: [lower, upper], into: 3, config: 2 },
+    { ...putting(1, 2, 'a', 'new'), shard: 3, epoch: 2 },
+  ];
+  for (const command of commands) expect(replica.apply(1, command).kind).toBe('done');
+  expect(copyOf(await replica.restart(), 3)).toBe(copy);
 });

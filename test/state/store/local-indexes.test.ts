@@ -20,7 +20,7 @@ import { storageKeyOf } from '../../../src/state/store/keys.ts';
 import { partOf } from '../../../src/state/store/queries/read-part.ts';
 import { itemsOf } from '../../../src/state/store/queries/shard-contents.ts';
 import { decodeStoredValue } from '../../../src/state/store/stored-value.ts';
-import { contentOf, install, TestReplica, WHOLE, write } from './machine.ts';
+import { contentOf, expectPredicted, install, TestReplica, WHOLE, write } from './machine.ts';
 
 const INDEXES: readonly SecondaryIndex[] = [
   { id: 2, name: 'by-a', partition: [], sort: [{ name: 'a', type: 'S' }], projected: undefined },
@@ -239,6 +239,7 @@ describe('a shard with local indexes', () => {
     expect(replica.machine.shard(1)?.indexSizes).toBeUndefined();
     replica.apply(1, RAISE);
     const shard = { shard: 1, epoch: 1, keys: 3 } as const;
+    for (let i = 0; i < 2; i++) expectPredicted(replica, { kind: 'count-indexes', ...shard });
     let steps = 0;
     for (; replica.apply(1, { kind: 'count-indexes', ...shard }).kind === 'done'; steps++) {
       for (let i = 0; i < 5; i++) change((11 * sequence) % 40);

@@ -1,3 +1,4 @@
+import { expect } from 'vitest';
 import { toHex, utf8Text } from '../../../src/base/bytes/index.ts';
 import { storageKey } from '../../../src/state/item/index.ts';
 import {
@@ -15,6 +16,8 @@ import { itemAt } from '../../../src/state/store/queries/read-item.ts';
 import {
   MemoryEngine,
   openReplicaStates,
+  type Range,
+  type Reader,
   type ReplicaState,
 } from '../../../src/storage/engine/index.ts';
 import { addOf, keyOf, putOf } from '../../support/world.ts';
@@ -127,4 +130,32 @@ export function contentOf({ state }: TestReplica): [string, string][] {
   cursor.close();
   view.close();
   return pairs;
+}
+
+/** Applies the command, and returns what it has read among the items, and what was predicted. */
+function readsOf({ machine, state }: TestReplica, command: DataCommand) {
+  const bytes = encodeCommand(command);
+  const textOf = ({ from, to }: Range) => `${toHex(from)} ${to && toHex(to)}`;
+  const predicted = [...machine.keysOf(bytes).map(toHex), ...machine.rangesOf(bytes).map(textOf)];
+  const read = new Set<string>();
+  const watched: Reader & { appliedIndex: number } = {
+    appliedIndex: state.appliedIndex,
+    get(key) {
+      read.add(toHex(key));
+      return state.get(key);
+    },
+    range(range) {
+      read.add(textOf(range));
+      return state.range(range);
+    },
+  };
+  state.apply(state.appliedIndex + 1, 1, machine.apply(bytes, watched).writes);
+  return { read: [...read].filter((text) => text.startsWith('01')), predicted };
+}
+
+/** Applies a command, which must read items, and only those that are fetched from the disk before it (E12). */
+export function expectPredicted(replica: TestReplica, command: DataCommand): void {
+  const { read, predicted } = readsOf(replica, command);
+  expect(read.length).toBeGreaterThan(0);
+  expect(predicted).toEqual(expect.arrayContaining(read));
 }

@@ -34,7 +34,7 @@ export function watchMap(
   node: Watching,
   clock: Clock,
   stopped: () => boolean,
-  connected: () => readonly NodeName[] = () => [],
+  connected: () => readonly NodeName[],
 ): void {
   let turn = 0;
   const ask = async () => {

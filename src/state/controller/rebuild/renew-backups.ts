@@ -3,7 +3,7 @@ import { withFailure, withoutCopies } from '../backups/backups.ts';
 import { withFailedImports } from '../backups/transfers.ts';
 import type { ControllerState } from '../change.ts';
 import { recordWith } from '../records.ts';
-import type { Table } from '../types.ts';
+import { CONTROLLER_GROUP, type Table } from '../types.ts';
 import type { StreamsSurvey } from './renew-streams.ts';
 
 const NODES_LOST = {
@@ -29,8 +29,10 @@ export function withRenewedBackups(
       shards.map((one) => `${one.id} ${one.epoch}`).join();
     return (
       isOutdated ||
+      // A lost map may have committed a head, up to which the groups have trimmed their journals.
+      isLost(CONTROLLER_GROUP) ||
       names(old) !== names(next) ||
-      !!old?.some(({ group, movingTo }) => isLost(group) || isLost(movingTo))
+      !!old?.some(({ group, movingTo }) => isLost(group) || (movingTo !== 0 && isLost(movingTo)))
     );
   };
   const isRenewed =

@@ -24,7 +24,7 @@ export const adoptChanges: CommandKind<AdoptChangesCommand> = {
   kind: 'adopt-changes',
   code: 14,
   level: levelFor('indexes'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, command) {
     writeShardEpoch(writer, command);

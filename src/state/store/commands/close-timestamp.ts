@@ -28,7 +28,7 @@ export const closeTimestamp: CommandKind<CloseTimestampCommand> = {
   kind: 'close-timestamp',
   code: 42,
   level: levelFor('backups'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { stamp, acknowledged, rewinds }) {
     writer.varint(stamp).varint(acknowledged.length);

@@ -32,9 +32,9 @@ export interface CommandKind<Command extends { readonly kind: string }> {
   reads?(command: Command, group: GroupState): PlannedReads | undefined;
   /**
    * True for a command that is proposed although disks are full (L4): it makes room, needs next to none, or completes work that was
-   * accepted before. Without this method, no command of the kind is.
+   * accepted before. Without this member, no command of the kind is.
    */
-  usesReserve?(command: Command): boolean;
+  readonly usesReserve?: true | ((command: Command) => boolean);
   /**
    * True for a command that brings many items for a job. It is refused while the memtables are nearly full, since it would fill them until
    * applying pauses for all tables, and the job tries again after a pause. Without this method, no command of the kind is.

@@ -19,7 +19,7 @@ export const configureShard: CommandKind<ConfigureShardCommand> = {
   kind: 'configure-shard',
   code: 11,
   level: levelFor('indexes'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, command) {
     writeShardEpoch(writer, command);

@@ -16,7 +16,7 @@ export const countIndexes: CommandKind<CountIndexesCommand> = {
   ...scanCodec('count-indexes'),
   code: 26,
   level: levelFor('local-index-sizes'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   reads({ shard: id, keys }, { shards }) {
     const shard = shards.get(id);

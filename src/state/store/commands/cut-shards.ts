@@ -33,7 +33,7 @@ export const cutShards: CommandKind<CutShardsCommand> = {
   kind: 'cut-shards',
   code: 40,
   level: levelFor('backups'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { step, cut, tables }) {
     writer.u8(STEPS.indexOf(step)).varint(cut).varint(tables.length);

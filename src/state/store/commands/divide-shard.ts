@@ -37,7 +37,7 @@ export const divideShard: CommandKind<DivideShardCommand> = {
   kind: 'divide-shard',
   code: 27,
   level: levelFor('leader-counted-splits'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { shard, epoch, at, into, config, excess }) {
     writer.varint(shard).varint(epoch).text(at);

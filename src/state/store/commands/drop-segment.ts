@@ -13,7 +13,7 @@ export const dropSegment: CommandKind<DropSegmentCommand> = {
   kind: 'drop-segment',
   code: 29,
   level: levelFor('streams'),
-  usesReserve: () => true,
+  usesReserve: true,
   write: (writer, { segment }) => writeSegmentId(writer, segment),
   read: (reader) => ({ kind: 'drop-segment', segment: readSegmentId(reader) }),
 

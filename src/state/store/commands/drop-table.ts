@@ -21,7 +21,7 @@ export const dropTable: CommandKind<DropTableCommand> = {
   kind: 'drop-table',
   code: 60,
   level: levelFor('table-drops'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { table, config }) {
     writer.varint(table).varint(config);

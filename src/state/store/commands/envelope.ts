@@ -90,7 +90,8 @@ export function decodeCommand(data: Uint8Array): Entry {
 
 /** Whether a command that is applicable is proposed although disks are full (L4). */
 export function usesReserve(command: DataCommand): boolean {
-  return kindOf(command).usesReserve?.(command) ?? false;
+  const { usesReserve: uses = false } = kindOf(command);
+  return typeof uses === 'function' ? uses(command) : uses;
 }
 
 /**

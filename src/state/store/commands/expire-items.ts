@@ -31,7 +31,7 @@ export const expireItems: CommandKind<ExpireItemsCommand> = {
   kind: 'expire-items',
   code: 35,
   level: levelFor('time-to-live'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { table, id, now, entries, isLast }) {
     writer.varint(table).varint(id).varint(now).varint(entries.length);

@@ -11,7 +11,7 @@ export const fenceShard: CommandKind<FenceShardCommand> = {
   kind: 'fence-shard',
   code: 5,
   level: FIRST_LEVEL,
-  usesReserve: () => true,
+  usesReserve: true,
   write: writeShardEpoch,
   read: (reader) => ({ kind: 'fence-shard', ...readShardEpoch(reader) }),
   apply({ shard: id, epoch }, group) {

@@ -14,7 +14,7 @@ export const forgetChanges: CommandKind<ForgetChangesCommand> = {
   kind: 'forget-changes',
   code: 13,
   level: levelFor('indexes'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { changes }) {
     writer.varint(changes.length);

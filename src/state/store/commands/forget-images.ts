@@ -15,7 +15,7 @@ export const forgetImages: CommandKind<ForgetImagesCommand> = {
   kind: 'forget-images',
   code: 41,
   level: levelFor('backups'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { keys }) {
     writer.varint(keys.length);

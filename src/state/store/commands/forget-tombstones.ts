@@ -23,7 +23,7 @@ export const forgetTombstones: CommandKind<ForgetTombstonesCommand> = {
   kind: 'forget-tombstones',
   code: 81,
   level: levelFor('global-tables'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, command) {
     writeShardEpoch(writer, command);

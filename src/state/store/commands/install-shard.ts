@@ -11,7 +11,7 @@ export const installShard: CommandKind<InstallShardCommand> = {
   kind: 'install-shard',
   code: 2,
   level: FIRST_LEVEL,
-  usesReserve: () => true,
+  usesReserve: true,
   write: writeNewShard,
   read: (reader) => ({ kind: 'install-shard', ...readNewShard(reader) }),
   apply: (command, group) => addShard(command, 'serving', group),

@@ -11,7 +11,7 @@ export const listChanges: CommandKind<ListChangesCommand> = {
   kind: 'list-changes',
   code: 4,
   level: FIRST_LEVEL,
-  usesReserve: () => true,
+  usesReserve: true,
   write: writeShardEpoch,
   read: (reader) => ({ kind: 'list-changes', ...readShardEpoch(reader) }),
   apply({ shard: id, epoch }, group) {

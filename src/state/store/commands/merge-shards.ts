@@ -21,7 +21,7 @@ export const mergeShards: CommandKind<MergeShardsCommand> = {
   kind: 'merge-shards',
   code: 9,
   level: FIRST_LEVEL,
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { from, into, config }) {
     for (const shard of from) writeShardEpoch(writer, shard);

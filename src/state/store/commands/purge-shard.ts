@@ -35,7 +35,7 @@ export const purgeShard: CommandKind<PurgeShardCommand> = {
   kind: 'purge-shard',
   code: 3,
   level: FIRST_LEVEL,
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { shard, epoch, keys, config, isCopy, sparesFenced }) {
     writer.varint(shard).varint(epoch).varint(keys).varint(config);

@@ -15,7 +15,7 @@ export const raiseLevel: CommandKind<RaiseLevelCommand> = {
   code: 10,
   // This command is applied to groups at the first level. The level 1 build cannot decode it, but never receives it.
   level: FIRST_LEVEL,
-  usesReserve: () => true,
+  usesReserve: true,
   write: (writer, { level }) => void writer.varint(level),
   read: (reader) => ({ kind: 'raise-level', level: reader.varint() }),
   apply({ level }, group) {

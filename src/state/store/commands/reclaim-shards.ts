@@ -21,7 +21,7 @@ export const reclaimShards: CommandKind<ReclaimShardsCommand> = {
   kind: 'reclaim-shards',
   code: 24,
   level: levelFor('rebuild'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { shards }) {
     writer.varint(shards.length);

@@ -15,7 +15,7 @@ export const recountShard: CommandKind<RecountShardCommand> = {
   ...scanCodec('recount-shard'),
   code: 25,
   level: levelFor('rebuild'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   reads({ shard: id, keys }, { shards }) {
     const shard = shards.get(id);

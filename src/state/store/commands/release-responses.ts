@@ -15,7 +15,7 @@ export const releaseResponses: CommandKind<ReleaseResponsesCommand> = {
   kind: 'release-responses',
   code: 20,
   level: levelFor('response-release'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { session }) {
     writer.boolean(session !== undefined);

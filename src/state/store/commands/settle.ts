@@ -51,7 +51,7 @@ export const settle: CommandKind<SettleCommand> = {
   kind: 'settle',
   code: 16,
   level: levelFor('transactions'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { steps, floors }) {
     writer.varint(steps.length);

@@ -33,7 +33,7 @@ export const splitShard: CommandKind<SplitShardCommand> = {
   kind: 'split-shard',
   code: 8,
   level: FIRST_LEVEL,
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { shard, epoch, at, into, keys, config }) {
     writer.varint(shard).varint(epoch).text(at);

@@ -15,7 +15,7 @@ export const trimJournal: CommandKind<TrimJournalCommand> = {
   kind: 'trim-journal',
   code: 28,
   level: levelFor('streams'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, { segment, after, tail, bytes, time, nextTime, blocks }) {
     writeSegmentId(writer, segment);

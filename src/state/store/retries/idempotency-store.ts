@@ -206,14 +206,13 @@ export class IdempotencyStore {
   /** Tokens that come together are mostly in the same few blocks, and each block is read once (E9). */
   #findEach(tokens: readonly PlacedToken[], state: Reader, last: number): (Found | undefined)[] {
     let blocks: Map<string, Uint8Array | undefined> | undefined;
-    const once: Reader = {
+    const once: Pick<Reader, 'get'> = {
       get: (key) => {
         const name = toHex(key);
         blocks ??= new Map();
         if (!blocks.has(name)) blocks.set(name, state.get(key));
         return blocks.get(name);
       },
-      range: (range) => state.range(range),
     };
     return tokens.map((one) => this.#find(one.token, once, last, one));
   }
@@ -274,7 +273,12 @@ export class IdempotencyStore {
     return supports(this.#level, 'first-attempts') ? this.#kind.rules : AT_FIRST_LEVEL;
   }
 
-  #find(token: RetryToken, state: Reader, last: number, place?: StoragePlace): Found | undefined {
+  #find(
+    token: RetryToken,
+    state: Pick<Reader, 'get'>,
+    last: number,
+    place?: StoragePlace,
+  ): Found | undefined {
     // The caller was authorized for this table and partition (Z3). The token alone does not prove them, since its hash is not cryptographic.
     const within = supports(this.#level, 'scoped-retry-tokens') ? place : undefined;
     const tag = readU32(token, 0);

@@ -75,7 +75,7 @@ export class RetryGeneration {
     ends: GenerationEnds,
     keys: RetryKeys,
     blockBytes: number,
-    state: Reader,
+    state: Pick<Reader, 'get'>,
   ): RetryGeneration {
     const generation = new RetryGeneration(ends.number, keys, blockBytes, ends.count);
     const tokens = generation.#tokens;
@@ -142,7 +142,7 @@ export class RetryGeneration {
   find(
     token: RetryToken,
     tag: number,
-    state: Reader,
+    state: Pick<Reader, 'get'>,
     last: number,
     place: StoragePlace | undefined,
   ): RetryEntry | undefined {
@@ -240,7 +240,7 @@ export class RetryGeneration {
    * on every replica. The bytes are views. An entry that is not wanted is undefined, and its outcome, which may be large, is not read (E9).
    */
   *entries(
-    state: Reader,
+    state: Pick<Reader, 'get'>,
     from: number,
     wants: (place: StoragePlace) => boolean,
   ): Generator<{ readonly entry: RetryEntry | undefined; readonly end: number }> {
@@ -258,7 +258,7 @@ export class RetryGeneration {
   }
 
   /** Reads the rest of an entry after its table id. The bytes are a view. */
-  #outcomeOf(reader: ByteReader, state: Reader): Uint8Array {
+  #outcomeOf(reader: ByteReader, state: Pick<Reader, 'get'>): Uint8Array {
     const length = reader.varint();
     if (length <= INLINE_MAX) return reader.raw(length);
     const place = reader.u32();
@@ -269,7 +269,7 @@ export class RetryGeneration {
     return block.subarray(at, at + length);
   }
 
-  #blockOf(stream: BlockStream, block: number, state: Reader): Uint8Array {
+  #blockOf(stream: BlockStream, block: number, state: Pick<Reader, 'get'>): Uint8Array {
     return block === stream.closed ? stream.open : read(state, stream.keyOf(block));
   }
 
@@ -334,7 +334,7 @@ function place(slots: Uint32Array, tag: number, position: number): void {
   slots[slot + 1] = position;
 }
 
-function read(state: Reader, key: Uint8Array): Uint8Array {
+function read(state: Pick<Reader, 'get'>, key: Uint8Array): Uint8Array {
   const block = state.get(key);
   if (!block) throw notWhole(key, 0);
   return block;
