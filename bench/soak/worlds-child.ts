@@ -17,6 +17,7 @@ export interface WorldKind {
   readonly transactions: boolean;
   readonly large: boolean;
   readonly bulk: boolean;
+  readonly deletions: boolean;
   readonly gathered: boolean;
   readonly midway: boolean;
   readonly regions: boolean;
@@ -48,14 +49,37 @@ const BULK = {
   searchesPerSecond: 0,
 } as const satisfies Partial<Drawn>;
 
+/** Tables and indexes are deleted and created again beside transactions. The other clients are few here, too. */
+const DELETIONS = {
+  tablesPerSecond: 1,
+  indexesPerSecond: 0.2,
+  transactionsPerSecond: 2,
+  operationsPerSecond: 10,
+  bulkPerSecond: 0.5,
+  hasLargeItems: false,
+  steadyWriters: 0,
+  searchesPerSecond: 0,
+  beginsOld: false,
+} as const satisfies Partial<Drawn>;
+
 // Ctrl-C in a terminal reaches this process, too. The process that asks for worlds decides when this one ends; if it is gone, writing to
 // stdout fails.
 process.on('SIGINT', () => {});
 process.stdout.on('error', () => process.exit(1));
 
 const { nodeHost, runWorld, runOutsideWorld, runRegionWorld, PRESENT } = await built();
-const { minutes, transactions, large, bulk, gathered, midway, regions, released, build } =
-  JSON.parse(process.argv[2] ?? '') as WorldKind;
+const {
+  minutes,
+  transactions,
+  large,
+  bulk,
+  deletions,
+  gathered,
+  midway,
+  regions,
+  released,
+  build,
+} = JSON.parse(process.argv[2] ?? '') as WorldKind;
 const builds = {
   ...(released && { released: await releasedSoftware(released, PRESENT) }),
   ...(build && { software: await releasedSoftware(build, PRESENT) }),
@@ -64,6 +88,7 @@ const drawn = {
   ...(transactions && TRANSACTING),
   ...(midway && UPGRADING),
   ...(bulk && BULK),
+  ...(deletions && DELETIONS),
   ...(large && { hasLargeItems: true }),
   ...(released && { beginsOld: true }),
 };

@@ -1,16 +1,17 @@
 /**
  * `npm run soak -- --hours H` or `-- --seeds N` simulates worlds with all faults, one seed after the other on all cores. A failure is
- * printed at once, with the command that repeats it, and is kept in a file. At the end it prints how often each event happened, and with
- * `--write` it also writes docs/internals/worlds.md. With `--released` all worlds begin with nodes of the last released build, which are
+ * printed at once, with the command that repeats it, and is kept in a file. At the end it prints how often each event happened.
+ * With `--released` all worlds begin with nodes of the last released build, which are
  * upgraded; `--level` names an earlier one by its level. With `--never-upgraded` that build runs in the place of the present one. With
  * `--released --midway` the level rises in the middle of the faults, beside moves, streams and backups. With
  * `--transactions` most requests are transactions, from the beginning on. With `--large` all worlds have large items, not one in four.
  * With `--bulk` all worlds have imports, restores and backfills. With `--gathered` all worlds gather the changes for global indexes at any rate.
+ * With `--deletions` all worlds delete tables and indexes, and create them again.
  * With `--backups` the seeds of worlds without backups are skipped, and do not count. With `--outside` all worlds have wrong clocks, stores
  * and directories, which one in seven has without any of these flags. With `--regions` all worlds are three regions with a global table.
  */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { appendFileSync, writeFileSync } from 'node:fs';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { appendFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -27,10 +28,8 @@ import {
 } from '../../test/support/released.ts';
 import { giveUp, onFirstSignal } from '../harness/processes.ts';
 import type { WorldKind, WorldResult } from './worlds-child.ts';
-import { worldsTable } from './worlds-table.ts';
 
 const CHILD = join(import.meta.dirname, 'worlds-child.ts');
-const DOCUMENT = join(import.meta.dirname, '../../docs/internals/worlds.md');
 const PROGRESS_MS = 30_000;
 /** Only few worlds take these paths. In a run with many seeds, each of them should occur. */
 const RARE = [
@@ -86,10 +85,10 @@ export async function worlds(): Promise<boolean> {
       from: { type: 'string', default: '1' },
       minutes: { type: 'string', default: '1' },
       keep: { type: 'string', default: 'failed-worlds.jsonl' },
-      write: { type: 'boolean', default: false },
       transactions: { type: 'boolean', default: false },
       large: { type: 'boolean', default: false },
       bulk: { type: 'boolean', default: false },
+      deletions: { type: 'boolean', default: false },
       gathered: { type: 'boolean', default: false },
       midway: { type: 'boolean', default: false },
       released: { type: 'boolean', default: false },
@@ -110,6 +109,7 @@ export async function worlds(): Promise<boolean> {
     transactions: values.transactions,
     large: values.large,
     bulk: values.bulk,
+    deletions: values.deletions,
     gathered: values.gathered,
     midway: values.midway,
     regions: values.regions,
@@ -124,22 +124,19 @@ export async function worlds(): Promise<boolean> {
       'transactions',
       'large',
       'bulk',
+      'deletions',
       'gathered',
       'outside',
       'regions',
     ] as const
   ).filter((flag) => values[flag]);
-  if (values.regions && (flags.length > 1 || values.backups || values.write))
-    giveUp('--regions goes with no other kind of worlds, and not with --write');
+  if (values.regions && (flags.length > 1 || values.backups))
+    giveUp('--regions goes with no other kind of worlds');
   if (kind.released ?? kind.build) {
     flags.push(`level ${level}`);
     // Otherwise each child would build it.
     releasedTree(RELEASED[level]);
   }
-  const commit = values.write
-    ? execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim()
-    : '';
-  const failures: number[] = [];
   const began = performance.now();
   const until = began + hours * 3_600_000;
   const occurred = new Map<string, number>();
@@ -161,7 +158,6 @@ export async function worlds(): Promise<boolean> {
     }
     if (result.outcome === 'clean') return;
     failed++;
-    failures.push(result.seed);
     console.log(`seed ${result.seed}: ${result.outcome}: ${result.wrong[0]?.split('\n')[0]}`);
     console.log(
       flags.length === 0
@@ -203,23 +199,6 @@ export async function worlds(): Promise<boolean> {
   }
   const never = (values.regions ? [] : RARE).filter((what) => !occurred.has(what));
   if (never.length > 0) console.log(`never occurred: ${never.join(', ')}`);
-  if (values.write) {
-    const realMinutes = (performance.now() - began) / 60_000;
-    const simulatedHours = simulatedMs / 3_600_000;
-    const date = new Date().toISOString().slice(0, 10);
-    const summary = {
-      commit,
-      minutes: kind.minutes,
-      failures,
-      date,
-      worlds: done,
-      simulatedHours,
-      realMinutes,
-      occurred,
-      never,
-    };
-    writeFileSync(DOCUMENT, worldsTable(summary));
-  }
   return failed === 0;
 }
 
