@@ -23,6 +23,7 @@ const TABLES = [
       'leaderZone',
       'masterKeys',
       'tablesWithSse',
+      'rolloversDelayed',
       'nodes',
       'groups',
       'tables',

@@ -9,13 +9,15 @@ import {
   type StreamShard,
   type World,
 } from '../../src/sim/index.ts';
-import { isShardAtRest, type Table } from '../../src/state/controller/index.ts';
+import { isShardAtRest, ROLLOVER_TAG, type Table } from '../../src/state/controller/index.ts';
 import { mapOf } from './nodes.ts';
 import { nodeOf, routerOf } from './world.ts';
 
 export function streamOn(StreamViewType = 'NEW_AND_OLD_IMAGES') {
   return { StreamSpecification: { StreamEnabled: true, StreamViewType } };
 }
+
+export const ROLLING = { Tags: [{ Key: ROLLOVER_TAG, Value: '' }] };
 
 export const STREAM_OFF = { StreamSpecification: { StreamEnabled: false } };
 
@@ -70,7 +72,7 @@ export class StreamApi {
     };
     const context = { database: routerOf(this.#world, this.#via), address: '' };
     const { error, body } = await handle({ ...request, ...this.#more }, context);
-    return error ?? JSON.parse(utf8Text(body));
+    return error ?? JSON.parse(utf8Text(body) || '{}');
   };
 
   /** The body of the response, or the name of its error. */
@@ -88,6 +90,12 @@ export class StreamApi {
   async create(name: string, view?: string): Promise<string> {
     const made = await this.ok('CreateTable', { ...tableWithKey(name), ...streamOn(view) });
     return made.TableDescription.LatestStreamArn;
+  }
+
+  /** Makes the shards of the table's stream end by age. */
+  async tag(name: string): Promise<void> {
+    const ResourceArn = `arn:aws:dynamodb:local:000000000000:table/${name}`;
+    await this.ok('TagResource', { ResourceArn, ...ROLLING });
   }
 
   put(TableName: string, pk: string, v = ''): Promise<Body> {

@@ -72,18 +72,24 @@ class Followed {
 const firstShard = (world: World) => tableNamed(world, TableName).shards[0] as ShardRecord;
 const split = (world: World) => ask(world, { kind: 'split-shard', shard: firstShard(world).id });
 
+async function rollOver(world: World) {
+  await new StreamApi(world).tag(TableName);
+  const { id: shard, epoch } = firstShard(world);
+  return ask(world, { kind: 'roll-over-shards', shards: [{ shard, epoch }] });
+}
+
 function move(world: World) {
   const { id, group } = firstShard(world);
   return ask(world, { kind: 'move-shard', shard: id, to: (group % 3) + 1 });
 }
 
 describe('the shards of a stream', () => {
-  test('[Y3] end with two children at a split and with one at a move, in the same map', async () => {
+  test('[Y3] end with two children at a split and with one at a move or a rollover, in the same map', async () => {
     const world = await formedWorld(1, { limits: { machine: { journalBlockBytes: 500 } } });
     const table = await Followed.create(world);
     const { api, follower } = table;
     const counts: number[] = [];
-    for (const change of [split, move]) {
+    for (const change of [split, move, rollOver]) {
       const before = await api.shards(follower.arn);
       await table.during(async () => {
         expect(await change(world)).toEqual(DONE);
@@ -111,7 +117,7 @@ describe('the shards of a stream', () => {
       );
       counts.push(born.length);
     }
-    expect(counts).toEqual([2, 1]);
+    expect(counts).toEqual([2, 1, 1]);
     await table.expectAll();
     const { Shards, LastEvaluatedShardId } = await api.describe(follower.arn, { Limit: 2 });
     const rest = await api.shards(follower.arn, { ExclusiveStartShardId: LastEvaluatedShardId });
@@ -176,9 +182,9 @@ describe('the shards of a stream', () => {
   });
 
   test.each([0, 2, 5, 9, 14])(
-    '[Y4] have every write of a table that is deleted %i ms into a split or a move',
+    '[Y4] have every write of a table that is deleted %i ms into a split, a move or a rollover',
     async (ms) => {
-      for (const change of [split, move]) {
+      for (const change of [split, move, rollOver]) {
         const world = await formedWorld(ms);
         const table = await Followed.create(world);
         await table.during(async () => {

@@ -23,6 +23,7 @@ const PURPOSES = new Map([
   ['transactions', 'Ends abandoned transactions'],
   ['responses', 'Releases responses kept for retries'],
   ['streams', 'Maintains the shards of streams'],
+  ['rollovers', 'Ends old shards of the streams of tagged tables'],
   ['journal', 'Trims old stream records'],
   ['backup-copies', 'Copies shards to the backup store'],
   ['backups', 'Schedules and completes backups'],

@@ -29,6 +29,7 @@ const OF_TOPOLOGY = {
   'shard-moved': 'info',
   'shard-split': 'info',
   'shards-merged': 'info',
+  'shard-rolled-over': 'info',
 } as const;
 
 /**
@@ -61,6 +62,7 @@ export const EVENT_LEVELS = {
   'job-failed': 'warning',
   'spill-failed': 'warning',
   'stream-trimmed': 'warning',
+  'rollovers-delayed': 'warning',
   'store-failed': 'warning',
   'store-back': 'info',
   'backup-failed': 'warning',

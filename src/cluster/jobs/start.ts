@@ -40,6 +40,7 @@ import { ShardMover } from './shards/shard-mover.ts';
 import { ShardReconciler } from './shards/shard-reconciler.ts';
 import { ShardSplitter } from './shards/shard-splitter.ts';
 import { JournalTrimmer } from './streams/journal-trimmer.ts';
+import { RolloverPlanner } from './streams/rollover-planner.ts';
 import { StreamReconciler } from './streams/stream-reconciler.ts';
 import { TransactionReconciler } from './transaction-reconciler.ts';
 
@@ -87,6 +88,7 @@ const JOBS: Readonly<Record<string, new (node: LocalNode, context: JobContext) =
   transactions: TransactionReconciler,
   responses: ResponseSweeper,
   streams: StreamReconciler,
+  rollovers: RolloverPlanner,
   journal: JournalTrimmer,
   'backup-copies': TableCopier,
   backups: BackupReconciler,

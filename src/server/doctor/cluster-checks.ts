@@ -145,7 +145,8 @@ function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undef
   );
 }
 
-export function checkShards({ holes, recovering, groups }: ClusterStatus): readonly Finding[] {
+export function checkShards(status: ClusterStatus): readonly Finding[] {
+  const { holes, recovering, groups, rolloversDelayed } = status;
   if (!holes) return [skipped('the node that was asked has an older build')];
   const findings = holes.map(findingOf);
   if (recovering) {
@@ -153,6 +154,14 @@ export function checkShards({ holes, recovering, groups }: ClusterStatus): reado
       problem(
         '`nodes forget` has not ended, and the map cannot change',
         'If it is not running, repeat it.',
+      ),
+    );
+  }
+  if (rolloversDelayed) {
+    findings.push(
+      warning(
+        'shards of streams no longer end after four hours, since the map has too many closed ones',
+        'Consumers that read only closed shards get records late, and may miss some. Remove the tag flotilla:end-stream-shards from the tables that do not need it.',
       ),
     );
   }

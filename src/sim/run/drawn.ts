@@ -38,6 +38,8 @@ export interface Drawn {
   readonly journalBytes: number;
   readonly journalBytesMin: number;
   readonly journalBlockBytes: number;
+  /** If it is set, that client also tags the tables, so that their shards roll over at this age in milliseconds. */
+  readonly rolloverMs?: number | undefined;
   /** If it is set, other clients take backups and restore them, and the store has these faults now and then. */
   readonly storeMoods?: readonly StoreMood[] | undefined;
   /** Whether these clients also export and import. */
@@ -121,17 +123,18 @@ export function drawVectorCache(random: SimRandom): NonNullable<NodeLimits['vect
 
 type StreamOptions = Pick<
   Drawn,
-  'streams' | 'journalBytes' | 'journalBytesMin' | 'journalBlockBytes'
+  'streams' | 'journalBytes' | 'journalBytesMin' | 'journalBlockBytes' | 'rolloverMs'
 >;
 
 /** Half of the worlds have no streams, since shards are not merged with one. `random` is a stream of its own, too. */
-export function drawStreams(random: SimRandom): StreamOptions {
+export function drawStreams(given: Partial<Drawn>, random: SimRandom): StreamOptions {
   const streams = random.pick(['from-the-start', 'later', 'switched'] as const);
   return {
     streams: random.once(2) ? streams : 'none',
     journalBytes: random.once(5) ? 30_000 : THRESHOLDS.journalBytes,
     journalBlockBytes: random.pick([300, 3_000, 32_000]),
     journalBytesMin: random.once(2) ? 8_000 : THRESHOLDS.journalBytesMin,
+    rolloverMs: !given.streams && random.once(4) ? random.pick([4_000, 15_000]) : undefined,
   };
 }
 

@@ -118,7 +118,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
   const plain = draw(nodes, kinds, given, random, buggify, {
     ...drawWorkloads(seed, { ...sizes, ...given }),
     ...sizes,
-    ...drawStreams(new SimRandom(seed, 'streams')),
+    ...drawStreams(given, new SimRandom(seed, 'streams')),
     ...drawBackups(new SimRandom(seed, 'backups')),
   });
   const drawn = withHosts(plain, options.faults, given, new SimRandom(seed, 'nodes of hosts'));
@@ -144,6 +144,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
       mergeAfterMs: 15_000,
       journalBytes: drawn.journalBytes,
       journalBytesMin: drawn.journalBytesMin,
+      rolloverMs: drawn.rolloverMs ?? THRESHOLDS.rolloverMs,
       ...(drawn.storeMoods && QUICK_BACKUPS),
     },
     store:
@@ -324,6 +325,7 @@ const NOTICES: Readonly<Record<string, RegExp>> = {
   'a disk had room again': /has room again/,
   'a replica went into quarantine': /quarantine|counts for nothing/,
   'a node left leading to others': /others shall lead/,
+  'a shard rolled over': /replaces shard \d+ in its stream/,
   'a small disk bounded a journal': /stream records early, since the disk/,
   'a shard was copied anew': /is copied anew/,
 };

@@ -155,10 +155,11 @@ export const WORKLOADS: Readonly<Record<string, WorkloadKind>> = {
   },
 
   streams: {
-    open({ world, requests, randomOf, drawn: { streams } }) {
+    open({ world, requests, randomOf, drawn: { streams, rolloverMs } }) {
       if (streams === 'none') return undefined;
       const client = new StreamClient(requests, {
         switches: streams === 'switched',
+        tags: rolloverMs !== undefined,
         hasTrimmed: () =>
           world.allMachines.some(({ notices }) =>
             notices.some((text) => text.includes('stream records early')),
@@ -167,6 +168,7 @@ export const WORKLOADS: Readonly<Record<string, WorkloadKind>> = {
       });
       return {
         clients: [['streams', client, STREAM_ROUNDS_PER_SECOND]],
+        finish: () => client.untag(randomOf('last tags')),
         readLast: () => client.readAtRest(randomOf('last streams')),
         check: () => client.faults(),
         counts: () => client.counts,

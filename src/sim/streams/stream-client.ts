@@ -1,3 +1,4 @@
+import { ROLLOVER_TAG } from '../../state/controller/index.ts';
 import type { SimRandom } from '../random.ts';
 import type { Client } from '../run/client.ts';
 import { isAnswered, parsed, type Requests, requestOf } from '../run/requests.ts';
@@ -21,6 +22,7 @@ interface Followed {
 
 interface Described {
   readonly Table: {
+    readonly TableArn: string;
     readonly KeySchema: readonly { readonly AttributeName: string }[];
     readonly StreamSpecification?: object;
     readonly LatestStreamArn?: string;
@@ -30,6 +32,8 @@ interface Described {
 export interface StreamOptions {
   /** Whether streams are disabled now and then, and enabled again. */
   readonly switches: boolean;
+  /** Whether tables get the tag that makes their shards roll over, and lose it now and then. */
+  readonly tags: boolean;
   /** Whether any group has deleted records early. */
   readonly hasTrimmed: () => boolean;
   /** Whether no node runs an older build, whose empty pages may come from a replica that is behind. */
@@ -100,6 +104,16 @@ export class StreamClient implements Client {
     if (await follower.checkAncestors(random.pick(children), ask)) this.#trimmedChildren++;
   }
 
+  /** Ends the rollovers, so that the world can come to rest. */
+  async untag(random: SimRandom): Promise<void> {
+    if (!this.#options.tags) return;
+    const ask = this.#askWith(random);
+    for (const name of await this.#tables(ask)) {
+      const table = await this.#follow(name, ask);
+      if (table) await setTag(table, false, ask);
+    }
+  }
+
   /** Reads all streams to their ends, and compares them with their tables. */
   async readAtRest(random: SimRandom): Promise<void> {
     const ask = this.#askWith(random);
@@ -160,6 +174,7 @@ export class StreamClient implements Client {
     const update = (StreamSpecification: object) =>
       ask('UpdateTable', { TableName, StreamSpecification });
     const table = await this.#follow(TableName, ask);
+    if (table && this.#options.tags) await setTag(table, !random.once(5), ask);
     if (table && !table.StreamSpecification) {
       await update({ StreamEnabled: true, StreamViewType: BOTH_IMAGES });
       await this.#follow(TableName, ask);
@@ -212,9 +227,17 @@ export class StreamClient implements Client {
   #askWith(random: SimRandom): Ask {
     return async (operation, parameters) => {
       const ending = await this.#requests.send(requestOf(operation, parameters), random);
-      return isAnswered(ending) ? (ending.error ?? parsed<object>(ending)) : undefined;
+      if (!isAnswered(ending)) return undefined;
+      // The responses to changes of tags have no body.
+      return ending.error ?? (operation.endsWith('agResource') ? {} : parsed<object>(ending));
     };
   }
+}
+
+function setTag({ TableArn: ResourceArn }: Described['Table'], isSet: boolean, ask: Ask) {
+  return isSet
+    ? ask('TagResource', { ResourceArn, Tags: [{ Key: ROLLOVER_TAG, Value: '' }] })
+    : ask('UntagResource', { ResourceArn, TagKeys: [ROLLOVER_TAG] });
 }
 
 async function readAll(follower: StreamFollower, ask: Ask): Promise<void> {

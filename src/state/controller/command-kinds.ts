@@ -54,6 +54,7 @@ import {
 import { recordClockLag } from './tables/clock-lags.ts';
 import { createIndex, deleteIndex, indexFilled } from './tables/indexes.ts';
 import { mergeShards, shardReshaped, splitShard } from './tables/resharding.ts';
+import { rollOverShards } from './tables/rollovers.ts';
 import { expireSegments, segmentsSettled, setStreamPolicy } from './tables/streams.ts';
 
 /** The commands of a rebuild are decided by `Rebuild`, at any level: their sender has made sure that all remaining nodes know them. */
@@ -130,6 +131,7 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'shard-moved': { decide: shardMoved },
   'split-shard': { decide: splitShard },
   'merge-shards': { decide: mergeShards },
+  'roll-over-shards': { decide: rollOverShards, feature: 'rollovers' },
   'shard-reshaped': { decide: shardReshaped },
   'move-replica': { decide: moveReplica },
   'renew-replicas': { decide: renewReplicas },

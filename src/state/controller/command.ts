@@ -241,7 +241,9 @@ type UntimedCommand =
       readonly shard: ShardId;
       readonly next: ShardId;
     }
-  /** The group of a shard has completed its split or merge. */
+  /** Replaces each of these shards by one with a new id, which ends its segment of a stream. */
+  | { readonly kind: 'roll-over-shards'; readonly shards: readonly ShardEpoch[] }
+  /** The group of a shard has completed its split, merge or rollover. */
   | { readonly kind: 'shard-reshaped'; readonly shard: ShardId; readonly epoch: number }
   /** Replaces the replica of a group on the node `from` by a new one on `to`. */
   | {

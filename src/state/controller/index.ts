@@ -189,6 +189,14 @@ export {
   united,
   VECTOR_INDEXES_MAX,
 } from './tables/indexes.ts';
+export {
+  CLOSED_SEGMENTS_MAX,
+  hasRolloverTag,
+  hasTooManySegments,
+  ROLLOVER_TAG,
+  type RollingShard,
+  rollingShards,
+} from './tables/rollovers.ts';
 export { hasExpiredSegments, isOn, isUnsettled } from './tables/streams.ts';
 export { lookupOf } from './tables/table-lookup.ts';
 export {

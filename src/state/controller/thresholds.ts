@@ -24,12 +24,15 @@ export interface JournalThresholds {
   readonly journalMs: number;
   /** The size that a journal retains even on a full disk, for the readers that keep up. */
   readonly journalBytesMin: number;
+  /** The age at which a segment of a stream ends, if its table asks for that. */
+  readonly rolloverMs: number;
 }
 
 const JOURNALS: JournalThresholds = {
   journalBytes: 1024 ** 3,
   journalMs: 24 * 60 * 60_000,
   journalBytesMin: 2 * 1024 ** 2,
+  rolloverMs: 4 * 60 * 60_000,
 };
 
 export interface BackupThresholds {

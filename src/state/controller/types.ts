@@ -108,9 +108,9 @@ export interface ShardRecord {
    * reopens it (C10).
    */
   readonly state: 'creating' | 'serving' | 'recovering' | 'lost';
-  /** The split or merge in progress, during which the shard does not move. Undefined if there is none. */
-  readonly becomes: Split | Merge | undefined;
-  /** The shards from which this one was made by a split or merge. Empty if the table was created with it. */
+  /** The split, merge or rollover in progress, during which the shard does not move. Undefined if there is none. */
+  readonly becomes: Split | Merge | Rollover | undefined;
+  /** The shards from which this one was made by a split, merge or rollover. Empty if the table was created with it. */
   readonly parents: readonly ShardId[];
 }
 
@@ -126,6 +126,12 @@ export interface Merge {
   readonly kind: 'merge';
   readonly other: ShardId;
   readonly into: ShardId;
+}
+
+/** The replacement of this shard by one with a new id and the same range. Only in clusters of level 8 or higher. */
+export interface Rollover {
+  readonly kind: 'rollover';
+  readonly into: readonly [ShardId];
 }
 
 export interface KeyAttribute {
@@ -423,8 +429,8 @@ export interface SegmentRecord extends ShardEpoch {
   readonly closedAt?: number | undefined;
   /** The segment that has the earlier changes of the same items. */
   readonly parent?: (ShardEpoch & { readonly bornAt: number }) | undefined;
-  /** The shard was being split into these when its table was deleted. */
-  readonly splitsInto?: Split['into'] | undefined;
+  /** The shard was being split or rolled over into these when its table was deleted. */
+  readonly splitsInto?: readonly ShardId[] | undefined;
 }
 
 /** The stream of a table, as its shards need it. */

@@ -1,7 +1,9 @@
-import { afterAll, afterEach, expect, test } from 'vitest';
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest';
 import { NO_TEST, olderThan } from '../../../src/base/ports/index.ts';
-import { startCluster } from '../../../src/index.ts';
-import { clientOf, iterators, raw, records, TABLES } from './scene.ts';
+import { startCluster, startTrigger } from '../../../src/index.ts';
+import { ROLLING } from '../../support/streams.ts';
+import { type Body, clientOf, iterators, raw, records, TABLES } from './scene.ts';
 
 const cluster = await startCluster({ tables: TABLES });
 const db = clientOf(cluster.clientConfig, 1);
@@ -46,6 +48,51 @@ test('what is due has gone from the table and its index, and the stream has only
   await put('soon', 1);
   await cluster.advanceTime(0);
   expect([await ids(), await records(cluster)]).toEqual([['soon'], ['INSERT soon']]);
+});
+
+test('[Y9] the shards of a tagged table have ended when the clock has moved, and the error for an old open shard names the tag', async () => {
+  const { TableArn: ResourceArn, LatestStreamArn: StreamArn } = (
+    await raw(cluster, 'DescribeTable', { TableName })
+  ).Table;
+  const shards = async () =>
+    (await raw(cluster, 'DescribeStream', { StreamArn })).StreamDescription.Shards as Body[];
+  const fromStart = async () => {
+    const { ShardId, SequenceNumberRange: range } = (await shards()).at(-1);
+    const start = { SequenceNumber: range.StartingSequenceNumber };
+    const place = { StreamArn, ShardId, ShardIteratorType: 'AT_SEQUENCE_NUMBER', ...start };
+    return raw(cluster, 'GetShardIterator', place);
+  };
+  const delivered: unknown[] = [];
+  await put('old');
+  await cluster.advanceTime('25h');
+  expect(await shards()).toHaveLength(1);
+  expect((await fromStart()).message).toContain(
+    'unless their table has the tag flotilla:end-stream-shards',
+  );
+
+  const client = new DynamoDB(cluster.clientConfig);
+  onTestFinished(() => client.destroy());
+  await client.tagResource({ ResourceArn, ...ROLLING });
+  await cluster.advanceTime(0);
+  expect(await fromStart()).toHaveProperty('ShardIterator');
+  const trigger = await startTrigger({
+    ...cluster.clientConfig,
+    table: TableName,
+    notice: (message) => delivered.push(message),
+    handler: async ({ Records }) =>
+      void delivered.push(...Records.map((one) => one.dynamodb.Keys['id']?.S)),
+  });
+  onTestFinished(trigger.stop);
+  await trigger.caughtUp();
+  const counts = [];
+  for (let i = 0; i < 7; i++) {
+    await put(`${i}`);
+    await cluster.advanceTime('4h');
+    await trigger.caughtUp();
+    counts.push((await shards()).length);
+  }
+  expect(counts).toEqual([3, 4, 5, 6, 7, 7, 7]);
+  expect(delivered).toEqual(counts.map((_, i) => `${i}`));
 });
 
 test('iterators expire, and new ones work', async () => {

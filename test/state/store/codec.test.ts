@@ -129,6 +129,13 @@ const command: fc.Arbitrary<DataCommand> = fc.oneof(
     config: number,
   }),
   fc.record({
+    kind: fc.constant('roll-over-shard' as const),
+    shard: number,
+    epoch: number,
+    into: number,
+    config: number,
+  }),
+  fc.record({
     kind: fc.constant('merge-shards' as const),
     from: fc.tuple(shardEpoch, shardEpoch),
     into: number,

@@ -42,7 +42,7 @@ export function useScenes({ enforceThroughput = false } = {}) {
     for (const scene of scenes) scene.close();
     await Promise.all(clusters.map((cluster) => cluster.stop()));
   });
-  return async (table: string, { seed = 1, isAwkward = true, definition = {} } = {}) => {
+  const sceneOf = async (table: string, { seed = 1, isAwkward = true, definition = {} } = {}) => {
     const [from = '', to = ''] = clusters.map(({ clientConfig }) => clientConfig.endpoint);
     const client = clientOf({ endpoint: from });
     await client.call('CreateTable', { ...definitionOf(table), ...definition });
@@ -53,6 +53,7 @@ export function useScenes({ enforceThroughput = false } = {}) {
     scenes.push(scene);
     return scene;
   };
+  return Object.assign(sceneOf, { source: () => clusters[0] as Cluster });
 }
 
 export class MigrationScene {

@@ -1,5 +1,11 @@
 import type { SegmentBounds } from '../../../cluster/router/index.ts';
-import type { SegmentRecord, Stream } from '../../../state/controller/index.ts';
+import {
+  hasRolloverTag,
+  ROLLOVER_TAG,
+  type SegmentRecord,
+  type Stream,
+  type Table,
+} from '../../../state/controller/index.ts';
 import type { Call } from '../call.ts';
 import { optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf, string, timestamp } from '../decode/shape.ts';
@@ -99,11 +105,20 @@ async function positionOf(
     if (bounds.before <= bounds.trimmed) return { after: undefined, hasGap: bounds.hasGap };
     return { after: bounds.before === bounds.last ? end : bounds.before };
   }
-  const after = afterSequence(positionIn(sequence, segment), type === 'AT_SEQUENCE_NUMBER', bounds);
+  const position = positionIn(sequence, segment);
+  const after = afterSequence(position, type === 'AT_SEQUENCE_NUMBER', bounds);
   if (after === undefined)
     throw validationError(`Invalid SequenceNumber: ${sequence} does not belong to the shard ${id}`);
-  if (after < bounds.trimmed) throw trimmedError();
-  return { after };
+  if (after >= bounds.trimmed) return { after };
+  const isOpenStart = position === 1 && !bounds.isClosed;
+  throw trimmedError(isOpenStart ? adviceFor(database.streams.tableOf(stream)) : '');
+}
+
+/** In DynamoDB, a shard ends long before its first record expires. */
+function adviceFor(table: Table | undefined): string {
+  return table && hasRolloverTag(table)
+    ? ` The table has the tag ${ROLLOVER_TAG}, so this shard will be followed by a new one. Begin at TRIM_HORIZON, or try again later.`
+    : ` Shards of streams do not end by age in Flotilla, unless their table has the tag ${ROLLOVER_TAG}. Add that tag, or begin at TRIM_HORIZON.`;
 }
 
 /** Undefined: no response has had this position. */

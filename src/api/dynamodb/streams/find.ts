@@ -63,9 +63,9 @@ export function guardOf({ database }: Call, stream: Stream): Guarded {
   );
 }
 
-export function trimmedError(): ApiError {
+export function trimmedError(advice = ''): ApiError {
   return new ApiError(
     'TrimmedDataAccessException',
-    'The operation attempted to read past the oldest stream record in a shard.',
+    `The operation attempted to read past the oldest stream record in a shard.${advice}`,
   );
 }

@@ -129,7 +129,7 @@ export class ShardReconciler extends JobBase {
   }
 
   /**
-   * Splits or merges. When two shards merge, both may propose it. The second command has no effect.
+   * Splits, merges or rolls over. When two shards merge, both may propose it. The second command has no effect.
    */
   async #reshape(group: LedGroup, table: Table, record: ShardRecord): Promise<void> {
     const { id: shard, epoch } = record;
@@ -175,6 +175,8 @@ export class ShardReconciler extends JobBase {
       const { at, into } = becomes;
       return { kind: 'split-shard', shard, epoch, at, into, keys, config };
     }
+    if (becomes?.kind === 'rollover')
+      return { kind: 'roll-over-shard', shard, epoch, into: becomes.into[0], config };
     const other = table.shards.find(({ id }) => id === becomes?.other);
     if (!becomes || !other) throw new InvariantError(`shard ${shard} is to become nothing`);
     const [own, others] = [

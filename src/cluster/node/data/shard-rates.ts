@@ -1,4 +1,5 @@
 import type { GroupId, ShardId, TableId } from '../../../state/controller/index.ts';
+import type { Shard } from '../../../state/store/index.ts';
 import type { DataReplica } from '../hosting/replicas.ts';
 
 /** The weight of the newest sample in the moving average. A short burst affects the rate, but does not dominate it. */
@@ -13,6 +14,8 @@ interface Seen {
   readonly leads: boolean;
   /** Whether this node also led the group at the previous measurement. */
   readonly isMeasured: boolean;
+  /** The shards that had a rate. */
+  readonly loaded: Readonly<Shard>[];
 }
 
 const NONE: ReadonlyMap<ShardId, number> = new Map();
@@ -59,12 +62,13 @@ export class ShardRates {
       const leads = replica.isCurrent;
       const last = this.#last.get(replica.group);
       const isMeasured = leads && last?.leads === true;
-      seen.set(replica.group, { sessionTime, leads, isMeasured });
+      const loaded: Readonly<Shard>[] = [];
+      seen.set(replica.group, { sessionTime, leads, isMeasured, loaded });
       if (!last && !leads) continue;
       // A replica that catches up applies the writes of a longer time.
       const appliedMs = !last || last.leads ? 0 : sessionTime - last.sessionTime;
       const writeSeconds = Math.max(seconds, appliedMs / 1000);
-      const before = this.of(replica.group);
+      const before = afterRollovers(this.of(replica.group), last?.loaded ?? [], machine);
       const reads = this.#reads.get(replica.group) ?? NONE;
       const rates: ByShard = new Map();
       for (const id of [...before.keys(), ...writes.keys(), ...reads.keys()]) {
@@ -73,7 +77,9 @@ export class ShardRates {
         // The average of a new leader lacks the time before its start, and the reads that went to the old one.
         const rate = isMeasured && !last?.isMeasured ? Math.max(average, newest) : average;
         const shard = machine.shard(id);
-        if (rate >= RATE_MIN && shard && !this.#beingFilled.has(shard.table)) rates.set(id, rate);
+        if (rate < RATE_MIN || !shard || this.#beingFilled.has(shard.table)) continue;
+        rates.set(id, rate);
+        loaded.push(shard);
       }
       all.set(replica.group, rates);
     }
@@ -93,4 +99,20 @@ export class ShardRates {
   of(group: GroupId): ReadonlyMap<ShardId, number> {
     return this.#rates.get(group) ?? NONE;
   }
+}
+
+/** A shard that has replaced one with the same range inherits its rate. Otherwise the balancer would take its group for idle. */
+function afterRollovers(
+  rates: ReadonlyMap<ShardId, number>,
+  loaded: readonly Readonly<Shard>[],
+  machine: DataReplica['machine'],
+): ReadonlyMap<ShardId, number> {
+  const inherited = loaded.flatMap(({ id, table, hashStart, hashEnd }) =>
+    machine.shard(id)
+      ? []
+      : [...machine.shards(table)]
+          .filter((one) => one.hashStart === hashStart && one.hashEnd === hashEnd)
+          .map((one) => [one.id, rates.get(id) ?? 0] as const),
+  );
+  return inherited.length === 0 ? rates : new Map([...rates, ...inherited]);
 }

@@ -92,11 +92,14 @@ function onlyIn(one: GroupRecord, other: GroupRecord): string {
 
 function* shardChanges(before: Table, { spec, shards }: Table): Iterable<Change> {
   const known = new Map(before.shards.map((shard) => [shard.id, shard]));
-  for (const { id, group, movingTo, parents, state } of shards) {
+  for (const { id, group, movingTo, parents, state, hashStart, hashEnd } of shards) {
     const old = known.get(id);
+    const parent = known.get(parents[0] ?? 0);
     const shard = `shard ${id} of table ${spec.name}`;
     if (state === 'lost' && old?.state !== 'lost') {
       yield ['shard-lost', `${shard} is lost, and is not served`];
+    } else if (!old && parent?.hashStart === hashStart && parent.hashEnd === hashEnd) {
+      yield ['shard-rolled-over', `${shard} replaces shard ${parent.id} in its stream`];
     } else if (!old && parents.length > 0) {
       yield parents.length === 1
         ? ['shard-split', `${shard} is split from shard ${parents[0]}`]

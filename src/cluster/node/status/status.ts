@@ -7,10 +7,12 @@ import {
   type ClusterMap,
   type GroupId,
   type HostName,
+  hasTooManySegments,
   holdersOf,
   lookupOf,
   mastersInUse,
   type NodeName,
+  rollingShards,
   type ShardId,
   type ShardWeight,
   type Table,
@@ -106,6 +108,8 @@ export interface ClusterStatus {
   readonly masterKeys?: readonly string[] | undefined;
   /** The number of tables that have an SSESpecification. Undefined if there are none. */
   readonly tablesWithSse?: number | undefined;
+  /** Set while shards of streams end late, because the map has too many closed ones (Y9). */
+  readonly rolloversDelayed?: true | undefined;
   readonly nodes: readonly {
     readonly name: NodeName;
     readonly http: string;
@@ -477,7 +481,8 @@ export function clusterStatus(
         group,
         movingTo,
         state,
-        becomes: becomes?.kind ?? '',
+        // Programs that read the status know only splits and merges.
+        becomes: becomes?.kind === 'rollover' ? 'split' : (becomes?.kind ?? ''),
         progress: come ? Math.min(1, come.bytes / Math.max(1, bytes)) : null,
         items,
         bytes,
@@ -508,6 +513,7 @@ export function clusterStatus(
     ...(backfills.length > 0 && { backfills }),
     masterKeys: map.keys && mastersInUse(map.keys, now),
     tablesWithSse: lookupOf(map.tables).withSse || undefined,
+    rolloversDelayed: (hasTooManySegments(map) && rollingShards(map).length > 0) || undefined,
     nodes: map.nodes.map(({ name, http, peer, processHttp, zone, host = name, draining }) => ({
       name,
       http,

@@ -243,7 +243,7 @@ export function findShard(
 }
 
 /**
- * Returns the shards that result from these when all their moves, splits and merges are complete. The shards must be in the order
+ * Returns the shards that result from these when all their moves, splits, merges and rollovers are complete. The shards must be in the order
  * of their hashes, and both shards of a merge must be among them.
  */
 export function successors(shards: readonly ShardRecord[]): ShardRecord[] {
@@ -253,6 +253,7 @@ export function successors(shards: readonly ShardRecord[]): ShardRecord[] {
     if (movingTo !== 0) return { ...shard, group: movingTo, movingTo: 0, epoch };
     if (!becomes) return shard;
     const from = { ...shard, becomes: undefined, parents: [shard.id] };
+    if (becomes.kind === 'rollover') return { ...from, id: becomes.into[0], epoch };
     if (becomes.kind === 'split') {
       const { at, into } = becomes;
       return [

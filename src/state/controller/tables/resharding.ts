@@ -6,6 +6,7 @@ import { hasStream } from './streams.ts';
 
 const HASH = /^[0-9a-f]{16}$/;
 const HASHES = 1n << 64n;
+const PARTICIPLES = { split: 'split', merge: 'merged', rollover: 'rolled over' };
 
 /** Splits a shard. The two new shards get their ids now, so that their group and routers know them. */
 export function splitShard(state: ControllerState, command: Command<'split-shard'>): Change {
@@ -54,7 +55,7 @@ export function mergeShards(state: ControllerState, command: Command<'merge-shar
   return planned(table, next, into + 1);
 }
 
-/** A split or merge is complete. The resulting shards may have to move. */
+/** A split, merge or rollover is complete. The resulting shards may have to move. */
 export function shardReshaped(
   { map }: ControllerState,
   command: Command<'shard-reshaped'>,
@@ -85,7 +86,7 @@ function busyWith({ status, spec }: Table, record: ShardRecord): string | undefi
   if (status === 'DELETING') return `table ${spec.name} of shard ${id} is being deleted`;
   if (state !== 'serving') return `shard ${id} is not served yet`;
   if (movingTo !== 0 || (home !== 0 && home !== group)) return `shard ${id} moves`;
-  if (becomes) return `shard ${id} is being ${becomes.kind === 'split' ? 'split' : 'merged'}`;
+  if (becomes) return `shard ${id} is being ${PARTICIPLES[becomes.kind]}`;
   return undefined;
 }
 

@@ -210,11 +210,11 @@ function following(
       return closed(segment, now);
     }
     if (!isWanted && !takesWrites(shard)) return closed(segment, now);
-    // The deletion ends a split in the map, but the group may have made it.
+    // The deletion ends a split or rollover in the map, but the group may have made it.
     const becomes = isDeleted(table)
       ? before?.shards.find(({ id }) => id === shard.id)?.becomes
       : undefined;
-    if (becomes?.kind === 'split') return { ...segment, splitsInto: becomes.into };
+    if (becomes && becomes.kind !== 'merge') return { ...segment, splitsInto: becomes.into };
     return shard.group === segment.group ? segment : { ...segment, group: shard.group };
   });
   const status = isWanted ? stream.status : 'DISABLING';

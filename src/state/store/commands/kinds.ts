@@ -28,6 +28,7 @@ import { reclaimShards } from './reclaim-shards.ts';
 import { recountShard } from './recount-shard.ts';
 import { releaseResponses } from './release-responses.ts';
 import { rewriteItems } from './rewrite-items.ts';
+import { rollOverShard } from './roll-over-shard.ts';
 import { settle } from './settle.ts';
 import { splitShard } from './split-shard.ts';
 import { trimJournal } from './trim-journal.ts';
@@ -51,6 +52,7 @@ const KINDS = [
   trimJournal,
   dropSegment,
   mergeShards,
+  rollOverShard,
   raiseLevel,
   configureShard,
   updateEntries,
