@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { Option } from 'commander';
 import { DEFAULT_PLACE } from '../api/policy/index.ts';
-import { EVENTS_LIMIT_MAX } from '../base/monitor/index.ts';
+import { EVENTS_LIMIT_MAX, PUBLISHED_TABLES } from '../base/monitor/index.ts';
 import {
   address,
   advertised,
@@ -254,6 +254,12 @@ const start = program
     '--admin <host:port>',
     'separate listener for the administration API (default: on --http)',
     address,
+  )
+  .option(
+    '--table-metrics <n>',
+    'number of tables whose requests each process shows in its metrics: the troubled and the busiest ones',
+    wholeNumber(0, 10_000),
+    PUBLISHED_TABLES,
   )
   .addOption(
     new Option('--log-segment <MiB>', 'for tests: a short log lets go of what is old sooner')

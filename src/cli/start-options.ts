@@ -44,6 +44,7 @@ export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags, Partial<
   readonly zone: string;
   readonly admin?: string;
   readonly connectionsPerAddress?: number;
+  readonly tableMetrics: number;
   /** Milliseconds. */
   readonly replaceAfter: number;
   /** In MiB. */
@@ -107,6 +108,7 @@ export function settingsOf(options: StartOptions): NodeSettings {
     admin: options.admin,
     tls: tlsOf(options),
     audit: auditOf(options),
+    tableMetrics: options.tableMetrics,
     connectionsPerAddress: options.connectionsPerAddress,
     memoryLimit: options.memoryLimit,
     maxLevel: options.maxLevel,

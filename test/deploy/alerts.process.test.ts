@@ -284,7 +284,7 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
     cluster.startNode(node);
     await cluster.ready();
     await cluster.createTable('tab');
-    expect((await call(node.httpPort, 'GetItem', {})).status).toBe(400);
+    expect((await call(node.httpPort, 'GetItem', { TableName: 'tab' })).status).toBe(400);
 
     const scrape = async () => (await fetch(`http://127.0.0.1:${node.httpPort}/metrics`)).text();
     const sample = async (name: string) =>

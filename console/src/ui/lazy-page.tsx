@@ -5,9 +5,9 @@ import { useLoad } from './hooks.ts';
 import { Card, Page } from './layout.tsx';
 import { ErrorState, Loading } from './states.tsx';
 
-/** A page whose code is loaded when it is first shown. */
+/** A page whose code is loaded when it is first shown. Without a title, it is a part of another page. */
 export function LazyPage<Props extends object>(given: {
-  title: string;
+  title?: string;
   load(): Promise<ComponentType<Props>>;
   props: Props;
 }) {
@@ -16,15 +16,14 @@ export function LazyPage<Props extends object>(given: {
   if (data && !crash) return <data.Content {...given.props} />;
   // A browser does not try a failed module again, and an upgraded node has other files.
   const missing = new Unreachable('This part of the console could not be loaded.');
-  return (
-    <Page title={given.title}>
-      <Card flush>
-        {crash || error ? (
-          <ErrorState error={crash ?? missing} retry={() => location.reload()} />
-        ) : (
-          <Loading />
-        )}
-      </Card>
-    </Page>
+  const state = (
+    <Card flush>
+      {crash || error ? (
+        <ErrorState error={crash ?? missing} retry={() => location.reload()} />
+      ) : (
+        <Loading />
+      )}
+    </Card>
   );
+  return given.title === undefined ? state : <Page title={given.title}>{state}</Page>;
 }

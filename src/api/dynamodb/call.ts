@@ -1,3 +1,4 @@
+import type { TableUsage } from '../../base/monitor/index.ts';
 import type { TestSettings } from '../../base/ports/index.ts';
 import type { Backups } from '../../cluster/backups/index.ts';
 import type { GlobalTables } from '../../cluster/regions/index.ts';
@@ -25,6 +26,8 @@ export interface ApiContext {
   readonly place?: Place | undefined;
   /** Without it, each batch is bounded by itself. */
   readonly batchReads?: BatchReads | undefined;
+  /** The name of a table as the node's map has it, if it has one of this name. Without it, a request that fails before it looks for its table has none. */
+  readonly knownTable?: ((name: string) => string | undefined) | undefined;
   /** Whether each response has the trail of its request. */
   readonly isAudited?: boolean;
 }
@@ -43,7 +46,7 @@ export interface Access {
 }
 
 /** One request of the API: everything that its operation gets beside the parameters in the body. */
-export interface Call extends Omit<ApiContext, 'isAudited'>, Origin {
+export interface Call extends Omit<ApiContext, 'isAudited' | 'knownTable'>, Origin {
   readonly tableCall?: TableAttempt | undefined;
   /** The name of the operation, such as `PutItem`. */
   readonly operation: string;
@@ -74,6 +77,10 @@ export interface Call extends Omit<ApiContext, 'isAudited'>, Origin {
   returnConsumedCapacity: string | undefined;
   /** The name of the first table that the request has found or is creating. */
   table: string | undefined;
+  /** The first table that the parameters name, whether or not it exists. */
+  named: string | undefined;
+  /** What the request has used of each table so far. */
+  usage: TableUsage[] | undefined;
   /** Undefined if there is no caller. */
   readonly budget: EvaluationBudget | undefined;
   /** Undefined if the node has no audit log. */

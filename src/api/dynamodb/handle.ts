@@ -4,6 +4,7 @@ import { DEFAULT_PLACE, EvaluationBudget } from '../policy/index.ts';
 import { authorizeAccount } from './access/authorize.ts';
 import { Trail } from './access/trail.ts';
 import type { ApiContext, Call } from './call.ts';
+import { isTableName } from './decode/table-name.ts';
 import { JsonBody } from './encode/body.ts';
 import { ApiError, CancellationError, ERRORS, type ErrorName, notBuilt } from './errors.ts';
 import { type Forwarding, forwarded } from './forwarding.ts';
@@ -47,6 +48,7 @@ export interface ApiResponse {
   readonly operation?: string | undefined;
   /** See `Call`. */
   readonly table?: string | undefined;
+  readonly usage?: Call['usage'];
   readonly trail?: Trail | undefined;
   /** Further headers: name, value, name, value. */
   readonly headers?: readonly string[] | undefined;
@@ -86,10 +88,10 @@ export function handle(request: ApiRequest, context: ApiContext): Promise<ApiRes
   const route = request.route === undefined ? undefined : new RouteQuestion(request.route);
   const response = respond(request, context, trail, route);
   if (!trail && !route) return response;
-  return response.then(({ status, body, error, operation, table }) => {
+  return response.then(({ status, body, error, operation, table, usage }) => {
     const hint = route?.hintFrom(context.database);
     const headers = hint === undefined ? undefined : [ROUTE_HEADER, hint];
-    return { status, body, error, operation, table, trail, headers };
+    return { status, body, error, operation, table, usage, trail, headers };
   });
 }
 
@@ -102,6 +104,7 @@ function respond(
   const { target, body, invocationId, attempt, caller, source, host, onBackoff } = request;
   const { name, operation, access, mayChange, admission, success, failure } =
     BY_TARGET.get(target ?? '') ?? UNKNOWN;
+  let begun: Call | undefined;
   try {
     if (access === undefined) throw new ApiError('UnknownOperationException', 'Unknown operation');
     if (operation === undefined) throw notBuilt(`The operation ${name}`);
@@ -140,6 +143,8 @@ function respond(
       calls: context.calls,
       returnConsumedCapacity: undefined,
       table: undefined as Call['table'],
+      named: undefined as Call['named'],
+      usage: undefined as Call['usage'],
       budget: caller && new EvaluationBudget(),
       trail,
       route,
@@ -151,6 +156,7 @@ function respond(
       place,
       batchReads,
     };
+    begun = call;
     if (access.scope === 'account') authorizeAccount(call);
     if (mayChange && admission === 'control' && body.length > 0) call.tableCall = tableCallOf(call);
     const answer = request.forwarding
@@ -158,12 +164,17 @@ function respond(
       : operation.answer(call);
     call.body = RELEASED;
     return (call.tableCall ? finished(call, answer) : answer).then(
-      (output) => success(output, call.table),
-      (error: unknown) => failure(error, call.table),
+      (output) => success(output, call),
+      (error: unknown) => failure(error, tableOf(call, context)),
     );
   } catch (error) {
-    return new Promise((resolve) => resolve(failure(error)));
+    return new Promise((resolve) => resolve(failure(error, begun && tableOf(begun, context))));
   }
+}
+
+/** The table of a request that has failed. Only a table that exists counts, so that clients cannot make up labels of metrics. */
+function tableOf({ table, named }: Call, { knownTable }: ApiContext): string | undefined {
+  return table ?? (named !== undefined && isTableName(named) ? knownTable?.(named) : undefined);
 }
 
 /**
@@ -172,12 +183,13 @@ function respond(
  */
 function responsesOf(operation: string) {
   return {
-    success: (body: Uint8Array, table: string | undefined): ApiResponse => ({
+    success: (body: Uint8Array, { table, usage }: Call): ApiResponse => ({
       status: 200,
       body,
       error: undefined,
       operation,
       table,
+      usage,
     }),
     failure(error: unknown, table?: string): ApiResponse {
       if (error instanceof ApiError) return errorResponse(error, operation, table);

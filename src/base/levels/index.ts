@@ -146,6 +146,7 @@ export const FEATURES = {
     'a table or index is deleted by a few entries, and each node then deletes its records',
   ],
   fragments: [8, 'large items take the space of deleted small ones'],
+  'table-history': [8, "the console's charts of a table include the other nodes"],
   rollovers: [8, 'the tag `flotilla:end-stream-shards` takes effect'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 

@@ -62,13 +62,10 @@ export class History {
     const at = this.#clock.monotonic();
     const before = this.#totals;
     const responses = KINDS.flatMap((kind) => {
-      const counts = totals.responses[kind].map((n, i) => n - (before?.responses[kind][i] ?? 0));
-      const length = counts.findLastIndex((count) => count > 0) + 1;
-      return length > 0 ? [[kind, counts.slice(0, length)] as const] : [];
+      const grown = grownBuckets(totals.responses[kind], before?.responses[kind]);
+      return grown ? [[kind, grown] as const] : [];
     });
-    const throttled = Object.entries(totals.throttled)
-      .map(([reason, count]) => [reason, count - (before?.throttled[reason] ?? 0)] as const)
-      .filter(([, count]) => count > 0);
+    const throttled = grownCounts(totals.throttled, before?.throttled);
     const failures = totals.failures - (before?.failures ?? 0);
     const processorMs = Math.round((totals.processorMs ?? 0) - (before?.processorMs ?? 0));
     const keysOf = (use: keyof KeyUses) => ({
@@ -82,7 +79,7 @@ export class History {
       ms: Math.max(1, Math.round(at - this.#at)),
       ...Object.fromEntries(responses),
       ...(failures > 0 && { failures }),
-      ...(throttled.length > 0 && { throttled: Object.fromEntries(throttled) }),
+      ...(throttled && { throttled }),
       ...(processorMs > 0 && { processorMs }),
       ...(hasKeys && { keys }),
       ...(memoryBytes !== undefined && { memoryBytes }),
@@ -99,4 +96,28 @@ export class History {
     const older = this.#kept.findLastIndex(({ at }) => at < from);
     return this.#kept.slice(older + 1).map(({ sample }) => sample);
   }
+}
+
+/** How much each bucket has grown, without trailing zeros. Undefined if none has. */
+export function grownBuckets(
+  now: readonly number[],
+  before: readonly number[] = [],
+): readonly number[] | undefined {
+  const counts = now.map((count, i) => count - (before[i] ?? 0));
+  const length = counts.findLastIndex((count) => count > 0) + 1;
+  return length > 0 ? counts.slice(0, length) : undefined;
+}
+
+/** The counts that have grown, and by how much. Undefined if none has. */
+export function grownCounts(
+  now: Readonly<Record<string, number>>,
+  before: Readonly<Record<string, number>> = {},
+): Readonly<Record<string, number>> | undefined {
+  let grown: Record<string, number> | undefined;
+  for (const [name, count] of Object.entries(now)) {
+    if (count <= (before[name] ?? 0)) continue;
+    grown ??= {};
+    grown[name] = count - (before[name] ?? 0);
+  }
+  return grown;
 }

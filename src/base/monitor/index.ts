@@ -32,3 +32,9 @@ export {
 } from './monitor.ts';
 export { type RegionReport, regionsIn, worstByRegion } from './regions.ts';
 export { SlowRequests } from './slow-requests.ts';
+export {
+  PUBLISHED_TABLES,
+  type TableSample,
+  TableTraffic,
+  type TableUsage,
+} from './table-traffic.ts';

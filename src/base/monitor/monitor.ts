@@ -7,6 +7,7 @@ import { History, type KeyUses } from './history.ts';
 import { HotKeys, type KeyRate } from './hot-keys.ts';
 import type { RegionReport } from './regions.ts';
 import { type SlowRequest, SlowRequests } from './slow-requests.ts';
+import { TableTraffic } from './table-traffic.ts';
 import { WriteTimes } from './write-times.ts';
 
 /** The measurements that only the process around a node can know. A member is missing where it does not apply, or the system does not say. */
@@ -119,6 +120,7 @@ export class Monitor {
   readonly history: History;
   readonly hotKeys: HotKeys;
   readonly slowRequests: SlowRequests;
+  readonly tables: TableTraffic;
   readonly logWrites: WriteTimes;
   readonly host: () => HostVitals;
   readonly #clock: Clock;
@@ -132,6 +134,7 @@ export class Monitor {
     this.history = new History(clock);
     this.hotKeys = new HotKeys(clock);
     this.slowRequests = new SlowRequests(clock);
+    this.tables = new TableTraffic(clock);
     this.logWrites = new WriteTimes(clock);
     this.host = host;
     this.#clock = clock;

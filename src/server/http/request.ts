@@ -1,6 +1,7 @@
 import type { Trail } from '../../api/dynamodb/index.ts';
 import type { Caller, Source } from '../../api/policy/index.ts';
 import { ROUTE_HEADER } from '../../base/hints/index.ts';
+import type { TableUsage } from '../../base/monitor/index.ts';
 import type { SignedRequest } from '../../platform/sigv4/index.ts';
 import type { AuthOutcome } from '../auth/index.ts';
 
@@ -61,10 +62,11 @@ export interface HttpReply {
   /** Further headers: name, value, name, value. */
   readonly headers?: readonly string[] | undefined;
   /**
-   * The operation that the API answered, its table, and the name of its error. They are counted and not sent.
+   * The operation that the API answered, its table, what it has used of tables, and the name of its error. They are counted and not sent.
    */
   readonly operation?: string | undefined;
   readonly table?: string | undefined;
+  readonly usage?: readonly TableUsage[] | undefined;
   readonly error?: string | undefined;
   /** For the audit log: what a client or an administrator has asked for. Neither has a secret. */
   readonly trail?: Trail | undefined;

@@ -99,8 +99,8 @@ export interface Administration {
   readonly diagnostics?: Pick<Node['diagnostics'], 'nodes' | 'events' | 'profiles'>;
   /** A document to be sent as JSON. */
   status(page: StatusPage): Promise<unknown>;
-  /** The samples of the last `ms`, as a document to be sent as JSON. */
-  history?(ms: number): Promise<unknown>;
+  /** The samples of the last `ms`, of the nodes or of one table, as a document to be sent as JSON. */
+  history?(ms: number, table?: string): Promise<unknown>;
   /** The metrics of the node itself, without those of HTTP and of the process. */
   metrics(): readonly Metric[];
   /** The metrics of all processes of the host. Undefined if the node runs alone. */

@@ -1,10 +1,16 @@
-import { type Monitor, SAMPLE_MS } from '../../base/monitor/index.ts';
+import { SAMPLE_MS } from '../../base/monitor/index.ts';
+import type { Node } from '../../cluster/node/index.ts';
 import { anonymousMemoryBytes, nodeClock, processorMs } from '../../platform/system/index.ts';
 import { clearTimeout, setTimeout } from '../../platform/timers/index.ts';
+import { lookupOf } from '../../state/controller/index.ts';
 import type { HttpCounters } from '../http/index.ts';
 
 /** Copies the counters of a node to its history, until the returned function is called. A request has no part in this. */
-export function sampleHistory(monitor: Monitor, counters: HttpCounters): () => void {
+export function sampleHistory(
+  node: Pick<Node, 'monitor' | 'map'>,
+  counters: HttpCounters,
+): () => void {
+  const { monitor } = node;
   let timer: NodeJS.Timeout;
   // The first period must not get the time that the process took before it.
   const processorMsBefore = processorMs();
@@ -23,6 +29,8 @@ export function sampleHistory(monitor: Monitor, counters: HttpCounters): () => v
       },
       { memoryBytes: anonymousMemoryBytes(), disk: monitor.host().disk },
     );
+    const tables = lookupOf(node.map.tables);
+    monitor.tables.record((name) => tables.named(name) !== undefined);
     schedule();
   };
   schedule();

@@ -10,6 +10,7 @@ import {
 import { budgetsOf } from '../../base/budgets/index.ts';
 import type { Service } from '../../cluster/service/index.ts';
 import { codeOf, nodeRandom } from '../../platform/system/index.ts';
+import { lookupOf } from '../../state/controller/index.ts';
 import {
   type Administration,
   type Audit,
@@ -72,6 +73,7 @@ export async function startListeners(
     place: options.place,
     batchReads: new BatchReads(budgets.batchReads),
     writeObstacle: () => node.lostDirectory,
+    knownTable: (name) => lookupOf(node.map.tables).named(name)?.spec.name,
     isAudited: audit !== undefined,
   };
   const common = {

@@ -65,6 +65,8 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   readonly encryptBackups?: boolean | undefined;
   /** The locations to which `S3Bucket` names in requests resolve. By default, each bucket is a folder of the backup store. */
   readonly buckets?: ReadonlyMap<string, StoreOptions> | undefined;
+  /** The number of tables whose requests the metrics show. */
+  readonly tableMetrics?: number | undefined;
   /** See `HttpLimits`. */
   readonly connectionsPerAddress?: number | undefined;
   readonly closeIdleMs?: number | undefined;

@@ -29,6 +29,7 @@ const PLAIN = [
   'replaceAfterMs',
   'stopDelayMs',
   'connectionsPerAddress',
+  'tableMetrics',
   'memoryLimit',
   'maxLevel',
   'skippedEntries',

@@ -1,6 +1,7 @@
 import { type ApiRequest, type ApiResponse, handle } from '../../api/dynamodb/index.ts';
 import { REGION } from '../../api/policy/index.ts';
 import { FIRST_LEVEL } from '../../base/levels/index.ts';
+import { PUBLISHED_TABLES } from '../../base/monitor/index.ts';
 import { type Regions, wait } from '../../base/ports/index.ts';
 import { BackupAdministration, type Backups } from '../../cluster/backups/index.ts';
 import type { Node } from '../../cluster/node/index.ts';
@@ -117,10 +118,11 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       keys: authentication?.keys,
       reports: shared?.reports,
     };
-    const counters = new HttpCounters(node.monitor.slowRequests);
+    node.monitor.tables.publishedMax = options.tableMetrics ?? PUBLISHED_TABLES;
+    const counters = new HttpCounters(node.monitor.slowRequests, node.monitor.tables);
     node.monitor.admissionRefusals = () => counters.overloadRefusals;
     node.monitor.profile = async () => profileOf(options, ownMetrics({ administration, counters }));
-    opened.push(sampleHistory(node.monitor, counters));
+    opened.push(sampleHistory(node, counters));
     const parts = { administration, health, counters, connections, tls, authentication, audit };
     const listeners = await startListeners(options, service, {
       ...parts,
@@ -221,7 +223,7 @@ function administrationOf(
   return {
     status: (page) => administration.status(page),
     diagnostics: node.diagnostics,
-    history: (ms) => node.history(ms),
+    history: (ms, table) => node.history(ms, table),
     metrics: () => [
       ...nodeMetrics(node),
       ...(audit ? auditMetrics(audit.log) : []),

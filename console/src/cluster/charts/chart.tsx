@@ -1,4 +1,5 @@
 import 'uplot/dist/uPlot.min.css';
+import './charts.css';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import { useTheme } from '../../theme.ts';

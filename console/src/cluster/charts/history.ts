@@ -6,30 +6,40 @@ const HOUR_MS = 3_600_000;
 /** A request overlaps the last one by so much, so that its own duration leaves no gap. */
 const OVERLAP_SECONDS = 15;
 
-/** It outlives the screen, so that a return to it fetches only the new samples. */
-let known: { readonly history: ClusterHistory; readonly askedAt: number } | undefined;
-
-/** Fetches the samples since the last call, and returns those of the last hour. A node that is down keeps the samples that it had. */
-export async function loadHistory(signal: AbortSignal): Promise<ClusterHistory> {
-  const get = (query: string) =>
-    admin<ClusterHistory>('GET', `/_flotilla/history${query}`, undefined, { signal });
-  // Unlike `performance.now`, this clock goes on while the computer sleeps.
-  const askedAt = Date.now();
-  const before = known?.history;
-  const seconds = known && Math.ceil(Math.abs(askedAt - known.askedAt) / 1000) + OVERLAP_SECONDS;
-  let fresh = await get(seconds === undefined ? '' : `?seconds=${seconds}`);
-  const nodeBefore = (name: string) => before?.nodes.find((node) => node.name === name);
-  const isBack = fresh.nodes.some(
-    ({ name, state }) => state === 'up' && nodeBefore(name)?.state !== 'up',
-  );
-  // A node that was cut off has samples from that time.
-  if (before && isBack) fresh = await get('');
-  const nodes = fresh.nodes.map((node) => ({
-    ...node,
-    samples: merged(nodeBefore(node.name)?.samples ?? [], node.samples),
-  }));
-  known = { history: { ...fresh, nodes }, askedAt };
-  return known.history;
+/**
+ * Makes a function that fetches the samples since its last call, and returns those of the last hour: of the nodes, or of one table. A node
+ * that is down keeps the samples that it had.
+ */
+export function historyLoader(table?: string): (signal: AbortSignal) => Promise<ClusterHistory> {
+  let known: { readonly history: ClusterHistory; readonly askedAt: number } | undefined;
+  return async (signal) => {
+    const get = (seconds?: number) => {
+      const query = new URLSearchParams({
+        ...(table && { table }),
+        ...(seconds && { seconds: `${seconds}` }),
+      }).toString();
+      return admin<ClusterHistory>('GET', `/_flotilla/history${query && `?${query}`}`, undefined, {
+        signal,
+      });
+    };
+    // Unlike `performance.now`, this clock goes on while the computer sleeps.
+    const askedAt = Date.now();
+    const before = known?.history;
+    const seconds = known && Math.ceil(Math.abs(askedAt - known.askedAt) / 1000) + OVERLAP_SECONDS;
+    let fresh = await get(seconds);
+    const nodeBefore = (name: string) => before?.nodes.find((node) => node.name === name);
+    const isBack = fresh.nodes.some(
+      ({ name, state }) => state === 'up' && nodeBefore(name)?.state !== 'up',
+    );
+    // A node that was cut off has samples from that time.
+    if (before && isBack) fresh = await get();
+    const nodes = fresh.nodes.map((node) => ({
+      ...node,
+      samples: merged(nodeBefore(node.name)?.samples ?? [], node.samples),
+    }));
+    known = { history: { ...fresh, nodes }, askedAt };
+    return known.history;
+  };
 }
 
 function merged(old: readonly Sample[], fresh: readonly Sample[]): readonly Sample[] {

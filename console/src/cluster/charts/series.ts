@@ -1,5 +1,5 @@
 // Turns the samples of nodes into the lines of charts.
-import type { RequestKind, Sample } from '../../../../src/base/monitor/index.ts';
+import type { RequestKind, Sample, TableSample } from '../../../../src/base/monitor/index.ts';
 import type { ClusterHistory } from '../../../../src/cluster/node/index.ts';
 
 export interface Series {
@@ -13,7 +13,7 @@ export interface Series {
 }
 
 /** The samples of all chosen nodes for one time. */
-export type Slot = readonly (Sample & { readonly node: string })[];
+export type Slot = readonly (Sample & TableSample & { readonly node: string })[];
 
 export interface Timeline {
   /** In seconds since 1970. */
@@ -68,12 +68,12 @@ export function timelineOf(
 }
 
 /** Other and failed requests get a line only if there were any. */
-export function throughputOf(timeline: Timeline): readonly Series[] {
+export function throughputOf(timeline: Timeline, others = 'PartiQL and others'): readonly Series[] {
   const count = (kind: RequestKind) => ratesOf(timeline, (sample) => sum(sample[kind] ?? []));
   return [
     { label: 'Reads', color: 'chart-1', isFilled: true, values: count('reads') },
     { label: 'Writes', color: 'chart-2', isFilled: true, values: count('writes') },
-    { label: 'PartiQL and others', color: 'chart-6', values: count('others') },
+    { label: others, color: 'chart-6', values: count('others') },
     {
       label: 'Failed',
       color: 'chart-5',
@@ -82,12 +82,15 @@ export function throughputOf(timeline: Timeline): readonly Series[] {
   ].filter(({ isFilled, values }) => isFilled || values.some(Boolean));
 }
 
-export function latencyOf({ slots, bucketsMs }: Timeline): readonly Series[] {
+/** With `ofTable`, other requests are statements of PartiQL, and get lines if there were any. */
+export function latencyOf({ slots, bucketsMs }: Timeline, ofTable = false): readonly Series[] {
   const kinds = [
     ['reads', 'Reads', 'chart-1'],
     ['writes', 'Writes', 'chart-2'],
+    ['others', 'PartiQL', 'chart-6'],
   ] as const;
   return kinds.flatMap(([kind, label, color]) => {
+    if (kind === 'others' && !(ofTable && slots.flat().some(({ others }) => others))) return [];
     const histograms = slots.map((slot) =>
       Array.from({ length: bucketsMs.length + 1 }, (_, at) =>
         sum(slot.map((one) => one[kind]?.[at] ?? 0)),
@@ -132,6 +135,28 @@ export function throttlingOf(timeline: Timeline): readonly Series[] {
   }));
 }
 
+/** The errors of a table that have occurred, and its unprocessed members of batches. */
+export function errorsOf(timeline: Timeline): readonly Series[] {
+  const names = new Set(timeline.slots.flat().flatMap(({ errors = {} }) => Object.keys(errors)));
+  const failed = [...names].sort().map((name) => ({
+    label: name.replace(/Exception$/, ''),
+    values: ratesOf(timeline, ({ errors }) => errors?.[name] ?? 0),
+  }));
+  const values = ratesOf(timeline, ({ usage }) => usage?.['unprocessed'] ?? 0);
+  return [...failed, ...(values.some(Boolean) ? [{ label: 'Unprocessed', values }] : [])].map(
+    (line, at) => ({ ...line, color: colorAt(at + 2), isFilled: true }),
+  );
+}
+
+/** The capacity units of a table. */
+export function usageOf(timeline: Timeline): readonly Series[] {
+  const units = (use: string) => ratesOf(timeline, ({ usage }) => usage?.[use] ?? 0);
+  return [
+    { label: 'Read units', color: 'chart-1', isFilled: true, values: units('read') },
+    { label: 'Write units', color: 'chart-2', isFilled: true, values: units('write') },
+  ];
+}
+
 /** The used part of each node's file system, in percent. */
 export function disksOf(timeline: Timeline): readonly Series[] {
   return linesOfNodes(timeline, ({ disk }) => disk && 100 * (1 - disk.freeBytes / disk.sizeBytes));
@@ -167,7 +192,7 @@ function linesOfNodes(
   return lines.filter(({ values }) => values.some((value) => value !== null));
 }
 
-function ratesOf({ slots, seconds }: Timeline, countOf: (sample: Sample) => number) {
+function ratesOf({ slots, seconds }: Timeline, countOf: (sample: Slot[number]) => number) {
   return slots.map((slot) => (slot.length > 0 ? sum(slot.map(countOf)) / seconds : null));
 }
 

@@ -8,6 +8,7 @@ import {
   Card,
   EmptyState,
   ErrorNotice,
+  LazyPage,
   Page,
   Tabs,
   useLoad,
@@ -26,12 +27,19 @@ const CHANGING_REFRESH_MS = 1_000;
 
 const TABS: readonly (readonly [string, string, ComponentType<TableProps>])[] = [
   ['items', 'Items', ItemsTab],
+  ['metrics', 'Metrics', MetricsTab],
   ['indexes', 'Indexes', IndexesTab],
   ['stream', 'Stream', StreamTab],
   ['transfer', 'Import and export', TransferTab],
   ['backups', 'Backups', BackupsTab],
   ['settings', 'Settings', SettingsTab],
 ];
+
+/** The library for charts is loaded only for this tab. */
+function MetricsTab({ table: { TableName: name } }: TableProps) {
+  const load = async () => (await import('../../cluster/charts/table-charts.tsx')).TableCharts;
+  return <LazyPage key={name} load={load} props={{ name }} />;
+}
 
 export function TablePage({ name, tab }: { name: string; tab: string }) {
   const described = useLoad(

@@ -1,4 +1,9 @@
-import { globalIndexesOf, localIndexesOf, type Table } from '../../../state/controller/index.ts';
+import {
+  globalIndexesOf,
+  localIndexesOf,
+  localIndexId,
+  type Table,
+} from '../../../state/controller/index.ts';
 import {
   READ_UNIT_BYTES,
   type SecondaryIndex,
@@ -42,8 +47,9 @@ export function indexCost(name: string, kind: 'local' | 'global', units: number)
  * The cost of a write. In the table it depends on the larger one of the item before and after it.
  * In an index it depends on what changes there.
  */
-export function writeCost(table: Table, { sizeBefore, sizeAfter, indexUnits }: Written): Cost {
-  const units = Math.max(1, Math.ceil(Math.max(sizeBefore, sizeAfter) / WRITE_UNIT_BYTES));
+export function writeCost(table: Table, written: Written): Cost {
+  const { indexUnits } = written;
+  const units = unitsInTable(written);
   if (!indexUnits?.length) return units;
   const costs = new Map(indexUnits);
   const named = (indexes: readonly SecondaryIndex[]): Units =>
@@ -60,6 +66,24 @@ export function writeCost(table: Table, { sizeBefore, sizeAfter, indexUnits }: W
     global: named(global.filter(({ vector }) => !vector)),
     vector: named(global.filter(({ vector }) => vector)),
   };
+}
+
+/** The total of {@link writeCost}. Every write needs it, so it builds no maps. */
+export function writeUnits({ id: table, spec }: Table, written: Written): number {
+  let units = unitsInTable(written);
+  if (!written.indexUnits) return units;
+  const afterLocals = localIndexId(table, spec.localIndexes?.length ?? 0);
+  for (const [id, cost] of written.indexUnits) {
+    const isCounted =
+      id < afterLocals ||
+      spec.globalIndexes?.some((one) => one.table === id && !one.isDeleted && !one.vector);
+    if (isCounted) units += cost;
+  }
+  return units;
+}
+
+function unitsInTable({ sizeBefore, sizeAfter }: Written): number {
+  return Math.max(1, Math.ceil(Math.max(sizeBefore, sizeAfter) / WRITE_UNIT_BYTES));
 }
 
 type Written = Extract<WriteOutcome, { kind: 'written' }>;
@@ -83,6 +107,15 @@ export function sumOfCosts(a: Cost, b: Cost): Cost {
     global: sumOfUnits(one.global, other.global),
     vector: sumOfUnits(one.vector, other.vector),
   };
+}
+
+/** The units of the table and its indexes together. */
+export function totalOf(cost: Cost): number {
+  if (typeof cost === 'number') return cost;
+  let total = cost.table;
+  for (const units of cost.local.values()) total += units;
+  for (const units of cost.global.values()) total += units;
+  return total;
 }
 
 export function partsOf(cost: Cost): Exclude<Cost, number> {
@@ -119,14 +152,7 @@ export function consumedCapacity(
 ): ConsumedCapacity | undefined {
   if (asked === undefined || asked === 'NONE') return undefined;
   const { table, local, global, vector } = partsOf(cost);
-  const all = [table, ...local.values(), ...global.values()];
-  const total = {
-    TableName: tableName,
-    ...shown(
-      all.reduce((sum, units) => sum + units),
-      use,
-    ),
-  };
+  const total = { TableName: tableName, ...shown(totalOf(cost), use) };
   if (asked !== 'INDEXES') return total;
   return {
     ...total,

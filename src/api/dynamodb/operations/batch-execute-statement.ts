@@ -5,6 +5,7 @@ import { list, optional, required, structure } from '../decode/collections.ts';
 import { batchMember } from '../decode/members.ts';
 import type { Decoded } from '../decode/shape.ts';
 import { JsonBody } from '../encode/body.ts';
+import { totalOf } from '../encode/capacity.ts';
 import { memberError } from '../encode/member-error.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { requestOf, type StatementRequest } from '../partiql/requests.ts';
@@ -18,6 +19,7 @@ import { BatchCapacity, refuseDuplicates } from '../plan/batch.ts';
 import { BatchTurns } from '../plan/batch-turns.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { withTable } from '../plan/table.ts';
+import { charge } from '../usage.ts';
 import { operation } from './operation.ts';
 import { returnConsumedCapacity } from './parameters.ts';
 import {
@@ -82,10 +84,14 @@ export const batchExecuteStatement = operation(
     );
     refuseIfAllHaveToRetry(outcomes);
 
+    const reads = understood.some(
+      (one) => !(one instanceof ApiError) && one.request.kind === 'select',
+    );
     const capacity = new BatchCapacity();
     for (const { tableName, result } of outcomes) {
       if (tableName !== undefined && !(result instanceof ApiError)) {
         capacity.add(tableName, result.cost);
+        charge(call, tableName, reads ? 'read' : 'write', totalOf(result.cost));
       }
     }
     return new JsonBody()

@@ -24,6 +24,7 @@ import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { type PlannedProjection, planProjection } from '../plan/projection.ts';
 import { withTables } from '../plan/table.ts';
+import { charge } from '../usage.ts';
 import { Sketch } from '../validate/violations.ts';
 import { operation } from './operation.ts';
 import { expressionNames, returnConsumedCapacity } from './parameters.ts';
@@ -211,9 +212,12 @@ async function run(
       const left = unprocessed.get(read.tableName);
       if (left) left.push(read.attributes);
       else unprocessed.set(read.tableName, [read.attributes]);
+      charge(call, read.table.spec.name, 'unprocessed', 1);
       continue;
     }
-    capacity.add(read.tableName, readUnits(item?.size ?? 0, read.consistent));
+    const units = readUnits(item?.size ?? 0, read.consistent);
+    capacity.add(read.tableName, units);
+    charge(call, read.table.spec.name, 'read', units);
     const turn = turns.turnFor(item);
     if (turn) await turn;
     if (item) found.get(read.tableName)?.push(read.shown(item));

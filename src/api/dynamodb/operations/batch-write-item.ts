@@ -23,7 +23,7 @@ import { batchMember } from '../decode/members.ts';
 import type { Decoded } from '../decode/shape.ts';
 import { tableNameKeys } from '../decode/table-name.ts';
 import { JsonBody } from '../encode/body.ts';
-import { writeCost } from '../encode/capacity.ts';
+import { writeCost, writeUnits } from '../encode/capacity.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { BatchCapacity, refuseDuplicates, refuseIfAllFailed } from '../plan/batch.ts';
 import { BatchTurns } from '../plan/batch-turns.ts';
@@ -31,6 +31,7 @@ import { itemCollections } from '../plan/item-collections.ts';
 import { keyOfBatchItem, keyOfKey, refuseIndexKeys } from '../plan/key.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { failureError, withTables } from '../plan/table.ts';
+import { charge } from '../usage.ts';
 import { operation } from './operation.ts';
 import { returnConsumedCapacity, returnItemCollectionMetrics } from './parameters.ts';
 
@@ -215,7 +216,11 @@ async function responseOf(
     if (outcome.kind === 'written') {
       done.push(write);
       capacity.add(tableName, writeCost(table, outcome));
-    } else unprocessed.set(tableName, [...(unprocessed.get(tableName) ?? []), requestOf(planned)]);
+      charge(call, table.spec.name, 'write', writeUnits(table, outcome));
+    } else {
+      unprocessed.set(tableName, [...(unprocessed.get(tableName) ?? []), requestOf(planned)]);
+      charge(call, table.spec.name, 'unprocessed', 1);
+    }
   }
   return new JsonBody()
     .member('UnprocessedItems', Object.fromEntries(unprocessed))

@@ -4,12 +4,13 @@ import type { Call } from '../call.ts';
 import { optional, structure } from '../decode/collections.ts';
 import { type Decoded, integer } from '../decode/shape.ts';
 import { JsonBody } from '../encode/body.ts';
-import { consumedCapacity, writeCost } from '../encode/capacity.ts';
+import { consumedCapacity, totalOf, writeCost, writeUnits } from '../encode/capacity.ts';
 import { requestOf, type SelectRequest, type WriteRequest } from '../partiql/requests.ts';
 import { selectPage } from '../partiql/selects.ts';
 import { planWrite, runWrite } from '../partiql/writes.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { withIndexedTable, withTable } from '../plan/table.ts';
+import { charge } from '../usage.ts';
 import { operation } from './operation.ts';
 import { returnConsumedCapacity } from './parameters.ts';
 import {
@@ -50,6 +51,7 @@ function select(call: Call, request: SelectRequest, parameters: Input): Promise<
     authorizeStatement(call, request, table, false);
     const page = await selectPage(call, request, table, options);
     const { ReturnConsumedCapacity: asked } = parameters;
+    charge(call, table.spec.name, 'read', totalOf(page.cost));
     return new JsonBody(page.items)
       .member('NextToken', page.nextToken)
       .raw('LastEvaluatedKey', page.lastKey && encodeAttributeMap(page.lastKey))
@@ -68,6 +70,7 @@ function write(call: Call, request: WriteRequest, parameters: Input): Promise<Ui
     planned.check();
     const written = await runWrite(call, table, planned, retry);
     const { ReturnConsumedCapacity: asked } = parameters;
+    charge(call, table.spec.name, 'write', writeUnits(table, written));
     return new JsonBody()
       .rawList('Items', written.attributes ? [written.attributes] : [])
       .member('ConsumedCapacity', consumedCapacity(asked, name, writeCost(table, written)))

@@ -11,6 +11,7 @@ import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { planProjection } from '../plan/projection.ts';
 import { failureError, withTable } from '../plan/table.ts';
+import { charge } from '../usage.ts';
 import { operation } from './operation.ts';
 import { expressionNames, keyParameters, returnConsumedCapacity } from './parameters.ts';
 
@@ -34,6 +35,7 @@ export const getItem = operation('GetItem', input, (parameters, call) => {
   const answerOf = (found: Found | Failure): Uint8Array => {
     if (found.kind !== 'found') throw failureError(found);
     const units = readUnits(found.item?.size ?? 0, consistent);
+    charge(call, call.table ?? name, 'read', units);
     return new JsonBody()
       .raw('Item', found.item && returnedItem(found.item, projection))
       .member('ConsumedCapacity', consumedCapacity(parameters.ReturnConsumedCapacity, name, units))

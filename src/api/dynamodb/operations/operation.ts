@@ -5,6 +5,7 @@ import { parseBodyInTurns } from '../decode/members.ts';
 import { parseBodyWithItems } from '../decode/packed-items.ts';
 import type { FieldState, MemberPlaces, Shape } from '../decode/shape.ts';
 import { isLargeBatch } from '../plan/batch-turns.ts';
+import { tableNamedIn } from '../usage.ts';
 import { Violations } from '../validate/violations.ts';
 
 /** One operation of the API. */
@@ -38,6 +39,7 @@ export function operation<I>(
   const { fields: parameters = new Map(), items, members } = input;
   const reportsCapacity = parameters.has('ReturnConsumedCapacity');
   const proceed = (json: JsonObject, call: Call) => {
+    call.named = tableNamedIn(json);
     const given = parametersOf(input, json);
     if (call.caller && reportsCapacity) {
       const { ReturnConsumedCapacity: asked } = given as { ReturnConsumedCapacity?: string };
@@ -49,9 +51,12 @@ export function operation<I>(
   const inTurns = async (original: Call, places: MemberPlaces) => {
     const call = { ...original, body: new Uint8Array(original.body) };
     const json = await parseBodyInTurns(call.body, places, items, () => call.database.nextTurn());
-    const answered = proceed(json, call);
+    const answered = new Promise<Uint8Array>((resolve) => resolve(proceed(json, call)));
     call.body = new Uint8Array();
-    return answered;
+    return answered.finally(() => {
+      const { table, named, usage } = call;
+      Object.assign(original, { table, named, usage });
+    });
   };
   const answer = (call: Call) => {
     const { body } = call;

@@ -19,8 +19,10 @@ import {
   type ReturnConsumedCapacity,
   readUnits,
   sumOfCosts,
+  totalOf,
 } from '../encode/capacity.ts';
 import { validationError } from '../errors.ts';
+import { charge } from '../usage.ts';
 import { onlyError } from '../validate/violations.ts';
 import type { PlannedFilter } from './filter.ts';
 import type { KeyRange } from './key-conditions.ts';
@@ -97,6 +99,7 @@ export async function readPage(
     limit: input.Limit,
     consistent: input.ConsistentRead ?? false,
   });
+  charge(call, source.table.spec.name, 'read', totalOf(page.cost));
   return new JsonBody(select === 'COUNT' ? undefined : page.items)
     .member('Count', page.count)
     .member('ScannedCount', page.scannedCount)

@@ -9,12 +9,18 @@ import type {
 } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
 import { JsonBody } from '../encode/body.ts';
-import { consumedCapacity, type ReturnConsumedCapacity, writeCost } from '../encode/capacity.ts';
+import {
+  consumedCapacity,
+  type ReturnConsumedCapacity,
+  writeCost,
+  writeUnits,
+} from '../encode/capacity.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { parseCondition } from '../expression/condition.ts';
 import { type Placeholders, refuseRepeated } from '../expression/placeholders.ts';
 import { conditionOf } from '../legacy/conditions.ts';
 import type { ConditionalOperator, ExpectedMap } from '../legacy/shapes.ts';
+import { charge } from '../usage.ts';
 import { type PlaceholderParameters, placeholdersOf } from './expressions.ts';
 import {
   itemCollection,
@@ -91,11 +97,11 @@ export function write(
   call.route?.uses(table, key.hash, 'write');
   const written = call.database.write(table, key, operation, retry, call);
   if (!wantsCollections(input.ReturnItemCollectionMetrics, table)) {
-    return written.then((outcome) => answerOf(writtenOf(outcome, worded), input, table));
+    return written.then((outcome) => answerOf(call, writtenOf(outcome, worded), input, table));
   }
   return written.then(async (outcome) => {
     const done = writtenOf(outcome, worded);
-    return answerOf(done, input, table, await itemCollection(call, table, key));
+    return answerOf(call, done, input, table, await itemCollection(call, table, key));
   });
 }
 
@@ -123,12 +129,14 @@ export function conditionFailed(item: Uint8Array | undefined): ApiError {
 }
 
 function answerOf(
+  call: Call,
   written: Written,
   input: WriteParameters,
   table: Table,
   collection?: Uint8Array,
 ): Uint8Array {
   const { ReturnConsumedCapacity: asked, TableName: name } = input;
+  charge(call, table.spec.name, 'write', writeUnits(table, written));
   return new JsonBody()
     .raw('Attributes', written.attributes)
     .member('ConsumedCapacity', asked && consumedCapacity(asked, name, writeCost(table, written)))

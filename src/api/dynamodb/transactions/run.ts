@@ -14,6 +14,7 @@ import {
   type CapacityUse,
   type Cost,
   type ReturnConsumedCapacity,
+  totalOf,
   transactionReadUnits,
   transactionWriteCost,
 } from '../encode/capacity.ts';
@@ -21,6 +22,7 @@ import { ApiError, validationError } from '../errors.ts';
 import { BatchCapacity, refuseDuplicates } from '../plan/batch.ts';
 import { ResponseTurns } from '../plan/batch-turns.ts';
 import { failureError, oldNodesError } from '../plan/table.ts';
+import { charge } from '../usage.ts';
 import { cancellation, errorFor } from './cancellation.ts';
 
 // The steps that TransactWriteItems, TransactGetItems and ExecuteTransaction have in common.
@@ -68,12 +70,12 @@ export async function runWrites(
   const outcome = await call.database.transact(actions, identity, call);
   switch (outcome.kind) {
     case 'committed':
-      return charged(actions, asked, 'WriteCapacityUnits', ({ table }, i) => {
+      return charged(call, actions, asked, 'WriteCapacityUnits', ({ table }, i) => {
         const written = outcome.outcomes[i];
         return written ? transactionWriteCost(table, written) : 0;
       });
     case 'replayed':
-      return charged(actions, asked, 'ReadCapacityUnits', (_, i) =>
+      return charged(call, actions, asked, 'ReadCapacityUnits', (_, i) =>
         transactionReadUnits(outcome.sizes[i]),
       );
     case 'cancelled':
@@ -117,7 +119,9 @@ export async function runGets(
     if (turn) await turn;
     responses.push(new JsonBody().raw('Item', item && gets[i]?.shown(item)).finish());
   }
-  return charged(gets, asked, 'ReadCapacityUnits', (_, i) => transactionReadUnits(items[i]?.size))
+  return charged(call, gets, asked, 'ReadCapacityUnits', (_, i) =>
+    transactionReadUnits(items[i]?.size),
+  )
     .rawList('Responses', responses)
     .finish();
 }
@@ -129,14 +133,17 @@ function unanswered(outcome: OldNodes | Failure, of: 'read' | 'write'): ApiError
 }
 
 function charged(
+  call: Call,
   members: readonly ItemAddress[],
   asked: ReturnConsumedCapacity | undefined,
   use: CapacityUse,
   costOf: (member: ItemAddress, position: number) => Cost,
 ): JsonBody {
-  if (asked === undefined) return new JsonBody();
   const capacity = new BatchCapacity();
-  for (const [i, member] of members.entries())
-    capacity.add(member.table.spec.name, costOf(member, i));
+  for (const [i, member] of members.entries()) {
+    const [{ name }, cost] = [member.table.spec, costOf(member, i)];
+    charge(call, name, use === 'ReadCapacityUnits' ? 'read' : 'write', totalOf(cost));
+    if (asked !== undefined) capacity.add(name, cost);
+  }
   return new JsonBody().member('ConsumedCapacity', capacity.total(asked, use));
 }

@@ -1,5 +1,10 @@
 import { type FeatureLevel, supports } from '../../../base/levels/index.ts';
-import { BUCKETS_MS, SAMPLE_MS, type Sample } from '../../../base/monitor/index.ts';
+import {
+  BUCKETS_MS,
+  SAMPLE_MS,
+  type Sample,
+  type TableSample,
+} from '../../../base/monitor/index.ts';
 import type { ClusterMap, NodeName } from '../../../state/controller/index.ts';
 import { json, VARINT } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
@@ -14,16 +19,29 @@ export const HISTORY: PeerService<number, readonly Sample[]> = {
   response: json(),
 };
 
+/** Asks a node for its samples of one table. */
+export const TABLE_HISTORY: PeerService<
+  { readonly table: string; readonly ms: number },
+  readonly TableSample[]
+> = {
+  number: 21,
+  feature: 'table-history',
+  route: 'relayed',
+  timeoutMs: HISTORY.timeoutMs,
+  request: json(),
+  response: json(),
+};
+
 /** The response of `GET /_flotilla/history`. */
-export interface ClusterHistory {
+export interface ClusterHistory<Of extends Sample = Sample> {
   readonly sampleMs: number;
   /** The upper bounds of all buckets of a sample but the last. */
   readonly bucketsMs: readonly number[];
   readonly nodes: readonly {
     readonly name: NodeName;
-    /** `older` is a node whose level has no history. Only a node that is `up` has samples. */
+    /** `older` is a node whose level has no such history. Only a node that is `up` has samples. */
     readonly state: 'up' | 'down' | 'older';
-    readonly samples: readonly Sample[];
+    readonly samples: readonly Of[];
   }[];
 }
 
@@ -34,19 +52,23 @@ interface Sources {
   levelOf(node: NodeName): FeatureLevel | undefined;
 }
 
-/** Collects the samples of the last `ms` from all nodes. */
+/** Collects the samples of the last `ms` from all nodes: their own, or those of one table. */
 export async function collectHistory(
   cluster: Sources,
   rpc: Rpc,
   ms: number,
+  table?: string,
 ): Promise<ClusterHistory> {
   const { self, map } = cluster;
+  const feature = table === undefined ? 'history' : 'table-history';
   const asked = map.nodes.map(async ({ name }): Promise<ClusterHistory['nodes'][number]> => {
     const level = cluster.levelOf(name);
-    if (name !== self && !supports(level ?? map.level, 'history')) {
+    if (name !== self && !supports(level ?? map.level, feature)) {
       return { name, state: level === undefined ? 'down' : 'older', samples: [] };
     }
-    const samples = await rpc.ask(name, HISTORY, ms);
+    const samples = await (table === undefined
+      ? rpc.ask(name, HISTORY, ms)
+      : rpc.ask(name, TABLE_HISTORY, { table, ms }));
     return { name, state: samples ? 'up' : 'down', samples: samples ?? [] };
   });
   return { sampleMs: SAMPLE_MS, bucketsMs: BUCKETS_MS, nodes: await Promise.all(asked) };

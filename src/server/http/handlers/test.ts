@@ -1,5 +1,11 @@
 import type { Api } from '../../../api/admission/index.ts';
-import { type ApiRequest, ReadProbe } from '../../../api/dynamodb/index.ts';
+import {
+  type ApiRequest,
+  type ApiResponse,
+  isTableName,
+  ReadProbe,
+  tableNamedIn,
+} from '../../../api/dynamodb/index.ts';
 import { utf8Text } from '../../../base/bytes/index.ts';
 import type { Serve } from '../../testing/index.ts';
 import { errorReply, jsonReply } from '../replies.ts';
@@ -42,6 +48,7 @@ export async function intercepted(
   const { target, attempt, invocationId, source } = request;
   // A request that a fault delays must not keep others from being admitted.
   request.onBackoff?.();
+  let served: ApiResponse | undefined;
   const serve: Serve = async ({ isSeparate, earlier, ...passed }) => {
     const probe = earlier && new ReadProbe(earlier);
     const response = await api({
@@ -52,13 +59,25 @@ export async function intercepted(
       testSettings: tests.settings,
       ...(isSeparate ? { invocationId: undefined, attempt: undefined } : { invocationId }),
     });
+    if (passed.target === target) served = response;
     return probe ? { ...response, reads: probe.report } : response;
   };
-  const outcome = await tests.intercept(
-    { target, attempt, body: Buffer.from(request.body) },
-    serve,
-  );
-  if (outcome !== 'disconnect') return outcome;
+  const body = Buffer.from(request.body);
+  const outcome = await tests.intercept({ target, attempt, body }, serve);
+  if (outcome !== 'disconnect') {
+    // A response that the controls have made or changed counts for its table like any other.
+    const table = served ? served.table : tableIn(body);
+    return { ...outcome, table, usage: outcome.status === 200 ? served?.usage : undefined };
+  }
   if (source) hangUp(source);
   return errorReply('InternalServerError', 'The connection was broken on purpose');
+}
+
+function tableIn(body: Uint8Array): string | undefined {
+  try {
+    const name = tableNamedIn(Object(JSON.parse(utf8Text(body))));
+    return name !== undefined && isTableName(name) ? name : undefined;
+  } catch {
+    return undefined;
+  }
 }

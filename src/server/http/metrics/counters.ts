@@ -2,12 +2,14 @@ import {
   Histogram,
   type RequestKind,
   type SlowRequests,
+  type TableTraffic,
   type Totals,
 } from '../../../base/monitor/index.ts';
 import type { HttpReply } from '../request.ts';
 import { counter, gauge, histogram, type Metric } from './metric.ts';
+import { tableMetrics } from './table-metrics.ts';
 
-/** Statements of PartiQL may read or write, and count as other requests. */
+/** The operations on items and records. Statements of PartiQL may read or write, and count as other requests. */
 const KINDS = new Map<string, RequestKind>([
   ...[
     'GetItem',
@@ -21,9 +23,14 @@ const KINDS = new Map<string, RequestKind>([
   ...['PutItem', 'UpdateItem', 'DeleteItem', 'BatchWriteItem', 'TransactWriteItems'].map(
     (name) => [name, 'writes'] as const,
   ),
+  ...['ExecuteStatement', 'BatchExecuteStatement', 'ExecuteTransaction'].map(
+    (name) => [name, 'others'] as const,
+  ),
 ]);
 
 interface Outcomes {
+  /** Undefined if the operation does not count for tables. */
+  readonly kind: RequestKind | undefined;
   readonly durations: Histogram;
   succeeded: number;
   /** The number of failed requests by the name of the error. */
@@ -44,8 +51,10 @@ export class HttpCounters {
   readonly #operations = new Map<string, Outcomes>();
   #throttledBefore = { throttling: 0, refused: 0, limits: 0 };
   readonly #slow: SlowRequests | undefined;
+  readonly #tables: TableTraffic | undefined;
 
-  constructor(slow?: SlowRequests) {
+  constructor(slow?: SlowRequests, tables?: TableTraffic) {
+    this.#tables = tables;
     this.#slow = slow;
   }
 
@@ -53,15 +62,23 @@ export class HttpCounters {
    * Counts a response of the API, and no other reply. The names of operations come from a table, so
    * that there are few. `ms` is the time since the request was read.
    */
-  answered({ operation, table, error }: HttpReply, ms: number): void {
+  answered({ operation, table, usage, error }: HttpReply, ms: number): void {
     if (operation === undefined) return;
     let outcomes = this.#operations.get(operation);
     if (outcomes === undefined) {
-      outcomes = { durations: new Histogram(), succeeded: 0, failed: new Map() };
+      outcomes = {
+        kind: KINDS.get(operation),
+        durations: new Histogram(),
+        succeeded: 0,
+        failed: new Map(),
+      };
       this.#operations.set(operation, outcomes);
     }
     outcomes.durations.add(ms);
     this.#slow?.answered(operation, error ?? 'success', ms, table);
+    if (table !== undefined && outcomes.kind !== undefined)
+      this.#tables?.answered(table, operation, outcomes.kind, error, ms);
+    if (usage !== undefined) for (const one of usage) this.#tables?.used(one);
     if (error === undefined) outcomes.succeeded++;
     else outcomes.failed.set(error, (outcomes.failed.get(error) ?? 0) + 1);
   }
@@ -116,6 +133,7 @@ export class HttpCounters {
           durations,
         })),
       ),
+      ...tableMetrics(this.#tables?.published ?? new Map()),
       counter(
         'flotilla_http_failures_total',
         'Requests that the node failed to process. They got status 500, and the log says why.',
