@@ -581,8 +581,8 @@ export const MUTANTS: readonly Mutant[] = [
     worlds: 'refused-batches',
     rule: 'D1',
     file: 'api/dynamodb/operations/batch-write-item.ts',
-    from: '} else unprocessed.set(',
-    to: "} else if (outcome.kind !== 'overloaded') unprocessed.set(",
+    from: '} else {\n      unprocessed.set(',
+    to: "} else if (outcome.kind !== 'overloaded') {\n      unprocessed.set(",
   },
   {
     name: 'a full block of retry tokens is not written',

@@ -113,11 +113,10 @@ test.each(seeds(1))(
     const { rebuilt } = consumer;
     expect([rebuilt.faults, rebuilt.records, rebuilt.differences(Items)]).toEqual([[], writes, []]);
     expect(interrupted).toBeGreaterThan(10);
-    // Each move and split of the last day adds a segment to the seven of each shard.
-    expect(segmentsMax).toBeLessThanOrEqual(7 * epochs(world).length + 3);
+    // A shard has eight segments until its oldest expires, and each move and split of the last day adds one.
+    expect(segmentsMax).toBeLessThanOrEqual(8 * epochs(world).length + 3);
     expect(new Set(epochs(world, 'untagged'))).toEqual(new Set([1]));
     expect([differences(world), world.failures]).toEqual([[], []]);
-    console.log(JSON.stringify({ seed, writes, interrupted, segmentsMax, epochs: epochs(world) }));
   },
 );
 
