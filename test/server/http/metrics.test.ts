@@ -179,6 +179,15 @@ test('labels are escaped', async () => {
   );
 });
 
+test('a gauge with many samples has the lines that a counter would have', async () => {
+  const samples = Array.from({ length: 501 }, (_, value) => ({
+    labels: { a: `"\\\n${value}`, b: '' },
+    value,
+  }));
+  const [direct, usual] = [gauge, counter].map((make) => exposition([make('x', 'Some.', samples)]));
+  expect(await direct).toBe((await usual)?.replace('counter', 'gauge'));
+});
+
 test('a bucket of a histogram has all durations up to its bound', async () => {
   const durations = new Histogram();
   for (const ms of [0.5, 1, 1.5, 19_997]) durations.add(ms);

@@ -73,11 +73,26 @@ export async function exposition(metrics: readonly Metric[]): Promise<string> {
       const values = samples.slice(at, at + SAMPLES_PER_TURN);
       return AggregatorRegistry.aggregate([[{ ...head, values, aggregator: 'first' }]]).metrics();
     };
-    text += await textFrom(0);
-    for (let at = SAMPLES_PER_TURN; at < samples.length; at += SAMPLES_PER_TURN) {
+    // Only the gauges of sizes have a sample for each of thousands of tables. The library would take most of a scrape's time for them.
+    const isDirect = head.type === 'gauge' && samples.length > SAMPLES_PER_TURN;
+    text += await textFrom(isDirect ? samples.length : 0);
+    for (let at = isDirect ? 0 : SAMPLES_PER_TURN; at < samples.length; at += SAMPLES_PER_TURN) {
       await new Promise((resolve) => setImmediate(resolve));
-      text += (await textFrom(at)).replace(/^(#.*\n)+/, '');
+      text += isDirect
+        ? linesOf(head.name, samples.slice(at, at + SAMPLES_PER_TURN))
+        : (await textFrom(at)).replace(/^(#.*\n)+/, '');
     }
+  }
+  return text;
+}
+
+function linesOf(name: string, samples: readonly Sample[]): string {
+  let text = '';
+  for (const { labels, value } of samples) {
+    const pairs = Object.entries(labels).map(
+      ([label, one]) => `${label}="${one.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`,
+    );
+    text += `${name}{${pairs.join(',')}} ${value}\n`;
   }
   return text;
 }
