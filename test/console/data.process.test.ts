@@ -258,6 +258,32 @@ test('long keys keep their ends, and columns are sorted, resized and chosen', as
   await key.locator('.ending').waitFor({ state: 'detached' });
 });
 
+test('keys that differ only in their middles show what differs', async () => {
+  const keyOf = (n: number) =>
+    `TENANT#240e1c6a-7b4d-4e8a-9c55-0d1e2f3a4b5c#USER#${n}#NOTIFICATION_SETTINGS`;
+  const more = Object.fromEntries(
+    ['a', 'b', 'c'].map((name) => [name, { S: 'some text '.repeat(9) }]),
+  );
+  await site.table('alike', ...Array.from({ length: 40 }, (_, i) => keyed(keyOf(1001 + i), more)));
+  await open('#/tables/alike');
+  const key = page.getByRole('button', { name: /^TENANT/ }).first();
+  const [text, kept] = [await key.innerText(), key.locator('.ending')];
+  expect(text).toBe(keyOf(Number(/USER#(\d+)/.exec(await kept.innerText())?.[1])));
+  const [cell, last] = [await key.boundingBox(), await key.locator('span').last().boundingBox()];
+  expect((last?.x ?? 0) + (last?.width ?? 0)).toBeLessThanOrEqual(
+    (cell?.x ?? 0) + (cell?.width ?? 0),
+  );
+});
+
+test('a table has charts of its requests, errors and latency', async () => {
+  await site.table('measured', keyed('a'));
+  await site.call('GetItem', { TableName: 'measured' }).catch(() => {});
+  await open('#/tables/measured');
+  await goTo('Metrics');
+  for (const line of ['Validation', 'Writes p99', 'Write units']) await sees(page, line);
+  await isAccessible();
+});
+
 test('the keys stay in view while the other columns scroll, if there is room', async () => {
   const many = Object.fromEntries(
     Array.from({ length: 30 }, (_, i) => [`a${i}`, { S: `the value ${i}` }]),

@@ -36,10 +36,7 @@ function Cards({ timeline }: { timeline: Timeline }) {
   );
   return (
     <>
-      <Card
-        title="Requests"
-        description="Responses a second. A batch or a transaction counts under its first table"
-      >
+      <Card title="Requests" description="Responses a second. A batch counts under its first table">
         <Chart label="Requests" times={times} series={requests} format={formatRate} top={10} />
       </Card>
       <Card

@@ -7,7 +7,9 @@ import { type SizedColumn, VirtualTable } from '../virtual-table.tsx';
 import { AttributeCell } from './attribute-cell.tsx';
 import { ColumnHeader } from './column-header.tsx';
 import { ColumnsDialog } from './columns-dialog.tsx';
+import { Differences } from './differences.ts';
 import type { Pager } from './pages.ts';
+import { identifierIn } from './shortened.tsx';
 import { useView, type View } from './use-view.ts';
 import { boundedWidth, DEFAULT_WIDTH_MAX, fullWidth } from './widths.ts';
 
@@ -35,6 +37,20 @@ function Grid({ label, view, lead, onOpen, onEnd }: RowProps & { view: View; onE
     () => shown.map((name) => Math.min(fullWidth(name, items), DEFAULT_WIDTH_MAX)),
     [items, shown],
   );
+  // Only a column that has to shorten a text compares its texts.
+  const differences = useMemo(
+    () =>
+      shown.map((name) => {
+        const textOf = (item: Item) =>
+          identifierIn(item.get(name), view.keyNames.includes(name)) ?? [];
+        let known: Differences | undefined;
+        return () => {
+          known ??= new Differences(items.flatMap(textOf));
+          return known;
+        };
+      }),
+    [items, shown],
+  );
   const columns = shown.map((name, i): SizedColumn<Item> => {
     const chosen = layout.widths.get(name);
     const width = boundedWidth(chosen ?? defaultWidths[i] ?? 0);
@@ -58,6 +74,7 @@ function Grid({ label, view, lead, onOpen, onEnd }: RowProps & { view: View; onE
           value={item.get(name)}
           isKey={isKey}
           width={width}
+          differences={differences[i]}
           onOpen={i === 0 && onOpen ? () => onOpen(item) : undefined}
         />
       ),

@@ -1,6 +1,7 @@
 import { useMemo } from 'preact/hooks';
 import { MAX_PARTITION_KEY_BYTES } from '../../../../src/state/item/index.ts';
 import type { AttributeValue } from '../values/wire.ts';
+import { type Differences, partsAround } from './differences.ts';
 import { CELL_PADDING, textWidth } from './widths.ts';
 
 /** The share of a column that the end of a text keeps. */
@@ -16,10 +17,45 @@ export function identifierIn(
   return (isKey ? /\S/ : /^\S+$/).test(value.value) ? value.value : undefined;
 }
 
-/** Leaves out the middle of a text that is wider than its column. The whole text stays in the page, to be found and copied. */
-export function Shortened({ text, width }: { text: string; width: number }) {
-  const end = useMemo(() => endOf(text, width - CELL_PADDING), [text, width]);
+/**
+ * Leaves out the middle of a text that is wider than its column, or other parts if the middle tells it from the column's other texts. The
+ * whole text stays in the page, to be found and copied.
+ */
+export function Shortened(props: {
+  text: string;
+  width: number;
+  differences?: (() => Differences) | undefined;
+}) {
+  const { text, width, differences } = props;
+  const { end, parts } = useMemo(() => {
+    const room = width - CELL_PADDING;
+    const end = endOf(text, room);
+    const positions = end ? (differences?.().positionsIn(text) ?? []) : [];
+    const isHidden = (at: number) =>
+      end && at < end.at && textWidth(`${text.slice(0, at + 1)}…`) > room - end.width;
+    return {
+      end,
+      parts: positions.some(isHidden) && partsAround(text, positions, room, textWidth),
+    };
+  }, [text, width, differences]);
   if (!end) return <>{text}</>;
+  if (parts) {
+    return (
+      <>
+        {parts.map((part, i) =>
+          part.width === undefined ? (
+            <span key={i} class="ending">
+              {inOneLine(part.text)}
+            </span>
+          ) : (
+            <span key={i} class="beginning" style={{ maxWidth: `${part.width}px` }}>
+              {inOneLine(part.text)}
+            </span>
+          ),
+        )}
+      </>
+    );
+  }
   return (
     <>
       <span class="beginning" style={{ maxWidth: `calc(100% - ${end.width}px)` }}>
