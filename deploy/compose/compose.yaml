@@ -11,6 +11,7 @@ services:
     build:
       context: ../..
       dockerfile: deploy/Dockerfile
+    # Add --separate-keys to give each access key and region its own tables, as DynamoDB Local does without -sharedDb.
     command: [dev, --memory, --nodes, '1', --host, 0.0.0.0, --port, '8000', --tables, /etc/flotilla/tables.yaml]
     # There is no authentication, so the port is published on this machine only.
     ports:

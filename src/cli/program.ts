@@ -113,6 +113,11 @@ program
     new Option('--data <dir>', 'directory of the data').default('./flotilla-data').conflicts([]),
   )
   .option('--memory', 'run all nodes in one process and keep the data in memory')
+  .option(
+    '--separate-keys [n]',
+    'give each access key and region its own tables, for the n most recently used keys (default: 64); needs --memory and --nodes 1',
+    wholeNumber(1, 1_000),
+  )
   .option('--host <host>', 'address of the API; 0.0.0.0 in a container', host, '127.0.0.1')
   .option(
     '--tables <file>',

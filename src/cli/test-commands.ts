@@ -10,37 +10,52 @@ import { fail } from './fail.ts';
 
 interface Asked {
   readonly endpoint: string;
+  readonly key?: string;
+  readonly region?: string;
 }
 
-const run = ({ endpoint }: Asked, command?: object) =>
-  answerTo<CommandAnswer & TestReport>(
+function run({ endpoint, key, region }: Asked, command?: object) {
+  if (region !== undefined && key === undefined) fail('--region needs --key');
+  const given = Object.entries({ last: command && '0', key, region });
+  const query = given.flatMap(([name, value]) =>
+    value === undefined ? [] : `${name}=${encodeURIComponent(value)}`,
+  );
+  return answerTo<CommandAnswer & TestReport>(
     endpoint,
-    `/_flotilla/test${command ? '?last=0' : ''}`,
+    `/_flotilla/test${query.length > 0 ? '?' : ''}${query.join('&')}`,
     command,
     // Every failure of these commands has the outcome `malformed`, even that of a trigger.
     { namesOutcome: false },
   );
+}
+
+/** Adds the options of a command that can apply to one key of `--separate-keys`. */
+function ofKey(command: Command): Command {
+  return asking(command)
+    .option('--key <id>', 'with dev --separate-keys: the access key whose cluster is meant')
+    .option('--region <name>', "the region of that key (default: the key's only one)");
+}
 
 export function addTestCommands(program: Command): void {
   const test = program
     .command('test')
     .description('faults, the clock and the requests of flotilla dev (docs/test-failures.md)');
-  asking(test.command('add-fault'))
+  ofKey(test.command('add-fault'))
     .description('add a rule, and print its number')
     .argument('<rule>', 'JSON, such as {"fault": "throttle", "times": 2}')
     .action(async (text: string, options: Asked) => {
       const rule = jsonIn(text) ?? fail('the rule is not JSON');
       console.log(`${(await run(options, { kind: 'add-fault', rule })).id}`);
     });
-  asking(test.command('remove-fault'))
+  ofKey(test.command('remove-fault'))
     .description('remove a rule')
     .argument('<id>', 'number of the rule', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .action((id: number, options: Asked) => run(options, { kind: 'remove-fault', id }).then());
-  asking(test.command('advance-time'))
+  ofKey(test.command('advance-time'))
     .description('move the clock, and wait until what is due has been deleted')
     .argument('<duration>', 'such as 90s, 24h or 31d')
     .action((by: string, options: Asked) => run(options, { kind: 'advance-time', by }).then());
-  asking(test.command('record-requests'))
+  ofKey(test.command('record-requests'))
     .description('forget the recorded requests, and record all further ones')
     .action((options: Asked) => run(options, { kind: 'record-requests' }).then());
   asking(test.command('pause-replication'))
@@ -70,13 +85,13 @@ export function addTestCommands(program: Command): void {
       const { discarded = [] } = await run(options, { kind: 'await-triggers', failIfDiscarded });
       for (const one of discarded) console.error(`flotilla: warning: ${discardedText(one)}`);
     });
-  asking(test.command('reset'))
+  ofKey(test.command('reset'))
     .description('bring --memory back to its first state')
     .action((options: Asked) => run(options, { kind: 'reset' }).then());
-  asking(test.command('clear'))
+  ofKey(test.command('clear'))
     .description('remove all rules, end the recording and pauses, and set the clock back')
     .action((options: Asked) => run(options, { kind: 'clear' }).then());
-  asking(test.command('show'))
+  ofKey(test.command('show'))
     .description('list the rules with their hits, and the recorded requests')
     .option('--json', 'print JSON')
     .action(show);

@@ -6,6 +6,7 @@ import {
   type Send,
   Unreachable,
 } from '../../../src/tools/client/portable.ts';
+import { chosenKey } from './chosen-key.ts';
 import { hasCode } from './errors.ts';
 import { BROWSER } from './host.ts';
 import { beginSession, endSession, session } from './session.ts';
@@ -121,6 +122,8 @@ async function inSession(call: Call): Promise<Reply> {
 async function send(call: Call, signer: Signer | undefined): Promise<Reply> {
   const { method, body, signal, timeoutMs = TIMEOUT_MS } = call;
   const url = new URL(call.path, location.origin);
+  const chosen = loaded?.isDev ? chosenKey() : undefined;
+  for (const [name, value] of Object.entries(chosen ?? {})) url.searchParams.set(name, value);
   // A plus sign would be ambiguous in the signature.
   url.search = url.search.replaceAll('+', '%20');
   const headers = signer

@@ -1,4 +1,6 @@
 /** Requests to the node that served the page. They are signed while a user is signed in. */
+
+export { chooseKey, chosenKey } from './chosen-key.ts';
 export {
   admin,
   type CallOptions,

@@ -1,6 +1,6 @@
 import './cluster.css';
 import type { ComponentChildren } from 'preact';
-import { settings } from '../api/index.ts';
+import { chosenKey, settings } from '../api/index.ts';
 import { href, useRoute } from '../router.ts';
 import { Button, Card, EmptyState, Loading, Page, Tabs } from '../ui/index.ts';
 import { Activity } from './activity.tsx';
@@ -37,7 +37,11 @@ const TABS = [
 export function ClusterScreen() {
   const { path, query } = useRoute();
   const name = path[1] ?? '';
-  const tabs = TABS.filter(([tab]) => (tab !== 'failover' && tab !== 'tests') || settings().isDev);
+  const { isDev } = settings();
+  // The buttons of the failover act on the main cluster.
+  const tabs = TABS.filter(([tab]) =>
+    tab === 'failover' ? isDev && !chosenKey() : tab !== 'tests' || isDev,
+  );
   const tab = tabs.find(([one]) => one === name)?.[0];
   const tables =
     tab === 'shards'

@@ -14,6 +14,7 @@ import {
   Toasts,
   useLoad,
 } from '../ui/index.ts';
+import { KeyChoice } from './key-choice.tsx';
 import logo from './logo.svg';
 import { SCREENS } from './screens.ts';
 import { SignIn } from './sign-in.tsx';
@@ -70,6 +71,7 @@ function Shell() {
             </a>
           ))}
         </nav>
+        {settings().isDev && <KeyChoice />}
         <Account />
       </header>
       <main ref={main} tabIndex={-1}>

@@ -18,6 +18,7 @@ import botocore.session
 import pytest
 
 PROJECT = Path(__file__).parent.parent
+# Tests without triggers can share one cluster in parallel instead, each with its own access key: see --separate-keys in docs/in-tests.md.
 ARGUMENTS = "dev --memory --nodes 1 --console-port 0 --template template.yaml --items tests/items.json"
 START_SECONDS = 60
 # The port is reserved until the cluster starts.

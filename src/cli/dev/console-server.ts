@@ -2,6 +2,7 @@ import { ApiError, errorResponse } from '../../api/dynamodb/index.ts';
 import { reachedAt } from '../../base/addresses/index.ts';
 import { codeOf, nodeRandom } from '../../platform/system/index.ts';
 import { CONSOLE_PATH, startHttpServer } from '../../server/http/index.ts';
+import type { SeparateKeys } from '../../server/library/index.ts';
 import { Controls } from './controls.ts';
 import { Forwarder } from './forwarder.ts';
 import type { DevNodes } from './nodes.ts';
@@ -17,7 +18,11 @@ export interface ConsoleOptions {
  * Serves the console from the process of `flotilla dev`, where it outlives each node. Resolves with its URL. It must be called when
  * the nodes listen, so that it takes none of their ports.
  */
-export async function serveConsole(nodes: DevNodes, options: ConsoleOptions): Promise<string> {
+export async function serveConsole(
+  nodes: DevNodes,
+  options: ConsoleOptions,
+  keys?: SeparateKeys,
+): Promise<string> {
   const { host, consolePort, consoleHosts } = options;
   const endpoint = nodes.all[0]?.endpoint ?? '';
   const notHere = new ApiError(
@@ -29,7 +34,7 @@ export async function serveConsole(nodes: DevNodes, options: ConsoleOptions): Pr
       address: `${host}:${port}`,
       consoleHosts,
       site: { node: 'local', endpoint: `http://${host}:${new URL(endpoint).port}` },
-      dev: new Controls(nodes),
+      dev: new Controls(nodes, keys),
       forward: new Forwarder(nodes).forward,
       handle: () => Promise.resolve(errorResponse(notHere)),
       fastPath: false,

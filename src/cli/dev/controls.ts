@@ -5,6 +5,7 @@ import type {
   DevState,
   NodeAction,
 } from '../../server/http/index.ts';
+import type { SeparateKeys } from '../../server/library/index.ts';
 import type { DevNodes } from './nodes.ts';
 import { SampleLoad } from './sample-load.ts';
 
@@ -21,11 +22,13 @@ const POSSIBLE: Record<NodeAction, readonly DevNodeState[]> = {
 /** Carries out the commands of the console's buttons. */
 export class Controls implements DevControls {
   readonly #nodes: DevNodes;
+  readonly #keys: SeparateKeys | undefined;
   #events: DevState['events'] = [];
   #load: SampleLoad | undefined;
   #isStarting = false;
 
-  constructor(nodes: DevNodes) {
+  constructor(nodes: DevNodes, keys?: SeparateKeys) {
+    this.#keys = keys;
     this.#nodes = nodes;
   }
 
@@ -34,6 +37,7 @@ export class Controls implements DevControls {
       isInMemory: this.#nodes.isInMemory,
       nodes: this.#nodes.all.map(({ name }) => ({ name, state: this.#nodes.stateOf(name) })),
       events: this.#events,
+      keys: this.#keys?.list(),
       load: this.#load?.state() ?? null,
     };
   }

@@ -1,6 +1,6 @@
 import { REGION } from '../../api/policy/index.ts';
 import type { Cluster, ClusterOptions, RecordedRequest } from '../../public-types.ts';
-import { layOut, startLocalCluster } from '../../server/library/index.ts';
+import { layOut, SeparateKeys, startLocalCluster } from '../../server/library/index.ts';
 import { clientOn, connect, reasonOf, type Send } from '../../tools/client/index.ts';
 import type { Stack } from '../../tools/stack/index.ts';
 import {
@@ -31,7 +31,10 @@ export interface DevOptions extends DevSupervisorOptions, ConsoleOptions {
   readonly replicationDelay?: number;
   readonly strict?: boolean | number;
   readonly logRequests?: boolean;
+  readonly separateKeys?: true | number;
 }
+
+const KEYS_MAX = 64;
 
 /** The retry policy for a node until it listens and its cluster has formed. */
 const UNTIL_READY = { pauseMsFirst: 50, pauseMsMax: 50, waitMsMax: 30_000 };
@@ -46,6 +49,11 @@ export async function dev(
   for (const flag of ['parameters', 'items'] as const)
     if (flags[flag] && (template ?? flags.tables) === undefined)
       fail(`--${flag} needs --tables or --template`);
+  if (flags.separateKeys && (!flags.memory || flags.nodes !== 1))
+    fail('--separate-keys needs --memory and --nodes 1');
+  if (flags.separateKeys && flags.regions) fail('--separate-keys cannot be used with --regions');
+  if (flags.separateKeys && template !== undefined)
+    fail('--separate-keys runs no triggers: give the template to --tables instead of --template');
   const items =
     flags.items === undefined ? undefined : await readSeedItems(flags.items, say).catch(giveUp);
   const options = { ...flags, region, items, itemsFile: flags.items };
@@ -88,7 +96,10 @@ async function devInOneProcess(options: DevOptions, stack: Stack | undefined): P
   say(
     `starting ${count} ${count === 1 ? 'node' : 'nodes'}${each}${memory ? ' in memory: nothing is kept' : `, data in ${data}`}`,
   );
-  let pending = stack && 'the triggers are being started';
+  const keys = await separateKeysOf(options).catch(giveUp);
+  let pending = keys
+    ? 'the clusters for keys are being started'
+    : stack && 'the triggers are being started';
   const reset = async () => {
     const started = await starting;
     await (stack?.reset(() => started.reset()) ?? started.reset());
@@ -100,6 +111,7 @@ async function devInOneProcess(options: DevOptions, stack: Stack | undefined): P
       notice: say,
       logRequest: logOf(options),
       notReady: () => pending,
+      wrapHandler: keys?.wrap,
       owner: { ...ownerOf(stack), reset: memory ? reset : undefined },
     },
     options.host,
@@ -107,11 +119,30 @@ async function devInOneProcess(options: DevOptions, stack: Stack | undefined): P
   const cluster = await starting;
   stopOnSignals(stack, () => cluster.stop().then(() => 0));
   await stack?.start(cluster.clientConfig.endpoint, memory ? undefined : data).catch(giveUp);
+  // All keys share the seed that the main cluster has announced.
+  await keys
+    ?.open(cluster.faults().find(({ rule }) => rule.fault === 'strict')?.rule.seed)
+    .catch(giveUp);
   pending = undefined;
   for (const name of regions ?? [])
     say(`${name} is on ${cluster.regions[name]?.endpoints.join(', ')}`);
   const nodes = nodesInMemory(cluster, (error) => say(reasonOf(error)));
-  welcome(cluster.endpoints, await serveConsole(nodes, options).catch(giveUp), stack);
+  welcome(cluster.endpoints, await serveConsole(nodes, options, keys).catch(giveUp), stack);
+}
+
+async function separateKeysOf(options: DevOptions): Promise<SeparateKeys | undefined> {
+  const { separateKeys, host, port, logRequests, region, account } = options;
+  if (!separateKeys) return undefined;
+  const { corsOrigins, consoleHosts, enforceThroughput, waitForIndexes } = options;
+  return new SeparateKeys({
+    ...{ region, account, corsOrigins, consoleHosts, enforceThroughput, waitForIndexes },
+    keysMax: separateKeys === true ? KEYS_MAX : separateKeys,
+    front: `${host}:${port}`,
+    // The main cluster prints the notices about the same files.
+    tables: await declareTables(options, () => {}),
+    notice: say,
+    logRequest: logRequests ? (request, owner) => say(`${owner}: ${lineOf(request)}`) : undefined,
+  });
 }
 
 function ownerOf(stack: Stack | undefined) {

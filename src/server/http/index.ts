@@ -27,13 +27,14 @@ export type {
   DevControls,
   DevNodeState,
   DevState,
+  KeyChoice,
   LoadState,
   NodeAction,
 } from './console/dev-controls.ts';
 export { ownPackage } from './console/package.ts';
 export { CONSOLE_PATH } from './console/paths.ts';
 export type { Authentication } from './guard.ts';
-export type { CommandAnswer } from './handlers/commands.ts';
+export { type CommandAnswer, malformed } from './handlers/commands.ts';
 export { ownMetrics } from './handlers/metrics.ts';
 export type { OperatorCommand } from './handlers/operator-command.ts';
 export { MESSAGE_TYPE } from './handlers/regions.ts';
@@ -44,7 +45,8 @@ export { exposition, type Metric } from './metrics/metric.ts';
 export { nodeMetrics } from './metrics/node-metrics.ts';
 export type { ProcessReport } from './metrics/process-reports.ts';
 export { errorReply } from './replies.ts';
-export type { HeaderName, HttpReply, HttpRequest, Responder } from './request.ts';
+export type { HeaderName, HttpReply, HttpRequest, RequestHandler, Responder } from './request.ts';
+export { ADMIN_PREFIX } from './routes.ts';
 export { type HttpServer, type HttpServerOptions, startHttpServer } from './server.ts';
 export type { Administration, PeerRegions, TestLink } from './service.ts';
 export type { AcceptShared, SharedPort } from './shared-port.ts';

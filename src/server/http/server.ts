@@ -57,6 +57,8 @@ export interface HttpServerOptions
   readonly audit?: Audit | undefined;
   /** While this returns true, each connection ends with its response, so that the client may reach a better node. */
   readonly turnsAway?: () => boolean;
+  /** Gets the stages behind admission, and returns what handles the requests in their place. */
+  readonly wrapHandler?: ((handler: RequestHandler) => RequestHandler) | undefined;
   /** Without it, connections outlast a freeze of the process. */
   readonly fence?: Fence | undefined;
   /** The default is for a memory limit of 1 GiB. */
@@ -87,7 +89,8 @@ export function startHttpServer(options: HttpServerOptions): Promise<HttpServer>
     counters,
     handler: (address, handle) => {
       const origins = new Origins(options.corsOrigins ?? [], address, options.consoleHosts);
-      const handler = dispatcher({ ...options, handle, counters, health, origins, address });
+      const own = dispatcher({ ...options, handle, counters, health, origins, address });
+      const handler = options.wrapHandler?.(own) ?? own;
       return options.audit ? audited(handler, options.audit, options.random, counters) : handler;
     },
   });

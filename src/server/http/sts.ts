@@ -30,13 +30,13 @@ export function isForSts(request: HttpRequest): boolean {
 export function stsAnswer(
   authentication: Authentication | undefined,
   nextId: () => string,
-  { account } = DEFAULT_PLACE,
+  place = DEFAULT_PLACE,
 ): Answer {
   return (request) => {
     const action = actionOf(request);
     const answer = (caller: Caller | undefined) =>
       action === 'GetCallerIdentity'
-        ? identityReply(caller, account, nextId())
+        ? identityReply(caller, place.account, nextId())
         : errorReply(400, 'InvalidAction', 'Flotilla answers only GetCallerIdentity', nextId());
     if (!authentication?.isRequired) return answer(undefined);
     request.keepBody();

@@ -26,15 +26,27 @@ export async function startLocalCluster(options: LocalOptions, host?: string): P
     throw new RangeError(`strict must be true, false or a seed from 0, not ${inspect(strict)}`);
   }
   const tables = await declareTables({ ...options, region }, notice);
-  for (let starts = 1; ; starts++) {
+  const start = async () => {
     const cluster = await LocalRegions.layOut(count, tables, options, host);
     try {
       await cluster.start();
       return cluster.handle();
     } catch (error) {
       await cluster.stop().catch(() => {});
+      throw error;
+    }
+  };
+  return port === undefined ? withFreePorts(start) : start();
+}
+
+/** Repeats a start that has chosen its ports itself, if one of them was taken meanwhile. */
+export async function withFreePorts<T>(start: () => Promise<T>): Promise<T> {
+  for (let starts = 1; ; starts++) {
+    try {
+      return await start();
+    } catch (error) {
       const isTaken = error instanceof StartError && error.message.endsWith('the port is in use');
-      if (!isTaken || port !== undefined || starts === STARTS_MAX) throw error;
+      if (!isTaken || starts === STARTS_MAX) throw error;
     }
   }
 }

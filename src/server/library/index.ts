@@ -1,5 +1,5 @@
 /**
- * A whole cluster in this process, for `startCluster` and `flotilla dev --memory`.
+ * A whole cluster in this process, for `startCluster` and `flotilla dev --memory`, and one for each key of `--separate-keys`.
  *
  * In: the options of public-types.ts, not yet checked. Out: a `Cluster`.
  * Promised: a start that fails leaves nothing running, and after `stop` nothing keeps the process alive. Calls that change the cluster
@@ -13,3 +13,4 @@ export {
   layOut,
   localStoreIn,
 } from './local-layout.ts';
+export { SeparateKeys } from './separate-keys.ts';

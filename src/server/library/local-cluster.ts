@@ -1,4 +1,5 @@
 import type { Place } from '../../api/policy/index.ts';
+import { invariant } from '../../base/invariant/index.ts';
 import { NO_TEST } from '../../base/ports/index.ts';
 import type {
   ClientConfig,
@@ -16,7 +17,7 @@ import {
   localClient,
   TABLES_PENDING,
 } from '../../tools/tables/index.ts';
-import type { TestLink } from '../http/index.ts';
+import type { HttpRequest, RequestHandler, Responder, TestLink } from '../http/index.ts';
 import { type ServerOptions, storeInMemory } from '../startup/index.ts';
 import { type Owner, runTestCommand, TestControls, type TestedNodes } from '../testing/index.ts';
 import {
@@ -33,15 +34,17 @@ const LOCAL_ROUND_MS = 2_000;
 /** `flotilla dev --memory` has more options than the library. */
 export interface LocalOptions
   extends Omit<ClusterOptions, 'directory' | 'notice'>,
-    Pick<ServerOptions, 'peers' | 'wrapRegions' | 'wrapApi'>,
+    Pick<ServerOptions, 'peers' | 'wrapRegions' | 'wrapApi' | 'wrapHandler'>,
     Pick<TestedNodes, 'replication'> {
   readonly directory?: string | undefined;
   readonly notice?: ((message: string) => void) | undefined;
-  readonly consoleHosts?: readonly string[];
+  readonly consoleHosts?: readonly string[] | undefined;
   /** Why the nodes are not ready although the tables are there. */
   readonly notReady?: () => string | undefined;
   readonly logRequest?: ((request: RecordedRequest) => void) | undefined;
   readonly owner?: Owner;
+  /** The `host:port` of another cluster, which passes the requests of clients to `answer`. */
+  readonly front?: string;
 }
 
 /** The nodes of one region. */
@@ -55,6 +58,8 @@ export class LocalCluster {
   readonly #owner: LocalOptions['owner'];
   readonly #strict: ClusterOptions['strict'];
   #hasTables = false;
+  /** That of the node which has started last. */
+  #handler: RequestHandler | undefined;
   /** Settles when all calls so far have taken effect. */
   #queue: Promise<unknown> = Promise.resolve();
   #stopping: Promise<void> | undefined;
@@ -78,6 +83,8 @@ export class LocalCluster {
       peers,
       wrapRegions,
       wrapApi,
+      wrapHandler,
+      front,
       replication,
       notice: given,
     }: LocalOptions,
@@ -115,6 +122,14 @@ export class LocalCluster {
       peers,
       wrapRegions,
       wrapApi,
+      wrapHandler: (handler: RequestHandler) => {
+        this.#handler = handler;
+        return wrapHandler?.(handler) ?? handler;
+      },
+      ...(front !== undefined && {
+        isBehindFront: true,
+        advertised: Object.fromEntries(layout.map(({ http }) => [http, front])),
+      }),
       backupStore:
         directory === undefined ? storeInMemory() : { location: localStoreIn(directory) },
       buckets:
@@ -152,6 +167,17 @@ export class LocalCluster {
   /** See `GlobalTables.drain`. */
   async drain(msMax: number): Promise<boolean> {
     return this.#someMember().drain(msMax);
+  }
+
+  /** Handles a request that has arrived at the front. The cluster must have started. */
+  answer(request: HttpRequest, responder: Responder): void {
+    invariant(this.#handler !== undefined, 'the cluster has not started');
+    this.#handler(request, responder);
+  }
+
+  /** See `Member`. */
+  get isEmpty(): boolean {
+    return this.#someMember().isEmpty;
   }
 
   api(): ApiClient {

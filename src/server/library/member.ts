@@ -26,6 +26,9 @@ export type SharedOptions = Pick<
   | 'peers'
   | 'wrapRegions'
   | 'wrapApi'
+  | 'wrapHandler'
+  | 'advertised'
+  | 'isBehindFront'
   | 'notice'
   | 'notReady'
   | 'backupStore'
@@ -131,6 +134,12 @@ export class Member {
     const { status, body } = await this.#running().server.handle(request);
     return { status, text: Buffer.from(body).toString() };
   };
+
+  /** Whether the node's cluster has no table, and no stream or backup of a deleted one. */
+  get isEmpty(): boolean {
+    const { tables, streams, backups } = this.#running().server.node.map;
+    return tables.length === 0 && !streams && !backups;
+  }
 
   /** See `CatchUp`. Undefined unless the node is connected. */
   catchUp(since: number): JobProgress | undefined {

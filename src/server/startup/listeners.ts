@@ -108,11 +108,14 @@ export async function startListeners(
     consoleHosts: [advertised, ...(options.consoleHosts ?? [])],
     rootStatus: options.rootStatus,
     tests: options.tests,
-    discovery: {
-      node,
-      isPublic: !authentication?.isRequired || options.publicLocalnodes === true,
-      waitsForIndexes: options.waitForIndexes,
-    },
+    wrapHandler: options.wrapHandler,
+    discovery: options.isBehindFront
+      ? undefined
+      : {
+          node,
+          isPublic: !authentication?.isRequired || options.publicLocalnodes === true,
+          waitsForIndexes: options.waitForIndexes,
+        },
     regions: forwarders && { receiver, forwarders, sharesPort: options.tests !== undefined },
     handle: options.wrapApi?.(serve, options.name, () => node.clusterClock.now()) ?? serve,
     ...(options.admin === undefined && { administration, site }),

@@ -5,7 +5,13 @@ import type { ServiceOptions } from '../../cluster/service/index.ts';
 import type { StoreOptions } from '../../platform/object-store/index.ts';
 import type { SharedWatchdog } from '../../platform/watchdog/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
-import type { Audit, ProcessReport, SharedPort, TestLink } from '../http/index.ts';
+import type {
+  Audit,
+  HttpServerOptions,
+  ProcessReport,
+  SharedPort,
+  TestLink,
+} from '../http/index.ts';
 import type { MemoryStorage } from './memory-storage.ts';
 import type { PeerOptions, PeerRegion } from './peer-regions.ts';
 import type { TlsOptions } from './tls.ts';
@@ -85,6 +91,10 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   readonly wrapEngine?: (engine: Engine) => Engine;
   /** `now` is the time with which this node dates writes. */
   readonly wrapApi?: ((api: Api, node: string, now: () => number) => Api) | undefined;
+  /** See `HttpServerOptions`. It applies to the listener of the API. */
+  readonly wrapHandler?: HttpServerOptions['wrapHandler'];
+  /** Set if the requests arrive through the listener of another node, which is the one that clients discover and address. */
+  readonly isBehindFront?: boolean | undefined;
   readonly wrapRegions?: ((regions: Regions) => Regions) | undefined;
 }
 

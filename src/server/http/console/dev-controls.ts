@@ -10,6 +10,12 @@ export type DevCommand =
 
 export type DevNodeState = 'running' | 'starting' | 'paused' | 'killed';
 
+/** The owner of a cluster of `--separate-keys`. */
+export interface KeyChoice {
+  readonly key: string;
+  readonly region: string;
+}
+
 /** The response of `GET /_flotilla/dev`. All times are in milliseconds since 1970. */
 export interface DevState {
   /** Nodes in memory share a process. They are cut off instead of paused, and stopped instead of killed. */
@@ -21,6 +27,8 @@ export interface DevState {
     readonly kind: NodeAction;
     readonly node: string;
   }[];
+  /** Only with `--separate-keys`: the keys that have a cluster besides the main one. */
+  readonly keys?: readonly KeyChoice[] | undefined;
   /** Null before the first start of the load. */
   readonly load: LoadState | null;
 }

@@ -1,0 +1,36 @@
+// Finds out to which key of `--separate-keys` a request belongs.
+
+import { utf8Text } from '../../base/bytes/index.ts';
+import { jsonIn } from '../../tools/client/index.ts';
+import { ADMIN_PREFIX, type HttpRequest } from '../http/index.ts';
+
+/** The manual uses these keys. They belong to the main cluster, like requests without a signature. */
+const OF_MAIN = ['any', 'local'];
+/** A key may have slashes, so that the scope is recognized by its end. */
+const CREDENTIAL = /Credential=(.*?)\/\d{8}\/([^/]*)\/[^/]*\/aws4_request/;
+
+export interface Named {
+  readonly key: string;
+  /** Only a query may leave it out. */
+  readonly region: string | undefined;
+  readonly isInQuery: boolean;
+}
+
+/**
+ * The API goes by the signature. Administration goes by `key` and `region` in the query, since commands and clients sign those requests
+ * for a region of their own. Undefined: the request is for the main cluster.
+ */
+export function namedIn(request: HttpRequest): Named | undefined {
+  const query = new URLSearchParams(request.query);
+  const isInQuery = request.path.startsWith(ADMIN_PREFIX) || request.path === '/metrics';
+  const signed = request.header('authorization') ?? `Credential=${query.get('X-Amz-Credential')}`;
+  const [key, region] = isInQuery
+    ? [query.get('key') ?? undefined, query.get('region') ?? undefined]
+    : (CREDENTIAL.exec(signed)?.slice(1) ?? []);
+  return key === undefined || OF_MAIN.includes(key) ? undefined : { key, region, isInQuery };
+}
+
+export function isReset({ method, path, body }: HttpRequest): boolean {
+  if (method !== 'POST' || path !== `${ADMIN_PREFIX}test`) return false;
+  return Object(jsonIn(utf8Text(body))).kind === 'reset';
+}

@@ -1,0 +1,223 @@
+import { createHash } from 'node:crypto';
+import { PLACE_FORMS, type Place, placeOf } from '../../api/policy/index.ts';
+import type { RecordedRequest } from '../../public-types.ts';
+import { reasonOf } from '../../tools/client/index.ts';
+import type { DeclaredTable } from '../../tools/tables/index.ts';
+import {
+  errorReply,
+  type HttpReply,
+  type HttpRequest,
+  type KeyChoice,
+  malformed,
+  type RequestHandler,
+  type Responder,
+} from '../http/index.ts';
+import { withFreePorts } from './cluster.ts';
+import { isReset, type Named, namedIn } from './key-requests.ts';
+import { LocalCluster, type LocalOptions } from './local-cluster.ts';
+import { layOut } from './local-layout.ts';
+
+/** So many clusters are started ahead, so that the workers of a test runner can all begin at once without waiting. */
+const SPARES = 8;
+
+export interface SeparateKeysOptions
+  extends Pick<
+    LocalOptions,
+    'corsOrigins' | 'consoleHosts' | 'enforceThroughput' | 'waitForIndexes' | 'region' | 'account'
+  > {
+  readonly keysMax: number;
+  /** The `host:port` on which the requests of all keys arrive. */
+  readonly front: string;
+  readonly tables: readonly DeclaredTable[];
+  readonly notice: (message: string) => void;
+  readonly logRequest?: ((request: RecordedRequest, owner: string) => void) | undefined;
+}
+
+/** A cluster that is running, and whose owner may not be known yet. */
+interface Started {
+  readonly cluster: LocalCluster;
+  assign(choice: KeyChoice): void;
+}
+
+interface Tenant extends KeyChoice {
+  readonly started: Promise<Started>;
+  cluster: LocalCluster | undefined;
+  inFlight: number;
+  /** Whether it was named in a query, as the commands for faults and the clock do. */
+  isControlled: boolean;
+}
+
+/**
+ * Gives each pair of access key and region a cluster of one node in memory, for `flotilla dev --separate-keys`. The requests stay on their
+ * connections to the main cluster, so that clients need one port, and a fault can still break a client's connection.
+ */
+export class SeparateKeys {
+  readonly #options: SeparateKeysOptions;
+  /** The least recently used first. */
+  readonly #tenants = new Map<string, Tenant>();
+  /** The ids of the pairs whose tables were dropped. */
+  readonly #dropped = new Set<string>();
+  readonly #spares: Promise<Started>[] = [];
+  /** Clusters start one after the other, since they share one thread. */
+  #starting: Promise<unknown>;
+  #open: () => void = () => {};
+  #strict: number | undefined;
+
+  constructor(options: SeparateKeysOptions) {
+    this.#options = options;
+    this.#starting = new Promise<void>((resolve) => {
+      this.#open = resolve;
+    });
+    while (this.#spares.length < Math.min(SPARES, options.keysMax)) this.#addSpare();
+  }
+
+  /** Lets the clusters start, each with this seed of `strict`. Resolves when the spare ones are ready. */
+  async open(strict: number | undefined): Promise<void> {
+    this.#strict = strict;
+    this.#open();
+    await Promise.all(this.#spares);
+  }
+
+  /** The pairs that have a cluster. */
+  list(): readonly KeyChoice[] {
+    return Array.from(this.#tenants.values(), ({ key, region }) => ({ key, region }));
+  }
+
+  /** Puts itself in front of the handler of the main cluster. */
+  readonly wrap =
+    (main: RequestHandler): RequestHandler =>
+    (request, responder) => {
+      const named = namedIn(request);
+      if (!named) return main(request, responder);
+      const found = this.#find(named, request);
+      if ('status' in found) responder.respond(found);
+      else this.#pass(found, request, responder);
+    };
+
+  #find({ key, region: given, isInQuery }: Named, request: HttpRequest): Tenant | HttpReply {
+    const regions = given === undefined ? this.list().filter((one) => one.key === key) : [];
+    const region = given ?? (regions.length === 1 ? regions[0]?.region : undefined);
+    if (region === undefined)
+      return malformed(`the key ${key} has tables in ${regions.length} regions: name the region`);
+    const id = idOf({ key, region });
+    if (isInQuery && isReset(request)) this.#dropped.delete(id);
+    if (this.#dropped.has(id)) {
+      const text = `The tables of the access key ${key} in ${region} were dropped, because ${this.#options.keysMax} other keys were used after it. Raise the number after --separate-keys, or reset this key to begin anew`;
+      return isInQuery && request.header('x-amz-target') === undefined
+        ? malformed(text, 410)
+        : errorReply('AccessDeniedException', text);
+    }
+    const tenant = this.#tenants.get(id) ?? this.#admit(id, { key, region });
+    tenant.isControlled ||= isInQuery;
+    this.#tenants.delete(id);
+    this.#tenants.set(id, tenant);
+    return tenant;
+  }
+
+  #pass(tenant: Tenant, request: HttpRequest, responder: Responder): void {
+    tenant.inFlight++;
+    const respond = (reply: HttpReply) => {
+      tenant.inFlight--;
+      responder.respond(reply);
+      if (this.#tenants.size > this.#options.keysMax) this.#shrinkTo(this.#options.keysMax);
+    };
+    if (tenant.cluster) {
+      tenant.cluster.answer(request, { respond });
+      return;
+    }
+    request.keepBody();
+    tenant.started.then(
+      ({ cluster }) => cluster.answer(request, { respond }),
+      (error: unknown) =>
+        respond(
+          errorReply('InternalServerError', `No cluster could be started: ${reasonOf(error)}`),
+        ),
+    );
+  }
+
+  #admit(id: string, choice: KeyChoice): Tenant {
+    this.#shrinkTo(this.#options.keysMax - 1);
+    this.#addSpare();
+    const started = this.#spares.shift() as Promise<Started>;
+    const tenant: Tenant = {
+      ...choice,
+      started,
+      cluster: undefined,
+      inFlight: 0,
+      isControlled: false,
+    };
+    started.then(
+      ({ cluster, assign }) => {
+        assign(choice);
+        tenant.cluster = cluster;
+      },
+      () => this.#tenants.delete(id),
+    );
+    return tenant;
+  }
+
+  /** Stops the clusters that nobody can miss first, and then those that were unused for longest. One that is serving a request stays. */
+  #shrinkTo(count: number): void {
+    const { tables, notice } = this.#options;
+    const isLikeNew = ({ cluster, isControlled }: Tenant) =>
+      tables.length === 0 && !isControlled && cluster?.isEmpty === true;
+    while (this.#tenants.size > count) {
+      const idle = [...this.#tenants].filter(([, one]) => one.inFlight === 0);
+      const [id, tenant] = idle.find(([, one]) => isLikeNew(one)) ?? idle[0] ?? [];
+      if (id === undefined || !tenant) return;
+      this.#tenants.delete(id);
+      if (!isLikeNew(tenant)) {
+        if (this.#dropped.size === 0)
+          notice(
+            `there are more keys than --separate-keys allows: the tables of the longest unused ones are dropped`,
+          );
+        this.#dropped.add(id);
+      }
+      tenant.cluster?.stop().catch((error: unknown) => notice(reasonOf(error)));
+    }
+  }
+
+  #addSpare(): void {
+    const spare = this.#starting.then(() => withFreePorts(() => this.#start()));
+    this.#starting = spare.catch(() => {});
+    this.#spares.push(spare);
+  }
+
+  async #start(): Promise<Started> {
+    const { front, tables, notice, logRequest, ...options } = this.#options;
+    // A node reads its place for each response, so that the place can follow the owner.
+    const place: { -readonly [Name in keyof Place]: string } = { ...placeOf(options) };
+    let owner: string | undefined;
+    const cluster: LocalCluster = new LocalCluster(
+      await layOut(1, undefined, undefined),
+      tables,
+      place,
+      {
+        ...options,
+        front,
+        strict: this.#strict,
+        notice: (message) => owner !== undefined && notice(`${owner}: ${message}`),
+        logRequest: logRequest && ((request) => logRequest(request, owner ?? '')),
+        owner: { reset: () => cluster.reset() },
+      },
+    );
+    await cluster.start().catch(async (error: unknown) => {
+      await cluster.stop().catch(() => {});
+      throw error;
+    });
+    const assign = ({ key, region }: KeyChoice) => {
+      owner = `${key} in ${region}`;
+      if (PLACE_FORMS.region[0].test(region)) place.region = region;
+      if (PLACE_FORMS.account[0].test(key)) place.account = key;
+    };
+    return { cluster, assign };
+  }
+}
+
+/** It is short, since that of a dropped pair is kept for ever. */
+function idOf({ key, region }: KeyChoice): string {
+  return createHash('sha256')
+    .update(JSON.stringify([key, region]))
+    .digest()
+    .toString('latin1', 0, 12);
+}
