@@ -14,7 +14,7 @@ export interface PageStats extends TreeStats {
 }
 
 /**
- * Estimates the free space within LMDB's file. The file never shrinks, so that the file system does not see what deletes have freed.
+ * Estimates the free space within LMDB's file. The file does not shrink, so that the file system does not see what deletes have freed.
  *
  * Not all free pages are of use, since a long value needs adjacent ones. Pages that stayed free while the file grew are not counted, as
  * long as there are enough pages in use to lie between them.

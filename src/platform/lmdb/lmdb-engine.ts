@@ -8,6 +8,7 @@ import {
   type Deleted,
   damageText,
   type Engine,
+  type EngineCopy,
   type EngineDamage,
   EngineDamagedError,
   type EngineSnapshot,
@@ -21,27 +22,27 @@ import {
 } from '../../storage/engine/index.ts';
 import { endCleanly } from './check-directory.ts';
 import { writeDamageNote } from './damage-note.ts';
+import type { Environment } from './environment.ts';
 import { FRAGMENT_BYTES, ownerOf } from './fragments.ts';
 import { FreePages, type PageStats, usageOf } from './free-pages.ts';
 import { freeBytes, isFull } from './free-space.ts';
+import { copyObstacle, LmdbCopy } from './lmdb-copy.ts';
 import { codeOf, isDamageCode, reasonOf } from './lmdb-error.ts';
-import { LmdbSnapshot, type SnapshotParts } from './lmdb-snapshot.ts';
 import { SMALL_COMMIT_BYTES } from './options.ts';
 import { packWrites, WriteBuffers } from './packed-writes.ts';
 import type { ReaderPool } from './reader-pool.ts';
-import type { RecordDecoder } from './record-decoder.ts';
 import {
   ANY_KEY,
   type Database,
   NO_KEY,
   type ReadFaults,
   type ReadOptions,
-  RecordReader,
   withoutFragments,
 } from './record-reader.ts';
 import type { ScrubRecord } from './scrub-record.ts';
 import { ScrubSchedule } from './scrub-schedule.ts';
 import type { ScrubStep } from './scrubber.ts';
+import { UsedEnvironment } from './used-environment.ts';
 import type { Answer, Failed, Order, WriterThread } from './writer-thread.ts';
 
 /** If the file system has this much free space, that within the file is not worth asking for. */
@@ -54,10 +55,7 @@ const REUSABLE_SHARE_MAX = 1 / 16;
 
 export interface LmdbParts {
   readonly file: string;
-  readonly root: { close(): Promise<void> };
-  readonly records: Database;
-  readonly digests: Database;
-  readonly decoder: RecordDecoder;
+  readonly environment: Environment;
   readonly thread: WriterThread;
   readonly readers: ReaderPool;
   readonly scrub: ScrubRecord;
@@ -85,15 +83,15 @@ export class LmdbEngine implements Engine {
   readonly ready: Promise<void>;
   readonly #file: string;
   readonly #diskShare: number;
-  readonly #root: { close(): Promise<void> };
-  readonly #records: Database;
-  readonly #reader: RecordReader;
-  readonly #snapshotParts: SnapshotParts;
+  #used: UsedEnvironment;
+  /** The environment that a copy has replaced. */
+  #replaced: UsedEnvironment | undefined;
+  #copy: LmdbCopy | undefined;
   readonly #thread: WriterThread;
   readonly #readers: ReaderPool;
   readonly #scrub: ScrubSchedule;
   readonly #freeBytesMin: number;
-  readonly #freePages = new FreePages();
+  #freePages = new FreePages();
   readonly #buffers = new WriteBuffers();
   /** The callers that wait for the thread's responses, in the order of their requests. */
   readonly #waiting: Waiting[] = [];
@@ -111,23 +109,10 @@ export class LmdbEngine implements Engine {
   #open = true;
 
   constructor(parts: LmdbParts) {
-    const { file, root, records, digests, decoder, thread, readers, scrub, freeBytesMin } = parts;
+    const { file, environment, thread, readers, scrub, freeBytesMin } = parts;
     this.#file = file;
     this.#diskShare = parts.diskShare;
-    this.#root = root;
-    this.#records = records;
-    const faults: ReadFaults = {
-      unreadable: (key, error) => this.#unreadable(key, codeOf(error), reasonOf(error)),
-      damaged: (key, reason, isOneRecord) => this.#damaged(key, reason, isOneRecord),
-    };
-    this.#reader = new RecordReader(records, decoder, faults);
-    this.#snapshotParts = {
-      reader: this.#reader,
-      digests,
-      faults,
-      present: () => this.#readPresent(),
-      isOpen: () => this.#open,
-    };
+    this.#used = this.#toUse(environment);
     this.#thread = thread;
     this.#readers = readers;
     this.#freeBytesMin = freeBytesMin;
@@ -145,6 +130,22 @@ export class LmdbEngine implements Engine {
     worker.on('exit', () => this.#onThreadEnd('the writer thread has ended'));
   }
 
+  #toUse(environment: Environment): UsedEnvironment {
+    const faults: ReadFaults = {
+      unreadable: (key, error) => this.#unreadable(key, codeOf(error), reasonOf(error)),
+      damaged: (key, reason, isOneRecord) => this.#damaged(key, reason, isOneRecord),
+    };
+    const present = () => {
+      const { reader, digests } = this.#used;
+      return { reader, digests, options: this.#readPresent() };
+    };
+    return new UsedEnvironment(environment, { faults, present, isOpen: () => this.#open });
+  }
+
+  get #records(): Database {
+    return this.#used.records;
+  }
+
   get onDamage(): ((damage: EngineDamage) => void) | undefined {
     return this.#onDamage;
   }
@@ -160,7 +161,7 @@ export class LmdbEngine implements Engine {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#check();
-    return this.#reader.get(key, this.#readPresent());
+    return this.#used.reader.get(key, this.#readPresent());
   }
 
   #readPresent(): ReadOptions {
@@ -170,7 +171,7 @@ export class LmdbEngine implements Engine {
 
   range(range: Range): Cursor {
     this.#check();
-    return this.#reader.range(range, undefined, () => this.#check());
+    return this.#used.reader.range(range, undefined, () => this.#check());
   }
 
   get isCold(): boolean {
@@ -183,7 +184,7 @@ export class LmdbEngine implements Engine {
 
   snapshot(): EngineSnapshot {
     this.#check();
-    return new LmdbSnapshot(this.#snapshotParts, this.#beginRead());
+    return this.#used.snapshot(this.#beginRead());
   }
 
   #beginRead(): Transaction {
@@ -229,6 +230,27 @@ export class LmdbEngine implements Engine {
     if (answer.kind === 'failed') throw await this.#refusal(answer);
     invariant(answer.kind === 'deleted', `a deletion was answered with ${answer.kind}`);
     return answer.deleted;
+  }
+
+  copyObstacle(): string | undefined {
+    return copyObstacle(dirname(this.#file));
+  }
+
+  beginCopy(): EngineCopy {
+    this.#check();
+    this.#copy = new LmdbCopy({
+      directory: dirname(this.#file),
+      ask: (order) => this.#ask(order),
+      use: (environment) => {
+        this.#replaced = this.#used;
+        this.#used = this.#toUse(environment);
+        this.#freePages = new FreePages();
+        this.#readers.onReplaced();
+        return this.#open ? this.#replaced.closeAfterSnapshots() : this.#replaced.close();
+      },
+      isOpen: () => this.#open,
+    });
+    return this.#copy;
   }
 
   async #scrubStep(from: Uint8Array, bytesMax: number): Promise<ScrubStep> {
@@ -295,7 +317,8 @@ export class LmdbEngine implements Engine {
       this.#thread.send({ kind: 'close' }, []);
       await closed;
     }
-    await this.#root.close();
+    await Promise.all([this.#used.close(), this.#replaced?.close()]);
+    await this.#copy?.end().catch(() => {});
     if (!this.#failure) await endCleanly(dirname(this.#file)).catch(() => {});
   }
 
@@ -381,6 +404,12 @@ export class LmdbEngine implements Engine {
       case 'damaged':
         this.#damaged(answer.key, answer.reason, answer.isOneRecord);
         return;
+      case 'replaced':
+        this.#endPresent();
+        this.#copy?.onReplaced();
+        this.#records.resetReadTxn();
+        break;
+      case 'copied':
       case 'scrubbed':
       case 'closed':
         break;

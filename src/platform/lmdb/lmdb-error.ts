@@ -27,6 +27,12 @@ export function codeOf(error: unknown): number | undefined {
   return typeof error.code === 'number' ? error.code : undefined;
 }
 
+/** Like {@link codeOf}, but also for the errors of Node.js's own calls to the system. */
+export function anyCodeOf(error: unknown): number | undefined {
+  const errno = types.isNativeError(error) ? (error as NodeJS.ErrnoException).errno : undefined;
+  return codeOf(error) ?? (errno === undefined ? undefined : -errno);
+}
+
 export function reasonOf(error: unknown): string {
   return types.isNativeError(error) ? error.message : String(error);
 }

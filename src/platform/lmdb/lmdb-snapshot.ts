@@ -22,14 +22,22 @@ import {
   withoutFragments,
 } from './record-reader.ts';
 
+/** A transaction with the databases of its environment. */
+interface View {
+  readonly reader: RecordReader;
+  readonly digests: Database;
+  readonly options: ReadOptions;
+}
+
 /** The parts of the engine that its snapshots use. */
 export interface SnapshotParts {
   readonly reader: RecordReader;
   readonly digests: Database;
   readonly faults: ReadFaults;
-  /** The transaction that shows the newest commit. */
-  present(): ReadOptions;
+  /** Shows the newest commit. After a compaction, that is in another environment. */
+  present(): View;
   isOpen(): boolean;
+  onClose(): void;
 }
 
 /** A read transaction, whose reads can be compared with the digests (E13). */
@@ -55,7 +63,8 @@ export class LmdbSnapshot implements EngineSnapshot {
 
   verified(whole: Pick<Range, 'from' | 'to'>): Reader {
     this.#check();
-    const digests = this.#digestsIn(() => this.#options);
+    const own = { ...this.#parts, options: this.#options };
+    const digests = this.#digestsIn(() => own);
     const found = new RangeCheck(digests, withoutFragments(whole));
     return { get: (key) => this.get(key), range: (range) => this.#counting(range, found) };
   }
@@ -63,7 +72,8 @@ export class LmdbSnapshot implements EngineSnapshot {
   replaced(): ReplacedReader {
     this.#check();
     const { reader, present } = this.#parts;
-    const oldDigests = this.#digestsIn(() => this.#options);
+    const own = { ...this.#parts, options: this.#options };
+    const oldDigests = this.#digestsIn(() => own);
     const changes = new ChangeCheck(oldDigests, this.#digestsIn(present));
     const checked = (key: Uint8Array, run: () => void) => {
       this.#check();
@@ -77,7 +87,10 @@ export class LmdbSnapshot implements EngineSnapshot {
       get: (key) => {
         const value = this.get(key);
         const old = value && reader.lastChecksum;
-        checked(key, () => changes.add(key, old, reader.checksumOf(key, present())));
+        checked(key, () => {
+          const now = present();
+          changes.add(key, old, now.reader.checksumOf(key, now.options));
+        });
         return value;
       },
       end: () => checked(NO_KEY, () => changes.end()),
@@ -88,6 +101,7 @@ export class LmdbSnapshot implements EngineSnapshot {
     if (!this.#open) return;
     this.#open = false;
     if (this.#parts.isOpen()) this.#options.transaction.done();
+    this.#parts.onClose();
   }
 
   #counting(range: Range, found: RangeCheck): Cursor {
@@ -119,15 +133,15 @@ export class LmdbSnapshot implements EngineSnapshot {
     return stored;
   }
 
-  #digestsIn(options: () => ReadOptions): Digests {
-    const { digests, faults } = this.#parts;
+  #digestsIn(view: () => View): Digests {
+    const { faults } = this.#parts;
     const readOnly = () => {
       throw new InvariantError('a read changes a digest');
     };
     return new Digests(
       {
-        getBinaryFast: (key) => digests.getBinaryFast(key, options()),
-        getKeys: (range) => digests.getKeys({ start: ANY_KEY, ...range, ...options() }),
+        getBinaryFast: (key) => view().digests.getBinaryFast(key, view().options),
+        getKeys: (range) => view().digests.getKeys({ start: ANY_KEY, ...range, ...view().options }),
         put: readOnly,
         remove: readOnly,
       },

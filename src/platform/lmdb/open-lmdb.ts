@@ -6,12 +6,12 @@ import type { WatchdogData } from '../watchdog/index.ts';
 import { beginUse, checkDirectory } from './check-directory.ts';
 import { DamagedFileError } from './check-file.ts';
 import { setAside } from './damage-note.ts';
+import { openEnvironment } from './environment.ts';
+import { removeCopy } from './lmdb-copy.ts';
 import { LmdbEngine } from './lmdb-engine.ts';
 import { reasonOf } from './lmdb-error.ts';
-import { DATA_FILE, DIGESTS, ENVIRONMENT, RECORDS } from './options.ts';
+import { DATA_FILE } from './options.ts';
 import { ReaderPool } from './reader-pool.ts';
-import { RecordDecoder } from './record-decoder.ts';
-import type { Database } from './record-reader.ts';
 import { readScrubRecord, writeScrubRecord } from './scrub-record.ts';
 import { startWriterThread } from './writer-thread.ts';
 
@@ -46,11 +46,10 @@ const FREE_BYTES_MIN = 16 * 1024 * 1024;
  */
 export async function openLmdb(directory: string, options: LmdbOptions = {}): Promise<Engine> {
   const { onDamaged, notice = () => {}, freeBytesMin = FREE_BYTES_MIN } = options;
-  // A node in memory starts without this library.
-  const { open } = await import('lmdb');
   const file = join(directory, DATA_FILE);
   await mkdir(directory, { recursive: true, mode: 0o700 });
   try {
+    await removeCopy(directory);
     await checkDirectory(directory, notice);
   } catch (error) {
     if (!(error instanceof DamagedFileError && onDamaged)) throw notOpened(file, error);
@@ -63,19 +62,12 @@ export async function openLmdb(directory: string, options: LmdbOptions = {}): Pr
     // The file is made now, since the disk may be full when an unclean exit has to be counted.
     await writeScrubRecord(directory, scrub);
     await beginUse(directory);
-    const root = open({ ...ENVIRONMENT, path: directory });
-    const decoder = new RecordDecoder();
-    const { name } = RECORDS;
-    const records = root.openDB({ name, ...decoder.options }) as unknown as Database;
-    const digests = root.openDB(DIGESTS) as unknown as Database;
+    const environment = await openEnvironment(directory);
     const thread = startWriterThread(directory, options.watchdog);
     const readers = new ReaderPool(file, notice, options.readersBytes);
     const engine = new LmdbEngine({
       file,
-      root,
-      records,
-      digests,
-      decoder,
+      environment,
       thread,
       readers,
       scrub,

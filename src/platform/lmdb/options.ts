@@ -39,3 +39,6 @@ export const SMALL_COMMIT_BYTES = 64 * 1024;
 
 /** LMDB's name for the file in the directory of an environment. */
 export const DATA_FILE = 'data.mdb';
+export const LOCK_FILE = 'lock.mdb';
+/** The environment that a compaction is writing, within the directory of the one in use. */
+export const COPY_DIRECTORY = 'copy';

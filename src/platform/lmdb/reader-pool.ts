@@ -94,6 +94,13 @@ export class ReaderPool {
     });
   }
 
+  /** Must be called when another file has taken the path, since the threads have the old one open. */
+  onReplaced(): void {
+    const jobs = this.#workers?.jobs ?? [];
+    this.#dismiss();
+    this.#skip(jobs.map(({ done }) => done));
+  }
+
   /** Fetches that are in flight never complete. */
   async close(): Promise<void> {
     this.#isClosed = true;

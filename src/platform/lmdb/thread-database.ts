@@ -6,8 +6,9 @@ export interface ThreadDatabase {
   transactionSync(write: () => void): void;
   getBinaryFast(key: Uint8Array): Uint8Array | undefined;
   getKeys(options: { start?: Uint8Array; end?: Uint8Array; limit?: number }): Iterable<Uint8Array>;
-  put(key: Uint8Array, value: Uint8Array): void;
+  put(key: Uint8Array, value: Uint8Array, options?: { readonly append: true }): void;
   remove(key: Uint8Array): void;
+  getStats(): { readonly entryCount: number };
   openDB(options: object): ThreadDatabase;
   close(): Promise<void>;
 }

@@ -7,12 +7,14 @@ import {
   workerData,
 } from 'node:worker_threads';
 import { SAMPLE_MS, WatchdogSampler } from '../watchdog/index.ts';
+import { CopyWriter, type CopyWriterOptions } from './copy-writer.ts';
 import type { OnDamage } from './digests.ts';
 import { BUFFERS_MAX, ENVIRONMENT, SMALL_COMMIT_BYTES } from './options.ts';
 import type { ThreadDatabase } from './thread-database.ts';
 import { yieldToMainThread } from './thread-priority.ts';
 import type { Answer, Order, Part, WriterData } from './writer-thread.ts';
 import { WrittenDatabase } from './written-database.ts';
+import { anyCodeOf } from './lmdb-error.ts';
 
 const NICENESS = 5;
 const PORT = parentPort as MessagePort;
@@ -24,18 +26,31 @@ const sampler = DATA.watchdog && new WatchdogSampler(DATA.watchdog);
  * synchronous transaction, which is durable when it returns. Small commits that arrive during another one share a transaction.
  */
 class Writer {
-  readonly #database: WrittenDatabase;
+  #database: WrittenDatabase;
+  #copying: CopyWriterOptions;
+  #copy: CopyWriter | undefined;
+  /** The database that a copy has replaced, until the main thread has closed it. */
+  #replaced: WrittenDatabase | undefined;
   readonly #sent: Int32Array;
   /** The number of requests that were received. */
   #received = 0;
 
   constructor({ lmdb, directory, sent }: WriterData) {
     const { open } = createRequire(lmdb)(lmdb) as { open(options: object): ThreadDatabase };
-    const root = open({ ...ENVIRONMENT, path: directory });
+    const openAt = (path: string) => open({ ...ENVIRONMENT, path });
+    const root = openAt(directory);
     const onDamage: OnDamage = (key, reason, isOneRecord = false) =>
       tell({ kind: 'damaged', key: Uint8Array.from(key), reason, isOneRecord });
     const isAwaited = () => ((Atomics.load(sent, 0) - this.#received) | 0) > 0;
     this.#database = new WrittenDatabase(root, directory, onDamage, isAwaited);
+    this.#copying = {
+      directory,
+      root,
+      original: this.#database,
+      open: openAt,
+      onDamage,
+      isAwaited,
+    };
     this.#sent = sent;
   }
 
@@ -49,6 +64,7 @@ class Writer {
     }
     if (together.length > 0) this.#commitTogether(together);
     if (order) this.#take(order);
+    this.#copy?.afterCommit();
   }
 
   #take(order: Order): void {
@@ -63,12 +79,49 @@ class Writer {
       tell(
         orFailed(() => ({ kind: 'scrubbed', step: database.scrub(order.from, order.bytesMax) })),
       );
+    } else if (order.kind === 'copy-step') {
+      tell(orFailed(() => ({ kind: 'copied', step: this.#begunCopy().step() })));
+    } else if (order.kind === 'copy-replace') {
+      tell(this.#replace());
+    } else if (order.kind === 'copy-end') {
+      this.#endCopy();
+      tell({ kind: 'done' });
     } else {
+      this.#endCopy();
       void database.close().then(() => {
         tell({ kind: 'closed' });
         PORT.close();
       });
     }
+  }
+
+  #begunCopy(): CopyWriter {
+    this.#copy ??= new CopyWriter(this.#copying);
+    return this.#copy;
+  }
+
+  #replace(): Answer {
+    const copy = this.#begunCopy();
+    const answer = orFailed(() => {
+      copy.rename();
+      return { kind: 'replaced' };
+    });
+    if (answer.kind === 'failed') return answer;
+    // An error ends the thread, and with it the engine (L1).
+    copy.finish();
+    this.#replaced = this.#database;
+    this.#database = copy.database;
+    this.#copying = { ...this.#copying, root: copy.root, original: copy.database };
+    this.#copy = undefined;
+    return answer;
+  }
+
+  /** The library closes an environment within the call, since all its transactions are synchronous. */
+  #endCopy(): void {
+    void this.#copy?.discard();
+    void this.#replaced?.close();
+    this.#copy = undefined;
+    this.#replaced = undefined;
   }
 
   #receive(): Order | undefined {
@@ -155,8 +208,7 @@ function orFailed(work: () => Answer): Answer {
   try {
     return work();
   } catch (error) {
-    const code = error instanceof Error && 'code' in error ? Number(error.code) : undefined;
-    return { kind: 'failed', code, message: String(error) };
+    return { kind: 'failed', code: anyCodeOf(error), message: String(error) };
   }
 }
 

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
-import type { Deleted, WantedRange } from '../../storage/engine/index.ts';
+import type { CopyStep, Deleted, WantedRange } from '../../storage/engine/index.ts';
 import type { WatchdogData } from '../watchdog/index.ts';
 import type { ScrubStep } from './scrubber.ts';
 import { threadSources } from './thread-sources.ts';
@@ -23,14 +23,21 @@ export type Order =
   | { readonly kind: 'stored'; readonly keys: readonly Uint8Array[]; readonly inFragments: boolean }
   | { readonly kind: 'delete'; readonly range: WantedRange }
   | { readonly kind: 'scrub'; readonly from: Uint8Array; readonly bytesMax: number }
+  | CopyOrder
   | { readonly kind: 'close' };
 
+/** The methods of `EngineCopy`. They are answered with `copied`, `replaced` and `done`. A failure concerns only the copy. */
+export interface CopyOrder {
+  readonly kind: 'copy-step' | 'copy-replace' | 'copy-end';
+}
+
 /**
- * The responses of the thread. `ready` comes first. `done`, `deleted`, `scrubbed`, `closed` and `failed` respond to the requests, in order.
- * `free` returns a buffer, and `damaged` reports a record. Codes are those of LMDB.
+ * The responses of the thread. `ready` comes first. `free` returns a buffer, and `damaged` reports a record.
+ * All others respond to the requests, in order. Codes are those of LMDB.
  */
 export type Answer =
-  | { readonly kind: 'ready' | 'done' | 'closed' }
+  | { readonly kind: 'ready' | 'done' | 'replaced' | 'closed' }
+  | { readonly kind: 'copied'; readonly step: CopyStep }
   | Failed
   | { readonly kind: 'deleted'; readonly deleted: Deleted }
   | { readonly kind: 'free'; readonly buffer: ArrayBuffer }

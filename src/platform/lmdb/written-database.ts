@@ -1,4 +1,12 @@
-import { closeSync, fstatSync, fsyncSync, ftruncateSync, openSync, readSync } from 'node:fs';
+import {
+  closeSync,
+  fstatSync,
+  fsyncSync,
+  ftruncateSync,
+  openSync,
+  readSync,
+  statSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { ByteWriter } from '../../base/bytes/index.ts';
 import {
@@ -27,9 +35,12 @@ import type { ThreadDatabase } from './thread-database.ts';
 
 /** LMDB writes the meta page of a commit with O_DSYNC. On macOS, this leaves the data in the memory of the drive. */
 const SYNCS = process.platform === 'darwin';
+const APPEND = { append: true } as const;
 
 /** The environment as the writer thread has it. It changes the records together with their checksums and digests. */
 export class WrittenDatabase {
+  /** Called with each key that a transaction changes. The key is valid only during the call. */
+  onChange: ((key: Uint8Array) => void) | undefined;
   readonly #root: ThreadDatabase;
   readonly #records: ThreadDatabase;
   readonly #digests: Digests;
@@ -184,9 +195,24 @@ export class WrittenDatabase {
     }
   }
 
+  /** Makes a record equal to that of another environment. `stored` has its checksum. `isLast`: all other keys are below this one. */
+  copyRecord(key: Uint8Array, stored: Uint8Array | undefined, isLast: boolean): void {
+    const old = isLast ? undefined : this.#checksumIn(key, this.#records.getBinaryFast(key));
+    this.#count(key, old, this.#checksumIn(key, stored));
+    if (stored) this.#records.put(key, stored, isLast ? APPEND : undefined);
+    else this.#records.remove(key);
+  }
+
+  /** Whether the path leads to the file that is open. */
+  isAt(path: string): boolean {
+    const [open, found] = [fstatSync(this.#fd, { bigint: true }), statSync(path, { bigint: true })];
+    return open.dev === found.dev && open.ino === found.ino;
+  }
+
   #count(key: Uint8Array, old: number | undefined, now: number | undefined): void {
     this.#digests.count(key, old, now);
     this.#scrubber.count(key, old, now);
+    this.onChange?.(key);
   }
 
   /** LMDB does not write pages that it takes and frees in one transaction. After a crash, a file without its last pages looks cut. */

@@ -80,8 +80,35 @@ export interface Engine extends Reader {
   freeSpace(): Promise<number>;
   /** Undefined if the engine has no file, or cannot read it. */
   readonly usage: EngineUsage | undefined;
+  /** Why a copy must not be begun, in one line for the operator. Undefined if it may. */
+  copyObstacle(): string | undefined;
+  /** Begins a compaction (E15). The copy before it must have ended. Reads and commits continue meanwhile. */
+  beginCopy(): EngineCopy;
   /** Closes the engine after the commits in progress. */
   close(): Promise<void>;
+}
+
+/**
+ * A copy of the engine's file that has no free pages, and nothing of the records that were deleted before it began. One call may be in
+ * flight. After a rejection with DiskError, only `end` may be called, and the engine is as it was unless it has called `onFailure`.
+ */
+export interface EngineCopy {
+  /** Must be called until the copy is `verified`. */
+  step(): Promise<CopyStep>;
+  /** The copy takes the place of the file, atomically and durably, with all commits so far. Snapshots that are open stay valid. */
+  replace(): Promise<void>;
+  /** Must be called in any case. It deletes the copy, or the file that this has replaced when the last snapshot of that is closed. */
+  end(): Promise<void>;
+}
+
+export interface CopyStep {
+  readonly phase: 'copying' | 'verifying' | 'verified';
+  /** How much of the phase is done, from 0 to 1. */
+  readonly share: number;
+  /** The bytes that this step has read. */
+  readonly bytes: number;
+  /** The records that the next step reads, for `fetch`. */
+  readonly next?: WantedRange;
 }
 
 /** The two parts of the engine's file, in bytes. */

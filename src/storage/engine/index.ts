@@ -39,9 +39,11 @@ export { SLICE_DELETED_MAX } from './deleted-keys.ts';
 export { DISK_RESERVE_BYTES } from './disk-reserve.ts';
 export {
   type Commit,
+  type CopyStep,
   type Deleted,
   damageText,
   type Engine,
+  type EngineCopy,
   type EngineDamage,
   EngineDamagedError,
   type EngineSnapshot,

@@ -5,8 +5,10 @@ import type { CacheModel } from './cache-model.ts';
 import { type Cursor, DelegatingCursor, LentRecord } from './cursor.ts';
 import {
   type Commit,
+  type CopyStep,
   type Deleted,
   type Engine,
+  type EngineCopy,
   type EngineDamage,
   EngineDamagedError,
   type EngineSnapshot,
@@ -218,6 +220,26 @@ export class MemoryEngine implements Engine {
     }
     await this.commit(writes).durable;
     return { keys: writes.length, bytes, last: writes.at(-1)?.key };
+  }
+
+  copyObstacle(): undefined {
+    return undefined;
+  }
+
+  /** There are no free pages here. Each step is an empty commit, so that it has the delays and faults of one. */
+  beginCopy(): EngineCopy {
+    const phases: CopyStep['phase'][] = ['copying', 'verifying'];
+    return {
+      step: async () => {
+        await this.commit([]).durable;
+        const phase = phases.shift() ?? 'verified';
+        if (phase === 'verified' && this.#damagedKeys.size + this.#lostKeys.length > 0)
+          throw new DiskError('failed', 'memory: the copy fails its verification');
+        return { phase, share: 1, bytes: 0 };
+      },
+      replace: async () => this.commit([]).durable,
+      end: () => Promise.resolve(),
+    };
   }
 
   #stored(key: Uint8Array): Uint8Array {

@@ -179,6 +179,11 @@ export class ReplicaStates implements SharedStates {
     return this.#nextDeletedSpace() !== undefined || this.#nextWithHidden() !== undefined;
   }
 
+  /** Whether the data of a replaced or removed replica is still there. */
+  get hasOldStates(): boolean {
+    return this.#nextDeletedSpace() !== undefined;
+  }
+
   /** An estimate of the records below the range tombstones of all replicas. It is 0 only if none is left. */
   get hiddenRecords(): number {
     let records = 0;

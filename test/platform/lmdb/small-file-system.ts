@@ -14,6 +14,8 @@ export interface SmallFileSystem {
   fill(spared?: number): void;
   /** Releases that room. */
   free(): void;
+  /** Calls `use` with a directory that has only what has reached the device. It needs a journal. */
+  afterPowerCut(use: (directory: string) => Promise<void>): Promise<void>;
   destroy(): void;
 }
 
@@ -22,7 +24,11 @@ function run(command: string, ...args: string[]): boolean {
 }
 
 /** Creates an ext4 file system in a file of this size. Returns undefined if it cannot be mounted. */
-export function makeSmallFileSystem(name: string, megabytes: number): SmallFileSystem | undefined {
+export function makeSmallFileSystem(
+  name: string,
+  megabytes: number,
+  { hasJournal = false } = {},
+): SmallFileSystem | undefined {
   const base = join(tmpdir(), `flotilla-${name}-${process.pid}`);
   const directory = join(base, 'mount');
   const image = join(base, 'image');
@@ -30,7 +36,16 @@ export function makeSmallFileSystem(name: string, megabytes: number): SmallFileS
   mkdirSync(directory, { recursive: true });
   const made =
     run('truncate', '-s', `${megabytes}M`, image) &&
-    run('mkfs.ext4', '-q', '-F', '-m', '0', '-O', '^has_journal', image) &&
+    run(
+      'mkfs.ext4',
+      '-q',
+      '-F',
+      '-m',
+      '0',
+      '-O',
+      hasJournal ? 'has_journal' : '^has_journal',
+      image,
+    ) &&
     run('mount', '-o', 'loop', image, directory);
   if (!made) {
     rmSync(base, { recursive: true });
@@ -52,6 +67,18 @@ export function makeSmallFileSystem(name: string, megabytes: number): SmallFileS
     free: () => {
       writeFileSync(filler, '');
       run('sync', '-f', directory);
+    },
+    afterPowerCut: async (use) => {
+      const [left, mount] = [join(base, 'left'), join(base, 'left-mount')];
+      mkdirSync(mount, { recursive: true });
+      if (!(run('cp', '--sparse=always', image, left) && run('mount', '-o', 'loop', left, mount)))
+        throw new Error('the copy of the device cannot be mounted');
+      try {
+        await use(mount);
+      } finally {
+        run('umount', mount);
+        rmSync(left);
+      }
     },
     destroy: () => {
       run('umount', directory);

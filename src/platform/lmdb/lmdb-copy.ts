@@ -1,0 +1,111 @@
+import { lstatSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
+import { constants } from 'node:os';
+import { join } from 'node:path';
+import { invariant } from '../../base/invariant/index.ts';
+import { DiskError } from '../../base/ports/index.ts';
+import type { CopyStep, EngineCopy } from '../../storage/engine/index.ts';
+import { isThere } from '../system/index.ts';
+import { asideOf } from './damage-note.ts';
+import { type Environment, openEnvironment } from './environment.ts';
+import { isFull } from './free-space.ts';
+import { anyCodeOf, reasonOf } from './lmdb-error.ts';
+import { COPY_DIRECTORY, DATA_FILE } from './options.ts';
+import type { Answer, CopyOrder } from './writer-thread.ts';
+
+/** The part of the engine that its copy uses. */
+export interface CopiedEngine {
+  readonly directory: string;
+  ask(order: CopyOrder): Promise<Answer>;
+  /** Reads from this environment from now on. Resolves when the last snapshot of the one before has ended, and that is closed. */
+  use(environment: Environment): Promise<void>;
+  isOpen(): boolean;
+}
+
+/** Deletes what a compaction has left. */
+export function removeCopy(directory: string): Promise<void> {
+  return rm(join(directory, COPY_DIRECTORY), { recursive: true, force: true });
+}
+
+/** See `Engine.copyObstacle`. */
+export function copyObstacle(directory: string): string | undefined {
+  const [aside, file] = [asideOf(directory), join(directory, DATA_FILE)];
+  if (isThere(aside)) return `${aside} may hold deleted items: delete it, or move it elsewhere`;
+  const isLink = lstatSync(file, { throwIfNoEntry: false })?.isSymbolicLink();
+  return isLink ? `${file} is a symbolic link: link its directory instead` : undefined;
+}
+
+/** The main thread's side of a compaction. The writer thread does the work (copy-writer.ts). */
+export class LmdbCopy implements EngineCopy {
+  readonly #engine: CopiedEngine;
+  #opening: Promise<Environment> | undefined;
+  #environment: Environment | undefined;
+  #oldClosed: Promise<void> | undefined;
+  #ending: Promise<void> | undefined;
+
+  constructor(engine: CopiedEngine) {
+    this.#engine = engine;
+  }
+
+  async step(): Promise<CopyStep> {
+    invariant(!this.#ending, 'the copy has ended');
+    this.#opening ??= this.#open();
+    this.#environment = await this.#opening;
+    const answer = await this.#ask({ kind: 'copy-step' });
+    invariant(answer.kind === 'copied', `a step of the copy was answered with ${answer.kind}`);
+    return answer.step;
+  }
+
+  async replace(): Promise<void> {
+    await this.#ask({ kind: 'copy-replace' });
+  }
+
+  /** Must be called as soon as the thread has replaced the file, since its next commit goes to the copy. */
+  onReplaced(): void {
+    invariant(this.#environment !== undefined, 'the file was replaced without a copy');
+    this.#oldClosed = this.#engine.use(this.#environment);
+  }
+
+  end(): Promise<void> {
+    this.#ending ??= this.#end();
+    return this.#ending;
+  }
+
+  /** The thread closes its environment last, because it takes long to free a large file. */
+  async #end(): Promise<void> {
+    const environment = await this.#opening?.catch(() => undefined);
+    await (this.#oldClosed ?? environment?.root.close());
+    if (this.#engine.isOpen()) await this.#ask({ kind: 'copy-end' });
+    await removeCopy(this.#engine.directory);
+  }
+
+  async #open(): Promise<Environment> {
+    const { directory } = this.#engine;
+    try {
+      await removeCopy(directory);
+      await mkdir(join(directory, COPY_DIRECTORY), { mode: 0o700 });
+      await assertRoom(directory);
+      return await openEnvironment(join(directory, COPY_DIRECTORY));
+    } catch (error) {
+      throw await this.#failure(anyCodeOf(error), reasonOf(error));
+    }
+  }
+
+  async #ask(order: CopyOrder): Promise<Answer> {
+    const answer = await this.#engine.ask(order);
+    if (answer.kind === 'failed') throw await this.#failure(answer.code, answer.message);
+    return answer;
+  }
+
+  async #failure(code: number | undefined, message: string): Promise<DiskError> {
+    const { directory } = this.#engine;
+    const kind = (await isFull(code, directory)) ? 'full' : 'failed';
+    return new DiskError(kind, `${join(directory, COPY_DIRECTORY)}: ${message}`);
+  }
+}
+
+/** LMDB maps its lock file without writing it first, so that a full disk would terminate the process with a signal. */
+async function assertRoom(directory: string): Promise<void> {
+  if (!(await isFull(constants.errno.EIO, directory))) return;
+  throw Object.assign(new Error('no space is left'), { code: constants.errno.ENOSPC });
+}
