@@ -42,6 +42,11 @@ export class SegmentSupply {
     return this.#spares.length > 0;
   }
 
+  /** The generation of the next segment that is made or reused. */
+  get nextGeneration(): number {
+    return this.#nextGeneration;
+  }
+
   get spareNames(): readonly SegmentName[] {
     return this.#spares.map(({ name }) => name);
   }
@@ -87,6 +92,12 @@ export class SegmentSupply {
     // The first segment is short and is not reused.
     await segment.file.close();
     await files.remove(segment.name);
+    this.#isDiskFull = false;
+  }
+
+  /** Deletes a segment whose content must not stay on the disk. */
+  async discard(name: SegmentName): Promise<void> {
+    await this.#options.files.remove(name);
     this.#isDiskFull = false;
   }
 

@@ -1,8 +1,10 @@
+// Length: one class owns the queue, the batch in flight and the segments, since each of them decides when the others may change.
 import { InvariantError } from '../../base/invariant/index.ts';
 import { type Buggify, DiskError, NEVER } from '../../base/ports/index.ts';
 import { BatchWriter } from './batch-writer.ts';
 import { type Carried, carriedBytes, readCarried, stillLive } from './carry.ts';
 import { EntryReader } from './entry-reader.ts';
+import { Erasure } from './erasure.ts';
 import {
   aligned,
   BATCH_HEADER_BYTES,
@@ -98,6 +100,7 @@ export class WriteAheadLog {
   #waitsForSegment = false;
   #tending = false;
   #isDiskTight = false;
+  #erasure: Erasure | undefined;
   #state: 'open' | 'closing' | 'dead' = 'open';
   /** Set by `halt`, until the files are closed. */
   #isHalted = false;
@@ -225,7 +228,7 @@ export class WriteAheadLog {
     this.#isDiskTight = isDiskTight;
     if (isChanged && this.#state === 'open') this.#tend();
     // Trims free a segment only when they are written.
-    if (this.cannotGrow) this.flush();
+    if (this.cannotGrow || this.#erasure) this.flush();
     if (this.#state !== 'open' || !(this.#supply.isDiskFull || this.#supply.isAtReserve)) {
       this.#sendRefused();
       return;
@@ -309,7 +312,7 @@ export class WriteAheadLog {
 
   /** Starts to write everything that is queued. If a write is in flight, the next one follows by itself. */
   flush(): void {
-    const isDue = this.#queue.length > 0 || this.#toCarry !== undefined;
+    const isDue = this.#queue.length > 0 || this.#toCarry !== undefined || this.#leavesSegment;
     if (this.#writing === undefined && isDue && this.#state !== 'dead') this.#startBatch();
   }
 
@@ -320,8 +323,35 @@ export class WriteAheadLog {
    */
   pinnedThrough(replica: number): number {
     const surplus = Math.max(this.#segments.length - this.#segmentsMax, this.cannotGrow ? 1 : 0);
-    const kept = surplus > 0 ? this.#segments[surplus] : undefined;
-    return kept ? (this.#live.get(replica)?.lastBefore(kept.generation) ?? 0) : 0;
+    const usual = surplus > 0 ? this.#segments[surplus]?.generation : undefined;
+    const kept = Math.max(usual ?? 0, this.#erasure?.firstClean ?? 0);
+    return kept > 0 ? (this.#live.get(replica)?.lastBefore(kept) ?? 0) : 0;
+  }
+
+  /**
+   * Begins to delete every file with entries that were durable before this call (L7). `pinnedThrough` asks the replicas to trim them. It
+   * needs ticks, and room for a new segment. {@link endErasing} must follow.
+   */
+  beginErasing(): void {
+    this.#erasure = new Erasure();
+    this.#tend();
+  }
+
+  /** Whether those files are gone, durably. */
+  get isErased(): boolean {
+    const oldest = this.#segments[0] as SegmentName;
+    return !this.#tending && (this.#erasure?.isClean(oldest.generation) ?? false);
+  }
+
+  /** From now on, segments are reused again. */
+  endErasing(): void {
+    this.#erasure = undefined;
+  }
+
+  /** Whether the next batch begins a segment because of an erasure. It is written even if it has no records. */
+  get #leavesSegment(): boolean {
+    const leaves = this.#erasure?.leaves(this.#active.name.generation) ?? false;
+    return leaves && this.#supply.hasSpare && this.#state === 'open';
   }
 
   /** Ends all writing for good, since the files are lost (L6). No further `done` is called, and the log has no room from now on. */
@@ -397,12 +427,15 @@ export class WriteAheadLog {
       bytes += queued.bytes;
       count++;
     }
-    if (count === 0 && this.#carrying.length === 0) return;
+    const leaves = this.#leavesSegment;
+    if (count === 0 && this.#carrying.length === 0 && !leaves) return;
+    // Old entries reach a newer segment, so that the erasure begins again.
+    if (this.#carrying.length > 0 && this.#erasure) this.#erasure.firstClean = undefined;
     this.#writing = count === this.#queue.length ? this.#queue : this.#queue.slice(0, count);
     this.#queue = count === this.#queue.length ? [] : this.#queue.slice(count);
     this.#queuedBytes -= bytes;
     bytes += carried;
-    if (this.#offset + aligned(BATCH_HEADER_BYTES + bytes) <= this.#active.capacity) {
+    if (!leaves && this.#offset + aligned(BATCH_HEADER_BYTES + bytes) <= this.#active.capacity) {
       this.#write(bytes, false);
     } else if (this.#supply.hasSpare) {
       this.#switchSegment();
@@ -497,6 +530,8 @@ export class WriteAheadLog {
   /** Keeps a spare segment ready and releases the oldest segments, one change at a time. Writing continues meanwhile. */
   #tend(): void {
     if (this.#tending || this.#state === 'dead') return;
+    if (this.#erasure && this.#carrying.length === 0)
+      this.#erasure.firstClean ??= this.#supply.nextGeneration;
     const work = this.#nextChange();
     if (!work) return;
     this.#tending = true;
@@ -523,6 +558,7 @@ export class WriteAheadLog {
     const replaced = this.#segments.length > 2 || (this.#segments.length === 2 && this.#offset > 0);
     if (replaced && !this.#live.holds(generation) && !this.#reader.isReading(generation)) {
       this.#segments.shift();
+      if (this.#erasure) return () => this.#supply.discard(oldest);
       return () => this.#supply.letGo(oldest, this.#isDiskTight);
     }
     if (replaced && this.#shouldCarry(generation)) {
@@ -547,7 +583,8 @@ export class WriteAheadLog {
    */
   #shouldCarry(oldest: number): boolean {
     if (this.#state !== 'open' || this.#toCarry || this.#carrying.length > 0) return false;
-    if (this.#segments.length <= this.#segmentsMax + 1 && !this.isFull) return false;
+    const isLong = this.#segments.length > this.#segmentsMax + 1 && !this.#erasure;
+    if (!isLong && !this.isFull) return false;
     const bytes = this.#live.bytesIn(oldest);
     if (bytes === 0) return false;
     if (bytes > this.#carriedBytesMax) return this.#supply.hasSpare && this.#isLeft(oldest);
