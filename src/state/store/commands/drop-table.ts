@@ -29,7 +29,7 @@ export const dropTable: CommandKind<DropTableCommand> = {
 
   read: (reader) => ({ kind: 'drop-table', table: reader.varint(), config: reader.varint() }),
 
-  apply(command, group) {
+  apply(command, group, state) {
     const { shards, ledger, layouts, dropped } = group;
     const { table } = command;
     if (!follows(command, shards)) return refused(group);
@@ -37,6 +37,8 @@ export const dropTable: CommandKind<DropTableCommand> = {
     if (held.length === 0) return done(group);
     if (held.some(({ state }) => state !== 'purging')) return refused(group);
     const writes = [...tombstonesOf(table, held, group), dropped.add(table)];
+    for (const prefix of group.removed.prefixesOf(table, state))
+      writes.push(rangeTombstone(prefix));
     for (const { id } of held) {
       shards.remove(id);
       writes.push({ key: shardKey(id), value: undefined });

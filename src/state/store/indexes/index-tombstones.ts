@@ -1,4 +1,10 @@
-import { ByteWriter, compareBytes, readU32, readU64 } from '../../../base/bytes/index.ts';
+import {
+  ByteWriter,
+  compareBytes,
+  equalBytes,
+  readU32,
+  readU64,
+} from '../../../base/bytes/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { removedBefore, removedKey } from '../keys.ts';
 
@@ -76,6 +82,25 @@ export class IndexTombstones {
     const period = this.#periodOf(time);
     writes.push({ key: removedKey(period, entry), value: new ByteWriter(8).u64(version).take() });
     this.#first ??= period;
+  }
+
+  /** The prefixes of the records of a table, which an idle group would keep for ever. */
+  prefixesOf(table: number, state: Reader): Uint8Array[] {
+    const prefixes: Uint8Array[] = [];
+    const [id, { to }] = [new ByteWriter(4).u32(table).take(), removedBefore(LAST_PERIOD)];
+    for (let from = this.#from; this.#first !== undefined; ) {
+      const cursor = state.range({ from, to, keysOnly: true });
+      const pair = cursor.next();
+      cursor.close();
+      if (!pair) break;
+      const period = readU32(pair.key, 1);
+      const prefix = removedKey(period, id);
+      const isOfTable = equalBytes(pair.key.subarray(0, prefix.length), prefix);
+      if (isOfTable) prefixes.push(prefix.slice());
+      from =
+        !isOfTable && compareBytes(pair.key, prefix) < 0 ? prefix : removedBefore(period + 1).to;
+    }
+    return prefixes;
   }
 
   /** Adds the writes that delete old records. Must be called with each entry of the log, before its command is applied. */
