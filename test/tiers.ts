@@ -45,6 +45,7 @@ export const TIERS: readonly Row[] = [
   [/^server\/library\/runners\.process$/, 'process', 'release'],
   // The rolling upgrade from level 1. Its data and its messages are also checked by released-data and worlds/released.sim.
   [/^process\/upgrade$/, 'process', 'release'],
+  [/^process\/compaction-kills$/, 'process', 'release'],
   // Like the other sessions of OpenTofu (test/clients), it takes minutes and needs the provider for AWS.
   [/^process\/region-opentofu$/, 'process', 'on-request'],
 

@@ -17,6 +17,7 @@ import { MONGODB_TOOLS, startMongoDbRound } from './mongodb-round.ts';
 import { writeObjects } from './objects.ts';
 import { MIXES, measureReuse } from './reuse.ts';
 import { ROWS, type Round, type Row } from './round.ts';
+import { measureCompaction } from './compaction.ts';
 
 const WARM_UP_ITEMS_MAX = 60_000;
 const [NEIGHBOUR_WARM_UP_MS, NEIGHBOUR_MS] = [20_000, 5_000];
@@ -32,6 +33,7 @@ const run = new Run({
     rounds: 3,
     warm: false,
     beside: false,
+    compact: false,
     reuse: someOf(namesOf(MIXES), []),
     'reuse-rounds': 30,
     vs: someOf(['mongodb'], []),
@@ -53,7 +55,14 @@ for (const mix of run.options.reuse) {
     measureReuse(build, run.directory, mix, run.options['reuse-rounds']),
   );
 }
-if (run.options.reuse.length > 0) await run.finish();
+if (run.options.compact) {
+  const tenth = Math.round(items / 10);
+  const tenths = { kept: await writeOrders('kept', tenth), deleted: await writeOrders('deleted', items - tenth) };
+  await run.compare('nine tenths deleted, and compacted', await run.builds(), (build) =>
+    measureCompaction(build, run.directory, tenths),
+  );
+}
+if (run.options.reuse.length > 0 || run.options.compact) await run.finish();
 const rows = run.options.rows.filter((row) => !share || row !== 'replace');
 // The restored table is the neighbour that a deletion must spare.
 const needsCopy = rows.includes('restore') || rows.includes('delete');

@@ -396,6 +396,15 @@ asking(nodesCommand.command('drain'))
   .argument('<name>', 'name of the node, or of a host for all its nodes', nodeName)
   .option('--wait', 'show bytes left, rate and estimated time until the node is empty')
   .action(drainNode);
+asking(nodesCommand.command('compact'))
+  .description('give free pages back to the file system, and erase the items of deleted tables')
+  .argument('[names...]', 'names of the nodes or their hosts; by default all', eachNodeName)
+  .option('--dry-run', 'only print the gain and the room that is needed')
+  .addOption(
+    new Option('--cancel', 'stop a compaction that another command has begun').conflicts('dryRun'),
+  )
+  .option('--json', 'print JSON')
+  .action(lazily(async () => (await import('./compact.ts')).compactNodes));
 asking(nodesCommand.command('limit'))
   .description('limit the rate at which each node copies, moves and deletes data in the background')
   .argument('<MiB/s>', 'the limit, or none', (text) =>

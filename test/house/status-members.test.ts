@@ -49,6 +49,7 @@ const TABLES = [
       'state',
       'diskFull',
       'recordsToDelete',
+      'compaction',
       'mistakes',
       'lostDirectory',
       'isRedundant',

@@ -32,6 +32,8 @@ const WITH_CONDITIONS: readonly Group[] = [
   // Both need all other nodes to be running.
   { faults: ['restore', 'double', 'clock-jump'], minutes: 1 },
   { faults: ['remove-directory', 'kill'] },
+  // A compaction is refused while another node is down.
+  { faults: ['compact'] },
   // A leader reads its log only for a follower that is behind.
   {
     faults: ['misread', 'partition', 'pause'],

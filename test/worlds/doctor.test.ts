@@ -109,6 +109,10 @@ test('the doctor judges room, files and certificates, and allows for slow answer
   expect(withFirst({ disk: { freeBytes: 15, sizeBytes: 100 } })).toMatch(/^warning: .* 85 % full/);
   const engine = { usedBytes: 85, reusableBytes: 10 };
   expect(withFirst({ disk: { freeBytes: 5, sizeBytes: 100 }, engine })).toMatch(/ 85 % full/);
+  const sparse = (usedBytes: number, reusableBytes: number) =>
+    withFirst({ disk: { freeBytes: 30, sizeBytes: 100 }, engine: { usedBytes, reusableBytes } });
+  expect(sparse(20, 40)).toMatch(/^warning: .* in the engine's file on n1 are free/);
+  expect([sparse(40, 20), sparse(1, 9)]).toEqual([undefined, undefined]);
   expect(withFirst({ disk: { freeBytes: 5, sizeBytes: 100 } })).toMatch(/^problem: .* 95 % full/);
   expect(withFirst({ logWrites: { meanMs: null, pendingMs: 9_000 } })).toMatch(
     /^problem: .* not ended/,

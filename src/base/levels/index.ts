@@ -148,6 +148,7 @@ export const FEATURES = {
   fragments: [8, 'large items take the space of deleted small ones'],
   'table-history': [8, "the console's charts of a table include the other nodes"],
   rollovers: [8, 'the tag `flotilla:end-stream-shards` takes effect'],
+  compactions: [8, '`nodes compact`'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

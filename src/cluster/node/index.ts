@@ -9,11 +9,14 @@
  *
  * Begin with `node.ts`, which runs the parts that `parts.ts` puts together. `records/` has the small files of the data directory,
  * `hosting/` runs the replicas, `data/` serves reads and proposals, `controller/` serves the map, `status/` reports, `events/` logs what happens, `repair/` finds
- * and repairs bad replicas, and `members/` forms and joins the cluster and moves replicas. Each has the definitions of the RPC
+ * and repairs bad replicas, `compaction/` gives space back, and `members/` forms and joins the cluster and moves replicas. Each has the definitions of the RPC
  * services that it handles, and `rpc/` carries them between nodes.
  */
 
 export type { PeerAddress } from '../wire/index.ts';
+export type { CompactionAnswer, CompactionRequest } from './compaction/compactor.ts';
+export { type CompactionPlan, levelRefusal as compactionLevelRefusal } from './compaction/plan.ts';
+export { type CompactionProgress, isRunning } from './compaction/progress.ts';
 export { reachesMajority } from './hosting/majority.ts';
 export type { DataReplica } from './hosting/replicas.ts';
 export { JUMP_HOLD_MS } from './members/cluster-clock.ts';

@@ -11,6 +11,8 @@ type Limits = readonly [warning: number, problem: number];
 
 const CLOCK_MS: Limits = [1_000, 60_000];
 const USED_SHARE: Limits = [0.8, 0.9];
+/** A compaction is advised if it halves the engine's file, and gains as much of the disk as lies between a warning and a problem. */
+const GAIN_SHARE = USED_SHARE[1] - USED_SHARE[0];
 const WRITE_MS: Limits = [25, 100];
 const PENDING_WRITE_MS: Limits = [1_000, 5_000];
 const EXPIRED_MS: Limits = [-30 * DAY_MS, -14 * DAY_MS];
@@ -62,7 +64,12 @@ export function checkDisks(status: ClusterStatus): readonly Finding[] {
     ),
   ]);
   const measured = withVitals(status, (nodes) => {
-    const findings = nodes.flatMap((node) => [...roomOf(node), ...speedOf(node), ...scrubOf(node)]);
+    const findings = nodes.flatMap((node) => [
+      ...roomOf(node),
+      ...gainOf(node),
+      ...speedOf(node),
+      ...scrubOf(node),
+    ]);
     return marked.length > 0 ? findings : orOk(findings, diskSummary(nodes));
   });
   return [...marked, ...measured];
@@ -75,6 +82,16 @@ function roomOf({ name, disk, engine }: Measured): readonly Finding[] {
   const used = 1 - freeBytes / disk.sizeBytes;
   const message = `the disk of ${name} is ${Math.round(100 * used)} % full, with ${gib(freeBytes)} free`;
   return judged(used, USED_SHARE, message, 'Enlarge it, or add nodes.');
+}
+
+/** A disk that is large enough needs no compaction, since new items take the free pages. */
+function gainOf({ name, disk, engine }: Measured): readonly Finding[] {
+  if (!disk || !engine) return [];
+  const { usedBytes, reusableBytes } = engine;
+  if (reusableBytes <= Math.max(usedBytes, GAIN_SHARE * disk.sizeBytes)) return [];
+  const message = `${gib(reusableBytes)} of the ${gib(usedBytes + reusableBytes)} in the engine's file on ${name} are free`;
+  const advice = `New items reuse them. \`flotilla nodes compact ${name}\` gives them back to the file system.`;
+  return [warning(message, advice)];
 }
 
 function speedOf({ name, logWrites: { meanMs, pendingMs } }: Measured): readonly Finding[] {

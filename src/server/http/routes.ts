@@ -9,6 +9,7 @@ import type { Access } from './guard.ts';
 import { callApi } from './handlers/api.ts';
 import { changeBackups, listBackups } from './handlers/backups.ts';
 import { command } from './handlers/commands.ts';
+import { compaction } from './handlers/compactions.ts';
 import { devCommand, devState } from './handlers/dev.ts';
 import { events, profiles } from './handlers/events.ts';
 import { findings } from './handlers/findings.ts';
@@ -102,6 +103,12 @@ export const ROUTES: readonly Route[] = [
   { path: '/_flotilla/events', method: 'GET', ...admin('GetStatus'), handler: events },
   { path: '/_flotilla/profiles', method: 'GET', ...admin('GetMetrics'), handler: profiles },
   { path: '/_flotilla/commands', method: 'POST', ...admin('ChangeCluster'), handler: command },
+  {
+    path: '/_flotilla/compactions',
+    method: 'POST',
+    ...admin('ChangeCluster'),
+    handler: compaction,
+  },
   { path: '/_flotilla/indexes', method: 'GET', ...admin('CheckIndexes'), handler: listIndexes },
   { path: '/_flotilla/indexes', method: 'POST', ...admin('CheckIndexes'), handler: compareIndex },
   { path: '/_flotilla/backups', method: 'GET', ...admin('ListBackups'), handler: listBackups },

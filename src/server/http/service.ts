@@ -97,6 +97,7 @@ export interface Administration {
   readonly backups?: Pick<BackupAdministration, 'list' | 'progress' | 'run'>;
   readonly indexes?: Pick<IndexCheck, 'list' | 'compare'>;
   readonly diagnostics?: Pick<Node['diagnostics'], 'nodes' | 'events' | 'profiles'>;
+  readonly compactor?: Pick<Node['compactor'], 'request'>;
   /** A document to be sent as JSON. */
   status(page: StatusPage): Promise<unknown>;
   /** The samples of the last `ms`, of the nodes or of one table, as a document to be sent as JSON. */

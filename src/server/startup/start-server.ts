@@ -223,6 +223,7 @@ function administrationOf(
   return {
     status: (page) => administration.status(page),
     diagnostics: node.diagnostics,
+    compactor: node.compactor,
     history: (ms, table) => node.history(ms, table),
     metrics: () => [
       ...nodeMetrics(node),

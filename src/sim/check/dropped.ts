@@ -1,6 +1,7 @@
 import { readU32 } from '../../base/bytes/index.ts';
 import { supports } from '../../base/levels/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
+import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
 import { unlessDamaged } from './inspect.ts';
 
@@ -27,6 +28,32 @@ export function undeleted({ machines }: World): string[] {
     const isDeleting = held.some(({ replica }) => replica.state.hiddenRecords > 0);
     return isDeleting ? `${name} has range tombstones` : [];
   });
+}
+
+/**
+ * Must be called when a node begins a compaction. The result must be called when that is done, and names a table that a group had dropped
+ * before, on whichever node, and of which this node still stores records (E16).
+ */
+export function unerased(
+  { machines }: World,
+  { name, node, engine }: Machine,
+): () => string | undefined {
+  const doomed = [...(node?.replicas.allData() ?? [])].map(({ replica }) => ({
+    replica,
+    space: replica.state.space,
+    tables: machines.flatMap(
+      (other) => other.node?.replicas.data(replica.group)?.machine.dropped ?? [],
+    ),
+  }));
+  const isDoomed = (stored: StoredTable) =>
+    doomed.some(
+      ({ replica, space, tables }) =>
+        !replica.isClosed && space === stored.space && tables.includes(stored.table),
+    );
+  return () => {
+    const left = unlessDamaged(() => tablesIn(engine))?.find(isDoomed);
+    return left && `${name} is compacted, and stores records of the dropped table ${left.table}`;
+  };
 }
 
 interface StoredTable {

@@ -1,6 +1,7 @@
 import { countIn } from '../counts.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
+import { COMPACTION } from './compaction.ts';
 import { DAMAGE, DISK_FAULTS } from './disk-faults.ts';
 import { HOST_FAULTS } from './host-faults.ts';
 import { MEMBER_FAULTS } from './member-faults.ts';
@@ -20,6 +21,7 @@ const TABLE = {
   ...HOST_FAULTS,
   ...UNEQUAL_DISKS,
   ...SLOWNESS,
+  ...COMPACTION,
 };
 
 /** The names of all faults, as in `--faults`. */

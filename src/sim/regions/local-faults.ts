@@ -23,8 +23,8 @@ export class LocalFaults {
   constructor(world: World, seed: number, region: string) {
     const random = new SimRandom(seed, `faults of ${region}`);
     const isAlone = world.machines.length === 1;
-    // A single node has no peers that could refuse its clone.
-    const excluded = isAlone ? [...CLOCK_FAULTS, 'double'] : CLOCK_FAULTS;
+    // A single node has no peers that could refuse its clone. Other regions notice nothing of a compaction.
+    const excluded = [...CLOCK_FAULTS, 'compact', ...(isAlone ? ['double'] : [])];
     const onceIn = random.pick([16, 4, 1]);
     const kinds = FAULTS.filter(
       (kind) => CRASHES.includes(kind) || (!excluded.includes(kind) && random.once(onceIn)),

@@ -172,6 +172,17 @@ export function withHosts(
   };
 }
 
+/** Lets an operator compact nodes: in one world in four that may have all faults, and in those that ask for it. `random` is a stream of its own. */
+export function withCompactions(
+  drawn: Drawn,
+  asked: readonly FaultKind[] | undefined,
+  random: SimRandom,
+): Drawn {
+  const isWanted = asked ? asked.includes('compact') : random.once(4);
+  if (!isWanted || drawn.faults.includes('compact')) return drawn;
+  return { ...drawn, faults: [...drawn.faults, 'compact'] };
+}
+
 function isOfHosts(kind: FaultKind): boolean {
   return kind in HOST_FAULTS;
 }
@@ -187,7 +198,9 @@ export function draw(
 ): Drawn {
   // Some worlds have few kinds of faults, so that each kind is also tested alone, and some have all.
   const share = random.pick([3, 2, 1]);
-  const drawn = faults.filter((kind) => !isOfHosts(kind) && (share === 1 || random.once(share)));
+  const drawn = faults.filter(
+    (kind) => !isOfHosts(kind) && kind !== 'compact' && (share === 1 || random.once(share)),
+  );
   const drift = random.pick([0, 0.02, 0.1]);
   return {
     nodes,

@@ -28,6 +28,7 @@ import {
   drawLarge,
   drawStreams,
   drawVectorCache,
+  withCompactions,
   withHosts,
 } from './drawn.ts';
 import { GLOBAL_INDEX, globalIndex, INDEX, Layout, TABLE, tableSpec } from './items.ts';
@@ -121,7 +122,10 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     ...drawStreams(given, new SimRandom(seed, 'streams')),
     ...drawBackups(new SimRandom(seed, 'backups')),
   });
-  const drawn = withHosts(plain, options.faults, given, new SimRandom(seed, 'nodes of hosts'));
+  const hosted = withHosts(plain, options.faults, given, new SimRandom(seed, 'nodes of hosts'));
+  const drawn = given.faults
+    ? hosted
+    : withCompactions(hosted, options.faults, new SimRandom(seed, 'compactions'));
   const { logSegmentBytes, memtableBytes, splitBytes, splitPerSecond } = drawn;
   const { listedMax, retryBlockBytes, sliceItems, uncommittedBytesMax, entryLifeMs } = drawn;
   const isBounded = new SimRandom(seed, 'group size').once(4);

@@ -57,6 +57,8 @@ export class Leaders {
   /** The kind and the severity of the fault that was logged last. */
   #logged: string | undefined;
   #goes = false;
+  /** Whether the node leaves all groups to others for a while, although it is fit. */
+  #isAside = false;
   /** The last value sent to the other nodes: whether they may hand groups over to this one. */
   #isOffered = true;
   #catchesUpAt = Number.NEGATIVE_INFINITY;
@@ -75,11 +77,12 @@ export class Leaders {
     const trouble = this.#health.tick(at, lateMs);
     if (this.#catchesUp) this.#catchesUpAt = at;
     const isCaughtUp = at - this.#catchesUpAt >= CATCH_UP_HOLD_MS;
-    const isOffered = this.#health.isWell && isCaughtUp;
+    const isOffered = this.#health.isWell && isCaughtUp && !this.#isAside;
     if (isOffered !== this.#isOffered && !this.#goes) peers.sendHealth(isOffered);
     this.#isOffered = isOffered;
     peers.sendSickness(this.#health.verdict?.isSick === true);
-    peers.sendStanding(isCaughtUp && this.#health.isRecovering ? 'recovering' : 'usual');
+    const isRecovering = isCaughtUp && this.#health.isRecovering && !this.#isAside;
+    peers.sendStanding(isRecovering ? 'recovering' : 'usual');
     this.#logVerdict();
     this.#failingTicks = this.#health.isFailing ? this.#failingTicks + 1 : 0;
     if (this.#failingTicks === STEP_DOWN_TICKS) this.balance();
@@ -124,9 +127,25 @@ export class Leaders {
   }
 
   /** Hands over all groups permanently. Resolves when others lead them, or after {@link STEP_ASIDE_MS_MAX}. */
-  async stepAside(): Promise<void> {
-    const { replicas, clock } = this.#options;
+  stepAside(): Promise<void> {
     this.#goes = true;
+    return this.#handOver();
+  }
+
+  /** Like {@link stepAside}, but the node leads again when the work has ended. */
+  async whileAside<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#isAside = true;
+    try {
+      await this.#handOver();
+      return await work();
+    } finally {
+      this.#isAside = false;
+    }
+  }
+
+  async #handOver(): Promise<void> {
+    const { replicas, clock } = this.#options;
+    this.#isOffered = false;
     // Otherwise the peers would transfer back the groups whose preferred leader is on this node.
     this.#options.peers.sendHealth(false);
     const until = clock.monotonic() + STEP_ASIDE_MS_MAX;
@@ -187,7 +206,7 @@ export class Leaders {
 
   #keeps(group: GroupId): boolean {
     const { lacksRoomMs } = this.#health;
-    if (lacksRoomMs === undefined) return false;
+    if (lacksRoomMs === undefined || this.#isAside) return false;
     if (lacksRoomMs < FULL_DISK_GRACE_MS) return true;
     const { replicas } = this.#options;
     const members = replicas.members(group);

@@ -37,6 +37,8 @@ export class DirectoryGuard {
   #files: GuardedFiles | undefined;
   #loss: string | undefined;
   #isChecking = false;
+  /** Odd while the node itself replaces the engine's file. */
+  #replacements = 0;
   #checkAt = Number.NEGATIVE_INFINITY;
 
   constructor(disk: Disk, fatal: (error: unknown) => void) {
@@ -85,6 +87,17 @@ export class DirectoryGuard {
     }, this.#exit);
   }
 
+  /** Runs the step in which the node itself replaces the engine's file. The next check learns the new one. */
+  async replacingEngine(replace: () => Promise<void>): Promise<void> {
+    this.#replacements++;
+    try {
+      await replace();
+    } finally {
+      this.#replacements++;
+      this.#marks.delete(this.#files?.engineFile ?? '');
+    }
+  }
+
   /** Ends the process, unless the error is a consequence of the loss. A missing file may show the loss before a check does. */
   readonly fatal = (error: unknown): void => {
     const files = this.#files;
@@ -102,9 +115,12 @@ export class DirectoryGuard {
 
   async #findLostFile(files: GuardedFiles): Promise<string | undefined> {
     const marks = new Map<string, string>();
+    const replacements = this.#replacements;
+    const isReplaced = () => replacements % 2 === 1 || replacements !== this.#replacements;
     for (const [path, isOpen] of filesOf(files)) {
       const known = this.#marks.get(path);
       const mark = await this.#markOf(path);
+      if (path === files.engineFile && isReplaced()) continue;
       const isGone = mark === null;
       const isOther = Boolean(mark && known && mark !== known);
       // The log may have released or closed the segment meanwhile.
@@ -115,6 +131,7 @@ export class DirectoryGuard {
       const first = known ?? mark;
       if (isOpen && first) marks.set(path, first);
     }
+    if (isReplaced()) marks.delete(files.engineFile ?? '');
     this.#marks = marks;
     return undefined;
   }

@@ -20,6 +20,7 @@ import {
   type Weights,
 } from '../../../state/controller/index.ts';
 import type { Replica } from '../../group/index.ts';
+import type { CompactionProgress } from '../compaction/progress.ts';
 import type { DataService } from '../data/data-service.ts';
 import type { LockCounts } from '../data/lock-queue.ts';
 import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
@@ -44,6 +45,7 @@ export interface NodeStatus {
   readonly mistakes?: readonly OptionMistake[];
   readonly diskFull?: boolean;
   readonly recordsToDelete?: number | undefined;
+  readonly compaction?: CompactionProgress | undefined;
   readonly lostDirectory?: string | undefined;
   readonly isRedundant?: true | undefined;
   readonly unfit?: NodeHealth | undefined;
@@ -131,6 +133,8 @@ export interface ClusterStatus {
     readonly diskFull: boolean;
     /** An estimate of the records of deleted tables and indexes that it has yet to delete. Undefined if there are none. */
     readonly recordsToDelete?: number | undefined;
+    /** The last compaction that its process has begun. Undefined if there was none. */
+    readonly compaction?: CompactionProgress | undefined;
     /** Undefined if its options have none. */
     readonly mistakes?: readonly OptionMistake[] | undefined;
     /** Which of its files was deleted or replaced while it ran. Undefined as long as its data directory is intact. */
@@ -233,6 +237,7 @@ interface ReportedParts {
   readonly data: DataService;
   readonly diskSpace: DiskSpaceMonitor;
   readonly health: Health;
+  readonly compactor: { readonly progress: CompactionProgress | undefined };
   readonly members: { mistakes(): readonly OptionMistake[] };
 }
 
@@ -248,7 +253,7 @@ interface Reporter {
 
 /** The report has the shards of these tables; by default those of all. */
 export function nodeStatus(
-  { replicas, data, diskSpace, health, members }: ReportedParts,
+  { replicas, data, diskSpace, health, compactor, members }: ReportedParts,
   { self, level, monitor, peers, map, loss, isRedundant }: Reporter,
   tables?: readonly TableId[],
 ): NodeStatus {
@@ -293,6 +298,7 @@ export function nodeStatus(
     stopped,
     diskFull: diskSpace.isFull,
     recordsToDelete: diskSpace.recordsToDelete || undefined,
+    compaction: compactor.progress,
     lostDirectory: loss(),
     isRedundant: isRedundant() || undefined,
     unfit: health.verdict,
@@ -526,6 +532,7 @@ export function clusterStatus(
       level: levelIn(reports.get(name)),
       diskFull: reports.get(name)?.diskFull ?? false,
       recordsToDelete: reports.get(name)?.recordsToDelete,
+      compaction: reports.get(name)?.compaction,
       mistakes: reports.get(name)?.mistakes,
       lostDirectory: reports.get(name)?.lostDirectory,
       isRedundant: reports.get(name)?.isRedundant,

@@ -41,7 +41,7 @@ const LIMIT_MIN = 1024 * 1024;
 const id = integer(1, 0xffff_ffff);
 const hash = text(/^[0-9a-f]{16}$/);
 /** The names that the command line accepts. */
-const nodeName = text(/^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$/);
+export const nodeName = text(/^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$/);
 
 /**
  * Reads a command from a body of JSON, without members that do not belong to it. If it is

@@ -1,0 +1,193 @@
+import { randomUUID } from 'node:crypto';
+import {
+  type ClusterStatus,
+  type CompactionAnswer,
+  type CompactionPlan,
+  type CompactionProgress,
+  type CompactionRequest,
+  compactionLevelRefusal,
+  isRunning,
+} from '../cluster/node/index.ts';
+import { hostOf, type NodeName, nodesNamed } from '../state/controller/index.ts';
+import { type Asked, answerTo, fetchStatus } from './endpoint.ts';
+import { fail } from './fail.ts';
+import { sizeText } from './progress.ts';
+import { table } from './table.ts';
+
+const PATH = '/_flotilla/compactions';
+const POLL_MS = 250;
+/** The progress within a phase is printed at this interval. */
+const PRINT_MS = 2_000;
+/** A node that misses the status for this long is given up. A busy one may miss a single one. */
+const ABSENT_MS_MAX = 15_000;
+/** Before the next node begins, the cluster gets this long to be as it was when the plans were made. */
+const SETTLE_MS_MAX = ABSENT_MS_MAX;
+const INTERRUPTED = 130;
+
+const PHASES: Readonly<Partial<Record<CompactionProgress['phase'], string>>> = {
+  'handing-over': 'handing its groups over',
+  deleting: 'waiting for deletions',
+  'erasing-log': 'erasing the log',
+  replacing: 'replacing the file',
+};
+
+interface Options extends Asked {
+  readonly dryRun?: true;
+  readonly cancel?: true;
+  readonly json?: true;
+}
+
+/** `flotilla nodes compact`. With `--json`, the progress goes to standard error. */
+export async function compactNodes(names: readonly string[], options: Options): Promise<void> {
+  const { endpoint, json } = options;
+  const status = await fetchStatus(endpoint, { limit: 0 });
+  const nodes = chosen(status, names);
+  const tooOld = compactionLevelRefusal(status);
+  if (tooOld) fail(`refused: ${tooOld}`);
+  if (options.cancel) return cancelAll(status, nodes, options);
+  const plans = [];
+  for (const node of nodes) plans.push({ node, ...(await planOf(endpoint, node)) });
+  if (options.dryRun) console.log(json ? JSON.stringify(plans) : render(plans));
+  const refusal = plans.find((plan) => plan.refusal)?.refusal;
+  if (refusal) fail(`refused: ${refusal}`);
+  if (options.dryRun) return;
+  const compaction = new Compaction(endpoint, json ? console.error : console.log);
+  const results = [];
+  for (const node of nodes) results.push(await compaction.of(node));
+  compaction.close();
+  if (json) console.log(JSON.stringify(results));
+}
+
+/** The nodes of one host follow each other. They share a disk, so that each leaves more room for the next. */
+function chosen({ nodes, waiting }: ClusterStatus, names: readonly string[]): NodeName[] {
+  if (nodes.length === 0) fail(`the node has no cluster yet: it ${waiting?.message ?? 'waits'}`);
+  const named = names.flatMap((name) => {
+    const found = nodesNamed(nodes, name);
+    return found.length > 0 ? found : fail(`there is no node ${name}`);
+  });
+  const wanted = [...new Set(names.length > 0 ? named : nodes)];
+  const hosts = [...new Set(wanted.map(hostOf))];
+  return hosts
+    .flatMap((host) => wanted.filter((node) => hostOf(node) === host))
+    .map(({ name }) => name);
+}
+
+function ask(endpoint: string, request: CompactionRequest): Promise<CompactionAnswer> {
+  return answerTo<CompactionAnswer>(endpoint, PATH, request);
+}
+
+async function planOf(endpoint: string, node: NodeName): Promise<CompactionPlan> {
+  const { plan } = await ask(endpoint, { kind: 'plan-compaction', node });
+  return plan ?? fail(`${endpoint} answers without a plan`);
+}
+
+function render(plans: readonly (CompactionPlan & { readonly node: NodeName })[]): string {
+  const rows = plans.map(({ node, usedBytes, reusableBytes, neededBytes, freeBytes }) => [
+    node,
+    ...[usedBytes + reusableBytes, reusableBytes, neededBytes].map(sizeText),
+    freeBytes === null ? '' : sizeText(freeBytes),
+  ]);
+  const notes = plans
+    .filter(({ isDeleting }) => isDeleting)
+    .map(({ node }) => `${node} is still deleting records: it will gain more, and need less`);
+  return [table(['node', 'file', 'gain', 'needs', 'free'], rows), ...notes].join('\n');
+}
+
+async function cancelAll(
+  status: ClusterStatus,
+  nodes: readonly NodeName[],
+  { endpoint, json }: Options,
+): Promise<void> {
+  const running = status.nodes
+    .filter(({ name, compaction }) => nodes.includes(name) && isRunning(compaction))
+    .map(({ name }) => name);
+  for (const node of running) await ask(endpoint, { kind: 'cancel-compaction', node });
+  if (json) console.log(JSON.stringify(running.map((node) => ({ node }))));
+  else if (running.length === 0) console.log('no compaction is running');
+  else console.log(`the compaction of ${running.join(', ')} ends after its present step`);
+}
+
+/** Runs the compactions of one command. The first signal cancels the one in progress, and a second one exits at once. */
+class Compaction {
+  readonly #endpoint: string;
+  readonly #print: (line: string) => void;
+  readonly #id = randomUUID();
+  #isInterrupted = false;
+  #printed = { line: '', phase: '', at: 0 };
+
+  constructor(endpoint: string, print: (line: string) => void) {
+    this.#endpoint = endpoint;
+    this.#print = print;
+    process.on('SIGINT', this.#interrupt).on('SIGTERM', this.#interrupt);
+  }
+
+  readonly #interrupt = () => {
+    this.#isInterrupted = true;
+    this.close();
+  };
+
+  close(): void {
+    process.off('SIGINT', this.#interrupt).off('SIGTERM', this.#interrupt);
+  }
+
+  async of(node: NodeName) {
+    await this.#untilAllowed(node);
+    this.#exitIfInterrupted();
+    await ask(this.#endpoint, { kind: 'start-compaction', node, id: this.#id });
+    const { phase, reason, bytesBefore, bytesAfter = 0 } = await this.#follow(node);
+    if (phase !== 'done') {
+      this.#exitIfInterrupted();
+      fail(`the compaction of ${node} has not been completed, and its data is intact: ${reason}`);
+    }
+    this.#print(`${node}: compacted from ${sizeText(bytesBefore)} to ${sizeText(bytesAfter)}`);
+    return { node, bytesBefore, bytesAfter };
+  }
+
+  /** The groups of the node before may be between two leaders. */
+  async #untilAllowed(node: NodeName): Promise<void> {
+    const until = performance.now() + SETTLE_MS_MAX;
+    while (!this.#isInterrupted && performance.now() < until) {
+      if (!(await planOf(this.#endpoint, node)).refusal) return;
+      await pause();
+    }
+  }
+
+  async #follow(node: NodeName): Promise<CompactionProgress> {
+    for (let seenAt = performance.now(), isCancelled = false; ; await pause()) {
+      if (this.#isInterrupted && !isCancelled) {
+        await ask(this.#endpoint, { kind: 'cancel-compaction', node, id: this.#id });
+        isCancelled = true;
+      }
+      const { nodes } = await fetchStatus(this.#endpoint, { limit: 0 });
+      const { state = 'down', compaction } = nodes.find(({ name }) => name === node) ?? {};
+      if (state === 'down') {
+        if (performance.now() - seenAt < ABSENT_MS_MAX) continue;
+        fail(`node ${node} does not answer: repeat the command when it is back`);
+      }
+      seenAt = performance.now();
+      if (compaction?.id !== this.#id)
+        return fail(`node ${node} has restarted during its compaction: repeat the command`);
+      if (!isRunning(compaction)) return compaction;
+      this.#show(node, compaction);
+    }
+  }
+
+  #show(node: NodeName, { phase, share, reason }: CompactionProgress): void {
+    const detail = share === undefined ? reason : `${Math.floor(100 * share)} %`;
+    const line = `${node}: ${PHASES[phase] ?? phase}${detail ? `, ${detail}` : ''}`;
+    const [last, at] = [this.#printed, performance.now()];
+    if (line === last.line || (phase === last.phase && at - last.at < PRINT_MS)) return;
+    this.#printed = { line, phase, at };
+    this.#print(line);
+  }
+
+  #exitIfInterrupted(): void {
+    if (!this.#isInterrupted) return;
+    console.error('interrupted: all nodes have their data, and none is being compacted');
+    process.exit(INTERRUPTED);
+  }
+}
+
+function pause(): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, POLL_MS));
+}

@@ -1,0 +1,168 @@
+import { InvariantError } from '../../../base/invariant/index.ts';
+import type { NodeName } from '../../../state/controller/index.ts';
+import { DISK_RESERVE_BYTES } from '../../../storage/engine/index.ts';
+import type { NodeOptions } from '../options.ts';
+import { json } from '../rpc/codecs.ts';
+import type { PeerService, Rpc } from '../rpc/rpc.ts';
+import type { ClusterStatus } from '../status/status.ts';
+import { type CompactionPlan, clusterRefusal, levelRefusal, planOf } from './plan.ts';
+import { type CompactionProgress, isRunning } from './progress.ts';
+import { type CompactedNode, type CompactedParts, CompactionRun } from './run.ts';
+
+/** `start` may be repeated with its `id`. `cancel` without an `id` concerns any compaction of the node. */
+export type CompactionRequest = { readonly node: NodeName } & (
+  | { readonly kind: 'plan-compaction' }
+  | { readonly kind: 'start-compaction'; readonly id: string }
+  | { readonly kind: 'cancel-compaction'; readonly id?: string | undefined }
+);
+
+export interface CompactionAnswer {
+  readonly outcome: 'done' | 'refused' | 'unavailable';
+  /** It is empty if the outcome is `done`. */
+  readonly reason: string;
+  /** Only in the response to `plan-compaction`. */
+  readonly plan?: CompactionPlan;
+}
+
+const COMPACT: PeerService<CompactionRequest, CompactionAnswer> = {
+  number: 22,
+  feature: 'compactions',
+  route: 'relayed',
+  timeoutMs: 5_000,
+  request: json(),
+  response: json(),
+};
+
+const DONE: CompactionAnswer = { outcome: 'done', reason: '' };
+
+interface Owner extends CompactedNode {
+  readonly status: () => Promise<ClusterStatus>;
+}
+
+/** Takes an operator's requests about compactions, passes them to the node concerned, and runs those of this node. */
+export class Compactor {
+  readonly #options: NodeOptions;
+  readonly #owner: Owner;
+  readonly #parts: CompactedParts & { readonly rpc: Rpc };
+  #run: CompactionRun | undefined;
+  /** A start that comes after its own cancellation does nothing. */
+  #cancelledId: string | undefined;
+  #isStopped = false;
+
+  constructor(options: NodeOptions, owner: Owner, parts: CompactedParts & { readonly rpc: Rpc }) {
+    this.#options = options;
+    this.#owner = owner;
+    this.#parts = parts;
+  }
+
+  /** That of the last compaction in this process. */
+  get progress(): CompactionProgress | undefined {
+    return this.#run?.progress;
+  }
+
+  serve(): void {
+    this.#parts.rpc.serve(COMPACT, (request) => this.#answer(request));
+  }
+
+  /** Any node takes the requests for all. */
+  async request(request: CompactionRequest): Promise<CompactionAnswer> {
+    const { node } = request;
+    const { rpc, replicas } = this.#parts;
+    if (!replicas.roster.nodes.some(({ name }) => name === node))
+      return refused(`there is no node ${node}`);
+    const answer = await rpc.ask(node, COMPACT, request);
+    if (answer) return answer;
+    const tooOld = levelRefusal(await this.#owner.status());
+    return tooOld
+      ? refused(tooOld)
+      : { outcome: 'unavailable', reason: `node ${node} does not answer` };
+  }
+
+  /** The node is stopping. Its engine deletes the copy when it closes. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#run?.cancel('the node stops');
+  }
+
+  async #answer(request: CompactionRequest): Promise<CompactionAnswer> {
+    if (request.kind === 'cancel-compaction') {
+      this.#cancelledId = request.id;
+      if (request.id === undefined || request.id === this.progress?.id)
+        this.#run?.cancel('an operator has cancelled it');
+      return DONE;
+    }
+    const plan = await this.#plan().catch((error: unknown) => {
+      // The caller is told of a disk that fails. If that lasts, the log notices it.
+      if (error instanceof InvariantError) throw error;
+      return error instanceof Error ? error.message : String(error);
+    });
+    if (typeof plan === 'string') return { outcome: 'unavailable', reason: plan };
+    if (request.kind === 'plan-compaction') return { ...DONE, plan };
+    if (request.id === this.progress?.id) return DONE;
+    if (plan.refusal) return refused(plan.refusal);
+    // These may have changed while the plan was made.
+    if (request.id === this.#cancelledId) return refused('the compaction was cancelled');
+    if (isRunning(this.progress)) return refused(`node ${request.node} is being compacted`);
+    if (this.#isStopped) return refused(`node ${request.node} is stopping`);
+    this.#start(request.id).catch(this.#options.fatal);
+    return DONE;
+  }
+
+  async #plan(): Promise<CompactionPlan> {
+    const { self } = this.#parts.rpc;
+    const status = await this.#owner.status();
+    const plan = await this.#roomPlan();
+    const refusal = clusterRefusal(self, status) ?? this.#options.engine.copyObstacle();
+    return { ...plan, refusal: refusal ?? plan.refusal };
+  }
+
+  async #roomPlan(isDeleting = this.#isDeleting): Promise<CompactionPlan> {
+    const { log, rpc } = this.#parts;
+    const { engine, disk } = this.#options;
+    return planOf(rpc.self, {
+      freeBytes: await disk.freeBytes(),
+      usage: engine.usage,
+      segmentBytes: log.segmentBytes,
+      reserveBytes: this.#reserveBytes,
+      isDeleting,
+    });
+  }
+
+  get #isDeleting(): boolean {
+    const { states, replicas } = this.#parts;
+    const { tables } = this.#owner.map();
+    const living = new Set(tables.flatMap(({ id, status }) => (status === 'DELETING' ? [] : id)));
+    const hasShards = [...replicas.allData()].some(({ machine }) =>
+      [...machine.shards()].some(({ table }) => !living.has(table)),
+    );
+    return hasShards || states.hiddenRecords > 0 || states.hasOldStates;
+  }
+
+  get #reserveBytes(): number {
+    return this.#options.limits?.diskReserveBytes ?? DISK_RESERVE_BYTES;
+  }
+
+  async #start(id: string): Promise<void> {
+    const [options, node, reserveBytes] = [this.#options, this.#owner, this.#reserveBytes];
+    const { events } = options.monitor;
+    const plan = () => this.#roomPlan(false);
+    const run = new CompactionRun({ ...this.#parts, options, node, reserveBytes, plan }, id);
+    this.#run = run;
+    events.record('compaction-began', 'this node is being compacted, and others lead meanwhile');
+    await run.run();
+    const { phase, reason, bytesBefore, bytesAfter = bytesBefore } = run.progress;
+    const fields = { phase, bytesBefore, bytesAfter };
+    if (phase === 'failed')
+      events.record('compaction-failed', 'the compaction has failed', { fields, detail: reason });
+    else {
+      const sizes = `the engine's file had ${bytesBefore} bytes, and has ${bytesAfter}`;
+      events.record('compaction-ended', `the compaction is ${phase}: ${reason ?? sizes}`, {
+        fields,
+      });
+    }
+  }
+}
+
+function refused(reason: string): CompactionAnswer {
+  return { outcome: 'refused', reason };
+}

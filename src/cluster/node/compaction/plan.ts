@@ -1,0 +1,89 @@
+import { supports } from '../../../base/levels/index.ts';
+import { PROBATION_MS } from '../../../base/timing/index.ts';
+import type { NodeName } from '../../../state/controller/index.ts';
+import type { EngineUsage } from '../../../storage/engine/index.ts';
+import type { ClusterStatus } from '../status/status.ts';
+import { missingVoters } from '../status/voters.ts';
+import { isRunning } from './progress.ts';
+
+/** The log makes this many new segments before its old ones are gone: one to continue in, and a spare one. */
+const NEW_SEGMENTS = 2;
+const MIB = 1024 * 1024;
+
+/** The prospects of a compaction of one node, in bytes. */
+export interface CompactionPlan extends EngineUsage {
+  /** The free space that the file system must have: for the used bytes, for new segments of the log, and for the node's reserve. */
+  readonly neededBytes: number;
+  /** Null if the file system does not report them. */
+  readonly freeBytes: number | null;
+  /** Whether the node is still deleting records. It then gains more and needs less than these figures say. */
+  readonly isDeleting: boolean;
+  /** Why it must not begin now. Undefined if it may. */
+  readonly refusal?: string | undefined;
+}
+
+export interface Room {
+  readonly usage: EngineUsage | undefined;
+  readonly segmentBytes: number;
+  readonly reserveBytes: number;
+  readonly freeBytes: number;
+  readonly isDeleting: boolean;
+}
+
+/** The room is judged only when nothing is left to delete, which a compaction waits for before it writes anything. */
+export function planOf(self: NodeName, room: Room): CompactionPlan {
+  const { usage, segmentBytes, reserveBytes, freeBytes, isDeleting } = room;
+  const { usedBytes = 0, reusableBytes = 0 } = usage ?? {};
+  const neededBytes = usedBytes + NEW_SEGMENTS * segmentBytes + reserveBytes;
+  const [needed, free] = [Math.ceil(neededBytes / MIB), Math.floor(freeBytes / MIB)];
+  return {
+    usedBytes,
+    reusableBytes,
+    neededBytes,
+    freeBytes: Number.isFinite(freeBytes) ? freeBytes : null,
+    isDeleting,
+    refusal:
+      freeBytes < neededBytes && !isDeleting
+        ? `node ${self} needs ${needed} MiB of free space for the copy, and has ${free} MiB`
+        : undefined,
+  };
+}
+
+/** Why the cluster is not in a state in which this node may be compacted. Undefined if it is. */
+export function clusterRefusal(self: NodeName, status: ClusterStatus): string | undefined {
+  const busy = status.nodes.find(({ compaction }) => isRunning(compaction));
+  if (busy) return `node ${busy.name} is being compacted: wait for it, or stop it with --cancel`;
+  const full = status.nodes.filter(({ diskFull }) => diskFull).map(({ name }) => name);
+  const own = status.groups.filter(({ lag }) => self in lag);
+  return levelRefusal(status) ?? own.flatMap((group) => groupRefusal(self, group, full) ?? [])[0];
+}
+
+export function levelRefusal({ level, nodes }: ClusterStatus): string | undefined {
+  if (supports(level, 'compactions')) return undefined;
+  const old = nodes.filter((node) => node.level !== null && !supports(node.level, 'compactions'));
+  const remedy =
+    old.length > 0
+      ? `upgrade ${old.map(({ name }) => name).join(', ')}`
+      : 'all nodes must be up for the cluster to raise its level';
+  return `a compaction needs version 0.6.0 on all nodes, and the cluster has level ${level}: ${remedy}`;
+}
+
+/** A group of one or two voters can never lose one. It only has to be complete, since the node keeps voting. */
+function groupRefusal(
+  self: NodeName,
+  group: ClusterStatus['groups'][number],
+  full: readonly NodeName[],
+): string | undefined {
+  const { id, voters, leader, changing, stopped, quarantined, behindSeconds } = group;
+  const broken = stopped[self] ?? quarantined[self];
+  if (broken !== undefined) return `the replica of group ${id} on ${self} does not work: ${broken}`;
+  const refusal = (reason: string) => `group ${id} could not lose node ${self}: ${reason}`;
+  const isBehind = (node: NodeName) => 1000 * (behindSeconds[node] ?? 0) >= PROBATION_MS;
+  const unable = [...missingVoters(group), ...full, ...voters.filter(isBehind)];
+  const missing = voters.filter((node) => node !== self && unable.includes(node));
+  const others = voters.filter((node) => node !== self && !missing.includes(node));
+  if (missing.length > 0 && 2 * others.length <= voters.length)
+    return refusal(`its replica on ${missing.join(', ')} is down, far behind or without room`);
+  if (leader === '') return refusal('it has no leader');
+  return changing ? refusal('its members are changing') : undefined;
+}
