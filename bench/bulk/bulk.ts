@@ -11,13 +11,13 @@ import { BUILDS, PUBLISH, Run, SERVERS } from '../harness/run.ts';
 import { documentOf } from '../items/mongodb-store.ts';
 import { latenciesBeside } from '../load/loops.ts';
 import { Draws, itemOf } from '../shapes.ts';
+import { measureCompaction } from './compaction.ts';
 import { BYTES, countCosts, MICROSECONDS } from './cost.ts';
 import { type Bucket, startFlotillaRound } from './flotilla-round.ts';
 import { MONGODB_TOOLS, startMongoDbRound } from './mongodb-round.ts';
 import { writeObjects } from './objects.ts';
 import { MIXES, measureReuse } from './reuse.ts';
 import { ROWS, type Round, type Row } from './round.ts';
-import { measureCompaction } from './compaction.ts';
 
 const WARM_UP_ITEMS_MAX = 60_000;
 const [NEIGHBOUR_WARM_UP_MS, NEIGHBOUR_MS] = [20_000, 5_000];
@@ -57,7 +57,10 @@ for (const mix of run.options.reuse) {
 }
 if (run.options.compact) {
   const tenth = Math.round(items / 10);
-  const tenths = { kept: await writeOrders('kept', tenth), deleted: await writeOrders('deleted', items - tenth) };
+  const tenths = {
+    kept: await writeOrders('kept', tenth),
+    deleted: await writeOrders('deleted', items - tenth),
+  };
   await run.compare('nine tenths deleted, and compacted', await run.builds(), (build) =>
     measureCompaction(build, run.directory, tenths),
   );

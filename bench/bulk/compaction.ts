@@ -12,14 +12,20 @@ import { Operator } from './operator.ts';
 /** Each bucket becomes a table of its name. */
 export type Tenths = Readonly<Record<'kept' | 'deleted', Bucket>>;
 
-export async function measureCompaction(build: Build, parent: string, tenths: Tenths): Promise<Sample> {
+export async function measureCompaction(
+  build: Build,
+  parent: string,
+  tenths: Tenths,
+): Promise<Sample> {
   const buckets = Object.entries(tenths);
   const flags = ['--buckets', buckets.map(([name, { folder }]) => `${name}=${folder}`).join()];
   const cluster = await new Cluster(build, mkdtempSync(join(parent, 'compact-')), 3, flags).start();
   await untilBalanced(cluster);
-  for (const [name, { items }] of buckets) await new Operator(cluster, items).importTable(name, name);
+  for (const [name, { items }] of buckets)
+    await new Operator(cluster, items).importTable(name, name);
   const megabytes = (folder = '') =>
-    cluster.nodes.reduce((sum, { directory }) => sum + allocatedIn(join(directory, folder)), 0) / 1e6;
+    cluster.nodes.reduce((sum, { directory }) => sum + allocatedIn(join(directory, folder)), 0) /
+    1e6;
   const [before, engineBefore] = [megabytes(), megabytes('engine')];
   await new Operator(cluster, tenths.deleted.items).deleteTable('deleted');
   const began = performance.now();

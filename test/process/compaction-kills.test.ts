@@ -11,7 +11,14 @@ import { Writers } from './writers.ts';
 
 const KILLS = 50;
 /** The kill comes up to this many milliseconds after the step has begun. Most steps are short, and a fixed delay would meet only the long ones. */
-const STEPS = { deletion: 300, deleting: 100, 'erasing-log': 800, copying: 40, verifying: 20, replacing: 5 };
+const STEPS = {
+  deletion: 300,
+  deleting: 100,
+  'erasing-log': 800,
+  copying: 40,
+  verifying: 20,
+  replacing: 5,
+};
 
 /** Resolves with the number of records, after a whole pass. */
 async function scrub({ directory }: ClusterNode): Promise<number> {
@@ -23,7 +30,9 @@ async function scrub({ directory }: ClusterNode): Promise<number> {
   }).finally(() => engine.close());
 }
 
-test('[E14] [E16] a node is killed at 50 random moments of deletions and compactions', { timeout: 1_800_000 }, async () => {
+test('[E14] [E16] a node is killed at 50 random moments of deletions and compactions', {
+  timeout: 1_800_000,
+}, async () => {
   const cluster = await ProcessCluster.start();
   onTestFinished(() => cluster.stop());
   const [first, second, victim] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
@@ -41,7 +50,7 @@ test('[E14] [E16] a node is killed at 50 random moments of deletions and compact
     return response.ok;
   };
   const steps = Object.keys(STEPS) as (keyof typeof STEPS)[];
-  const met: Record<string, number> = {};
+  const met = new Set<string>();
   for (let kill = 0; kill < KILLS; kill++) {
     const step = steps[kill % steps.length] ?? 'deletion';
     if (step === 'deletion' || step === 'deleting') {
@@ -58,20 +67,25 @@ test('[E14] [E16] a node is killed at 50 random moments of deletions and compact
         await delay(5);
       }
     }
-    met[seen] = (met[seen] ?? 0) + 1;
+    met.add(seen);
+    console.log(`kill ${kill + 1} follows the step ${seen}`);
     await delay(randomInt(STEPS[step]));
     expect((await cluster.process(victim).end('SIGKILL')).signal).toBe('SIGKILL');
     cluster.startNode(victim);
     await cluster.ready([victim]);
   }
-  console.log(`the last step before each kill: ${JSON.stringify(met)}`);
-  expect(Object.keys(met)).toEqual(expect.arrayContaining(['erasing-log', 'copying', 'verifying']));
-  await until('the cluster may be compacted', async () => (await compactAt(first.httpPort, '--dry-run').finished).code === 0);
+  expect([...met]).toEqual(expect.arrayContaining(['erasing-log', 'copying', 'verifying']));
+  await until(
+    'the cluster may be compacted',
+    async () => (await compactAt(first.httpPort, '--dry-run').finished).code === 0,
+  );
   expect(await compactAt(first.httpPort).finished).toMatchObject({ code: 0 });
   const { acknowledged } = await writers.stop();
   const { nodes, groups } = await cluster.status();
   expect(nodes.flatMap(({ damage }) => damage)).toEqual([]);
-  expect(groups.flatMap((group) => Object.values({ ...group.quarantined, ...group.stopped }))).toEqual([]);
+  expect(
+    groups.flatMap((group) => Object.values({ ...group.quarantined, ...group.stopped })),
+  ).toEqual([]);
   for (const node of cluster.nodes) {
     expect(await cluster.lost(node, 'kept', acknowledged)).toEqual([]);
     expect(filesWithSecret(node.directory)).toEqual([]);

@@ -1,13 +1,7 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { compactAt, filesWithSecret, fillWithSecrets } from './compaction.ts';
-import {
-  type ClusterNode,
-  call,
-  FlotillaProcess,
-  ProcessCluster,
-  until,
-} from './processes.ts';
+import { type ClusterNode, call, FlotillaProcess, ProcessCluster, until } from './processes.ts';
 import { Writers } from './writers.ts';
 
 /** Starts something on the ports and in the directory of the first node. */
@@ -20,7 +14,11 @@ async function withFirst(begin: (cluster: ProcessCluster, first: ClusterNode) =>
   return { cluster, first };
 }
 
-async function expectErased(cluster: ProcessCluster, nodes: readonly ClusterNode[], names: string[]) {
+async function expectErased(
+  cluster: ProcessCluster,
+  nodes: readonly ClusterNode[],
+  names: string[],
+) {
   const first = nodes[0] as ClusterNode;
   await cluster.createTable('kept');
   await fillWithSecrets(cluster, 'doomed', 1_000);
@@ -31,7 +29,11 @@ async function expectErased(cluster: ProcessCluster, nodes: readonly ClusterNode
   const { code, stdout, stderr } = await compactAt(first.httpPort, '--json').finished;
   expect(code, stderr).toBe(0);
   expect(JSON.parse(stdout)).toEqual(
-    names.map((node) => ({ node, bytesBefore: expect.any(Number), bytesAfter: expect.any(Number) })),
+    names.map((node) => ({
+      node,
+      bytesBefore: expect.any(Number),
+      bytesAfter: expect.any(Number),
+    })),
   );
   await writers.goOn(20);
   const { acknowledged, failures } = await writers.stop();
@@ -49,7 +51,11 @@ test('[E16] [L7] three nodes are compacted under load, and no file has an item o
 
 test('[E16] a host with two processes is compacted, after a dry run, a wrong name and Ctrl-C', async () => {
   const { cluster, first } = await withFirst((all, node) =>
-    all.startWith(node, [...all.argumentsOf(node, `n1=127.0.0.1:${node.peerPort}`), '--processes', '2']),
+    all.startWith(node, [
+      ...all.argumentsOf(node, `n1=127.0.0.1:${node.peerPort}`),
+      '--processes',
+      '2',
+    ]),
   );
   const port = first.httpPort;
   await until('both processes are members, and no group changes', async () => {
@@ -80,11 +86,24 @@ test('[E16] a host with two processes is compacted, after a dry run, a wrong nam
 
 test.each([[[]], [['--memory']]])('[E16] dev %j is compacted', async (more) => {
   const { first } = await withFirst((all, node) =>
-    all.startWith(node, ['dev', '--nodes', '1', '--port', `${node.httpPort}`, '--data', node.directory, ...more]),
+    all.startWith(node, [
+      'dev',
+      '--nodes',
+      '1',
+      '--port',
+      `${node.httpPort}`,
+      '--data',
+      node.directory,
+      ...more,
+    ]),
   );
   const { code, stdout, stderr } = await compactAt(first.httpPort).finished;
   expect(code, stderr).toBe(0);
   expect(stdout).toMatch(/^n1: compacted from .* to /m);
-  const events = new FlotillaProcess(['events', '--endpoint', `http://127.0.0.1:${first.httpPort}`]);
+  const events = new FlotillaProcess([
+    'events',
+    '--endpoint',
+    `http://127.0.0.1:${first.httpPort}`,
+  ]);
   expect((await events.finished).stdout).toContain('the compaction is done');
 });

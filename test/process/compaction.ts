@@ -6,7 +6,13 @@ import { call, FlotillaProcess, type ProcessCluster } from './processes.ts';
 export const SECRET = 'a-secret-of-the-deleted-table';
 
 export function compactAt(port: number, ...args: readonly string[]): FlotillaProcess {
-  return new FlotillaProcess(['nodes', 'compact', ...args, '--endpoint', `http://127.0.0.1:${port}`]);
+  return new FlotillaProcess([
+    'nodes',
+    'compact',
+    ...args,
+    '--endpoint',
+    `http://127.0.0.1:${port}`,
+  ]);
 }
 
 /** Creates a table whose keys and values have the secret. Every fiftieth item takes several pages. */
@@ -17,7 +23,9 @@ export async function fillWithSecrets(cluster: ProcessCluster, table: string, it
     v: { S: SECRET.repeat(i % 50 === 0 ? 1_000 : 60) },
   });
   for (let at = 0; at < items; at += 25) {
-    const requests = Array.from({ length: 25 }, (_, i) => ({ PutRequest: { Item: itemOf(at + i) } }));
+    const requests = Array.from({ length: 25 }, (_, i) => ({
+      PutRequest: { Item: itemOf(at + i) },
+    }));
     const { status } = await call(cluster.nodes[0]?.httpPort ?? 0, 'BatchWriteItem', {
       RequestItems: { [table]: requests },
     });

@@ -9,12 +9,12 @@ import {
 import { SAMPLE_MS, WatchdogSampler } from '../watchdog/index.ts';
 import { CopyWriter, type CopyWriterOptions } from './copy-writer.ts';
 import type { OnDamage } from './digests.ts';
+import { anyCodeOf } from './lmdb-error.ts';
 import { BUFFERS_MAX, ENVIRONMENT, SMALL_COMMIT_BYTES } from './options.ts';
 import type { ThreadDatabase } from './thread-database.ts';
 import { yieldToMainThread } from './thread-priority.ts';
 import type { Answer, Order, Part, WriterData } from './writer-thread.ts';
 import { WrittenDatabase } from './written-database.ts';
-import { anyCodeOf } from './lmdb-error.ts';
 
 const NICENESS = 5;
 const PORT = parentPort as MessagePort;

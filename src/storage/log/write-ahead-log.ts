@@ -572,7 +572,9 @@ export class WriteAheadLog {
     // The file should be ready when a little more than half of the active segment is used. A node without replicas has no writes that
     // it could delay, and waits for the file before it joins. An erasure waits for it, too.
     const isUrgent = (done: number) =>
-      this.#live.size === 0 || this.#erasure !== undefined || this.#offset / this.#active.capacity > 1 / 16 + done / 2;
+      this.#live.size === 0 ||
+      this.#erasure !== undefined ||
+      this.#offset / this.#active.capacity > 1 / 16 + done / 2;
     const isNeeded = () => this.#waitsForSegment || this.#state === 'open';
     return () => this.#supply.make(isNeeded, isUrgent, this.#needsFile);
   }

@@ -19,8 +19,8 @@ import { ENVIRONMENT, RECORDS } from '../../../src/platform/lmdb/options.ts';
 import type { Engine, EngineCopy } from '../../../src/storage/engine/index.ts';
 import { collect } from '../../storage/engine/contract.ts';
 import { Prng } from '../../support/prng.ts';
-import { makeSmallFileSystem } from './small-file-system.ts';
 import { includesTier } from '../../tiers.ts';
+import { makeSmallFileSystem } from './small-file-system.ts';
 
 const SECRET = 'secret';
 const ALL = { from: Uint8Array.of(0), to: Uint8Array.of(0xff) };
