@@ -18,7 +18,8 @@ export async function measureCompaction(
   tenths: Tenths,
 ): Promise<Sample> {
   const buckets = Object.entries(tenths);
-  const flags = ['--buckets', buckets.map(([name, { folder }]) => `${name}=${folder}`).join()];
+  const folders = buckets.map(([name, { folder }]) => `${name}=${folder}`).join();
+  const flags = ['--backup-store', mkdtempSync(join(parent, 'store-')), '--buckets', folders];
   const cluster = await new Cluster(build, mkdtempSync(join(parent, 'compact-')), 3, flags).start();
   await untilBalanced(cluster);
   for (const [name, { items }] of buckets)
