@@ -1,6 +1,7 @@
 import type { TableUsage } from '../../base/monitor/index.ts';
 import type { Call } from './call.ts';
 import { isObject, type JsonObject } from './decode/json.ts';
+import { memberIn } from './decode/members.ts';
 import { nameOf } from './decode/table-name.ts';
 
 // What the metrics of tables need to know about a request (O7).
@@ -26,7 +27,7 @@ export function tableNamedIn(json: JsonObject): string | undefined {
   const { TableName, RequestItems, TransactItems } = json;
   if (typeof TableName === 'string') return nameOf(TableName);
   if (isObject(RequestItems)) return nameOf(Object.keys(RequestItems)[0] ?? '');
-  const member: unknown = Array.isArray(TransactItems) ? TransactItems[0] : undefined;
+  const member = Array.isArray(TransactItems) ? memberIn(TransactItems[0]) : undefined;
   const action = isObject(member) ? Object.values(member).find(isObject) : undefined;
   const name = action?.['TableName'];
   return typeof name === 'string' ? nameOf(name) : undefined;

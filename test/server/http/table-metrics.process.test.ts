@@ -139,6 +139,9 @@ test('[O7] under a mixed load with errors, the counts and units of each table ar
     });
   await large('plain');
   await large('plain', {});
+  await send('plain', 'write', 'TransactWriteItems', {
+    TransactItems: [{ Put: { TableName: 'plain', Item: itemOf(903, 600_000) } }],
+  });
   await Promise.all(
     TABLES.flatMap((table, i) => [1, 2].map((n) => mixedLoad(table, TABLES[(i + 1) % 3] ?? '', n))),
   );
@@ -167,6 +170,13 @@ test('[O7] units count although nobody asks for them, and the faults of a test c
   await cluster.addFault({ fault: 'throttle', times: 1 });
   for (const _ of [1, 2])
     await send('plain', 'read', 'GetItem', { TableName: 'plain', Key: keyOf(1) });
+  await cluster.addFault({ fault: 'unprocessed', table: 'plain', times: 2 });
+  await send('plain', 'write', 'BatchWriteItem', {
+    RequestItems: { plain: puts(1, 1), indexed: puts(1, 1) },
+  });
+  await send('plain', 'read', 'BatchGetItem', {
+    RequestItems: { plain: { Keys: [keyOf(1), keyOf(2)] } },
+  });
   expect(await published()).toEqual(seen);
 });
 

@@ -15,6 +15,11 @@ class DecodedMember {
   }
 }
 
+/** A member as it was parsed, or as it was decoded if its request is large. */
+export function memberIn(json: unknown): unknown {
+  return json instanceof DecodedMember ? json.outcome : json;
+}
+
 export function batchMember<T>(shape: Shape<T>): BatchMember<T> {
   return {
     ...shape,

@@ -3,10 +3,12 @@ import {
   type ApiRequest,
   type ApiResponse,
   isTableName,
+  nameOf,
   ReadProbe,
   tableNamedIn,
 } from '../../../api/dynamodb/index.ts';
 import { utf8Text } from '../../../base/bytes/index.ts';
+import type { TableUsage } from '../../../base/monitor/index.ts';
 import type { Serve } from '../../testing/index.ts';
 import { errorReply, jsonReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
@@ -65,12 +67,32 @@ export async function intercepted(
   const body = Buffer.from(request.body);
   const outcome = await tests.intercept({ target, attempt, body }, serve);
   if (outcome !== 'disconnect') {
+    if (outcome.body === served?.body)
+      return { ...outcome, table: served.table, usage: served.usage };
     // A response that the controls have made or changed counts for its table like any other.
-    const table = served ? served.table : tableIn(body);
-    return { ...outcome, table, usage: outcome.status === 200 ? served?.usage : undefined };
+    const usage = outcome.status === 200 ? usageOf(outcome, served?.usage) : undefined;
+    return { ...outcome, table: tableIn(body) ?? served?.table, usage };
   }
   if (source) hangUp(source);
   return errorReply('InternalServerError', 'The connection was broken on purpose');
+}
+
+/** The node does not know of the members of a batch that a fault has left unprocessed. */
+function usageOf(
+  { operation, body }: ApiResponse,
+  served: readonly TableUsage[] = [],
+): readonly TableUsage[] {
+  if (operation !== 'BatchGetItem' && operation !== 'BatchWriteItem') return served;
+  const { UnprocessedItems, UnprocessedKeys } = JSON.parse(utf8Text(body));
+  const left = Object.entries<unknown[] | { Keys: unknown[] }>(
+    UnprocessedItems ?? UnprocessedKeys ?? {},
+  ).map(([name, members]) => ({
+    table: nameOf(name),
+    read: 0,
+    write: 0,
+    unprocessed: (Array.isArray(members) ? members : members.Keys).length,
+  }));
+  return [...served.map((one) => ({ ...one, unprocessed: 0 })), ...left];
 }
 
 function tableIn(body: Uint8Array): string | undefined {
