@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { withFailover } from '../../src/tools/failover/index.ts';
-import { FlotillaProcess, freePorts, until } from '../process/processes.ts';
+import { FlotillaProcess, freePorts, PROGRAM, until } from '../process/processes.ts';
 import { expectTimely } from '../support/timely.ts';
 
 const PYTHON = '/usr/bin/python3';
@@ -130,6 +130,17 @@ describe('with seeds', async () => {
     expect((await client.describeEndpoints({})).Endpoints?.[0]?.Address).toBe(`127.0.0.1:${port}`);
   });
 
+  test('a command without a region gets the tables of its key, or an error if it has them in several', async () => {
+    await put(as('tool'), 'own');
+    const env = { ...ENV, AWS_ACCESS_KEY_ID: 'tool', AWS_SECRET_ACCESS_KEY: 'any' };
+    const args = [PROGRAM, 'export', TableName, '--endpoint', endpoint];
+    const exported = () => promisify(execFile)(process.execPath, args, { env });
+    expect((await exported()).stdout).toContain('own');
+    expect(await ids(as('tool', 'eu-west-1'))).toEqual(['seed']);
+    await expect(exported()).rejects.toThrow('name the region');
+    expect(await ids(as('tool', 'local'))).toEqual(['seed']);
+  });
+
   test.runIf(hasPython)('the example for pytest passes', async () => {
     const args = [
       '-m',
@@ -145,7 +156,7 @@ describe('with seeds', async () => {
 });
 
 test('the longest unused key loses its tables and is told so, unless a key without tables can go', async () => {
-  const { as, control } = await startDev('--separate-keys', '2');
+  const { endpoint, as, control } = await startDev('--separate-keys', '2');
   const [a, b, c] = [as('a'), as('b'), as('c')];
   await a.createTable(TABLE);
   for (const key of ['b', 'empty', 'b'])
@@ -157,8 +168,14 @@ test('the longest unused key loses its tables and is told so, unless a key witho
     'The tables of the access key b in us-east-1 were dropped',
   );
   expect((await control('key=b&region=us-east-1', { kind: 'clear' })).reason).toContain('dropped');
+  // Neither a reset that is refused nor the requests of another site's page change which keys have tables.
+  const path = `${endpoint}/_flotilla/test?region=us-east-1&key=`;
+  expect((await fetch(`${path}b`, { method: 'POST', body: '{"kind":"reset"}' })).ok).toBe(false);
+  await expect(b.listTables({})).rejects.toThrow('were dropped');
+  for (const headers of [{ origin: 'http://other.example' }, { 'sec-fetch-site': 'cross-site' }])
+    for (const key of 'xy') expect((await fetch(`${path}${key}`, { headers })).status).toBe(403);
   expect(await ids(a)).toEqual(['kept']);
-  await control('key=b&region=us-east-1', { kind: 'reset' });
+  await control('key=b', { kind: 'reset' });
   expect((await b.listTables({})).TableNames).toEqual([]);
 });
 

@@ -34,7 +34,7 @@ export type {
 export { ownPackage } from './console/package.ts';
 export { CONSOLE_PATH } from './console/paths.ts';
 export type { Authentication } from './guard.ts';
-export { type CommandAnswer, malformed } from './handlers/commands.ts';
+export { type CommandAnswer, malformed, unreadable } from './handlers/commands.ts';
 export { ownMetrics } from './handlers/metrics.ts';
 export type { OperatorCommand } from './handlers/operator-command.ts';
 export { MESSAGE_TYPE } from './handlers/regions.ts';

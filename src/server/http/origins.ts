@@ -64,6 +64,13 @@ export class Origins {
     return isLinked || site === 'none' || site === 'same-origin' ? undefined : FOREIGN;
   }
 
+  /** Whether the request comes from a page that may call neither the API nor the administration. A browser sends an Origin with every POST. */
+  isOfForeignPage(request: HttpRequest): boolean {
+    const origin = request.header('origin');
+    if (origin !== undefined) return !this.admit(origin, request.header('host'));
+    return request.method !== 'POST' && this.refusal(request, false) !== undefined;
+  }
+
   /** An IP address cannot be rebound, so each one that leads to a listener on all addresses is the node's own. */
   #isOwn(host: string | undefined): boolean {
     const name = nameIn(host ?? '');

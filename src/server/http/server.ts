@@ -57,7 +57,7 @@ export interface HttpServerOptions
   readonly audit?: Audit | undefined;
   /** While this returns true, each connection ends with its response, so that the client may reach a better node. */
   readonly turnsAway?: () => boolean;
-  /** Gets the stages behind admission, and returns what handles the requests in their place. */
+  /** Gets the stages behind admission, and returns what handles the requests in their place, except those of other sites' pages (W1). */
   readonly wrapHandler?: ((handler: RequestHandler) => RequestHandler) | undefined;
   /** Without it, connections outlast a freeze of the process. */
   readonly fence?: Fence | undefined;
@@ -90,7 +90,12 @@ export function startHttpServer(options: HttpServerOptions): Promise<HttpServer>
     handler: (address, handle) => {
       const origins = new Origins(options.corsOrigins ?? [], address, options.consoleHosts);
       const own = dispatcher({ ...options, handle, counters, health, origins, address });
-      const handler = options.wrapHandler?.(own) ?? own;
+      const wrapped = options.wrapHandler?.(own) ?? own;
+      const handler: RequestHandler =
+        wrapped === own
+          ? own
+          : (request, responder) =>
+              (origins.isOfForeignPage(request) ? own : wrapped)(request, responder);
       return options.audit ? audited(handler, options.audit, options.random, counters) : handler;
     },
   });

@@ -1,8 +1,9 @@
 // Finds out to which key of `--separate-keys` a request belongs.
 
+import { REGION } from '../../api/policy/index.ts';
 import { utf8Text } from '../../base/bytes/index.ts';
-import { jsonIn } from '../../tools/client/index.ts';
-import { ADMIN_PREFIX, type HttpRequest } from '../http/index.ts';
+import { jsonIn, TRIGGER_AGENT } from '../../tools/client/index.ts';
+import { ADMIN_PREFIX, type HttpRequest, unreadable } from '../http/index.ts';
 
 /** The manual uses these keys. They belong to the main cluster, like requests without a signature. */
 const OF_MAIN = ['any', 'local'];
@@ -30,7 +31,14 @@ export function namedIn(request: HttpRequest): Named | undefined {
   return key === undefined || OF_MAIN.includes(key) ? undefined : { key, region, isInQuery };
 }
 
-export function isReset({ method, path, body }: HttpRequest): boolean {
-  if (method !== 'POST' || path !== `${ADMIN_PREFIX}test`) return false;
+/** Flotilla's own commands sign for `local` unless they are given a region. Unlike the SDKs, they name no user agent, except in triggers. */
+export function lacksRegion({ region, isInQuery }: Named, request: HttpRequest): boolean {
+  if (isInQuery || region !== REGION) return false;
+  return (request.headerValues('user-agent') ?? TRIGGER_AGENT) === TRIGGER_AGENT;
+}
+
+export function isReset(request: HttpRequest): boolean {
+  const { method, path, body } = request;
+  if (method !== 'POST' || path !== `${ADMIN_PREFIX}test` || unreadable(request)) return false;
   return Object(jsonIn(utf8Text(body))).kind === 'reset';
 }

@@ -13,7 +13,7 @@ import {
   type Responder,
 } from '../http/index.ts';
 import { withFreePorts } from './cluster.ts';
-import { isReset, type Named, namedIn } from './key-requests.ts';
+import { isReset, lacksRegion, type Named, namedIn } from './key-requests.ts';
 import { LocalCluster, type LocalOptions } from './local-cluster.ts';
 import { layOut } from './local-layout.ts';
 
@@ -55,8 +55,8 @@ export class SeparateKeys {
   readonly #options: SeparateKeysOptions;
   /** The least recently used first. */
   readonly #tenants = new Map<string, Tenant>();
-  /** The ids of the pairs whose tables were dropped. */
-  readonly #dropped = new Set<string>();
+  /** The regions in which the tables of a key were dropped, by the id of the key. */
+  readonly #dropped = new Map<string, readonly string[]>();
   readonly #spares: Promise<Started>[] = [];
   /** Clusters start one after the other, since they share one thread. */
   #starting: Promise<unknown>;
@@ -94,24 +94,45 @@ export class SeparateKeys {
       else this.#pass(found, request, responder);
     };
 
-  #find({ key, region: given, isInQuery }: Named, request: HttpRequest): Tenant | HttpReply {
-    const regions = given === undefined ? this.list().filter((one) => one.key === key) : [];
-    const region = given ?? (regions.length === 1 ? regions[0]?.region : undefined);
-    if (region === undefined)
-      return malformed(`the key ${key} has tables in ${regions.length} regions: name the region`);
-    const id = idOf({ key, region });
-    if (isInQuery && isReset(request)) this.#dropped.delete(id);
-    if (this.#dropped.has(id)) {
-      const text = `The tables of the access key ${key} in ${region} were dropped, because ${this.#options.keysMax} other keys were used after it. Raise the number after --separate-keys, or reset this key to begin anew`;
-      return isInQuery && request.header('x-amz-target') === undefined
-        ? malformed(text, 410)
+  #find(named: Named, request: HttpRequest): Tenant | HttpReply {
+    const { key, isInQuery } = named;
+    const refusal = (text: string, status: number) =>
+      isInQuery && request.header('x-amz-target') === undefined
+        ? malformed(text, status)
         : errorReply('AccessDeniedException', text);
+    const dropped = this.#dropped.get(idOf(key)) ?? [];
+    const regions = this.#regionsFor(named, request, dropped);
+    const [region] = regions;
+    if (region === undefined || regions.length > 1)
+      return refusal(
+        `the key ${key} has tables in ${regions.length} regions: name the region`,
+        400,
+      );
+    if (dropped.includes(region)) {
+      const text = `The tables of the access key ${key} in ${region} were dropped, because ${this.#options.keysMax} other keys were used after it. Raise the number after --separate-keys, or reset this key to begin anew`;
+      if (!isReset(request)) return refusal(text, 410);
+      this.#dropped.set(
+        idOf(key),
+        dropped.filter((one) => one !== region),
+      );
     }
+    const id = idOf(key, region);
     const tenant = this.#tenants.get(id) ?? this.#admit(id, { key, region });
     tenant.isControlled ||= isInQuery;
     this.#tenants.delete(id);
     this.#tenants.set(id, tenant);
     return tenant;
+  }
+
+  /** The regions that the request may mean. If it names none, these are those in which its key has had tables. */
+  #regionsFor(named: Named, request: HttpRequest, dropped: readonly string[]): readonly string[] {
+    const { key, region } = named;
+    if (region !== undefined && !lacksRegion(named, request)) return [region];
+    const kept = this.list().flatMap((one) => (one.key === key ? one.region : []));
+    const known = [...kept, ...dropped];
+    return region !== undefined && (known.length === 0 || known.includes(region))
+      ? [region]
+      : known;
   }
 
   #pass(tenant: Tenant, request: HttpRequest, responder: Responder): void {
@@ -171,7 +192,8 @@ export class SeparateKeys {
           notice(
             `there are more keys than --separate-keys allows: the tables of the longest unused ones are dropped`,
           );
-        this.#dropped.add(id);
+        const ofKey = idOf(tenant.key);
+        this.#dropped.set(ofKey, [...(this.#dropped.get(ofKey) ?? []), tenant.region]);
       }
       tenant.cluster?.stop().catch((error: unknown) => notice(reasonOf(error)));
     }
@@ -214,8 +236,8 @@ export class SeparateKeys {
   }
 }
 
-/** It is short, since that of a dropped pair is kept for ever. */
-function idOf({ key, region }: KeyChoice): string {
+/** It is short, since that of a dropped key is kept for ever. */
+function idOf(key: string, region?: string): string {
   return createHash('sha256')
     .update(JSON.stringify([key, region]))
     .digest()
