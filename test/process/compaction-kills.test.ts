@@ -24,10 +24,14 @@ const STEPS = {
 async function scrub({ directory }: ClusterNode): Promise<number> {
   rmSync(join(directory, 'engine', 'scrub'));
   const engine = await openLmdb(join(directory, 'engine'));
-  return new Promise<number>((resolve, reject) => {
-    engine.onScrubbed = resolve;
-    engine.onDamage = ({ reason }) => reject(new Error(reason));
-  }).finally(() => engine.close());
+  try {
+    return await new Promise<number>((resolve, reject) => {
+      engine.onScrubbed = resolve;
+      engine.onDamage = ({ reason }) => reject(new Error(reason));
+    });
+  } finally {
+    await engine.close();
+  }
 }
 
 test('[E14] [E16] a node is killed at 50 random moments of deletions and compactions', {

@@ -78,7 +78,7 @@ export class Catalogue {
       });
     // A concurrent call with an older listing may drop entries from the cache meanwhile.
     const manifests = await Promise.all(
-      [...ids].map((id) => cached.get(id) ?? turns.run(() => read(id))),
+      [...ids].map(async (id) => cached.get(id) ?? turns.run(() => read(id))),
     );
     const missing = lost.map((name) =>
       this.#folder.damaged({ name }, 'is missing, but the other files of its backup are there'),

@@ -1,6 +1,12 @@
 import type { WantedRange } from '../../storage/engine/index.ts';
 import type { FetchJob, FetchResult } from './fetch-slots.ts';
-import { advanceAll, fragmentLookups, type Lookup, type LookupFile, stubAt } from './key-lookups.ts';
+import {
+  advanceAll,
+  fragmentLookups,
+  type Lookup,
+  type LookupFile,
+  stubAt,
+} from './key-lookups.ts';
 import type { PageRun, Tree } from './page-format.ts';
 import * as format from './page-format.ts';
 import { eachLeaf, indexOf, type PageAt } from './tree-reader.ts';

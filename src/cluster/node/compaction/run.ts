@@ -184,7 +184,7 @@ export class CompactionRun {
   async #forEach(step: (replica: Replica) => Promise<boolean>, trouble: string): Promise<void> {
     let left = [...this.#parts.replicas.all()];
     await this.#until(async () => {
-      const results = await Promise.all(left.map((replica) => replica.isClosed || step(replica)));
+      const results = await Promise.all(left.map(async (one) => one.isClosed || step(one)));
       left = left.filter((_, i) => !results[i]);
       return left[0] && `the replica of group ${left[0].group} ${trouble}`;
     });
