@@ -165,8 +165,10 @@ class Compaction {
         fail(`node ${node} does not answer: repeat the command when it is back`);
       }
       seenAt = performance.now();
-      if (compaction?.id !== this.#id)
+      if (!compaction)
         return fail(`node ${node} has restarted during its compaction: repeat the command`);
+      if (compaction.id !== this.#id)
+        return fail(`another command has begun to compact ${node}: repeat this one afterwards`);
       if (!isRunning(compaction)) return compaction;
       this.#show(node, compaction);
     }

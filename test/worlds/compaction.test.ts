@@ -3,6 +3,7 @@ import { utf8 } from '../../src/base/bytes/index.ts';
 import { type CompactionProgress, isRunning } from '../../src/cluster/node/index.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
 import { requestOf } from '../../src/sim/run/requests.ts';
+import { RETRY_WINDOW_MS } from '../../src/state/store/retries/idempotency-store.ts';
 import { collect } from '../storage/engine/contract.ts';
 import { expectNothingLost } from '../support/nodes.ts';
 import { releasedSoftware } from '../support/released-software.ts';
@@ -110,6 +111,39 @@ test('[E16] a node that has missed the deletion waits until it has applied it', 
   await call(world, 'DeleteTable', { TableName: 'doomed' });
   await compact(world, 'n3');
   expect(secretsOn(world, 'n3')).toEqual([]);
+});
+
+test('[E16] a response with an item is erased when its time is over, although its group gets no write', async () => {
+  const world = await formedWorld(1, { limits: LIMITS });
+  await world.until(() => world.map?.level === world.newestLevel);
+  await createTable(world, 'doomed');
+  await call(world, 'UpdateItem', {
+    TableName: 'doomed',
+    Key: { pk: { S: SECRET } },
+    ReturnValues: 'ALL_NEW',
+  });
+  await call(world, 'DeleteTable', { TableName: 'doomed' });
+  await world.run(1.5 * RETRY_WINDOW_MS);
+  for (const { name } of world.machines) {
+    await compact(world, name);
+    expect(secretsOn(world, name)).toEqual([]);
+  }
+});
+
+test('[E16] of compactions that are started at the same moment, at most one continues', async () => {
+  const world = await formedWorld(1, { limits: LIMITS });
+  const names = world.machines.map(({ name }) => name);
+  await world.until(() =>
+    names.every((name) => nodeOf(world, name).map.level === world.newestLevel),
+  );
+  const started = names.map((node) =>
+    nodeOf(world, node).compactor.request({ kind: 'start-compaction', node, id: 'same' }),
+  );
+  await world.settle(Promise.all(started));
+  const phases = [];
+  for (const name of names) phases.push((await ended(world, name))?.phase);
+  expect(phases.filter((phase) => phase === 'done').length).toBeLessThan(2);
+  await compact(world, 'n1');
 });
 
 describe.each(['deleting', 'erasing-log', 'copying', 'verifying', 'replacing'])(

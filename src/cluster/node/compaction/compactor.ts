@@ -142,11 +142,18 @@ export class Compactor {
     return this.#options.limits?.diskReserveBytes ?? DISK_RESERVE_BYTES;
   }
 
+  async #rival(): Promise<NodeName | undefined> {
+    const { self } = this.#parts.rpc;
+    const { nodes } = await this.#owner.status();
+    return nodes.find(({ name, compaction }) => name !== self && isRunning(compaction))?.name;
+  }
+
   async #start(id: string): Promise<void> {
     const [options, node, reserveBytes] = [this.#options, this.#owner, this.#reserveBytes];
     const { events } = options.monitor;
     const plan = () => this.#roomPlan(false);
-    const run = new CompactionRun({ ...this.#parts, options, node, reserveBytes, plan }, id);
+    const rival = () => this.#rival();
+    const run = new CompactionRun({ ...this.#parts, options, node, reserveBytes, plan, rival }, id);
     this.#run = run;
     events.record('compaction-began', 'this node is being compacted, and others lead meanwhile');
     await run.run();

@@ -65,7 +65,7 @@ export function levelRefusal({ level, nodes }: ClusterStatus): string | undefine
     old.length > 0
       ? `upgrade ${old.map(({ name }) => name).join(', ')}`
       : 'all nodes must be up for the cluster to raise its level';
-  return `a compaction needs version 0.6.0 on all nodes, and the cluster has level ${level}: ${remedy}`;
+  return `a compaction needs version 0.6.0 on all nodes, without a lower --max-level, and the cluster has level ${level}: ${remedy}`;
 }
 
 /** A group of one or two voters can never lose one. It only has to be complete, since the node keeps voting. */

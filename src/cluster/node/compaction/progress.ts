@@ -25,7 +25,7 @@ export interface CompactionProgress {
   readonly share?: number | undefined;
   /** What it waits for, or why it has failed. */
   readonly reason?: string | undefined;
-  /** The size of the engine's file at the beginning, and once it is `done`. They are 0 for a node in memory. */
+  /** The size of the engine's file before it is copied, and once the compaction is `done`. They are 0 for a node in memory. */
   readonly bytesBefore: number;
   readonly bytesAfter?: number | undefined;
 }

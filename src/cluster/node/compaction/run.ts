@@ -1,9 +1,12 @@
+import { supports } from '../../../base/levels/index.ts';
 import { DiskError, wait } from '../../../base/ports/index.ts';
-import { TICK_MS } from '../../../base/timing/index.ts';
+import { REQUEST_TIMEOUT_MS, TICK_MS } from '../../../base/timing/index.ts';
 import { type ClusterMap, type TableId, visibleStatus } from '../../../state/controller/index.ts';
+import { encodeCommand } from '../../../state/store/index.ts';
 import type { EngineCopy, ReplicaStates } from '../../../storage/engine/index.ts';
 import type { WriteAheadLog } from '../../../storage/log/index.ts';
 import type { Replica } from '../../group/index.ts';
+import type { GroupRequests } from '../data/group-requests.ts';
 import type { Leaders } from '../hosting/leaders.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { NodeOptions } from '../options.ts';
@@ -26,6 +29,7 @@ export interface CompactedParts {
   readonly states: ReplicaStates;
   readonly replicas: Replicas;
   readonly leaders: Leaders;
+  readonly groupRequests: GroupRequests;
 }
 
 export interface RunOptions extends CompactedParts {
@@ -33,6 +37,8 @@ export interface RunOptions extends CompactedParts {
   readonly node: CompactedNode;
   readonly reserveBytes: number;
   readonly plan: () => Promise<CompactionPlan>;
+  /** Asks all nodes, and resolves with the name of another one that is being compacted. */
+  readonly rival: () => Promise<string | undefined>;
 }
 
 /** An expected end of a compaction before it is done. */
@@ -70,6 +76,10 @@ export class CompactionRun {
   /** Rejects only on a broken invariant. */
   async run(): Promise<void> {
     try {
+      // Each node shows its compaction before it looks, so that at least one of two sees the other.
+      const rival = await this.#parts.rival();
+      if (rival) throw new Ended('failed', `a compaction of ${rival} began at the same moment`);
+      await this.#forEach((replica) => this.#releaseResponses(replica), 'waits for its leader');
       await this.#parts.leaders.whileAside(async () => {
         await this.#awaitDeletions();
         const { refusal } = await this.#parts.plan();
@@ -86,6 +96,21 @@ export class CompactionRun {
       else if (error instanceof DiskError) this.#report('failed', { reason: error.message });
       else throw error;
     }
+  }
+
+  /**
+   * Responses may have items, and a few expired ones stay until an entry releases them. This precedes the handover, since a new leader
+   * continues the session time at the last entry.
+   */
+  async #releaseResponses({ group, leader }: Replica): Promise<boolean> {
+    const { replicas, groupRequests } = this.#parts;
+    const machine = replicas.data(group)?.machine;
+    if (!machine || !supports(machine.level, 'response-release')) return true;
+    const node = replicas.nodeOf(group, leader);
+    if (node === undefined) return false;
+    const command = encodeCommand({ kind: 'release-responses', session: undefined });
+    const request = { kind: 'propose', group, command } as const;
+    return (await groupRequests.ask(node, request, REQUEST_TIMEOUT_MS)).kind === 'result';
   }
 
   /** A table leaves the map before its groups drop it, and they drop it before this node has deleted its records. */
@@ -147,7 +172,8 @@ export class CompactionRun {
 
   async #replaceEngine(): Promise<void> {
     const { options, node } = this.#parts;
-    this.#report('copying', { share: 0 });
+    // The flushes have made the file longer.
+    this.#report('copying', { share: 0, bytesBefore: this.#fileBytes });
     const copy = options.engine.beginCopy();
     try {
       await this.#fill(copy);
