@@ -51,7 +51,7 @@ const BULK = {
 
 /** Tables and indexes are deleted and created again beside transactions. The other clients are few here, too. */
 const DELETIONS = {
-  tablesPerSecond: 1,
+  tablesPerSecond: 0.3,
   indexesPerSecond: 0.2,
   transactionsPerSecond: 2,
   operationsPerSecond: 10,
@@ -59,6 +59,7 @@ const DELETIONS = {
   hasLargeItems: false,
   steadyWriters: 0,
   searchesPerSecond: 0,
+  expiringPerSecond: 0,
   beginsOld: false,
 } as const satisfies Partial<Drawn>;
 
