@@ -46,12 +46,12 @@ const SITE = 'https://app.example';
 /** A node whose operator has named a site for `--cors-origins`. */
 const OPEN_NODE = { ...NODE, origins: new Origins([SITE], 'node:8000') };
 
-const BODIES: Readonly<Record<string, string>> = {
-  '/_flotilla/indexes': '{"table":"t","index":"i","side":"items"}',
-  '/_flotilla/backups': '{"kind":"create","name":"nightly"}',
-  '/_flotilla/compactions': '{"kind":"plan-compaction","node":"n1"}',
-  '/_flotilla/dev': '{"kind":"stop-load"}',
-};
+const BODIES = new Map([
+  ['/_flotilla/indexes', '{"table":"t","index":"i","side":"items"}'],
+  ['/_flotilla/backups', '{"kind":"create","name":"nightly"}'],
+  ['/_flotilla/compactions', '{"kind":"plan-compaction","node":"n1"}'],
+  ['/_flotilla/dev', '{"kind":"stop-load"}'],
+]);
 
 /** A request that every route of its method takes. */
 function request(
@@ -61,7 +61,7 @@ function request(
 ): PlainRequest {
   const type = path === REGIONS_PATH ? MESSAGE_TYPE : 'application/json';
   const all = { 'content-type': type, 'x-amz-target': 'X', ...headers };
-  const body = utf8(BODIES[path] ?? '{"kind":"leave","groups":[1]}');
+  const body = utf8(BODIES.get(path) ?? '{"kind":"leave","groups":[1]}');
   return { method, path, query: '', header: (name: HeaderName) => all[name], body };
 }
 
