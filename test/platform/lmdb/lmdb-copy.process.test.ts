@@ -220,8 +220,9 @@ describe('the compaction of LMDB', () => {
     await modelled.engine.close();
   });
 
+  if (!includesTier('release')) return;
   // These calls follow each other within one step. The first `fsync` of the writer thread is that of the copy.
-  it.runIf(includesTier('release') && spawnSync('strace', ['true']).status === 0).each([
+  it.runIf(spawnSync('strace', ['true']).status === 0).each([
     ['fsync:error=ENOSPC:when=1', 'refused full'],
     ['/^rename:signal=KILL:when=1', 'SIGKILL'],
     ['/^rename:signal=KILL:when=2', 'SIGKILL'],
