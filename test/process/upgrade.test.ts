@@ -58,7 +58,7 @@ test('[V2] [K7] a cluster of 0.5.0 is upgraded node by node while it deletes a t
   const clients = new SdkClients(cluster.nodes);
   onTestFinished(() => clients.stop());
   const described = async () =>
-    JSON.stringify(await ask(first, 'DescribeTable', { TableName: WRECK }));
+    JSON.stringify(await ask(first, 'DescribeTable', { TableName: WRECK }).catch(String));
   await ask(first, 'DeleteTable', { TableName: WRECK });
   for (const node of cluster.nodes) {
     expect(await described()).toContain('"DELETING"');
