@@ -27,7 +27,7 @@ export const DROP_MUTANTS: readonly Mutant[] = [
     file: 'storage/engine/replica-state.ts',
     from: 'this.#snapshots.size === 0 && ',
     to: '',
-    test: model,
+    test: { file: model.file, name: 'a view keeps its records' },
   },
   {
     name: 'a recovery brings a dropped table back',

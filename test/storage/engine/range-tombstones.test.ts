@@ -143,3 +143,19 @@ test('[E14] a range tombstone is flushed after five seconds, and nothing may be 
   expect([0, 4_999, 5_000].map(needsFlushAt)).toEqual([false, false, true]);
   expect(() => state.apply(2, 1, [{ key: utf8('gone!'), value: utf8('') }])).toThrow('[E14]');
 });
+
+test('[E14] a view keeps its records although a later range tombstone is flushed', async () => {
+  const states = openReplicaStates(new MemoryEngine(), OPTIONS);
+  const state = await states.open(1);
+  const keys = PREFIXES.flatMap((prefix) => Array.from({ length: 50 }, (_, i) => `${prefix}${i}`));
+  const writes = keys.map((key) => ({ key: utf8(key), value: utf8('kept') }));
+  state.apply(1, 1, writes);
+  await state.flush();
+  const read = consumer(state.view(), new Map(keys.map((key) => [key, 'kept'])), 9);
+  state.apply(2, 1, [rangeTombstone(utf8('t-h'), 50)]);
+  await state.flush();
+  await states.deleteGarbage();
+  expect(read(Number.POSITIVE_INFINITY)).toBe(true);
+  await states.deleteGarbage();
+  expect(state.hiddenRecords).toBe(0);
+});
