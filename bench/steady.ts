@@ -1,4 +1,4 @@
-/** What calls cost that come at an even, moderate rate, and so share few turns, frames and writes to the log. README.md describes the method. */
+/** Measures the cost of calls at an even, moderate rate, at which they share few turns, frames and writes to the log. README.md describes the method. */
 import { fillAll } from './harness/alternate.ts';
 import { fillIndexedTables } from './harness/indexed-tables.ts';
 import { counts, namesOf, someOf } from './harness/options.ts';

@@ -9,6 +9,7 @@ import {
   isRunning,
 } from '../cluster/node/index.ts';
 import { hostOf, type NodeName, nodesNamed } from '../state/controller/index.ts';
+import { pause } from '../tools/client/index.ts';
 import { type Asked, answerTo, fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { sizeText } from './progress.ts';
@@ -148,12 +149,12 @@ class Compaction {
     const until = performance.now() + SETTLE_MS_MAX;
     while (!this.#isInterrupted && performance.now() < until) {
       if (!(await planOf(this.#endpoint, node)).refusal) return;
-      await pause();
+      await pause(POLL_MS);
     }
   }
 
   async #follow(node: NodeName): Promise<CompactionProgress> {
-    for (let seenAt = performance.now(), isCancelled = false; ; await pause()) {
+    for (let seenAt = performance.now(), isCancelled = false; ; await pause(POLL_MS)) {
       if (this.#isInterrupted && !isCancelled) {
         await ask(this.#endpoint, { kind: 'cancel-compaction', node, id: this.#id });
         isCancelled = true;
@@ -188,8 +189,4 @@ class Compaction {
     console.error('interrupted: all nodes have their data, and none is being compacted');
     process.exit(INTERRUPTED);
   }
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, POLL_MS));
 }

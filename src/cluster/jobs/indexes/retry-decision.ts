@@ -3,7 +3,7 @@ import { PROBATION_MS } from '../../../base/timing/index.ts';
 /** One stall costs a node its groups until its probation ends. A round may have the work of an hour, so it waits this long for them. */
 export const LEADERSHIP_WAIT_MS = 2 * PROBATION_MS;
 
-/** What a round of a backfill knows when entries were refused. */
+/** The state of a backfill's round after the index has refused entries. */
 export interface Refusal {
   /** The number of refusals since the last progress, including this one. */
   readonly failures: number;

@@ -14,7 +14,7 @@ export const rollOverShard: CommandKind<RollOverShardCommand> = {
   kind: 'roll-over-shard',
   code: 30,
   level: levelFor('rollovers'),
-  usesReserve: () => true,
+  usesReserve: true,
 
   write(writer, command) {
     writeShardEpoch(writer, command);
