@@ -24,7 +24,7 @@ export function lazily<A extends unknown[]>(
 }
 
 /** Adds the options of a command that asks a running cluster. */
-export function asking(command: Command): Command {
+export function asking<C extends Command>(command: C): C {
   return command
     .option('--endpoint <url>', 'API address of any node', endpoint, DEFAULT_ENDPOINT)
     .option(

@@ -4,6 +4,7 @@ import type { AuditScope } from '../server/http/index.ts';
 import type { ServerOptions } from '../server/startup/index.ts';
 import { wholeNumber } from './arguments.ts';
 import { fail } from './fail.ts';
+import type { CommandWithExample } from './help.ts';
 
 const MIB = 1024 * 1024;
 
@@ -51,12 +52,13 @@ export function auditOf({
   return undefined;
 }
 
-export function addAuditCommand(program: Command): void {
+export function addAuditCommand(program: CommandWithExample): void {
   program
     .command('audit')
     .description('the audit log of a node')
     .command('verify')
     .description('check that no record was changed, removed or added')
+    .example('flotilla audit verify /var/log/flotilla-audit')
     .argument('<dir>', 'directory of the audit log')
     .option('--expect <hash>', 'a hash that was noted earlier, which some record must have')
     .option('--json', 'print JSON')

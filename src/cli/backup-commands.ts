@@ -1,5 +1,6 @@
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import { asking, duration, lazily, names, wholeNumber } from './arguments.ts';
+import type { CommandWithExample } from './help.ts';
 import { addReaderFlags } from './store-flags.ts';
 
 const backup = () => import('./backup.ts');
@@ -7,10 +8,11 @@ const AS_JSON = ['--json', 'print JSON'] as const;
 const NO_WAIT = ['--no-wait', 'exit when the cluster goes on by itself'] as const;
 
 /** Adds `flotilla backup` and `flotilla restore`. */
-export function addBackupCommands(program: Command): void {
+export function addBackupCommands(program: CommandWithExample): void {
   const command = program.command('backup').description('backups in the backup store');
   asking(command.command('create', { isDefault: true }))
     .description('back up tables at one instant; this is what `flotilla backup` alone does')
+    .example('flotilla backup create --name before-release')
     .option(
       '--tables <list>',
       'only these tables (default: all, with the keys of the cluster)',
@@ -22,16 +24,19 @@ export function addBackupCommands(program: Command): void {
     .action(lazily(async () => (await backup()).createBackup));
   asking(command.command('list'))
     .description('list the backups and archives in the store, also those of other clusters')
+    .example('flotilla backup list')
     .option(...AS_JSON)
     .action(lazily(async () => (await backup()).listBackups));
   asking(command.command('delete'))
     .description(
       'delete a backup, cancel a backup or an export in progress, or delete an archive that is no longer written',
     )
+    .example('flotilla backup delete 01798867136606-f831cf0c')
     .argument('<id>', 'id of the backup or the archive')
     .action(lazily(async () => (await backup()).deleteBackup));
   asking(command.command('schedule'))
     .description('back up the whole cluster regularly')
+    .example('flotilla backup schedule --every 24h --keep 7')
     .addOption(
       new Option('--every <duration>', 'time between two backups: 30m, 24h').argParser(duration),
     )
@@ -42,12 +47,14 @@ export function addBackupCommands(program: Command): void {
     .description(
       'read and check every file of backups and archives; it needs only the store, and the exit code is 1 if one is damaged or its master key is missing',
     )
+    .example('flotilla backup verify before-release --backup-store /mnt/backups')
     .argument('[ids...]', 'ids or names of backups, or ids of archives (default: all)')
     .action(lazily(async () => (await import('./verify-backups.ts')).verifyBackups));
   addReaderFlags(command.command('drill'))
     .description(
       'restore the newest backups and archive into a scratch cluster and check them; it only reads the store, and the exit code is 1 unless all is well',
     )
+    .example('flotilla backup drill --backup-store /mnt/backups --scratch /var/tmp')
     .option(
       '--scratch <directory>',
       'where the scratch cluster keeps one table at a time (default: the temporary directory)',
@@ -68,6 +75,7 @@ export function addBackupCommands(program: Command): void {
     .description(
       'create tables and keys from a backup, or from an archive as of a time; the exit code is 1 if a table is left out',
     )
+    .example('flotilla restore before-release --tables orders --suffix=-old')
     .argument('[backup]', "id of a backup, or a name for this cluster's newest backup with it")
     .option(
       '--time <time>',

@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import type { ClusterStatus } from '../cluster/node/index.ts';
 import type { ListedIndex, SliceOutcome } from '../cluster/service/index.ts';
 import {
@@ -21,6 +21,7 @@ import {
 import { asking } from './arguments.ts';
 import { writeBundle } from './bundle.ts';
 import { ask, fetchStatus } from './endpoint.ts';
+import type { CommandWithExample } from './help.ts';
 import { send } from './send.ts';
 import { styled } from './style.ts';
 
@@ -42,9 +43,10 @@ const COLOURS = { ok: 'green', skipped: 'dim', warning: 'yellow', problem: 'red'
 const STATE_WIDTH = 9;
 const CHECK_WIDTH = 14;
 
-export function addDoctor(program: Command, version: string): void {
+export function addDoctor(program: CommandWithExample, version: string): void {
   asking(program.command('doctor'))
     .description('check a cluster and say what to do; the exit code is 1 if there is a problem')
+    .example('flotilla doctor --checks groups,disks')
     .option('--json', 'print JSON')
     .option('--checks <list>', `only some of ${CHECKS.join(',')}`, checkNames)
     .option('--table <name>', 'compare only the indexes of this table')

@@ -1,5 +1,6 @@
-import { type Command, Option } from 'commander';
+import { Option } from 'commander';
 import { asking, duration, lazily, pause, wholeNumber } from './arguments.ts';
+import type { CommandWithExample } from './help.ts';
 
 const keys = () => import('./keys.ts');
 
@@ -20,18 +21,20 @@ const SAME_AS = [
 const AS_JSON = ['--json', 'print JSON'] as const;
 
 /** Adds `flotilla keys`. */
-export function addKeysCommands(program: Command): void {
+export function addKeysCommands(program: CommandWithExample): void {
   const command = program
     .command('keys')
     .description('access keys, with which clients sign requests');
   command
     .command('master')
     .description('write a new master key to a file, for all nodes of a cluster')
+    .example('flotilla keys master master.key')
     .argument('<file>', 'a file outside the data directory')
     .option('--add', 'add a key to an existing file, to rotate the master key')
     .action(lazily(async () => (await keys()).writeMasterKey));
   asking(command.command('create'))
     .description('create a key, and print its secret this one time')
+    .example('flotilla keys create shop --policy read-write')
     .argument(...NAME)
     .requiredOption(...POLICY)
     .option(...SAME_AS)
@@ -40,16 +43,19 @@ export function addKeysCommands(program: Command): void {
     .action(lazily(async () => (await keys()).createKey));
   asking(command.command('list'))
     .description('list the keys without their secrets')
+    .example('flotilla keys list')
     .option(...AS_JSON)
     .action(lazily(async () => (await keys()).listKeys));
   asking(command.command('update'))
     .description('change the policy or the rate of a key')
+    .example('flotilla keys update shop --rate 500')
     .argument(...NAME)
     .option(...POLICY)
     .option(...RATE)
     .action(lazily(async () => (await keys()).updateKey));
   asking(command.command('rotate'))
     .description('give a key a new id and secret')
+    .example('flotilla keys rotate shop --grace 1h')
     .argument(...NAME)
     .addOption(
       new Option('--grace <duration>', 'how long the old secret stays valid: 0s, 30m, 48h')
@@ -61,16 +67,19 @@ export function addKeysCommands(program: Command): void {
     .action(lazily(async () => (await keys()).rotateKey));
   asking(command.command('revoke'))
     .description('delete a key, and so end its sessions')
+    .example('flotilla keys revoke shop')
     .argument(...NAME)
     .action(lazily(async () => (await keys()).revokeKey));
   asking(command.command('reseal'))
     .description('encrypt all secrets with the newest master key')
+    .example('flotilla keys reseal --master-key master.key')
     .action(lazily(async () => (await keys()).resealKeys));
   command
     .command('session')
     .description(
       'print temporary credentials for the key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
     )
+    .example('flotilla keys session --duration 15m --policy read-only')
     .addOption(
       new Option('--duration <duration>', 'how long they are valid')
         .argParser(duration)

@@ -95,13 +95,17 @@ const ACCOUNT = [
 /** All commands with their options. `main.ts` parses the command line with it, and a test generates docs/configuration.md from it. */
 export const program = new ConfigurableCommand('flotilla')
   .description('A distributed, persistent, fault-tolerant NoSQL database with the DynamoDB API')
+  .example('flotilla dev')
   .version(version)
   // The process exits by itself, when its output is written. All commands below inherit this.
   .exitOverride();
 
+program.commandsGroup('Running:');
 program
   .command('dev')
   .description('run a cluster on this machine until Ctrl-C; the next start finds its data')
+  .example('flotilla dev --memory --nodes 1 --tables template.yaml')
+  .optionsGroup('Cluster:')
   .option('--nodes <n>', 'number of nodes, 1 to 9', wholeNumber(1, 9), 3)
   .option(
     '--port <port>',
@@ -109,29 +113,17 @@ program
     port,
     8000,
   )
+  .option('--host <host>', 'address of the API; 0.0.0.0 in a container', host, '127.0.0.1')
+  .option(
+    '--console-port <port>',
+    'port of the web console; if it is taken or 0, a free port is used',
+    wholeNumber(0, 65_535),
+    8080,
+  )
   .addOption(
     new Option('--data <dir>', 'directory of the data').default('./flotilla-data').conflicts([]),
   )
   .option('--memory', 'run all nodes in one process and keep the data in memory')
-  .option(
-    '--separate-keys [n]',
-    'give each access key and region its own tables, for the n most recently used keys (default: 64); needs --memory and --nodes 1',
-    wholeNumber(1, 1_000),
-  )
-  .option('--host <host>', 'address of the API; 0.0.0.0 in a container', host, '127.0.0.1')
-  .option(
-    '--tables <file>',
-    'create these tables: CreateTable inputs or a template, in JSON or YAML',
-  )
-  .option(
-    '--template <file>',
-    'create the tables and run the stream triggers of SAM, CloudFormation or a serverless.yml (docs/templates.md)',
-  )
-  .option('--items <file>', 'items of new tables: a list for each, in JSON or YAML')
-  .option('--function-urls <pairs...>', 'post the events of its functions: NAME=URL …', assignments)
-  .option('--parameters <pairs...>', 'parameters of the template: NAME=VALUE …', assignments)
-  .option(...CORS_ORIGINS)
-  .option(...ENFORCE_THROUGHPUT)
   .option(...REGION)
   .option(...ACCOUNT)
   .option(
@@ -144,6 +136,34 @@ program
     'delay of the messages between --regions',
     wholeNumber(0, 3_600_000),
   )
+  .optionsGroup('Tables:')
+  .option(
+    '--tables <file>',
+    'create these tables: CreateTable inputs or a template, in JSON or YAML',
+  )
+  .option('--items <file>', 'items of new tables: a list for each, in JSON or YAML')
+  .option(
+    '--template <file>',
+    'create the tables and run the stream triggers of SAM, CloudFormation or a serverless.yml (docs/templates.md)',
+  )
+  .option('--parameters <pairs...>', 'parameters of the template: NAME=VALUE …', assignments)
+  .option(
+    '--function-urls <pairs...>',
+    "post the events of the template's functions to servers of your own: NAME=URL …",
+    assignments,
+  )
+  .optionsGroup('Tests:')
+  .option(
+    '--separate-keys [n]',
+    'give each access key and region its own tables, for the n most recently used keys (default: 64); needs --memory and --nodes 1',
+    wholeNumber(1, 1_000),
+  )
+  .option(
+    '--strict [seed]',
+    'fail in all ways that DynamoDB may (docs/test-failures.md)',
+    wholeNumber(0, Number.MAX_SAFE_INTEGER),
+  )
+  .option(...ENFORCE_THROUGHPUT)
   .option('--no-wait-for-indexes', 'let reads of global indexes miss recent writes, as in DynamoDB')
   .option(
     '--root-status <code>',
@@ -151,24 +171,21 @@ program
     rootStatus,
     200,
   )
-  .option(
-    '--strict [seed]',
-    'fail in all ways that DynamoDB may (docs/test-failures.md)',
-    wholeNumber(0, Number.MAX_SAFE_INTEGER),
-  )
   .option('--log-requests', 'print each request with its outcome')
-  .option(
-    '--console-port <port>',
-    'port of the web console; a free one if it is taken, or 0',
-    wholeNumber(0, 65_535),
-    8080,
-  )
+  .optionsGroup('Security:')
+  .option(...CORS_ORIGINS)
   .option(...CONSOLE_HOSTS)
   .action(lazily(async () => (await import('./dev/dev.ts')).dev));
 
 const start = program
   .command('start')
   .description('run the node of this machine in the foreground, or several with --processes')
+  .example(
+    'flotilla start --node a --data /var/lib/flotilla',
+    '--http 10.0.0.1:8000 --peer 10.0.0.1:7000',
+    '--initial-cluster a=10.0.0.1:7000,b=10.0.0.2:7000,c=10.0.0.3:7000',
+  )
+  .optionsGroup('Node:')
   .option(
     '--config <file>',
     'TOML file with any of these options; environment variables such as FLOTILLA_STOP_DELAY override the file, and flags override both',
@@ -179,6 +196,11 @@ const start = program
   .requiredOption(
     '--peer <host:port>',
     'address on which this node listens for the other nodes',
+    address,
+  )
+  .option(
+    '--admin <host:port>',
+    'separate listener for the administration API (default: on --http)',
     address,
   )
   .option(
@@ -212,29 +234,19 @@ const start = program
       .argParser(address)
       .hideHelp(),
   )
-  .option(...CORS_ORIGINS)
-  .option(...CONSOLE_HOSTS)
-  .option(...ENFORCE_THROUGHPUT)
-  .option(...REGION)
-  .option(...ACCOUNT)
-  .option(
-    '--peers <file>',
-    'TOML file with the clusters of other regions, for global tables (docs/global-tables.md)',
-  )
   .option(
     '--wait-for-indexes',
     'let reads of global indexes wait for the writes that this node has acknowledged',
   )
-  .option('--auth', 'refuse requests that are not signed with an access key (docs/security.md)')
-  .option('--public-localnodes', 'with --auth, still list the nodes at /localnodes without a key')
-  .option(
-    '--master-key <file>',
-    'key that encrypts the secrets of access keys and backups, the same on each node',
+  .addOption(
+    new Option(
+      '--stop-delay <duration>',
+      'how long a stopping node keeps serving, so that load balancers notice; it applies only if the node has had a health check in the last minute',
+    )
+      .argParser(pause)
+      .default(pause('5s'), '5s'),
   )
-  .option(
-    '--auth-region <name>',
-    'the region that signatures must name, besides local (default: any)',
-  )
+  .optionsGroup('Cluster:')
   .option(
     '--initial-cluster <list>',
     'the first nodes of a new cluster: NAME=HOST:PORT,…, the same list on each of them',
@@ -255,38 +267,6 @@ const start = program
     'failure domain: replicas of a group are placed in different zones where possible',
     'default',
   )
-  .option(
-    '--admin <host:port>',
-    'separate listener for the administration API (default: on --http)',
-    address,
-  )
-  .option(
-    '--table-metrics <n>',
-    'number of tables whose requests each process shows in its metrics: the troubled and the busiest ones',
-    wholeNumber(0, 10_000),
-    PUBLISHED_TABLES,
-  )
-  .addOption(
-    new Option('--log-segment <MiB>', 'for tests: a short log lets go of what is old sooner')
-      .argParser(wholeNumber(1, 1024))
-      .hideHelp(),
-  )
-  .addOption(
-    new Option(
-      '--group-size <MiB>',
-      'groups are added so that none holds more items than this; the same on each node',
-    )
-      .argParser(wholeNumber(4, 1024 * 1024))
-      .default(4096),
-  )
-  .addOption(
-    new Option(
-      '--stream-size <MiB>',
-      'a group that has more stream records than this deletes the oldest before they are 24 hours old; the same on each node',
-    )
-      .argParser(wholeNumber(4, 1024 * 1024))
-      .default(1024),
-  )
   .addOption(
     new Option(
       '--replace-after <duration>',
@@ -295,38 +275,33 @@ const start = program
       .argParser(duration)
       .default(duration('5m'), '5m'),
   )
-  .addOption(
-    new Option(
-      '--stop-delay <duration>',
-      'how long a node that is to stop serves on, so that load balancers notice; not if none has asked for its health in the last minute',
-    )
-      .argParser(pause)
-      .default(pause('5s'), '5s'),
-  )
-  .option(
-    '--connections-per-address <n>',
-    'most connections that one IP address may have to --http (default: no limit)',
-    wholeNumber(1, 100_000),
-  )
-  .option(
-    '--memory-limit <size>',
-    'the anonymous memory of all processes together, from which the sizes of their queues derive; for each by default 1GiB, at least 512MiB',
-    memorySize,
-  )
   .option(
     '--max-level <n>',
     'keep the cluster at this level or below, so that an older build can be put back (docs/upgrading.md)',
     wholeNumber(1, 255),
   )
+  .option(...REGION)
+  .option(...ACCOUNT)
   .option(
-    '--skip-entry <list>',
-    'skip a log entry that no replica can apply: GROUP:INDEX:TERM as the node has logged it; may be repeated (docs/repair.md)',
-    entries,
+    '--peers <file>',
+    'TOML file with the clusters of other regions, for global tables (docs/global-tables.md)',
   )
-  .action(lazily(async () => (await import('./start.ts')).start));
+  .optionsGroup('Security:')
+  .option('--auth', 'refuse requests that are not signed with an access key (docs/security.md)')
+  .option(
+    '--master-key <file>',
+    'key that encrypts the secrets of access keys and backups, the same on each node',
+  )
+  .option(
+    '--auth-region <name>',
+    'the region that signatures must name, besides local (default: any)',
+  )
+  .option('--public-localnodes', 'with --auth, still list the nodes at /localnodes without a key')
+  .option(...CORS_ORIGINS)
+  .option(...CONSOLE_HOSTS);
 addTlsFlags(start);
 addAuditFlags(start);
-addStoreFlags(start)
+addStoreFlags(start.optionsGroup('Backups:'))
   .option(
     '--encrypt-backups',
     'encrypt new files of backups and archives with the master key; the same on each node',
@@ -339,10 +314,58 @@ addStoreFlags(start)
     )
       .argParser(duration)
       .default(duration('10s'), '10s'),
-  );
+  )
+  .optionsGroup('Limits:')
+  .option(
+    '--memory-limit <size>',
+    'anonymous memory of all processes together, which sets the sizes of their queues; each process needs 512MiB (default: 1GiB for each process)',
+    memorySize,
+  )
+  .option(
+    '--connections-per-address <n>',
+    'most connections that one IP address may have to --http (default: no limit)',
+    wholeNumber(1, 100_000),
+  )
+  .option(...ENFORCE_THROUGHPUT)
+  .addOption(
+    new Option(
+      '--group-size <MiB>',
+      'size of the items in a group above which the cluster adds groups; the same on each node',
+    )
+      .argParser(wholeNumber(4, 1024 * 1024))
+      .default(4096),
+  )
+  .addOption(
+    new Option(
+      '--stream-size <MiB>',
+      'size of the stream records in a group above which the oldest are deleted early; the same on each node',
+    )
+      .argParser(wholeNumber(4, 1024 * 1024))
+      .default(1024),
+  )
+  .option(
+    '--table-metrics <n>',
+    'number of tables whose requests each process shows in its metrics; it prefers tables with errors and busy ones',
+    wholeNumber(0, 10_000),
+    PUBLISHED_TABLES,
+  )
+  .addOption(
+    new Option('--log-segment <MiB>', 'for tests: a short log lets go of what is old sooner')
+      .argParser(wholeNumber(1, 1024))
+      .hideHelp(),
+  )
+  .optionsGroup('Repair:')
+  .option(
+    '--skip-entry <list>',
+    'skip a log entry that no replica can apply: GROUP:INDEX:TERM as the node has logged it; may be repeated (docs/repair.md)',
+    entries,
+  )
+  .action(lazily(async () => (await import('./start.ts')).start));
 
+program.commandsGroup('Monitoring:');
 asking(program.command('status'))
   .description('show the nodes, groups, tables and shards of a cluster')
+  .example('flotilla status --endpoint http://10.0.0.1:8000')
   .option('--json', 'print JSON')
   .option('--watch', 'repeat every second until Ctrl-C')
   .option(
@@ -355,6 +378,7 @@ asking(program.command('status'))
 
 asking(program.command('events'))
   .description('show what has happened to the nodes of a cluster, in one order')
+  .example('flotilla events --since 10m --warnings')
   .option('--json', 'print JSON; with --follow, one event on each line')
   .option('-f, --follow', 'keep printing new events until Ctrl-C')
   .option('--since <duration>', 'only the events of the last 90s, 5m or 1h', duration)
@@ -371,33 +395,22 @@ asking(program.command('events'))
 
 addDoctor(program, version);
 
-const groups = program.command('groups').description('Raft groups, which hold the shards');
-asking(groups.command('list'))
-  .description('list the groups with their leaders, nodes and numbers of shards')
-  .option('--json', 'print JSON')
-  .action(listGroups);
-asking(groups.command('join'))
-  .description('give a new group, or one that had left, its share of the shards')
-  .argument('<id>', 'number of the group', wholeNumber(1, ID_MAX))
-  .option('--nodes <list>', 'nodes that get the replicas of a new group: NAME,NAME,…', nodeNames)
-  .action(joinGroup);
-asking(groups.command('leave'))
-  .description('move all shards of these groups to the other groups')
-  .argument('<ids...>', 'numbers of the groups', wholeNumbers(1, ID_MAX))
-  .action(leaveGroups);
-
+program.commandsGroup('Cluster:');
 const nodesCommand = program.command('nodes').description('nodes of the cluster');
 asking(nodesCommand.command('list'))
   .description('list the nodes with their states and numbers of replicas')
+  .example('flotilla nodes list')
   .option('--json', 'print JSON')
   .action(listNodes);
 asking(nodesCommand.command('drain'))
   .description('move all replicas of a node, or of all nodes of a host, to the other nodes')
+  .example('flotilla nodes drain c --wait')
   .argument('<name>', 'name of the node, or of a host for all its nodes', nodeName)
   .option('--wait', 'show bytes left, rate and estimated time until the node is empty')
   .action(drainNode);
 asking(nodesCommand.command('compact'))
   .description('give free pages back to the file system, and erase the items of deleted tables')
+  .example('flotilla nodes compact --dry-run')
   .argument('[names...]', 'names of the nodes or their hosts; by default all', eachNodeName)
   .option('--dry-run', 'only print the gain and the room that is needed')
   .addOption(
@@ -407,20 +420,24 @@ asking(nodesCommand.command('compact'))
   .action(lazily(async () => (await import('./compact.ts')).compactNodes));
 asking(nodesCommand.command('limit'))
   .description('limit the rate at which each node copies, moves and deletes data in the background')
+  .example('flotilla nodes limit 50')
   .argument('<MiB/s>', 'the limit, or none', (text) =>
     text === 'none' ? text : wholeNumber(1, 1_000_000)(text),
   )
   .action(limitNodes);
 asking(nodesCommand.command('prefer'))
   .description('let the nodes of one zone lead the groups, as long as they can')
+  .example('flotilla nodes prefer east')
   .argument('<zone>', 'the zone, or none')
   .action(preferZone);
 asking(nodesCommand.command('undrain'))
   .description('end the draining of a node, which gets its share of the replicas again')
+  .example('flotilla nodes undrain c')
   .argument('<name>', 'name of the node, or of a host for all its nodes', nodeName)
   .action(undrainNode);
 asking(nodesCommand.command('remove'))
   .description('remove a node or a host that holds no replicas any more')
+  .example('flotilla nodes remove c')
   .argument('<name>', 'name of the node, or of a host for all its nodes', nodeName)
   .action(removeNode);
 
@@ -428,29 +445,52 @@ asking(nodesCommand.command('forget'))
   .description(
     'give up nodes or hosts that are lost for good, where groups have lost their majority',
   )
+  .example('flotilla nodes forget b c')
   .argument('<names...>', 'names of the nodes or their hosts', eachNodeName)
   .option('--lose-data', 'do it; without this option the command only says what would be lost')
   .option('--lose-groups', 'also give up groups of which no replica is left')
   .action(forgetNodes);
 
+const groups = program.command('groups').description('Raft groups, which hold the shards');
+asking(groups.command('list'))
+  .description('list the groups with their leaders, nodes and numbers of shards')
+  .example('flotilla groups list')
+  .option('--json', 'print JSON')
+  .action(listGroups);
+asking(groups.command('join'))
+  .description('give a new group, or one that had left, its share of the shards')
+  .example('flotilla groups join 4 --nodes a,b,c')
+  .argument('<id>', 'number of the group', wholeNumber(1, ID_MAX))
+  .option('--nodes <list>', 'nodes that get the replicas of a new group: NAME,NAME,…', nodeNames)
+  .action(joinGroup);
+asking(groups.command('leave'))
+  .description('move all shards of these groups to the other groups')
+  .example('flotilla groups leave 2 3')
+  .argument('<ids...>', 'numbers of the groups', wholeNumbers(1, ID_MAX))
+  .action(leaveGroups);
+
 const shards = program.command('shards').description('shards, the hash ranges of tables');
 asking(shards.command('list'))
   .description('list the shards with their groups, moves, sizes and loads')
+  .example('flotilla shards list --table orders')
   .option('--table <name>', 'only the shards of this table')
   .option('--json', 'print JSON')
   .action(listShards);
 asking(shards.command('move'))
   .description('move a shard to another group, where it stays until groups join or leave')
+  .example('flotilla shards move 17 --to 4')
   .argument('<shard>', 'number of the shard', wholeNumber(1, ID_MAX))
   .requiredOption('--to <group>', 'number of the group', wholeNumber(1, ID_MAX))
   .action(moveShard);
 asking(shards.command('split'))
   .description('split a shard in the middle of its range or at a hash')
+  .example('flotilla shards split 17')
   .argument('<shard>', 'number of the shard', wholeNumber(1, ID_MAX))
   .option('--at <hash>', 'first hash of the upper shard, 16 hex digits', hash)
   .action(splitShard);
 asking(shards.command('merge'))
   .description('merge two neighbouring shards of one group')
+  .example('flotilla shards merge 20 21')
   .argument('<shard>', 'number of the shard with the lower hashes', wholeNumber(1, ID_MAX))
   .argument(
     '<next>',
@@ -459,14 +499,15 @@ asking(shards.command('merge'))
   )
   .action(mergeShards);
 asking(shards.command('reopen'))
-  .description('serve a hole again that nodes forget has left, without the items that were lost')
+  .description('serve a shard again that `nodes forget` has left as a hole, without its lost items')
+  .example('flotilla shards reopen 17')
   .argument('<shard>', 'number of the shard', wholeNumber(1, ID_MAX))
   .action(reopenShard);
 
-addBackupCommands(program);
 const regions = program.command('regions').description('global tables');
 asking(regions.command('compare'))
   .description('compare the replicas of a global table; the exit code is 1 if they differ')
+  .example('flotilla regions compare orders --peers peers.toml')
   .argument('<table>', 'name of the table')
   .requiredOption('--peers <file>', 'the file that the nodes have as --peers')
   .option(
@@ -484,29 +525,41 @@ asking(regions.command('import'))
   .description(
     'apply the writes that compare --removed has printed, unless their items have changed since',
   )
+  .example('flotilla regions import orders unsent.jsonl')
   .argument('<table>', 'name of the table')
   .argument('<files...>', 'the reviewed lines of all removed regions')
   .action(lazily(async () => (await import('./regions.ts')).importWrites));
 asking(regions.command('remove'))
   .description('end the replication with a region without asking it; it keeps its table')
+  .example('flotilla regions remove orders eu-west-1')
   .argument('<table>', 'name of the table')
   .argument('<region>', 'the other region')
   .action(lazily(async () => (await import('./regions.ts')).remove));
 asking(regions.command('abandon'))
   .description('finish the deletion of a replica now, and lose the writes that it has not sent')
+  .example('flotilla regions abandon orders')
   .argument('<table>', 'name of the table')
   .action(lazily(async () => (await import('./regions.ts')).abandon));
 
-addStreamsCommands(program);
-addTransferCommands(program);
+program.commandsGroup('Security:');
+addKeysCommands(program);
 addCertsCommand(program);
 addAuditCommand(program);
-addKeysCommands(program);
+
+program.commandsGroup('Backups:');
+addBackupCommands(program);
+
+program.commandsGroup('Data:');
+addTransferCommands(program);
+addStreamsCommands(program);
+
+program.commandsGroup('Tests:');
 addTestCommands(program);
 
 program
   .command('sim')
   .description('simulate a cluster under faults; a seed replays the run')
+  .example('flotilla sim --seed 7 --nodes 3 --minutes 0.5')
   .option('--seed <n>', 'seed of the run (default: random)', wholeNumber(0, 2 ** 53 - 1))
   .option('--nodes <n>', 'number of nodes', wholeNumber(1, 9), 5)
   .option('--minutes <m>', 'simulated minutes with clients and faults', minutes, 1)
@@ -514,3 +567,5 @@ program
   .option('--outside', 'let clocks, the backup store and copies of directories be wrong instead')
   .option('--trace <file>', 'write every event to this file, as JSON lines')
   .action(lazily(async () => (await import('./sim.ts')).sim));
+
+program.commandsGroup('Help:').helpCommand(true);

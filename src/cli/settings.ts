@@ -3,6 +3,7 @@ import { parse, TomlError } from 'smol-toml';
 import { UNDECODABLE } from '../base/bytes/index.ts';
 import { readTextFileSync } from '../platform/system/index.ts';
 import { asking } from './arguments.ts';
+import { CommandWithExample } from './help.ts';
 import { STORE_FLAGS } from './store-flags.ts';
 
 const PREFIX = 'FLOTILLA_';
@@ -20,8 +21,8 @@ const SWITCHES = new Map([
  * A command whose options may also come from the environment, and otherwise from the file that `--config` names. The names follow from the
  * flags, so that a new option needs nothing here. commander's own `Option.env` would take `FLOTILLA_AUTH=false` for true.
  */
-export class ConfigurableCommand extends Command {
-  override createCommand(name?: string): Command {
+export class ConfigurableCommand extends CommandWithExample {
+  override createCommand(name?: string): ConfigurableCommand {
     return new ConfigurableCommand(name);
   }
 

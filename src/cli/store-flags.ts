@@ -22,7 +22,7 @@ export const STORE_FLAGS = [
   'master-key',
 ];
 
-export function addStoreFlags(command: Command): Command {
+export function addStoreFlags<C extends Command>(command: C): C {
   return command
     .option(
       '--backup-store <place>',
@@ -44,7 +44,7 @@ export function addStoreFlags(command: Command): Command {
 }
 
 /** Adds the flags of a command that reads the store directly. */
-export function addReaderFlags(command: Command): Command {
+export function addReaderFlags<C extends Command>(command: C): C {
   return addStoreFlags(command).option(
     '--master-key <file>',
     'the keys of encrypted backups and archives',

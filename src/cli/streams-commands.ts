@@ -1,15 +1,18 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { asking, duration, lazily, pause, wholeNumber } from './arguments.ts';
+import type { CommandWithExample } from './help.ts';
 
 /** Adds `flotilla streams`. */
-export function addStreamsCommands(program: Command): void {
+export function addStreamsCommands(program: CommandWithExample): void {
   const streams = program.command('streams').description('changes of tables');
   reading(streams.command('tail'), 'latest')
     .description('print the changes of a table as JSON lines, until interrupted')
+    .example('flotilla streams tail orders --from oldest --no-follow')
     .option('--no-follow', 'exit when the changes up to now are printed')
     .action(lazily(async () => (await import('./streams.ts')).tail));
   reading(streams.command('trigger'), 'oldest')
     .description("deliver the changes of a table to a handler, as AWS Lambda's events")
+    .example('flotilla streams trigger orders --handler mail.mjs --name mail')
     .addOption(new Option('--handler <file>', 'module with the handler').conflicts('url'))
     .option('--export <name>', 'name of the handler in the module', 'handler')
     .option('--url <url>', 'post the events to this URL instead', webAddress)
@@ -49,7 +52,7 @@ export function addStreamsCommands(program: Command): void {
     .action(lazily(async () => (await import('./streams.ts')).trigger));
 }
 
-function reading(command: Command, from: string): Command {
+function reading<C extends Command>(command: C, from: string): C {
   return asking(command)
     .argument('<table>', 'name of the table')
     .option('--from <start>', 'oldest, latest, or a time such as 2026-01-31T12:00:00Z', start, from)

@@ -7,6 +7,7 @@ import { jsonIn } from '../tools/client/portable.ts';
 import { asking, wholeNumber } from './arguments.ts';
 import { answerTo } from './endpoint.ts';
 import { fail } from './fail.ts';
+import type { CommandWithExample } from './help.ts';
 
 interface Asked {
   readonly endpoint: string;
@@ -30,18 +31,19 @@ function run({ endpoint, key, region }: Asked, command?: object) {
 }
 
 /** Adds the options of a command that can apply to one key of `--separate-keys`. */
-function ofKey(command: Command): Command {
+function ofKey<C extends Command>(command: C): C {
   return asking(command)
     .option('--key <id>', 'with dev --separate-keys: the access key whose cluster is meant')
     .option('--region <name>', "the region of that key (default: the key's only one)");
 }
 
-export function addTestCommands(program: Command): void {
+export function addTestCommands(program: CommandWithExample): void {
   const test = program
     .command('test')
     .description('faults, the clock and the requests of flotilla dev (docs/test-failures.md)');
   ofKey(test.command('add-fault'))
     .description('add a rule, and print its number')
+    .example(`flotilla test add-fault '{"fault": "throttle", "times": 2}'`)
     .argument('<rule>', 'JSON, such as {"fault": "throttle", "times": 2}')
     .action(async (text: string, options: Asked) => {
       const rule = jsonIn(text) ?? fail('the rule is not JSON');
@@ -49,36 +51,44 @@ export function addTestCommands(program: Command): void {
     });
   ofKey(test.command('remove-fault'))
     .description('remove a rule')
+    .example('flotilla test remove-fault 1')
     .argument('<id>', 'number of the rule', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .action((id: number, options: Asked) => run(options, { kind: 'remove-fault', id }).then());
   ofKey(test.command('advance-time'))
     .description('move the clock, and wait until what is due has been deleted')
+    .example('flotilla test advance-time 31d')
     .argument('<duration>', 'such as 90s, 24h or 31d')
     .action((by: string, options: Asked) => run(options, { kind: 'advance-time', by }).then());
   ofKey(test.command('record-requests'))
     .description('forget the recorded requests, and record all further ones')
+    .example('flotilla test record-requests')
     .action((options: Asked) => run(options, { kind: 'record-requests' }).then());
   asking(test.command('pause-replication'))
     .description('cut a region of --regions off from the others')
+    .example('flotilla test pause-replication eu-west-1')
     .argument('[region]', 'by default, all from each other')
     .action((region: string | undefined, options: Asked) =>
       run(options, { kind: 'pause-replication', region }).then(),
     );
   asking(test.command('resume-replication'))
     .description('end the pause of a region')
+    .example('flotilla test resume-replication eu-west-1')
     .argument('[region]', 'by default, of all')
     .action((region: string | undefined, options: Asked) =>
       run(options, { kind: 'resume-replication', region }).then(),
     );
   asking(test.command('delay-replication'))
     .description('set the time that each message between regions takes')
+    .example('flotilla test delay-replication 500')
     .argument('<ms>', 'milliseconds', wholeNumber(0, Number.MAX_SAFE_INTEGER))
     .action((ms: number, options: Asked) => run(options, { kind: 'delay-replication', ms }).then());
   asking(test.command('await-replication'))
     .description('wait until every region has all earlier writes')
+    .example('flotilla test await-replication')
     .action((options: Asked) => run(options, { kind: 'await-replication' }).then());
   asking(test.command('await-triggers'))
     .description('wait until the triggers have all earlier changes')
+    .example('flotilla test await-triggers --fail-if-discarded')
     .option('--fail-if-discarded', 'fail if a trigger has given up a record since the last call')
     .action(async (options: Asked & { readonly failIfDiscarded?: boolean }) => {
       const { failIfDiscarded } = options;
@@ -87,12 +97,15 @@ export function addTestCommands(program: Command): void {
     });
   ofKey(test.command('reset'))
     .description('bring --memory back to its first state')
+    .example('flotilla test reset')
     .action((options: Asked) => run(options, { kind: 'reset' }).then());
   ofKey(test.command('clear'))
     .description('remove all rules, end the recording and pauses, and set the clock back')
+    .example('flotilla test clear')
     .action((options: Asked) => run(options, { kind: 'clear' }).then());
   ofKey(test.command('show'))
     .description('list the rules with their hits, and the recorded requests')
+    .example('flotilla test show')
     .option('--json', 'print JSON')
     .action(show);
 }

@@ -2,10 +2,10 @@ import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Command } from 'commander';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { addCertsCommand } from '../../src/cli/certs/command.ts';
+import { CommandWithExample } from '../../src/cli/help.ts';
 import { createCertificates } from '../../src/cli/certs/create.ts';
 import { clustersOf } from '../../src/platform/system/index.ts';
 import { makeCertificates } from '../support/certificates.ts';
@@ -32,7 +32,7 @@ test('[Z4] a renewal keeps authority, cluster and hosts, and keys are private', 
 test('[Z4] an authority is never overwritten', async () => {
   const { dir, ca, caFile, issue, remove } = await makeCertificates();
   onTestFinished(remove);
-  const program = new Command().exitOverride().configureOutput({ writeErr: () => {} });
+  const program = new CommandWithExample().exitOverride().configureOutput({ writeErr: () => {} });
   addCertsCommand(program);
   for (const name of ['ca', 'CA=host', './ca']) {
     const run = program.parseAsync(['certs', 'create', '--dir', dir, name], { from: 'user' });
@@ -119,7 +119,7 @@ test.each(['a=fe80::1%eth0', 'a=10.0.0.256', 'a=10.0.1', 'a=010.0.0.1'])(
   '%s is refused, since no client could verify it',
   async (node) => {
     const { dir } = await makeUnnamed();
-    const program = new Command().exitOverride().configureOutput({ writeErr: () => {} });
+    const program = new CommandWithExample().exitOverride().configureOutput({ writeErr: () => {} });
     addCertsCommand(program);
     const run = program.parseAsync(['certs', 'create', '--dir', dir, node], { from: 'user' });
     await expect(run).rejects.toThrow('is invalid');

@@ -5,8 +5,6 @@ import { program } from '../../src/cli/program.ts';
 import { DEFAULT_LIMITS, type HttpLimits } from '../../src/server/http/index.ts';
 
 const DOCUMENT = 'docs/configuration.md';
-/** Every command that asks a cluster has it: the page says so once. */
-const SHARED_OPTIONS = ['--endpoint', '--master-key', '--tls-ca'];
 
 /** What each limit is for, and what happens beyond it. */
 const LIMITS: Readonly<Record<keyof HttpLimits, readonly [what: string, beyond: string]>> = {
@@ -18,11 +16,14 @@ const LIMITS: Readonly<Record<keyof HttpLimits, readonly [what: string, beyond: 
   ],
   pipelineRequests: [
     'unanswered requests on one connection',
-    'the node reads on when some are answered',
+    'the node reads no further request until some are answered',
   ],
   pipelineBytes: ['bytes of these requests and responses', 'likewise'],
   connections: ['client connections of a node', 'further ones are closed at once'],
-  connectionsPerAddress: ['those of one IP address, with `--connections-per-address`', 'likewise'],
+  connectionsPerAddress: [
+    'connections of one IP address, with `--connections-per-address`',
+    'likewise',
+  ],
   headersTimeoutMs: [
     'time until the headers of a request are complete',
     '`RequestTimeoutException` (408)',
@@ -58,8 +59,8 @@ test('docs/configuration.md has the options and the limits of the code', () => {
   const text = readFileSync(DOCUMENT, 'utf8');
   let generated = text;
   for (const [name, content] of Object.entries({
-    dev: optionsTable('dev'),
-    start: optionsTable('start'),
+    dev: optionsTables('dev'),
+    start: optionsTables('start'),
     commands: commandsTable(),
     limits: limitsTable(),
   })) {
@@ -79,42 +80,43 @@ test('docs/test-failures.md names each command of flotilla test', () => {
     expect(page).toMatch(new RegExp(`\`(flotilla test )?${one.name()}\``));
 });
 
-function optionsTable(name: string): string {
-  const command = program.commands.find((one) => one.name() === name);
-  const rows = optionsOf(command).map((option) => {
-    const { meaning, usual } = described(option);
-    return [`\`${option.flags}\``, option.mandatory ? 'required' : usual, meaning];
-  });
-  return table(['option', 'default', 'meaning'], rows);
-}
-
-/** Every command but `dev`, `start` and `test`, which have tables of their own. */
-function commandsTable(): string {
-  const commands = program.commands.flatMap((one) =>
-    one.commands.length > 0 ? one.commands : one,
-  );
-  const rows = commands
-    .filter((one) => !['dev', 'start'].includes(one.name()) && one.parent?.name() !== 'test')
-    .map((one) => {
-      const parent = one.parent === program ? '' : `${one.parent?.name()} `;
-      const places = one.registeredArguments.map(
-        (argument) => ` <${argument.name()}${argument.variadic ? '...' : ''}>`,
-      );
-      return [`\`${parent}${one.name()}${places.join('')}\``, one.description(), optionList(one)];
+/** Makes a table for each group of the command's help, under the heading of that group. */
+function optionsTables(name: string): string {
+  const options = program.commands.find((one) => one.name() === name)?.options ?? [];
+  const visible = options.filter(({ hidden }) => !hidden);
+  const tables = grouped(visible, (option) => option.helpGroupHeading).map(([heading, group]) => {
+    const rows = group.map((option) => {
+      const { meaning, usual } = described(option);
+      return [`\`${option.flags}\``, option.mandatory ? 'required' : usual, meaning];
     });
-  return table(['command', 'meaning', 'options'], rows);
+    return `### ${heading}\n\n${table(['option', 'default', 'meaning'], rows)}`;
+  });
+  return tables.join('\n');
 }
 
 /** Only the names: `--help` and the page of each command explain them. */
-function optionList(command: Command): string {
-  return optionsOf(command)
-    .filter(({ long }) => !SHARED_OPTIONS.includes(long ?? ''))
-    .map(({ long }) => `\`${long}\``)
-    .join(', ');
+function commandsTable(): string {
+  const rows = grouped(program.commands, (one) => one.helpGroup()).map(([heading, group]) => [
+    heading,
+    group.map(namesOf).join('; '),
+  ]);
+  return table(['group', 'commands'], rows);
 }
 
-function optionsOf(command: Command | undefined): readonly Option[] {
-  return command?.options.filter(({ hidden }) => !hidden) ?? [];
+function namesOf(command: Command): string {
+  const subcommands = command.commands.map((one) => one.name()).join(', ');
+  return `\`${command.name()}\`${subcommands && ` (${subcommands})`}`;
+}
+
+/** Returns the headings of the help without their colons, each with its items. */
+function grouped<T>(
+  items: readonly T[],
+  headingOf: (item: T) => string | undefined,
+): (readonly [string, T[]])[] {
+  return Array.from(new Set(items.map(headingOf)), (heading) => [
+    heading?.replace(/:$/, '') ?? '',
+    items.filter((item) => headingOf(item) === heading),
+  ]);
 }
 
 /** Where the program chooses a default by itself, it is said in the description. */

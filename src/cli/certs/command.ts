@@ -1,18 +1,20 @@
 import { isIP } from 'node:net';
-import { type Command, InvalidArgumentError } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import { nodeName, wholeNumber } from '../arguments.ts';
+import type { CommandWithExample } from '../help.ts';
 import type { CertifiedNode, CreateOptions } from './create.ts';
 
 const HOST_NAME = /^(\*\.)?[\w-]+(\.[\w-]+)*$/;
 /** Clients take such a name for an IPv4 address, and so it is a mistyped one. */
 const NUMERIC = /^\d+(\.\d+)*$/;
 
-export function addCertsCommand(program: Command): void {
+export function addCertsCommand(program: CommandWithExample): void {
   program
     .command('certs')
     .description('certificates for TLS')
     .command('create')
     .description('make or renew certificates of nodes, and their CA if there is none')
+    .example('flotilla certs create --dir secrets a=10.0.0.1 b=10.0.0.2 c=10.0.0.3')
     .argument('<nodes...>', 'NAME=HOST,HOST,… with the hosts that clients use, or NAME', eachNode)
     .option('--dir <dir>', 'directory of the certificates and keys', './flotilla-certs')
     .option(

@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { ColumnType } from '../../tools/formats/index.ts';
 import { duration, endpoint, lazily, wholeNumber } from '../arguments.ts';
+import type { CommandWithExample } from '../help.ts';
 import { askingAnywhere } from './endpoint-flags.ts';
 import type { KeyFlag } from './import.ts';
 
@@ -17,10 +18,11 @@ const COLUMN_TYPES: readonly ColumnType[] = [
 ];
 
 /** Adds `flotilla import`, `flotilla export` and `flotilla migrate`. */
-export function addTransferCommands(program: Command): void {
+export function addTransferCommands(program: CommandWithExample): void {
   common(
     askingAnywhere(program.command('import'))
       .description('check files of items and write them to a table; an interrupted import resumes')
+      .example('flotilla import ships.csv --table ships --create id')
       .argument(
         '<files...>',
         'CSV, JSON or Ion, also in gzip or zstd; the directory of an export; or -',
@@ -92,6 +94,7 @@ export function addTransferCommands(program: Command): void {
   common(
     askingAnywhere(program.command('export'))
       .description('write the items of a table to a file')
+      .example('flotilla export ships --output ships.jsonl')
       .argument('<table>', 'name of the table')
       .option(
         '--output <file>',
@@ -117,6 +120,10 @@ export function addTransferCommands(program: Command): void {
     .command('migrate')
     .description(
       'copy tables between two DynamoDB endpoints, and follow their changes until Ctrl-C',
+    )
+    .example(
+      'flotilla migrate --from http://127.0.0.1:8000 --to http://127.0.0.1:9000',
+      '--tables orders --enable-stream',
     );
   for (const [side, role] of [
     ['from', 'source'],

@@ -3,7 +3,7 @@ import { awsHost, dynamoDbRegionOf, isAwsRegion } from '../../platform/aws/index
 import { asking } from '../arguments.ts';
 
 /** Adds the options of a command that asks a cluster, or DynamoDB itself. */
-export function askingAnywhere(command: Command): Command {
+export function askingAnywhere<C extends Command>(command: C): C {
   return asking(command)
     .option(
       '--region <name>',
