@@ -53,7 +53,7 @@ const PROXIES: readonly Proxy[] = [
 ];
 
 describe.each([
-  ['the cluster of installing.md', true],
+  ['the cluster of production.md', true],
   ['a cluster without TLS and authentication', false],
 ])('in front of %s', (_, isProtected) => {
   let cluster: ProcessCluster;
@@ -96,7 +96,7 @@ describe.each([
     cluster = await ProcessCluster.create();
     const [first] = cluster.nodes as [ClusterNode];
     work = dirname(first.directory);
-    runFlotillaLines(blockWith('installing.md', 'secrets a=10.0.0.1'), work);
+    runFlotillaLines(blockWith('production.md', 'secrets a=10.0.0.1'), work);
     for (const node of cluster.nodes) startNode(node);
     await untilHealthy(first);
     if (isProtected) {
