@@ -1,55 +1,109 @@
-/** The disk space of one node after a flush, for each byte of the items as DynamoDB counts them. Each figure has a new node. */
 import { parseAttributeMap, sizeOfItem } from '../src/state/item/index.ts';
 import { someOf } from './harness/options.ts';
-import { PUBLISH, Run, SERVERS } from './harness/run.ts';
-import { BOTH_IMAGES, FlotillaStore } from './items/flotilla-store.ts';
+import { PUBLISH, SERVERS } from './harness/run.ts';
+import type { RunOf, Scenario } from './harness/scenario.ts';
+import { type DiskUse, ItemTable } from './items/item-table.ts';
 import { Items } from './items/items.ts';
-import { startMongoDbStores } from './items/mongodb-store.ts';
-import type { DiskUse, ItemStore } from './items/store.ts';
 import { Draws, type Item, itemOf, SHAPE_NAMES, type Value } from './shapes.ts';
 import { Cluster } from './systems/cluster.ts';
+import { BOTH_IMAGES } from './systems/definitions.ts';
 
 const CASES = ['random-order', 'optional', 'stream'] as const;
 const draws = new Draws(-1);
 const OPTIONAL = Array.from({ length: 32 }, (_, i) => `${draws.word()}${draws.name(1)}${i}`);
 
-const run = new Run({
-  name: 'disk',
-  options: {
-    rows: someOf([...SHAPE_NAMES, ...CASES], ['order', ...CASES]),
-    keys: 20_000,
-    vs: someOf(['mongodb'], []),
-    compare: '',
-    ...PUBLISH,
-    ...SERVERS,
-  },
-});
-const { rows, keys, vs } = run.options;
-const mongoDb = vs.length > 0 && (await startMongoDbStores(run.directory, run.firstPort()));
-const builds = await run.builds();
-const subjects = mongoDb ? [...builds, { name: 'MongoDB' }] : builds;
-const order = (number: number) => itemOf('order', number);
+const DEFAULTS = {
+  rows: someOf([...SHAPE_NAMES, ...CASES], ['order', ...CASES]),
+  keys: 20_000,
+  compare: '',
+  ...PUBLISH,
+  ...SERVERS,
+};
 
-const needsOrders = rows.some((name) => ['order', 'random-order', 'stream'].includes(name));
-const orders = needsOrders ? await measure('order', order) : [];
-for (const shape of SHAPE_NAMES)
-  if (shape !== 'order' && rows.includes(shape))
-    await measure(shape, (number) => itemOf(shape, number));
-if (rows.includes('random-order'))
-  await measure('order, attributes in random order', (number) => shuffled(order(number)), orders);
-if (rows.includes('optional')) {
-  const half = (names: readonly string[]) => names.slice(names.length / 2);
-  const fixed = await measure('the same 16 attributes', (number) =>
-    withOptional(number, half(OPTIONAL)),
-  );
-  await measure(
-    'any 16 of 32 attributes',
-    (number) => withOptional(number, half(draws.shuffled(OPTIONAL))),
-    fixed,
-  );
+export const disk: Scenario<typeof DEFAULTS> = {
+  about: 'The [disk space](#disk-space) of items and streams.',
+  defaults: DEFAULTS,
+  tiny: ['--rows order,stream --keys 500'],
+  play,
+};
+
+async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
+  const { rows, keys } = run.options;
+  const builds = await run.builds();
+  const order = (number: number) => itemOf('order', number);
+
+  const needsOrders = rows.some((name) => ['order', 'random-order', 'stream'].includes(name));
+  const orders = needsOrders ? await measure('order', order) : [];
+  for (const shape of SHAPE_NAMES)
+    if (shape !== 'order' && rows.includes(shape))
+      await measure(shape, (number) => itemOf(shape, number));
+  if (rows.includes('random-order'))
+    await measure('order, attributes in random order', (number) => shuffled(order(number)), orders);
+  if (rows.includes('optional')) {
+    const half = (names: readonly string[]) => names.slice(names.length / 2);
+    const fixed = await measure('the same 16 attributes', (number) =>
+      withOptional(number, half(OPTIONAL)),
+    );
+    await measure(
+      'any 16 of 32 attributes',
+      (number) => withOptional(number, half(draws.shuffled(OPTIONAL))),
+      fixed,
+    );
+  }
+  if (rows.includes('stream')) await measureStream();
+
+  function onNewNodes(fill: (store: ItemTable) => Promise<void>): Promise<DiskUse[]> {
+    return Promise.all(
+      builds.map(async (build) => {
+        const cluster = await new Cluster(build, run.directory, 1).start();
+        const store = await ItemTable.create(cluster, 'items');
+        await fill(store);
+        const used = await store.diskUse();
+        await cluster.remove();
+        return used;
+      }),
+    );
+  }
+
+  /** `fixed` has the space of as many items with one layout. */
+  async function measure(
+    title: string,
+    itemAt: typeof order,
+    fixed?: readonly DiskUse[],
+  ): Promise<DiskUse[]> {
+    const items = new Items(keys, itemAt);
+    const bytes = bytesOf(items);
+    const used = await onNewNodes((store) => store.load(items.json));
+    const samples = used.map(({ records, pages, files }, i) => [
+      {
+        records: records / bytes,
+        'pages in use': pages / bytes,
+        files: files / bytes,
+        ...(fixed?.[i] && { 'records ÷ a fixed layout': records / fixed[i].records }),
+      },
+    ]);
+    run.record(title, builds, samples);
+    return used;
+  }
+
+  /** Every order is replaced once, so that each record has two images. */
+  async function measureStream(): Promise<void> {
+    const items = new Items(keys, order);
+    const changes = items.json.map((item) => items.changed(item));
+    const used = await onNewNodes(async (store) => {
+      await store.load(items.json);
+      await store.cluster.alter('UpdateTable', 'items', BOTH_IMAGES);
+      await store.load(changes);
+    });
+    const samples = used.map(({ records, pages }, i) => [
+      {
+        'records, bytes a change': (records - (orders[i]?.records ?? 0)) / keys,
+        'pages, bytes a change': (pages - (orders[i]?.pages ?? 0)) / keys,
+      },
+    ]);
+    run.record('a stream of orders with both images', builds, samples);
+  }
 }
-if (rows.includes('stream')) await measureStream();
-await run.finish();
 
 /** The SDK for Go sends the members of every map in random order. */
 function shuffled(item: Item): Item {
@@ -75,61 +129,4 @@ function bytesOf({ json }: Items): number {
     if (!item.ok) throw new Error(`${text} is not valid`);
     return bytes + sizeOfItem(item.value);
   }, 0);
-}
-
-function onNewNodes(fill: (store: FlotillaStore) => Promise<void>): Promise<DiskUse[]> {
-  return Promise.all(
-    builds.map(async (build) => {
-      const cluster = await new Cluster(build, run.directory, 1).start();
-      const store = await FlotillaStore.create(cluster, 'items');
-      await fill(store);
-      const used = await store.diskUse();
-      await cluster.remove();
-      return used;
-    }),
-  );
-}
-
-/** `fixed` has the space of as many items with one layout. */
-async function measure(
-  title: string,
-  itemAt: typeof order,
-  fixed?: readonly DiskUse[],
-): Promise<DiskUse[]> {
-  const items = new Items(keys, itemAt);
-  const bytes = bytesOf(items);
-  const used = await onNewNodes((store) => items.load(store));
-  if (mongoDb) {
-    const store: ItemStore = mongoDb(title);
-    await items.load(store);
-    used.push(await store.diskUse());
-  }
-  const samples = used.map(({ records, pages, files }, i) => [
-    {
-      records: records / bytes,
-      'pages in use': pages / bytes,
-      files: files / bytes,
-      ...(fixed?.[i] && { 'records ÷ a fixed layout': records / fixed[i].records }),
-    },
-  ]);
-  run.record(title, subjects, samples);
-  return used;
-}
-
-/** Every order is replaced once, so that each record has two images. */
-async function measureStream(): Promise<void> {
-  const items = new Items(keys, order);
-  const changes = items.json.map((item) => items.changed(item));
-  const used = await onNewNodes(async (store) => {
-    await items.load(store);
-    await store.cluster.alter('UpdateTable', 'items', BOTH_IMAGES);
-    await items.load(store, changes);
-  });
-  const samples = used.map(({ records, pages }, i) => [
-    {
-      'records, bytes a change': (records - (orders[i]?.records ?? 0)) / keys,
-      'pages, bytes a change': (pages - (orders[i]?.pages ?? 0)) / keys,
-    },
-  ]);
-  run.record('a stream of orders with both images', builds, samples);
 }

@@ -1,7 +1,4 @@
-/**
- * Measures the two forms of an item by themselves, for each shape of `shapes.ts`: `npm run bench -- encoding`. Sizes are bytes for one
- * item, and times are microseconds of processor time, as the best of five rounds.
- */
+/** Sizes are bytes for one item, and times are microseconds of processor time, as the best of five rounds. */
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { NEWEST_LEVEL } from '../src/base/levels/index.ts';
@@ -15,9 +12,10 @@ import {
   runWrite,
   type StoredItem,
 } from '../src/state/item/index.ts';
+import type { Scenario } from './harness/scenario.ts';
 import { itemOf, SHAPE_NAMES, type Shape } from './shapes.ts';
 
-const ITEMS = 2_000;
+const DEFAULTS = { items: 2_000 };
 
 const UPDATE = {
   kind: 'update',
@@ -49,8 +47,8 @@ function meanOf<T>(all: readonly T[], bytesOf: (one: T) => number): number {
   return Math.round(all.reduce((sum, one) => sum + bytesOf(one), 0) / all.length);
 }
 
-function measure(shape: Shape) {
-  const stored = Array.from({ length: ITEMS }, (_, number): StoredItem => {
+function measure(shape: Shape, items: number) {
+  const stored = Array.from({ length: items }, (_, number): StoredItem => {
     const parsed = parseAttributeMap(itemOf(shape, number));
     if (!parsed.ok) throw new Error(parsed.problem.message);
     return encodeStoredItem(parsed.value);
@@ -78,8 +76,16 @@ function measure(shape: Shape) {
   };
 }
 
-const rows: Record<string, Record<string, number>> = {};
-for (const shape of SHAPE_NAMES)
-  for (const [row, figure] of Object.entries(measure(shape)))
-    rows[row] = { ...rows[row], [shape]: figure };
-console.table(rows);
+export const encoding: Scenario<typeof DEFAULTS> = {
+  about:
+    'The sizes of both [forms of an item](../docs/internals/items.md), and the time to convert, read and update them.',
+  defaults: DEFAULTS,
+  tiny: ['--items 50'],
+  async play({ options }) {
+    const rows: Record<string, Record<string, number>> = {};
+    for (const shape of SHAPE_NAMES)
+      for (const [row, figure] of Object.entries(measure(shape, options.items)))
+        rows[row] = { ...rows[row], [shape]: figure };
+    console.table(rows);
+  },
+};

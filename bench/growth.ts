@@ -1,24 +1,17 @@
-/**
- * Measures how costs grow with
- * what a cluster holds or has held. For each dimension, three clusters of 1, 10 and 100 times a size run side by side and get the same
- * requests in turn. Costs are the processor time and the bytes written of all three nodes, which depend little on what else the machine
- * does. The exit code is 1 if an operation or idling grows by more than FLAT. It needs Linux.
- */
-
 import { type Cost, costOf, costSinceStart } from './growth/cost.ts';
 import { createTable, ITEMS, keyIn, keyOf, put, remove, TABLE, write } from './growth/data.ts';
 import { DIMENSIONS, type Dimension } from './growth/dimensions.ts';
 import { OPERATIONS } from './growth/operations.ts';
 import type { Sample } from './harness/comparison.ts';
-import { someOf } from './harness/options.ts';
+import { counts, someOf } from './harness/options.ts';
 import { quiet, sleep } from './harness/proc.ts';
 import { median } from './harness/ratios.ts';
 import { inRounds } from './harness/rounds.ts';
-import { PUBLISH, Run, SERVERS } from './harness/run.ts';
+import { PUBLISH, type Run, SERVERS } from './harness/run.ts';
+import type { RunOf, Scenario } from './harness/scenario.ts';
 import { each } from './load/loops.ts';
 import { Cluster } from './systems/cluster.ts';
 
-const TIMES = [100, 10, 1];
 const FLAT = 1.5;
 /** A prime, by which requests step through the items. */
 const STRIDE = 7_919;
@@ -28,11 +21,45 @@ const FLUSH_MS = 7_500;
 /** The longest period of regular work is that of the balance between groups. */
 const IDLE_MS = 10_000;
 
-const run = new Run({
-  name: 'growth',
-  options: { only: someOf(DIMENSIONS.map(({ name }) => name)), rounds: 5, ...PUBLISH, ...SERVERS },
-});
-const { only, rounds } = run.options;
+const DEFAULTS = {
+  only: someOf(DIMENSIONS.map(({ name }) => name)),
+  times: counts(100, 10, 1),
+  rounds: 5,
+  ...PUBLISH,
+  ...SERVERS,
+};
+
+export const growth: Scenario<typeof DEFAULTS> = {
+  about:
+    '[How costs grow](#growth) with items, deleted items, tables, shards and age. It compares 1, 10 and 100 times a size.',
+  defaults: DEFAULTS,
+  tiny: ['--only deleted --times 2,1 --rounds 1'],
+  play,
+};
+
+async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
+  const { only, rounds } = run.options;
+
+  for (const dimension of DIMENSIONS.filter(({ name }) => only.includes(name))) {
+    const subjects = run.options.times.map(
+      (times): Subject => ({
+        cluster: new Cluster(run.build(`size ${times}`), run.directory),
+        size: times * dimension.size,
+        figures: new Map(),
+      }),
+    );
+    await Promise.all(subjects.map((subject) => grow(subject, dimension)));
+    if (!dimension.isInMemory) {
+      await Promise.all(subjects.map(measureRestart));
+      for (const { cluster } of subjects) await quiet(cluster.pids);
+    }
+    await measureOperations(subjects, dimension, rounds);
+    await Promise.all(subjects.map((subject) => measureBackground(subject, dimension)));
+    if (dimension.isInMemory) await Promise.all(subjects.map(measureRestart));
+    report(run, dimension, subjects);
+    await Promise.all(subjects.map(({ cluster }) => cluster.remove()));
+  }
+}
 
 interface Subject {
   readonly cluster: Cluster;
@@ -58,6 +85,7 @@ async function grow({ cluster, size }: Subject, dimension: Dimension): Promise<v
 async function measureOperations(
   subjects: readonly Subject[],
   { items }: Dimension,
+  rounds: number,
 ): Promise<void> {
   // Round 0 only warms up.
   await inRounds(subjects, rounds + 1, async (subject, round) => {
@@ -98,45 +126,17 @@ async function measureRestart(subject: Subject): Promise<void> {
   note(subject, 'restart', costSinceStart(cluster));
 }
 
-/** Records the figures of a dimension, and returns those that are not flat. */
-function report({ name }: Dimension, subjects: readonly Subject[]): string[] {
-  return [...(subjects[0]?.figures.keys() ?? [])].flatMap((operation) => {
+/** Records the figures of a dimension, and judges whether they are flat. README.md explains why restarts and flushes are not. */
+function report(run: Run, { name }: Dimension, subjects: readonly Subject[]): void {
+  const clusters = subjects.map(({ cluster }) => cluster);
+  for (const operation of subjects[0]?.figures.keys() ?? []) {
     const samples = subjects.map(({ figures }) => figures.get(operation) ?? []);
-    run.record(
-      `${name}: ${operation}`,
-      subjects.map(({ cluster }) => cluster),
-      samples,
-    );
-    return ['ms', 'KiB'].flatMap((unit) => {
+    run.record(`${name}: ${operation}`, clusters, samples);
+    if (operation === 'restart' || operation === 'flush') continue;
+    for (const unit of Object.keys(samples[0]?.[0] ?? {})) {
       const medians = samples.map((all) => median(all.map((sample) => sample[unit] ?? 0)));
       const ratio = (medians[0] ?? 0) / (medians.at(-1) ?? 0);
-      return ratio > FLAT
-        ? [`${operation}: ${unit} grows with ${name}, x ${ratio.toFixed(2)}`]
-        : [];
-    });
-  });
-}
-
-const bent: string[] = [];
-for (const dimension of DIMENSIONS.filter(({ name }) => only.includes(name))) {
-  const subjects = TIMES.map(
-    (times): Subject => ({
-      cluster: new Cluster(run.build(`size ${times}`), run.directory),
-      size: times * dimension.size,
-      figures: new Map(),
-    }),
-  );
-  await Promise.all(subjects.map((subject) => grow(subject, dimension)));
-  if (!dimension.isInMemory) {
-    await Promise.all(subjects.map(measureRestart));
-    for (const { cluster } of subjects) await quiet(cluster.pids);
+      run.targets.atMost(`${name}: ${operation}, ${unit} grow by`, ratio, FLAT, '×', 2);
+    }
   }
-  await measureOperations(subjects, dimension);
-  await Promise.all(subjects.map((subject) => measureBackground(subject, dimension)));
-  if (dimension.isInMemory) await Promise.all(subjects.map(measureRestart));
-  bent.push(...report(dimension, subjects));
-  await Promise.all(subjects.map(({ cluster }) => cluster.remove()));
 }
-console.log(`\n${bent.join('\n') || `every line is flat within ${FLAT}`}`);
-// docs/benchmarks.md explains how restarts and flushes grow.
-await run.finish(bent.every((line) => /^(restart|flush):/.test(line)));

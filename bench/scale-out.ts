@@ -1,23 +1,20 @@
-/**
- * How the rate grows with the number of nodes. Each node is a real process with the same small share of a core, so that a machine with few cores
- * can stand in for many. README.md explains the method.
- */
 import type { Sample } from './harness/comparison.ts';
+import { ETCD, GO } from './harness/needs.ts';
 import { counts, someOf } from './harness/options.ts';
 import { childrenSeconds, processorSeconds, quiet } from './harness/proc.ts';
-import { requireTools } from './harness/processes.ts';
 import { median } from './harness/ratios.ts';
 import { inRounds, warmUp } from './harness/rounds.ts';
-import { PUBLISH, Run, SERVERS, TIMING } from './harness/run.ts';
+import { PUBLISH, SERVERS, TIMING } from './harness/run.ts';
+import type { RunOf, Scenario } from './harness/scenario.ts';
 import type { Settings } from './harness/settings.ts';
 import { type Action, WORKS } from './harness/work.ts';
 import { rate } from './load/figures.ts';
-import { RATE, ROUTED, STOCK, scaleOutTitle } from './report/scale-out.ts';
+import { RATE } from './report/report.ts';
+import { ROUTED, STOCK, scaleOutTitle } from './report/scale-out.ts';
 import { Cluster, untilBalanced } from './systems/cluster.ts';
 import { DynamoDbSystem } from './systems/dynamodb-system.ts';
 import { giveEqualShares, STAYS_WARM } from './systems/equal-shares.ts';
 import { startEtcd } from './systems/etcd.ts';
-import { GO, RIVALS } from './systems/rivals.ts';
 import type { System } from './systems/system.ts';
 
 /** The requests of all clients begin at the same moment, so each load begins unmeasured. */
@@ -28,35 +25,156 @@ const TARGETS = {
   get: { growth: [0.8, 1], gain: [1.4, 2] },
 } as const;
 
-const run = new Run({
-  name: 'scale-out',
-  options: {
-    nodes: counts(3, 6, 12),
-    actions: someOf(['put', 'get', 'get-any']),
-    percent: 10,
-    connections: 32,
-    'consistent-reads': someOf(['replicas', 'leader'], ['replicas']),
-    'no-etcd': false,
-    keys: 10_000,
-    size: 256,
-    ...TIMING,
-    seconds: 4,
-    'warm-up': 90,
-    ...SERVERS,
-    data: '/dev/shm',
-    ...PUBLISH,
-  },
-  tools: [GO],
-});
-const { options } = run;
-if (!options['no-etcd']) requireTools(RIVALS.etcd.tools);
-const settings: Settings = {
-  table: 'bench',
-  keys: options.keys,
-  valueBytes: options.size,
-  leadSeconds: LEAD_SECONDS,
-  directory: run.directory,
+const DEFAULTS = {
+  nodes: counts(3, 6, 12),
+  actions: someOf(['put', 'get', 'get-any']),
+  percent: 10,
+  connections: 32,
+  'consistent-reads': someOf(['replicas', 'leader'], ['replicas']),
+  'no-etcd': false,
+  keys: 10_000,
+  size: 256,
+  ...TIMING,
+  seconds: 4,
+  'warm-up': 90,
+  ...SERVERS,
+  data: '/dev/shm',
+  ...PUBLISH,
 };
+
+export const scaleOut: Scenario<typeof DEFAULTS> = {
+  about:
+    '[How the rate grows](#scaling-out) from 3 to 12 nodes, with and without routing by key. It takes half an hour, and etcd takes part.',
+  defaults: DEFAULTS,
+  tiny: [
+    '--nodes 3 --actions get --percent 50 --connections 4 --keys 500 --no-etcd --seconds 1 --rounds 1 --warm-up 1',
+  ],
+  needs: ['root', GO],
+  play,
+};
+
+async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
+  const { options } = run;
+  if (!options['no-etcd']) run.need(ETCD);
+  const settings: Settings = {
+    table: 'bench',
+    keys: options.keys,
+    valueBytes: options.size,
+    leadSeconds: LEAD_SECONDS,
+    directory: run.directory,
+  };
+
+  const subjects: Subject[] = [];
+  for (const nodes of options.nodes) subjects.push(...(await startNodes(nodes)));
+  if (!options['no-etcd']) {
+    const system = await startEtcd(settings, run.firstPort());
+    await system.fill();
+    subjects.push({ name: 'etcd', nodes: system.pids.length, system });
+  }
+
+  // A node that is limited would take minutes to compile its code.
+  for (const one of subjects.filter(({ name }) => name === STOCK || name === ROUTED)) {
+    await warmUp(one.system, options['warm-up'], async () => {
+      for (const action of options.actions) await load(one, action, 0.5);
+    });
+  }
+  // Flushes that are still due after the warm-up would stall a limited node for long enough to lose its groups.
+  for (const { system } of subjects) await quiet(system.pids);
+  giveEqualShares(new Set(subjects.flatMap(({ system }) => system.pids)), options.percent);
+
+  const rates = new Map<string, number>();
+  let lastLoaded: Cluster | undefined;
+  for (const action of options.actions) {
+    const taking = subjects.filter(({ only = action }) => only === action);
+    for (const { system, nodes } of taking)
+      await system.tune?.({ action, connections: nodes * options.connections }, 1);
+    const samples = await inRounds(taking, options.rounds, (one) => measure(one, action));
+    for (const nodes of new Set(taking.map((one) => one.nodes))) {
+      const isOfSize = (_: unknown, i: number) => taking[i]?.nodes === nodes;
+      run.record(scaleOutTitle(action, nodes), taking.filter(isOfSize), samples.filter(isOfSize));
+    }
+    const rounds = samples.map((all) => all.map((sample) => sample[RATE] ?? 0));
+    for (const [i, { name, nodes }] of taking.entries())
+      rates.set(`${action} ${name} ${nodes}`, median(rounds[i] ?? []));
+    printLevel(action, rounds);
+  }
+  judge();
+
+  async function startNodes(nodes: number): Promise<Subject[]> {
+    const cluster = await new Cluster(
+      { ...run.build(), nodeOptions: STAYS_WARM },
+      run.directory,
+      nodes,
+    ).start();
+    const through = (
+      name: string,
+      route?: 'leader' | 'replicas',
+    ): Subject & { system: DynamoDbSystem } => {
+      const system = new DynamoDbSystem(`${name}, ${nodes} nodes`, settings, cluster.ports, [], {
+        route: route ?? 'none',
+      });
+      return { name, nodes, cluster, system: Object.assign(system, { pids: cluster.pids }) };
+    };
+    const stock = through(STOCK);
+    await untilBalanced(cluster);
+    await stock.system.createTable();
+    await stock.system.fill();
+    const [usual, ...others] = options['consistent-reads'];
+    const variants = others.map(
+      (route) => ({ ...through(`to ${route}`, route), only: 'get' }) as const,
+    );
+    return [through(ROUTED, usual), stock, ...variants];
+  }
+
+  function load({ system, nodes }: Subject, action: Action, seconds: number) {
+    return system.load(action, nodes * options.connections, seconds);
+  }
+
+  async function measure(subject: Subject, action: Action): Promise<Sample> {
+    const { pids } = subject.system;
+    if (subject.cluster) await untilBalanced(subject.cluster);
+    // Otherwise the first subject of each cluster would always pay for its pause, and warm it up for the next one.
+    if (subject.cluster !== lastLoaded) await load(subject, action, options.seconds);
+    lastLoaded = subject.cluster;
+    const [servers, generator] = [processorSeconds(pids), childrenSeconds()];
+    const began = performance.now();
+    const figures = await load(subject, action, options.seconds);
+    const seconds = (performance.now() - began) / 1000;
+    const cores = (processorSeconds(pids) - servers) / seconds;
+    if (figures.errors > 0)
+      console.log(`${subject.system.name}: ${figures.errors} errors, such as ${figures.failure}`);
+    return {
+      [RATE]: rate(figures),
+      µs: (1e6 * cores) / rate(figures),
+      'of the shares used': (100 * cores) / (options.percent * pids.length),
+      "generator's cores": (childrenSeconds() - generator) / seconds,
+    };
+  }
+
+  function judge(): void {
+    const [fewest, most] = [Math.min(...options.nodes), Math.max(...options.nodes)];
+    const rateOf = (action: string, name: string, nodes: number) =>
+      rates.get(`${action} ${name} ${nodes}`) ?? Number.NaN;
+    for (const action of options.actions) {
+      if (action === 'get-any' || fewest === most) continue;
+      const routed = rateOf(action, ROUTED, most);
+      const { growth, gain } = TARGETS[action];
+      const linear = most / fewest;
+      const verdicts = [
+        [
+          `${most} nodes ÷ ${fewest}`,
+          routed / rateOf(action, ROUTED, fewest),
+          growth.map((part) => part * linear),
+        ],
+        [`${most} nodes ÷ ${STOCK}`, routed / rateOf(action, STOCK, most), gain],
+      ] as const;
+      for (const [what, ratio, [must = 0, aim = 0]] of verdicts) {
+        const title = `routed ${WORKS[action].name}, ${what} (aim ${aim.toFixed(1)})`;
+        run.targets.atLeast(title, ratio, must, '', 2);
+      }
+    }
+  }
+}
 
 /** One way to use one cluster. */
 interface Subject {
@@ -69,125 +187,10 @@ interface Subject {
   readonly only?: Action;
 }
 
-const subjects: Subject[] = [];
-for (const nodes of options.nodes) subjects.push(...(await startNodes(nodes)));
-if (!options['no-etcd']) {
-  const system = await startEtcd(settings, run.firstPort());
-  await system.fill();
-  subjects.push({ name: 'etcd', nodes: system.pids.length, system });
-}
-
-// A node that is limited would take minutes to compile its code.
-for (const one of subjects.filter(({ name }) => name === STOCK || name === ROUTED)) {
-  await warmUp(one.system, options['warm-up'], async () => {
-    for (const action of options.actions) await load(one, action, 0.5);
-  });
-}
-// Flushes that are still due after the warm-up would stall a limited node for long enough to lose its groups.
-for (const { system } of subjects) await quiet(system.pids);
-giveEqualShares(new Set(subjects.flatMap(({ system }) => system.pids)), options.percent);
-
-const rates = new Map<string, number>();
-let lastLoaded: Cluster | undefined;
-for (const action of options.actions) {
-  const taking = subjects.filter(({ only = action }) => only === action);
-  for (const { system, nodes } of taking)
-    await system.tune?.({ action, connections: nodes * options.connections }, 1);
-  const samples = await inRounds(taking, options.rounds, (one) => measure(one, action));
-  for (const nodes of new Set(taking.map((one) => one.nodes))) {
-    const isOfSize = (_: unknown, i: number) => taking[i]?.nodes === nodes;
-    run.record(scaleOutTitle(action, nodes), taking.filter(isOfSize), samples.filter(isOfSize));
-  }
-  const rounds = samples.map((all) => all.map((sample) => sample[RATE] ?? 0));
-  for (const [i, { name, nodes }] of taking.entries())
-    rates.set(`${action} ${name} ${nodes}`, median(rounds[i] ?? []));
-  printLevel(action, rounds);
-}
-printVerdicts();
-await run.finish();
-
-async function startNodes(nodes: number): Promise<Subject[]> {
-  const cluster = await new Cluster(
-    { ...run.build(), nodeOptions: STAYS_WARM },
-    run.directory,
-    nodes,
-  ).start();
-  const through = (
-    name: string,
-    route?: 'leader' | 'replicas',
-  ): Subject & { system: DynamoDbSystem } => {
-    const system = new DynamoDbSystem(`${name}, ${nodes} nodes`, settings, cluster.ports, [], {
-      route: route ?? 'none',
-    });
-    return { name, nodes, cluster, system: Object.assign(system, { pids: cluster.pids }) };
-  };
-  const stock = through(STOCK);
-  await untilBalanced(cluster);
-  await stock.system.createTable();
-  await stock.system.fill();
-  const [usual, ...others] = options['consistent-reads'];
-  const variants = others.map(
-    (route) => ({ ...through(`to ${route}`, route), only: 'get' }) as const,
-  );
-  return [through(ROUTED, usual), stock, ...variants];
-}
-
-function load({ system, nodes }: Subject, action: Action, seconds: number) {
-  return system.load(action, nodes * options.connections, seconds);
-}
-
-async function measure(subject: Subject, action: Action): Promise<Sample> {
-  const { pids } = subject.system;
-  if (subject.cluster) await untilBalanced(subject.cluster);
-  // Otherwise the first subject of each cluster would always pay for its pause, and warm it up for the next one.
-  if (subject.cluster !== lastLoaded) await load(subject, action, options.seconds);
-  lastLoaded = subject.cluster;
-  const [servers, generator] = [processorSeconds(pids), childrenSeconds()];
-  const began = performance.now();
-  const figures = await load(subject, action, options.seconds);
-  const seconds = (performance.now() - began) / 1000;
-  const cores = (processorSeconds(pids) - servers) / seconds;
-  if (figures.errors > 0)
-    console.log(`${subject.system.name}: ${figures.errors} errors, such as ${figures.failure}`);
-  return {
-    [RATE]: rate(figures),
-    µs: (1e6 * cores) / rate(figures),
-    'of the shares used': (100 * cores) / (options.percent * pids.length),
-    "generator's cores": (childrenSeconds() - generator) / seconds,
-  };
-}
-
 /** Nodes that still warm up get faster from round to round. */
 function printLevel(action: Action, rounds: readonly (readonly number[])[]): void {
-  const levels = Array.from({ length: options.rounds }, (_, i) =>
+  const levels = (rounds[0] ?? []).map((_, i) =>
     median(rounds.map((own) => (own[i] ?? 0) / median(own))).toFixed(2),
   );
   console.log(`${WORKS[action].name}, each round ÷ the median of all: ${levels.join(', ')}`);
-}
-
-function printVerdicts(): void {
-  const [fewest, most] = [Math.min(...options.nodes), Math.max(...options.nodes)];
-  const rateOf = (action: string, name: string, nodes: number) =>
-    rates.get(`${action} ${name} ${nodes}`) ?? Number.NaN;
-  for (const action of options.actions) {
-    if (action === 'get-any' || fewest === most) continue;
-    const routed = rateOf(action, ROUTED, most);
-    const { growth, gain } = TARGETS[action];
-    const linear = most / fewest;
-    const verdicts = [
-      [
-        `${most} nodes ÷ ${fewest}`,
-        routed / rateOf(action, ROUTED, fewest),
-        growth.map((part) => part * linear),
-      ],
-      [`${most} nodes ÷ ${STOCK}`, routed / rateOf(action, STOCK, most), gain],
-    ] as const;
-    for (const [what, ratio, [must = 0, aim = 0]] of verdicts) {
-      const verdict = ratio >= aim ? 'reaches the aim' : ratio >= must ? 'holds' : 'MISSED';
-      const targets = `must ${must.toFixed(1)}, aim ${aim.toFixed(1)}`;
-      console.log(
-        `routed ${WORKS[action].name}, ${what}: ${ratio.toFixed(2)} ${verdict} (${targets})`,
-      );
-    }
-  }
 }

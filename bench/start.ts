@@ -1,12 +1,10 @@
-// `npm run bench -- start`: the time from the import of the library to one node in memory that serves, beside the same
-// for dynalite. Each measurement has a new process, and the two take turns. dynalite is installed for the run.
-
 import { execFileSync } from 'node:child_process';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { median } from './harness/ratios.ts';
 import { inRounds } from './harness/rounds.ts';
-import { PUBLISH, Run, TREE } from './harness/run.ts';
+import { PUBLISH, TREE } from './harness/run.ts';
+import type { RunOf, Scenario } from './harness/scenario.ts';
 
 const RATIO_MAX = 2;
 
@@ -21,27 +19,35 @@ const LOADS = {
   import: { extension: 'mjs', load: (name: string) => `await import('${name}')` },
 };
 
-const run = new Run({ name: 'start', options: { rounds: 15, ...PUBLISH } });
-const quiet = ['--no-audit', '--no-fund', '--ignore-scripts', '--silent'];
-execFileSync('npm', ['install', '--prefix', run.directory, ...quiet, 'dynalite@4']);
-symlinkSync(TREE, join(run.directory, 'node_modules/flotilla'));
-let isFast = true;
-for (const [way, { extension, load }] of Object.entries(LOADS)) {
-  const systems = Object.entries(STARTS).map(([name, start]) => {
-    const file = join(run.directory, `${name}.${extension}`);
-    const body = `const began = performance.now(); const loaded = ${load(name)}; ${start};`;
-    writeFileSync(
-      file,
-      `(async () => { ${body} console.log(performance.now() - began); process.exit(); })();`,
+const DEFAULTS = { rounds: 15, ...PUBLISH };
+
+export const start: Scenario<typeof DEFAULTS> = {
+  about:
+    'The time from the import of the library until one node serves, beside dynalite 4. It installs dynalite with npm.',
+  defaults: DEFAULTS,
+  tiny: ['--rounds 1'],
+  play,
+};
+
+async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
+  const quiet = ['--no-audit', '--no-fund', '--ignore-scripts', '--silent'];
+  execFileSync('npm', ['install', '--prefix', run.directory, ...quiet, 'dynalite@4']);
+  symlinkSync(TREE, join(run.directory, 'node_modules/flotilla'));
+  for (const [way, { extension, load }] of Object.entries(LOADS)) {
+    const systems = Object.entries(STARTS).map(([name, start]) => {
+      const file = join(run.directory, `${name}.${extension}`);
+      const body = `const began = performance.now(); const loaded = ${load(name)}; ${start};`;
+      writeFileSync(
+        file,
+        `(async () => { ${body} console.log(performance.now() - began); process.exit(); })();`,
+      );
+      return { name, file };
+    });
+    const samples = await inRounds(systems, run.options.rounds, ({ file }) =>
+      Promise.resolve({ ms: Number(execFileSync(process.execPath, [file], { encoding: 'utf8' })) }),
     );
-    return { name, file };
-  });
-  const samples = await inRounds(systems, run.options.rounds, ({ file }) =>
-    Promise.resolve({ ms: Number(execFileSync(process.execPath, [file], { encoding: 'utf8' })) }),
-  );
-  run.record(way, systems, samples);
-  const [own = 0, other = 0] = samples.map((rounds) => median(rounds.map(({ ms }) => ms)));
-  isFast &&= own <= RATIO_MAX * other;
+    run.record(way, systems, samples);
+    const [own = 0, other = 0] = samples.map((rounds) => median(rounds.map(({ ms }) => ms)));
+    run.targets.atMost(`${way}: time ÷ dynalite`, own / other, RATIO_MAX, '', 2);
+  }
 }
-console.log(`at most ${RATIO_MAX} times as long as dynalite: ${isFast ? 'holds' : 'MISSED'}`);
-await run.finish(isFast);

@@ -6,6 +6,7 @@ import { Cluster, untilBalanced } from '../systems/cluster.ts';
 import { giveEqualShares, STAYS_WARM } from '../systems/equal-shares.ts';
 import { BUCKET, indexNameOf, Operator, patiently } from './operator.ts';
 import type { Round, Row } from './round.ts';
+import { EXPORTS, LOADED, REIMPORTED, transfersOf } from './transfers.ts';
 
 const [TABLE, RESTORED, WARM_UP, INDEXED, REPLACED] = [
   'orders',
@@ -26,6 +27,10 @@ const RESULTS: Readonly<Record<Row, readonly [table: string, index?: string]>> =
   index: [TABLE, indexNameOf(INDEXED)],
   restore: [RESTORED],
   delete: [RESTORED],
+  batches: [LOADED],
+  archive: [RESTORED],
+  export: [RESTORED],
+  reimport: [REIMPORTED],
 };
 
 export interface Bucket {
@@ -48,11 +53,16 @@ export async function startFlotillaRound(
   directory: string,
   { nodes, input, warmUp, share, keepsRunning }: Setup,
 ): Promise<Round> {
-  const store = join(directory, 'store');
-  mkdirSync(store);
+  const [store, exported] = [join(directory, 'store'), join(directory, EXPORTS)];
+  for (const folder of [store, exported]) mkdirSync(folder);
   const buckets = [`${BUCKET}=${input.folder}`, ...(warmUp ? [`${WARM_UP}=${warmUp.folder}`] : [])];
   const nodeOptions = [...build.nodeOptions, ...(share ? STAYS_WARM : [])];
-  const flags = ['--backup-store', store, '--buckets', buckets.join()];
+  const flags = [
+    '--backup-store',
+    store,
+    '--buckets',
+    [...buckets, `${EXPORTS}=${exported}`].join(),
+  ];
   const cluster = await new Cluster({ ...build, nodeOptions }, directory, nodes, flags).start();
   const operator = new Operator(cluster, input.items);
   // A table gets a shard only in the groups that exist by then.
@@ -78,6 +88,7 @@ export async function startFlotillaRound(
       index: () => operator.addIndex(TABLE, INDEXED),
       restore: () => operator.restore(TABLE, RESTORED),
       delete: () => operator.deleteTable(TABLE),
+      ...transfersOf(cluster, operator, RESTORED, input.items),
     },
     neighbour: () => cluster.client.ask('PutItem', { TableName: NEIGHBOUR, Item: NEIGHBOUR_ITEM }),
     async flush() {
@@ -86,7 +97,9 @@ export async function startFlotillaRound(
     async count(row) {
       if (!keepsRunning) await cluster.start();
       if (share) await printSpread(cluster, RESULTS[row].join('/'));
-      const found = await countItems(cluster, ...RESULTS[row]);
+      const [TableName, IndexName] = RESULTS[row];
+      const scan = { TableName, IndexName, Select: 'COUNT' };
+      const found = await patiently(() => cluster.client.count(scan, 0));
       if (share) await untilBalanced(cluster);
       return found;
     },
@@ -112,20 +125,4 @@ async function printSpread(cluster: Cluster, table: string): Promise<void> {
   console.log(
     `${table} has ${shards.length} shards in ${used.length} groups, which ${leaders.size} of ${cluster.nodes.length} nodes lead`,
   );
-}
-
-async function countItems(
-  { client }: Cluster,
-  TableName: string,
-  IndexName?: string,
-): Promise<number> {
-  type Page = { Count: number; LastEvaluatedKey?: object };
-  let [found, ExclusiveStartKey] = [0, undefined as object | undefined];
-  do {
-    const request = JSON.stringify({ TableName, IndexName, Select: 'COUNT', ExclusiveStartKey });
-    const page = JSON.parse(await patiently(() => client.send('Scan', request, 0))) as Page;
-    found += page.Count;
-    ExclusiveStartKey = page.LastEvaluatedKey;
-  } while (ExclusiveStartKey);
-  return found;
 }

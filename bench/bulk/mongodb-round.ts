@@ -1,10 +1,10 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { run, type Tool } from '../harness/processes.ts';
+import { fromCondaForge, MONGOD, type Tool } from '../harness/needs.ts';
+import { run } from '../harness/processes.ts';
 import { poll } from '../systems/cluster.ts';
 import { launchMember } from '../systems/mongodb.ts';
 import { connectTo, hostOf, startReplicaSet, urlOf } from '../systems/replica-set.ts';
-import { MONGOD } from '../systems/rivals.ts';
 import { Servers, until } from '../systems/system.ts';
 import type { Round } from './round.ts';
 
@@ -13,11 +13,9 @@ const REPLACED = 2;
 
 export const MONGODB_TOOLS: readonly Tool[] = [
   MONGOD,
-  ...['mongoimport', 'mongodump', 'mongorestore'].map((command) => ({
-    ...MONGOD,
-    command,
-    install: 'mongo-tools',
-  })),
+  ...['mongoimport', 'mongodump', 'mongorestore'].map((tool) =>
+    fromCondaForge(tool, 'mongo-tools'),
+  ),
 ];
 
 /** Gzipped objects with a document on each line. */

@@ -1,7 +1,7 @@
 import { sleep } from '../harness/proc.ts';
 import { giveUp } from '../harness/processes.ts';
-import { DEFINITION, stringAttributes } from '../items/flotilla-store.ts';
 import { type Cluster, poll } from '../systems/cluster.ts';
+import { DEFINITION, keysOnlyIndexOn, stringAttributes } from '../systems/definitions.ts';
 
 export const BUCKET = 'bench';
 const RETRY_MS = 1000;
@@ -52,9 +52,9 @@ export class Operator {
   }
 
   /** An import that fails leaves no table, so that the next call begins a new one. */
-  async importTable(TableName: string, S3Bucket = BUCKET): Promise<void> {
+  async importTable(TableName: string, S3Bucket = BUCKET, S3KeyPrefix?: string): Promise<void> {
     await this.#unlessItExists(TableName, 'ImportTable', {
-      S3BucketSource: { S3Bucket },
+      S3BucketSource: { S3Bucket, S3KeyPrefix },
       InputFormat: 'DYNAMODB_JSON',
       InputCompressionType: 'GZIP',
       TableCreationParameters: { TableName, ...DEFINITION },
@@ -80,16 +80,13 @@ export class Operator {
   /** Adds a global index of keys only. */
   async addIndex(TableName: string, attribute: string): Promise<void> {
     const IndexName = indexNameOf(attribute);
-    const KeySchema = [{ AttributeName: attribute, KeyType: 'HASH' }];
     await patiently(async () => {
       const indexes = (await this.#describe(TableName))?.GlobalSecondaryIndexes;
       if (indexes?.some((index) => index.IndexName === IndexName)) return;
       await this.#ask('UpdateTable', {
         TableName,
         AttributeDefinitions: stringAttributes(attribute),
-        GlobalSecondaryIndexUpdates: [
-          { Create: { IndexName, KeySchema, Projection: { ProjectionType: 'KEYS_ONLY' } } },
-        ],
+        GlobalSecondaryIndexUpdates: [{ Create: keysOnlyIndexOn(attribute) }],
       });
     });
     await this.#untilActive(TableName);

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import type { Sample } from '../harness/comparison.ts';
 import { sleep } from '../harness/proc.ts';
 import type { Build } from '../harness/run.ts';
-import { DEFINITION } from '../items/flotilla-store.ts';
 import { BATCH } from '../load/client.ts';
 import { each } from '../load/loops.ts';
 import { Cluster } from '../systems/cluster.ts';
+import { DEFINITION } from '../systems/definitions.ts';
 
 const TableName = 'items';
 const [LARGE, SMALL] = [300_000, 4_300];

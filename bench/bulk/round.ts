@@ -8,14 +8,21 @@ export const ROWS = {
   index: 'a new index of keys only',
   restore: 'restore',
   delete: 'DeleteTable',
+  batches: 'BatchWriteItem',
+  archive: 'first copy for point-in-time recovery',
+  export: 'export',
+  reimport: 'ImportTable of that export',
 };
+
+/** MongoDB has only these rows, and they run unless `--rows` names others. */
+export const USUAL = ['import', 'backup', 'replace', 'index', 'restore', 'delete'] as const;
 
 export type Row = keyof typeof ROWS;
 
 /** The new servers of one round, whose rows build on each other. */
 export interface Round extends Pick<Subject, 'pids'> {
   /** Each resolves when its work is done. */
-  readonly work: Readonly<Record<Row, () => Promise<unknown>>>;
+  readonly work: Readonly<Partial<Record<Row, () => Promise<unknown>>>>;
   /** Overwrites a small item beside the table that is deleted. */
   readonly neighbour?: () => Promise<unknown>;
   /** Bytes that a tool only passes to the next one through a pipe. */

@@ -1,7 +1,6 @@
-/** `npm run bench -- extremes`: looks for requests whose cost grows faster than their size. */
-
-import { giveUp } from '../harness/processes.ts';
-import { Run, TREE } from '../harness/run.ts';
+import { refuse } from '../harness/processes.ts';
+import { TREE } from '../harness/run.ts';
+import type { RunOf, Scenario } from '../harness/scenario.ts';
 import { type Attributes, ITEMS } from './items.ts';
 import { type Case, casesOf, itemOf, keyOf } from './requests.ts';
 import { BenchTable, FEATURES, TABLE } from './table.ts';
@@ -10,7 +9,7 @@ import { BenchTable, FEATURES, TABLE } from './table.ts';
 const RATIO_MAX = 35;
 /** Shorter times are too noisy to be judged, and stop no cluster. */
 const JUDGED_MS_MIN = 200;
-/** This request is quadratic within V8's JSON.parse and Map (README.md). It is marked like any other, but does not fail the run. */
+/** This request is quadratic within V8's JSON.parse and Map (README.md). It is marked like any other, but misses no target. */
 const KNOWN = 'scan-absent-names';
 const TABLES: Readonly<Record<string, readonly string[]>> = {
   plain: ['plain'],
@@ -25,13 +24,24 @@ interface Cost {
   readonly error: string | undefined;
 }
 
-/** `only` has names of tables, items and requests. Returns false if a cost grows too fast. */
-async function extremes(tree: string, only: readonly string[]): Promise<boolean> {
+/** `only` has names of tables, items and requests. */
+const DEFAULTS = { only: '' };
+
+export const extremes: Scenario<typeof DEFAULTS> = {
+  about:
+    'Whether [extreme items and requests](#extreme-items) cost more than linear time. It takes a quarter of an hour.',
+  defaults: DEFAULTS,
+  tiny: ['--only all,escapes,put'],
+  play,
+};
+
+async function play({ options, targets }: RunOf<typeof DEFAULTS>): Promise<void> {
+  const only = options.only.split(',').filter(Boolean);
   const requestNames = [
     ...new Set(Object.keys(ITEMS).flatMap((item) => Object.keys(casesFor(item, 0.01).cases))),
   ];
   const known = [...Object.keys(TABLES), ...Object.keys(ITEMS), ...requestNames];
-  if (only.some((name) => !known.includes(name))) giveUp(`--only takes some of ${known.join()}`);
+  if (only.some((name) => !known.includes(name))) refuse(`--only takes some of ${known.join()}`);
   const chosen = (names: readonly string[], otherwise = names) =>
     names.some((name) => only.includes(name))
       ? names.filter((name) => only.includes(name))
@@ -40,11 +50,8 @@ async function extremes(tree: string, only: readonly string[]): Promise<boolean>
   let superlinear = 0;
   for (const table of chosen(Object.keys(TABLES), ['plain', 'all']))
     for (const item of chosen(Object.keys(ITEMS)))
-      superlinear += await compare(tree, table, item, chosen(requestNames));
-  console.log(
-    `${superlinear} requests besides ${KNOWN} cost more than ${RATIO_MAX} times as much at 10 n`,
-  );
-  return superlinear === 0;
+      superlinear += await compare(table, item, chosen(requestNames));
+  targets.equal(`requests that cost more than ${RATIO_MAX} times as much at 10 n`, superlinear, 0);
 }
 
 function casesFor(item: string, scale: number) {
@@ -53,21 +60,16 @@ function casesFor(item: string, scale: number) {
 }
 
 /** Prints a row for each request, and returns how many of them are superlinear. */
-async function compare(
-  tree: string,
-  table: string,
-  item: string,
-  requests: readonly string[],
-): Promise<number> {
+async function compare(table: string, item: string, requests: readonly string[]): Promise<number> {
   const features = TABLES[table] ?? [];
-  const small = await measureAll(tree, features, casesFor(item, 0.1), requests);
-  const large = await measureAll(tree, features, casesFor(item, 1), requests);
+  const small = await measureAll(features, casesFor(item, 0.1), requests);
+  const large = await measureAll(features, casesFor(item, 1), requests);
   let superlinear = 0;
   for (const [name, first] of large) {
     const base = (small.get(name) as Cost).ms;
     const isTooHigh = ({ ms }: Cost) => ms > Math.max(JUDGED_MS_MIN, RATIO_MAX * base);
     // A garbage collection or a flush may have fallen into the first measurement.
-    const again = isTooHigh(first) && (await measureAll(tree, features, casesFor(item, 1), [name]));
+    const again = isTooHigh(first) && (await measureAll(features, casesFor(item, 1), [name]));
     const cost = again ? (again.get(name) as Cost) : first;
     if (isTooHigh(cost) && name !== KNOWN) superlinear++;
     const figures = [base, cost.ms, cost.ms / base, cost.longestTurnMs].map((one) => one.toFixed());
@@ -78,12 +80,11 @@ async function compare(
 }
 
 async function measureAll(
-  tree: string,
   features: readonly string[],
   { attributes, cases }: ReturnType<typeof casesFor>,
   requests: readonly string[],
 ): Promise<Map<string, Cost>> {
-  const table = await BenchTable.start(tree, features);
+  const table = await BenchTable.start(TREE, features);
   const costs = new Map<string, Cost>();
   let stored = 0;
   for (const [name, one] of Object.entries(cases)) {
@@ -129,6 +130,3 @@ function printRow(names: readonly string[], figures: readonly string[], remark: 
   ];
   console.log([...cells, remark].join(' ').trimEnd());
 }
-
-const run = new Run({ name: 'extremes', options: { only: '' } });
-await run.finish(await extremes(TREE, run.options.only.split(',').filter(Boolean)));

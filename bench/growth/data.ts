@@ -1,3 +1,4 @@
+import { BATCH } from '../load/client.ts';
 import { each } from '../load/loops.ts';
 import type { Cluster } from '../systems/cluster.ts';
 
@@ -7,7 +8,6 @@ export const TABLE = 'bench';
 export const ITEMS = 2_000;
 
 const VALUE_BYTES = 100;
-const BATCH = 25;
 
 let values = 0;
 

@@ -27,17 +27,7 @@ export function favouredGroup(name: string): string {
   return limitedGroup('cpu', name, ['cpu.shares', '20480'], ['cpu.weight', '2000']);
 }
 
-/** Makes a control group whose processes may read a whole disk, given as `major:minor`, at a limited rate. */
-export function readsGroup(name: string, device: string, perSecond: number): string {
-  return limitedGroup(
-    'blkio',
-    name,
-    ['blkio.throttle.read_iops_device', `${device} ${perSecond}`],
-    ['io.max', `${device} riops=${perSecond}`],
-  );
-}
-
-/** Like {@link readsGroup}, for writes. Without a rate, it lifts the limit. */
+/** Makes a control group whose processes may write to a whole disk, given as `major:minor`, at a limited rate. Without a rate, it lifts the limit. */
 export function writesGroup(name: string, device: string, perSecond?: number): string {
   return limitedGroup(
     'blkio',

@@ -1,6 +1,5 @@
-/** Reads CPU profiles in the format of the DevTools protocol, as `node --cpu-prof` writes them or as this process makes them of itself. */
+/** Reads CPU profiles in the format of the DevTools protocol, as `node --cpu-prof` writes them. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { Session } from 'node:inspector/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -40,44 +39,6 @@ export function readProfiles(directory: string): readonly Profile[] {
   return readdirSync(directory)
     .filter((name) => MAIN_THREAD.test(name))
     .map((name) => JSON.parse(readFileSync(join(directory, name), 'utf8')) as Profile);
-}
-
-/** Profiles this thread while `work` runs. */
-export function profileOf(work: () => Promise<unknown>): Promise<Profile> {
-  return withProfiler(async (session) => {
-    await session.post('Profiler.start');
-    await work();
-    const { profile } = await session.post('Profiler.stop');
-    return profile as Profile;
-  });
-}
-
-/** How often a function of a script was called. */
-export interface Called {
-  /** The part of the program, as in {@link sharesOf}. */
-  readonly part: string;
-  readonly count: number;
-}
-
-/** Counts the calls of functions on this thread while `work` runs. The numbers are exact, and counting makes the work slower. */
-export function callsOf(work: () => Promise<unknown>): Promise<readonly Called[]> {
-  return withProfiler(async (session) => {
-    await session.post('Profiler.startPreciseCoverage', { callCount: true });
-    await work();
-    const { result } = await session.post('Profiler.takePreciseCoverage');
-    return result.flatMap(({ url, functions }) =>
-      functions.map(({ ranges }) => ({ part: partOf(url), count: ranges[0]?.count ?? 0 })),
-    );
-  });
-}
-
-async function withProfiler<T>(use: (session: Session) => Promise<T>): Promise<T> {
-  const session = new Session();
-  session.connect();
-  await session.post('Profiler.enable');
-  const result = await use(session);
-  session.disconnect();
-  return result;
 }
 
 /** Whether time is attributed to folders and packages, or to single functions. */

@@ -2,7 +2,6 @@ import { DynamoDbSystem } from '../systems/dynamodb-system.ts';
 import type { Flotilla } from '../systems/flotilla.ts';
 import { quiet } from './proc.ts';
 import type { Settings } from './settings.ts';
-import { NO_INDEX } from './verdict.ts';
 
 /** With this many different values, nearly every write changes its entries in the indexes. */
 const SPREAD = 1_000_000_000;
@@ -18,12 +17,6 @@ export interface IndexedTable {
   /** How many different values each indexed attribute has. */
   readonly values?: number;
 }
-
-export const BY_NUMBER_OF_INDEXES: readonly IndexedTable[] = [
-  { name: 'one index', indexed: ['a'] },
-  { name: NO_INDEX, indexed: [] },
-  { name: 'three indexes', indexed: ['a', 'b', 'c'] },
-];
 
 /** Creates and fills these tables in one cluster. Each of them is a system of its own for the comparison. */
 export async function fillIndexedTables(

@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import { figure } from './tables.ts';
 
 /** An option that takes a list with commas. */
 export interface List<Member> {
@@ -7,15 +8,22 @@ export interface List<Member> {
   readonly names?: readonly Member[];
 }
 
-/** Each option has the type of its default. A number stands for a count; with the default 0, the benchmark chooses. */
-export type Defaults = Readonly<Record<string, number | string | boolean | List<string | number>>>;
+/** An option that takes any positive number. */
+export interface Decimal {
+  readonly decimal: number;
+}
+
+/** Each option has the type of its default. A number stands for a count; with the default 0, the scenario chooses. */
+export type Defaults = Readonly<
+  Record<string, number | string | boolean | Decimal | List<string | number>>
+>;
 
 type ValueOf<Default> =
   Default extends List<infer Member>
     ? readonly Member[]
     : Default extends boolean
       ? boolean
-      : Default extends number
+      : Default extends number | Decimal
         ? number
         : string;
 
@@ -60,6 +68,11 @@ function parseValue(
     if (/^[1-9]\d*$/.test(text)) return Number(text);
     throw new RangeError(`--${name} takes whole numbers above 0, not ${text}`);
   };
+  if (typeof usual === 'object' && 'decimal' in usual) {
+    const value = Number(given ?? usual.decimal);
+    if (value > 0 && Number.isFinite(value)) return value;
+    throw new RangeError(`--${name} takes a number above 0, not ${given}`);
+  }
   if (typeof given !== 'string') return given ?? (typeof usual === 'object' ? usual.usual : usual);
   if (typeof usual !== 'object') return typeof usual === 'number' ? count(given) : given;
   return given.split(',').map((text) => {
@@ -74,6 +87,7 @@ export function usageOf(defaults: Defaults): string {
   const describe = (usual: Defaults[string]) => {
     if (typeof usual === 'boolean') return '';
     if (typeof usual !== 'object') return usual || '…';
+    if ('decimal' in usual) return figure(usual.decimal);
     const others = usual.names?.filter((name) => !usual.usual.includes(name)).join();
     return `${usual.usual.join() || '…'}${others ? `   (may name ${others})` : ''}`;
   };

@@ -1,4 +1,4 @@
-/** Reads processor time from /proc, which only Linux has. */
+/** Reads processor time and memory from /proc, which only Linux has. */
 import { readdirSync, readFileSync } from 'node:fs';
 
 /** The unit in which the kernel reports processor time. It is the same on every machine that Node.js runs on. */
@@ -73,6 +73,12 @@ export function bytesWrittenBy(path: string | number): number {
 export function bytesWrittenByChildren(): number {
   const own = readdirSync('/proc/self/task').map((id) => bytesWrittenBy(`self/task/${id}`));
   return own.reduce((rest, bytes) => rest - bytes, bytesWrittenBy('self'));
+}
+
+/** The value RssAnon of a process in MiB, which `--memory-limit` is about; see proc_pid_status(5). It is 0 for a process that is ending. */
+export function anonymousMib(pid: number): number {
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+  return Number(/^RssAnon:\s+(\d+) kB$/m.exec(status)?.[1] ?? 0) / 1024;
 }
 
 export function sleep(ms: number): Promise<void> {

@@ -5,7 +5,9 @@
  * Each child leads a process group of its own. Ctrl-C in a terminal therefore reaches only this process, and the children of children end,
  * too.
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { EXIT } from './exit-codes.ts';
 
 const children = new Set<ChildProcess>();
 const expected = new Set<ChildProcess>();
@@ -48,7 +50,13 @@ export function onFirstSignal(stop: () => void): void {
 /** Ends the run with the reason in one line. */
 export function giveUp(why: string): never {
   console.error(`bench: ${why}`);
-  process.exit(1);
+  process.exit(EXIT.failed);
+}
+
+/** Ends a run that cannot begin. */
+export function refuse(why: string): never {
+  console.error(`bench: ${why}`);
+  process.exit(EXIT.refused);
 }
 
 /** Starts a server. If it ends before {@link stop}, the run ends too. */
@@ -149,23 +157,4 @@ function start(
   child.once('exit', () => children.delete(child));
   child.once('error', (error) => giveUp(`${command} did not start: ${error.message}`));
   return child;
-}
-
-/** A program that the run needs, and the package that has it. */
-export interface Tool {
-  readonly command: string;
-  readonly install: string;
-  /** The command that installs packages, if it is not Debian's. */
-  readonly installer?: string;
-}
-
-/** Ends the run if tools are missing, with one line for each. */
-export function requireTools(tools: readonly Tool[]): void {
-  const missing = tools.filter(({ command }) => spawnSync(command, ['--version']).error);
-  if (missing.length === 0) return;
-  const lines = missing.map(
-    ({ command, install, installer = 'apt-get install' }) =>
-      `${command} is missing. It comes with: ${installer} ${install}`,
-  );
-  giveUp([...new Set(lines)].join('\n'));
 }

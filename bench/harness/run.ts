@@ -1,21 +1,23 @@
 import { spawnSync } from 'node:child_process';
-import { cpus, tmpdir, totalmem } from 'node:os';
+import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { publish, readReport } from '../report/publish.ts';
+import { publish } from '../report/publish.ts';
 import type { Origin } from '../report/report.ts';
 import { type Comparison, comparisonsOf, type Sample, tableOf } from './comparison.ts';
-import { type Defaults, type Options, parseOptions, usageOf } from './options.ts';
+import { EXIT } from './exit-codes.ts';
+import { checkNeeds, type Need } from './needs.ts';
 import { processorSeconds, quiet } from './proc.ts';
-import { giveUp, requireTools, stopAll, type Tool } from './processes.ts';
+import { refuse, stopAll } from './processes.ts';
 import { Profiler } from './profile.ts';
 import { buildRevision, type Revision } from './revision.ts';
 import { inRounds, type Subject, warmUp } from './rounds.ts';
 import { makeDirectory } from './settings.ts';
 import { figure } from './tables.ts';
+import { Judges } from './verdicts.ts';
 
 export const TREE = join(import.meta.dirname, '..', '..');
 
-// The options that the harness acts on. A benchmark accepts those that it lists, and may give them other defaults.
+// The options that the harness acts on. A scenario accepts those that it lists, and may give them other defaults.
 export const SERVERS = { data: tmpdir(), port: 9200 };
 export const TIMING = { seconds: 2, rounds: 5, 'warm-up': 30 };
 export const BUILDS = { compare: '', profile: false };
@@ -24,12 +26,6 @@ const COMMON = { ...SERVERS, ...TIMING, ...BUILDS, ...PUBLISH };
 
 /** The number of ports that each system gets. */
 const PORTS = 200;
-
-export interface Benchmark<Given> {
-  readonly name: string;
-  readonly options: Given;
-  readonly tools?: readonly Tool[];
-}
 
 /** A built tree, and how to start its nodes. */
 export interface Build extends Revision {
@@ -45,41 +41,35 @@ export interface Workload<One> {
   drain?(subject: One): Promise<void>;
 }
 
-/** One run of a benchmark: its arguments, directory, ports, warm-up, rounds and results. */
-export class Run<Given extends Defaults> {
-  readonly options: Options<Given>;
-  readonly origin: Origin;
+/** One run of a scenario: its options, directory, ports, warm-up, rounds, results and verdicts. */
+export class Run<Values extends object = object> extends Judges {
+  readonly options: Values;
   readonly profiler: Profiler | undefined;
+  readonly #origin: Origin;
   readonly #common: typeof COMMON;
   readonly #rows: Comparison[] = [];
+  readonly #versions = { 'Node.js': process.versions.node };
   #directory: string | undefined;
   #other: Revision | undefined;
   #systems = 0;
 
-  /** Reads the command line, and ends the process if it is wrong or asks for help. */
-  constructor({ name, options, tools = [] }: Benchmark<Given>) {
-    const args = process.argv.slice(2);
-    const usage = `npm run bench -- ${name}\n${usageOf(options)}`;
-    if (args.includes('--help')) {
-      console.log(usage);
-      process.exit();
-    }
-    try {
-      this.options = parseOptions(options, args);
-    } catch (error) {
-      giveUp(`${error instanceof Error ? error.message : error}\n${usage}`);
-    }
-    this.#common = { ...COMMON, ...this.options };
+  /** `command` followed by `args` has started the run. */
+  constructor(command: string, args: readonly string[], options: Values) {
+    super();
+    this.options = options;
+    this.#common = { ...COMMON, ...options };
     const { profile, compare, publish: part } = this.#common;
     if (profile && (compare || part))
-      giveUp('--profile slows the nodes down, so it goes with neither --compare nor --publish');
-    requireTools(tools);
+      refuse('--profile slows the nodes down, so it goes with neither --compare nor --publish');
     this.profiler = profile ? new Profiler(this.directory) : undefined;
-    this.origin = originOf(name, args);
-    const { commit, machine } = this.origin;
-    console.log(
-      `${name} at ${commit}: ${machine.cores} cores (${machine.processor}), Node.js ${process.versions.node}`,
-    );
+    this.#origin = originOf([command, ...args].join(' '));
+    const { commit, machine } = this.#origin;
+    console.log(`${command} at ${commit}: ${machine}, Node.js ${process.versions.node}`);
+  }
+
+  /** Ends the run unless the machine has these. */
+  need(...needs: readonly Need[]): void {
+    Object.assign(this.#versions, checkNeeds(needs));
   }
 
   /** It is removed when the process ends. */
@@ -168,39 +158,33 @@ export class Run<Given extends Defaults> {
     await (this.profiler?.measure(title, subjects[0]?.pids ?? [], rounds) ?? rounds());
   }
 
-  /** Prints and publishes the results, and ends the process with its servers. */
-  async finish(hasPassed = true): Promise<never> {
+  /** Prints the results and verdicts, publishes them unless a check has failed, and ends the process with its servers. */
+  async finish(): Promise<never> {
     const rows = this.#rows;
     if (rows.length > 0) console.log(`\n${tableOf(rows)}`);
     if (this.profiler) await stopAll();
     this.profiler?.print();
-    if (this.#common.publish) {
-      const report = readReport(TREE);
-      const published = {
-        ...this.origin,
-        node: process.versions.node,
-        revision: this.#other?.name,
-        rows,
-      };
-      publish(TREE, { ...report, tables: { ...report.tables, [this.#common.publish]: published } });
-    }
-    process.exit(hasPassed ? 0 : 1);
+    const missed = this.targets.print();
+    if (this.checks.print() > 0) process.exit(EXIT.failed);
+    const published = {
+      ...this.#origin,
+      versions: this.#versions,
+      revision: this.#other?.name,
+      rows,
+    };
+    if (this.#common.publish) publish(TREE, { [this.#common.publish]: published });
+    process.exit(missed > 0 ? EXIT.missed : 0);
   }
 }
 
-function originOf(name: string, args: readonly string[]): Origin {
+function originOf(command: string): Origin {
   const git = (...more: string[]) =>
     spawnSync('git', ['-C', TREE, ...more], { encoding: 'utf8' }).stdout?.trim();
   const changes = git('status', '--porcelain', 'src') ? ' with changes' : '';
-  const command = ['npm run bench --', name, ...args].join(' ');
   return {
     // These options name places on one machine, and do not change the figures of the present tree.
-    command: command.replace(/ --(compare|data|filled|port|publish)[ =]\S+/g, ''),
+    command: command.replace(/ --(compare|data|filled|keep|port|publish)[ =]\S+/g, ''),
     commit: `${git('rev-parse', '--short', 'HEAD') || 'an unknown commit'}${changes}`,
-    machine: {
-      cores: cpus().length,
-      processor: cpus()[0]?.model.replace(/\((R|TM)\)| Processor/g, '') ?? '',
-      memoryGib: Math.round(totalmem() / 2 ** 30),
-    },
+    machine: `${cpus().length} cores (${cpus()[0]?.model.replace(/\((R|TM)\)| Processor/g, '')})`,
   };
 }

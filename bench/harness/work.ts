@@ -17,10 +17,6 @@ export type Action = keyof typeof WORKS;
 /** The order in which YCSB runs its workloads: those that add records come last. */
 export const YCSB = ['ycsb-a', 'ycsb-b', 'ycsb-c', 'ycsb-f', 'ycsb-d', 'ycsb-e'] as const;
 
-export function isAction(text: string): text is Action {
-  return Object.hasOwn(WORKS, text);
-}
-
 export function isYcsb(action: Action): action is (typeof YCSB)[number] {
   return action.startsWith('ycsb-');
 }
@@ -40,4 +36,10 @@ export function roundUp(connections: number, nodes = 3): number {
 
 export function connectionsText(count: number): string {
   return `${count} connection${count > 1 ? 's' : ''}`;
+}
+
+export function titleOf({ action, connections }: Load): string {
+  const isUsual = isYcsb(action) && connections === roundUp(64);
+  const detail = isUsual ? WORKS[action].mix : connectionsText(connections);
+  return `${WORKS[action].name}, ${detail}`;
 }

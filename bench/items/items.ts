@@ -1,9 +1,9 @@
-import { BATCH } from '../load/client.ts';
-import { each } from '../load/loops.ts';
 import { Draws, type Item } from '../shapes.ts';
-import { type ItemStore, type Key, LARGE_TOTAL } from './store.ts';
 
-const LOADERS = 16;
+export type Key = Readonly<Record<'pk' | 'sk', { readonly S: string }>>;
+
+/** The Scan keeps the items whose `total` is above this, which is one in a hundred. */
+export const LARGE_TOTAL = 990;
 
 /** The items of a table in random order. They are serialized in advance, so that a load takes little processor time from the servers. */
 export class Items {
@@ -36,11 +36,5 @@ export class Items {
   /** An item with a new sort key. */
   added(): string {
     return this.draws.pick(this.json).replace(/ORDER#\w+/, this.draws.sortKey());
-  }
-
-  load(store: ItemStore, items = this.json): Promise<void> {
-    return each(Math.ceil(items.length / BATCH), LOADERS, (i) =>
-      store.writeBatch(items.slice(BATCH * i, BATCH * (i + 1))),
-    );
   }
 }

@@ -1,42 +1,59 @@
 import { randomUUID } from 'node:crypto';
 import { sleep } from '../harness/proc.ts';
-import { Wire } from '../soak/clients/wire.ts';
-import { headWithGaps } from './sdk-request.ts';
+import { Access } from './access.ts';
+import { each } from './loops.ts';
+import { type Reply, Wire } from './wire.ts';
 
 export const BATCH = 25;
+export const OK = 'success';
+export const THROTTLED = 'ThrottlingException';
 const BACKOFF_MS = 100;
 const ATTEMPTS_MAX = 600;
+/** A node lets a request wait for half as long, so that one which takes this long is lost. */
+const TIMEOUT_MS = 60_000;
 
-/** Sends requests with an SDK's headers on plain sockets, to the nodes in turn. It has one connection for each request in flight. */
+export interface Outcome {
+  /** {@link OK}, the name of the API's error, or what happened to the connection. */
+  readonly kind: string;
+  readonly body: string;
+  readonly ms: number;
+}
+
+/** Sends single requests with an SDK's headers on plain sockets. It has one connection for each request in flight. */
 export class Client {
-  readonly #nodes: readonly { port: number; head: readonly string[]; idle: Wire[] }[];
+  readonly #ports: readonly number[];
+  readonly #access: Access;
+  readonly #idle = new Map<number, Wire[]>();
   #requests = 0;
   /** The number of attempts that were throttled and repeated. */
   throttled = 0;
 
-  constructor(ports: readonly number[]) {
-    this.#nodes = ports.map((port) => ({ port, head: headWithGaps(port).split('|'), idle: [] }));
+  /** Requests go to `ports` in turn, unless they name a position among them, or a port. */
+  constructor(ports: readonly number[] = [], access = new Access()) {
+    this.#ports = ports;
+    this.#access = access;
+  }
+
+  /** Sends a request once. It never rejects. */
+  async attempt(port: number, operation: string, content: object): Promise<Outcome> {
+    const request = this.#access.call(operation, JSON.stringify(content), randomUUID());
+    const began = performance.now();
+    const outcome = await this.#exchange(port, request).then(
+      ({ status, body }) => ({ body, kind: status === 200 ? OK : errorName(body) }),
+      (error: Error) => ({ body: '', kind: `no response (${error.message})` }),
+    );
+    return { ...outcome, ms: performance.now() - began };
   }
 
   /** Returns the text of the response. A throttled request is repeated, and any other error is thrown. */
   async send(operation: string, body: string, position = this.#requests++): Promise<string> {
-    const node = this.#nodes[position % this.#nodes.length];
-    if (!node) throw new RangeError('a client needs a node');
-    const wire = node.idle.pop() ?? new Wire(node.port);
+    const port = this.#ports[position % this.#ports.length];
+    if (!port) throw new RangeError('a client needs a node');
     for (let attempt = 1; ; attempt++) {
-      const id = randomUUID();
-      const gaps = [operation, Buffer.byteLength(body), id, id.slice(0, 8), id.slice(0, 8)];
-      const request = Buffer.from(String.raw({ raw: node.head }, ...gaps) + body);
-      // A node closes a connection that was idle while another system had its turn.
-      const reply = await wire.request(request).catch(() => wire.request(request));
-      if (reply.status === 200) {
-        node.idle.push(wire);
-        return reply.body;
-      }
-      if (!reply.body.includes('ThrottlingException') || attempt === ATTEMPTS_MAX) {
-        wire.close();
+      const reply = await this.#insist(port, this.#access.call(operation, body, randomUUID()));
+      if (reply.status === 200) return reply.body;
+      if (!reply.body.includes(THROTTLED) || attempt === ATTEMPTS_MAX)
         throw new Error(`${operation}: ${reply.status} ${reply.body}`);
-      }
       this.throttled++;
       await sleep(BACKOFF_MS);
     }
@@ -56,4 +73,59 @@ export class Client {
       await sleep(BACKOFF_MS);
     }
   }
+
+  /** Writes the items with the numbers below `count` in batches, of which `atOnce` are in flight. */
+  fill(table: string, count: number, atOnce: number, itemAt: (i: number) => string): Promise<void> {
+    return each(Math.ceil(count / BATCH), atOnce, (batch) => {
+      const length = Math.min(BATCH, count - BATCH * batch);
+      const items = Array.from({ length }, (_, i) => itemAt(BATCH * batch + i));
+      return this.writeBatch(table, items);
+    });
+  }
+
+  /** Returns the number of items that all pages of a Scan have. */
+  async count(scan: object, position?: number): Promise<number> {
+    type Page = { Count: number; LastEvaluatedKey?: object };
+    let [found, ExclusiveStartKey] = [0, undefined as object | undefined];
+    do {
+      const page: Page = await this.ask('Scan', { ...scan, ExclusiveStartKey }, position);
+      found += page.Count;
+      ExclusiveStartKey = page.LastEvaluatedKey;
+    } while (ExclusiveStartKey);
+    return found;
+  }
+
+  /** Gets a path such as `/metrics`, or posts JSON to it. Returns the body, and rejects unless the status is 200. */
+  async admin(port: number, path: string, posted?: object): Promise<string> {
+    const { status, body } = await this.#insist(port, this.#access.admin(path, posted));
+    if (status !== 200) throw new Error(`${path}: ${status} ${body}`);
+    return body;
+  }
+
+  close(): void {
+    for (const wire of [...this.#idle.values()].flat()) wire.close();
+    this.#idle.clear();
+  }
+
+  /** A node closes a connection that was idle while another system had its turn. */
+  #insist(port: number, request: Buffer): Promise<Reply> {
+    return this.#exchange(port, request).catch(() => this.#exchange(port, request));
+  }
+
+  async #exchange(port: number, request: Buffer): Promise<Reply> {
+    const { ca } = this.#access;
+    if (this.#idle.get(port)?.[0]?.ca !== ca)
+      for (const old of this.#idle.get(port)?.splice(0) ?? []) old.close();
+    const idle = this.#idle.get(port) ?? [];
+    this.#idle.set(port, idle);
+    const wire = idle.pop() ?? new Wire(port, ca);
+    const timer = setTimeout(() => wire.close(new Error('timeout')), TIMEOUT_MS);
+    const reply = await wire.request(request).finally(() => clearTimeout(timer));
+    idle.push(wire);
+    return reply;
+  }
+}
+
+export function errorName(body: string): string {
+  return /#(\w+)"/.exec(body)?.[1] ?? body.slice(0, 80);
 }

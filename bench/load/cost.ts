@@ -1,11 +1,9 @@
-import { childrenSeconds, processorSeconds, quiet } from '../harness/proc.ts';
+import { processorSeconds, quiet } from '../harness/proc.ts';
 import { type Figures, rate } from './figures.ts';
 
 export interface Measured extends Figures {
   /** The processor time of all servers for each successful request, in microseconds. It is 0 on a system without /proc. */
   readonly cpu: number;
-  /** The same for the load generator. */
-  readonly generator: number;
 }
 
 /** Runs a load and waits until the servers have come to rest, so that the work which they put off counts, too. */
@@ -13,16 +11,11 @@ export async function withCost(
   pids: readonly number[],
   load: () => Promise<Figures>,
 ): Promise<Measured> {
-  const [servers, generator] = [processorSeconds(pids), childrenSeconds()];
+  const before = processorSeconds(pids);
   const figures = await load();
   await quiet(pids);
   const served = Math.max(1, figures.requests - figures.errors);
-  const each = (seconds: number) => Math.round((1e7 * seconds) / served) / 10;
-  return {
-    ...figures,
-    cpu: each(processorSeconds(pids) - servers),
-    generator: each(childrenSeconds() - generator),
-  };
+  return { ...figures, cpu: (1e6 * (processorSeconds(pids) - before)) / served };
 }
 
 export function sampleOf(measured: Measured): Record<string, number> {

@@ -21,7 +21,7 @@ export interface Varying {
   readonly hash?: string;
 }
 
-export function sdkHeaders(
+function sdkHeaders(
   operation: string,
   port: number,
   { length, id = randomUUID(), hash = randomBytes(32).toString('hex') }: Varying,

@@ -1,44 +1,48 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { giveUp } from '../harness/processes.ts';
 import { chartOf } from './chart.ts';
-import { comparisonsOf, headlineOf, indexesOf, publishedTableOf } from './pages.ts';
+import { featuresOf } from './features.ts';
+import { headlineOf } from './headline.ts';
+import { partOf } from './parts.ts';
 import type { Report } from './report.ts';
 import { scalingChartOf } from './scale-out.ts';
 
 const FIGURES = 'docs/benchmarks.json';
+const PART = /(<!-- ([\w-]+): written by bench\/report -->\n)[\s\S]*?(<!-- end of \2 -->)/g;
 
-export function readReport(tree: string): Report {
-  const file = join(tree, FIGURES);
-  if (!existsSync(file)) giveUp(`there is no ${FIGURES}`);
-  return JSON.parse(readFileSync(file, 'utf8')) as Report;
-}
-
-/** Stores the raw figures, and writes the charts and the marked parts of the pages from them. */
-export function publish(tree: string, report: Report): void {
-  // Each round stands on one line.
-  const json = JSON.stringify(report, undefined, 1).replace(/[{[][^{}[\]]*[}\]]/g, (flat) =>
+/** Adds results to the stored figures, and writes the charts and the marked parts of the pages from all of them. */
+export function publish(tree: string, results: Report): void {
+  const report = { ...readReport(tree), ...results };
+  // The rounds of each subject stand on one line. They are stored first, since a page may lack a figure.
+  const json = JSON.stringify(report, undefined, 1).replace(/\{\n *"name"[^}]*\}/g, (flat) =>
     flat.replace(/\n */g, ' '),
   );
   writeFileSync(join(tree, FIGURES), `${json}\n`);
-  writeFileSync(join(tree, 'docs/benchmarks.svg'), chartOf(report));
-  const scaleOut = report.tables?.['scale-out'];
-  if (scaleOut) writeFileSync(join(tree, 'docs/scaling.svg'), scalingChartOf(scaleOut));
-  replacePart(join(tree, 'docs/benchmarks.md'), 'comparisons', comparisonsOf(report));
-  replacePart(join(tree, 'docs/benchmarks.md'), 'indexes', indexesOf(report));
-  replacePart(join(tree, 'README.md'), 'headline', headlineOf(report));
-  const page = join(tree, 'docs/benchmarks.md');
-  for (const [name, published] of Object.entries(report.tables ?? {})) {
-    if (readFileSync(page, 'utf8').includes(`<!-- ${name}:`))
-      replacePart(page, name, publishedTableOf(name, published));
-    else console.log(`${name} is only in ${FIGURES}, since the page has no part with this name`);
-  }
+  for (const [path, text] of Object.entries(filesOf(tree, report)))
+    writeFileSync(join(tree, path), text);
 }
 
-function replacePart(file: string, name: string, text: string): void {
-  const page = readFileSync(file, 'utf8');
-  const [begin, end] = [`<!-- ${name}: written by bench/report -->`, `<!-- end of ${name} -->`];
-  const [from, to] = [page.indexOf(begin), page.indexOf(end)];
-  if (from < 0 || to < from) giveUp(`${file} lacks the lines ${begin} and ${end}`);
-  writeFileSync(file, `${page.slice(0, from)}${begin}\n\n${text}\n\n${page.slice(to)}`);
+export function readReport(tree: string): Report {
+  return JSON.parse(readFileSync(join(tree, FIGURES), 'utf8')) as Report;
+}
+
+/** The texts of the files that show the figures, by their paths. */
+export function filesOf(tree: string, report: Report): Record<string, string> {
+  const textOf = (name: string) => {
+    if (name === 'headline') return headlineOf(report);
+    if (name === 'features') return featuresOf(report);
+    const published = report[name];
+    return published ? partOf(name, published) : 'This has not been measured.';
+  };
+  const pageOf = (path: string) =>
+    readFileSync(join(tree, path), 'utf8').replace(
+      PART,
+      (_, begin, name, end) => `${begin}\n${textOf(name)}\n\n${end}`,
+    );
+  return {
+    'README.md': pageOf('README.md'),
+    'docs/benchmarks.md': pageOf('docs/benchmarks.md'),
+    'docs/benchmarks.svg': chartOf(report),
+    'docs/scaling.svg': scalingChartOf(report['scale-out']),
+  };
 }

@@ -1,9 +1,10 @@
 import type { Comparison } from '../harness/comparison.ts';
-import type { Result } from '../harness/results.ts';
-import { WORKS } from '../harness/work.ts';
 
-/** The row of the `writes` benchmark that the README quotes. */
+/** The row of `writes` that the README quotes. */
 export const ALL_FEATURES = 'PutItem with all three';
+export const RATE = 'a second';
+/** The unit of a rate that is divided by that of the same requests without a feature. */
+export const RELATIVE = 'rate ÷ the first row';
 
 /** Where figures come from. */
 export interface Origin {
@@ -11,42 +12,32 @@ export interface Origin {
   readonly command: string;
   /** Undefined if it was not recorded. */
   readonly commit?: string;
-  readonly machine: {
-    readonly cores: number;
-    readonly processor: string;
-    readonly memoryGib: number;
-  };
+  readonly machine: string;
 }
 
 /** The results of a run with `--publish`. */
 export interface Published extends Origin {
-  readonly node: string;
+  /** The versions of Node.js and of the other systems, by their names. */
+  readonly versions: Readonly<Record<string, string>>;
   /** The subject that is another revision. The manual leaves it out. */
-  readonly revision: string | undefined;
+  readonly revision?: string | undefined;
   readonly rows: readonly Comparison[];
 }
 
-/** The content of docs/benchmarks.json: the raw figures of `report`, in which a section that was not reached is empty, and other tables. */
-export interface Report extends Origin {
-  readonly tables?: Readonly<Record<string, Published>> | undefined;
-  /** The versions of the programs, by their names. */
-  readonly versions: Readonly<Record<string, string>>;
-  readonly seconds: number;
-  readonly rounds: number;
-  readonly valueBytes: number;
-  /** The number of items with which each section begins. */
-  readonly items: Readonly<Record<Section, number>>;
-  readonly sections: Record<Section, Result[]>;
+/** The content of docs/benchmarks.json, by the names of the parts. */
+export type Report = Readonly<Record<string, Published>>;
+
+export function titlesOf(published: Published | undefined): string[] {
+  return [...new Set(published?.rows.map(({ title }) => title))];
 }
 
-export type Section = 'requests' | 'indexes' | 'ycsb';
-
-export function resultsOf({ sections }: Report): Result[] {
-  return Object.values(sections).flat();
-}
-
-/** Sorts by the kind of load, and then by the connections. */
-export function inOrder(results: readonly Result[]): Result[] {
-  const place = ({ action }: Result) => Object.keys(WORKS).indexOf(action);
-  return results.toSorted((a, b) => place(a) - place(b) || a.connections - b.connections);
+/** The figure of each round. There are none if the run has not measured this. */
+export function roundsOf(
+  published: Published | undefined,
+  title: string,
+  unit: string,
+  subject = 'Flotilla',
+): readonly number[] {
+  const row = published?.rows.find((one) => one.title === title && one.unit === unit);
+  return row?.subjects.find(({ name }) => name === subject)?.rounds ?? [];
 }

@@ -4,11 +4,10 @@ import { ratioWithSpread, withSpread } from '../harness/comparison.ts';
 import { median } from '../harness/ratios.ts';
 import { figure, table } from '../harness/tables.ts';
 import { type Action, WORKS } from '../harness/work.ts';
-import { TEXT, text } from './chart.ts';
-import type { Published } from './report.ts';
+import { type Published, RATE, roundsOf, titlesOf } from './report.ts';
+import { svgOf, TEXT, text } from './svg.ts';
 
 export const [ROUTED, STOCK] = ['routed', 'stock SDK'];
-export const RATE = 'a second';
 export const SCALING_CHART = 'Requests a second against the number of nodes';
 
 const ACTIONS: readonly Action[] = ['put', 'get', 'get-any'];
@@ -23,21 +22,26 @@ export function scaleOutTitle(action: Action, nodes: number): string {
   return `${WORKS[action].name}, ${nodes} nodes`;
 }
 
-function sizesIn({ rows }: Published): number[] {
-  const sizes = rows.map(({ title }) => Number(/(\d+) nodes$/.exec(title)?.[1]));
+function sizesIn(published: Published | undefined): number[] {
+  const sizes = titlesOf(published).map((title) => Number(/(\d+) nodes$/.exec(title)?.[1]));
   return [...new Set(sizes)].sort((a, b) => a - b);
 }
 
-function roundsOf({ rows }: Published, action: Action, nodes: number, name: string, unit = RATE) {
-  const row = rows.find((one) => one.title === scaleOutTitle(action, nodes) && one.unit === unit);
-  return row?.subjects.find((one) => one.name === name)?.rounds ?? [];
+function ratesOf(
+  published: Published | undefined,
+  action: Action,
+  nodes: number,
+  name: string,
+  unit = RATE,
+) {
+  return roundsOf(published, scaleOutTitle(action, nodes), unit, name);
 }
 
 /** How many times the largest cluster serves what the smallest one does, with routing. */
-export function growthOf(published: Published, action: Action) {
+export function growthOf(published: Published | undefined, action: Action) {
   const sizes = sizesIn(published);
   const [fewest = 0, most = 0] = [sizes[0], sizes.at(-1)];
-  const rateOf = (nodes: number) => median(roundsOf(published, action, nodes, ROUTED));
+  const rateOf = (nodes: number) => median(ratesOf(published, action, nodes, ROUTED));
   return { fewest, most, times: rateOf(most) / rateOf(fewest) };
 }
 
@@ -46,13 +50,13 @@ export function scaleOutTableOf(published: Published): string {
   const [fewest = 0] = sizes;
   const rows = ACTIONS.flatMap((action) =>
     sizes.map((nodes) => {
-      const of = (name: string, unit?: string) => roundsOf(published, action, nodes, name, unit);
+      const of = (name: string, unit?: string) => ratesOf(published, action, nodes, name, unit);
       const isFirst = nodes === fewest;
       return [
         isFirst ? WORKS[action].name : '',
         String(nodes),
         ...[ROUTED, STOCK, 'etcd'].map((name) => withSpread(median(of(name)), of(name))),
-        isFirst ? '' : ratioWithSpread(of(ROUTED), roundsOf(published, action, fewest, ROUTED)),
+        isFirst ? '' : ratioWithSpread(of(ROUTED), ratesOf(published, action, fewest, ROUTED)),
         ratioWithSpread(of(ROUTED), of(STOCK)),
         [ROUTED, STOCK].map((name) => figure(median(of(name, 'µs')))).join('; '),
       ];
@@ -63,14 +67,10 @@ export function scaleOutTableOf(published: Published): string {
 }
 
 /** One panel for each kind of request. Both axes begin at zero, so that linear growth is a straight line through the origin. */
-export function scalingChartOf(published: Published): string {
+export function scalingChartOf(published: Published | undefined): string {
   const [width, height] = [ACTIONS.length * PANEL, TOP + HEIGHT + 66];
-  const { cores } = published.machine;
-  const method = `Real processes with a tenth of a core each, on one machine with ${cores} cores. Items of 256 bytes, with the data in memory. Each panel has its own scale.`;
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img"`,
-    ` font-family="system-ui, 'Segoe UI', Helvetica, Arial, sans-serif" font-size="12" fill="${TEXT}">`,
-    `<title>${SCALING_CHART}</title>`,
+  const method = `Real processes with a tenth of a core each, on one machine. Items of 256 bytes, with the data in memory. Each panel has its own scale.`;
+  return svgOf(SCALING_CHART, width, height, [
     ...ACTIONS.flatMap((action, i) => panelOf(published, action, i * PANEL + LEFT)),
     ...COLORS.map(([name, color], i) =>
       text(
@@ -81,13 +81,12 @@ export function scalingChartOf(published: Published): string {
       ),
     ),
     text(LEFT, height - 8, method, ' font-size="11"'),
-    '</svg>\n',
-  ].join('\n');
+  ]);
 }
 
-function panelOf(published: Published, action: Action, left: number): string[] {
+function panelOf(published: Published | undefined, action: Action, left: number): string[] {
   const sizes = sizesIn(published);
-  const rateOf = (name: string, nodes: number) => median(roundsOf(published, action, nodes, name));
+  const rateOf = (name: string, nodes: number) => median(ratesOf(published, action, nodes, name));
   const highest = Math.max(...COLORS.flatMap(([name]) => sizes.map((one) => rateOf(name, one))));
   const x = (nodes: number) => Math.round(left + (WIDTH * nodes) / Math.max(...sizes));
   const y = (rate: number) => Math.round(TOP + HEIGHT * (1 - rate / highest));

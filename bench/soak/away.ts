@@ -1,7 +1,9 @@
 import { sleep } from '../harness/proc.ts';
-import type { SoakNode } from './cluster.ts';
-import { summaryOf } from './load/summary.ts';
-import { printPhase, printPhaseHeader, progress, type Stage, secondsOf } from './stage.ts';
+import type { Scenario } from '../harness/scenario.ts';
+import type { ClusterNode } from '../systems/cluster.ts';
+import { between } from './load/summary.ts';
+import { STAGE } from './options.ts';
+import { onStage, printPhase, printPhaseHeader, progress, type Stage, secondsOf } from './stage.ts';
 
 const BEFORE_SECONDS = 4;
 const POLL_MS = 500;
@@ -11,10 +13,17 @@ const GROUPS = 3;
 const TARGET_SECONDS = 30;
 const GIVE_UP_SECONDS = 45;
 
-/** A node is away under a steady load of writes, and has to catch up in all groups while this load goes on. */
-export async function away(stage: Stage): Promise<void> {
-  const { cluster, options, verdicts } = stage;
-  const [first, second, victim] = cluster.nodes as [SoakNode, SoakNode, SoakNode];
+export const away: Scenario<typeof STAGE> = {
+  about:
+    'One node is away under writes at half of the capacity. It should catch up in all groups within 30 s of its start, while 80 % of the load is served.',
+  defaults: { ...STAGE, items: 100_000, size: 8192, seconds: 60 },
+  tiny: ['--items 200 --size 256 --seconds 1 --connections 4'],
+  play: onStage(perform),
+};
+
+async function perform(stage: Stage): Promise<void> {
+  const { cluster, options, targets } = stage;
+  const [first, second, victim] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
   const ports = [first.port, second.port];
   const keys = { order: 'random', first: 0, count: options.items } as const;
   const full = stage.load('put', keys, { kind: 'full' }, options.connections, ports);
@@ -37,15 +46,13 @@ export async function away(stage: Stage): Promise<void> {
   }
   await run.stop();
 
-  const phase = (from: number, to?: number) =>
-    summaryOf(run.seconds.slice(from, to), run.seconds[from - 1]?.atMs);
-  const during = phase(returned);
+  const during = between(run, returned);
   printPhaseHeader();
-  printPhase('before', phase(1, BEFORE_SECONDS));
-  printPhase('away', phase(BEFORE_SECONDS, returned));
+  printPhase('before', between(run, 1, BEFORE_SECONDS));
+  printPhase('away', between(run, BEFORE_SECONDS, returned));
   printPhase(`catching up, by ${cluster.snapshotsOf(victim)} snapshots`, during);
-  verdicts.atMost('caught up in all groups within', tookSeconds, TARGET_SECONDS, 's', 1);
+  targets.atMost('caught up in all groups within', tookSeconds, TARGET_SECONDS, 's', 1);
   const served = Math.round((100 * during.perSecond) / perSecond);
-  verdicts.atLeast('part of the load that was served meanwhile', served, 80, '%');
-  verdicts.atMost('longest gap meanwhile', during.gapMs, 1000, 'ms');
+  targets.atLeast('part of the load that was served meanwhile', served, 80, '%');
+  targets.atMost('longest gap meanwhile', during.gapMs, 1000, 'ms');
 }

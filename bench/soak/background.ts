@@ -1,21 +1,19 @@
-import { Orders } from '../bulk/large/orders.ts';
+import { mkdtempSync } from 'node:fs';
+import { join } from 'node:path';
+import { namesOf, type Options, someOf } from '../harness/options.ts';
 import { quiet } from '../harness/proc.ts';
-import { giveUp } from '../harness/processes.ts';
-import { DEFINITION, stringAttributes } from '../items/flotilla-store.ts';
-import { BATCH } from '../load/client.ts';
-import { each } from '../load/loops.ts';
-import { poll } from '../systems/cluster.ts';
-import { ask } from './client.ts';
-import type { SoakNode } from './cluster.ts';
-import { summaryOf } from './load/summary.ts';
-import { printPhase, printPhaseHeader, type Stage, secondsOf } from './stage.ts';
+import type { Scenario } from '../harness/scenario.ts';
+import { itemOf } from '../shapes.ts';
+import { type Cluster, poll } from '../systems/cluster.ts';
+import { DEFINITION, keysOnlyIndexOn, stringAttributes } from '../systems/definitions.ts';
+import { between } from './load/summary.ts';
+import { STAGE } from './options.ts';
+import { onStage, printPhase, printPhaseHeader, type Stage, secondsOf } from './stage.ts';
 
 const TableName = 'orders';
-const IndexName = 'by-email';
 /** The items of the table that the clients use. */
 const USED_ITEMS = 5_000;
 const FILLERS = 8;
-const WARM_UP_SECONDS = 15;
 const ONSET_SECONDS = 3;
 const RATE_PERCENT_MIN = 20;
 const P99_FACTOR_MAX = 2;
@@ -23,47 +21,63 @@ const P99_FACTOR_MAX = 2;
 /** Does some work, and resolves with a function that undoes it. */
 type Work = (stage: Stage) => Promise<() => Promise<unknown>>;
 
-const WORKS: Readonly<Record<string, Work>> = {
-  async backup(stage) {
-    const created = await call(stage, 'CreateBackup', { TableName, BackupName: 'soak' });
-    const { BackupArn } = JSON.parse(created).BackupDetails;
+const WORKS = {
+  async backup({ cluster: { client } }) {
+    type Created = { BackupDetails: { BackupArn: string } };
+    const { BackupArn } = (
+      await client.ask<Created>('CreateBackup', { TableName, BackupName: 'soak' }, 0)
+    ).BackupDetails;
     await poll('the backup is available', async () =>
-      (await call(stage, 'DescribeBackup', { BackupArn })).includes('"AVAILABLE"'),
+      (await client.send('DescribeBackup', JSON.stringify({ BackupArn }), 0)).includes(
+        '"AVAILABLE"',
+      ),
     );
-    return () => call(stage, 'DeleteBackup', { BackupArn });
+    return () => client.ask('DeleteBackup', { BackupArn }, 0);
   },
-  async backfill(stage) {
-    const KeySchema = [{ AttributeName: 'email', KeyType: 'HASH' }];
-    await alter(stage, 'UpdateTable', {
-      AttributeDefinitions: stringAttributes('email'),
-      GlobalSecondaryIndexUpdates: [
-        { Create: { IndexName, KeySchema, Projection: { ProjectionType: 'KEYS_ONLY' } } },
-      ],
-    });
-    return () =>
-      alter(stage, 'UpdateTable', { GlobalSecondaryIndexUpdates: [{ Delete: { IndexName } }] });
+  async backfill({ cluster }) {
+    const Create = keysOnlyIndexOn('email');
+    const update = (change: object, more = {}) =>
+      cluster.alter('UpdateTable', TableName, { GlobalSecondaryIndexUpdates: [change], ...more });
+    await update({ Create }, { AttributeDefinitions: stringAttributes('email') });
+    return () => update({ Delete: { IndexName: Create.IndexName } });
   },
-  async drain(stage) {
-    const { cluster } = stage;
+  async drain({ cluster }) {
     if (cluster.nodes.length === 3) await cluster.ready(cluster.join());
-    await moveReplicas(stage, 'n3', 'n4');
-    return () => moveReplicas(stage, 'n4', 'n3');
+    await moveReplicas(cluster, 'n3', 'n4');
+    return () => moveReplicas(cluster, 'n4', 'n3');
   },
+} satisfies Record<string, Work>;
+
+const DEFAULTS = { ...STAGE, items: 100_000, seconds: 15, rows: someOf(namesOf(WORKS)), depth: 16 };
+
+export const background: Scenario<typeof DEFAULTS> = {
+  about:
+    'A backup, a new index and a drain are timed on idle nodes, and [beside a load](#background-work). Each should keep 20 % of its idle rate, while the p99 of the load at most doubles and no request fails.',
+  defaults: DEFAULTS,
+  tiny: ['--rows backup --items 500 --seconds 1 --connections 4 --share 0.2'],
+  play: onStage(perform, ({ directory }) => ({
+    flags: ['--backup-store', mkdtempSync(join(directory, 'store-'))],
+  })),
 };
 
-/** Times each kind of background work on a table of orders: on idle nodes, and beside a load on another table at a share of the capacity. */
-export async function background(stage: Stage): Promise<void> {
-  const { cluster, options, verdicts } = stage;
-  const rest = () => quiet(cluster.running.map((node) => cluster.pidOf(node)));
-  await fillOrders(stage);
-  const keys = { order: 'random', first: 0, count: await stage.fill(0, USED_ITEMS) } as const;
+async function perform(stage: Stage<Options<typeof DEFAULTS>>): Promise<void> {
+  const { cluster, options, targets } = stage;
+  const rest = () => quiet(cluster.pids);
+  await cluster.alter('CreateTable', TableName, DEFINITION);
+  await cluster.client.fill(TableName, options.items, FILLERS, (i) =>
+    JSON.stringify(itemOf('order', i)),
+  );
+  const keys = {
+    order: 'random',
+    first: 0,
+    count: await stage.fill(0, Math.min(USED_ITEMS, options.items)),
+  } as const;
   const full = stage.load('mix', keys, { kind: 'full' });
-  await (await stage.play('warm-up', full, WARM_UP_SECONDS)).stop();
-  for (const name of options.rows ?? Object.keys(WORKS)) {
-    const work = WORKS[name] ?? giveUp(`--rows ${name}: ${Object.keys(WORKS).join(', ')}`);
+  await (await stage.play('warm-up', full, options.seconds)).stop();
+  for (const name of options.rows) {
     const timed = async () => {
       const began = performance.now();
-      return { undo: await work(stage), seconds: (performance.now() - began) / 1000 };
+      return { undo: await WORKS[name](stage), seconds: (performance.now() - began) / 1000 };
     };
     // The first time, the nodes compile their code.
     await (await timed()).undo();
@@ -82,9 +96,7 @@ export async function background(stage: Stage): Promise<void> {
     await load.stop();
     await busy.undo();
 
-    const between = (first: number, last: number) =>
-      summaryOf(load.seconds.slice(first, last), load.seconds[first - 1]?.atMs);
-    const [before, during] = [between(ONSET_SECONDS, from), between(from, end)];
+    const [before, during] = [between(load, ONSET_SECONDS, from), between(load, from, end)];
     printPhaseHeader();
     printPhase(`before the ${name}`, before);
     printPhase(`beside the ${name}`, during);
@@ -92,52 +104,17 @@ export async function background(stage: Stage): Promise<void> {
       `${name}: ${idle.seconds.toFixed(1)} s idle, ${busy.seconds.toFixed(1)} s beside the load`,
     );
     const percent = Math.floor((100 * idle.seconds) / busy.seconds);
-    verdicts.atLeast(`${name}: rate, of the idle rate`, percent, RATE_PERCENT_MIN, '%');
-    verdicts.atMost(`${name}: p99 ÷ before`, during.p99 / before.p99, P99_FACTOR_MAX, '', 2);
-    verdicts.equal(`${name}: kinds of failures`, Object.keys(during.failures).length, 0);
+    targets.atLeast(`${name}: rate, of the idle rate`, percent, RATE_PERCENT_MIN, '%');
+    targets.atMost(`${name}: p99 ÷ before`, during.p99 / before.p99, P99_FACTOR_MAX, '', 2);
+    targets.equal(`${name}: kinds of failures`, Object.keys(during.failures).length, 0);
   }
 }
 
-async function fillOrders(stage: Stage): Promise<void> {
-  const orders = new Orders(stage.options.items);
-  await alter(stage, 'CreateTable', DEFINITION);
-  await each(Math.floor(orders.count / BATCH), FILLERS, async (batch) => {
-    const puts = Array.from({ length: BATCH }, (_, i) => ({
-      PutRequest: { Item: JSON.parse(orders.at(BATCH * batch + i).json) },
-    }));
-    for (let RequestItems = { [TableName]: puts }; TableName in RequestItems; ) {
-      const response = await call(stage, 'BatchWriteItem', { RequestItems }, batch % 3);
-      RequestItems = JSON.parse(response).UnprocessedItems;
-    }
-  });
-}
-
-/** Returns the text of the response. A throttled request is repeated. */
-async function call(stage: Stage, operation: string, content: object, node = 0): Promise<string> {
-  for (;;) {
-    const { status, body } = await ask(stage.cluster.ports[node] ?? 0, operation, content);
-    const text = JSON.stringify(body);
-    if (status === 200) return text;
-    if (!text.includes('ThrottlingException')) giveUp(`${operation}: ${status} ${text}`);
-  }
-}
-
-async function alter(stage: Stage, operation: string, content: object): Promise<void> {
-  await call(stage, operation, { TableName, ...content });
-  await poll('the table is active', async () => {
-    const table = await call(stage, 'DescribeTable', { TableName });
-    return !/Status":"(CREAT|UPDAT|DELET)ING"/.test(table);
-  });
-}
-
-async function moveReplicas({ cluster }: Stage, from: string, to: string): Promise<void> {
-  const first = cluster.nodes[0] as SoakNode;
-  const command = (kind: string, node: string) =>
-    cluster.access.admin(first.port, '/_flotilla/commands', { kind, node });
-  await command('undrain-node', to);
-  await command('drain-node', from);
+async function moveReplicas(cluster: Cluster, from: string, to: string): Promise<void> {
+  await cluster.command({ kind: 'undrain-node', node: to });
+  await cluster.command({ kind: 'drain-node', node: from });
   await poll(`${from} is drained`, async () => {
-    const { nodes } = await cluster.statusBy(first);
+    const { nodes } = await cluster.status();
     return nodes.find(({ name }) => name === from)?.drain?.groups === 0;
   });
 }

@@ -1,6 +1,9 @@
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
-import { termsOf } from './crowd.ts';
-import type { Stage } from './stage.ts';
+import { namesOf, type Options, someOf } from '../harness/options.ts';
+import type { Scenario } from '../harness/scenario.ts';
+import { ANY_KEY } from '../load/access.ts';
+import { STAGE } from './options.ts';
+import { onStage, type Stage } from './stage.ts';
 
 const BURSTS = {
   small: { calls: 5_000, items: 1, bytes: 100, maxSockets: 5_000 },
@@ -9,14 +12,29 @@ const BURSTS = {
   large: { calls: 400, items: 1, bytes: 300_000, maxSockets: 400 },
 };
 
-/** One client of the AWS SDK with its default retries sends all calls of a burst at once to one node. */
-export async function bursts({ cluster, settings, options, verdicts }: Stage): Promise<void> {
+const DEFAULTS = { ...STAGE, rows: someOf(namesOf(BURSTS)), calls: 0 };
+
+export const bursts: Scenario<typeof DEFAULTS> = {
+  about:
+    'The AWS SDK with its default retries sends [all calls of a burst](#bursts) at once to one node. No call should fail, and no leader should change.',
+  defaults: DEFAULTS,
+  tiny: ['--calls 20'],
+  play: onStage(perform),
+};
+
+async function perform({
+  cluster,
+  table,
+  options,
+  targets,
+}: Stage<Options<typeof DEFAULTS>>): Promise<void> {
   const { access, ports } = cluster;
-  const [port = 0, TableName] = [ports[0], settings.table];
-  const { accessKeyId, secretAccessKey } = access.credentials;
-  const terms = await termsOf(cluster);
-  for (const [name, { calls, items, bytes, maxSockets }] of Object.entries(BURSTS)) {
-    if (options.rows?.includes(name) === false) continue;
+  const [port = 0, TableName] = [ports[0], table];
+  const { accessKeyId, secretAccessKey } = access.credentials ?? ANY_KEY;
+  const terms = await cluster.terms();
+  for (const name of options.rows) {
+    const { items, bytes, maxSockets } = BURSTS[name];
+    const calls = options.calls || BURSTS[name].calls;
     const agent = { maxSockets, ca: access.ca };
     const client = new DynamoDB({
       endpoint: access.endpointOf(port),
@@ -39,7 +57,7 @@ export async function bursts({ cluster, settings, options, verdicts }: Stage): P
     client.destroy();
     const errors = results.flatMap((one) => (one.status === 'rejected' ? `${one.reason}` : []));
     const retried = results.filter((one) => 'value' in one && one.value.$metadata.attempts !== 1);
-    const refusals = (await access.admin(port, '/metrics')).match(
+    const refusals = (await cluster.client.admin(port, '/metrics')).match(
       /^\w+_refusals_total.* [1-9]\d*$/gm,
     );
     console.log(
@@ -47,7 +65,7 @@ export async function bursts({ cluster, settings, options, verdicts }: Stage): P
       new Set(errors),
       refusals ?? '',
     );
-    verdicts.atMost(`${name}: calls that failed, of ${calls}`, errors.length, 0, '');
+    targets.atMost(`${name}: calls that failed, of ${calls}`, errors.length, 0);
   }
-  verdicts.atMost('elections', (await termsOf(cluster)) - terms, 0, '');
+  targets.atMost('elections', (await cluster.terms()) - terms, 0);
 }

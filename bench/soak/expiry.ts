@@ -1,11 +1,11 @@
 import { quiet, sleep } from '../harness/proc.ts';
-import { ask, scanAll } from './client.ts';
-import type { SoakNode } from './cluster.ts';
-import { summaryOf } from './load/summary.ts';
-import { printPhase, printPhaseHeader, progress, type Stage, secondsOf } from './stage.ts';
+import type { Scenario } from '../harness/scenario.ts';
+import { definitionOf } from '../systems/definitions.ts';
+import { between } from './load/summary.ts';
+import { STAGE } from './options.ts';
+import { onStage, printPhase, printPhaseHeader, progress, type Stage, secondsOf } from './stage.ts';
 
 const TABLE = 'expiring';
-const BATCH = 25;
 const WRITERS = 16;
 /** The number of items that are written first, to estimate how long all of them take. */
 const PROBE_ITEMS = 20_000;
@@ -15,18 +15,25 @@ const WARM_UP_SECONDS = 3;
 const DELETED_PER_SECOND_MIN = 3_000;
 const P99_FACTOR_MAX = 2;
 
-/** All items of a table expire in the same second. The scenario measures how fast they go, and what another table notices of it. */
-export async function expiry(stage: Stage): Promise<void> {
-  const { cluster, options, verdicts } = stage;
-  const [port = 0] = cluster.ports;
-  const random = { order: 'random', first: 0, count: await stage.fill(0, OTHER_ITEMS) } as const;
-  await cluster.createTable(TABLE);
+export const expiry: Scenario<typeof STAGE> = {
+  about:
+    'All items of a table expire in the same second, beside another table with 1 000 requests a second. None may go early or stay. At least 3 000 should go in a second, and the p99 of the other table should at most double.',
+  defaults: { ...STAGE, items: 1_000_000 },
+  tiny: ['--items 500 --seconds 1'],
+  play: onStage(perform),
+};
+
+async function perform(stage: Stage): Promise<void> {
+  const { cluster, options, checks, targets } = stage;
+  const { client } = cluster;
+  const random = {
+    order: 'random',
+    first: 0,
+    count: await stage.fill(0, Math.min(OTHER_ITEMS, options.items)),
+  } as const;
+  await cluster.alter('CreateTable', TABLE, definitionOf(TABLE));
   const TimeToLiveSpecification = { AttributeName: 'expires', Enabled: true };
-  const { status } = await ask(port, 'UpdateTimeToLive', {
-    TableName: TABLE,
-    TimeToLiveSpecification,
-  });
-  if (status !== 200) throw new Error(`UpdateTimeToLive was answered ${status}`);
+  await client.ask('UpdateTimeToLive', { TableName: TABLE, TimeToLiveSpecification });
 
   const { items } = options;
   const probed = Math.min(PROBE_ITEMS, items);
@@ -35,12 +42,12 @@ export async function expiry(stage: Stage): Promise<void> {
     nowSeconds() + 1.2 * fillSeconds + 2 * WARM_UP_SECONDS + options.seconds,
   );
   console.log(`${items} items written in ${(await write(stage, items, second)).toFixed(1)} s`);
-  await quiet(cluster.nodes.map((node) => cluster.pidOf(node)));
+  await quiet(cluster.pids);
 
   const pace = { kind: 'paced', perSecond: OTHER_PER_SECOND } as const;
   const load = await stage.play('other table', stage.load('mix', random, pace), WARM_UP_SECONDS);
   await sleep(1000 * (second - 1 - nowSeconds()));
-  verdicts.equal('items a second before their time', await itemsOf(stage), items);
+  checks.equal('items a second before their time', await itemsOf(stage), items);
   await sleep(1000 * (second - nowSeconds()));
   const from = load.seconds.length;
   for (let left = items; left > 0 && nowSeconds() < second + 60 + items / 1_000; ) {
@@ -53,26 +60,14 @@ export async function expiry(stage: Stage): Promise<void> {
   await secondsOf(load, until + 1);
   await load.stop();
 
-  const between = (first: number, end: number) =>
-    summaryOf(load.seconds.slice(first, end), load.seconds[first - 1]?.atMs);
-  const [calm, during] = [between(WARM_UP_SECONDS, from), between(from, until)];
+  const [calm, during] = [between(load, WARM_UP_SECONDS, from), between(load, from, until)];
   printPhaseHeader();
   printPhase('other table, before', calm);
   printPhase('other table, during the expiry', during);
-  verdicts.equal('items left', await scanAll(port, TABLE), 0);
-  verdicts.atLeast(
-    'items deleted',
-    Math.floor(items / seconds),
-    DELETED_PER_SECOND_MIN,
-    'a second',
-  );
-  verdicts.atMost('p99 of the other table', during.p99, P99_FACTOR_MAX * calm.p99, 'ms', 1);
-  verdicts.atMost(
-    'kinds of failures of the other table',
-    Object.keys(during.failures).length,
-    0,
-    '',
-  );
+  checks.equal('items left', await client.count({ TableName: TABLE, ConsistentRead: true }), 0);
+  targets.atLeast('items deleted', Math.floor(items / seconds), DELETED_PER_SECOND_MIN, 'a second');
+  targets.atMost('p99 of the other table', during.p99, P99_FACTOR_MAX * calm.p99, 'ms', 1);
+  targets.atMost('kinds of failures of the other table', Object.keys(during.failures).length, 0);
 }
 
 function nowSeconds(): number {
@@ -83,33 +78,17 @@ function nowSeconds(): number {
 async function write({ cluster, options }: Stage, count: number, second: number): Promise<number> {
   const began = nowSeconds();
   const rest = {
-    v: { S: 'x'.repeat(options.valueBytes) },
+    v: { S: 'x'.repeat(options.size) },
     expires: { N: `${Math.floor(second)}` },
   };
-  let next = 0;
-  const writer = async (port: number) => {
-    while (next < count) {
-      const puts = Array.from({ length: Math.min(BATCH, count - next) }, () => ({
-        PutRequest: { Item: { pk: { S: `session-${next++}` }, ...rest } },
-      }));
-      for (;;) {
-        const { status, body } = await ask(port, 'BatchWriteItem', {
-          RequestItems: { [TABLE]: puts },
-        });
-        if (status === 200 && Object.keys(body['UnprocessedItems'] ?? {}).length === 0) break;
-        await sleep(20);
-      }
-    }
-  };
-  const { ports } = cluster;
-  await Promise.all(
-    Array.from({ length: WRITERS }, (_, i) => writer(ports[i % ports.length] ?? 0)),
+  await cluster.client.fill(TABLE, count, WRITERS, (i) =>
+    JSON.stringify({ pk: { S: `session-${i}` }, ...rest }),
   );
   return nowSeconds() - began;
 }
 
 async function itemsOf({ cluster }: Stage): Promise<number> {
-  const { tables } = await cluster.statusBy(cluster.nodes[0] as SoakNode);
+  const { tables } = await cluster.status();
   const shards = tables.find(({ name }) => name === TABLE)?.shards ?? [];
   return shards.reduce((sum, { items }) => sum + items, 0);
 }

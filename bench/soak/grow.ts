@@ -1,10 +1,10 @@
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { sleep } from '../harness/proc.ts';
-import type { SoakNode } from './cluster.ts';
+import type { Scenario } from '../harness/scenario.ts';
+import type { ClusterNode } from '../systems/cluster.ts';
+import { STAGE } from './options.ts';
 import { Play } from './play.ts';
-import { progress, type Stage } from './stage.ts';
-
-export const GROW_ARGUMENTS = ['--replace-after', '10s'];
+import { onStage, progress, type Stage } from './stage.ts';
 
 /** The cluster is at rest when nothing has moved for this long. The controller looks for the next step twice a second. */
 const REST_MS = 3_000;
@@ -14,13 +14,18 @@ const POLL_MS = 100;
 const PAUSE_MS_MAX = 1_000;
 const FAILOVER_MS_MAX = 3_000;
 
-/**
- * Two nodes join a cluster, one is drained and removed, and one is killed and replaced. Meanwhile clients send requests as applications do.
- */
-export async function grow(stage: Stage): Promise<void> {
+export const grow: Scenario<typeof STAGE> = {
+  about:
+    'Under [load](#the-clients-of-applications), two nodes join, one is drained and removed, and one is killed and replaced. No client should wait for more than 1 s, or 3 s after the kill.',
+  defaults: { ...STAGE, items: 100_000 },
+  tiny: ['--items 200 --seconds 1 --connections 4 --share 0.2'],
+  play: onStage(perform, () => ({ flags: ['--replace-after', '10s'] })),
+};
+
+async function perform(stage: Stage): Promise<void> {
   const { cluster } = stage;
   const play = await Play.begin(stage);
-  const [n1, n2, n3] = cluster.nodes as [SoakNode, SoakNode, SoakNode];
+  const [n1, n2, n3] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
   const tool = (...args: readonly string[]) => cluster.runCommand(n2, ...args);
 
   await play.phase('calm', PAUSE_MS_MAX, () => play.calm());
@@ -46,7 +51,7 @@ export async function grow(stage: Stage): Promise<void> {
 }
 
 /** Resolves when this many nodes hold everything, evenly spread, and nothing has moved for a while. Throws after four minutes. */
-async function rest({ cluster }: Stage, through: SoakNode, nodes: number): Promise<void> {
+async function rest({ cluster }: Stage, through: ClusterNode, nodes: number): Promise<void> {
   const began = performance.now();
   let restingSince = began;
   let last = '';
@@ -54,7 +59,7 @@ async function rest({ cluster }: Stage, through: SoakNode, nodes: number): Promi
   while (!isEven || performance.now() - restingSince < REST_MS) {
     if (performance.now() - began > GIVE_UP_MS) throw new Error(`things still move: ${last}`);
     await sleep(POLL_MS);
-    const status = await cluster.statusBy(through);
+    const status = await cluster.status('', through.port);
     const placement = placementOf(status);
     if (placement !== last) {
       progress(`${((performance.now() - began) / 1000).toFixed(1)} s: ${placement}`);

@@ -1,24 +1,23 @@
-import { cpuOf, quiet, sleep, total } from '../harness/proc.ts';
-import { progress, type Stage } from './stage.ts';
+import { loadOf, quiet } from '../harness/proc.ts';
+import type { Scenario } from '../harness/scenario.ts';
+import { STAGE } from './options.ts';
+import { onStage, type Stage } from './stage.ts';
 
 const LIMIT_PERCENT = 3;
 
-/** Measures what nodes cost without requests. */
-export async function idle(stage: Stage): Promise<void> {
-  const { cluster, options, verdicts } = stage;
+export const idle: Scenario<typeof STAGE> = {
+  about: 'Three nodes get no requests. Each should take less than 3 % of one core.',
+  defaults: { ...STAGE, seconds: 60 },
+  tiny: ['--items 200 --seconds 2'],
+  play: onStage(perform),
+};
+
+async function perform(stage: Stage): Promise<void> {
+  const { cluster, options, targets } = stage;
   await stage.fill(0, options.items);
-  const pids = cluster.nodes.map((node) => cluster.pidOf(node));
+  const pids = cluster.pids;
   await quiet(pids);
-  const before = pids.map((pid) => total(cpuOf(pid)));
-  const began = performance.now();
-  for (let second = 1; second <= options.seconds; second++) {
-    await sleep(1000);
-    progress(`idle ${second} s`);
-  }
-  const seconds = (performance.now() - began) / 1000;
-  cluster.nodes.forEach(({ name }, i) => {
-    const used = total(cpuOf(pids[i] as number)) - (before[i] as number);
-    const percent = (100 * used) / seconds;
-    verdicts.atMost(`${name}, idle: of one core`, percent, LIMIT_PERCENT, '%', 2);
-  });
+  const loads = await Promise.all(pids.map((pid) => loadOf([pid], 1000 * options.seconds)));
+  for (const [i, load] of loads.entries())
+    targets.atMost(`n${i + 1}, idle: of one core`, 100 * load, LIMIT_PERCENT, '%', 2);
 }

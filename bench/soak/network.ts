@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { Namespaces } from '../../test/process/namespaces.ts';
-import { atEnd, giveUp, launch, mayEnd, onFirstSignal } from '../harness/processes.ts';
+import { EXIT } from '../harness/exit-codes.ts';
+import { atEnd, launch, mayEnd, onFirstSignal, refuse } from '../harness/processes.ts';
 
 /** Has the `Network` as JSON, for the process that runs inside it. */
 const NETWORK = 'FLOTILLA_SOAK_NETWORK';
@@ -26,7 +27,7 @@ export async function enterNetwork(
   const given = process.env[NETWORK];
   if (given !== undefined) return JSON.parse(given) as Network;
   const { hasNamespaces, Namespaces } = await import('../../test/process/namespaces.ts');
-  if (!hasNamespaces) giveUp('network namespaces need root, and ip of iproute2');
+  if (!hasNamespaces) refuse('network namespaces need root, and ip of iproute2');
   const namespaces = new Namespaces(hosts);
   atEnd(() => namespaces.destroy());
   prepare?.(namespaces);
@@ -52,5 +53,5 @@ export async function enterNetwork(
   child.stdout?.pipe(process.stdout);
   child.stderr?.pipe(process.stderr);
   const [code] = await once(child, 'close');
-  process.exit(code === 0 ? 0 : 1);
+  process.exit(code ?? EXIT.failed);
 }

@@ -1,11 +1,11 @@
 import { sleep } from '../harness/proc.ts';
 import { row } from '../harness/tables.ts';
-import { DynamoDbSystem } from '../systems/dynamodb-system.ts';
+import { definitionOf } from '../systems/definitions.ts';
 import { Crowd, WRONG } from './clients/crowd.ts';
 import { Endpoints } from './clients/endpoints.ts';
 import { Registers, type RegistersResult } from './clients/registers.ts';
 import { BATCH_ITEMS } from './load/request-maker.ts';
-import { type Summary, summaryOf } from './load/summary.ts';
+import { between, countOf, type Summary } from './load/summary.ts';
 import {
   PHASE_COLUMN,
   printPhase,
@@ -51,7 +51,7 @@ export class Play {
     this.#stage = stage;
     this.#crowd = crowd;
     this.#endpoints = endpoints;
-    this.#registers = new Registers(stage.settings.table, endpoints);
+    this.#registers = new Registers(stage.table, endpoints);
   }
 
   /** Creates and fills the tables, and measures the capacity. Then the clients go on with the part of it that the options name. */
@@ -59,7 +59,7 @@ export class Play {
     const { options } = stage;
     const { crowd, endpoints } = await clientsOf(stage);
     const play = new Play(stage, crowd, endpoints);
-    const capacity = await capacityOf(crowd);
+    const capacity = await capacityOf(crowd, Math.min(CAPACITY_SECONDS, options.seconds));
     console.log(`capacity of ${options.connections} clients: ${capacity.toFixed(0)} requests/s`);
     crowd.perSecond = options.share * capacity;
     await secondsOf(crowd, WARM_UP_SECONDS);
@@ -82,7 +82,7 @@ export class Play {
     // The effect of the events on the last second is in the report of that second.
     await secondsOf(crowd, 1);
     const failedTries = sumOf(crowd.seconds.slice(from).map((second) => second.failedTries));
-    const summary = summarySince(crowd, from);
+    const summary = between(crowd, from);
     const bounds =
       typeof pauses === 'number' ? { ofAllMax: pauses, ofOneClientMax: pauses } : pauses;
     this.#phases.push({ name, summary, failedTries, pauses: bounds });
@@ -112,38 +112,32 @@ export class Play {
 
 /** Creates and fills the tables, and starts clients on them at full speed. */
 async function clientsOf(stage: Stage): Promise<{ crowd: Crowd; endpoints: Endpoints }> {
-  const { cluster, options, settings } = stage;
-  const { connections: clients, valueBytes } = options;
-  const tables = [settings.table, ...MORE_TABLES];
-  for (const table of MORE_TABLES) {
-    await new DynamoDbSystem('flotilla', { ...settings, table }, cluster.ports, []).createTable();
-  }
+  const { cluster, options } = stage;
+  const { connections: clients, size: valueBytes } = options;
+  const tables = [stage.table, ...MORE_TABLES];
+  for (const name of MORE_TABLES) await cluster.alter('CreateTable', name, definitionOf(name));
   const share = Math.ceil(options.items / (BATCH_ITEMS * tables.length)) * BATCH_ITEMS;
   for (const [i, table] of tables.entries()) {
     await stage.fill(i * share, share, cluster.ports, stage.loader, table);
   }
-  const endpoints = new Endpoints(cluster.ports, cluster.access);
+  const endpoints = new Endpoints(cluster);
   const items = share * tables.length;
   const crowd = new Crowd({ tables, clients, items, valueBytes, endpoints });
   crowd.onSecond = (second) => progressOf('load', second);
   return { crowd, endpoints };
 }
 
-async function capacityOf(crowd: Crowd): Promise<number> {
+async function capacityOf(crowd: Crowd, seconds: number): Promise<number> {
   await secondsOf(crowd, WARM_UP_SECONDS);
   const from = crowd.seconds.length;
-  await secondsOf(crowd, CAPACITY_SECONDS);
-  return summarySince(crowd, from).perSecond;
+  await secondsOf(crowd, seconds);
+  return between(crowd, from).perSecond;
 }
 
 /** Resolves when the clients have run for this many more seconds. */
 async function secondsOf(crowd: Crowd, count: number): Promise<void> {
   const until = crowd.seconds.length + count;
   while (crowd.seconds.length < until) await sleep(POLL_MS);
-}
-
-function summarySince(crowd: Crowd, from: number): Summary {
-  return summaryOf(crowd.seconds.slice(from), crowd.seconds[from - 1]?.atMs);
 }
 
 function print(phases: readonly Phase[]): void {
@@ -157,7 +151,7 @@ function print(phases: readonly Phase[]): void {
 }
 
 function judge(
-  { verdicts }: Stage,
+  { checks, targets }: Stage,
   phases: readonly Phase[],
   crowd: Crowd,
   histories: RegistersResult,
@@ -165,16 +159,16 @@ function judge(
 ): void {
   for (const { name, summary, pauses } of phases) {
     const { ofAllMax, ofOneClientMax } = pauses;
-    verdicts.atMost(`${name}: longest time without a success`, summary.gapMs, ofAllMax, 'ms');
-    verdicts.atMost(`${name}: of one client`, summary.connectionGapMs, ofOneClientMax, 'ms');
+    targets.atMost(`${name}: longest time without a success`, summary.gapMs, ofAllMax, 'ms');
+    targets.atMost(`${name}: of one client`, summary.connectionGapMs, ofOneClientMax, 'ms');
   }
   const failures = sumOf(crowd.seconds.map((second) => second.failures));
   const wrong = failures[WRONG] ?? 0;
-  const all = Object.values(failures).reduce((sum, count) => sum + count, 0);
-  verdicts.atMost('requests that failed for good', all - wrong + histories.unknown, 0, '');
-  verdicts.atMost('answers that contradict earlier ones', wrong, 0, '');
-  verdicts.atMost('acknowledged and lost', lost, 0, '');
-  verdicts.atMost('registers that are not linearizable', histories.faults.length, 0, '');
+  const all = countOf(failures);
+  checks.atMost('requests that failed for good', all - wrong + histories.unknown, 0);
+  checks.atMost('answers that contradict earlier ones', wrong, 0);
+  checks.atMost('acknowledged and lost', lost, 0);
+  checks.atMost('registers that are not linearizable', histories.faults.length, 0);
 }
 
 function sumOf(all: readonly Readonly<Record<string, number>>[]): Record<string, number> {

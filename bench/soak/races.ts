@@ -1,16 +1,13 @@
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import {
-  type CreateTableInput,
-  DynamoDB,
-  waitUntilTableExists,
-  waitUntilTableNotExists,
-} from '@aws-sdk/client-dynamodb';
+import { DynamoDB, waitUntilTableExists, waitUntilTableNotExists } from '@aws-sdk/client-dynamodb';
+import type { Options } from '../harness/options.ts';
+import type { Scenario } from '../harness/scenario.ts';
 import { row } from '../harness/tables.ts';
+import { definitionOf, TAGGED } from '../systems/definitions.ts';
 import { Histogram } from './load/histogram.ts';
-import { progress, type Stage } from './stage.ts';
-
-export const RACES_ARGUMENTS = ['--wait-for-indexes'];
+import { PLAIN_STAGE } from './options.ts';
+import { onStage, progress, type Stage } from './stage.ts';
 
 const COLUMN = 44;
 /** The waiters of the SDK sleep for 20 s if their first look is in vain. They are aborted before, which is a miss. */
@@ -19,11 +16,21 @@ const WAITER_MS = 15_000;
 const SPIN =
   'const parent = process.ppid; while (process.ppid === parent) for (let i = 0; i < 1e8; i++);';
 
-/**
- * Plays the sequences that applications expect of a local server, `--times` each, while other processes keep all cores busy. Each round
- * talks to one node, and the rounds take turns among the nodes. No request is repeated.
- */
-export async function races({ cluster, options, verdicts }: Stage): Promise<void> {
+const DEFAULTS = { ...PLAIN_STAGE, times: 1_000, idle: false };
+
+export const races: Scenario<typeof DEFAULTS> = {
+  about:
+    'The sequences that tests of applications rely on, such as CreateTable then PutItem, or a write then a Query of a global index. Other processes keep all cores busy, unless `--idle` is given. No request is repeated, and no sequence may fail.',
+  defaults: DEFAULTS,
+  tiny: ['--times 3 --idle'],
+  play: onStage(perform, () => ({ flags: ['--wait-for-indexes'] })),
+};
+
+async function perform({
+  cluster,
+  options,
+  checks,
+}: Stage<Options<typeof DEFAULTS>>): Promise<void> {
   const credentials = { accessKeyId: 'any', secretAccessKey: 'any' };
   const clients = cluster.ports.map(
     (port) =>
@@ -35,8 +42,8 @@ export async function races({ cluster, options, verdicts }: Stage): Promise<void
       }),
   );
   const tally = new Tally();
-  await clients[0]?.createTable(INDEXED);
-  const spinners = Array.from({ length: options.isIdle ? 0 : availableParallelism() }, () =>
+  await clients[0]?.createTable(TAGGED);
+  const spinners = Array.from({ length: options.idle ? 0 : availableParallelism() }, () =>
     spawn(process.execPath, ['-e', SPIN], { stdio: 'ignore' }),
   );
   const began = performance.now();
@@ -55,12 +62,12 @@ export async function races({ cluster, options, verdicts }: Stage): Promise<void
       [0.5, 0.99].map((share) => durations.percentileMs(share).toFixed(1)),
       COLUMN,
     );
-    verdicts.atMost(`misses: ${name}`, misses, 0, '');
+    checks.atMost(`misses: ${name}`, misses, 0);
   }
 }
 
 async function tableRaces(client: DynamoDB, TableName: string, tally: Tally): Promise<void> {
-  const create = () => client.createTable({ ...PLAIN, TableName });
+  const create = () => client.createTable(definitionOf(TableName));
   const remove = () => client.deleteTable({ TableName });
   const waiter = () => ({ client, maxWaitTime: 60, abortSignal: AbortSignal.timeout(WAITER_MS) });
   await tally.play('CreateTable, PutItem', async () => {
@@ -79,7 +86,7 @@ async function tableRaces(client: DynamoDB, TableName: string, tally: Tally): Pr
 }
 
 async function indexRaces(client: DynamoDB, round: number, tally: Tally): Promise<void> {
-  const { TableName } = INDEXED;
+  const { TableName } = TAGGED;
   const tag = { S: `tag ${round}` };
   const keyOf = (name: string) => ({ pk: { S: `${name} ${round}` } });
   const itemOf = (name: string) => ({ ...keyOf(name), tag });
@@ -131,25 +138,3 @@ class Tally {
     counts.durations.add(1000 * (performance.now() - began));
   }
 }
-
-const PLAIN = {
-  AttributeDefinitions: [{ AttributeName: 'pk', AttributeType: 'S' }],
-  KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
-  BillingMode: 'PAY_PER_REQUEST',
-} satisfies Partial<CreateTableInput>;
-
-export const INDEXED = {
-  ...PLAIN,
-  TableName: 'races',
-  AttributeDefinitions: [
-    ...PLAIN.AttributeDefinitions,
-    { AttributeName: 'tag', AttributeType: 'S' },
-  ],
-  GlobalSecondaryIndexes: [
-    {
-      IndexName: 'by-tag',
-      KeySchema: [{ AttributeName: 'tag', KeyType: 'HASH' }],
-      Projection: { ProjectionType: 'ALL' },
-    },
-  ],
-} satisfies CreateTableInput;

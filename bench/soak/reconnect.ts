@@ -1,6 +1,8 @@
 import { sleep } from '../harness/proc.ts';
-import { summaryOf } from './load/summary.ts';
-import { printPhase, printPhaseHeader, progress, type Stage } from './stage.ts';
+import type { Scenario } from '../harness/scenario.ts';
+import { between } from './load/summary.ts';
+import { STAGE } from './options.ts';
+import { onStage, printPhase, printPhaseHeader, progress, type Stage } from './stage.ts';
 
 const CLIENTS = 2000;
 /** Each client sends one request a second. */
@@ -8,9 +10,16 @@ const PER_SECOND = 2000;
 const LIMIT_SECONDS = 10;
 const GIVE_UP_SECONDS = 60;
 
-/** All nodes are killed and started again, so that all clients reconnect at once. */
-export async function reconnect(stage: Stage): Promise<void> {
-  const { cluster, options, verdicts } = stage;
+export const reconnect: Scenario<typeof STAGE> = {
+  about:
+    'All nodes are killed and started again under 2 000 clients. Every client must be served again, and should be within 10 s after the nodes answer.',
+  defaults: STAGE,
+  tiny: ['--items 200 --seconds 2'],
+  play: onStage(perform),
+};
+
+async function perform(stage: Stage): Promise<void> {
+  const { cluster, options, checks, targets } = stage;
   const count = await stage.fill(0, options.items);
   const keys = { order: 'random', first: 0, count } as const;
   const load = stage.load('mix', keys, { kind: 'paced', perSecond: PER_SECOND }, CLIENTS);
@@ -30,14 +39,12 @@ export async function reconnect(stage: Stage): Promise<void> {
   while (run.seconds.length < back + options.seconds) await sleep(50);
   await run.stop();
 
-  const phase = (from: number, to: number) =>
-    summaryOf(run.seconds.slice(from, to), run.seconds[from - 1]?.atMs);
   printPhaseHeader();
-  printPhase('before', phase(1, killed));
-  printPhase('killed and started again', phase(killed, back));
-  printPhase('after', phase(back, back + options.seconds));
+  printPhase('before', between(run, 1, killed));
+  printPhase('killed and started again', between(run, killed, back));
+  printPhase('after', between(run, back, back + options.seconds));
   const lastSeconds = (servedAfterMs - readyMs) / 1000;
   console.log(`\nall nodes answer ${(readyMs / 1000).toFixed(1)} s after their start`);
-  verdicts.atLeast('clients that were served again', served, CLIENTS, '');
-  verdicts.atMost('the last of them, after all nodes answer', lastSeconds, LIMIT_SECONDS, 's', 1);
+  checks.atLeast('clients that were served again', served, CLIENTS);
+  targets.atMost('the last of them, after all nodes answer', lastSeconds, LIMIT_SECONDS, 's', 1);
 }

@@ -1,12 +1,15 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { HAPROXY } from '../harness/needs.ts';
 import { sleep } from '../harness/proc.ts';
-import { giveUp, launch, requireTools } from '../harness/processes.ts';
+import { giveUp, launch } from '../harness/processes.ts';
+import type { Scenario } from '../harness/scenario.ts';
+import { OK } from '../load/client.ts';
+import type { ClusterNode } from '../systems/cluster.ts';
 import { until } from '../systems/system.ts';
-import { ask } from './client.ts';
-import type { SoakNode } from './cluster.ts';
-import { summaryOf } from './load/summary.ts';
-import { printPhase, printPhaseHeader, progress, type Stage } from './stage.ts';
+import { between, countOf } from './load/summary.ts';
+import { PLAIN_STAGE } from './options.ts';
+import { onStage, printPhase, printPhaseHeader, progress, type Stage } from './stage.ts';
 
 const MANUAL = join(import.meta.dirname, '..', '..', 'docs', 'operating.md');
 const PER_SECOND = 1000;
@@ -17,16 +20,23 @@ const LAG_MAX = 20;
 /** The balancer takes a node back after two checks, which are a second apart. */
 const RISE_MS = 2_500;
 
-/** All nodes are restarted one after the other behind HAProxy. Neither it nor the clients send anything a second time. */
-export async function rolling(stage: Stage): Promise<void> {
-  const { cluster, options, settings, verdicts } = stage;
-  requireTools([{ command: 'haproxy', install: 'haproxy' }]);
+export const rolling: Scenario<typeof PLAIN_STAGE> = {
+  about:
+    'All nodes are restarted in turn under 1 000 requests a second, behind HAProxy with the configuration of the manual. Nobody repeats a request, and none may fail.',
+  defaults: { ...PLAIN_STAGE, seconds: 3 },
+  tiny: ['--items 200 --seconds 1'],
+  needs: [HAPROXY],
+  play: onStage(perform),
+};
+
+async function perform(stage: Stage): Promise<void> {
+  const { cluster, options, directory, checks, targets } = stage;
   const count = await stage.fill(0, options.items);
-  const file = join(settings.directory, 'haproxy.cfg');
+  const file = join(directory, 'haproxy.cfg');
   writeFileSync(file, configuration(options.port, cluster.ports));
   launch('haproxy', 'haproxy', ['-db', '-f', file]);
   await until('HAProxy answers', async () => {
-    return (await ask(options.port, 'ListTables', {})).status === 200;
+    return (await cluster.client.attempt(options.port, 'ListTables', {})).kind === OK;
   });
 
   const keys = { order: 'random', first: 0, count } as const;
@@ -34,7 +44,7 @@ export async function rolling(stage: Stage): Promise<void> {
   const load = stage.load('mix', keys, pace, CONNECTIONS, [options.port]);
   const run = await stage.play('load', load, options.seconds);
   for (const node of cluster.nodes) {
-    const other = cluster.nodes.find((one) => one !== node) as SoakNode;
+    const other = cluster.nodes.find((one) => one !== node) as ClusterNode;
     progress(`${node.name} is restarted`);
     await cluster.terminate(node);
     cluster.startNode(node);
@@ -43,14 +53,13 @@ export async function rolling(stage: Stage): Promise<void> {
   }
   await run.stop();
 
-  const { seconds } = run;
-  const during = summaryOf(seconds.slice(options.seconds), seconds[options.seconds - 1]?.atMs);
+  const during = between(run, options.seconds);
   printPhaseHeader();
-  printPhase('before', summaryOf(seconds.slice(0, options.seconds)));
+  printPhase('before', between(run, 0, options.seconds));
   printPhase('three restarts', during);
-  const failed = Object.values(summaryOf(seconds).failures).reduce((sum, n) => sum + n, 0);
-  verdicts.atMost('failed requests and broken connections', failed, 0, '');
-  verdicts.atLeast('requests a second', Math.round(during.perSecond), 0.95 * PER_SECOND, '');
+  const failed = countOf(between(run, 0).failures);
+  checks.atMost('failed requests and broken connections', failed, 0);
+  targets.atLeast('requests a second', Math.round(during.perSecond), 0.95 * PER_SECOND);
 }
 
 /** The configuration in the manual, with the addresses of this run, and without TLS and repeated attempts to connect. */

@@ -1,14 +1,15 @@
-import { makeDirectory, type Settings } from '../harness/settings.ts';
+import type { Options } from '../harness/options.ts';
+import type { Run } from '../harness/run.ts';
 import { row } from '../harness/tables.ts';
+import type { Judges, Verdicts } from '../harness/verdicts.ts';
+import { Cluster, type Shape } from '../systems/cluster.ts';
+import { definitionOf } from '../systems/definitions.ts';
 import { STAYS_WARM } from '../systems/equal-shares.ts';
-import { askWith } from './client.ts';
-import { type Shape, SoakCluster } from './cluster.ts';
 import { Histogram } from './load/histogram.ts';
 import type { Keys, Load, Pace, Second, Work } from './load/load.ts';
-import { LoadProcess, type Run } from './load/load-process.ts';
-import { type Summary, summaryOf } from './load/summary.ts';
-import type { Options } from './options.ts';
-import { Verdicts } from './verdicts.ts';
+import { LoadProcess, type LoadRun } from './load/load-process.ts';
+import { between, countOf, type Summary } from './load/summary.ts';
+import type { PLAIN_STAGE } from './options.ts';
 
 const FILL_CONNECTIONS = 32;
 /** The first seconds of a measurement of the capacity, which are left out. */
@@ -16,39 +17,66 @@ const WARM_UP_SECONDS = 2;
 const CAPACITY_SECONDS = 5;
 export const PHASE_COLUMN = 36;
 
-/** The parts that every scenario uses: three nodes, a load generator, and the list of verdicts. */
-export class Stage {
-  readonly options: Options;
-  readonly settings: Settings;
-  readonly cluster: SoakCluster;
-  readonly loader: LoadProcess;
-  readonly verdicts = new Verdicts();
+export type StageOptions = Options<typeof PLAIN_STAGE> & { readonly protected?: boolean };
 
-  private constructor(options: Options, settings: Settings, cluster: SoakCluster) {
+/** How the nodes of a stage differ from the usual ones. */
+export interface Setup extends Pick<Shape, 'processes'> {
+  readonly flags?: readonly string[];
+  /** The built source tree that they begin with. */
+  readonly tree?: string;
+}
+
+/** Makes the `play` of a scenario from a function that needs a stage. */
+export function onStage<Values extends StageOptions>(
+  play: (stage: Stage<Values>) => Promise<void>,
+  setupOf: (run: Run<Values>) => Setup = () => ({}),
+): (run: Run<Values>) => Promise<void> {
+  return async (run) => {
+    const stage = new Stage(run, setupOf(run));
+    await stage.cluster.launch(run.options.protected);
+    await stage.cluster.alter('CreateTable', stage.table, definitionOf(stage.table));
+    await play(stage);
+    run.checks.equal('reads of the loads with a wrong or missing value', stage.wrongValues, 0);
+  };
+}
+
+/** The parts that most scenarios use: three nodes with a table, a load generator, and the verdicts. */
+export class Stage<Values extends StageOptions = StageOptions> implements Judges {
+  readonly table = 'soak';
+  readonly options: Values;
+  readonly directory: string;
+  readonly checks: Verdicts;
+  readonly targets: Verdicts;
+  readonly cluster: Cluster;
+  readonly #loaders: LoadProcess[] = [];
+  readonly loader = this.newLoader('load generator');
+
+  constructor(
+    { options, directory, checks, targets }: Run<Values>,
+    { flags, tree = options.tree, ...shape }: Setup,
+  ) {
     this.options = options;
-    this.settings = settings;
-    this.cluster = cluster;
-    this.loader = new LoadProcess('load generator');
+    this.directory = directory;
+    this.checks = checks;
+    this.targets = targets;
+    const sharePercent = options['node-share'];
+    const nodeOptions = sharePercent ? STAYS_WARM : [];
+    const build = { name: 'Flotilla', tree, firstPort: options.port, nodeOptions };
+    this.cluster = new Cluster(build, directory, 3, flags, {
+      ...shape,
+      sharePercent,
+      isVerbose: true,
+    });
   }
 
-  /** `nodeArguments` are added to the command line of each node. `tree` is the built source tree that the nodes begin with. */
-  static async set(
-    options: Options,
-    nodeArguments: readonly string[] = [],
-    tree = options.tree,
-    shape?: Shape,
-  ): Promise<Stage> {
-    const { items, valueBytes, parent, port, isProtected, nodeShare } = options;
-    const directory = makeDirectory(parent);
-    const settings = { table: 'soak', keys: items, valueBytes, directory };
-    const cluster = await SoakCluster.start(settings, tree, port, nodeArguments, {
-      isProtected,
-      nodeOptions: nodeShare ? STAYS_WARM : [],
-      sharePercent: nodeShare,
-      ...shape,
-    });
-    askWith(cluster.access);
-    return new Stage(options, settings, cluster);
+  newLoader(name: string): LoadProcess {
+    const loader = new LoadProcess(name);
+    this.#loaders.push(loader);
+    return loader;
+  }
+
+  get wrongValues(): number {
+    return this.#loaders.reduce((sum, { wrongValues }) => sum + wrongValues, 0);
   }
 
   load(
@@ -58,12 +86,10 @@ export class Stage {
     connections = this.options.connections,
     ports: readonly number[] = this.cluster.ports,
   ): Load {
-    const { table } = this.settings;
-    const { valueBytes, scenario } = this.options;
-    const isRealistic = scenario === 'large' || scenario === 'backup';
     const { credentials, ca } = this.cluster.access;
-    const protection = ca === undefined ? undefined : { credentials, ca };
-    return { table, ports, protection, connections, valueBytes, isRealistic, work, keys, pace };
+    const protection = ca && credentials ? { credentials, ca } : undefined;
+    const valueBytes = this.options.size;
+    return { table: this.table, ports, protection, connections, valueBytes, work, keys, pace };
   }
 
   /**
@@ -75,7 +101,7 @@ export class Stage {
     count: number,
     ports = this.cluster.ports,
     by = this.loader,
-    table = this.settings.table,
+    table = this.table,
   ) {
     const whole = Math.ceil(count / 25) * 25;
     const keys = { order: 'once', first, count: whole } as const;
@@ -93,7 +119,7 @@ export class Stage {
   }
 
   /** Starts a load, and returns it after this many seconds. The load continues. */
-  async play(name: string, load: Load, seconds: number): Promise<Run> {
+  async play(name: string, load: Load, seconds: number): Promise<LoadRun> {
     const run = await this.loader.run(load, (second) => progressOf(name, second));
     await secondsOf(run, seconds);
     return run;
@@ -102,22 +128,23 @@ export class Stage {
   /** Measures how many requests a second the cluster serves when all connections send as fast as they can. */
   async capacityOf(load: Load): Promise<number> {
     const run = await this.play('capacity', load, WARM_UP_SECONDS);
-    const { perSecond } = await measure(run, WARM_UP_SECONDS, CAPACITY_SECONDS);
+    const seconds = Math.min(CAPACITY_SECONDS, this.options.seconds);
+    const { perSecond } = await measure(run, WARM_UP_SECONDS, seconds);
     console.log(`capacity of ${load.connections} connections: ${perSecond.toFixed(0)} requests/s`);
     return perSecond;
   }
 }
 
 /** Resolves when the load has run for this many seconds in all. */
-export async function secondsOf(run: Run, count: number): Promise<void> {
+export async function secondsOf(run: LoadRun, count: number): Promise<void> {
   while (run.seconds.length < count) await new Promise((resolve) => setTimeout(resolve, 20));
 }
 
 /** Ends a load after the given seconds, and returns their summary. */
-export async function measure(run: Run, from: number, seconds: number): Promise<Summary> {
+export async function measure(run: LoadRun, from: number, seconds: number): Promise<Summary> {
   await secondsOf(run, from + seconds);
   await run.stop();
-  return summaryOf(run.seconds.slice(from, from + seconds), run.seconds[from - 1]?.atMs);
+  return between(run, from, from + seconds);
 }
 
 /** Prints one line to stderr. */
@@ -150,7 +177,7 @@ export function printPhaseHeader(): void {
 /** The column "gap" has the longest time without a success on any connection, and "of one" the longest on a single one. */
 export function printPhase(name: string, summary: Summary): void {
   const { seconds, perSecond, p50, p99, gapMs, connectionGapMs, failures, unsent } = summary;
-  const failed = Object.values(failures).reduce((sum, count) => sum + count, 0);
+  const failed = countOf(failures);
   const numbers = [seconds.toFixed(1), perSecond.toFixed(0), p50.toFixed(2), p99.toFixed(2)];
   row([name], [...numbers, gapMs.toFixed(0), connectionGapMs.toFixed(0), failed], PHASE_COLUMN);
   for (const [why, count] of Object.entries(failures)) row([`  ${why}`], [count], PHASE_COLUMN);

@@ -1,12 +1,13 @@
-/** Writes at full speed for minutes. The scenario shows whether anything grows, and whether background work shows in the latency. */
+import type { Options } from '../harness/options.ts';
 import { cpuOf, total } from '../harness/proc.ts';
+import { median, percentile } from '../harness/ratios.ts';
+import type { Scenario } from '../harness/scenario.ts';
 import { row } from '../harness/tables.ts';
-
-import { growthOver, median, percentile } from './figures.ts';
 import { Histogram } from './load/histogram.ts';
 import type { Second } from './load/load.ts';
-import { summaryOf } from './load/summary.ts';
-import { printPhase, printPhaseHeader, progress, type Stage, secondsOf } from './stage.ts';
+import { between } from './load/summary.ts';
+import { STAGE } from './options.ts';
+import { onStage, printPhase, printPhaseHeader, progress, type Stage, secondsOf } from './stage.ts';
 import { type MachineTime, machineTime, type Vitals, vitalsOf } from './vitals.ts';
 
 const WARM_UP_SECONDS = 10;
@@ -29,7 +30,17 @@ interface Moment {
   readonly elsewhere: number;
 }
 
-export async function steady(stage: Stage): Promise<void> {
+const DEFAULTS = { ...STAGE, items: 100_000, minutes: { decimal: 10 } };
+
+export const steady: Scenario<typeof DEFAULTS> = {
+  about:
+    'Writes at full speed for minutes. Memory, descriptors, log and engine should not grow in the second half. The p99 of seconds with background work should be at most 1.5 times that of seconds without.',
+  defaults: DEFAULTS,
+  tiny: ['--items 200 --minutes 0.05 --connections 4'],
+  play: onStage(perform),
+};
+
+async function perform(stage: Stage<Options<typeof DEFAULTS>>): Promise<void> {
   const { cluster, options, loader } = stage;
   const count = await stage.fill(0, options.items);
   const keys = { order: 'random', first: 0, count } as const;
@@ -48,18 +59,9 @@ export async function steady(stage: Stage): Promise<void> {
   await run.stop();
 
   const measured = moments.slice(WARM_UP_SECONDS, seconds);
-  const whole = summaryOf(
-    measured.map(({ second }) => second),
-    moments[WARM_UP_SECONDS - 1]?.second.atMs,
-  );
   printPhaseHeader();
-  printPhase('all', whole);
-  const microseconds =
-    (1e6 * cpu) /
-    Math.max(
-      1,
-      run.seconds.reduce((n, s) => n + s.successes, 0),
-    );
+  printPhase('all', between(run, WARM_UP_SECONDS, seconds));
+  const microseconds = (1e6 * cpu) / between(run, 0).successes;
   console.log(`the load generator used ${microseconds.toFixed(1)} µs of processor time a request`);
   judgeLatency(stage, measured);
   judgeGrowth(
@@ -138,7 +140,7 @@ function lineOf({ second, p50, p99, vitals, events, elsewhere }: Moment): string
   ].join('; ');
 }
 
-function judgeLatency({ verdicts }: Stage, moments: readonly Moment[]): void {
+function judgeLatency({ targets }: Stage, moments: readonly Moment[]): void {
   const p99s = moments.map(({ p99 }) => p99);
   const usual = median(p99s);
   const spikes = moments.filter(({ p99 }) => p99 > SPIKE * usual);
@@ -165,7 +167,7 @@ function judgeLatency({ verdicts }: Stage, moments: readonly Moment[]): void {
   for (const part of [0.5, 0.9, 1]) {
     const ratio = percentile(eventful, part) / percentile(quiet, part);
     const what = part === 1 ? 'worst' : `p${100 * part} of the`;
-    verdicts.atMost(
+    targets.atMost(
       `${what} p99, ${eventful.length} seconds with events to ${quiet.length} without`,
       ratio,
       SPIKE,
@@ -176,7 +178,7 @@ function judgeLatency({ verdicts }: Stage, moments: readonly Moment[]): void {
 }
 
 function judgeGrowth(
-  { verdicts }: Stage,
+  { targets }: Stage,
   moments: readonly Moment[],
   names: readonly string[],
 ): void {
@@ -189,7 +191,7 @@ function judgeGrowth(
       const growth = growthOver(values);
       const shown = [mean, growth, Math.max(...values)].map((value) => value.toFixed(1));
       row(['', `${name} ${what}, ${unit}`], shown, COLUMN);
-      verdicts.atMost(`${name}: ${what} grows in the second half by`, growth, most, unit, 1);
+      targets.atMost(`${name}: ${what} grows in the second half by`, growth, most, unit, 1);
     };
     const memory = (one: Vitals) => one.anonymousMib;
     const first = half[0]?.vitals[i];
@@ -203,4 +205,12 @@ function judgeGrowth(
       'MiB',
     );
   });
+}
+
+/** How much the values rise from the first to the last, by linear regression. They were measured at even intervals. */
+function growthOver(values: readonly number[]): number {
+  const middle = (values.length - 1) / 2;
+  const sumOf = (term: (value: number, i: number) => number) =>
+    values.reduce((sum, value, i) => sum + term(value, i - middle), 0);
+  return (2 * middle * sumOf((value, i) => i * value)) / (sumOf((_, i) => i * i) || 1);
 }

@@ -1,8 +1,9 @@
 /** Measures what a node uses, from /proc and its data directory. Only Linux has /proc. */
+
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { cpuOf, TICKS_PER_SECOND, total } from '../harness/proc.ts';
-import type { SoakCluster, SoakNode } from './cluster.ts';
+import { anonymousMib, cpuOf, TICKS_PER_SECOND, total } from '../harness/proc.ts';
+import type { Cluster, ClusterNode } from '../systems/cluster.ts';
 
 const MIB = 2 ** 20;
 const BLOCK_BYTES = 512;
@@ -22,7 +23,7 @@ export interface Vitals {
   readonly segments: string;
 }
 
-export function vitalsOf(cluster: SoakCluster, node: SoakNode): Vitals {
+export function vitalsOf(cluster: Cluster, node: ClusterNode): Vitals {
   return vitalsAt(cluster.pidOf(node), node.directory);
 }
 
@@ -41,13 +42,6 @@ export function vitalsAt(pid: number, directory: string): Vitals {
       .sort()
       .join(),
   };
-}
-
-/** The value RssAnon of a process in MiB; see proc_pid_status(5). */
-export function anonymousMib(pid: number): number {
-  const found = /^RssAnon:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
-  if (!found) throw new Error(`/proc/${pid}/status has no RssAnon`);
-  return Number(found[1]) / 1024;
 }
 
 interface File {

@@ -1,11 +1,20 @@
-import { rmSync } from 'node:fs';
+import type { ChildProcess } from 'node:child_process';
+import { appendFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
+import { makeSecrets } from '../../test/support/secrets.ts';
+import { enter, memoryGroup } from '../harness/control-group.ts';
 import { sleep } from '../harness/proc.ts';
+import { mayEnd, run, stop } from '../harness/processes.ts';
 import type { Build } from '../harness/run.ts';
-import { Client } from '../load/client.ts';
-import { SoakCluster } from '../soak/cluster.ts';
-import { until } from './system.ts';
+import { Access } from '../load/access.ts';
+import { Client, OK } from '../load/client.ts';
+import { giveEqualShares } from '../systems/equal-shares.ts';
+import { argumentsOf, dataOf, launchNode, NODES } from '../systems/flotilla.ts';
+import { until } from '../systems/system.ts';
 
+const CAUGHT_UP = /group \d+ caught up by a snapshot/;
 const POLL_MS = 250;
 /** How long a benchmark waits for long work. */
 export const LONG_WORK_MS = 1_800_000;
@@ -25,23 +34,73 @@ export async function poll(
   }
 }
 
-/** The nodes of one build as the subject of a benchmark, with a client. */
-export class Cluster extends SoakCluster {
+export interface ClusterNode {
   readonly name: string;
-  readonly client = new Client(this.ports);
+  readonly port: number;
+  readonly directory: string;
+}
 
+/** How a cluster differs from the usual one. */
+export interface Shape {
+  /** The `--processes` of each node, which then stands for a host. Their numbers leave room for the ports: n1, n3, n5. */
+  readonly processes?: number;
+  /** Whether the whole logs of the nodes are shown, and not only their errors. */
+  readonly isVerbose?: boolean;
+  /** The part of a core that each node has from its start, as in a container. It needs root. */
+  readonly sharePercent?: number;
+}
+
+/** The nodes of one build, which can be killed and started again, with a client. Other nodes can join them. */
+export class Cluster {
+  readonly name: string;
+  readonly access = new Access();
+  readonly client: Client;
+  readonly #nodes: ClusterNode[];
+  readonly #build: Build;
+  readonly #directory: string;
+  readonly #shape: Shape;
+  readonly #founders: readonly number[];
+  /** The built source tree of each node that is started from now on. */
+  tree: string;
+  /** More arguments for each node that is started from now on. */
+  nodeArguments: readonly string[];
+  /** The memory of each node that is started from now on, its page cache included, in bytes. A limit needs root. */
+  memoryBytes: number | undefined;
+  /** Whether the log of each node is appended to a file beside its data directory. */
+  keepsLogs = false;
+  #secrets: Awaited<ReturnType<typeof makeSecrets>> | undefined;
+  readonly #processes = new Map<ClusterNode, ChildProcess>();
+  readonly #installed = new Map<ClusterNode, number>();
+
+  /** Starts no node yet. */
   constructor(
-    { name, tree, firstPort, nodeOptions }: Build,
+    build: Build,
     directory: string,
-    size = 3,
+    size = NODES.length,
     flags: readonly string[] = [],
+    shape: Shape = {},
   ) {
-    super({ directory }, tree, firstPort, flags, { size, nodeOptions, isSilent: true });
-    this.name = name;
+    this.name = build.name;
+    this.tree = build.tree;
+    this.nodeArguments = flags;
+    this.#build = build;
+    this.#directory = directory;
+    this.#shape = shape;
+    this.#founders = Array.from({ length: size }, (_, i) => this.#numberAt(i));
+    this.#nodes = this.#founders.map((i) => this.#nodeOf(i));
+    this.client = new Client(this.ports, this.access);
   }
 
-  get pids(): readonly number[] {
-    return this.running.map((node) => this.pidOf(node));
+  /** Resolves as soon as all nodes answer. If they are protected, they have `--auth` and TLS, and the client has the key of an administrator. */
+  async launch(isProtected = false): Promise<this> {
+    const { access, nodes, ports } = this;
+    const secrets = isProtected ? await makeSecrets(this.#directory) : undefined;
+    this.#secrets = secrets;
+    access.ca = secrets?.ca;
+    for (const node of nodes) this.startNode(node);
+    access.credentials = await secrets?.createKey(access.endpointOf(ports[0] ?? 0), 'admin');
+    for (const node of nodes) await this.ready(node);
+    return this;
   }
 
   /** Resolves when no node is down and every group has a leader. */
@@ -70,17 +129,13 @@ export class Cluster extends SoakCluster {
     for (const { directory } of this.nodes) rmSync(directory, { recursive: true });
   }
 
-  async status(query: string, port = this.ports[0]): Promise<ClusterStatus> {
-    return JSON.parse(await fetchText(port, `/_flotilla/status?${query}`)) as ClusterStatus;
+  async status(query = '', port = this.ports[0] ?? 0): Promise<ClusterStatus> {
+    const path = `/_flotilla/status${query && `?${query}`}`;
+    return JSON.parse(await this.client.admin(port, path)) as ClusterStatus;
   }
 
   command(content: object): Promise<string> {
-    const request = {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify(content),
-    };
-    return fetchText(this.ports[0], '/_flotilla/commands', request);
+    return this.client.admin(this.ports[0] ?? 0, '/_flotilla/commands', content);
   }
 
   /** Sends CreateTable or UpdateTable, and waits until the table and its indexes are active. */
@@ -108,20 +163,143 @@ export class Cluster extends SoakCluster {
     for (const { port } of this.running)
       await poll(
         'no backlog is left',
-        async () => !BACKLOG.test(await fetchText(port, '/metrics')),
+        async () => !BACKLOG.test(await this.client.admin(port, '/metrics')),
       );
   }
-}
 
-async function fetchText(
-  port: number | undefined,
-  path: string,
-  request?: RequestInit,
-): Promise<string> {
-  const response = await fetch(`http://127.0.0.1:${port}${path}`, request);
-  const text = await response.text();
-  if (!response.ok) throw new Error(`${path}: ${response.status} ${text}`);
-  return text;
+  /** Runs a command such as `nodes drain n1` through a node, and returns its output. */
+  runCommand(through: ClusterNode, ...args: readonly string[]): Promise<string> {
+    const secrets = this.#secrets;
+    return run(process.execPath, [
+      join(this.tree, 'dist/cli/main.js'),
+      ...args,
+      ...['--endpoint', this.access.endpointOf(through.port)],
+      ...(secrets ? ['--tls-ca', secrets.caFile, ...secrets.masterFlags] : []),
+    ]);
+  }
+
+  /** All nodes, including those that were removed or killed. */
+  get nodes(): readonly ClusterNode[] {
+    return this.#nodes;
+  }
+
+  /** The nodes whose processes have not ended. */
+  get running(): readonly ClusterNode[] {
+    return this.nodes.filter((node) => {
+      const child = this.#processes.get(node);
+      return child?.exitCode === null && child.signalCode === null;
+    });
+  }
+
+  get ports(): number[] {
+    return this.nodes.map(({ port }) => port);
+  }
+
+  get pids(): readonly number[] {
+    return this.running.map((node) => this.pidOf(node));
+  }
+
+  pidOf(node: ClusterNode): number {
+    return this.#processOf(node).pid ?? 0;
+  }
+
+  startNode(node: ClusterNode): void {
+    const { firstPort, nodeOptions } = this.#build;
+    const { processes, isVerbose, sharePercent } = this.#shape;
+    const number = this.#numberAt(this.#nodes.indexOf(node));
+    const args = argumentsOf(number, this.#directory, firstPort, this.#founders);
+    if (processes) args.push('--processes', `${processes}`);
+    if (this.#secrets) args.push('--auth', ...this.#secrets.masterFlags, ...this.#secrets.tlsFlags);
+    const all = [...args, ...this.nodeArguments];
+    const child = launchNode(`flotilla ${node.name}`, this.tree, nodeOptions, all);
+    if (this.memoryBytes) enter(memoryGroup(node.name, this.memoryBytes), child.pid ?? 0);
+    if (sharePercent) giveEqualShares([child.pid ?? 0], sharePercent);
+    this.#processes.set(node, child);
+    this.#installed.set(node, 0);
+    if (!child.stderr) throw new Error('what a node says must be readable');
+    createInterface(child.stderr).on('line', (line) => {
+      if (this.keepsLogs) appendFileSync(`${node.directory}.log`, `${line}\n`);
+      if (CAUGHT_UP.test(line)) this.#installed.set(node, this.snapshotsOf(node) + 1);
+      const message = /"msg":"(.*)"\}$/.exec(line)?.[1] ?? line;
+      if (isVerbose) process.stderr.write(`${node.name}: ${message}\n`);
+    });
+  }
+
+  /** Starts one more node, with an empty directory. */
+  join(): ClusterNode {
+    const node = this.#nodeOf(this.#numberAt(this.#nodes.length));
+    this.#nodes.push(node);
+    this.startNode(node);
+    return node;
+  }
+
+  /** Stops a node with SIGTERM. */
+  async terminate(node: ClusterNode): Promise<void> {
+    await stop(this.#processOf(node));
+  }
+
+  /** From now on, the node may end without ending the run. */
+  mayEnd(node: ClusterNode): void {
+    mayEnd(this.#processOf(node));
+  }
+
+  /** Calls back with the signal or the exit code when the present process of the node exits. That does not end the run. */
+  onExit(node: ClusterNode, exited: (how: string) => void): void {
+    this.mayEnd(node);
+    this.#processOf(node).once('exit', (code, signal) => exited(`${signal ?? code}`));
+  }
+
+  /** Kills nodes with SIGKILL. */
+  async kill(...nodes: readonly ClusterNode[]): Promise<void> {
+    await Promise.all(nodes.map((node) => stop(this.#processOf(node), 'SIGKILL')));
+  }
+
+  /** The number of snapshots that a node has installed since its start, according to its log. */
+  snapshotsOf(node: ClusterNode): number {
+    return this.#installed.get(node) ?? 0;
+  }
+
+  /** Resolves when the node answers ListTables with 200. */
+  async ready(node: ClusterNode): Promise<void> {
+    const answer = () => this.client.attempt(node.port, 'ListTables', {});
+    await until(`${node.name} answers`, async () => (await answer()).kind === OK);
+  }
+
+  /**
+   * The number of entries that a node is behind the leader's commit index, in the group where this is most. Infinite while a group has no
+   * leader, or the node does not answer.
+   */
+  async lagOf(node: ClusterNode, through: ClusterNode): Promise<number> {
+    const { groups } = await this.status('', through.port);
+    const lags = groups.map(({ leader, lag }) =>
+      leader === '' ? Number.POSITIVE_INFINITY : (lag[node.name] ?? Number.POSITIVE_INFINITY),
+    );
+    return Math.max(...lags);
+  }
+
+  /** The sum of the terms of all groups, which rises with each election. */
+  async terms(): Promise<number> {
+    const statuses = await Promise.all(this.running.map(({ port }) => this.status('', port)));
+    return Math.max(
+      ...statuses.map(({ groups }) => groups.reduce((sum, { term }) => sum + term, 0)),
+    );
+  }
+
+  #numberAt(index: number): number {
+    return index * (this.#shape.processes ?? 1) + 1;
+  }
+
+  #nodeOf(i: number): ClusterNode {
+    const { firstPort } = this.#build;
+    const directory = dataOf(i, this.#directory, firstPort);
+    return { name: `n${i}`, port: firstPort + i, directory };
+  }
+
+  #processOf(node: ClusterNode): ChildProcess {
+    const child = this.#processes.get(node);
+    if (!child) throw new Error(`${node.name} was never started`);
+    return child;
+  }
 }
 
 /** A node that has stalled hands its group over for half a minute. Another node would then do the work of two, and limit the rate. */

@@ -35,7 +35,7 @@ export async function startFlotilla(
   );
   const ports = NODES.map((i) => firstPort + i);
   const system = new DynamoDbSystem(name, settings, ports, nodes, { route });
-  await system.ready('ListTables', {});
+  await system.ready();
   await system.createTable([], table);
   return { system, nodes };
 }
@@ -62,19 +62,6 @@ export function argumentsOf(
       ? ['--initial-cluster', first.join(',')]
       : ['--join', founders.map(addressOf).join(',')]),
   ];
-}
-
-/** Starts one process that keeps everything in memory. */
-export async function startFlotillaInMemory(
-  settings: Settings,
-  { name, tree, firstPort }: FlotillaOptions,
-): Promise<DynamoDbSystem> {
-  const port = firstPort + 1;
-  const args = ['dev', '--nodes', '1', '--memory', '--port', String(port)];
-  const system = new DynamoDbSystem(name, settings, [port], [launchNode(name, tree, [], args)]);
-  await system.ready('ListTables', {});
-  await system.createTable();
-  return system;
 }
 
 /** Starts a node. If it ends before it is stopped, the run ends, too. */

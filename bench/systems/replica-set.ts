@@ -1,11 +1,12 @@
 /** MongoDB through its driver for Node.js. */
+
 import type { ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { requireTools, run } from '../harness/processes.ts';
+import { checkNeeds, MONGOD } from '../harness/needs.ts';
+import { run } from '../harness/processes.ts';
 import { launchMongoDb, REPLICA_SET } from './mongodb.ts';
-import { MONGOD } from './rivals.ts';
 import { until } from './system.ts';
 
 const DRIVER = 'mongodb@6.22.0';
@@ -44,7 +45,7 @@ export async function startReplicaSet(
   directory: string,
   firstPort: number,
 ): Promise<{ nodes: ChildProcess[]; ports: number[]; first: MongoClient }> {
-  requireTools([MONGOD]);
+  checkNeeds([MONGOD]);
   const { nodes, ports } = launchMongoDb({ directory }, firstPort);
   const first = await connectTo(firstPort + 1);
   const admin = first.db('admin');

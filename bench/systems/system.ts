@@ -8,11 +8,6 @@ export interface System {
   readonly name: string;
   /** Its processes. */
   readonly pids: readonly number[];
-  /**
-   * Whether its processes are stopped (SIGSTOP) while others are measured. It must go on afterwards as if nothing had happened, without
-   * elections.
-   */
-  readonly isFrozenBetween: boolean;
   /** Writes every key once. */
   fill(): Promise<void>;
   /** Tries several settings for the given time each, and keeps the best one for the loads that follow. Returns a text that names it. */
@@ -27,13 +22,11 @@ export interface System {
 export class Servers {
   readonly name: string;
   readonly pids: readonly number[];
-  readonly isFrozenBetween: boolean;
   readonly #processes: readonly ChildProcess[];
 
-  constructor(name: string, processes: readonly ChildProcess[], isFrozenBetween = false) {
+  constructor(name: string, processes: readonly ChildProcess[]) {
     this.name = name;
     this.pids = processes.map(({ pid }) => pid ?? 0);
-    this.isFrozenBetween = isFrozenBetween;
     this.#processes = processes;
   }
 

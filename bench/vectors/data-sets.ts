@@ -1,22 +1,17 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { gunzipSync } from 'node:zlib';
-import { giveUp } from '../harness/processes.ts';
 import { Draws } from '../shapes.ts';
 
 export const TOP_K = 10;
-const IDX_HEADER_BYTES = 16;
 
-/** Those that are searched by COSINE are normalised, so that the Euclidean distance ranks all of them correctly. */
+/** The vectors are normalised, so that the Euclidean distance ranks them as the cosine does. */
 export interface DataSet {
   readonly title: string;
   readonly dimensions: number;
   readonly count: number;
-  readonly distance: 'COSINE' | 'EUCLIDEAN';
   /** Negative ids are queries. */
   at(id: number): Float32Array;
 }
 
-export const DATA_SETS = { random, shared, images };
+export const DATA_SETS = { random, shared };
 
 function gaussian(seed: number, dimensions: number): Float32Array {
   const draws = new Draws(seed);
@@ -38,7 +33,7 @@ function normalised(vector: Float32Array): Float32Array {
 
 function random(count = 60_000, dimensions = 768): DataSet {
   const at = (id: number) => normalised(gaussian(id, dimensions));
-  return { title: 'random embeddings', dimensions, count, distance: 'COSINE', at };
+  return { title: 'random embeddings', dimensions, count, at };
 }
 
 /** As with many language models, all cosines are above 0.7, and one dimension is about -0.65 in every vector. */
@@ -50,21 +45,7 @@ function shared(count = 30_000, dimensions = 1536): DataSet {
     for (let i = 0; i < dimensions; i++) vector[i] = (vector[i] as number) + (mean[i] as number);
     return normalised(vector);
   };
-  return { title: 'embeddings that share a mean', dimensions, count, distance: 'COSINE', at };
-}
-
-function images(count = 60_000, dimensions = 784): DataSet {
-  if (count > 60_000 || dimensions !== 784) giveUp('Fashion-MNIST has 60000 images of 784 pixels');
-  const read = (part: string) => {
-    const path = `/usr/share/datasets/fashion-mnist/${part}-images-idx3-ubyte.gz`;
-    if (!existsSync(path))
-      giveUp(`${path} is missing. It comes with: apt-get install dataset-fashion-mnist`);
-    return gunzipSync(readFileSync(path)).subarray(IDX_HEADER_BYTES);
-  };
-  const [train, test] = [read('train'), read('t10k')];
-  const at = (id: number) =>
-    new Float32Array((id < 0 ? test : train).subarray(id * dimensions).subarray(0, dimensions));
-  return { title: 'images of Fashion-MNIST', dimensions, count, distance: 'EUCLIDEAN', at };
+  return { title: 'embeddings that share a mean', dimensions, count, at };
 }
 
 function squaredDistance(a: Float32Array, b: Float32Array): number {
@@ -76,17 +57,11 @@ function squaredDistance(a: Float32Array, b: Float32Array): number {
   return sum;
 }
 
-/** The ids that some searches have found, and their latencies in milliseconds. */
-export interface Searched {
-  readonly found: number[][];
-  readonly ms: number[];
-}
-
 /** Compares each query with every vector, and returns a function that computes the recall of searches for these queries. */
 export function bruteForce(
   data: DataSet,
   queries: readonly Float32Array[],
-): (searched: Searched) => number {
+): (found: readonly number[][]) => number {
   const all = queries.map((query) => ({ query, distances: new Float64Array(data.count) }));
   for (let id = 0; id < data.count; id++) {
     const vector = data.at(id);
@@ -94,7 +69,7 @@ export function bruteForce(
   }
   // Scores are float32, so that nearly equal distances are ties.
   const limits = all.map(({ distances }) => (distances.toSorted()[TOP_K - 1] ?? 0) * (1 + 1e-6));
-  return ({ found }) =>
+  return (found) =>
     all.flatMap(({ distances }, i) =>
       [...new Set(found[i])].filter((id) => (distances[id] as number) <= (limits[i] as number)),
     ).length /

@@ -17,15 +17,12 @@ export function searchOf(query: Float32Array): string {
   return `{"TableName":"${VECTOR_TABLE}","IndexName":"${IndexName}","TopK":${TOP_K},"SearchVector":${listOf(query)}}`;
 }
 
-export function createVectorTable(
-  cluster: Cluster,
-  { dimensions, distance }: DataSet,
-): Promise<void> {
+export function createVectorTable(cluster: Cluster, { dimensions }: DataSet): Promise<void> {
   const index = {
     IndexName,
     VectorAttribute: { AttributeName: 'v' },
     Dimensions: dimensions,
-    DistanceFunction: distance,
+    DistanceFunction: 'COSINE',
     Projection: { ProjectionType: 'KEYS_ONLY' },
   };
   return cluster.alter('CreateTable', VECTOR_TABLE, {

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
-import { Wire } from '../../bench/soak/clients/wire.ts';
+import { Wire } from '../../bench/load/wire.ts';
 import { Acknowledged } from '../../bench/soak/load/acknowledged.ts';
 import { Connection } from '../../bench/soak/load/connection.ts';
 import { Loader } from '../../bench/soak/load/loader.ts';

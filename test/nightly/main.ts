@@ -1,14 +1,17 @@
 /**
- * The program of .ci/nightly. It draws a first seed, or takes `--seed N`, and runs rounds of steps, each with seeds of its own. No step
- * begins after `--minutes`. The first round also reports which functions nothing calls, without a threshold. The exit code is 1 if
- * anything has failed.
+ * The program of .ci/nightly. It first runs every benchmark and soak scenario at a tiny size. Then it draws a first seed, or takes
+ * `--seed N`, and runs rounds of steps, each with seeds of its own. No such step begins after `--minutes`. The first round also reports
+ * which functions nothing calls, without a threshold. The exit code is 1 if anything has failed.
+ *
+ * `--scenarios all` or `--scenarios NAME,NAME` runs only tiny scenarios, and `--no-scenarios` only the seeds.
  */
 import { randomInt } from 'node:crypto';
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Coverage } from './coverage.ts';
-import { stepsOfRound } from './steps.ts';
+import { scenarioSteps } from './scenarios.ts';
+import { type Outcome, stepsOfRound } from './steps.ts';
 
 const FOLDER = 'node_modules/.cache/nightly';
 /** No test takes more consecutive seeds than this. */
@@ -19,6 +22,8 @@ const { values } = parseArgs({
     minutes: { type: 'string', default: '120' },
     seed: { type: 'string', default: `${randomInt(SEEDS_PER_STEP, 2 ** 30)}` },
     'no-coverage': { type: 'boolean', default: false },
+    scenarios: { type: 'string' },
+    'no-scenarios': { type: 'boolean', default: false },
   },
 });
 const minutes = Number(values.minutes);
@@ -28,14 +33,29 @@ if (!(minutes > 0) || !Number.isSafeInteger(seed) || seed < 1) {
   process.exit(2);
 }
 
+const names = values['no-scenarios'] ? [] : (values.scenarios ?? 'all').split(',');
+const unknown = names.find((name) => scenarioSteps(name, FOLDER).length === 0);
+if (unknown !== undefined) {
+  console.error(`there is no scenario ${unknown}; bench/README.md lists them`);
+  process.exit(2);
+}
+
 const raw = resolve(FOLDER, 'calls');
 rmSync(FOLDER, { recursive: true, force: true });
 mkdirSync(raw, { recursive: true });
 const coverage = new Coverage(resolve('dist'));
 const failures: string[] = [];
 let passed = 0;
-const began = performance.now();
+let began = performance.now();
 const elapsedMinutes = () => (performance.now() - began) / 60_000;
+
+function count(outcome: Outcome): void {
+  passed += outcome.passed;
+  failures.push(...outcome.failures);
+  // The list survives a run that is interrupted.
+  for (const command of outcome.failures)
+    appendFileSync(join(FOLDER, 'failures.txt'), `${command}\n`);
+}
 
 /** Returns whether the round has ended in time. */
 async function runRound(round: number, hasCoverage: boolean): Promise<boolean> {
@@ -47,17 +67,20 @@ async function runRound(round: number, hasCoverage: boolean): Promise<boolean> {
     const outcome = await step.run(seed, hasCoverage ? { CALLS_DIRECTORY: raw } : {});
     coverage.collect(raw);
     seed += SEEDS_PER_STEP;
-    passed += outcome.passed;
-    failures.push(...outcome.failures);
-    // The list survives a run that is interrupted.
-    for (const command of outcome.failures)
-      appendFileSync(join(FOLDER, 'failures.txt'), `${command}\n`);
+    count(outcome);
   }
   return true;
 }
 
+for (const step of names.flatMap((name) => scenarioSteps(name, FOLDER))) {
+  console.log(`· minute ${elapsedMinutes().toFixed(1)}: ${step.name}`);
+  count(await step.run(seed, {}));
+}
+
 const report: string[] = [];
-if (!values['no-coverage']) {
+const hasSeeds = values.scenarios === undefined;
+began = performance.now();
+if (hasSeeds && !values['no-coverage']) {
   const isWhole = await runRound(1, true);
   const path = join(FOLDER, 'uncalled.txt');
   writeFileSync(path, `${coverage.uncalled().join('\n')}\n`);
@@ -66,9 +89,9 @@ if (!values['no-coverage']) {
   );
   report.push(...coverage.summary().map((line) => `  ${line}`));
 }
-for (let round = report.length > 0 ? 2 : 1; await runRound(round, false); round++);
+for (let round = report.length > 0 ? 2 : 1; hasSeeds && (await runRound(round, false)); round++);
 
-console.log(`\n${elapsedMinutes().toFixed(0)} minutes from seed ${values.seed} on`);
+if (hasSeeds) console.log(`\n${elapsedMinutes().toFixed(0)} minutes from seed ${values.seed} on`);
 if (failures.length > 0) report.push('These commands repeat the failures:');
 for (const line of [...report, ...failures.map((command) => `  ${command}`)]) console.log(line);
 console.log(`${passed} passed, ${failures.length} failed`);

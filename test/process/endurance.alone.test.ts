@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
+import { EXIT } from '../../bench/harness/exit-codes.ts';
 import { hasNamespaces } from './namespaces.ts';
 
 const SMALL_FORM = 'endurance --minutes 3 --gigabytes 0.004 --rate 30'.split(' ');
@@ -41,12 +42,12 @@ test.runIf(hasNamespaces)(
       once(run, 'exit'),
     ]);
     expect(verdicts, progress).toMatch(/^events that failed /m);
-    const missed = verdicts.split('\n').filter((line) => line.endsWith('MISSED'));
+    const missed = verdicts.split('\n').filter((line) => /(MISSED|FAILED)$/.test(line));
     expect(
       missed.filter((line) => !GOALS.test(line)),
       progress + verdicts,
     ).toEqual([]);
-    expect(run.exitCode).toBe(missed.length > 0 ? 1 : 0);
+    expect(run.exitCode).toBe(missed.length > 0 ? EXIT.missed : 0);
     const log = join(out, 'calls.log');
     const calls = existsSync(log) ? readFileSync(log, 'utf8').trimEnd().split('\n') : [];
     expect(calls.filter((line) => !EXPECTED_OUTCOME.test(line))).toEqual([]);

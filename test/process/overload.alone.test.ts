@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
+import { anonymousMib } from '../../bench/harness/proc.ts';
 import { WRONG_VALUE } from '../../bench/soak/load/loader.ts';
 import { notRetryable, summaryOf } from '../../bench/soak/load/summary.ts';
-import { anonymousMib } from '../../bench/soak/vitals.ts';
 import { TestLoad } from './load.ts';
 import { ProcessCluster, until } from './processes.ts';
 

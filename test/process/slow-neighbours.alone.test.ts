@@ -1,7 +1,7 @@
 import net from 'node:net';
 import { afterEach, expect, test } from 'vitest';
+import { anonymousMib } from '../../bench/harness/proc.ts';
 import { notRetryable, summaryOf } from '../../bench/soak/load/summary.ts';
-import { anonymousMib } from '../../bench/soak/vitals.ts';
 import { TestLoad } from './load.ts';
 import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
 

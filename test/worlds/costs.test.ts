@@ -1,6 +1,6 @@
 /**
  * Guards the work that a request causes on three nodes together. A seed gives the same counts on every machine, so that a change which adds
- * a message, a write or a lookup to each request fails here. `npm run bench -- counts` has the counts of real processes.
+ * a message, a write or a lookup to each request fails here.
  */
 import { beforeAll, expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../src/base/bytes/index.ts';

@@ -1,20 +1,22 @@
 /** The life of one table on nodes with little memory. The run can be resumed at any step. README.md explains it. */
+
 import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Sample } from '../../harness/comparison.ts';
+import { writtenBytes } from '../../harness/device.ts';
 import { loadOf, quiet } from '../../harness/proc.ts';
-import { giveUp } from '../../harness/processes.ts';
-import { Run, SERVERS } from '../../harness/run.ts';
+import { giveUp, refuse } from '../../harness/processes.ts';
+import { PUBLISH, SERVERS } from '../../harness/run.ts';
+import type { RunOf, Scenario } from '../../harness/scenario.ts';
 import { figure } from '../../harness/tables.ts';
 import { Client } from '../../load/client.ts';
-import { writtenBytes } from '../../soak/large/device.ts';
 import { LONG_WORK_MS } from '../../systems/cluster.ts';
 import { countCosts, MICROSECONDS } from '../cost.ts';
 import { writeObjects } from '../objects.ts';
 import { patiently, waitUntil } from '../operator.ts';
 import { addOrder, type Digests, emptyDigest, scanInto } from './checksums.ts';
 import { LightLoad } from './light-load.ts';
-import { printResults } from './results.ts';
+import { judge, PEAK_MIB } from './results.ts';
 import { Scene, TABLE } from './scene.ts';
 import { readState, type StepRecord } from './state.ts';
 import { STEPS, type Step } from './steps.ts';
@@ -24,46 +26,72 @@ const FASTEST_GZIP = 1;
 /** Nodes are at rest when together they use less than this share of a core, for this long. */
 const [REST_LOAD, REST_MS] = [0.5, 3_000];
 
-const run = new Run({
-  name: 'bulk-large',
-  options: { items: 10_000_000, objects: 36, keep: '', smaller: '', gigabytes: 50, ...SERVERS },
-});
-const { items, keep, port } = run.options;
-const diskBytesMax = 1e9 * run.options.gigabytes;
-if (process.platform !== 'linux') giveUp('this benchmark needs /proc');
-const smaller = run.options.smaller
-  ? (readState(run.options.smaller) ?? giveUp(`${run.options.smaller} has no run`))
-  : undefined;
-const directory = keep ? resolve(keep) : run.directory;
-mkdirSync(directory, { recursive: true });
-const state = readState(directory) ?? {
-  items,
-  port,
-  pids: [],
-  revised: 0,
-  isInDoubt: false,
-  revisedInBackup: 0,
-  peakDiskBytes: 0,
-  steps: {},
+const DEFAULTS = {
+  items: 10_000_000,
+  objects: 36,
+  overwrites: 0,
+  keep: '',
+  smaller: '',
+  gigabytes: 50,
+  ...PUBLISH,
+  ...SERVERS,
 };
-if (state.items !== items) giveUp(`${directory} has a run with --items ${state.items}`);
 
-const left = Object.entries<Step>(STEPS).filter(
-  ([name]) => state.steps[name]?.isExact === undefined,
-);
-if (left.length > 0) await play(new Scene(directory, state, run.build()));
-await run.finish(printResults(state, diskBytesMax, smaller));
+export const large: Scenario<typeof DEFAULTS> = {
+  about:
+    '[The life of a table](#ten-million-orders) that is much larger than the memory. It takes up to 50 GB of disk.',
+  defaults: DEFAULTS,
+  tiny: ['--items 1000 --objects 2 --overwrites 50'],
+  needs: ['root'],
+  play,
+};
 
-async function play(scene: Scene): Promise<void> {
-  const watch = new Watch(scene, diskBytesMax);
-  state.input ??= await writeInput(scene, watch);
+async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
+  const { items, keep, port, objects, overwrites } = run.options;
+  const diskBytesMax = 1e9 * run.options.gigabytes;
+  const smaller = run.options.smaller
+    ? (readState(run.options.smaller) ?? refuse(`${run.options.smaller} has no run`))
+    : undefined;
+  const directory = keep ? resolve(keep) : run.directory;
+  mkdirSync(directory, { recursive: true });
+  const state = readState(directory) ?? {
+    items,
+    port,
+    pids: [],
+    revised: 0,
+    isInDoubt: false,
+    revisedInBackup: 0,
+    peakDiskBytes: 0,
+    steps: {},
+  };
+  if (state.items !== items) refuse(`${directory} has a run with --items ${state.items}`);
+
+  const left = Object.entries<Step>(STEPS).filter(
+    ([name]) => state.steps[name]?.isExact === undefined,
+  );
+  if (left.length > 0) {
+    const scene = new Scene(directory, state, run.build(), overwrites);
+    const watch = new Watch(scene, diskBytesMax);
+    state.input ??= await writeInput(scene, watch, objects);
+    await playSteps(scene, watch, left, state.input);
+  }
+  judge(run, state, diskBytesMax, smaller);
+}
+
+async function playSteps(
+  scene: Scene,
+  watch: Watch,
+  left: readonly [string, Step][],
+  input: Digests,
+): Promise<void> {
+  const { state } = scene;
   watch.begin('starting the nodes');
   await scene.start();
   for (const [name, step] of left) {
     const load = { requests: 0, errors: 0, throttled: 0, worstMs: 0 };
     const record: StepRecord = state.steps[name] ?? { isInterrupted: false, load };
     // A restart is repeated as a whole.
-    if (state.steps[name] && !record.figures && name !== 'restart') record.isInterrupted = true;
+    if (state.steps[name] && !record.figures && !step.restarts) record.isInterrupted = true;
     state.steps[name] = record;
     scene.save();
     record.figures ??= await measure(scene, watch, step, record);
@@ -73,18 +101,17 @@ async function play(scene: Scene): Promise<void> {
     await untilApplied(scene);
     // The new node alone shows whether it has got everything.
     const nodes = scene.cluster.running.slice(name === 'replace' ? -1 : 0);
-    record.isExact = await check(
-      scene,
-      watch,
-      step,
-      new Client(nodes.map((node) => node.port)),
-      state.input,
-    );
+    const client = new Client(nodes.map((node) => node.port));
+    record.isExact = await check(scene, watch, step, client, input);
     scene.save();
   }
 }
 
-async function writeInput({ bucket, orders }: Scene, watch: Watch): Promise<Digests> {
+async function writeInput(
+  { bucket, orders }: Scene,
+  watch: Watch,
+  objects: number,
+): Promise<Digests> {
   const digests = { table: emptyDigest(), email: emptyDigest(), status: emptyDigest() };
   watch.begin('writing the input', () => `${digests.table.count} orders`);
   const lineAt = (position: number) => {
@@ -92,7 +119,7 @@ async function writeInput({ bucket, orders }: Scene, watch: Watch): Promise<Dige
     addOrder(digests, order);
     return `{"Item":${order.json}}`;
   };
-  await writeObjects(bucket, run.options, lineAt, FASTEST_GZIP);
+  await writeObjects(bucket, { items: orders.count, objects }, lineAt, FASTEST_GZIP);
   return digests;
 }
 
@@ -102,7 +129,11 @@ async function measure(
   step: Step,
   record: StepRecord,
 ): Promise<Sample> {
-  const { cluster } = scene;
+  const {
+    cluster,
+    directory,
+    state: { items },
+  } = scene;
   // Shards may begin to move after a step has come to rest. That is no cost of the next one.
   if (!record.isInterrupted) await untilAtRest(scene);
   watch.begin(step.title, () => `${record.load.errors} errors of clients`);
@@ -114,8 +145,8 @@ async function measure(
   ];
   const elapsed = () => (performance.now() - began) / 1000;
   const load = new LightLoad(scene, step.use, record.load);
-  const counted = await step.work(scene, load);
-  const seconds = typeof counted === 'number' ? counted : elapsed();
+  const own = await step.work(scene, load);
+  const seconds = elapsed();
   watch.begin(`${step.title}: coming to rest`);
   await untilNoTableChanges(scene);
   await load.stop();
@@ -127,9 +158,10 @@ async function measure(
     'until rest': elapsed(),
     ...costs(),
     'of the device': (writtenBytes(directory) - device) / items,
-    'peak MiB of a node': memory / 2 ** 20,
+    [PEAK_MIB]: memory,
     'peak GB of disk': disk / 1e9,
     'GB afterwards': diskNow / 1e9,
+    ...(own ?? {}),
   };
   const shown = Object.entries({ ...figures, ...record.load }).map(
     ([unit, value]) => `${unit} ${figure(value)}`,
@@ -182,6 +214,7 @@ async function check(
   client: Client,
   input: Digests,
 ): Promise<boolean> {
+  const { state } = scene;
   const expected = structuredClone(input);
   for (let position = 0; position < state.revised; position++) {
     addOrder(expected, scene.orders.at(position), -1);
@@ -190,7 +223,7 @@ async function check(
   const found = sources.map((source) => ({ source, digest: emptyDigest() }));
   const counts = () => found.map(({ source, digest }) => `${source} ${digest.count}`).join(', ');
   watch.begin(`${title}: checking`, counts);
-  const [costs, turn] = [countCosts(scene.cluster, items), Object.keys(state.steps).length];
+  const [costs, turn] = [countCosts(scene.cluster, state.items), Object.keys(state.steps).length];
   await Promise.all(
     found.map(({ source, digest }) => scanInto(digest, client, TABLE, source, turn)),
   );

@@ -55,7 +55,7 @@ export class LightLoad {
     const { state, orders } = this.#scene;
     const orderAt = (position: number) => orders.at(position, position < state.revised);
     const anyOrder = () => orderAt(Math.floor(Math.random() * orders.count));
-    if (use === 'revise' && !state.isInDoubt && state.revised < orders.count) {
+    if (use === 'revise' && !state.isInDoubt && 2 * (state.revised + 1) <= orders.count) {
       state.revised++;
       state.isInDoubt = true;
       this.#scene.save();

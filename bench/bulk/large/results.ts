@@ -1,54 +1,57 @@
-import { figure, table } from '../../harness/tables.ts';
-import { Verdicts } from '../../soak/verdicts.ts';
+import type { Run } from '../../harness/run.ts';
 import { BYTES, MICROSECONDS } from '../cost.ts';
+import { COLD, ELECTIONS, HOT_KEY, OF_DEVICE, WARM } from './reads.ts';
+import { COPIED, FAILED, MB_PER_SECOND, PEERS_GROWTH } from './replace.ts';
 import type { State, StepRecord } from './state.ts';
-import { STEPS } from './steps.ts';
+import { STEPS, type Step } from './steps.ts';
 
-/** The most that a step may cost for each item, and that the restart may take as a whole, as multiples of the smaller run. */
+export const PEAK_MIB = 'peak MiB of a node';
+/** The most that a step may cost for each item, and that a restart may take as a whole, as multiples of the smaller run. */
 const GROWTH_MAX = { cost: 1.5, restart: 2 };
+const RESTART = { seconds: 5, mib: 700 };
 
-/** Prints the steps and the verdicts, and returns whether all hold. */
-export function printResults(state: State, diskBytesMax: number, smaller?: State): boolean {
-  const steps = Object.entries(STEPS).flatMap(([name, { title }]) => {
+/** Records the figures of all steps, and gives the verdicts. */
+export function judge(run: Run, state: State, diskBytesMax: number, smaller?: State): void {
+  const { checks, targets } = run;
+  for (const [name, { title, restarts }] of Object.entries<Step>(STEPS)) {
     const record = state.steps[name];
-    return record?.figures ? [{ name, title, record }] : [];
-  });
-  const units = Object.keys(steps[0]?.record.figures ?? {});
-  const rows = steps.map(({ title, record: { isInterrupted, figures, load } }) => [
-    isInterrupted ? `${title} (interrupted)` : title,
-    ...units.map((unit) => figure(figures?.[unit] ?? Number.NaN)),
-    ...[load.requests, load.throttled, load.worstMs].map((value) => figure(value)),
-  ]);
-  const labels = [`${figure(state.items, 21)} orders`];
-  console.log(`\n${table(labels, [...units, 'requests', 'throttled', 'worst latency, ms'], rows)}`);
-
-  const verdicts = new Verdicts();
-  const inexact = steps.filter(({ record }) => !record.isExact);
-  const errors = steps.reduce((sum, { record }) => sum + record.load.errors, 0);
-  verdicts.equal('steps with a wrong count or checksum', inexact.length, 0);
-  verdicts.equal('errors of the light load', errors, 0);
-  verdicts.atMost('peak disk use', state.peakDiskBytes / 1e9, diskBytesMax / 1e9, 'GB', 1);
-  if (!smaller) return verdicts.print();
-
-  const ratios = steps.map(({ name, title, record }) => {
-    const ratioOf = (unit: string) => trusted(record, unit) / trusted(smaller.steps[name], unit);
-    if (name === 'restart') {
-      verdicts.atMost(`${title}: seconds`, ratioOf('seconds'), GROWTH_MAX.restart, '×', 2);
-    } else {
-      for (const unit of [MICROSECONDS, BYTES])
-        verdicts.atMost(`${title}: ${unit}`, ratioOf(unit), GROWTH_MAX.cost, '×', 2);
+    if (!record?.figures) continue;
+    const { isInterrupted, isExact, figures, load } = record;
+    const { requests, throttled, worstMs, errors } = load;
+    const sample = { ...figures, requests, throttled, 'worst latency, ms': worstMs };
+    run.record(
+      isInterrupted ? `${title} (interrupted)` : title,
+      [{ name: 'Flotilla' }],
+      [[sample]],
+    );
+    checks.equal(`${title}: wrong counts or checksums`, Number(!isExact), 0);
+    checks.equal(`${title}: errors of clients`, errors + (figures[FAILED] ?? 0), 0);
+    if (restarts) {
+      targets.atMost(title, trusted(record, 'seconds'), RESTART.seconds, 's', 1);
+      targets.atMost(`${title}: memory`, trusted(record, PEAK_MIB), RESTART.mib, 'MiB');
     }
-    const perItem = (ratioOf('seconds') * smaller.items) / state.items;
-    return [
-      title,
-      ...[perItem, ratioOf(MICROSECONDS), ratioOf(BYTES)].map((ratio) =>
-        Number.isNaN(ratio) ? '' : ratio.toFixed(2),
-      ),
-    ];
-  });
-  const divided = [`÷ ${figure(smaller.items, 21)} orders`];
-  console.log(`\n${table(divided, ['seconds an item', MICROSECONDS, BYTES], ratios)}`);
-  return verdicts.print();
+    if (!smaller || name === 'reads') continue;
+    for (const unit of restarts ? ['seconds'] : [MICROSECONDS, BYTES]) {
+      const ratio = trusted(record, unit) / trusted(smaller.steps[name], unit);
+      targets.atMost(
+        `${title}: ${unit} ÷ smaller`,
+        ratio,
+        GROWTH_MAX[restarts ? 'restart' : 'cost'],
+        '',
+        2,
+      );
+    }
+  }
+  const ofReads = (unit: string) => trusted(state.steps['reads'], unit);
+  const share = ofReads(COLD) / Math.min(ofReads(OF_DEVICE), ofReads(WARM));
+  targets.atLeast('cold reads, of the device or of warm reads', 100 * share, 50, '%');
+  targets.atMost(`cold reads: ${HOT_KEY}`, ofReads(HOT_KEY), 1.5, '', 2);
+  targets.equal('cold reads: elections', ofReads(ELECTIONS), 0);
+  const ofReplacing = (unit: string) => trusted(state.steps['replace'], unit);
+  targets.atLeast(`a node replaced: ${MB_PER_SECOND}`, ofReplacing(MB_PER_SECOND), 30);
+  targets.atMost(`a node replaced: ${COPIED}`, ofReplacing(COPIED), 1.3, '', 2);
+  targets.atMost(`a node replaced: ${PEERS_GROWTH}`, ofReplacing(PEERS_GROWTH), 25);
+  targets.atMost('peak disk use', state.peakDiskBytes / 1e9, diskBytesMax / 1e9, 'GB', 1);
 }
 
 function trusted(record: StepRecord | undefined, unit: string): number {

@@ -1,10 +1,9 @@
 import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { evict } from '../../harness/device.ts';
 import { threadsOf } from '../../harness/proc.ts';
 import type { Build } from '../../harness/run.ts';
-import type { SoakNode } from '../../soak/cluster.ts';
-import { evict } from '../../soak/large/device.ts';
-import { Cluster } from '../../systems/cluster.ts';
+import { Cluster, type ClusterNode } from '../../systems/cluster.ts';
 import { dataOf } from '../../systems/flotilla.ts';
 import { BUCKET, Operator, patiently, waitUntil } from '../operator.ts';
 import { Orders } from './orders.ts';
@@ -25,8 +24,11 @@ export class Scene {
   readonly orders: Orders;
   readonly cluster: Cluster;
   readonly operator: Operator;
+  /** The orders that clients overwrite in a second while a node is replaced. */
+  readonly overwrites: number;
 
-  constructor(directory: string, state: State, build: Build) {
+  constructor(directory: string, state: State, build: Build, overwrites: number) {
+    this.overwrites = overwrites;
     this.directory = directory;
     this.bucket = join(directory, 'bucket');
     this.state = state;
@@ -42,8 +44,8 @@ export class Scene {
     this.operator = new Operator(this.cluster, state.items);
   }
 
-  get replaced(): SoakNode {
-    return this.cluster.nodes[FOUNDERS - 1] as SoakNode;
+  get replaced(): ClusterNode {
+    return this.cluster.nodes[FOUNDERS - 1] as ClusterNode;
   }
 
   save(): void {

@@ -1,10 +1,13 @@
+import type { Sample } from '../../harness/comparison.ts';
 import { sleep } from '../../harness/proc.ts';
-import { keysIn } from '../../soak/keys.ts';
-import { coldStart, type Read } from '../../soak/large/cold-start.ts';
+import { keysIn } from '../../load/keys.ts';
 import { indexNameOf, patiently } from '../operator.ts';
 import type { Source } from './checksums.ts';
+import { coldStart, type Read } from './cold-start.ts';
 import type { LightLoad, Use } from './light-load.ts';
 import { INDEXED } from './orders.ts';
+import { measureReads } from './reads.ts';
+import { replace } from './replace.ts';
 import { type Scene, TABLE } from './scene.ts';
 
 /** How long clients go on after a restart, so that errors after it can show. */
@@ -16,8 +19,10 @@ export interface Step {
   readonly use: Use;
   /** The table and the indexes that exist after the step, and are checked. */
   readonly sources: readonly Source[];
-  /** Does the work, or the rest of it. It may return the seconds that count. */
-  work(scene: Scene, load: LightLoad): Promise<unknown>;
+  /** Whether it is a restart, which is judged by its seconds and repeated as a whole if it was interrupted. */
+  readonly restarts?: true;
+  /** Does the work, or the rest of it. It may return figures of its own, also for the seconds that count. */
+  work(scene: Scene, load: LightLoad): Promise<Sample> | Promise<void>;
 }
 
 export const STEPS = {
@@ -49,16 +54,30 @@ export const STEPS = {
       return operator.backUp(TABLE);
     },
   },
-  restart: { title: 'all nodes killed, cold cache', use: 'revise', sources: ALL, work: restart },
-  replace: {
-    title: 'a node replaced',
+  crash: {
+    title: 'one node killed, cold cache',
     use: 'revise',
     sources: ALL,
-    async work(scene) {
-      await scene.join();
-      await scene.operator.drain(scene.replaced.name);
+    restarts: true,
+    work: (scene, load) => restart(scene, load, [scene.replaced]),
+  },
+  restart: {
+    title: 'all nodes killed, cold cache',
+    use: 'revise',
+    sources: ALL,
+    restarts: true,
+    work: restart,
+  },
+  reads: {
+    title: 'random reads, cold cache',
+    use: 'none',
+    sources: ['table'],
+    async work(scene, load) {
+      await restart(scene, load);
+      return measureReads(scene);
     },
   },
+  replace: { title: 'a node replaced', use: 'revise', sources: ALL, work: replace },
   delete: {
     title: 'table deleted',
     use: 'none',
@@ -76,17 +95,21 @@ export const STEPS = {
   },
 } satisfies Record<string, Step>;
 
-async function restart(scene: Scene, load: LightLoad): Promise<number> {
+async function restart(
+  scene: Scene,
+  load: LightLoad,
+  nodes = scene.cluster.running,
+): Promise<Sample> {
   const { tables } = await patiently(() => scene.cluster.status(''));
   const reads = tables.flatMap(({ name, shards }) =>
     shards.flatMap((shard) => keysIn(shard, 1)).map((key) => readOf(name, key)),
   );
   load.excusedUntil = Number.POSITIVE_INFINITY;
-  const seconds = await coldStart(scene.cluster, 'SIGKILL', reads);
+  const seconds = await coldStart(scene.cluster, nodes, reads);
   load.excusedUntil = performance.now();
   scene.save();
   await sleep(AFTER_RESTART_MS);
-  return seconds;
+  return { seconds };
 }
 
 /** The status names an index as `table/index`. */

@@ -1,7 +1,8 @@
-import { readFileSync, statfsSync } from 'node:fs';
+import { statfsSync } from 'node:fs';
+import { usedBytes } from '../../harness/device.ts';
+import { anonymousMib } from '../../harness/proc.ts';
 import { giveUp } from '../../harness/processes.ts';
 import { figure } from '../../harness/tables.ts';
-import { usedBytes } from '../../soak/large/device.ts';
 import type { Scene } from './scene.ts';
 
 const MEMORY_EVERY_MS = 500;
@@ -41,7 +42,7 @@ export class Watch {
     this.#scene.say(title);
   }
 
-  /** The bytes on the disk now, and the peaks since the last call. The memory is that of one node. */
+  /** The bytes on the disk now, and the peaks since the last call. The memory is that of one node, in MiB. */
   takePeaks(): { readonly memory: number; readonly disk: number; readonly diskNow: number } {
     this.#sampleMemory();
     const diskNow = this.#sampleDisk();
@@ -51,7 +52,7 @@ export class Watch {
   }
 
   #sampleMemory(): number[] {
-    const all = this.#scene.cluster.pids.map(anonymousBytes);
+    const all = this.#scene.cluster.pids.map(anonymousMib);
     this.#peaks.memory = Math.max(this.#peaks.memory, ...all);
     return all;
   }
@@ -70,7 +71,7 @@ export class Watch {
   async #printProgress(): Promise<void> {
     const { title, began, detail } = this.#phase;
     const totals = (await this.#scene.cluster.status('limit=0').catch(() => undefined))?.totals;
-    const memory = this.#sampleMemory().map((bytes) => Math.round(bytes / 2 ** 20));
+    const memory = this.#sampleMemory().map((mib) => Math.round(mib));
     const parts = [
       `${title} for ${Math.round((performance.now() - began) / 1000)} s`,
       detail(),
@@ -80,10 +81,4 @@ export class Watch {
     ];
     this.#scene.say(`  ${parts.filter(Boolean).join('; ')}`);
   }
-}
-
-/** The memory that `--memory-limit` is about. 0 for a process that is ending. */
-function anonymousBytes(pid: number): number {
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-  return 1024 * Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1] ?? 0);
 }

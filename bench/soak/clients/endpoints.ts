@@ -1,17 +1,20 @@
-import { Access } from './access.ts';
+import type { Access } from '../../load/access.ts';
+import type { Cluster } from '../../systems/cluster.ts';
 
 const POLL_MS = 1_000;
 
 /** The nodes that clients know. Once a second, the list is updated from the status of one of them. */
 export class Endpoints {
   readonly access: Access;
+  readonly #cluster: Cluster;
   #ports: readonly number[];
   #turn = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(ports: readonly number[], access = new Access()) {
-    this.access = access;
-    this.#ports = ports;
+  constructor(cluster: Cluster) {
+    this.access = cluster.access;
+    this.#cluster = cluster;
+    this.#ports = cluster.ports;
     this.#look();
   }
 
@@ -33,7 +36,7 @@ export class Endpoints {
 
   async #learn(): Promise<void> {
     const port = this.portFor(0, this.#turn++);
-    const { nodes } = await this.access.status(port);
+    const { nodes } = await this.#cluster.status('', port);
     const ports = nodes
       .filter(({ state }) => state !== 'down')
       .map(({ http }) => Number(http.slice(http.lastIndexOf(':') + 1)));

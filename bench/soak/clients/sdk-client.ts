@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { CLIENT_TIMEOUT_MS } from '../../../src/base/timing/index.ts';
 import { type Retryable, retryableAs, SdkRetries } from '../../../src/sim/run/sdk-retries.ts';
+import { errorName } from '../../load/client.ts';
+import { type Reply, Wire } from '../../load/wire.ts';
 import type { Endpoints } from './endpoints.ts';
-import { type Reply, Wire } from './wire.ts';
 
 /** The result of a request, as a user of the SDK sees it. */
 export type Ending =
@@ -30,9 +31,10 @@ export class SdkClient {
   /** Sends one request. Never rejects. There must be only one at a time. */
   async send(operation: string, parameters: object): Promise<Ending> {
     const invocationId = randomUUID();
+    const json = JSON.stringify(parameters);
     let failure: Retryable | undefined;
     for (let attempt = 1; ; attempt++) {
-      const bytes = this.#endpoints.access.call(operation, parameters, invocationId, attempt);
+      const bytes = this.#endpoints.access.call(operation, json, invocationId, attempt);
       const reply = await this.#try(bytes);
       if (typeof reply === 'object' && reply.status === 200) {
         this.#retries.succeeded(failure);
@@ -68,8 +70,4 @@ export class SdkClient {
       .catch((error: Error) => error.message)
       .finally(() => clearTimeout(timer));
   }
-}
-
-function errorName(body: string): string {
-  return /#(\w+)"/.exec(body)?.[1] ?? body.slice(0, 80);
 }

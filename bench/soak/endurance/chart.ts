@@ -1,6 +1,7 @@
-/** The chart of a run: latency, lags and memory over one axis of time, with a band for each event. It can be read on white and on black. */
+/** The chart of a run: latency, lags and memory over one axis of time, with a band for each event. */
+
 import { figure } from '../../harness/tables.ts';
-import { TEXT, text } from '../../report/chart.ts';
+import { svgOf, TEXT, text } from '../../report/svg.ts';
 import { MEMORY_LIMIT_MIB } from './limits.ts';
 import { BACKLOGS, CAPACITY, type Mark, type Sample } from './samples.ts';
 
@@ -31,10 +32,7 @@ export function chartOf(
   const bottom = TOP + panels.length * (PANEL + GAP) - GAP;
   const [width, height] = [LEFT + PLOT + LEGEND, bottom + 64];
   const step = [1, 2, 5, 10, 30].find((minutes) => end / 60 / minutes <= 12) ?? 120;
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img"`,
-    ` font-family="system-ui, 'Segoe UI', Helvetica, Arial, sans-serif" font-size="12" fill="${TEXT}">`,
-    '<title>Latency, lags and memory during an endurance run</title>',
+  return svgOf('Latency, lags and memory during an endurance run', width, height, [
     ...marks.flatMap(({ name, from, to = end }) => [
       `<rect x="${xOf(from)}" y="${TOP - 26}" width="${Math.max(1, xOf(to) - xOf(from) - 1)}" height="${bottom - TOP + 26}" opacity="${name === CAPACITY ? 0.05 : 0.14}"/>`,
       // These names would cover those of the events.
@@ -52,8 +50,7 @@ export function chartOf(
     ),
     text(LEFT, bottom + 40, caption),
     ...(marks.some(({ name }) => name === CAPACITY) ? [text(LEFT, bottom + 56, PALE_BANDS)] : []),
-    '</svg>\n',
-  ].join('\n');
+  ]);
 }
 
 function labelOf(name: string, x: number): string {

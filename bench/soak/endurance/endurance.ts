@@ -1,16 +1,15 @@
-/** A shop uses all features at once for a long time, while faults and routine operations happen. bench/README.md describes the method. */
-import { existsSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { releasedTree } from '../../../test/support/released.ts';
-import { atEnd, giveUp, requireTools, stop } from '../../harness/processes.ts';
+import { IP, PYTHON } from '../../harness/needs.ts';
+import { atEnd, stop } from '../../harness/processes.ts';
+import type { RunOf, Scenario } from '../../harness/scenario.ts';
 import { makeDirectory } from '../../harness/settings.ts';
 import { enterNetwork } from '../network.ts';
-import type { Options } from '../options.ts';
-import { Verdicts } from '../verdicts.ts';
 import { Capacity, meanShare } from './capacity.ts';
 import { chartOf } from './chart.ts';
 import { Deployment, HOSTS } from './deployment.ts';
-import { EVENTS, playEvents } from './events.ts';
+import { playEvents } from './events.ts';
 import {
   judgeCalls,
   judgeFiles,
@@ -21,6 +20,7 @@ import {
 } from './judge.ts';
 import { diskMib, Monitor } from './monitor.ts';
 import { upgrade } from './operations.ts';
+import { DEFAULTS } from './options.ts';
 import { Output } from './output.ts';
 import { CAPACITY, type Mark, type Sample } from './samples.ts';
 import type { Scene } from './scene.ts';
@@ -32,23 +32,27 @@ import { startTrigger } from './trigger.ts';
 import { verify } from './verify.ts';
 import { Violations } from './violations.ts';
 
-const KINDS = Object.keys(EVENTS);
 const MINUTES_PER_EVENT_MAX = 5;
 
-export async function endurance(options: Options, machine: string): Promise<boolean> {
-  for (const kind of options.rows ?? [])
-    if (!KINDS.includes(kind)) giveUp(`--rows ${kind}: the events are ${KINDS.join(', ')}`);
-  const plants = options.plants.map(plantOf);
-  requireTools([{ command: 'python3', install: 'python3' }]);
+export const endurance: Scenario<typeof DEFAULTS> = {
+  about:
+    'A shop uses [all features](#endurance) through an upgrade, faults and routine operations. Nothing may be lost. Resources should level off, 99.99 % of the calls should succeed, and 99.9 % within a second.',
+  defaults: DEFAULTS,
+  tiny: ['--minutes 0.5 --gigabytes 0.001 --rate 30 --rows index'],
+  needs: ['root', IP, PYTHON],
+  play: perform,
+};
+
+async function perform(run: RunOf<typeof DEFAULTS>): Promise<void> {
+  const { options, checks, targets } = run;
+  const plants = options.plant.map((name) => join(import.meta.dirname, 'plants', `${name}.mjs`));
   const released = releasedTree(options.release);
   const network = await enterNetwork(HOSTS.length);
-  const parent = resolve(options.parent);
-  const output = new Output(options.out ?? mkdtempSync(join(parent, 'flotilla-endurance-')));
-  console.log(
-    `soak endurance: seed ${options.seed}, ${machine}\nchart and logs: ${output.directory}`,
-  );
+  const parent = resolve(options.data);
+  const output = new Output(options.out || mkdtempSync(join(parent, 'flotilla-endurance-')));
+  console.log(`seed ${options.seed}; chart and logs: ${output.directory}`);
 
-  const catalog = catalogOf(options.gigabytes, options.valueBytes);
+  const catalog = catalogOf(options.gigabytes, options.size);
   const cache = cacheOf(options, catalog);
   const deployment = new Deployment(network, makeDirectory(parent), released, output);
   const { main } = deployment;
@@ -63,7 +67,6 @@ export async function endurance(options: Options, machine: string): Promise<bool
   const traffic = new Traffic(shop, output);
   await traffic.warmUp();
   const monitor = new Monitor(scene, traffic, trigger.pid, cache);
-  const verdicts = new Verdicts();
   // A run that ends early leaves its chart, too.
   let summary = 'The run ended early.';
   atEnd(() =>
@@ -73,22 +76,16 @@ export async function endurance(options: Options, machine: string): Promise<bool
     ),
   );
 
-  summary = await play(scene, traffic, monitor, options, verdicts);
+  summary = await play(scene, traffic, monitor, run);
   await monitor.drain();
   await monitor.stop();
-  await judgeFiles(verdicts, scene, monitor, archiveMibBefore, options.valueBytes);
+  await judgeFiles(targets, scene, monitor, archiveMibBefore, options.size);
   await verify(scene);
-  judgeOracles(verdicts, scene);
+  judgeOracles(checks, scene);
   await stop(trigger);
   await deployment.stop();
   await output.flush();
   console.log(summary);
-  return verdicts.print();
-}
-
-function plantOf(name: string): string {
-  const path = join(import.meta.dirname, 'plants', `${name}.mjs`);
-  return existsSync(path) ? path : giveUp(`--plant ${name}: lost-write or leak`);
 }
 
 /** Plays the upgrade and then the other events under load, and returns a summary of the calls. */
@@ -96,14 +93,14 @@ async function play(
   scene: Scene,
   traffic: Traffic,
   monitor: Monitor,
-  options: Options,
-  verdicts: Verdicts,
+  run: RunOf<typeof DEFAULTS>,
 ): Promise<string> {
-  const { connections, seconds, share, rows = KINDS, seed, minutes } = options;
+  const { options, targets } = run;
+  const { connections, seconds, share, rows, seed, minutes } = options;
   const capacity = new Capacity(traffic, monitor, connections, seconds);
-  const isFollowing = options.rate === undefined;
+  const isFollowing = options.rate === 0;
   const rateOf = async (isCold: boolean) =>
-    options.rate ?? share * (await capacity.measure(isCold));
+    options.rate || share * (await capacity.measure(isCold));
   // Each of the two builds gets a share of its own capacity.
   const upgrading = await traffic.during(await rateOf(true), () =>
     monitor.mark('upgrade', () => upgrade(scene, options.tree)),
@@ -126,13 +123,13 @@ async function play(
     const { stretches } = capacity;
     const rates = stretches.map((one) => Math.round(one.calls / one.seconds));
     load = `${Math.min(...rates)} to ${Math.max(...rates)} calls a second, ${(100 * meanShare(stretches)).toFixed(0)} % of the capacity`;
-    judgeShare(verdicts, stretches, share);
+    judgeShare(targets, stretches, share);
   }
   const events = marks.length - pauses.length;
-  verdicts.atLeast('events', events, Math.floor(minutes / MINUTES_PER_EVENT_MAX), '');
-  judgeCalls(verdicts, upgrading, calls);
-  judgeLevelling(verdicts, samples);
-  judgeLimits(verdicts, all);
+  targets.atLeast('events', events, Math.floor(minutes / MINUTES_PER_EVENT_MAX), '');
+  judgeCalls(targets, upgrading, calls);
+  judgeLevelling(run, samples);
+  judgeLimits(targets, all);
   const delayMs = Math.max(...samples.map(({ driverDelayMs }) => driverDelayMs));
   console.log(`longest delay of the shop's own event loop: ${delayMs.toFixed(0)} ms`);
   const latencies = [50, 99, 99.9].map(

@@ -1,6 +1,7 @@
 /** Turns the measurements of a run into verdicts. */
-import { median } from '../figures.ts';
-import type { Verdicts } from '../verdicts.ts';
+
+import { median } from '../../harness/ratios.ts';
+import type { Judges, Verdicts } from '../../harness/verdicts.ts';
 import { meanShare, type Stretch } from './capacity.ts';
 import { atMeanRate, levelling, longLived } from './levelling.ts';
 import { AUDIT_MIB, MEMORY_LIMIT_MIB, MIB, STREAM_MIB } from './limits.ts';
@@ -23,37 +24,34 @@ const ARCHIVE_AMPLIFICATION = 3;
 /** Each round writes a head and indexes, whatever has changed. */
 const ARCHIVE_MIB_PER_MINUTE = 1;
 
-export function judgeOracles(verdicts: Verdicts, { violations, shop }: Scene): void {
+export function judgeOracles(checks: Verdicts, { violations, shop }: Scene): void {
   for (const [oracle, what] of Object.entries(ORACLES))
-    verdicts.equal(what, violations.counts[oracle as Oracle] ?? 0, 0);
-  verdicts.atLeast(
+    checks.equal(what, violations.counts[oracle as Oracle] ?? 0, 0);
+  checks.atLeast(
     'records that the trigger delivered',
     shop.orders.deliveries.records,
     shop.orders.writes,
-    '',
   );
-  verdicts.atLeast('tables that came and went', shop.campaigns.deleted.size, 1, '');
+  checks.atLeast('tables that came and went', shop.campaigns.deleted.size, 1);
 }
 
-export function judgeCalls(verdicts: Verdicts, upgrade: Tally, after: Tally): void {
+export function judgeCalls(targets: Verdicts, upgrade: Tally, after: Tally): void {
   const [judged, all] = [after.latency.total, after.latency.total + upgrade.latency.total];
-  verdicts.atMost(
+  targets.atMost(
     `failed calls of ${all} (99.99 % succeed)`,
     upgrade.failed + after.failed,
     Math.floor(all / 10_000),
-    '',
   );
-  verdicts.atMost(
+  targets.atMost(
     `late calls of ${judged} (99.9 % within a second)`,
     after.late,
     Math.floor(judged / 1_000),
-    '',
   );
 }
 
-export function judgeShare(verdicts: Verdicts, stretches: readonly Stretch[], share: number): void {
+export function judgeShare(targets: Verdicts, stretches: readonly Stretch[], share: number): void {
   const percent = (value: number) => Math.round(1000 * value) / 10;
-  verdicts.atLeast(
+  targets.atLeast(
     `share of the capacity, counted up to ${percent(share)} %`,
     percent(meanShare(stretches, share)),
     percent(OFFERED_MIN * share),
@@ -62,15 +60,15 @@ export function judgeShare(verdicts: Verdicts, stretches: readonly Stretch[], sh
 }
 
 /** `samples` are those of the paced load after the upgrade. */
-export function judgeLevelling(verdicts: Verdicts, samples: readonly Sample[]): void {
+export function judgeLevelling({ checks, targets }: Judges, samples: readonly Sample[]): void {
   const lives = longLived(samples);
-  verdicts.atLeast('processes whose growth is judged', lives.length, NEVER_RESTARTED, '');
+  checks.atLeast('processes whose growth is judged', lives.length, NEVER_RESTARTED);
   for (const life of lives) {
     for (const [resource, allowance] of Object.entries(RESOURCES)) {
       const values = life.flatMap((one) => one[resource as Resource] ?? []);
       if (values.length === 0) continue;
       const { growth, allowed } = levelling(values, allowance);
-      verdicts.atMost(`growth of ${resource}: ${life[0]?.name}`, growth, allowed, allowance.unit);
+      targets.atMost(`growth of ${resource}: ${life[0]?.name}`, growth, allowed, allowance.unit);
     }
   }
   const seconds = (samples.at(-1)?.seconds ?? 0) - (samples[0]?.seconds ?? 0);
@@ -87,31 +85,31 @@ export function judgeLevelling(verdicts: Verdicts, samples: readonly Sample[]): 
       console.log(
         `not judged in less than ${neededSeconds / 60} minutes: growth of ${name}, ${growth.toFixed(1)} ${backlog.unit}`,
       );
-    else verdicts.atMost(`growth of ${name}`, growth, allowed, backlog.unit, 1);
+    else targets.atMost(`growth of ${name}`, growth, allowed, backlog.unit, 1);
   }
 }
 
-export function judgeLimits(verdicts: Verdicts, samples: readonly Sample[]): void {
+export function judgeLimits(targets: Verdicts, samples: readonly Sample[]): void {
   const highest =
     (what: 'memory' | 'log') =>
     ({ processes }: Sample) =>
       Math.max(...processes.map((one) => (one.engine === undefined ? 0 : (one[what] ?? 0))));
   const lastThird = samples.slice(-Math.ceil(samples.length / 3));
-  verdicts.atMost(
+  targets.atMost(
     'peak memory of a node',
     Math.max(...samples.map(highest('memory'))),
     MEMORY_LIMIT_MIB,
     'MiB',
   );
   // The file system adds a few blocks to each segment.
-  verdicts.atMost(
+  targets.atMost(
     'write-ahead log, median of the last third',
     Math.floor(median(lastThird.map(highest('log')))),
     WRITE_AHEAD_LOG_MIB,
     'MiB',
   );
   // Records are trimmed once they exceed the size, up to two seconds later.
-  verdicts.atMost(
+  targets.atMost(
     'stream records of a group, median of the last third',
     median(lastThird.flatMap(({ streamMib }) => streamMib ?? [])),
     1.1 * STREAM_MIB,
@@ -121,7 +119,7 @@ export function judgeLimits(verdicts: Verdicts, samples: readonly Sample[]): voi
 
 /** `archiveMibBefore` is the size of the archive after its first copies of the tables. */
 export async function judgeFiles(
-  verdicts: Verdicts,
+  targets: Verdicts,
   { deployment, shop }: Scene,
   monitor: Monitor,
   archiveMibBefore: number,
@@ -132,17 +130,17 @@ export async function judgeFiles(
   const budget =
     (ARCHIVE_AMPLIFICATION * shop.archivedBytes(orderBytes)) / MIB +
     ARCHIVE_MIB_PER_MINUTE * minutes;
-  verdicts.atMost(
+  targets.atMost(
     'growth of the archive',
     (await diskMib(main.path('store/archives'))) - archiveMibBefore,
     budget,
     'MiB',
   );
   const audits = await Promise.all(members.map(({ audit }) => diskMib(audit)));
-  verdicts.atMost('largest audit log', Math.floor(Math.max(...audits)), AUDIT_MIB, 'MiB');
+  targets.atMost('largest audit log', Math.floor(Math.max(...audits)), AUDIT_MIB, 'MiB');
   const logged = Math.max(...[...members, spare].map(({ loggedBytes }) => loggedBytes));
-  verdicts.atMost('largest log of a node', logged / 1024, LOG_KIB_PER_MINUTE * minutes, 'KiB');
-  verdicts.atMost(
+  targets.atMost('largest log of a node', logged / 1024, LOG_KIB_PER_MINUTE * minutes, 'KiB');
+  targets.atMost(
     'peak disk space, with the cache',
     (monitor.peakDiskMib * MIB) / 1e9,
     DISK_GB_MAX,

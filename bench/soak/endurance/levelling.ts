@@ -1,4 +1,4 @@
-import { median, percentile } from '../figures.ts';
+import { median, percentile } from '../../harness/ratios.ts';
 import type { Allowance, ProcessSample, Sample } from './samples.ts';
 
 const SAMPLES_MIN = 9;

@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { sleep } from '../../harness/proc.ts';
+import { anonymousMib, sleep } from '../../harness/proc.ts';
 import { run } from '../../harness/processes.ts';
-import { anonymousMib, vitalsAt } from '../vitals.ts';
+import { vitalsAt } from '../vitals.ts';
 import { MIB } from './limits.ts';
 import type { Region } from './region.ts';
 import { BACKLOGS, type Mark, type ProcessSample, type Sample } from './samples.ts';

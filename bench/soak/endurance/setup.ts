@@ -4,14 +4,14 @@ import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { NAMED_POLICIES } from '../../../src/api/policy/index.ts';
 import { type ApiClient, forEach } from '../../../src/tools/client/index.ts';
+import { evict } from '../../harness/device.ts';
 import { run } from '../../harness/processes.ts';
 import { until } from '../../systems/system.ts';
-import { evict } from '../large/device.ts';
 import { BATCH_ITEMS } from '../load/request-maker.ts';
-import type { Options } from '../options.ts';
 import { addReplicas } from '../regions/replicas.ts';
 import type { Deployment } from './deployment.ts';
 import { untilGreen } from './doctor.ts';
+import type { Options } from './options.ts';
 import type { Output } from './output.ts';
 import { type Catalog, type Contents, itemOf } from './shop/tables.ts';
 
@@ -33,13 +33,13 @@ const SHOP_POLICY = {
 };
 
 /** The name changes with the tables and their items, so that an outdated cache is not used. */
-export function cacheOf({ filled, parent, release }: Options, catalog: Catalog): string {
+export function cacheOf({ filled, data, release }: Options, catalog: Catalog): string {
   const tables = Object.values(catalog).map((contents) => [contents, itemOf(contents, 10, 1)]);
   const digest = createHash('sha256')
     .update(JSON.stringify([tables, SHOP_POLICY]))
     .digest('hex');
   return join(
-    filled ?? join(parent, 'flotilla-endurance-cache'),
+    filled || join(data, 'flotilla-endurance-cache'),
     `${release}-${catalog.orders.count}-${digest.slice(0, 8)}`,
   );
 }

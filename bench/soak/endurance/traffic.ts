@@ -89,7 +89,8 @@ export class Traffic {
       this.pacedCalls += 1;
       response.then(
         () => end(),
-        (error: unknown) => end(String(error)),
+        (error: Error & { commandName?: string }) =>
+          end(`${error.commandName ?? 'a check'} failed with ${error}`),
       );
     };
     let timer = openLoop(perSecond, send);

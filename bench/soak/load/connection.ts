@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Semaphore } from '../../../src/base/budgets/index.ts';
-import { type Address, dial } from '../clients/wire.ts';
-import { type OnReply, ReplyReader } from './reply-reader.ts';
+import { type OnReply, ReplyReader } from '../../load/reply-reader.ts';
+import { type Address, dial } from '../../load/wire.ts';
 import type { RequestMaker } from './request-maker.ts';
 
 export type Kind = 'put' | 'get' | 'batch' | 'batchGet';

@@ -2,11 +2,12 @@ import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { launchWorker } from '../../harness/processes.ts';
 import type { Demand, FromLoader, Load, Second, ToLoader } from './load.ts';
+import { WRONG_VALUE } from './loader.ts';
 
 const PROGRAM = join(import.meta.dirname, 'worker.ts');
 
 /** A load that is running. */
-export interface Run {
+export interface LoadRun {
   /** The results of each second so far, the oldest first. */
   readonly seconds: readonly Second[];
   /** Resolves at the end of the load, with the number of keys whose writes this process has had acknowledged in all of its loads. */
@@ -22,6 +23,8 @@ export interface Run {
 export class LoadProcess {
   readonly #child: ChildProcess;
   readonly #ready: Promise<void>;
+  /** The number of reads in all its loads that did not find the right value. */
+  wrongValues = 0;
   #onMessage: (message: FromLoader) => void = () => {};
 
   constructor(name: string) {
@@ -38,13 +41,14 @@ export class LoadProcess {
     return this.#child.pid ?? 0;
   }
 
-  async run(load: Load, onSecond: (second: Second) => void = () => {}): Promise<Run> {
+  async run(load: Load, onSecond: (second: Second) => void = () => {}): Promise<LoadRun> {
     await this.#ready;
     const seconds: Second[] = [];
     const ended = new Promise<number>((resolve) => {
       this.#onMessage = (message) => {
         if (message.kind === 'second') {
           seconds.push(message.second);
+          this.wrongValues += message.second.failures[WRONG_VALUE] ?? 0;
           onSecond(message.second);
         } else if (message.kind === 'ended') resolve(message.acknowledged);
       };

@@ -49,8 +49,6 @@ export interface Load {
   readonly protection?: { readonly credentials: Credentials; readonly ca: string } | undefined;
   readonly connections: number;
   readonly valueBytes: number;
-  /** Values are random, so that nothing can compress them. */
-  readonly isRealistic?: boolean;
   readonly work: Work;
   readonly keys: Keys;
   readonly pace: Pace;

@@ -84,13 +84,7 @@ export class Loader implements ConnectionOwner {
     if (load.isSdk) this.openings = new Semaphore(OPENING_MAX);
     this.#acknowledged = acknowledged;
     this.#onSecond = onSecond;
-    this.#maker = new RequestMaker(
-      load.table,
-      load.valueBytes,
-      work,
-      load.isRealistic,
-      load.protection?.credentials,
-    );
+    this.#maker = new RequestMaker(load.table, load.valueBytes, work, load.protection?.credentials);
     this.#nextKey = keys.first;
     this.#keysLeft = keys.order === 'acknowledged' ? acknowledged.count : keys.count;
     let end = () => {};

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import type { Credentials } from '../../../src/platform/sigv4/index.ts';
 import { sdkHead } from '../../load/sdk-request.ts';
 import type { Work } from './load.ts';
@@ -8,9 +7,6 @@ const DIGITS = 12;
 /** The placeholder of a key. Nothing else in a request looks like it. */
 const PLACE = '#'.repeat(DIGITS);
 const ZERO = 0x30;
-
-/** Random values are taken from a pool of this size, which is more than the window of any compression. */
-const NOISE_BYTES = 32 * 1024 * 1024;
 
 export const BATCH_ITEMS = 25;
 
@@ -58,24 +54,14 @@ export class RequestMaker {
   readonly #expected = Buffer.from(`"S":"${PLACE}x`, 'latin1');
 
   readonly #valueBytes: number;
-  readonly #noise: Buffer | undefined;
   #written = 0;
 
-  constructor(
-    table: string,
-    valueBytes: number,
-    work: Work,
-    isRealistic = false,
-    credentials?: Credentials,
-  ) {
+  constructor(table: string, valueBytes: number, work: Work, credentials?: Credentials) {
     if (valueBytes <= DIGITS)
       throw new Error(`values of ${valueBytes} bytes cannot hold their key`);
     this.signer = credentials && new RequestSigner(credentials);
     const template = templateOf.bind(undefined, credentials?.accessKeyId ?? 'bench');
     this.#valueBytes = valueBytes;
-    if (isRealistic && work !== 'get' && work !== 'batchGet') {
-      this.#noise = Buffer.from(randomBytes(NOISE_BYTES + valueBytes).toString('base64'), 'latin1');
-    }
     const value = PLACE + 'x'.repeat(valueBytes - DIGITS);
     const item = `{"pk":{"S":"key-${PLACE}"},"v":{"S":"${value}"}}`;
     const one = `{"PutRequest":{"Item":${item}}}`;
@@ -132,12 +118,7 @@ export class RequestMaker {
     // The key and one letter stay, by which a value is checked. The rest changes with each write, if there is room for that.
     const kept = DIGITS + 1;
     for (const [, value = 0] of items.places) {
-      if (this.#noise) {
-        const from = Math.floor(Math.random() * NOISE_BYTES);
-        this.#noise.copy(into, at + value + kept, from, from + this.#valueBytes - kept);
-      } else if (this.#valueBytes >= kept + DIGITS) {
-        writeDigits(into, at + value + kept, this.#written);
-      }
+      if (this.#valueBytes >= kept + DIGITS) writeDigits(into, at + value + kept, this.#written);
     }
     return end;
   }

@@ -39,6 +39,19 @@ export function summaryOf(seconds: readonly Second[], beganAtMs = 0): Summary {
   };
 }
 
+/** The summary of the seconds of a load from `from` on, up to but not including `to`. */
+export function between(
+  { seconds }: { readonly seconds: readonly Second[] },
+  from: number,
+  to?: number,
+): Summary {
+  return summaryOf(seconds.slice(from, to), seconds[from - 1]?.atMs);
+}
+
+export function countOf(failures: Readonly<Record<string, number>>): number {
+  return Object.values(failures).reduce((sum, count) => sum + count, 0);
+}
+
 /** The errors that DynamoDB's clients retry by themselves: 5xx, throttling, and the rest of a batch. */
 const RETRYABLE =
   /^(200 but unprocessed$|50[03] |400 (ThrottlingException|ProvisionedThroughputExceededException|RequestLimitExceeded)$)/;

@@ -1,9 +1,9 @@
-/** Plays requests that cause far more work than their size suggests, each kind on a fresh cluster beside a quiet table. */
 import { rmSync } from 'node:fs';
-import { giveUp } from '../../harness/processes.ts';
+import { type Options, someOf } from '../../harness/options.ts';
+import type { Scenario } from '../../harness/scenario.ts';
 import { makeDirectory } from '../../harness/settings.ts';
-import { SoakCluster } from '../cluster.ts';
-import type { Options } from '../options.ts';
+import { Cluster } from '../../systems/cluster.ts';
+import { PLACES } from '../options.ts';
 import { bulkLoad } from './rows/bulk-load.ts';
 import { expressions } from './rows/expressions.ts';
 import { failedPuts } from './rows/failed-puts.ts';
@@ -32,30 +32,33 @@ const ROWS: readonly Row[] = [
 /** The default of a node's `--memory-limit`. */
 const MEMORY_LIMIT_MIB = 1024;
 
-/** Returns whether all verdicts of all chosen rows hold. */
-export async function neighbours(options: Options): Promise<boolean> {
-  const rows = options.rows?.map(rowNamed) ?? ROWS;
-  const missed: string[] = [];
-  for (const row of rows) if (!(await play(row, options))) missed.push(row.name);
-  const names = missed.length > 0 ? `; MISSED: ${missed.join(', ')}` : '';
-  console.log(`\n${rows.length - missed.length} of ${rows.length} rows hold${names}`);
-  return missed.length === 0;
-}
+const DEFAULTS = { rows: someOf(ROWS.map(({ name }) => name)), 'memory-limit': 0, ...PLACES };
 
-function rowNamed(name: string): Row {
-  const names = ROWS.map((row) => row.name).join(', ');
-  return ROWS.find((row) => row.name === name) ?? giveUp(`--rows ${name}: the rows are ${names}`);
-}
+export const neighbours: Scenario<typeof DEFAULTS> = {
+  about:
+    'Ten kinds of [noisy table](#noisy-neighbours), each on a fresh cluster beside a quiet table. The quiet table should have no failed request and a p99 of at most 500 ms.',
+  defaults: DEFAULTS,
+  tiny: ['--rows hot-index'],
+  async play({ options, checks, targets }) {
+    for (const row of ROWS.filter(({ name }) => options.rows.includes(name))) {
+      const scene = await playRow(row, options);
+      targets.equal(`${row.name}: missed targets`, scene.targets.print(), 0);
+      checks.equal(`${row.name}: failed checks`, scene.checks.print(), 0);
+    }
+  },
+};
 
-async function play(row: Row, { parent, tree, port, memoryLimitMib }: Options): Promise<boolean> {
+async function playRow(row: Row, options: Options<typeof DEFAULTS>): Promise<Scene> {
+  const { data, tree, port, 'memory-limit': limitMib } = options;
   console.log(`\n== ${row.name}: ${row.input}`);
-  const directory = makeDirectory(parent);
-  const flags = memoryLimitMib === undefined ? [] : ['--memory-limit', `${memoryLimitMib}MiB`];
-  const scene = new Scene(new SoakCluster({ directory }, tree, port, flags, row));
+  const directory = makeDirectory(data);
+  const flags = limitMib ? ['--memory-limit', `${limitMib}MiB`] : [];
+  const build = { name: row.name, tree, firstPort: port, nodeOptions: row.nodeOptions ?? [] };
+  const scene = new Scene(new Cluster(build, directory, row.size, flags, { isVerbose: true }));
   const volumes = new Volumes();
   const brokeOff = (error: unknown) => {
     console.log(`the row broke off: ${error instanceof Error ? error.message : error}`);
-    scene.verdicts.atMost('steps that broke off', 1, 0, '');
+    scene.checks.equal('steps that broke off', 1, 0);
   };
   try {
     if (row.volumeMegabytes !== undefined)
@@ -69,5 +72,6 @@ async function play(row: Row, { parent, tree, port, memoryLimitMib }: Options): 
   await scene.close();
   volumes.destroy();
   rmSync(directory, { recursive: true, force: true });
-  return scene.report(memoryLimitMib ?? MEMORY_LIMIT_MIB);
+  scene.report(limitMib || MEMORY_LIMIT_MIB);
+  return scene;
 }

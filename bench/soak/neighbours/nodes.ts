@@ -1,10 +1,9 @@
 import type { ClusterStatus } from '../../../src/cluster/node/index.ts';
+import { anonymousMib } from '../../harness/proc.ts';
+import type { Cluster, ClusterNode } from '../../systems/cluster.ts';
 import { until } from '../../systems/system.ts';
-import type { SoakCluster, SoakNode } from '../cluster.ts';
-import { anonymousMib } from '../vitals.ts';
 
 const SAMPLE_MS = 50;
-const METRICS_TIMEOUT_MS = 10_000;
 /** How long leaders and terms must stay as they are before a cluster counts as at rest. */
 const REST_MS = 2000;
 
@@ -14,18 +13,18 @@ export type Shard = ClusterStatus['tables'][number]['shards'][number];
 /** Starts and kills the nodes of one row, and watches their memory and whether they exit. */
 export class Nodes {
   /** The highest RssAnon of each node, in MiB. */
-  readonly peakMib = new Map<SoakNode, number>();
+  readonly peakMib = new Map<ClusterNode, number>();
   /** The nodes that have ended without being killed by the row, and how. */
   readonly exits: string[] = [];
-  readonly #cluster: SoakCluster;
-  readonly #running = new Set<SoakNode>();
+  readonly #cluster: Cluster;
+  readonly #running = new Set<ClusterNode>();
   readonly #sampler = setInterval(() => this.#sample(), SAMPLE_MS);
 
-  constructor(cluster: SoakCluster) {
+  constructor(cluster: Cluster) {
     this.#cluster = cluster;
   }
 
-  get running(): SoakNode[] {
+  get running(): ClusterNode[] {
     return this.#cluster.nodes.filter((node) => this.#running.has(node));
   }
 
@@ -37,7 +36,7 @@ export class Nodes {
     return node.port;
   }
 
-  start(node: SoakNode): void {
+  start(node: ClusterNode): void {
     this.#cluster.startNode(node);
     this.#running.add(node);
     this.#cluster.onExit(node, (how) => {
@@ -45,7 +44,7 @@ export class Nodes {
     });
   }
 
-  async kill(...nodes: readonly SoakNode[]): Promise<void> {
+  async kill(...nodes: readonly ClusterNode[]): Promise<void> {
     for (const node of nodes) this.#running.delete(node);
     await this.#cluster.kill(...nodes);
   }
@@ -56,7 +55,7 @@ export class Nodes {
   }
 
   status(): Promise<ClusterStatus> {
-    return this.#cluster.access.status(this.portOf(0));
+    return this.#cluster.status('', this.portOf(0));
   }
 
   hasMajority({ voters }: Group): boolean {
@@ -93,12 +92,8 @@ export class Nodes {
   }
 
   #metrics(): Promise<string[]> {
-    return Promise.all(
-      this.running.map(async ({ port }) => {
-        const signal = AbortSignal.timeout(METRICS_TIMEOUT_MS);
-        return (await fetch(`http://127.0.0.1:${port}/metrics`, { signal })).text();
-      }),
-    );
+    const { client } = this.#cluster;
+    return Promise.all(this.running.map(({ port }) => client.admin(port, '/metrics')));
   }
 
   #sample(): void {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { launchWorker, stop } from '../../harness/processes.ts';
-import { OK, type Outcome, THROTTLED } from './caller.ts';
+import { OK, type Outcome, THROTTLED } from '../../load/client.ts';
 import { Tally } from './tally.ts';
 
 const PROGRAM = join(import.meta.dirname, 'quiet-worker.ts');

@@ -1,6 +1,6 @@
 /** The process that drives the quiet table, so that the noisy clients do not distort its latencies. {@link QuietTable} starts it. */
 import { sleep } from '../../harness/proc.ts';
-import { Caller, OK, type Outcome } from './caller.ts';
+import { Client, OK, type Outcome } from '../../load/client.ts';
 import type { FromQuiet, QuietPlan, ToQuiet } from './quiet-table.ts';
 
 const PERIOD_MS = 20;
@@ -20,7 +20,7 @@ const OPERATIONS = [
 ] as const;
 type Operation = (typeof OPERATIONS)[number];
 
-const caller = new Caller();
+const client = new Client();
 let stoppedAt = Number.POSITIVE_INFINITY;
 
 function say(message: FromQuiet): void {
@@ -70,7 +70,7 @@ async function load(plan: QuietPlan): Promise<void> {
     const port = anyOf(isRead ? plan.readPorts : plan.writePorts);
     const parameters = { TableName: plan.table, ...parametersOf(operation, plan) };
     sent.push(
-      caller.send(port, operation, parameters).then((outcome) => report(operation, outcome)),
+      client.attempt(port, operation, parameters).then((outcome) => report(operation, outcome)),
     );
     await sleep(Math.max(0, began + (i + 1) * PERIOD_MS - performance.now()));
   }
@@ -88,7 +88,7 @@ async function probe(plan: QuietPlan): Promise<void> {
       a,
       v: { S: mark },
     };
-    const put = await caller.send(anyOf(plan.writePorts), 'PutItem', {
+    const put = await client.attempt(anyOf(plan.writePorts), 'PutItem', {
       TableName: plan.table,
       Item,
     });
@@ -101,7 +101,7 @@ async function probe(plan: QuietPlan): Promise<void> {
 async function timeUntilIndexed(plan: QuietPlan, a: object, mark: string): Promise<number> {
   const began = performance.now();
   while (performance.now() < stoppedAt + PROBE_DRAIN_MS) {
-    const found = await caller.send(anyOf(plan.readPorts), 'Query', {
+    const found = await client.attempt(anyOf(plan.readPorts), 'Query', {
       TableName: plan.table,
       IndexName: plan.index,
       KeyConditionExpression: 'a = :a',

@@ -1,9 +1,9 @@
 import { sleep } from '../../harness/proc.ts';
-import type { Shape, SoakCluster } from '../cluster.ts';
-import { percentile } from '../figures.ts';
-import { keysIn } from '../keys.ts';
-import { Verdicts } from '../verdicts.ts';
-import { Caller, OK, type Outcome, THROTTLED } from './caller.ts';
+import { percentile } from '../../harness/ratios.ts';
+import { Judges } from '../../harness/verdicts.ts';
+import { OK, type Outcome, THROTTLED } from '../../load/client.ts';
+import { keysIn } from '../../load/keys.ts';
+import type { Cluster } from '../../systems/cluster.ts';
 import { type Group, Nodes, type Shard } from './nodes.ts';
 import { QuietTable } from './quiet-table.ts';
 import { NOISY, type TableShape, tableOf } from './requests.ts';
@@ -23,10 +23,13 @@ const BACKOFF_FIRST_MS = 50;
 const BACKOFF_LAST_MS = 1000;
 
 /** One noisy neighbour. */
-export interface Row extends Shape {
+export interface Row {
   /** Its name for `--rows`. */
   readonly name: string;
   readonly input: string;
+  /** The number of nodes, if it is not three. */
+  readonly size?: number;
+  readonly nodeOptions?: readonly string[];
   /** Each node gets a file system of this size. */
   readonly volumeMegabytes?: number;
   /** Prepares the noisy table, calls {@link Scene.startQuiet}, makes the noise, and adds its own verdicts. */
@@ -34,19 +37,18 @@ export interface Row extends Shape {
 }
 
 /** What a row plays with: a fresh cluster, the quiet table, noisy clients, and the verdicts that all rows have. */
-export class Scene {
-  readonly cluster: SoakCluster;
+export class Scene extends Judges {
+  readonly cluster: Cluster;
   readonly nodes: Nodes;
   readonly quiet = new QuietTable();
-  readonly verdicts = new Verdicts();
-  readonly #caller = new Caller();
   readonly #tallies: Tally[] = [];
   /** When the quiet load began, and the terms at that time. Undefined while it does not run. */
   #quietSince: { readonly at: number; readonly terms: Map<string, number> } | undefined;
   #elections = Number.NaN;
   #isClosed = false;
 
-  constructor(cluster: SoakCluster) {
+  constructor(cluster: Cluster) {
+    super();
     this.cluster = cluster;
     this.nodes = new Nodes(cluster);
   }
@@ -60,7 +62,7 @@ export class Scene {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([this.quiet.close(), this.nodes.close()]);
-    this.#caller.close();
+    this.cluster.client.close();
   }
 
   /** Starts the quiet load, with keys in all groups that have a majority. It writes through `writePorts`, and reads through all nodes. */
@@ -107,7 +109,7 @@ export class Scene {
   /** Sends one request and counts it. Throws once a node has exited, which ends the row. */
   async send(tally: Tally, port: number, operation: string, parameters: object): Promise<Outcome> {
     this.#check();
-    const outcome = await this.#caller.send(port, operation, parameters);
+    const outcome = await this.cluster.client.attempt(port, operation, parameters);
     tally.add(outcome);
     return outcome;
   }
@@ -138,7 +140,7 @@ export class Scene {
     const goesOn = within(STEP_MS);
     for (let tries = 0; ; tries++) {
       this.#check();
-      const { kind, body } = await this.#caller.send(
+      const { kind, body } = await this.cluster.client.attempt(
         this.nodes.portOf(tries),
         operation,
         parameters,
@@ -160,6 +162,18 @@ export class Scene {
       await sleep(POLL_MS);
     }
     return Number.NaN;
+  }
+
+  /** The condition must come to hold at all, and should do so within `seconds`. Returns whether it holds. */
+  async judgeTime(
+    what: string,
+    seconds: number,
+    condition: () => Promise<boolean>,
+  ): Promise<boolean> {
+    const took = await this.secondsUntil(Math.max(2 * seconds, STEP_MS / 1000), condition);
+    this.checks.equal(what, Number(!Number.isNaN(took)), 1);
+    this.targets.atMost(`${what} after`, took, seconds, 's', 1);
+    return !Number.isNaN(took);
   }
 
   async createTable(name: string, shape: TableShape = {}): Promise<void> {
@@ -199,16 +213,16 @@ export class Scene {
       ProjectionExpression: 'n',
       ConsistentRead: true,
     });
-    this.verdicts.equal(
+    this.checks.equal(
       'the counter, against the updates that succeeded',
       Number(Item?.n?.N ?? 0),
       updates.count(OK),
     );
   }
 
-  /** Adds the verdicts that all rows have, prints everything, and returns whether all verdicts hold. */
-  report(memoryLimitMib: number): boolean {
-    const { quiet, verdicts, nodes } = this;
+  /** Adds the verdicts that all rows have, and prints the figures. */
+  report(memoryLimitMib: number): void {
+    const { quiet, checks, targets, nodes } = this;
     Tally.printHeader();
     for (const tally of [quiet.tally, ...this.#tallies]) tally.print();
     const peaks = [...nodes.peakMib].map(([{ name }, mib]) => `${name} ${mib.toFixed(0)}`);
@@ -218,18 +232,17 @@ export class Scene {
     const latencies = quiet.tally.latencies();
     const p99 = latencies.length > 0 ? percentile(latencies, 0.99) : Number.NaN;
     const failures = this.#tallies.reduce((sum, tally) => sum + tally.failures, 0);
-    verdicts.atMost('noisy requests with an unexpected error', failures, 0, '');
-    verdicts.atMost('failed requests of the quiet table', quiet.tally.failures, 0, '');
-    verdicts.atMost('p99 of the quiet table', p99, QUIET_P99_MS, 'ms');
-    verdicts.atMost('elections (rise of all terms)', this.#elections, 0, '');
-    verdicts.atMost('nodes that exited', nodes.exits.length, 0, '');
-    verdicts.atMost(
+    targets.atMost('noisy requests with an unexpected error', failures, 0);
+    targets.atMost('failed requests of the quiet table', quiet.tally.failures, 0);
+    targets.atMost('p99 of the quiet table', p99, QUIET_P99_MS, 'ms');
+    targets.atMost('elections (rise of all terms)', this.#elections, 0);
+    checks.atMost('nodes that exited', nodes.exits.length, 0);
+    targets.atMost(
       'peak anonymous memory of a node',
       Math.max(0, ...nodes.peakMib.values()),
       memoryLimitMib,
       'MiB',
     );
-    return verdicts.print();
   }
 
   #check(): void {

@@ -1,6 +1,6 @@
+import { percentile } from '../../harness/ratios.ts';
 import { row } from '../../harness/tables.ts';
-import { percentile } from '../figures.ts';
-import type { Outcome } from './caller.ts';
+import type { Outcome } from '../../load/client.ts';
 
 const NAME_COLUMN = 58;
 

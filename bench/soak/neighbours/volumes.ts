@@ -5,7 +5,7 @@ import {
   type SmallFileSystem,
 } from '../../../test/platform/lmdb/small-file-system.ts';
 import { atEnd } from '../../harness/processes.ts';
-import type { SoakNode } from '../cluster.ts';
+import type { ClusterNode } from '../../systems/cluster.ts';
 
 const UNMOUNT_TRIES = 50;
 const UNMOUNT_PAUSE_MS = 100;
@@ -19,7 +19,7 @@ export class Volumes {
   }
 
   /** Must be called before the first start of the node. */
-  mount(node: SoakNode, megabytes: number): void {
+  mount(node: ClusterNode, megabytes: number): void {
     const volume = makeSmallFileSystem(`neighbours-${node.name}`, megabytes);
     if (!volume)
       throw new Error('no volume could be mounted: that needs root, mkfs.ext4 and a loop device');

@@ -6,9 +6,14 @@ import type { ApiClient } from '../../../src/tools/client/index.ts';
 import { launch, stop } from '../../harness/processes.ts';
 import { argumentsOf } from '../../systems/flotilla.ts';
 import type { Site } from '../network.ts';
-import type { Options } from '../options.ts';
 import { progress } from '../stage.ts';
 import { apiAt } from './replicas.ts';
+
+interface Options {
+  readonly tree: string;
+  readonly port: number;
+  readonly nodes: number;
+}
 
 /** The cluster of one region, whose nodes share a network namespace. */
 export class Region {
@@ -23,16 +28,11 @@ export class Region {
   nodeArguments: readonly string[] = [];
   /** The copies that began because a journal had lost changes, according to the logs. */
   gaps = 0;
-  readonly #options: Pick<Options, 'tree' | 'port'>;
+  readonly #options: Options;
   readonly #directory: string;
   readonly #processes = new Map<number, ChildProcess>();
 
-  constructor(
-    name: string,
-    site: Site,
-    directory: string,
-    options: Pick<Options, 'tree' | 'port' | 'nodes'>,
-  ) {
+  constructor(name: string, site: Site, directory: string, options: Options) {
     this.name = name;
     this.site = site;
     this.nodes = Array.from({ length: options.nodes }, (_, i) => i + 1);

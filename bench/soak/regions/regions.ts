@@ -1,15 +1,18 @@
 import { forEach } from '../../../src/tools/client/index.ts';
 import { createTables } from '../../../src/tools/tables/index.ts';
 import { compareReplicas } from '../../../src/tools/transfer/index.ts';
+import { IP } from '../../harness/needs.ts';
+import type { Options as OptionsOf } from '../../harness/options.ts';
 import { sleep } from '../../harness/proc.ts';
+import { percentile } from '../../harness/ratios.ts';
+import type { RunOf, Scenario } from '../../harness/scenario.ts';
 import { makeDirectory } from '../../harness/settings.ts';
-import { percentile } from '../figures.ts';
+import { definitionOf } from '../../systems/definitions.ts';
 import type { Pace } from '../load/load.ts';
-import { LoadProcess, type Run } from '../load/load-process.ts';
+import { LoadProcess, type LoadRun } from '../load/load-process.ts';
 import { enterNetwork, type Network, type Site } from '../network.ts';
-import type { Options } from '../options.ts';
+import { LOAD } from '../options.ts';
 import { progress, progressOf } from '../stage.ts';
-import { Verdicts } from '../verdicts.ts';
 import { Pair, TABLE } from './pair.ts';
 import { Region } from './region.ts';
 import { Relay } from './relay.ts';
@@ -26,28 +29,27 @@ const FLOOD = { writes: 120, bytes: 100_000 };
 const DOOMED = Array.from({ length: 200 }, (_, i) => `doomed-${i}`);
 const TIMEOUT_MS = 120_000;
 
-/**
- * Two clusters in network namespaces, which reach each other only through a relay with a delay. Both take writes to the same keys. The run
- * measures the lag, kills every node, and cuts the regions off from each other for longer than their journals last.
- */
-export async function regions(options: Options, machine: string): Promise<boolean> {
+const DEFAULTS = { ...LOAD, seconds: 30, nodes: 3 };
+type Options = OptionsOf<typeof DEFAULTS>;
+
+export const regions: Scenario<typeof DEFAULTS> = {
+  about:
+    '[Two clusters](#global-tables) put the same items through a relay with a delay. Then every node is killed, and items are deleted during a cut that outlasts the journals. At rest the replicas must agree, without a deleted item. The p99 of the lag should be at most 1 s.',
+  defaults: DEFAULTS,
+  tiny: ['--items 200 --seconds 1 --connections 4 --share 0.2'],
+  needs: ['root', IP],
+  play,
+};
+
+async function play({ options, checks, targets }: RunOf<typeof DEFAULTS>): Promise<void> {
   const network = await enterNetwork(2, (namespaces) => {
     namespaces.cut(1, 2, true);
     namespaces.cut(2, 1, true);
   });
-  console.log(
-    `soak regions: ${options.nodes} nodes each, ${options.valueBytes}-byte values, ${machine}`,
-  );
   const relay = new Relay(DELAY_MS);
   const pair = await startPair(network, relay, options);
-  const verdicts = new Verdicts();
   const apis = new Map(pair.regions.map(({ name, api }) => [name, api]));
-  const input = {
-    TableName: TABLE,
-    BillingMode: 'PAY_PER_REQUEST',
-    AttributeDefinitions: [{ AttributeName: 'pk', AttributeType: 'S' }],
-    KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
-  };
+  const input = definitionOf(TABLE);
   const items = DOOMED.map((key) => ({ pk: { S: key } }));
   await createTables(
     [pair.at(0).api],
@@ -55,11 +57,7 @@ export async function regions(options: Options, machine: string): Promise<boolea
     progress,
   );
   await addReplicas(TABLE, apis);
-  verdicts.equal(
-    'items to be deleted, in both regions',
-    await pair.count(DOOMED),
-    2 * DOOMED.length,
-  );
+  checks.equal('items to be deleted, in both regions', await pair.count(DOOMED), 2 * DOOMED.length);
 
   const load = loadOn(pair, options);
   const perSecond = options.share * (await capacityOf(pair, load, options.seconds));
@@ -72,13 +70,13 @@ export async function regions(options: Options, machine: string): Promise<boolea
   console.log(
     `lag of ${lags.length} probes at ${served.toFixed(0)} writes/s: p50 ${p50.toFixed(0)} ms, p99 ${p99.toFixed(0)} ms`,
   );
-  verdicts.atLeast(
+  targets.atLeast(
     'load that was served meanwhile',
     Math.round((100 * served) / perSecond),
     90,
     '%',
   );
-  verdicts.atMost('p99 of the lag', p99, LAG_P99_MS_MAX, 'ms');
+  targets.atMost('p99 of the lag', p99, LAG_P99_MS_MAX, 'ms');
 
   const endContest = pair.contest();
   await disturb(pair, relay, runs);
@@ -86,18 +84,17 @@ export async function regions(options: Options, machine: string): Promise<boolea
   await pair.drain();
   const { items: counts, different } = await compareReplicas(TABLE, apis, TIMEOUT_MS);
   console.log(`items: ${JSON.stringify(counts)}`);
-  verdicts.equal(
+  checks.equal(
     'regions whose journal has lost changes',
     pair.regions.filter(({ gaps }) => gaps > 0).length,
     2,
   );
-  verdicts.equal('items in which the replicas differ', different, 0);
-  verdicts.equal('deleted items that are there', await pair.count(DOOMED), 0);
-  return verdicts.print();
+  checks.equal('items in which the replicas differ', different, 0);
+  checks.equal('deleted items that are there', await pair.count(DOOMED), 0);
 }
 
 async function startPair({ hub, sites }: Network, relay: Relay, options: Options): Promise<Pair> {
-  const directory = makeDirectory(options.parent);
+  const directory = makeDirectory(options.data);
   const pair = new Pair([
     new Region('east', sites[0] as Site, directory, options),
     new Region('west', sites[1] as Site, directory, {
@@ -121,10 +118,13 @@ async function startPair({ hub, sites }: Network, relay: Relay, options: Options
   return pair;
 }
 
-type StartLoad = (pace: Pace) => Promise<readonly Run[]>;
+type StartLoad = (pace: Pace) => Promise<readonly LoadRun[]>;
 
 /** Each region has a load generator, and both put the same keys. */
-function loadOn({ regions: both }: Pair, { items, valueBytes, connections }: Options): StartLoad {
+function loadOn(
+  { regions: both }: Pair,
+  { items, size: valueBytes, connections }: Options,
+): StartLoad {
   const loaders = both.map(
     (region) => [region, new LoadProcess(`load on ${region.name}`)] as const,
   );
@@ -161,12 +161,12 @@ async function capacityOf(pair: Pair, load: StartLoad, seconds: number): Promise
   return capacity;
 }
 
-function successesOf(runs: readonly Run[]): number {
+function successesOf(runs: readonly LoadRun[]): number {
   return runs.flatMap(({ seconds }) => seconds).reduce((sum, { successes }) => sum + successes, 0);
 }
 
 /** Kills each node, deletes items during a cut that the journals do not outlast, and kills nodes while the regions catch up. Ends the load. */
-async function disturb(pair: Pair, relay: Relay, runs: readonly Run[]): Promise<void> {
+async function disturb(pair: Pair, relay: Relay, runs: readonly LoadRun[]): Promise<void> {
   progress('phase: every node is killed, and returns with a small journal');
   for (const region of pair.regions) {
     region.nodeArguments = [...region.nodeArguments, ...SMALL_JOURNAL];

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeSmallFileSystem } from '../../../test/platform/lmdb/small-file-system.ts';
 import { enter, processorGroup, writesGroup } from '../../harness/control-group.ts';
+import { deviceOf } from '../../harness/device.ts';
 import { atEnd, giveUp, launch, run, stop } from '../../harness/processes.ts';
-import { deviceOf } from '../large/device.ts';
 import type { Network, Site } from '../network.ts';
 
 const VOLUME_MEGABYTES = 4_000;

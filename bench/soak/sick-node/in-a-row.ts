@@ -1,10 +1,10 @@
 import { SimRandom } from '../../../src/sim/random.ts';
 import { sleep } from '../../harness/proc.ts';
+import type { Run } from '../../harness/run.ts';
 import { until } from '../../systems/system.ts';
-import type { Options } from '../options.ts';
 import { progress } from '../stage.ts';
-import type { Verdicts } from '../verdicts.ts';
 import type { Heal, Host } from './hosts.ts';
+import type { Options } from './options.ts';
 import { call, KEYS, keyOf, startFlotilla, TableName, urlOf } from './subjects.ts';
 
 const CLIENTS = 10;
@@ -63,8 +63,7 @@ class Appends {
 /** Faults follow each other under contended transactions. A node belongs to the majority from when it answers on its port. */
 export async function inARow(
   hosts: readonly Host[],
-  { tree }: Options,
-  verdicts: Verdicts,
+  { options: { tree }, checks, targets }: Run<Options>,
 ): Promise<void> {
   await startFlotilla(hosts, tree);
   const appends = new Appends();
@@ -120,13 +119,13 @@ export async function inARow(
   console.log(
     `in-a-row: no success for ${appends.longestGapMs.toFixed(0)} ms at most, restarts included`,
   );
-  verdicts.atMost(
+  targets.atMost(
     'in-a-row: from a majority to a transaction at each node',
     worstMs,
     RECOVERY_MS_MAX,
     'ms',
   );
-  verdicts.equal(
+  checks.equal(
     'in-a-row: appends that are lost or there twice',
     await appends.wrong(hosts[0] as Host),
     0,

@@ -1,12 +1,12 @@
 import { sleep } from '../../harness/proc.ts';
 import { run } from '../../harness/processes.ts';
+import type { Run } from '../../harness/run.ts';
 import { until } from '../../systems/system.ts';
 import { LoadProcess } from '../load/load-process.ts';
 import { summaryOf } from '../load/summary.ts';
-import type { Options } from '../options.ts';
 import { progress } from '../stage.ts';
-import type { Verdicts } from '../verdicts.ts';
 import type { Host } from './hosts.ts';
+import type { Options } from './options.ts';
 import { Paced } from './paced.ts';
 import { call, createTable, PORT, startFlotilla, statusOf, TableName, urlOf } from './subjects.ts';
 
@@ -36,8 +36,7 @@ export async function noHarm(
   name: string,
   setting: Setting,
   hosts: readonly Host[],
-  options: Options,
-  verdicts: Verdicts,
+  { options, targets }: Run<Options>,
 ): Promise<void> {
   const { groups = hosts.length, delaysMs = [], hasZones } = setting;
   const [first] = hosts as [Host];
@@ -80,7 +79,7 @@ export async function noHarm(
     2 * groups,
   );
   const before = await statusOf(first);
-  const { connections, valueBytes } = options;
+  const { connections, size: valueBytes } = options;
   loaders ??= hosts.map(({ name: node }) => new LoadProcess(`load on ${node}`));
   const load = {
     table: TableName,
@@ -107,11 +106,11 @@ export async function noHarm(
     `${name}: ${runs.reduce((sum, { seconds }) => sum + summaryOf(seconds).perSecond, 0).toFixed(0)} writes a second`,
   );
   const termOf = (id: number) => after.groups.find((group) => group.id === id)?.term;
-  verdicts.equal(
+  targets.equal(
     `${name}: groups with an election`,
     before.groups.filter(({ id, term }) => termOf(id) !== term).length,
     0,
   );
-  verdicts.equal(`${name}: nodes that were found unfit`, unfit.size, 0);
+  targets.equal(`${name}: nodes that were found unfit`, unfit.size, 0);
   for (const heal of heals) await heal?.();
 }

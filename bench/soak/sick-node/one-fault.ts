@@ -1,8 +1,6 @@
 import { sleep } from '../../harness/proc.ts';
-import { giveUp } from '../../harness/processes.ts';
-import type { Options } from '../options.ts';
+import type { Run } from '../../harness/run.ts';
 import { progress } from '../stage.ts';
-import type { Verdicts } from '../verdicts.ts';
 import {
   type Application,
   behindProxy,
@@ -12,6 +10,7 @@ import {
   withClient,
 } from './applications.ts';
 import { FOR_GOOD, type Heal, type Host } from './hosts.ts';
+import type { Options } from './options.ts';
 import { Paced } from './paced.ts';
 import { callEtcd, startEtcd, startFlotilla } from './subjects.ts';
 
@@ -61,7 +60,7 @@ interface Route {
   readonly limit?: number;
 }
 
-const ROUTES: Readonly<Record<string, Route>> = {
+const ROUTES: Readonly<Record<'direct' | 'client' | 'haproxy', Route>> = {
   direct: { start: async (hosts, sick) => direct(hosts.filter((host) => host !== sick)) },
   client: { start: (_, sick) => withClient(sick), limit: 1_000 },
   haproxy: { start: (hosts, _, directory) => behindProxy(hosts, directory), limit: 5_000 },
@@ -72,53 +71,48 @@ export async function oneFault(
   name: string,
   fault: Fault,
   hosts: readonly Host[],
-  options: Options,
-  verdicts: Verdicts,
+  run: Run<Options>,
 ): Promise<void> {
-  if (options.isEtcd) {
-    await worstOf(`${name}, etcd`, hosts, options, () => onEtcd(fault, hosts));
-    return;
-  }
-  for (const via of options.via ?? Object.keys(ROUTES)) {
-    const route = ROUTES[via] ?? giveUp(`--via is a list of ${Object.keys(ROUTES).join(', ')}`);
+  const { via: routes, times } = run.options;
+  const worsts: Figures[][] = [];
+  for (const via of routes) {
     const title = `${name}, ${via}`;
-    const worst = await worstOf(title, hosts, options, (sick) =>
-      onFlotilla(fault, route, hosts, sick, options),
+    const worst = await worstOf(title, hosts, times, (sick) =>
+      via === 'etcd' ? onEtcd(fault, hosts) : onFlotilla(fault, ROUTES[via], hosts, sick, run),
     );
-    const judge = (what: string, most: number, unit = 'ms') =>
+    worsts.push([worst]);
+    if (via === 'etcd') continue;
+    const judge = (what: string, most: number, unit = 'ms', verdicts = run.targets) =>
       verdicts.atMost(`${title}: ${what}`, worst[what] ?? Number.NaN, most, unit);
-    const limit = route.limit ?? fault.limit;
+    const limit = ROUTES[via].limit ?? fault.limit;
     if (limit === 'p99') judge('p99 above twice the usual', 30);
     else if (limit === 'pauses') judge('pauses', 1, '');
-    else if (limit === 'staleness') judge('oldest read', 2_000);
+    else if (limit === 'staleness') judge('oldest read', 2_000, 'ms', run.checks);
     else judge('longest wait', limit);
-    judge('failed', 0, '');
-    judge('miscounted', 0, '');
+    for (const what of ['failed', 'miscounted']) judge(what, 0, '', run.checks);
   }
+  run.record(
+    name,
+    routes.map((via) => ({ name: via })),
+    worsts,
+  );
 }
 
 async function worstOf(
   title: string,
   hosts: readonly Host[],
-  { times }: Options,
+  times: number,
   play: (sick: Host) => Promise<Figures>,
 ): Promise<Figures> {
   const worst: Record<string, number> = {};
   for (let run = 0; run < times; run++) {
-    const figures = await play(hosts[run % hosts.length] as Host);
+    const figures = Object.entries(await play(hosts[run % hosts.length] as Host));
     await Promise.all(hosts.map((host) => host.kill()));
-    if (times > 1) progress(`${title}, run ${run + 1}: ${textOf(figures)}`);
-    for (const [what, value] of Object.entries(figures))
-      worst[what] = Math.max(value, worst[what] ?? value);
+    const shown = figures.map(([what, value]) => `${what} ${value.toFixed(0)}`);
+    progress(`${title}, run ${run + 1}: ${shown.join(', ')}`);
+    for (const [what, value] of figures) worst[what] = Math.max(value, worst[what] ?? value);
   }
-  console.log(`${title}: ${textOf(worst)}`);
   return worst;
-}
-
-function textOf(figures: Figures): string {
-  return Object.entries(figures)
-    .map(([what, value]) => `${what} ${value.toFixed(0)}`)
-    .join(', ');
 }
 
 async function onFlotilla(
@@ -126,13 +120,13 @@ async function onFlotilla(
   route: Route,
   hosts: readonly Host[],
   sick: Host,
-  { tree, parent }: Options,
+  { options: { tree }, directory }: Run<Options>,
 ): Promise<Figures> {
   const hasDisk = fault.limit === 'staleness';
   await startFlotilla(hosts, tree, undefined, hasDisk);
   await warmUp(hosts);
   const healthy = hosts.find((host) => host !== sick) as Host;
-  const application = await route.start(hosts, sick, parent);
+  const application = await route.start(hosts, sick, directory);
   const { load } = application;
   const oldestRead = hasDisk && !route.limit ? watchStaleness(healthy, sick) : undefined;
   const beganAt = await suffer(fault, sick, () => Promise.all([load.stop(), oldestRead?.()]));

@@ -1,4 +1,4 @@
-import { percentile } from '../figures.ts';
+import { percentile } from '../../harness/ratios.ts';
 
 const PER_SECOND = 100;
 

@@ -3,10 +3,11 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { SimRandom } from '../../../src/sim/random.ts';
-import { hasNamespaces, Namespaces } from '../../../test/process/namespaces.ts';
-import { atEnd, giveUp, launch, stop } from '../../harness/processes.ts';
-import { makeDirectory } from '../../harness/settings.ts';
-import type { Options } from '../options.ts';
+import { Namespaces } from '../../../test/process/namespaces.ts';
+import { IP } from '../../harness/needs.ts';
+import { atEnd, launch, stop } from '../../harness/processes.ts';
+import type { RunOf, Scenario } from '../../harness/scenario.ts';
+import { PLACES } from '../options.ts';
 
 const HOSTS = [1, 2, 3];
 const CLIENTS = join(import.meta.dirname, 'clients.ts');
@@ -14,17 +15,22 @@ const CLIENTS = join(import.meta.dirname, 'clients.ts');
 const FAULT_MS = [500, 5_000] as const;
 const CALM_MS = [2_000, 6_000] as const;
 
-/**
- * Runs transactions on three nodes in a network of their own, while nodes are killed, paused and cut off. Resolves with true if the clients
- * saw nothing wrong.
- */
-export async function transactionsUnderFaults({
-  minutes,
-  parent,
-  tree,
-}: Options): Promise<boolean> {
-  if (!hasNamespaces) giveUp('this scenario needs root, and ip of the package iproute2');
-  const directory = makeDirectory(parent);
+const DEFAULTS = { minutes: { decimal: 10 }, ...PLACES };
+
+export const transactions: Scenario<typeof DEFAULTS> = {
+  about:
+    "The simulator's transactions run through the AWS SDK, while nodes are killed, paused and cut off, shards change and tables are deleted. The history must be strictly serializable, and every read of the bank must have all the money.",
+  defaults: DEFAULTS,
+  tiny: ['--minutes 0.01'],
+  needs: ['root', IP],
+  play,
+};
+
+async function play({
+  options: { minutes, tree },
+  directory,
+  checks,
+}: RunOf<typeof DEFAULTS>): Promise<void> {
   const network = new Namespaces(HOSTS.length);
   atEnd(() => network.destroy());
   const on = (host: number) => [...network.program(host).slice(1), process.execPath];
@@ -78,5 +84,9 @@ export async function transactionsUnderFaults({
   console.table(counts);
   await pause(CALM_MS[1]);
   clients.stdin.end();
-  return (await ended)[0] === 0;
+  checks.equal(
+    'exit code of the clients, which check the history',
+    (await ended)[0] ?? Number.NaN,
+    0,
+  );
 }

@@ -1,13 +1,28 @@
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
-import type { Stage } from '../stage.ts';
+import type { Options } from '../../harness/options.ts';
+import type { Scenario } from '../../harness/scenario.ts';
+import { PLAIN_STAGE } from '../options.ts';
+import { onStage, type Stage } from '../stage.ts';
 
 const CLIENTS = 16;
-const TIMES = 1_000;
 
-/** Clients with the defaults of the AWS SDK each add 1 to a common item and to one of their own, in one transaction. */
-export async function hotItem({ cluster, settings, verdicts }: Stage): Promise<void> {
+const DEFAULTS = { ...PLAIN_STAGE, times: 1_000 };
+
+export const hotItem: Scenario<typeof DEFAULTS> = {
+  about:
+    'In each transaction, one of 16 clients of the AWS SDK adds 1 to a common item and to one of its own. All numbers must be exact, and no transaction may be cancelled.',
+  defaults: DEFAULTS,
+  tiny: ['--times 10'],
+  play: onStage(perform),
+};
+
+async function perform({
+  cluster,
+  table: TableName,
+  options: { times },
+  checks,
+}: Stage<Options<typeof DEFAULTS>>): Promise<void> {
   const { ports } = cluster;
-  const TableName = settings.table;
   const credentials = { accessKeyId: 'any', secretAccessKey: 'any' };
   const clientOf = (i: number) =>
     new DynamoDB({
@@ -29,7 +44,7 @@ export async function hotItem({ cluster, settings, verdicts }: Stage): Promise<v
       const TransactItems = ['common', name].map((one) => ({
         Update: { ...at(one), ...addition },
       }));
-      for (let left = TIMES; left > 0; left--) {
+      for (let left = times; left > 0; left--) {
         const sent = performance.now();
         await client.transactWriteItems({ TransactItems }).catch((error) => {
           if (failed++ === 0) console.log(String(error));
@@ -38,14 +53,14 @@ export async function hotItem({ cluster, settings, verdicts }: Stage): Promise<v
       }
     }),
   );
-  const perSecond = (1000 * CLIENTS * TIMES) / (performance.now() - began);
+  const perSecond = (1000 * CLIENTS * times) / (performance.now() - began);
   const TransactItems = ['common', ...own].map((name) => ({ Get: at(name) }));
   const { Responses = [] } = await clientOf(0).transactGetItems({ TransactItems });
   const [total = 0, ...others] = Responses.map(({ Item }) => Number(Item?.['n']?.N));
   console.log(
     `total ${total}, ${perSecond.toFixed(0)} a second, the longest took ${longestMs.toFixed(0)} ms`,
   );
-  verdicts.atMost('transactions that were cancelled or failed', failed, 0, '');
-  verdicts.atMost('error of the total', Math.abs(total - CLIENTS * TIMES), 0, '');
-  verdicts.atMost('own items with a wrong number', others.filter((n) => n !== TIMES).length, 0, '');
+  checks.atMost('transactions that were cancelled or failed', failed, 0);
+  checks.atMost('error of the total', Math.abs(total - CLIENTS * times), 0);
+  checks.atMost('own items with a wrong number', others.filter((n) => n !== times).length, 0);
 }

@@ -11,7 +11,7 @@
  * the list has moved to other keys, and then abort the process in `mdb_freelist_save` (3.5.6; that code is the same in 3.5.9).
  *
  * Read-ahead is off. Keys are in the order of hashes, so adjacent pages are not needed together. If the file is larger than the
- * memory, each read would replace pages that are still needed. `npm run soak -- large` measures such reads.
+ * memory, each read would replace pages that are still needed. `npm run bench -- bulk-large` measures such reads.
  */
 export const ENVIRONMENT = {
   pageSize: 8192,

@@ -50,7 +50,7 @@ let lastWriter: PlainCheck | undefined;
  * request that it cannot verify falls back to the general check. Spaces in a row are not collapsed here, so that such a request goes
  * there, too, unless the holder of the secret has signed them uncollapsed.
  *
- * It gains about 5 % on eventually consistent reads with `--auth` (`npm run bench -- protection --only eventually`, with and without it).
+ * It gains about 5 % on eventually consistent reads with `--auth` (`npm run bench -- protection --rows get-any`, with and without it).
  */
 export class PlainCheck {
   readonly #key: SigningKey;

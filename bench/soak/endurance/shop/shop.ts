@@ -96,6 +96,13 @@ export class Shop {
         httpsAgent: { secureContext: createSecureContext({ ca: region.ca }) },
       },
     });
+    // The log of a failed call names its operation, since some calls of the mix have several.
+    client.middlewareStack.add(
+      (next, { commandName }) =>
+        (args) =>
+          next(args).catch((error: Error) => Promise.reject(Object.assign(error, { commandName }))),
+      { step: 'initialize' },
+    );
     return withFailover(client, { endpoints: region.members.map(({ endpoint }) => endpoint) });
   }
 }

@@ -1,6 +1,6 @@
-import type { SoakNode } from '../../cluster.ts';
+import { OK } from '../../../load/client.ts';
+import type { ClusterNode } from '../../../systems/cluster.ts';
 import { progress } from '../../stage.ts';
-import { OK } from '../caller.ts';
 import { attributes, KB, NOISY, type Page, text } from '../requests.ts';
 import { backOff, type Row, type Scene, within } from '../scene.ts';
 
@@ -17,27 +17,25 @@ export const bulkLoad: Row = {
   input: '60 000 items with keys of 1 KB, 5 global indexes, a heap of 1 GiB; then a node is killed',
   nodeOptions: ['--max-old-space-size=1024'],
   async play(scene) {
-    const { nodes, verdicts } = scene;
+    const { nodes, checks } = scene;
     await scene.createTable(NOISY, { global: INDEXED, projection: 'KEYS_ONLY' });
     await scene.startQuiet();
-    verdicts.atLeast('items written', await load(scene), ITEMS, '');
+    checks.atLeast('items written', await load(scene), ITEMS);
     await scene.stopQuiet();
 
-    const node = nodes.running.at(-1) as SoakNode;
+    const node = nodes.running.at(-1) as ClusterNode;
     await nodes.kill(node);
     nodes.start(node);
-    const restart = await scene.secondsUntil(RESTART_SECONDS, () =>
+    await scene.judgeTime('a killed node answers again', RESTART_SECONDS, () =>
       scene.cluster.ready(node).then(() => true),
     );
-    verdicts.atMost('a killed node answers again after', restart, RESTART_SECONDS, 's', 1);
-    const catchUp = await scene.secondsUntil(CATCH_UP_SECONDS, async () => {
+    await scene.judgeTime('all indexes have all items', CATCH_UP_SECONDS, async () => {
       const isLed = (await nodes.highest('flotilla_groups_leaderless')) === 0;
       if (!isLed || (await nodes.highest('flotilla_index_changes_pending')) !== 0) return false;
       for (const name of INDEXED)
         if ((await entriesOf(scene, `by-${name}`)) !== ITEMS) return false;
       return true;
     });
-    verdicts.atMost('all indexes have all items after', catchUp, CATCH_UP_SECONDS, 's', 1);
   },
 };
 

@@ -1,4 +1,4 @@
-import { OK } from '../caller.ts';
+import { OK } from '../../../load/client.ts';
 import { KB, NOISY, nestedMaps } from '../requests.ts';
 import type { Row } from '../scene.ts';
 
@@ -84,13 +84,8 @@ export const expressions: Row = {
         if (!isConsistent) inconsistent++;
       }
     }
-    scene.verdicts.atMost('slowest response to an expression', slowest, RESPONSE_MS, 'ms');
-    scene.verdicts.atMost(
-      'expressions without the same result through all nodes',
-      inconsistent,
-      0,
-      '',
-    );
+    scene.targets.atMost('slowest response to an expression', slowest, RESPONSE_MS, 'ms');
+    scene.checks.atMost('expressions without the same result through all nodes', inconsistent, 0);
   },
 };
 

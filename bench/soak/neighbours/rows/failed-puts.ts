@@ -1,19 +1,17 @@
-import { keysIn } from '../../keys.ts';
-import { OK } from '../caller.ts';
+import { OK } from '../../../load/client.ts';
+import { keysIn } from '../../../load/keys.ts';
 import { KB, NOISY, text } from '../requests.ts';
 import type { Row } from '../scene.ts';
 
 const PUTS = 300;
 const FAILED = 'ConditionalCheckFailedException';
 const RESUME_SECONDS = 2;
-/** How long the row waits, so that a miss says by how much. */
-const TIMEOUT_SECONDS = 70;
 
 export const failedPuts: Row = {
   name: 'failed-puts',
   input: '300 failed conditional puts return an item of 390 KB through a node that then idles',
   async play(scene) {
-    const { verdicts } = scene;
+    const { checks } = scene;
     await scene.createTable(NOISY);
     const { key, shard, group } = await scene.noisyKey();
     const pk = { S: key };
@@ -37,22 +35,15 @@ export const failedPuts: Row = {
       const { kind, body } = await scene.send(puts, idle.port, 'PutItem', put);
       if (kind === FAILED && body.length > 390 * KB) returned++;
     });
-    verdicts.atLeast('failed puts that returned the item', returned, 1, '');
+    checks.atLeast('failed puts that returned the item', returned, 1);
 
     const writes = scene.tally('writes through other nodes');
     const small = { TableName: NOISY, Item: { pk: { S: keysIn(shard, 2)[1] } } };
-    const seconds = await scene.secondsUntil(TIMEOUT_SECONDS, async () => {
+    await scene.judgeTime('writes through the other nodes succeed', RESUME_SECONDS, async () => {
       const outcomes = await Promise.all(
         others.map((port) => scene.send(writes, port, 'PutItem', small)),
       );
       return outcomes.every(({ kind }) => kind === OK);
     });
-    verdicts.atMost(
-      'writes through the other nodes succeed after',
-      seconds,
-      RESUME_SECONDS,
-      's',
-      1,
-    );
   },
 };

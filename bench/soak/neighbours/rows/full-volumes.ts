@@ -1,5 +1,5 @@
 import { sleep } from '../../../harness/proc.ts';
-import { OK } from '../caller.ts';
+import { OK } from '../../../load/client.ts';
 import { attributes, KB, NOISY, text } from '../requests.ts';
 import { type Row, type Scene, within } from '../scene.ts';
 
@@ -22,7 +22,7 @@ export const fullVolumes: Row = {
   input: '64 writers put 20 KB with 5 ALL indexes on volumes of 400 MB until they are refused',
   volumeMegabytes: 400,
   async play(scene) {
-    const { nodes, quiet, verdicts } = scene;
+    const { nodes, quiet, checks } = scene;
     await scene.createTable(NOISY, { global: INDEXED });
     await scene.createTable(LATER);
     console.log(
@@ -40,7 +40,7 @@ export const fullVolumes: Row = {
         return scene.insist(deletes, nodes.portOf(i), 'DeleteItem', parameters, within(DELETES_MS));
       }),
     );
-    verdicts.atLeast('items deleted on the full volumes', deletes.count(OK), DELETES, '');
+    checks.atLeast('items deleted on the full volumes', deletes.count(OK), DELETES);
 
     await scene.insist(
       scene.tally('DeleteTable'),
@@ -54,19 +54,22 @@ export const fullVolumes: Row = {
       TableName: LATER,
       Item: { pk: { S: `key-${i}` }, v: text(20 * KB) },
     });
-    const resumed = await scene.secondsUntil(RESUME_SECONDS, async () => {
-      const status = await nodes.status();
-      if (status.tables.some(({ name }) => name.startsWith(NOISY))) return false;
-      if (status.nodes.some(({ diskFull }) => diskFull)) return false;
-      return (await scene.send(later, nodes.portOf(0), 'PutItem', putOf(0))).kind === OK;
-    });
-    verdicts.atMost('the table is gone and writes resume after', resumed, RESUME_SECONDS, 's', 1);
-    if (Number.isNaN(resumed)) return;
+    const hasResumed = await scene.judgeTime(
+      'the table is gone and writes resume',
+      RESUME_SECONDS,
+      async () => {
+        const status = await nodes.status();
+        if (status.tables.some(({ name }) => name.startsWith(NOISY))) return false;
+        if (status.nodes.some(({ diskFull }) => diskFull)) return false;
+        return (await scene.send(later, nodes.portOf(0), 'PutItem', putOf(0))).kind === OK;
+      },
+    );
+    if (!hasResumed) return;
 
     const mayPut = within(LATER_MS);
     for (let i = 1; i < LATER_PUTS && mayPut(); i++)
       await scene.insist(later, nodes.portOf(i), 'PutItem', putOf(i), mayPut);
-    verdicts.atLeast('puts of 20 KB that succeed afterwards', later.count(OK), LATER_PUTS, '');
+    checks.atLeast('puts of 20 KB that succeed afterwards', later.count(OK), LATER_PUTS);
     quiet.mayDisksBeFull = false;
     await sleep(AFTERMATH_MS);
   },

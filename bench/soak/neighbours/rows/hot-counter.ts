@@ -1,5 +1,5 @@
 import { REQUEST_TIMEOUT_MS } from '../../../../src/base/timing/index.ts';
-import { OK, THROTTLED } from '../caller.ts';
+import { OK, THROTTLED } from '../../../load/client.ts';
 import { increment, KB, NOISY, nestedMaps } from '../requests.ts';
 import type { Row } from '../scene.ts';
 
@@ -20,8 +20,8 @@ export const hotCounter: Row = {
     await scene.startQuiet();
     const updates = scene.tally('updates');
     await scene.clients(CLIENTS, (port) => scene.send(updates, port, 'UpdateItem', increment(key)));
-    scene.verdicts.atLeast('updates that succeeded', updates.count(OK), 1, '');
-    scene.verdicts.atMost(
+    scene.checks.atLeast('updates that succeeded', updates.count(OK), 1);
+    scene.targets.atMost(
       'slowest ThrottlingException',
       updates.slowest(THROTTLED),
       THROTTLED_WITHIN_MS,

@@ -1,4 +1,4 @@
-import { OK } from '../caller.ts';
+import { OK } from '../../../load/client.ts';
 import { attributes, increment, KB, NOISY, type Page, text } from '../requests.ts';
 import type { Row } from '../scene.ts';
 
@@ -6,15 +6,13 @@ const UPDATES = 300;
 const CLIENTS = 16;
 const INDEXED = ['a', 'b', 'c'];
 const CATCH_UP_SECONDS = 5;
-/** How long the row waits, so that a miss says by how much. */
-const TIMEOUT_SECONDS = 60;
 const QUIET_LAG_MS = 2000;
 
 export const hotIndex: Row = {
   name: 'hot-index',
   input: '300 updates of one item of 300 KB with 3 ALL indexes',
   async play(scene) {
-    const { verdicts } = scene;
+    const { checks, targets } = scene;
     await scene.createTable(NOISY, { global: INDEXED });
     const { key } = await scene.noisyKey();
     const Item = { pk: { S: key }, ...attributes(INDEXED, key), v: text(300 * KB) };
@@ -26,7 +24,7 @@ export const hotIndex: Row = {
     await scene.clients(CLIENTS, async (port) => {
       while (begun++ < UPDATES) await scene.insist(updates, port, 'UpdateItem', increment(key));
     });
-    const seconds = await scene.secondsUntil(TIMEOUT_SECONDS, async () => {
+    await scene.judgeTime('the indexes have caught up', CATCH_UP_SECONDS, async () => {
       for (const name of INDEXED) {
         const { Items } = await scene.must<Page>('Query', {
           TableName: NOISY,
@@ -40,11 +38,10 @@ export const hotIndex: Row = {
       // The entries can be current while older changes of the item still wait to be sent.
       return (await scene.nodes.highest('flotilla_index_lag_seconds')) < 1;
     });
-    verdicts.equal('updates that succeeded', updates.count(OK), UPDATES);
+    checks.equal('updates that succeeded', updates.count(OK), UPDATES);
     await scene.judgeCounter(key, updates);
-    verdicts.atMost('the indexes have caught up after', seconds, CATCH_UP_SECONDS, 's', 1);
     await scene.stopQuiet();
-    verdicts.atMost(
+    targets.atMost(
       "longest lag of the quiet table's index",
       scene.quiet.indexLagMs,
       QUIET_LAG_MS,

@@ -1,4 +1,4 @@
-import { OK } from '../caller.ts';
+import { OK } from '../../../load/client.ts';
 import { KB, NOISY, type Page, text } from '../requests.ts';
 import type { Row, Scene } from '../scene.ts';
 import type { Tally } from '../tally.ts';
@@ -15,7 +15,7 @@ export const localIndex: Row = {
   input: 'Query of a KEYS_ONLY local index over 2 000 items of 36 KB, on four nodes',
   size: 4,
   async play(scene) {
-    const { nodes, verdicts } = scene;
+    const { nodes, checks, targets } = scene;
     await scene.createTable(NOISY, { hasSortKey: true, local: ['a'], projection: 'KEYS_ONLY' });
     const { key, shard } = await scene.noisyKey();
     let made = 0;
@@ -37,9 +37,9 @@ export const localIndex: Row = {
       const pages = scene.tally(`pages, node ${where}`);
       for (const [what, projection] of Object.entries(QUERIES)) {
         const count = await queryAll(scene, pages, node.port, key, projection);
-        verdicts.equal(`items found (${what}), node ${where}`, count, ITEMS);
+        checks.equal(`items found (${what}), node ${where}`, count, ITEMS);
       }
-      verdicts.atMost(`slowest page, node ${where}`, pages.slowest(), PAGE_MS, 'ms');
+      targets.atMost(`slowest page, node ${where}`, pages.slowest(), PAGE_MS, 'ms');
     }
   },
 };

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { sleep } from '../../../harness/proc.ts';
 import { run } from '../../../harness/processes.ts';
-import { OK } from '../caller.ts';
+import { OK } from '../../../load/client.ts';
 import { increment, KB, NOISY, text } from '../requests.ts';
 import type { Row } from '../scene.ts';
 
@@ -14,7 +14,7 @@ export const move: Row = {
   name: 'move',
   input: 'a shard moves while 16 clients update one of its items of 150 KB',
   async play(scene) {
-    const { nodes, verdicts } = scene;
+    const { nodes, checks } = scene;
     await scene.createTable(NOISY);
     const { key, shard } = await scene.noisyKey();
     const to = (await nodes.status()).groups.find(({ id, joined }) => joined && id !== shard.group);
@@ -39,15 +39,14 @@ export const move: Row = {
         '--endpoint',
         endpoint,
       ]);
-      const seconds = await scene.secondsUntil(MOVE_SECONDS, async () =>
+      await scene.judgeTime('the move ends under the load', MOVE_SECONDS, async () =>
         (await scene.shardsOf(NOISY)).some(
           (now) => now.shard.id === shard.id && now.group.id === to.id,
         ),
       );
-      verdicts.atMost('the move ends under the load after', seconds, MOVE_SECONDS, 's', 1);
       const before = updates.count(OK);
       await sleep(MARGIN_MS);
-      verdicts.atLeast('updates that succeeded afterwards', updates.count(OK) - before, 1, '');
+      checks.atLeast('updates that succeeded afterwards', updates.count(OK) - before, 1);
     };
     await Promise.all([
       moveShard().finally(() => {

@@ -1,7 +1,7 @@
 import { sleep } from '../../../harness/proc.ts';
-import type { SoakNode } from '../../cluster.ts';
-import { keysIn } from '../../keys.ts';
-import { OK } from '../caller.ts';
+import { OK } from '../../../load/client.ts';
+import { keysIn } from '../../../load/keys.ts';
+import type { ClusterNode } from '../../../systems/cluster.ts';
 import { KB, NOISY, text } from '../requests.ts';
 import type { Row, Scene } from '../scene.ts';
 import type { Tally } from '../tally.ts';
@@ -17,7 +17,7 @@ export const noMajority: Row = {
     '20 puts of 300 KB a second go through one node to a group without a majority, on five nodes',
   size: 5,
   async play(scene) {
-    const { nodes, verdicts } = scene;
+    const { nodes, checks, targets } = scene;
     await scene.createTable(NOISY);
     await scene.createTable(OTHER);
     await nodes.atRest();
@@ -35,12 +35,12 @@ export const noMajority: Row = {
       putEvenly(scene, same, NOISY, true, HEALTHY_PER_SECOND),
       putEvenly(scene, other, OTHER, true, HEALTHY_PER_SECOND),
     ]);
-    verdicts.atMost('puts that succeeded without a majority', lost.count(OK), 0, '');
+    checks.atMost('puts that succeeded without a majority', lost.count(OK), 0);
     for (const [tally, table] of [
       [same, 'same'],
       [other, 'other'],
     ] as const)
-      verdicts.equal(
+      targets.equal(
         `large puts served by healthy groups, ${table} table`,
         tally.count(OK),
         SECONDS * HEALTHY_PER_SECOND,
@@ -49,7 +49,7 @@ export const noMajority: Row = {
 };
 
 /** Two nodes whose loss takes the majority from as few data groups as possible, but from one at least, and not from the controller. */
-async function victimsOf({ nodes }: Scene): Promise<SoakNode[]> {
+async function victimsOf({ nodes }: Scene): Promise<ClusterNode[]> {
   const { groups } = await nodes.status();
   const [best] = nodes.running
     .flatMap((a, i) => nodes.running.slice(0, i).map((b) => [a, b]))

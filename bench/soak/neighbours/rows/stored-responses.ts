@@ -1,5 +1,5 @@
 import { sleep } from '../../../harness/proc.ts';
-import { OK, THROTTLED } from '../caller.ts';
+import { OK, THROTTLED } from '../../../load/client.ts';
 import { increment, KB, NOISY, text } from '../requests.ts';
 import { type Row, within } from '../scene.ts';
 
@@ -17,7 +17,7 @@ export const storedResponses: Row = {
   name: 'stored-responses',
   input: '2 500 updates of one item of 100 KB that return ALL_NEW; then no traffic',
   async play(scene) {
-    const { nodes, verdicts } = scene;
+    const { nodes, targets } = scene;
     await scene.createTable(NOISY);
     const { key } = await scene.noisyKey();
     await scene.must('PutItem', { TableName: NOISY, Item: { pk: { S: key }, v: text(100 * KB) } });
@@ -42,19 +42,18 @@ export const storedResponses: Row = {
       }),
     ]);
     await sample();
-    verdicts.atLeast(
+    targets.atLeast(
       'attempts that succeeded or were throttled',
       updates.count(OK, THROTTLED),
       ATTEMPTS,
-      '',
     );
     await scene.judgeCounter(key, updates);
     await scene.stopQuiet();
 
-    verdicts.atMost(`peak of ${GAUGE}`, peak / MIB, STORED_MIB, 'MiB');
+    targets.atMost(`peak of ${GAUGE}`, peak / MIB, STORED_MIB, 'MiB');
     const expiry = Number.isNaN(peak)
       ? Number.NaN
       : await scene.secondsUntil(EXPIRY_SECONDS, async () => (await nodes.highest(GAUGE)) < MIB);
-    verdicts.atMost('without traffic it is below 1 MiB after', expiry, EXPIRY_SECONDS, 's');
+    targets.atMost('without traffic it is below 1 MiB after', expiry, EXPIRY_SECONDS, 's');
   },
 };

@@ -1,0 +1,106 @@
+/** The marked parts of docs/benchmarks.md that the results of one run become. */
+import { ratioWithSpread, tableOf } from '../harness/comparison.ts';
+import { median } from '../harness/ratios.ts';
+import { figure, table } from '../harness/tables.ts';
+import { type Published, RATE, roundsOf, titlesOf } from './report.ts';
+import { SCALING_CHART, scaleOutTableOf } from './scale-out.ts';
+
+/** Makes the cell of a row from the rounds that it has for a unit and a subject. */
+type Cell = (of: (unit: string, subject?: string) => readonly number[]) => string;
+type Column = readonly [heading: string, cell: Cell];
+
+/** The median in a unit, with `digits` significant digits. It is empty if the row has no such figure. */
+const shown =
+  (unit: string, digits: number, { subject = 'Flotilla', suffix = '', divisor = 1 } = {}): Cell =>
+  (of) =>
+    of(unit, subject).length > 0
+      ? figure(median(of(unit, subject)) / divisor, digits) + suffix
+      : '';
+
+const against = (rival: string): Column => [
+  `÷ ${rival}`,
+  (of) => ratioWithSpread(of(RATE), of(RATE, rival)),
+];
+
+const REQUESTS: readonly Column[] = [
+  [RATE, shown(RATE, 3)],
+  ['p50', shown('p50 ms', 2, { suffix: ' ms' })],
+  ['p99', shown('p99 ms', 2, { suffix: ' ms' })],
+  ['processor time', shown('µs', 3, { suffix: ' µs' })],
+  against('etcd'),
+];
+const COSTS = ['seconds', 'µs an item', 'bytes written for an item'];
+const ROUTES = {
+  direct: 'healthy nodes',
+  client: '`flotilla/client`',
+  haproxy: 'HAProxy',
+  etcd: 'etcd',
+};
+
+const waitsAt =
+  (subject: string): Cell =>
+  (of) => {
+    const [longest, lasting] = ['longest wait', 'p99 after 5 s'].map((unit) =>
+      shown(unit, 2, { subject, divisor: 1000 })(of),
+    );
+    return `${longest}${lasting && ` (${lasting})`}`;
+  };
+
+/** A part that is not listed here gets the table that its run prints. */
+const TABLES: Readonly<Record<string, (published: Published) => string>> = {
+  requests: byTitle('requests', REQUESTS),
+  ycsb: byTitle('workload', [...REQUESTS, against('MongoDB')]),
+  'scale-out': (published) => `![${SCALING_CHART}](scaling.svg)\n\n${scaleOutTableOf(published)}`,
+  'sick-node': byTitle(
+    'one of three nodes',
+    Object.entries(ROUTES).map(([route, heading]) => [heading, waitsAt(route)]),
+  ),
+  // The part `bulk` has the one rate of a backup.
+  large: byTitle(
+    'step',
+    [
+      ...COSTS.map((unit): Column => [unit, shown(unit, 2)]),
+      [
+        'slowest request of the client',
+        shown('worst latency, ms', 2, { suffix: ' s', divisor: 1000 }),
+      ],
+      ['reads a second', shown('reads a second', 2)],
+    ],
+    'backup',
+  ),
+  bulk: byTitle(
+    'work',
+    COSTS.flatMap((unit): Column[] => [
+      [unit, shown(unit, 2)],
+      ['MongoDB', shown(unit, 2, { subject: 'MongoDB' })],
+    ]),
+  ),
+};
+
+export function partOf(name: string, published: Published): string {
+  const { command, commit, machine, versions, revision, rows } = published;
+  const programs = new Intl.ListFormat('en-GB').format(
+    Object.entries(versions).map((pair) => pair.join(' ')),
+  );
+  return [
+    `    ${command}`,
+    TABLES[name]?.(published) ?? tableOf(rows, revision),
+    `Measured${commit ? ` at ${commit}` : ''} on ${machine} with ${programs}.`,
+  ].join('\n\n');
+}
+
+/** A table with one row for each title except `omitted`, and with those columns that have a figure. */
+function byTitle(label: string, all: readonly Column[], omitted?: string) {
+  return (published: Published): string => {
+    const titles = titlesOf(published).filter((title) => title !== omitted);
+    const cellOf = (title: string, [, cell]: Column) =>
+      cell((unit, subject) => roundsOf(published, title, unit, subject));
+    const columns = all.filter((column) => titles.some((title) => cellOf(title, column)));
+    const rows = titles.map((title) => [title, ...columns.map((column) => cellOf(title, column))]);
+    return table(
+      [label],
+      columns.map(([heading]) => heading),
+      rows,
+    );
+  };
+}

@@ -1,0 +1,51 @@
+import type { Suite } from '../harness/scenario.ts';
+import { away } from './away.ts';
+import { background } from './background.ts';
+import { bursts } from './bursts.ts';
+import { catchUp } from './catch-up.ts';
+import { endurance } from './endurance/endurance.ts';
+import { expiry } from './expiry.ts';
+import { grow } from './grow.ts';
+import { hosts } from './hosts.ts';
+import { idle } from './idle.ts';
+import { neighbours } from './neighbours/neighbours.ts';
+import { overload } from './overload/overload.ts';
+import { races } from './races.ts';
+import { reconnect } from './reconnect.ts';
+import { regions } from './regions/regions.ts';
+import { upgradeReplica } from './regions/upgrade-replica.ts';
+import { rolling } from './rolling.ts';
+import { shardMove } from './shard-move.ts';
+import { sickNode } from './sick-node/sick-node.ts';
+import { steady } from './steady.ts';
+import { transactions } from './transactions/faults.ts';
+import { hotItem } from './transactions/hot-item.ts';
+import { upgrade } from './upgrade.ts';
+
+export const SOAK: Suite = {
+  script: 'soak',
+  scenarios: {
+    'catch-up': catchUp,
+    away,
+    rolling,
+    reconnect,
+    'sick-node': sickNode,
+    grow,
+    hosts,
+    'shard-move': shardMove,
+    upgrade,
+    'upgrade-replica': upgradeReplica,
+    regions,
+    transactions,
+    'hot-item': hotItem,
+    races,
+    idle,
+    steady,
+    expiry,
+    background,
+    bursts,
+    overload,
+    neighbours,
+    endurance,
+  },
+};

@@ -1,0 +1,48 @@
+import { bulk } from './bulk/bulk.ts';
+import { large } from './bulk/large/large.ts';
+import { disk } from './disk.ts';
+import { encoding } from './encoding.ts';
+import { extremes } from './extremes/extremes.ts';
+import { growth } from './growth.ts';
+import type { Suite } from './harness/scenario.ts';
+import { idleGroups } from './idle-groups.ts';
+import { indexWaits } from './index-waits.ts';
+import { indexes } from './indexes.ts';
+import { protection } from './protection.ts';
+import { reads } from './reads.ts';
+import { report } from './report/command.ts';
+import { requests } from './requests.ts';
+import { scaleOut } from './scale-out.ts';
+import { start } from './start.ts';
+import { steady } from './steady.ts';
+import { streams } from './streams.ts';
+import { transactions } from './transactions.ts';
+import { vectors } from './vectors.ts';
+import { writes } from './writes.ts';
+
+export const BENCH: Suite = {
+  script: 'bench',
+  usual: 'requests',
+  scenarios: {
+    requests,
+    steady,
+    reads,
+    writes,
+    bulk,
+    'bulk-large': large,
+    disk,
+    vectors,
+    transactions,
+    indexes,
+    'index-waits': indexWaits,
+    streams,
+    protection,
+    'scale-out': scaleOut,
+    extremes,
+    growth,
+    'idle-groups': idleGroups,
+    start,
+    encoding,
+    report,
+  },
+};
