@@ -1,9 +1,10 @@
+import type { ApiRequest, ApiResponse } from '../../src/api/dynamodb/index.ts';
 import { utf8Text } from '../../src/base/bytes/index.ts';
 import type { ClusterStatus, Node } from '../../src/cluster/node/index.ts';
 import type { Failure, Router } from '../../src/cluster/router/index.ts';
 import { nodeHost } from '../../src/platform/system/index.ts';
 import { World, type WorldOptions } from '../../src/sim/index.ts';
-import type { Request } from '../../src/sim/run/requests.ts';
+import { assertDone, type Request, requestOf } from '../../src/sim/run/requests.ts';
 import type { Table, TableSpec } from '../../src/state/controller/index.ts';
 import {
   type AttributeValue,
@@ -185,6 +186,34 @@ export function batchesOf(
     if (MAGIC.every((byte, i) => bytes[at + i] === byte)) starts.push(at);
   }
   return { path, starts };
+}
+
+/** Sends a request through the admission of a node, by default of the first one that runs. The caller lets the time pass. */
+export function sendApi(
+  world: World,
+  operation: string,
+  input: object,
+  via = world.machines.find(({ api }) => api)?.name ?? 'n1',
+  more: Partial<ApiRequest> = {},
+): Promise<ApiResponse> {
+  const { api } = world.machine(via);
+  if (!api) throw new Error(`${via} does not run`);
+  const { body } = requestOf(operation, input);
+  return api({ target: `DynamoDB_20120810.${operation}`, body, ...more });
+}
+
+type Call = Parameters<typeof sendApi>;
+
+/** Lets the time pass until a request has its response, and returns the parsed body. Throws if the response is an error. */
+export async function callApi(...call: Call) {
+  const response = await call[0].settle(sendApi(...call));
+  assertDone(response);
+  return JSON.parse(utf8Text(response.body) || '{}');
+}
+
+/** Like {@link callApi}, but returns the text of the body, even if it is that of an error. */
+export async function tryApi(...call: Call): Promise<string> {
+  return utf8Text((await call[0].settle(sendApi(...call))).body);
 }
 
 /** Writes a request to a socket of a node. Resolves when the node has read and answered it. */

@@ -2,22 +2,16 @@ import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes/index.ts';
 import { type CompactionProgress, isRunning } from '../../src/cluster/node/index.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
-import { requestOf } from '../../src/sim/run/requests.ts';
 import { RETRY_WINDOW_MS } from '../../src/state/store/retries/idempotency-store.ts';
 import { collect } from '../storage/engine/contract.ts';
 import { expectNothingLost } from '../support/nodes.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 import { Workload } from '../support/workload.ts';
-import { createTable, formedWorld, nodeOf, post, statusOf } from '../support/world.ts';
+import { callApi, createTable, formedWorld, nodeOf, statusOf } from '../support/world.ts';
 
 const SECRET = 'a-secret-of-the-deleted-table';
 const SEGMENT_BYTES = 64 * 1024;
 const LIMITS = { logSegmentBytes: SEGMENT_BYTES, diskReserveBytes: 0 };
-
-async function call(world: World, operation: string, input: object) {
-  const { error, text } = await world.settle(post(world, 'n1', requestOf(operation, input)));
-  expect(error, `${operation}: ${text}`).toBeUndefined();
-}
 
 /** The secret is in keys, values and a global index, and has filled the log often enough for segments to be reused. */
 async function withSecrets(options: Partial<WorldOptions> = {}) {
@@ -25,7 +19,7 @@ async function withSecrets(options: Partial<WorldOptions> = {}) {
   await world.until(() => world.map?.level === world.newestLevel);
   const kept = await createTable(world, 'kept');
   const keyOf = (AttributeName: string) => [{ AttributeName, KeyType: 'HASH' }];
-  await call(world, 'CreateTable', {
+  await callApi(world, 'CreateTable', {
     TableName: 'doomed',
     BillingMode: 'PAY_PER_REQUEST',
     AttributeDefinitions: ['pk', 'v'].map((AttributeName) => ({
@@ -43,7 +37,7 @@ async function withSecrets(options: Partial<WorldOptions> = {}) {
       const [pk, v] = [`${SECRET} ${(at + i) % 200}`, `${SECRET} ${at}`.padEnd(200)];
       return { PutRequest: { Item: { pk: { S: pk }, v: { S: v } } } };
     });
-    await call(world, 'BatchWriteItem', { RequestItems: { doomed: requests } });
+    await callApi(world, 'BatchWriteItem', { RequestItems: { doomed: requests } });
     await world.run(50);
   }
   for (const { name } of world.machines) await world.settle(nodeOf(world, name).releaseMemory());
@@ -91,7 +85,7 @@ test.each([1, 3])(
     const workload = new Workload(world, kept, { seed: 1 });
     const names = world.machines.map(({ name }) => name);
     for (const name of names) expect(secretsOn(world, name).length).toBeGreaterThan(3);
-    await call(world, 'DeleteTable', { TableName: 'doomed' });
+    await callApi(world, 'DeleteTable', { TableName: 'doomed' });
     for (const name of names) {
       await start(world, name);
       await world.until(() => progressOf(world, name)?.phase === 'erasing-log');
@@ -108,7 +102,7 @@ test.each([1, 3])(
 test('[E16] a node that has missed the deletion waits until it has applied it', async () => {
   const { world } = await withSecrets();
   world.machine('n3').diskLatencyMs = [150, 200];
-  await call(world, 'DeleteTable', { TableName: 'doomed' });
+  await callApi(world, 'DeleteTable', { TableName: 'doomed' });
   await compact(world, 'n3');
   expect(secretsOn(world, 'n3')).toEqual([]);
 });
@@ -117,12 +111,12 @@ test('[E16] a response with an item is erased when its time is over, although it
   const world = await formedWorld(1, { limits: LIMITS });
   await world.until(() => world.map?.level === world.newestLevel);
   await createTable(world, 'doomed');
-  await call(world, 'UpdateItem', {
+  await callApi(world, 'UpdateItem', {
     TableName: 'doomed',
     Key: { pk: { S: SECRET } },
     ReturnValues: 'ALL_NEW',
   });
-  await call(world, 'DeleteTable', { TableName: 'doomed' });
+  await callApi(world, 'DeleteTable', { TableName: 'doomed' });
   await world.run(1.5 * RETRY_WINDOW_MS);
   for (const { name } of world.machines) {
     await compact(world, name);
@@ -173,7 +167,7 @@ describe.each(['deleting', 'erasing-log', 'copying', 'verifying', 'replacing'])(
     test('[E16] a node keeps all its data after each mishap, and can be compacted again', async () => {
       const { world, kept } = await withSecrets();
       const workload = new Workload(world, kept, { seed: 2, thinkMs: [50, 200] });
-      await call(world, 'DeleteTable', { TableName: 'doomed' });
+      await callApi(world, 'DeleteTable', { TableName: 'doomed' });
       const untilStarted = async () => {
         for (let tries = 0; (await start(world, 'n2')).outcome !== 'done'; tries++) {
           expect(tries).toBeLessThan(20);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { handle } from '../../src/api/dynamodb/index.ts';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
+import { utf8 } from '../../src/base/bytes/index.ts';
 import { checkDisks } from '../../src/server/doctor/machine-checks.ts';
 import { areAtHome, areCaughtUp } from '../../src/sim/check/contents.ts';
 import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
@@ -8,7 +8,7 @@ import type { World } from '../../src/sim/index.ts';
 import { tableOf } from '../api/dynamodb/helpers.ts';
 import { ask } from '../support/nodes.ts';
 import { SMALL } from '../support/scenario.ts';
-import { formedWorld, routerOf, statusOf } from '../support/world.ts';
+import { callApi, formedWorld, routerOf, statusOf, tryApi } from '../support/world.ts';
 
 const KB = 1024;
 const LIMITS = { memtableBytes: 64 * KB, diskReserveBytes: 256 * KB };
@@ -20,15 +20,9 @@ const indexOf = (IndexName: string) => ({
   Projection: { ProjectionType: 'ALL' },
 });
 
-async function call(world: World, operation: string, body: object): Promise<string> {
-  const request = { target: `DynamoDB_20120810.${operation}`, body: utf8(JSON.stringify(body)) };
-  const context = { database: routerOf(world, 'n1'), address: 'a:1' };
-  return utf8Text((await world.settle(handle(request, context))).body);
-}
-
 function put(world: World, TableName: string, i: number): Promise<string> {
   const Item = { id: { S: `${i}` }, kind: { S: `${i}` }, text: { S: 'x'.repeat(10 * KB) } };
-  return call(world, 'PutItem', { TableName, Item });
+  return tryApi(world, 'PutItem', { TableName, Item });
 }
 
 async function fullNodes(world: World): Promise<string[] | undefined> {
@@ -41,7 +35,7 @@ async function filledWorld(seed: number, small: readonly string[]) {
   const world = await formedWorld(seed, { limits: LIMITS });
   for (const name of small) world.machine(name).engine.capacityBytes = 1536 * KB;
   for (const TableName of ['large', 'other']) {
-    await call(world, 'CreateTable', {
+    await callApi(world, 'CreateTable', {
       TableName,
       AttributeDefinitions: DEFINITIONS,
       KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
@@ -84,7 +78,7 @@ test.each([
   expect(world.machine('n2').notices.join()).toContain('disk full on node n2');
   for (let i = 0; i < count; i++) {
     const request = { TableName: 'large', Key: { id: { S: `${i}` } } };
-    expect(await call(world, 'DeleteItem', request)).toBe('{}');
+    await callApi(world, 'DeleteItem', request);
   }
   await expectRoom(world);
 });
@@ -93,13 +87,13 @@ test('[L4] [F7] transactions that only delete and check make room on full disks,
   const { world, count } = await filledWorld(4, ALL);
   const on = (i: number) => ({ TableName: 'large', Key: { id: { S: `${i}` } } });
   const transact = (...TransactItems: object[]) =>
-    call(world, 'TransactWriteItems', { TransactItems });
+    tryApi(world, 'TransactWriteItems', { TransactItems });
   const check = { ConditionCheck: { ...on(0), ConditionExpression: 'attribute_exists(id)' } };
   const deletes = Array.from({ length: count - 1 }, (_, i) => ({ Delete: on(i + 1) }));
   const putting = { Put: { TableName: 'large', Item: on(count).Key } };
   expect(await transact(...deletes.slice(0, 8), putting)).toMatch(/The disk of node n\d is full/);
   expect(
-    await call(world, 'Scan', { TableName: 'large', Select: 'COUNT', ConsistentRead: true }),
+    await tryApi(world, 'Scan', { TableName: 'large', Select: 'COUNT', ConsistentRead: true }),
   ).toContain(`"Count":${count},`);
   // The first one is applied at once, and the others take locks in several groups.
   expect(await transact(...deletes.splice(0, 1))).toBe('{}');
@@ -113,9 +107,9 @@ test('[L4] [F7] [F20] DeleteTable makes room on full disks, also after a restart
   await world.start();
   await world.run(3_000);
   expect(await fullNodes(world)).toEqual(ALL);
-  expect(await call(world, 'DeleteTable', { TableName: 'large' })).toContain('DELETING');
+  expect(await tryApi(world, 'DeleteTable', { TableName: 'large' })).toContain('DELETING');
   await expectRoom(world);
-  expect(await call(world, 'ListTables', {})).toBe('{"TableNames":["other"]}');
+  expect(await tryApi(world, 'ListTables', {})).toBe('{"TableNames":["other"]}');
 });
 
 test('[L4] shards are split on full disks, and keep their items', async () => {
@@ -126,7 +120,7 @@ test('[L4] shards are split on full disks, and keep their items', async () => {
   await world.until(() => shards().length > length && areAtHome(world));
   expect(await fullNodes(world)).toEqual(ALL);
   expect(
-    await call(world, 'Scan', { TableName: 'large', Select: 'COUNT', ConsistentRead: true }),
+    await tryApi(world, 'Scan', { TableName: 'large', Select: 'COUNT', ConsistentRead: true }),
   ).toContain(`"Count":${count},`);
   expect(world.failures).toEqual([]);
 });
@@ -135,23 +129,23 @@ test('[L4] [I5] a new index leaves the reserve alone, and is filled when there i
   const { world } = await filledWorld(4, ALL);
   const { engine } = world.machine('n1');
   const before = engine.bytes;
-  await call(world, 'UpdateTable', {
+  await callApi(world, 'UpdateTable', {
     TableName: 'large',
     AttributeDefinitions: DEFINITIONS,
     GlobalSecondaryIndexUpdates: [{ Create: indexOf('second') }],
   });
   await world.run(5_000);
   expect(engine.bytes).toBeLessThan(before + 32 * KB);
-  expect(await call(world, 'DescribeTable', { TableName: 'large' })).toContain('CREATING');
+  expect(await tryApi(world, 'DescribeTable', { TableName: 'large' })).toContain('CREATING');
   for (const machine of world.machines) machine.engine.capacityBytes *= 4;
   await expectRoom(world);
-  expect(await call(world, 'DescribeTable', { TableName: 'large' })).not.toContain('CREATING');
+  expect(await tryApi(world, 'DescribeTable', { TableName: 'large' })).not.toContain('CREATING');
 });
 
 test('[L4] [E3] a snapshot that does not fit leaves the reserve alone, backs off, and is named', async () => {
   const limits = { ...SMALL, logSegmentsMax: 1, diskReserveBytes: 1024 * KB };
   const world = await formedWorld(5, { limits });
-  await call(world, 'CreateTable', {
+  await callApi(world, 'CreateTable', {
     TableName: 'large',
     AttributeDefinitions: DEFINITIONS.slice(0, 1),
     KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
@@ -190,7 +184,7 @@ test('[L4] [E3] a snapshot that does not fit leaves the reserve alone, backs off
 
 test('[Q1] while the disk of a follower is crowded, its leader proposes one large write at a time', async () => {
   const world = await formedWorld(5, { groups: 1, limits: { diskReserveBytes: 256 * KB } });
-  await call(world, 'CreateTable', tableOf('large', 'id:S'));
+  await callApi(world, 'CreateTable', tableOf('large', 'id:S'));
   await world.run(1_000);
   const leader = world.leader(1)?.node?.replicas.get(1);
   const follower = world.machines.find((machine) => machine !== world.leader(1));
@@ -227,7 +221,7 @@ test('[Q1] while the disk of a follower is crowded, its leader proposes one larg
     PutRequest: { Item: { id: { S: `${i}` }, text: { S: 'y'.repeat(14 * KB) } } },
   }));
   const { lastIndex } = leader.raft;
-  expect(await call(world, 'BatchWriteItem', { RequestItems: { large } })).toBe(
+  expect(await tryApi(world, 'BatchWriteItem', { RequestItems: { large } })).toBe(
     '{"UnprocessedItems":{}}',
   );
   expect(leader.raft.lastIndex - lastIndex).toBeGreaterThan(

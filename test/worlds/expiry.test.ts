@@ -1,40 +1,28 @@
 import { describe, expect, test } from 'vitest';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import { checkExpiry } from '../../src/server/doctor/expiry-checks.ts';
 import { expiryMetrics } from '../../src/server/http/metrics/expiry-metrics.ts';
 import { mislisted, unsettledExpiry } from '../../src/sim/check/expiry.ts';
 import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
 import type { World } from '../../src/sim/index.ts';
 import { ask, mapOf } from '../support/nodes.ts';
-import { formedWorld, nodeOf, statusOf } from '../support/world.ts';
+import { callApi, formedWorld, nodeOf, sendApi, statusOf } from '../support/world.ts';
 
 const TableName = 'sessions';
 const HOUR = 3_600_000;
 
-async function call(world: World, operation: string, input: object, via = 'n1') {
-  const request = {
-    target: `DynamoDB_20120810.${operation}`,
-    body: utf8(JSON.stringify({ TableName, ...input })),
-  };
-  const { api } = world.machine(via);
-  if (!api) throw new Error(`${via} does not run`);
-  const { error, body } = await world.settle(api(request));
-  if (error) throw new Error(utf8Text(body));
-  return JSON.parse(utf8Text(body));
-}
-
 const switchTo = (world: World, Enabled: boolean, via?: string) =>
-  call(
+  callApi(
     world,
     'UpdateTimeToLive',
-    { TimeToLiveSpecification: { AttributeName: 'at', Enabled } },
+    { TableName, TimeToLiveSpecification: { AttributeName: 'at', Enabled } },
     via,
   );
 
 async function worldWithTable(nodes = 3): Promise<World> {
   const world = await formedWorld(1, { nodes });
   const key = (AttributeName: string) => [{ AttributeName, KeyType: 'HASH' }];
-  await call(world, 'CreateTable', {
+  await callApi(world, 'CreateTable', {
+    TableName,
     AttributeDefinitions: ['pk', 'user'].map((AttributeName) => ({
       AttributeName,
       AttributeType: 'S',
@@ -57,11 +45,12 @@ async function fill(world: World, prefix: string, count: number, at: object): Pr
     PutRequest: { Item: { pk: { S: `${prefix} ${i}` }, user: { S: 'ada' }, at } },
   }));
   while (puts.length > 0)
-    await call(world, 'BatchWriteItem', { RequestItems: { [TableName]: puts.splice(0, 25) } });
+    await callApi(world, 'BatchWriteItem', { RequestItems: { [TableName]: puts.splice(0, 25) } });
 }
 
 async function countOf(world: World, via?: string): Promise<number> {
-  return (await call(world, 'Scan', { Select: 'COUNT', ConsistentRead: true }, via)).Count;
+  return (await callApi(world, 'Scan', { TableName, Select: 'COUNT', ConsistentRead: true }, via))
+    .Count;
 }
 
 async function rest(world: World): Promise<void> {
@@ -142,7 +131,7 @@ describe('time to live', () => {
     await switchTo(world, true);
     await rest(world);
     expect(await countOf(world)).toBe(100);
-    await call(world, 'DeleteTable', {});
+    await callApi(world, 'DeleteTable', { TableName });
     await rest(world);
     for (const { machine } of nodeOf(world, 'n1').replicas.allData())
       expect([...machine.expiry.schedules()]).toEqual([]);
@@ -189,7 +178,8 @@ test('[X4] [Q3] items expire while clients keep the global indexes far behind', 
   const limits = { logSegmentBytes: 8 * 1024 * 1024 };
   const world = await formedWorld(1, { nodes: 1, limits });
   const KeySchema = [{ AttributeName: 'pk', KeyType: 'HASH' }];
-  await call(world, 'CreateTable', {
+  await callApi(world, 'CreateTable', {
+    TableName,
     AttributeDefinitions: [{ AttributeName: 'pk', AttributeType: 'S' }],
     KeySchema,
     GlobalSecondaryIndexes: Array.from({ length: 20 }, (_, i) => ({
@@ -209,9 +199,7 @@ test('[X4] [Q3] items expire while clients keep the global indexes far behind', 
   // The writes do not wait for each other, and go on whenever the backlog is below 25 MB.
   for (let i = 0; deleted() < 10 && i < 500; i++) {
     const Item = { pk: { S: `large ${i}` }, text: { S: 'x'.repeat(40_000) } };
-    const body = utf8(JSON.stringify({ TableName, Item }));
-    if (owedBytes() < 25_000_000)
-      void world.machine('n1').api?.({ target: 'DynamoDB_20120810.PutItem', body });
+    if (owedBytes() < 25_000_000) void sendApi(world, 'PutItem', { TableName, Item });
     await world.run(20);
   }
   expect(owedBytes()).toBeGreaterThan(17_000_000);

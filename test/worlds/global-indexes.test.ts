@@ -1,10 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { handle } from '../../src/api/dynamodb/index.ts';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import type { World } from '../../src/sim/index.ts';
 import { ask } from '../support/nodes.ts';
-import { formedWorld, makeWorld, routerOf } from '../support/world.ts';
+import { callApi, formedWorld, makeWorld, tryApi } from '../support/world.ts';
 
 const INDEX = {
   IndexName: 'by-state',
@@ -30,17 +28,9 @@ const INDEXED = {
   GlobalSecondaryIndexes: [INDEX],
 };
 
-async function call(world: World, operation: string, body: object, via = 'n1'): Promise<string> {
-  const request = { target: `DynamoDB_20120810.${operation}`, body: utf8(JSON.stringify(body)) };
-  const context = { database: routerOf(world, via), address: 'a:1' };
-  const { body: answer } = await world.settle(handle(request, context));
-  return utf8Text(answer);
-}
-
 async function becomesActive(world: World): Promise<void> {
   for (;;) {
-    const found = await call(world, 'DescribeTable', { TableName: 'orders' });
-    const { Table } = JSON.parse(found);
+    const { Table } = await callApi(world, 'DescribeTable', { TableName: 'orders' });
     const indexes = (Table.GlobalSecondaryIndexes ?? []) as { readonly IndexStatus: string }[];
     const states = [Table.TableStatus, ...indexes.map(({ IndexStatus }) => IndexStatus)];
     if (states.every((state) => state === 'ACTIVE')) return;
@@ -57,11 +47,11 @@ const order = (i: number, state: string) => ({
 async function put(world: World, i: number, state: string): Promise<void> {
   const via = `n${1 + (i % 3)}`;
   const request = { TableName: 'orders', Item: order(i, state) };
-  expect(await call(world, 'PutItem', request, via)).toBe('{}');
+  await callApi(world, 'PutItem', request, via);
 }
 
 async function query(world: World, state: string, via = 'n1'): Promise<readonly string[]> {
-  const answer = await call(
+  const { Items } = await callApi(
     world,
     'Query',
     {
@@ -73,7 +63,7 @@ async function query(world: World, state: string, via = 'n1'): Promise<readonly 
     },
     via,
   );
-  return (JSON.parse(answer).Items as { id: { S: string } }[]).map(({ id }) => id.S);
+  return (Items as { id: { S: string } }[]).map(({ id }) => id.S);
 }
 
 async function settles(world: World): Promise<void> {
@@ -83,7 +73,7 @@ async function settles(world: World): Promise<void> {
 describe('a table with a global index', () => {
   test('[I2] finds items by the keys of the index, a moment after they change', async () => {
     const world = await formedWorld(1);
-    expect(await call(world, 'CreateTable', INDEXED)).toContain('by-state');
+    expect(await tryApi(world, 'CreateTable', INDEXED)).toContain('by-state');
     await becomesActive(world);
     await put(world, 2, 'new');
     await put(world, 1, 'new');
@@ -91,7 +81,7 @@ describe('a table with a global index', () => {
     await settles(world);
     expect(await query(world, 'new')).toEqual(['order 1', 'order 2']);
     await put(world, 1, 'paid');
-    await call(world, 'DeleteItem', { TableName: 'orders', Key: { id: { S: 'order 3' } } });
+    await callApi(world, 'DeleteItem', { TableName: 'orders', Key: { id: { S: 'order 3' } } });
     await settles(world);
     expect(await query(world, 'new')).toEqual(['order 2']);
     expect(await query(world, 'paid')).toEqual(['order 1']);
@@ -100,7 +90,7 @@ describe('a table with a global index', () => {
 
   test('[I2] shows a write on every node of an idle cluster within 50 ms', async () => {
     const world = await formedWorld(5);
-    await call(world, 'CreateTable', INDEXED);
+    await callApi(world, 'CreateTable', INDEXED);
     await becomesActive(world);
     const lags: number[] = [];
     // After the longer pauses the groups sleep, and the session times that senders know are too old.
@@ -123,27 +113,27 @@ describe('a table with a global index', () => {
     ['ExecuteStatement', { Statement: 'SELECT * FROM "orders"."by-state"' }],
   ])('[I5] answers %s on a node that has not heard of the index yet', async (operation, body) => {
     const world = await formedWorld(4);
-    await call(world, 'CreateTable', TABLE);
+    await callApi(world, 'CreateTable', TABLE);
     await becomesActive(world);
     for (const i of [1, 2]) await put(world, i, 'new');
     world.isolate('n3');
-    await call(world, 'UpdateTable', {
+    await callApi(world, 'UpdateTable', {
       TableName: 'orders',
       AttributeDefinitions: DEFINITIONS,
       GlobalSecondaryIndexUpdates: [{ Create: INDEX }],
     });
     await becomesActive(world);
     world.heal();
-    expect(await call(world, operation, body, 'n3')).toContain('order 1');
+    expect(await tryApi(world, operation, body, 'n3')).toContain('order 1');
   });
 
   test('[I2] [I5] [K4] has every item, old and new, while shards split and move', async () => {
     const thresholds = { splitBytes: 1_000, splitAfterMs: 500, mergeAfterMs: 60_000 };
     const world = await formedWorld(2, { thresholds });
-    await call(world, 'CreateTable', TABLE);
+    await callApi(world, 'CreateTable', TABLE);
     await becomesActive(world);
     for (let i = 0; i < 200; i++) await put(world, i, `state ${i % 30}`);
-    const added = await call(world, 'UpdateTable', {
+    const added = await tryApi(world, 'UpdateTable', {
       TableName: 'orders',
       AttributeDefinitions: DEFINITIONS,
       GlobalSecondaryIndexUpdates: [{ Create: INDEX }],
@@ -171,12 +161,12 @@ describe('a table with a global index', () => {
     for (let i = 0; i < 30; i++) found += (await query(world, `state ${i}`)).length;
     expect(found).toBe(300);
 
-    await call(world, 'UpdateTable', {
+    await callApi(world, 'UpdateTable', {
       TableName: 'orders',
       GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: 'by-state' } }],
     });
     await world.until(() => world.machine('n1').node?.map.tables.length === 1, 60_000);
-    expect(await call(world, 'DescribeTable', { TableName: 'orders' })).not.toContain('by-state');
+    expect(await tryApi(world, 'DescribeTable', { TableName: 'orders' })).not.toContain('by-state');
     await put(world, 1, 'later');
     await settles(world);
   });
@@ -190,7 +180,7 @@ describe('a table with a global index', () => {
     for (const machine of world.machines) machine.maxLevel = 3;
     await world.start();
     await world.until(() => world.isReady, 10_000);
-    await call(world, 'CreateTable', INDEXED);
+    await callApi(world, 'CreateTable', INDEXED);
     await becomesActive(world);
     for (let i = 0; i < 40; i++) await put(world, i, 'old');
     await settles(world);
@@ -211,22 +201,20 @@ describe('a table with a global index', () => {
 test('a change of a table is complete when its response comes', async () => {
   const world = await formedWorld(9);
   const status = async () =>
-    JSON.parse(await call(world, 'DescribeTable', { TableName: 'orders' }, 'n2'));
+    JSON.parse(await tryApi(world, 'DescribeTable', { TableName: 'orders' }, 'n2'));
   for (let round = 0; round < 10; round++) {
-    expect(await call(world, 'CreateTable', TABLE, 'n2')).toContain('"TableStatus":"CREATING"');
-    expect(await call(world, 'PutItem', { TableName: 'orders', Item: order(1, 'new') }, 'n2')).toBe(
-      '{}',
-    );
+    expect(await tryApi(world, 'CreateTable', TABLE, 'n2')).toContain('"TableStatus":"CREATING"');
+    await callApi(world, 'PutItem', { TableName: 'orders', Item: order(1, 'new') }, 'n2');
     const update = {
       TableName: 'orders',
       AttributeDefinitions: DEFINITIONS,
       GlobalSecondaryIndexUpdates: [{ Create: INDEX }],
     };
-    expect(await call(world, 'UpdateTable', update, 'n2')).toContain('"IndexStatus":"CREATING"');
+    expect(await tryApi(world, 'UpdateTable', update, 'n2')).toContain('"IndexStatus":"CREATING"');
     expect((await status()).Table.GlobalSecondaryIndexes).toMatchObject([
       { IndexStatus: 'ACTIVE' },
     ]);
-    expect(await call(world, 'DeleteTable', { TableName: 'orders' }, 'n2')).toContain('DELETING');
+    expect(await tryApi(world, 'DeleteTable', { TableName: 'orders' }, 'n2')).toContain('DELETING');
     expect((await status()).__type).toContain('ResourceNotFoundException');
   }
 });

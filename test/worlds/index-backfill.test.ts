@@ -1,6 +1,4 @@
 import { expect, test } from 'vitest';
-import { handle } from '../../src/api/dynamodb/index.ts';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import { READ_COST, STEP } from '../../src/cluster/jobs/indexes/backfill-round.ts';
 import { backfillsOf } from '../../src/cluster/node/status/backfills.ts';
 import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
@@ -10,7 +8,7 @@ import { deleted } from '../../src/state/controller/tables/indexes.ts';
 import { ENTRY_LIFE_MS } from '../../src/state/store/index.ts';
 import { ask, mapOf } from '../support/nodes.ts';
 import { seeds } from '../support/seeds.ts';
-import { formedWorld, nodeOf, routerOf, statusOf } from '../support/world.ts';
+import { callApi, formedWorld, nodeOf, statusOf, tryApi } from '../support/world.ts';
 
 const HOUR_MS = 3_600_000;
 /** No tombstone is left after this time either, and it takes far less to simulate. */
@@ -18,13 +16,6 @@ const LATE_MS = 3 * ENTRY_LIFE_MS;
 const [TableName, IndexName] = ['orders', 'by-state'];
 /** Rounds are so small that they spill. */
 const TINY: Partial<WorldOptions> = { buggify: (site) => site === 'jobs: a small step' };
-
-async function call(world: World, operation: string, body: object): Promise<string> {
-  const request = { target: `DynamoDB_20120810.${operation}`, body: utf8(JSON.stringify(body)) };
-  const via = world.machines.find(({ router }) => router)?.name ?? 'n1';
-  const context = { database: routerOf(world, via), address: 'a:1' };
-  return utf8Text((await world.settle(handle(request, context))).body);
-}
 
 /** Writes the items with these numbers, or deletes those for which `stateOf` has no state. */
 async function write(
@@ -39,7 +30,7 @@ async function write(
       const Item = { ...Key, state: { S: state }, text: { S: 'x'.repeat(padding) } };
       return state === undefined ? { DeleteRequest: { Key } } : { PutRequest: { Item } };
     });
-    await call(world, 'BatchWriteItem', { RequestItems: { [TableName]: requests } });
+    await callApi(world, 'BatchWriteItem', { RequestItems: { [TableName]: requests } });
   }
 }
 
@@ -52,7 +43,7 @@ async function worldWithItems(
   shape: Parameters<typeof write>[3] = {},
 ): Promise<World> {
   const world = await formedWorld(seed, options);
-  await call(world, 'CreateTable', {
+  await callApi(world, 'CreateTable', {
     TableName,
     AttributeDefinitions: [
       { AttributeName: 'id', AttributeType: 'S' },
@@ -71,7 +62,7 @@ async function worldWithItems(
 async function addIndex(world: World): Promise<void> {
   const KeySchema = [{ AttributeName: 'state', KeyType: 'HASH' }];
   const Create = { IndexName, KeySchema, Projection: { ProjectionType: 'ALL' } };
-  const added = await call(world, 'UpdateTable', {
+  const added = await tryApi(world, 'UpdateTable', {
     TableName,
     AttributeDefinitions: [{ AttributeName: 'state', AttributeType: 'S' }],
     GlobalSecondaryIndexUpdates: [{ Create }],
@@ -85,8 +76,8 @@ async function expectComplete(world: World, entries?: number): Promise<void> {
   expect(unlikeTheirTables(world)).toEqual([]);
   expect(world.failures).toEqual([]);
   if (entries === undefined) return;
-  const page = await call(world, 'Scan', { TableName, IndexName, Select: 'COUNT' });
-  expect(JSON.parse(page).Count).toBe(entries);
+  const page = await callApi(world, 'Scan', { TableName, IndexName, Select: 'COUNT' });
+  expect(page.Count).toBe(entries);
 }
 
 /** Stops the backfill of these nodes when it has read its first items, and before it sends their entries. */

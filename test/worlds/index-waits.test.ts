@@ -1,10 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { handle } from '../../src/api/dynamodb/index.ts';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
+import { assertDone } from '../../src/sim/run/requests.ts';
 import { isShardAtRest, type Table } from '../../src/state/controller/index.ts';
 import { ask, mapOf } from '../support/nodes.ts';
-import { formedWorld, makeWorld, nodeOf, routerOf } from '../support/world.ts';
+import { callApi, formedWorld, makeWorld, nodeOf, sendApi } from '../support/world.ts';
 
 const TableName = 'sessions';
 const IndexName = 'by-user';
@@ -27,20 +26,12 @@ const TABLE = {
 
 interface Body {
   readonly Items?: readonly { readonly id: { readonly S: string } }[];
-  readonly message?: string;
 }
 
-async function send(world: World, via: string, operation: string, body: object): Promise<Body> {
-  const request = { target: `DynamoDB_20120810.${operation}`, body: utf8(JSON.stringify(body)) };
-  const response = await handle(request, { database: routerOf(world, via), address: 'a:1' });
-  return JSON.parse(utf8Text(response.body));
-}
-
-const call = (...request: Parameters<typeof send>) => request[0].settle(send(...request));
 const session = (id: string, who: string) => ({ id: { S: id }, who: { S: who } });
 
 async function put(world: World, via: string, id: string, who: string): Promise<void> {
-  expect(await call(world, via, 'PutItem', { TableName, Item: session(id, who) })).toEqual({});
+  await callApi(world, 'PutItem', { TableName, Item: session(id, who) }, via);
 }
 
 const queryOf = (who: string) => ({
@@ -52,12 +43,12 @@ const queryOf = (who: string) => ({
 
 const idsIn = (body: Body) => body.Items?.map(({ id }) => id.S).sort() ?? body;
 const find = async (world: World, via: string, who: string) =>
-  idsIn(await call(world, via, 'Query', queryOf(who)));
+  idsIn(await callApi(world, 'Query', queryOf(who), via));
 const countsOf = (world: World, via: string) => ({ ...nodeOf(world, via).monitor.indexReads });
 
 async function indexedWorld(seed: number, options: Partial<WorldOptions> = {}): Promise<World> {
   const world = await formedWorld(seed, options);
-  await call(world, 'n1', 'CreateTable', TABLE);
+  await callApi(world, 'CreateTable', TABLE);
   await world.run(100);
   return world;
 }
@@ -83,30 +74,38 @@ describe('a read of a global index', () => {
     await put(world, 'n2', 'a', 'x2');
     expect(await find(world, 'n2', 'x2')).toEqual(['a']);
     await beginStep();
-    await call(world, 'n2', 'UpdateItem', {
-      TableName,
-      Key: { id: { S: 'a' } },
-      UpdateExpression: 'REMOVE who',
-    });
+    await callApi(
+      world,
+      'UpdateItem',
+      {
+        TableName,
+        Key: { id: { S: 'a' } },
+        UpdateExpression: 'REMOVE who',
+      },
+      'n2',
+    );
     expect(await find(world, 'n2', 'x2')).toEqual([]);
     await beginStep();
     const puts = ['b', 'c'].map((id) => ({ PutRequest: { Item: session(id, 'x2') } }));
-    await call(world, 'n2', 'BatchWriteItem', { RequestItems: { [TableName]: puts } });
+    await callApi(world, 'BatchWriteItem', { RequestItems: { [TableName]: puts } }, 'n2');
     const Statement = `SELECT * FROM ${TableName}."${IndexName}" WHERE who = 'x2'`;
-    expect(idsIn(await call(world, 'n2', 'ExecuteStatement', { Statement }))).toEqual(['b', 'c']);
+    expect(idsIn(await callApi(world, 'ExecuteStatement', { Statement }, 'n2'))).toEqual([
+      'b',
+      'c',
+    ]);
     await beginStep();
     const TransactItems = [
       { Delete: { TableName, Key: { id: { S: 'b' } } } },
       ...['d', 'e', 'f'].map((id) => ({ Put: { TableName, Item: session(id, 'x2') } })),
     ];
-    expect(await call(world, 'n2', 'TransactWriteItems', { TransactItems })).toEqual({});
+    await callApi(world, 'TransactWriteItems', { TransactItems }, 'n2');
     const { KeyConditionExpression: FilterExpression, ...index } = queryOf('x2');
-    const scanned = await call(world, 'n2', 'Scan', { ...index, FilterExpression });
+    const scanned = await callApi(world, 'Scan', { ...index, FilterExpression }, 'n2');
     expect(idsIn(scanned)).toEqual(['c', 'd', 'e', 'f']);
     await beginStep();
     // This write changes nothing, and the index must show it all the same.
-    await call(world, 'n1', 'DeleteItem', { TableName, Key: { id: { S: 'c' } } });
-    await call(world, 'n2', 'DeleteItem', { TableName, Key: { id: { S: 'c' } } });
+    await callApi(world, 'DeleteItem', { TableName, Key: { id: { S: 'c' } } });
+    await callApi(world, 'DeleteItem', { TableName, Key: { id: { S: 'c' } } }, 'n2');
     expect(await find(world, 'n2', 'x2')).toEqual(['d', 'e', 'f']);
     expect(countsOf(world, 'n2')).toEqual({ waits: 5, timeouts: 0 });
   });
@@ -121,11 +120,11 @@ describe('a read of a global index', () => {
     for (const via of ['n1', 'n2']) expect(await find(world, via, 'ada')).toEqual(['a']);
     expect(world.time.now - began).toBeLessThan(1);
     expect(['n1', 'n2'].map((via) => countsOf(world, via).waits)).toEqual([1, 0]);
-    const consistent = await call(world, 'n1', 'Query', {
+    const consistent = await tryApi(world, 'Query', {
       ...queryOf('ada'),
       ConsistentRead: true,
     });
-    expect(JSON.stringify(consistent)).toContain('Consistent reads are not supported');
+    expect(consistent).toContain('Consistent reads are not supported');
   });
 
   test('[D3] sees them on a follower of the index that lags', async () => {
@@ -168,8 +167,11 @@ describe('a read of a global index', () => {
     const stream = async (via: string) => {
       for (let i = 0; !isOver; i++) {
         const Item = session(`${via} ${i % 100}`, `other ${i}`);
-        if (isFilling || i % 100 < 2) await send(world, via, 'PutItem', { TableName, Item });
-        else await send(world, via, 'DeleteItem', { TableName, Key: { id: Item.id } });
+        const sent =
+          isFilling || i % 100 < 2
+            ? sendApi(world, 'PutItem', { TableName, Item }, via)
+            : sendApi(world, 'DeleteItem', { TableName, Key: { id: Item.id } }, via);
+        assertDone(await sent);
       }
     };
     const streams = ['n1', 'n2'].map(stream);
@@ -232,7 +234,7 @@ describe('a read of a global index', () => {
     world.machine('n3').maxLevel = 3;
     await world.start();
     await world.until(() => world.isReady, 10_000);
-    await call(world, 'n1', 'CreateTable', TABLE);
+    await callApi(world, 'CreateTable', TABLE);
     await put(world, 'n1', 'a', 'ada');
     expect(await find(world, 'n1', 'nobody')).toEqual([]);
     expect(countsOf(world, 'n1')).toEqual({ waits: 0, timeouts: 0 });

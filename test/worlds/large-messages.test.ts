@@ -1,8 +1,8 @@
 import { beforeAll, expect, test } from 'vitest';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
+import { utf8Text } from '../../src/base/bytes/index.ts';
 import type { World } from '../../src/sim/index.ts';
 import { lookupOf } from '../../src/state/controller/index.ts';
-import { formedWorld } from '../support/world.ts';
+import { formedWorld, sendApi } from '../support/world.ts';
 
 // Each of these numbers counts three bytes, and has 135 in JSON. The items have 790 KB by DynamoDB's rules, and 35 MB of JSON.
 const ITEMS = 52;
@@ -20,10 +20,7 @@ let world: World;
 let via: string;
 
 async function call(operation: string, input: object) {
-  const { api } = world.machine(via);
-  if (!api) throw new Error(`${via} does not run`);
-  const request = { target: `DynamoDB_20120810.${operation}`, body: utf8(JSON.stringify(input)) };
-  const { error, body } = await world.settle(api(request), 60_000);
+  const { error, body } = await world.settle(sendApi(world, operation, input, via), 60_000);
   expect(world.failures).toEqual([]);
   return { error, body: JSON.parse(utf8Text(body)) as Output };
 }

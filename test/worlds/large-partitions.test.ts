@@ -1,25 +1,15 @@
 import { expect, test } from 'vitest';
-import { handle } from '../../src/api/dynamodb/index.ts';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
-import { checkStatus, type Scan, type ScanPage, withKey } from '../../src/server/doctor/index.ts';
-import { formedWorld, nodeOf, routerOf } from '../support/world.ts';
+import { checkStatus, type Scan, withKey } from '../../src/server/doctor/index.ts';
+import { callApi, formedWorld, nodeOf } from '../support/world.ts';
 
 test('the doctor names the partition keys of a table and an index whose shards cannot split', async () => {
   const thresholds = { splitBytes: 5_000, splitPerSecond: 1e12, mergeAfterMs: 1e12 };
   const world = await formedWorld(1, { thresholds });
-  const api = async (operation: string, body: object) => {
-    const request = { target: `DynamoDB_20120810.${operation}`, body: utf8(JSON.stringify(body)) };
-    const response = await world.settle(
-      handle(request, { database: routerOf(world, 'n1'), address: 'a:1' }),
-    );
-    expect(response.status).toBe(200);
-    return JSON.parse(utf8Text(response.body)) as ScanPage;
-  };
   const schema = (hash: string) => [
     { AttributeName: hash, KeyType: 'HASH' },
     { AttributeName: 'sk', KeyType: 'RANGE' },
   ];
-  await api('CreateTable', {
+  await callApi(world, 'CreateTable', {
     TableName: 'orders',
     BillingMode: 'PAY_PER_REQUEST',
     AttributeDefinitions: ['pk', 'sk', 'status'].map((AttributeName) => ({
@@ -44,7 +34,7 @@ test('the doctor names the partition keys of a table and an index whose shards c
       v: 'x'.repeat(1_000),
     };
     const Item = Object.fromEntries(Object.entries(item).map(([name, S]) => [name, { S }]));
-    await api('PutItem', { TableName: 'orders', Item });
+    await callApi(world, 'PutItem', { TableName: 'orders', Item });
   }
   await world.run(60_000);
 
@@ -57,7 +47,7 @@ test('the doctor names the partition keys of a table and an index whose shards c
     return found.map(({ state, message }) => `${state}: ${message}`);
   };
   const withNeighbour: Scan = async (input) => {
-    const page = await api('Scan', input);
+    const page = await callApi(world, 'Scan', input);
     const neighbour = (input as { IndexName?: string }).IndexName
       ? []
       : [{ pk: { S: 'small 11' } }];

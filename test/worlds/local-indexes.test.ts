@@ -1,10 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { handle } from '../../src/api/dynamodb/index.ts';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import { misindexed } from '../../src/sim/check/contents.ts';
-import type { World } from '../../src/sim/index.ts';
 import { turnCold } from '../support/cold.ts';
-import { formedWorld, makeWorld, routerOf } from '../support/world.ts';
+import { callApi, formedWorld, makeWorld, tryApi } from '../support/world.ts';
 
 const TABLE = {
   TableName: 'letters',
@@ -30,13 +27,6 @@ const TABLE = {
   BillingMode: 'PAY_PER_REQUEST',
 };
 
-async function call(world: World, via: string, operation: string, body: object): Promise<string> {
-  const request = { target: `DynamoDB_20120810.${operation}`, body: utf8(JSON.stringify(body)) };
-  const context = { database: routerOf(world, via), address: 'a:1' };
-  const { body: answer } = await world.settle(handle(request, context));
-  return utf8Text(answer);
-}
-
 const letter = (to: string, id: number, sentAt: number) => ({
   to: { S: to },
   id: { N: String(id) },
@@ -47,16 +37,16 @@ describe('a table with a local index', () => {
   test('[I1] [K1] answers consistent queries through every node while its shards split and move', async () => {
     const thresholds = { splitBytes: 1_000, splitAfterMs: 500, mergeAfterMs: 60_000 };
     const world = await formedWorld(1, { thresholds });
-    expect(await call(world, 'n1', 'CreateTable', TABLE)).toContain('by-time');
+    expect(await tryApi(world, 'CreateTable', TABLE)).toContain('by-time');
     const isActive = async () => {
-      const found = await call(world, 'n1', 'DescribeTable', { TableName: 'letters' });
+      const found = await tryApi(world, 'DescribeTable', { TableName: 'letters' });
       return found.includes('"TableStatus":"ACTIVE"');
     };
     while (!(await isActive())) await world.run(50);
     for (let i = 0; i < 300; i++) {
       const Item = letter(`reader ${i % 10}`, i, 1_000 - i);
       const via = `n${1 + (i % 3)}`;
-      expect(await call(world, via, 'PutItem', { TableName: 'letters', Item })).toBe('{}');
+      await callApi(world, 'PutItem', { TableName: 'letters', Item }, via);
       const query = {
         TableName: 'letters',
         IndexName: 'by-time',
@@ -67,7 +57,7 @@ describe('a table with a local index', () => {
         ExpressionAttributeValues: { ':to': Item.to },
       };
       // The newest letter was sent first.
-      const { Items } = JSON.parse(await call(world, `n${1 + ((i + 1) % 3)}`, 'Query', query));
+      const { Items } = await callApi(world, 'Query', query, `n${1 + ((i + 1) % 3)}`);
       expect(Items).toEqual([Item]);
       await world.run(20);
     }
@@ -78,20 +68,25 @@ describe('a table with a local index', () => {
 
   test('[E12] fetches the entries of a page from the disk, and then their items', async () => {
     const world = await formedWorld(2);
-    await call(world, 'n1', 'CreateTable', TABLE);
+    await callApi(world, 'CreateTable', TABLE);
     const letters = Array.from({ length: 120 }, (_, i) => letter('ann', i, i));
-    for (const Item of letters) await call(world, 'n1', 'PutItem', { TableName: 'letters', Item });
+    for (const Item of letters) await callApi(world, 'PutItem', { TableName: 'letters', Item });
     await world.run(500);
     const blocked = await turnCold(world);
-    const answer = await call(world, 'n2', 'Query', {
-      TableName: 'letters',
-      IndexName: 'by-time',
-      ScanIndexForward: false,
-      Limit: 100,
-      KeyConditionExpression: '#to = :to',
-      ExpressionAttributeNames: { '#to': 'to' },
-      ExpressionAttributeValues: { ':to': { S: 'ann' } },
-    });
+    const answer = await tryApi(
+      world,
+      'Query',
+      {
+        TableName: 'letters',
+        IndexName: 'by-time',
+        ScanIndexForward: false,
+        Limit: 100,
+        KeyConditionExpression: '#to = :to',
+        ExpressionAttributeNames: { '#to': 'to' },
+        ExpressionAttributeValues: { ':to': { S: 'ann' } },
+      },
+      'n2',
+    );
     expect(JSON.parse(answer).Items).toEqual(letters.slice(20).reverse());
     expect(blocked.reads).toBe(0);
   });
@@ -105,18 +100,18 @@ describe('a table with a local index', () => {
     await world.until(() => world.isReady, 10_000);
     const [index] = TABLE.LocalSecondaryIndexes;
     const LocalSecondaryIndexes = [{ ...index, Projection: { ProjectionType: 'KEYS_ONLY' } }];
-    await call(world, 'n1', 'CreateTable', { ...TABLE, LocalSecondaryIndexes });
+    await callApi(world, 'CreateTable', { ...TABLE, LocalSecondaryIndexes });
     const fill = async (first: number) => {
       for (let i = first; i < first + 60; i++) {
         const { sentAt, ...key } = letter(`r${i}`, 1, 1);
         const Item = { ...key, text: { S: 'some words' }, ...(i % 3 === 0 && { sentAt }) };
-        expect(await call(world, 'n1', 'PutItem', { TableName: 'letters', Item })).toBe('{}');
+        await callApi(world, 'PutItem', { TableName: 'letters', Item });
       }
     };
     const described = async () => {
       await world.run(10_000);
       const { Table } = JSON.parse(
-        await call(world, 'n2', 'DescribeTable', { TableName: 'letters' }),
+        await callApi(world, 'DescribeTable', { TableName: 'letters' }, 'n2'),
       );
       const [{ ItemCount, IndexSizeBytes }] = Table.LocalSecondaryIndexes;
       return [Table.ItemCount, ItemCount, IndexSizeBytes];
@@ -141,11 +136,11 @@ describe('a table with a local index', () => {
     world.machine('n3').maxLevel = 1;
     await world.start();
     await world.until(() => world.isReady, 10_000);
-    expect(await call(world, 'n1', 'CreateTable', TABLE)).toContain('Still to be upgraded: n3');
+    expect(await tryApi(world, 'CreateTable', TABLE)).toContain('Still to be upgraded: n3');
     await world.stop('n3');
     world.machine('n3').maxLevel = undefined;
     await world.start('n3');
     await world.until(() => world.isReady, 20_000);
-    expect(await call(world, 'n1', 'CreateTable', TABLE)).toContain('by-time');
+    expect(await tryApi(world, 'CreateTable', TABLE)).toContain('by-time');
   });
 });

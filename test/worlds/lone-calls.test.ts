@@ -3,13 +3,14 @@
  * loops, and `npm run bench -- steady` the processor time of real nodes. `SHOW_COSTS=1` prints the figures, and `SHOW_COSTS=released` those
  * of the last release, which misses the ceilings.
  */
+
 import { expect, test } from 'vitest';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
-import { type Machine, PRESENT, SimRandom, type World } from '../../src/sim/index.ts';
+import { PRESENT, SimRandom, type World } from '../../src/sim/index.ts';
+import { assertDone } from '../../src/sim/run/requests.ts';
 import { N, tableOf } from '../api/dynamodb/helpers.ts';
 import { LAST_RELEASED } from '../support/released.ts';
 import { releasedSoftware } from '../support/released-software.ts';
-import { formedWorld, nodeOf } from '../support/world.ts';
+import { callApi, formedWorld, nodeOf, sendApi } from '../support/world.ts';
 
 const SHOW = process.env['SHOW_COSTS'];
 const software = SHOW === 'released' ? await releasedSoftware(LAST_RELEASED, PRESENT) : undefined;
@@ -33,13 +34,6 @@ const TRANSFER: Call = (id) => [
   },
 ];
 
-async function call({ api }: Machine, operation: string, parameters: object): Promise<string> {
-  const body = utf8(JSON.stringify(parameters));
-  const response = await api?.({ target: `DynamoDB_20120810.${operation}`, body });
-  if (response?.status !== 200) throw new Error(`${operation} failed: ${response?.error}`);
-  return utf8Text(response.body);
-}
-
 function indexedTable(name: string): object {
   return {
     ...tableOf(name, 'id:N'),
@@ -60,7 +54,7 @@ async function shopWorld(more: readonly object[] = []) {
   const limits = { logSegmentBytes: 8 * 1024 * 1024 };
   const world = await formedWorld(1, { limits, software });
   for (const table of [indexedTable('orders'), tableOf('accounts', 'id:N'), ...more])
-    await world.settle(call(world.machine('n1'), 'CreateTable', table));
+    await callApi(world, 'CreateTable', table);
   await world.run(5_000);
   return world;
 }
@@ -78,7 +72,8 @@ function pace(
   const send = () => {
     if (isOver) return;
     // Each write has other values, so that it changes an entry of an index.
-    sent.push(call(world.machine(random.pick(nodes)), ...make(sent.length + 1)));
+    const via = random.pick(nodes);
+    sent.push(sendApi(world, ...make(sent.length + 1), via).then(assertDone));
     world.time.after(1000 / perSecond, send);
   };
   send();
@@ -104,7 +99,7 @@ async function delaysOf(
     const began = world.time.now;
     // No earlier write had this value.
     const id = -Math.floor(1000 * began);
-    await world.settle(call(world.machine('n1'), ...putInto(TableName)(id)));
+    await callApi(world, ...putInto(TableName)(id));
     const written = world.time.now;
     const query = {
       TableName,
@@ -112,8 +107,7 @@ async function delaysOf(
       KeyConditionExpression: 'depot = :d',
       ExpressionAttributeValues: { ':d': N(id) },
     };
-    while (JSON.parse(await world.settle(call(world.machine(reader), 'Query', query))).Count === 0)
-      await world.run(1);
+    while ((await callApi(world, 'Query', query, reader)).Count === 0) await world.run(1);
     delays.push(world.time.now - written);
     await world.run(Math.max(0, began + gapMs - world.time.now));
   }

@@ -1,10 +1,8 @@
 import { expect, test } from 'vitest';
-import { handle } from '../../src/api/dynamodb/index.ts';
-import { utf8 } from '../../src/base/bytes/index.ts';
 import type { Machine } from '../../src/sim/index.ts';
 import { ask } from '../support/nodes.ts';
 import { SMALL } from '../support/scenario.ts';
-import { createTable, formedWorld, get, put, routerOf } from '../support/world.ts';
+import { callApi, createTable, formedWorld, get, put, routerOf } from '../support/world.ts';
 
 /** The disk has forgotten a write that it took: the first item that is found there is gone. Returns its key. */
 function forget({ engine }: Machine): { readonly key: string; readonly done: Promise<void> } {
@@ -82,13 +80,12 @@ test('[E13] [I5] a new index does not become active without an item that has van
     KeySchema: [{ AttributeName: 'v', KeyType: 'HASH' }],
     Projection: { ProjectionType: 'ALL' },
   };
-  const body = JSON.stringify({
+  const update = {
     TableName: 'items',
     AttributeDefinitions: [{ AttributeName: 'v', AttributeType: 'S' }],
     GlobalSecondaryIndexUpdates: [{ Create }],
-  });
-  const request = { target: 'DynamoDB_20120810.UpdateTable', body: utf8(body) };
-  await world.settle(handle(request, { database: routerOf(world, other.name), address: 'a:1' }));
+  };
+  await callApi(world, 'UpdateTable', update, other.name);
   await world.run(5_000);
   expect(hasFoundDamage()).toBe(true);
 });

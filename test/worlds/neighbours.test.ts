@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
+import { utf8Text } from '../../src/base/bytes/index.ts';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
 import { hashToHex } from '../../src/state/item/index.ts';
 import { gaugesOf } from '../support/gauges.ts';
-import { formedWorld, keyOf, nodeOf } from '../support/world.ts';
+import { callApi, formedWorld, keyOf, nodeOf, sendApi } from '../support/world.ts';
 
 const KB = 1024;
 const MIB = 1024 * KB;
@@ -17,11 +17,7 @@ let invocations = 0;
 
 /** Sends a request as an SDK does, and resolves with the response's body. */
 async function send(world: World, operation: string, body: object, via = 'n1'): Promise<string> {
-  const { api } = world.machine(via);
-  if (!api) throw new Error(`${via} does not run`);
-  const response = await api({
-    target: `DynamoDB_20120810.${operation}`,
-    body: utf8(JSON.stringify(body)),
+  const response = await sendApi(world, operation, body, via, {
     invocationId: (++invocations).toString(16).padStart(32, '0'),
     attempt: 'attempt=1; max=3',
   });
@@ -47,7 +43,7 @@ async function worldOf(indexes: number, options: Partial<WorldOptions> = {}): Pr
       Projection: { ProjectionType: 'ALL' },
     }));
     const names = count > 0 ? ['id', 'kind'] : ['id'];
-    await call(world, 'CreateTable', {
+    await callApi(world, 'CreateTable', {
       TableName,
       AttributeDefinitions: names.map((AttributeName) => ({ AttributeName, AttributeType: 'S' })),
       KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
@@ -107,7 +103,7 @@ test('[S4] the gauge of the flush pressure rises as a memtable fills, and falls 
   const pressures: number[] = [];
   for (let i = 0; i < 8; i++) {
     const Item = { id: S(`k${i}`), v: S('x'.repeat(200 * KB)) };
-    await call(world, 'PutItem', { TableName: 'noisy', Item });
+    await callApi(world, 'PutItem', { TableName: 'noisy', Item });
     await world.run(100);
     pressures.push(Math.max(...gaugesOf(world, 'flotilla_flush_pressure')));
   }

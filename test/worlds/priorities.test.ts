@@ -1,9 +1,7 @@
 import { expect, test } from 'vitest';
-import { handle } from '../../src/api/dynamodb/index.ts';
-import { utf8 } from '../../src/base/bytes/index.ts';
 import type { Replica } from '../../src/cluster/group/index.ts';
 import type { World } from '../../src/sim/index.ts';
-import { createTable, formedWorld, get, nodeOf, put, routerOf } from '../support/world.ts';
+import { callApi, createTable, formedWorld, get, nodeOf, put, routerOf } from '../support/world.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 
@@ -57,8 +55,7 @@ test('[T4] on busy nodes, a read that waits for a lock on a follower does not wa
     const TransactItems = keys.map((key) => ({
       Put: { TableName: 'tab', Item: { pk: { S: key }, v: { S: key } } },
     }));
-    const body = utf8(JSON.stringify({ TransactItems }));
-    await world.settle(handle({ target: 'DynamoDB_20120810.TransactWriteItems', body }, context));
+    await callApi(world, 'TransactWriteItems', { TransactItems });
     const began = world.time.now;
     const reads = keys.map((key) => get(context.database, table, key, i % 2 === 0));
     expect(await world.settle(Promise.all(reads))).toEqual(keys);

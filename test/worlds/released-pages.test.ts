@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { nameOf, utf8, utf8Text } from '../../src/base/bytes/index.ts';
-import type { Software, World } from '../../src/sim/index.ts';
+import { nameOf, utf8Text } from '../../src/base/bytes/index.ts';
+import type { Software } from '../../src/sim/index.ts';
 import { Writer } from '../model/expressions.ts';
 import { randomCondition, randomProjection } from '../model/random-expressions.ts';
 import { NAMES, RandomValues } from '../model/random-values.ts';
 import type { Value } from '../model/values.ts';
 import { Prng } from '../support/prng.ts';
 import { releasedSoftware } from '../support/released-software.ts';
-import { formedWorld } from '../support/world.ts';
+import { callApi, formedWorld, sendApi } from '../support/world.ts';
 
 const TableName = 'pages';
 const NODES = 5;
@@ -94,16 +94,7 @@ function randomRead(random: Values): [operation: string, body: object] {
   return [query ? 'Query' : 'Scan', { ...body, ...writer.placeholders() }];
 }
 
-async function call(
-  world: World,
-  via: number,
-  operation: string,
-  body: object,
-): Promise<Uint8Array> {
-  const { api } = world.machine(`n${1 + (via % NODES)}`);
-  const request = { target: `DynamoDB_20120810.${operation}`, body: utf8(JSON.stringify(body)) };
-  return (await world.settle(Promise.resolve(api?.(request) ?? expect.unreachable()))).body;
-}
+const nodeFor = (request: number) => `n${1 + (request % NODES)}`;
 
 /** Each request with its response, which has one character for each byte. */
 async function responsesOf(seed: number, software?: Software): Promise<string[]> {
@@ -115,18 +106,18 @@ async function responsesOf(seed: number, software?: Software): Promise<string[]>
   await world.until(() =>
     world.machines.every(({ node }) => node?.map.level === world.newestLevel),
   );
-  await call(world, 0, 'CreateTable', TABLE);
+  await callApi(world, 'CreateTable', TABLE);
   await world.run(2_000);
   const random = new Values(new Prng(seed));
-  for (let i = 0; i < 150; i++)
-    expect(utf8Text(await call(world, i, ...randomWrite(random)))).toBe('{}');
+  for (let i = 0; i < 150; i++) await callApi(world, ...randomWrite(random), nodeFor(i));
   await world.run(1_000);
   const responses: string[] = [];
   for (let i = 0; i < 300; i++) {
     const [operation, body] = randomRead(random);
     let ExclusiveStartKey: unknown;
     do {
-      const response = await call(world, i, operation, { ...body, ExclusiveStartKey });
+      const sent = sendApi(world, operation, { ...body, ExclusiveStartKey }, nodeFor(i));
+      const response = (await world.settle(sent)).body;
       responses.push(`${JSON.stringify(body)} ${nameOf(response)}`);
       ExclusiveStartKey = JSON.parse(utf8Text(response)).LastEvaluatedKey;
     } while (ExclusiveStartKey && 'Limit' in body);

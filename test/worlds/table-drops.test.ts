@@ -4,21 +4,14 @@ import { differences, miscounted } from '../../src/sim/check/contents.ts';
 import { undeleted } from '../../src/sim/check/dropped.ts';
 import { dataReplicasOf } from '../../src/sim/check/inspect.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
-import { requestOf } from '../../src/sim/run/requests.ts';
 import { collect } from '../storage/engine/contract.ts';
 import { ask, mapOf } from '../support/nodes.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 import { seeds } from '../support/seeds.ts';
-import { formedWorld, nodeOf, post, statusOf } from '../support/world.ts';
+import { callApi, formedWorld, nodeOf, statusOf } from '../support/world.ts';
 
 const ITEMS = 1_500;
 const [ITEM, EXPIRY] = [0x01, 0x18];
-
-async function call(world: World, operation: string, input: object, via = 'n1') {
-  const { error, text } = await world.settle(post(world, via, requestOf(operation, input)));
-  expect(error, `${operation}: ${text}`).toBeUndefined();
-  return JSON.parse(text);
-}
 
 /** Creates a table with both kinds of index and a time to live. */
 async function create(world: World, TableName: string, items: number) {
@@ -27,7 +20,7 @@ async function create(world: World, TableName: string, items: number) {
     { AttributeName: range, KeyType: 'RANGE' },
   ];
   const Projection = { ProjectionType: 'ALL' };
-  await call(world, 'CreateTable', {
+  await callApi(world, 'CreateTable', {
     TableName,
     BillingMode: 'PAY_PER_REQUEST',
     AttributeDefinitions: ['pk', 'sk', 'v'].map((AttributeName) => ({
@@ -39,13 +32,13 @@ async function create(world: World, TableName: string, items: number) {
     GlobalSecondaryIndexes: [{ IndexName: 'global', KeySchema: keyOf('v', 'pk'), Projection }],
   });
   const TimeToLiveSpecification = { AttributeName: 'ttl', Enabled: true };
-  await call(world, 'UpdateTimeToLive', { TableName, TimeToLiveSpecification });
+  await callApi(world, 'UpdateTimeToLive', { TableName, TimeToLiveSpecification });
   for (let at = 0; at < items; at += 25) {
     const requests = Array.from({ length: 25 }, (_, i) => {
       const S = `${at + i}`;
       return { PutRequest: { Item: { pk: { S }, sk: { S }, v: { S }, ttl: { N: '9000000000' } } } };
     });
-    await call(world, 'BatchWriteItem', { RequestItems: { [TableName]: requests } });
+    await callApi(world, 'BatchWriteItem', { RequestItems: { [TableName]: requests } });
   }
 }
 
@@ -61,7 +54,7 @@ async function withTables(seed: number, options: Partial<WorldOptions> = {}) {
 }
 
 const countOf = async (world: World, TableName: string, IndexName?: string) =>
-  (await call(world, 'Scan', { TableName, IndexName, Select: 'COUNT' })).Count;
+  (await callApi(world, 'Scan', { TableName, IndexName, Select: 'COUNT' })).Count;
 
 /** The number of a node's stored records of a kind, in all spaces. */
 function storedOn(world: World, name: string, kind: number): number {
@@ -94,8 +87,8 @@ const entriesOf = (world: World) =>
 test('[K7] a deleted table frees its name at once, costs a few entries, and leaves nothing', async () => {
   const world = await withTables(1);
   const [began, entries] = [world.time.now, entriesOf(world)];
-  await call(world, 'DeleteTable', { TableName: 'doomed' });
-  expect((await call(world, 'ListTables', {})).TableNames).toEqual(['after', 'before']);
+  await callApi(world, 'DeleteTable', { TableName: 'doomed' });
+  expect((await callApi(world, 'ListTables', {})).TableNames).toEqual(['after', 'before']);
   expect(world.time.now - began).toBeLessThan(300);
   await world.run(3_000);
   // Each group stops serving a shard and drops it, of the table and of its global index.
@@ -112,7 +105,7 @@ test('[K7] a deleted global index leaves its table and no entries', async () => 
   const world = await withTables(2, { nodes: 1 });
   const before = storedOn(world, 'n1', ITEM);
   const GlobalSecondaryIndexUpdates = [{ Delete: { IndexName: 'global' } }];
-  await call(world, 'UpdateTable', { TableName: 'doomed', GlobalSecondaryIndexUpdates });
+  await callApi(world, 'UpdateTable', { TableName: 'doomed', GlobalSecondaryIndexUpdates });
   await world.run(10_000);
   expect(storedOn(world, 'n1', ITEM)).toBe(before - ITEMS);
   expect(await countOf(world, 'doomed', 'local')).toBe(ITEMS);
@@ -126,7 +119,7 @@ test.each(seeds(3))(
     for (const { id: shard, group } of doomed?.shards ?? [])
       await ask(world, { kind: 'move-shard', request: `${shard}`, shard, to: (group % 3) + 1 });
     await world.run((7 * seed) % 60);
-    await call(world, 'DeleteTable', { TableName: 'doomed' });
+    await callApi(world, 'DeleteTable', { TableName: 'doomed' });
     for (const { name } of world.machines) {
       await world.run((1_700 * seed) % 4_000);
       world.powerOff(name);
@@ -143,7 +136,7 @@ test.each(seeds(3))(
 test('[K7] took entries for the items in 0.5.0', async () => {
   const world = await withTables(1, { nodes: 1, software: await releasedSoftware(7) });
   const entries = entriesOf(world);
-  await call(world, 'DeleteTable', { TableName: 'doomed' });
+  await callApi(world, 'DeleteTable', { TableName: 'doomed' });
   await world.run(3_000);
   expect(entriesOf(world) - entries).toBeGreaterThanOrEqual((3 * ITEMS) / 500);
 });

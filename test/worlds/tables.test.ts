@@ -1,6 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { handle } from '../../src/api/dynamodb/index.ts';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import type { BuggifySite } from '../../src/base/ports/index.ts';
 import type { World } from '../../src/sim/index.ts';
 import type { Table } from '../../src/state/controller/index.ts';
@@ -12,6 +10,7 @@ import {
   put,
   routerOf,
   specOf,
+  tryApi,
   wholeTable,
 } from '../support/world.ts';
 
@@ -102,13 +101,6 @@ describe('tables', () => {
       let isLate = false;
       const buggify = (site: BuggifySite) => isLate && site === 'node: a map is late';
       const world = await formedWorld(seed, { buggify });
-      const call = async (operation: string, parameters: object) => {
-        const target = `DynamoDB_20120810.${operation}`;
-        const body = utf8(JSON.stringify({ TableName: 'tab', ...parameters }));
-        const context = { database: routerOf(world, 'n3'), address: 'n3' };
-        const answer = await world.settle(handle({ target, body }, context));
-        return JSON.parse(utf8Text(answer.body)) as unknown;
-      };
       const key = { pk: { S: 'k' } };
       const operations: readonly (readonly [string, object, object])[] = [
         ['PutItem', { Item: { ...key, v: { S: 'new' } } }, {}],
@@ -138,7 +130,9 @@ describe('tables', () => {
         expect(routerOf(world, 'n3').findTable('tab')).toMatchObject({ id: old.id });
         isLate = when === 'late';
         world.heal();
-        expect(await call(operation, parameters)).toEqual(answer);
+        expect(
+          JSON.parse(await tryApi(world, operation, { TableName: 'tab', ...parameters }, 'n3')),
+        ).toEqual(answer);
         isLate = false;
         await world.settle(routerOf(world, 'n1').deleteTable(fresh));
         await untilGone(world, 'tab');

@@ -4,12 +4,11 @@ import { utf8 } from '../../src/base/bytes/index.ts';
 import type { BuggifySite } from '../../src/base/ports/index.ts';
 import type { Router, TransactionIdentity } from '../../src/cluster/router/index.ts';
 import { OwnWrites } from '../../src/cluster/router/own-writes.ts';
-import { callApi } from '../../src/server/http/handlers/api.ts';
+import { callApi as handleHttp } from '../../src/server/http/handlers/api.ts';
 import type { HttpRequest } from '../../src/server/http/request.ts';
 import type { Service } from '../../src/server/http/service.ts';
 import { openTransactions } from '../../src/sim/check/transactions.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
-import { requestOf } from '../../src/sim/run/requests.ts';
 import type { Table } from '../../src/state/controller/index.ts';
 import { hashToHex } from '../../src/state/item/index.ts';
 import { DataMachine } from '../../src/state/store/index.ts';
@@ -20,12 +19,12 @@ import { SMALL } from '../support/scenario.ts';
 import {
   add,
   addOf,
+  callApi,
   createTable,
   formedWorld,
   get,
   keyOf,
   nodeOf,
-  post,
   put,
   routerOf,
   wholeTable,
@@ -71,8 +70,6 @@ test('[T7] a repeated transaction is priced by the items that it wrote or delete
   const { world, a, b } = await cluster();
   await world.until(() => world.map?.level === world.newestLevel);
   await world.run(3_000);
-  const call = async (operation: string, input: object) =>
-    JSON.parse((await world.settle(post(world, 'n1', requestOf(operation, input)))).text || '{}');
   const itemOf = (S: string, bytes: number) => ({ pk: { S }, v: { S: 'x'.repeat(bytes) } });
   const deletion = { Delete: { TableName: 'tab', Key: { pk: { S: a } } } };
   const putting = { Put: { TableName: 'tab', Item: itemOf(b, 5_000) } };
@@ -80,14 +77,14 @@ test('[T7] a repeated transaction is priced by the items that it wrote or delete
     [[deletion], 6],
     [[deletion, putting], 10],
   ] as const) {
-    await call('PutItem', { TableName: 'tab', Item: itemOf(a, 9_000) });
+    await callApi(world, 'PutItem', { TableName: 'tab', Item: itemOf(a, 9_000) });
     const input = {
       TransactItems,
       ClientRequestToken: `${units}`,
       ReturnConsumedCapacity: 'TOTAL',
     };
-    await call('TransactWriteItems', input);
-    const { ConsumedCapacity } = await call('TransactWriteItems', input);
+    await callApi(world, 'TransactWriteItems', input);
+    const { ConsumedCapacity } = await callApi(world, 'TransactWriteItems', input);
     expect(ConsumedCapacity).toMatchObject([{ ReadCapacityUnits: units }]);
   }
 });
@@ -232,7 +229,7 @@ describe('a transaction that is acknowledged and not settled', () => {
       caller: callerWith('ann', EVERYTHING),
     } as HttpRequest;
     const context = { database: routerOf(world, 'n1'), address: '' };
-    const reply = callApi(request, { handle: (one) => handle(one, context) } as Service);
+    const reply = handleHttp(request, { handle: (one) => handle(one, context) } as Service);
     expect(await world.settle(Promise.resolve(reply))).toMatchObject({ error });
   });
 

@@ -1,41 +1,41 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { handle } from '../../src/api/dynamodb/index.ts';
-import { fromHex, utf8, utf8Text } from '../../src/base/bytes/index.ts';
+import { fromHex } from '../../src/base/bytes/index.ts';
 import { ClusterClient } from '../../src/cluster/router/index.ts';
 import { IndexCheck } from '../../src/cluster/service/index.ts';
 import { checkStatus } from '../../src/server/doctor/check-status.ts';
 import { checkIndex } from '../../src/server/doctor/index-checks.ts';
 import { unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import { SimRandom, type World } from '../../src/sim/index.ts';
+import { parsed } from '../../src/sim/run/requests.ts';
 import { turnCold } from '../support/cold.ts';
 import { numbers, vectorIndex, vectorTable } from '../support/vectors.ts';
-import { formedWorld, makeWorld, nodeOf, routerOf, statusOf } from '../support/world.ts';
+import {
+  callApi,
+  formedWorld,
+  makeWorld,
+  nodeOf,
+  sendApi,
+  statusOf,
+  tryApi,
+} from '../support/world.ts';
 
 interface Body {
   readonly SearchResults: readonly { Item: { id: { S: string } }; Score: number }[];
-  readonly ConsumedCapacity: object;
-  readonly Table: { readonly VectorIndexes?: readonly object[] };
-  readonly message?: string;
 }
-
-async function send(world: World, operation: string, body: object): Promise<Body> {
-  const request = { target: `DynamoDB_20120810.${operation}`, body: utf8(JSON.stringify(body)) };
-  const response = await handle(request, { database: routerOf(world, 'n1'), address: 'a:1' });
-  return JSON.parse(utf8Text(response.body));
-}
-
-const call = (...request: Parameters<typeof send>) => request[0].settle(send(...request));
 
 async function put(world: World, TableName: string, items: Record<string, object>): Promise<void> {
   for (const [id, rest] of Object.entries(items))
-    expect(await call(world, 'PutItem', { TableName, Item: { id: { S: id }, ...rest } })).toEqual(
-      {},
-    );
+    await callApi(world, 'PutItem', { TableName, Item: { id: { S: id }, ...rest } });
 }
 
-function search(world: World, TableName: string, IndexName: string, more: object = {}) {
+function search(
+  world: World,
+  TableName: string,
+  IndexName: string,
+  more: object = {},
+): Promise<Body> {
   const parameters = { TableName, IndexName, SearchVector: numbers(1, 0), TopK: 10, ...more };
-  return call(world, 'SearchVectors', parameters);
+  return callApi(world, 'SearchVectors', parameters);
 }
 
 const scores = ({ SearchResults }: Body) => SearchResults.map((one) => [one.Item.id.S, one.Score]);
@@ -52,7 +52,7 @@ describe('on three nodes', () => {
     const indexes = names.map((DistanceFunction) =>
       vectorIndex(DistanceFunction, { DistanceFunction }),
     );
-    await call(world, 'CreateTable', vectorTable('scores', indexes));
+    await callApi(world, 'CreateTable', vectorTable('scores', indexes));
     expect(await search(world, 'scores', 'COSINE')).toEqual({ SearchResults: [] });
     await put(world, 'scores', { far: v(10, 0), up: v(0, 1), back: v(-1, 0), none: {} });
     const found = async (index: string) => scores(await search(world, 'scores', index)).join(' ');
@@ -64,7 +64,11 @@ describe('on three nodes', () => {
   test('[I9] conditions choose a partition and filter it', async () => {
     const schema = { tenant: 'HASH', age: 'INLINE_FILTER' };
     const types = { tenant: 'S', age: 'N' } as const;
-    await call(world, 'CreateTable', vectorTable('ages', [vectorIndex('own', {}, schema)], types));
+    await callApi(
+      world,
+      'CreateTable',
+      vectorTable('ages', [vectorIndex('own', {}, schema)], types),
+    );
     // It is longer than a key of the index may be.
     const tenant = { S: 't'.repeat(2048) };
     await put(world, 'ages', {
@@ -92,7 +96,11 @@ describe('on three nodes', () => {
 
   test('results have the projected attributes, and the vector as floats only on request', async () => {
     const Projection = { ProjectionType: 'INCLUDE', NonKeyAttributes: ['title'] };
-    await call(world, 'CreateTable', vectorTable('parts', [vectorIndex('some', { Projection })]));
+    await callApi(
+      world,
+      'CreateTable',
+      vectorTable('parts', [vectorIndex('some', { Projection })]),
+    );
     const [id, title] = [{ S: 'a' }, { S: 'Title' }];
     await put(world, 'parts', { a: { ...v(16777217, '0.100000001'), title, body: { S: 'Body' } } });
     const itemBy = async (ProjectionExpression?: string) =>
@@ -103,14 +111,14 @@ describe('on three nodes', () => {
   });
 
   test('[Q1] large results are whole, also if the shards first leave out their items', async () => {
-    await call(world, 'CreateTable', vectorTable('large', [vectorIndex('any')]));
+    await callApi(world, 'CreateTable', vectorTable('large', [vectorIndex('any')]));
     // JSON has six bytes for each of these characters, so that the items have 1.4 MB.
     const text = { S: '\u0001'.repeat(10_000) };
     const ids = Array.from({ length: 24 }, (_, i) => String(i));
     await put(world, 'large', Object.fromEntries(ids.map((id) => [id, { ...v(1, id), text }])));
     const SearchResults = ids.map((S) => ({ Item: { id: { S }, text }, Score: Number(S) }));
     const parameters = { TableName: 'large', IndexName: 'any', SearchVector: numbers(1, 0) };
-    const large = () => send(world, 'SearchVectors', { ...parameters, TopK: 100 });
+    const large = () => sendApi(world, 'SearchVectors', { ...parameters, TopK: 100 }).then(parsed);
     expect(await world.settle(large())).toEqual({ SearchResults });
     // These are expected to be large, and the third waits for its turn.
     for (const body of await world.settle(Promise.all([large(), large(), large()])))
@@ -119,16 +127,16 @@ describe('on three nodes', () => {
 
   test('a vector counts as 4 bytes a dimension in the capacity of writes', async () => {
     const index = vectorIndex('long', { Dimensions: 4096 });
-    await call(world, 'CreateTable', vectorTable('costs', [index]));
+    await callApi(world, 'CreateTable', vectorTable('costs', [index]));
     const vector = v(...Array.from({ length: 4096 }, () => '0.123456789012'));
     const asked = { TableName: 'costs', ReturnConsumedCapacity: 'INDEXES' };
     const write = { ...asked, Item: { id: { S: 'a' }, ...vector } };
     const table = { TableName: 'costs', CapacityUnits: 17, Table: { CapacityUnits: 17 } };
-    expect((await call(world, 'PutItem', write)).ConsumedCapacity).toEqual({
+    expect((await callApi(world, 'PutItem', write)).ConsumedCapacity).toEqual({
       ...table,
       VectorIndexes: { long: { VectorWriteRequestBytes: 4 * 4096 + 4 } },
     });
-    expect((await call(world, 'PutItem', write)).ConsumedCapacity).toEqual(table);
+    expect((await callApi(world, 'PutItem', write)).ConsumedCapacity).toEqual(table);
     expect(await search(world, 'costs', 'long', { ...asked, SearchVector: vector.v.L })).toEqual({
       SearchResults: [{ Item: { id: { S: 'a' } }, Score: 0 }],
       ConsumedCapacity: { VectorSearchRequestBytes: 4 * 4096 + 3 },
@@ -137,29 +145,27 @@ describe('on three nodes', () => {
 
   test('[I5] [I7] a later index leaves out what does not fit, is checked by doctor, and is deleted', async () => {
     const TableName = 'later';
-    await call(world, 'CreateTable', vectorTable(TableName, []));
+    await callApi(world, 'CreateTable', vectorTable(TableName, []));
     await put(world, TableName, { fits: v(1, 1), short: v(1), text: { v: { S: 'x' } } });
     const change = (update: object) =>
-      call(world, 'UpdateTable', { TableName, VectorIndexUpdates: [update] });
+      callApi(world, 'UpdateTable', { TableName, VectorIndexUpdates: [update] });
     const isSettled = () => unsettledIndexes(world).length === 0;
     expect(await change({ Create: vectorIndex('new') })).toMatchObject({
       TableDescription: { VectorIndexes: [{ IndexStatus: 'CREATING', Backfilling: false }] },
     });
     await world.until(isSettled);
     expect(scores(await search(world, TableName, 'new'))).toEqual([['fits', 1]]);
-    const update = async (UpdateExpression: string) => {
+    const update = (UpdateExpression: string) => {
       const Key = { id: { S: 'short' } };
       const ExpressionAttributeValues = { ':v': v(2).v };
-      return (
-        await call(world, 'UpdateItem', {
-          TableName,
-          Key,
-          UpdateExpression,
-          ExpressionAttributeValues,
-        })
-      ).message;
+      return tryApi(world, 'UpdateItem', {
+        TableName,
+        Key,
+        UpdateExpression,
+        ExpressionAttributeValues,
+      });
     };
-    expect(await update('SET note = :v')).toBeUndefined();
+    expect(await update('SET note = :v')).toBe('{}');
     expect(await update('SET v = :v')).toMatch(/Invalid size for parameter v/);
 
     const node = nodeOf(world, 'n1');
@@ -177,8 +183,10 @@ describe('on three nodes', () => {
 
     await change({ Delete: { IndexName: 'new' } });
     await world.until(isSettled);
-    expect((await call(world, 'DescribeTable', { TableName })).Table.VectorIndexes).toBeUndefined();
-    expect((await search(world, TableName, 'new')).message).toMatch(/not have the specified index/);
+    expect(
+      (await callApi(world, 'DescribeTable', { TableName })).Table.VectorIndexes,
+    ).toBeUndefined();
+    await expect(search(world, TableName, 'new')).rejects.toThrow(/not have the specified index/);
   });
 });
 
@@ -194,10 +202,10 @@ test.each([
       limits: { vectorCache: { bytesMax, keptMs: 10_000 }, machine: { sliceItems: 1 } },
       buggify: (site) => isSlow && site === 'node: a slice comes late',
     });
-    await call(world, 'CreateTable', vectorTable('slow', [vectorIndex('all')]));
+    await callApi(world, 'CreateTable', vectorTable('slow', [vectorIndex('all')]));
     for (let i = 0; i < 40; i++) await put(world, 'slow', { [i]: v(1, i) });
     isSlow = true;
-    expect((await search(world, 'slow', 'all')).message).toMatch(reason);
+    await expect(search(world, 'slow', 'all')).rejects.toThrow(reason);
     isSlow = false;
     expect(scores(await search(world, 'slow', 'all', { TopK: 1 }))).toEqual([['0', 0]]);
   },
@@ -209,7 +217,7 @@ test('the doctor warns before the vector cache is too small', async () => {
     nodes: 1,
     limits: { vectorCache: { bytesMax, keptMs: 10_000 } },
   });
-  await call(world, 'CreateTable', vectorTable('grows', [vectorIndex('all')]));
+  await callApi(world, 'CreateTable', vectorTable('grows', [vectorIndex('all')]));
   const troubles = async () =>
     checkStatus(await statusOf(world, 'n1'), ['nodes']).filter(({ advice }) => advice);
   for (let i = 0; i < 300 && (await troubles()).length === 0; i++) {
@@ -228,17 +236,17 @@ test('[V5] a vector index needs level 5 on every node', async () => {
   await world.until(() => world.isReady);
   const refusal = /^Vector indexes need a newer version of Flotilla/;
   const Create = vectorIndex('all');
-  expect((await call(world, 'CreateTable', vectorTable('old', [Create]))).message).toMatch(refusal);
-  await call(world, 'CreateTable', vectorTable('old', []));
+  expect(await tryApi(world, 'CreateTable', vectorTable('old', [Create]))).toMatch(refusal);
+  await callApi(world, 'CreateTable', vectorTable('old', []));
   const update = { TableName: 'old', VectorIndexUpdates: [{ Create }] };
-  expect((await call(world, 'UpdateTable', update)).message).toMatch(refusal);
+  expect(await tryApi(world, 'UpdateTable', update)).toMatch(refusal);
 });
 
 test('[E12] a search fetches the entries that it reads, also those that have changed since the last one', async () => {
   const world = await formedWorld(7, { nodes: 1 });
   const items = Object.fromEntries(Array.from({ length: 60 }, (_, x) => [`k${x}`, v(x, 2)]));
   for (const name of ['unread', 'cached']) {
-    await call(world, 'CreateTable', vectorTable(name, [vectorIndex('all')]));
+    await callApi(world, 'CreateTable', vectorTable(name, [vectorIndex('all')]));
     await put(world, name, items);
   }
   await search(world, 'cached', 'all');

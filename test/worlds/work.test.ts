@@ -1,31 +1,22 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { handle } from '../../src/api/dynamodb/index.ts';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import type { World } from '../../src/sim/index.ts';
 import { type Json, N, S, tableOf } from '../api/dynamodb/helpers.ts';
-import { formedWorld, routerOf } from '../support/world.ts';
+import { callApi, formedWorld, tryApi } from '../support/world.ts';
 
 /** Of five nodes, two have no replica of a partition. */
 const NODES = ['n1', 'n2', 'n3', 'n4', 'n5'];
 const TableName = 'things';
 let world: World;
 
-async function call(operation: string, body: object, via = 'n1'): Promise<Json> {
-  const request = { target: `DynamoDB_20120810.${operation}`, body: utf8(JSON.stringify(body)) };
-  const context = { database: routerOf(world, via), address: 'a:1' };
-  return JSON.parse(utf8Text((await world.settle(handle(request, context))).body)) as Json;
-}
-
 async function put(pk: string, sk: number, attributes: Json): Promise<void> {
   const Item = { pk: S(pk), sk: N(sk), ...attributes };
-  expect(await call('PutItem', { TableName, Item })).toEqual({});
+  await callApi(world, 'PutItem', { TableName, Item });
 }
 
 async function pagesOf(operation: string, request: object, via = 'n1'): Promise<Json[]> {
   const pages: Json[] = [];
   for (let next: Json | undefined = {}; next; ) {
-    const page = await call(operation, { ...request, ...next }, via);
-    expect(page).not.toHaveProperty('__type');
+    const page = await callApi(world, operation, { ...request, ...next }, via);
     pages.push(page);
     const { NextToken, LastEvaluatedKey: ExclusiveStartKey } = page;
     next = NextToken ? { NextToken } : ExclusiveStartKey ? { ExclusiveStartKey } : undefined;
@@ -51,7 +42,7 @@ beforeAll(async () => {
     KeySchema: tableOf(TableName, 'pk:S place:N')['KeySchema'],
     Projection,
   });
-  await call('CreateTable', {
+  await callApi(world, 'CreateTable', {
     ...tableOf(TableName, 'pk:S sk:N'),
     AttributeDefinitions: tableOf(TableName, 'pk:S sk:N place:N')['AttributeDefinitions'],
     LocalSecondaryIndexes: [
@@ -92,9 +83,13 @@ describe('a page of a local index over large items', () => {
 
   test('[S7] costs what its entries cost, and counts fetched items towards 1 MB', async () => {
     const request = { ...query('large'), IndexName: 'keys', ReturnConsumedCapacity: 'TOTAL' };
-    expect(await call('Query', request)).toMatchObject({ ConsumedCapacity: { CapacityUnits: 1 } });
+    expect(await callApi(world, 'Query', request)).toMatchObject({
+      ConsumedCapacity: { CapacityUnits: 1 },
+    });
     for (const via of NODES) {
-      expect(await call('Query', { ...request, ProjectionExpression: 'note' }, via)).toMatchObject({
+      expect(
+        await callApi(world, 'Query', { ...request, ProjectionExpression: 'note' }, via),
+      ).toMatchObject({
         Count: 11,
         ConsumedCapacity: { CapacityUnits: 1 + 11 * 25 },
       });
@@ -120,7 +115,7 @@ describe('expensive expressions', () => {
   test('[S7] a filter is refused on every node if one item exceeds the budget', async () => {
     for (const via of NODES) {
       const request = { ...query('long', values), FilterExpression: searches };
-      expect(await call('Query', request, via)).toEqual(TOO_EXPENSIVE);
+      expect(JSON.parse(await tryApi(world, 'Query', request, via))).toEqual(TOO_EXPENSIVE);
     }
   });
 
@@ -136,15 +131,21 @@ describe('expensive expressions', () => {
       ConditionExpression: searches,
       ExpressionAttributeValues: values,
     };
-    expect(await call('DeleteItem', write)).toEqual(TOO_EXPENSIVE);
+    expect(JSON.parse(await tryApi(world, 'DeleteItem', write))).toEqual(TOO_EXPENSIVE);
     const where = times(140, () => 'contains(a, ?)').join(' OR ');
     const Statement = `DELETE FROM ${TableName} WHERE pk = 'long' AND sk = 0 AND (${where})`;
     const Parameters = Object.values(values).slice(0, 140);
-    expect(await call('ExecuteStatement', { Statement, Parameters })).toEqual(TOO_EXPENSIVE);
-    expect(await call('TransactWriteItems', { TransactItems: [{ Delete: write }] })).toMatchObject({
+    expect(JSON.parse(await tryApi(world, 'ExecuteStatement', { Statement, Parameters }))).toEqual(
+      TOO_EXPENSIVE,
+    );
+    expect(
+      JSON.parse(await tryApi(world, 'TransactWriteItems', { TransactItems: [{ Delete: write }] })),
+    ).toMatchObject({
       CancellationReasons: [{ Code: 'ValidationError', Message: TOO_EXPENSIVE.message }],
     });
-    expect(await call('GetItem', { TableName, Key, ConsistentRead: true })).toHaveProperty('Item');
+    expect(
+      await callApi(world, 'GetItem', { TableName, Key, ConsistentRead: true }),
+    ).toHaveProperty('Item');
   });
 
   test('[S7] a transaction commits if each of its conditions fits', async () => {
@@ -156,7 +157,7 @@ describe('expensive expressions', () => {
         ExpressionAttributeValues: values,
       },
     }));
-    expect(await call('TransactWriteItems', { TransactItems })).toEqual({});
+    await callApi(world, 'TransactWriteItems', { TransactItems });
   });
 
   test('[S7] a large value that is compared 150 times travels once', async () => {
@@ -164,10 +165,12 @@ describe('expensive expressions', () => {
     const expression = times(150, () => 'a=:a').join(' AND ');
     for (const via of NODES) {
       const request = { ...query('long', { ':a': a }), FilterExpression: expression };
-      expect(await call('Query', { ...request, Select: 'COUNT' }, via)).toMatchObject({ Count: 1 });
+      expect(await callApi(world, 'Query', { ...request, Select: 'COUNT' }, via)).toMatchObject({
+        Count: 1,
+      });
     }
     const condition = { ConditionExpression: expression, ExpressionAttributeValues: { ':a': a } };
     const request = { TableName, Key, UpdateExpression: 'REMOVE b', ...condition };
-    expect(await call('UpdateItem', request)).toEqual({});
+    await callApi(world, 'UpdateItem', request);
   });
 });
