@@ -3,7 +3,7 @@ import type { World, WorldOptions } from '../../src/sim/index.ts';
 import { assertDone } from '../../src/sim/run/requests.ts';
 import { isShardAtRest, type Table } from '../../src/state/controller/index.ts';
 import { ask, mapOf } from '../support/nodes.ts';
-import { callApi, formedWorld, makeWorld, nodeOf, sendApi } from '../support/world.ts';
+import { callApi, formedWorld, makeWorld, nodeOf, sendApi, tryApi } from '../support/world.ts';
 
 const TableName = 'sessions';
 const IndexName = 'by-user';

@@ -110,9 +110,7 @@ describe('a table with a local index', () => {
     };
     const described = async () => {
       await world.run(10_000);
-      const { Table } = JSON.parse(
-        await callApi(world, 'DescribeTable', { TableName: 'letters' }, 'n2'),
-      );
+      const { Table } = await callApi(world, 'DescribeTable', { TableName: 'letters' }, 'n2');
       const [{ ItemCount, IndexSizeBytes }] = Table.LocalSecondaryIndexes;
       return [Table.ItemCount, ItemCount, IndexSizeBytes];
     };

@@ -234,7 +234,7 @@ test('[V5] a vector index needs level 5 on every node', async () => {
   world.machine('n1').maxLevel = 4;
   await world.start();
   await world.until(() => world.isReady);
-  const refusal = /^Vector indexes need a newer version of Flotilla/;
+  const refusal = /"Vector indexes need a newer version of Flotilla/;
   const Create = vectorIndex('all');
   expect(await tryApi(world, 'CreateTable', vectorTable('old', [Create]))).toMatch(refusal);
   await callApi(world, 'CreateTable', vectorTable('old', []));
