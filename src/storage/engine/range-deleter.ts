@@ -5,12 +5,12 @@ import { type RangeTombstone, type RangeTombstones, rangeTombstone } from './ran
 import { inSpace, SPACE_BYTES } from './space.ts';
 
 /**
- * The maximum number of keys or bytes that one commit deletes. They are few, so that the commits of flushes do not wait long: the engine
- * reads each value that it deletes.
+ * The maximum number of keys or bytes that one commit deletes. The engine reads each value that it deletes, so that a flush waits about
+ * 10 ms for such a step. With a quarter of this size, the commits themselves took a third of the processor time.
  */
-export const DELETE_STEP = { keys: 500, bytes: 512 * 1024 } as const;
+export const DELETE_STEP = { keys: 2_000, bytes: 2 * 1024 * 1024 } as const;
 /** The estimate in a tombstone is stored after this many steps, so that it is about right after a restart. */
-const STEPS_PER_ESTIMATE = 64;
+const STEPS_PER_ESTIMATE = 16;
 /** One commit removes up to this many tombstones whose records are gone. Most tables are small, and have several. */
 const REMOVED_MAX = 64;
 

@@ -144,6 +144,31 @@ test('[E14] a range tombstone is flushed after five seconds, and nothing may be 
   expect(() => state.apply(2, 1, [{ key: utf8('gone!'), value: utf8('') }])).toThrow('[E14]');
 });
 
+test('[E14] the deletion of a large range continues after a crash between its steps', async () => {
+  const engine = new MemoryEngine();
+  const states = openReplicaStates(engine);
+  const state = await states.open(1);
+  const keys = ['before', ...Array.from({ length: 5_000 }, (_, i) => `gone${i}`), 'later'];
+  state.apply(
+    1,
+    1,
+    keys.map((key) => ({ key: utf8(key), value: utf8('v') })),
+  );
+  await state.flush();
+  state.apply(2, 1, [rangeTombstone(utf8('gone'), 5_000)]);
+  await state.flush();
+  await expect(states.deleteGarbage(() => Promise.reject(new Error('crash')))).rejects.toThrow();
+  expect(state.hiddenRecords).toBe(3_000);
+
+  const restarted = engine.crash();
+  const again = openReplicaStates(restarted);
+  await again.open(1);
+  await again.deleteGarbage();
+  const space = { from: Uint8Array.of(0, 0, 0, 1), to: Uint8Array.of(0, 0, 0, 2) };
+  const stored = collect(restarted.range(space)).map(({ key }) => utf8Text(key.subarray(4)));
+  expect(stored).toEqual(['before', 'later']);
+});
+
 test('[E14] a view keeps its records although a later range tombstone is flushed', async () => {
   const states = openReplicaStates(new MemoryEngine(), OPTIONS);
   const state = await states.open(1);

@@ -363,7 +363,7 @@ describe('several replicas in one engine', () => {
     const engine = new MemoryEngine();
     const states = openReplicaStates(engine);
     const gone = await states.open(1);
-    for (let i = 0; i < 1200; i++) gone.apply(i + 1, 1, [put(`k${10_000 + i}`, 'x')]);
+    for (let i = 0; i < 4800; i++) gone.apply(i + 1, 1, [put(`k${10_000 + i}`, 'x')]);
     await gone.flush();
     const state = await states.open(2);
     state.apply(1, 1, [put('a', '1')]);
@@ -393,7 +393,7 @@ describe('several replicas in one engine', () => {
       counts.push(left());
     });
     expect(states.hasGarbage).toBe(false);
-    expect(counts).toEqual([1200, 700, 200, 0]);
+    expect(counts).toEqual([4800, 2800, 800, 0]);
     expect(told).toEqual([]);
     expect(texts(state)).toEqual(['a=2']);
   });
@@ -413,7 +413,7 @@ describe('several replicas in one engine', () => {
     });
     const steps: number[] = [];
     await states.deleteGarbage(async (bytes) => void steps.push(bytes));
-    expect(steps).toEqual(Array(10).fill(3 * 200_008));
+    expect(steps).toEqual([11, 11, 8].map((values) => values * 200_008));
     expect(blocked).toBe(0);
   });
 
@@ -421,7 +421,7 @@ describe('several replicas in one engine', () => {
     let engine = new MemoryEngine();
     const states = openReplicaStates(engine);
     const [gone, kept] = [await states.open(1), await states.open(2)];
-    const many = Array.from({ length: 2500 }, (_, i) => put(`key ${i}`, 'value'));
+    const many = Array.from({ length: 10_000 }, (_, i) => put(`key ${i}`, 'value'));
     gone.apply(1, 1, many);
     kept.apply(1, 1, [put('a', '1')]);
     await Promise.all([gone.flush(), kept.flush()]);
