@@ -19,7 +19,7 @@ function programOf(level: ReleasedLevel): string[] {
 }
 
 test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes back to each release from its --max-level, and is upgraded for good, with all that was written in its tables, its stream and its archive', async () => {
-  const [old, middle, last] = [programOf(4), programOf(5), programOf(6)];
+  const [old, middle] = [programOf(4), programOf(5)];
   const present = [process.execPath, PROGRAM];
   const cluster = await ProcessCluster.create();
   onTestFinished(() => cluster.stop());
@@ -105,10 +105,13 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes b
   await replaceAll(middle, [], second);
   await checkAll(middle);
 
-  await replaceAll(present, ['--max-level', '6']);
-  await untilLevel(6);
-  await replaceAll(last, [], second);
-  await checkAll(last);
+  const later = (Object.keys(RELEASED).map(Number) as ReleasedLevel[]).filter((level) => level > 5);
+  for (const level of later) {
+    await replaceAll(present, ['--max-level', `${level}`]);
+    await untilLevel(level);
+    await replaceAll(programOf(level), [], second);
+    await checkAll(programOf(level));
+  }
 
   await replaceAll(present, []);
   await untilLevel(NEWEST_LEVEL);
@@ -120,7 +123,7 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes b
   await Promise.all([witness.checkStream(clients), witness.checkRestores()]);
 
   await cluster.process(first).end('SIGTERM');
-  for (const build of [old, middle, last]) {
+  for (const build of [old, middle, ...later.map(programOf)]) {
     const refused = await cluster.startNode(first, undefined, build).finished;
     expect(refused.code).toBe(1);
     expect(refused.stderr).toMatch(
