@@ -1,4 +1,4 @@
-// `npm test`: the static checks and the quick tier of test/tiers.ts, or the tier that TESTS names. A failed step does not stop the
+// `npm test`: the quick tier of test/tiers.ts, or the static checks and the tier that TESTS names. A failed step does not stop the
 // later ones. The last line is "N passed, N failed".
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -62,7 +62,7 @@ const steps = [...foreground, simulations];
 rmSync(REPORTS, { recursive: true, force: true });
 mkdirSync(REPORTS, { recursive: true });
 const failedSteps = [
-  ...(await runLanes([BUILD], STATIC_CHECKS)),
+  ...(await runLanes([BUILD], TIER === 'quick' ? [] : STATIC_CHECKS)),
   ...(await (IDLE_CGROUP ? runLanes(foreground, [simulations]) : runSteps(steps))),
 ];
 recordDurations(steps.flatMap(durationsOf));
