@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import type { Sample } from '../harness/comparison.ts';
 import type { Build } from '../harness/run.ts';
 import { Cluster, untilBalanced } from '../systems/cluster.ts';
+import { countCosts, MICROSECONDS } from './cost.ts';
 import type { Bucket } from './flotilla-round.ts';
 import { Operator } from './operator.ts';
 
@@ -28,7 +29,9 @@ export async function measureCompaction(
     cluster.nodes.reduce((sum, { directory }) => sum + allocatedIn(join(directory, folder)), 0) /
     1e6;
   const [before, engineBefore] = [megabytes(), megabytes('engine')];
+  const costs = countCosts(cluster, tenths.deleted.items);
   await new Operator(cluster, tenths.deleted.items).deleteTable('deleted');
+  const deletion = costs()[MICROSECONDS] ?? Number.NaN;
   const began = performance.now();
   const command = ['nodes', 'compact', '--endpoint', `http://127.0.0.1:${cluster.ports[0]}`];
   await promisify(execFile)(process.execPath, [join(build.tree, 'dist/cli/main.js'), ...command]);
@@ -36,7 +39,8 @@ export async function measureCompaction(
   const [after, engineAfter] = [megabytes(), megabytes('engine')];
   await cluster.remove();
   return {
-    seconds,
+    'µs for a deleted item': deletion,
+    'seconds of the compaction': seconds,
     'MB before': before,
     'MB after': after,
     'allocated bytes ÷ before': after / before,
