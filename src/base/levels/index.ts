@@ -4,15 +4,14 @@
  * same way.
  *
  * Code never compares a level with a number: it asks whether the level {@link supports} a feature. A new format or rule is a row of
- * {@link FEATURES}, at the newest level if that is not released yet. A release adds at most one level. The table of levels in
- * docs/internals/levels.md is generated from these rows.
+ * {@link FEATURES}, at the newest level if that is not released yet. A release adds at most one level.
  */
 export type FeatureLevel = number;
 
 export const FIRST_LEVEL: FeatureLevel = 1;
 export const NEWEST_LEVEL: FeatureLevel = 8;
 
-/** Each feature has its first level and a description for operators. */
+/** Each feature has its first level and a description. */
 export const FEATURES = {
   indexes: [2, 'secondary indexes'],
   transactions: [2, 'transactions'],
