@@ -305,6 +305,50 @@ describe('a store that is not mounted', () => {
     expect(mapOf(world).backups).toMatchObject({ archive: { name: archive }, failures: [] });
   });
 
+  // World 217 with --deletions --gathered
+  it('[P21] is not claimed if the mount goes just as the first file of the claim is written', async () => {
+    const { one, world, store, leader } = await mounted(1);
+    await one.create('orders', 10);
+    const name = leader();
+    const put = store.plain.put.bind(store.plain);
+    store.plain.put = (file, bytes) => {
+      if (!file.startsWith('claims/')) return put(file, bytes);
+      store.plain.put = put;
+      store.unmounted.store.add(name);
+      return store.mountPointOf(name).put(file, bytes);
+    };
+    const via = NODES.find((other) => other !== name);
+    const request = { TableName: 'orders', BackupName: 'first' };
+    const { BackupArn } = (await world.settle(one.ask('CreateBackup', request, {}, via)))
+      .BackupDetails;
+    await world.run(20_000);
+    expect([...store.unmounted.store]).toEqual([name]);
+    store.unmounted.store.clear();
+    await world.run(20_000);
+    expect(mapOf(world).backups?.failures).toEqual([]);
+    expect(await one.restored({ BackupArn })).toHaveLength(10);
+  });
+
+  it('[P21] is not taken for another store if the mount returns in the middle of a check', async () => {
+    const { one, world, store, leader } = await mounted(1);
+    await one.create('orders', 10);
+    await one.backUp('orders');
+    await world.run(3_000);
+    store.unmounted.store.add(leader());
+    await world.run(20_000);
+    // The leader has missed the claim, and now asks whether most hosts share this store.
+    const mountPoint = store.mountPointOf(leader());
+    const list = mountPoint.list.bind(mountPoint);
+    mountPoint.list = (folder) => {
+      if (!folder.startsWith('nodes/')) return list(folder);
+      store.unmounted.store.clear();
+      return store.plain.list(folder);
+    };
+    await world.until(() => store.unmounted.store.size === 0);
+    await world.run(10_000);
+    expect(mapOf(world).backups?.failures).toEqual([]);
+  });
+
   it('[P21] is not taken for a store without backups, exports and imports', async () => {
     const { one, world, store, beginImport, ended } = await mounted(11);
     const ImportArn = await beginImport();

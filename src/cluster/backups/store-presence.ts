@@ -34,7 +34,8 @@ export async function isPresent(store: BackupStore, map: ClusterMap): Promise<bo
     if (await store.get(`${folder}/${found}`, CLAIM_BYTES_MAX)) return true;
     return hasClaim(store, map, await namesIn(store, folder), found);
   }
-  if (await isInUse(store)) return true;
+  // The first file of the claim may have been written just as the store was unmounted, so that it proves nothing.
+  if (await isInUse(store, id)) return true;
   // The request of a cluster's first import is written before its claim.
   return (await isShared(store, map)) && (!isLoading(map) || (await hasFiles(store, TRANSFERS)));
 }
@@ -68,17 +69,17 @@ export async function isOfOtherCluster(store: BackupStore, map: ClusterMap): Pro
 
 /**
  * Whether the cluster may take a store without its claim for a new one. A table that is being loaded would then miss its files and be deleted,
- * so that it has to be complete first, or be deleted by its user.
+ * so that it has to be complete first, or be deleted by its user. The claim is looked for again at the end, since the mount may have
+ * come back after the caller has missed it.
  */
 export async function mayAdopt(store: BackupStore, map: ClusterMap): Promise<boolean> {
-  return !isLoading(map) && (await isShared(store, map));
+  return !isLoading(map) && (await isShared(store, map)) && !(await isPresent(store, map));
 }
 
-/** Whether any cluster has a backup, an archive or a claim in the store. No node writes these to a store that is not present. */
-export async function isInUse(store: BackupStore): Promise<boolean> {
-  for (const folder of [CLAIMS, CATALOGUE, ARCHIVES])
-    if (await hasFiles(store, folder)) return true;
-  return false;
+/** Whether the store has a backup, an archive, or a claim with another id than `except`. No node writes these to a store that is not present. */
+export async function isInUse(store: BackupStore, except?: string): Promise<boolean> {
+  for await (const id of store.list(CLAIMS)) if (id !== except) return true;
+  return (await hasFiles(store, CATALOGUE)) || hasFiles(store, ARCHIVES);
 }
 
 /** Whether most hosts have written to this store. An empty mount point has only the files of its own host. */
