@@ -34,8 +34,9 @@ export async function isPresent(store: BackupStore, map: ClusterMap): Promise<bo
     if (await store.get(`${folder}/${found}`, CLAIM_BYTES_MAX)) return true;
     return hasClaim(store, map, await namesIn(store, folder), found);
   }
-  // The first file of the claim may have been written just as the store was unmounted, so that it proves nothing.
-  if (await isInUse(store, id)) return true;
+  // The first file of the claim may have been written just as the store was unmounted, so that it proves nothing. A single host has no
+  // better proof.
+  if (await isInUse(store, countHosts(map.nodes) > 1 ? id : undefined)) return true;
   // The request of a cluster's first import is written before its claim.
   return (await isShared(store, map)) && (!isLoading(map) || (await hasFiles(store, TRANSFERS)));
 }
