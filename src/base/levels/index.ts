@@ -148,6 +148,7 @@ export const FEATURES = {
   'table-history': [8, "the console's charts of a table include the other nodes"],
   rollovers: [8, 'the tag `flotilla:end-stream-shards` takes effect'],
   compactions: [8, '`nodes compact`'],
+  'leader-chains': [8, 'chains of hand-overs spread the leaders also if no nodes share a host'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { levelFor } from '../../../src/base/levels/index.ts';
 import {
   type ClusterMap,
   type ControllerCommand,
@@ -18,9 +19,9 @@ class Cluster {
   readonly machine = new ControllerMachine();
   #dead: readonly NodeName[] = [];
 
-  constructor(zones: readonly string[]) {
+  constructor(zones: readonly string[], groups?: number) {
     const nodes = zones.map((zone, i) => nodeOf(i + 1, zone));
-    this.apply({ kind: 'form', clusterId: 'aa', nodes });
+    this.apply({ kind: 'form', clusterId: 'aa', nodes, ...(groups && { groups }) });
   }
 
   get map(): ClusterMap {
@@ -95,6 +96,26 @@ test('[C15] the nodes of the preferred zone share the leaders, whichever nodes j
     }
   });
   fc.assert(property, { numRuns: 40 });
+});
+
+test('[C5] the leaders are spread evenly after a growth, also between nodes that share no group', () => {
+  const spreadAt = (level: number, [first, groups, more]: readonly [number, number, number]) => {
+    const cluster = new Cluster(Array(first).fill(''), groups);
+    const incarnations = cluster.map.nodes.map(({ incarnation }) => incarnation);
+    cluster.apply({ kind: 'raise-level', level, incarnations });
+    for (let i = 1; i <= more; i++) cluster.apply({ kind: 'add-node', node: nodeOf(first + i) });
+    cluster.settle();
+    const leaders = cluster.map.groups.slice(1).map(({ replicas }) => replicas[0]?.node);
+    return spreadOf(
+      cluster.map.nodes.map(({ name }) => leaders.filter((node) => node === name).length),
+    );
+  };
+  const growths = [3, 4, 5].flatMap((first) =>
+    [3, 6, 8].flatMap((groups) => [1, 2, 3, 4].map((more) => [first, groups, more] as const)),
+  );
+  const unevenAt = (level: number) => growths.filter((growth) => spreadAt(level, growth) > 1);
+  expect(unevenAt(levelFor('leader-chains'))).toEqual([]);
+  expect(unevenAt(levelFor('leader-chains') - 1)).not.toEqual([]);
 });
 
 function nodeOf(number: number, zone = '') {

@@ -13,7 +13,7 @@ export interface HandOver {
 
 /**
  * Finds changes of preferred leaders that together take one group from a node and give one to a node that leads at least two fewer. Each
- * node in between takes one group and gives another one away. The nodes of a host share no group, so that often no single change does this.
+ * node in between takes one group and gives another one away. No single change does this if those two nodes share no group, like the nodes of a host.
  * Returns no changes if the leaders cannot be spread better.
  */
 export function leaderChain(

@@ -80,9 +80,9 @@ export function nextSteps(map: ClusterMap, troubles: Troubles): readonly Step[] 
     for (const find of evening) {
       for (let step = find(board); step; step = find(board)) board.take(step);
     }
-    if (board.hasSharedHosts) {
-      chainLeaders(board);
-      const step = board.leaderZone === undefined ? leadStep(board) : undefined;
+    if (board.hasSharedHosts || supports(map.level, 'leader-chains')) chainLeaders(board);
+    if (board.hasSharedHosts && board.leaderZone === undefined) {
+      const step = leadStep(board);
       if (step) board.take(step);
     }
   }
