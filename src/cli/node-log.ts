@@ -1,6 +1,7 @@
 import { writeSync } from 'node:fs';
 import { type Logger, pino } from 'pino';
 import { eventText, type NodeEvent } from '../base/monitor/index.ts';
+import { limitExit } from '../platform/system/index.ts';
 import { SharedWatchdog } from '../platform/watchdog/index.ts';
 
 // Writes log lines to stderr. If a line cannot be written, because the disk is full or the terminal is gone, only this line is lost. The
@@ -31,6 +32,7 @@ export function openLog(base: Readonly<Record<string, string>>): NodeLog {
   };
   process.on('uncaughtException', fatal);
   process.on('unhandledRejection', fatal);
+  limitExit();
   return {
     log,
     watchdog: new SharedWatchdog(log.bindings(), (message) => log.warn(message)),

@@ -32,7 +32,8 @@ test('[C5] [O1] three nodes shrink to one by the commands of the manual', async 
       `${node.name} is removed`,
       async () => (await nodes('remove', node.name)).code === 0,
     );
-    await until(`${node.name} ends`, () => !cluster.process(node).isRunning);
+    const { code, stderr } = await cluster.process(node).exited();
+    expect([code, stderr]).toEqual([1, expect.stringContaining('was removed from cluster')]);
   }
   await cluster.process(last).end('SIGKILL');
   cluster.startNode(last);

@@ -100,6 +100,14 @@ export class FlotillaProcess {
     return this.child.exitCode === null && this.child.signalCode === null;
   }
 
+  /** Waits until the process exits by itself. If it does not, the error has its last lines. */
+  async exited(): Promise<Finished> {
+    await until('the process exits', () => !this.isRunning).catch((error: Error) => {
+      throw new Error(`${error.message}; it said: ${JSON.stringify(this.stderr.slice(-2000))}`);
+    });
+    return this.finished;
+  }
+
   async end(signal: NodeJS.Signals): Promise<Finished> {
     this.child.kill(signal);
     return this.finished;
