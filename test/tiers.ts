@@ -16,11 +16,13 @@ type Row = readonly [pattern: RegExp, project: Project, tier: Tier];
 
 /** Unit tests that take many seconds for large inputs or long random histories. */
 const LONG_UNIT_TESTS = [
+  'api/dynamodb/large-requests',
   'api/dynamodb/random-statements',
   'cluster/backups/merge',
   'cluster/group/membership',
   'cluster/jobs/index-feeder',
   'inputs/inputs',
+  'platform/lmdb/fragments',
   'platform/lmdb/lmdb',
   'server/audit/requests',
   'server/http/admission',
@@ -31,7 +33,9 @@ const LONG_UNIT_TESTS = [
   'state/item/compact',
   'state/item/work',
   'state/store/compact-items',
+  'state/store/moves',
   'state/store/vectors',
+  'storage/engine/range-tombstones',
   'tools/failover/race',
   'tools/formats/documents',
 ];
@@ -57,7 +61,6 @@ export const TIERS: readonly Row[] = [
   [/^worlds\/everyday$/, 'sim', 'quick'],
   [/^worlds\/resharding$/, 'sim', 'quick'],
   [/^worlds\/failover$/, 'sim', 'quick'],
-  [/^worlds\/exactly-once$/, 'sim', 'quick'],
   [/^worlds\/[^.]+$|\.sim$/, 'sim', 'all'],
 
   [/^mit\/sharded\/[^.]+$/, 'mit', 'all'],
