@@ -62,6 +62,9 @@ test.each([6, 7])(
 
     const names = async () => (await ask(first, 'ListTables', {})).body['TableNames'] as string[];
     await until('the deleted table is gone', async () => !(await names()).includes(WRECK));
+    await until('its records are gone', async () =>
+      (await cluster.status()).nodes.every(({ recordsToDelete }) => !recordsToDelete),
+    );
     await cluster.createTable(WRECK);
     expect(await itemsOf(first, WRECK)).toEqual([]);
   },
