@@ -41,7 +41,7 @@ test('[V2] [V4] [F32] a cluster of the released build is upgraded node by node u
   await cluster.process(first).end('SIGTERM');
   const refused = await cluster.startNode(first, undefined, old).finished;
   expect(refused.code).toBe(1);
-  expect(refused.stderr.trim().split('\n')).toEqual([expect.stringContaining('has format 13')]);
+  expect(refused.stderr).toMatch(/^.*has format \d+, which is not known here\n$/);
   cluster.startNode(first);
   await cluster.ready();
 });
