@@ -178,7 +178,8 @@ groups:
         # The wait is longer than the window, so that the errors of a single failover raise no alert.
         expr: >-
           sum by (job, instance) (
-            rate(flotilla_api_requests_total{outcome="InternalServerError"}[2m]) or rate(flotilla_http_failures_total[2m])
+            rate(flotilla_api_requests_total{outcome="InternalServerError"}[2m])
+            or rate(flotilla_http_failures_total[2m])
           ) / sum by (job, instance) (
             rate(flotilla_api_requests_total[2m]) or rate(flotilla_http_failures_total[2m])
           ) > 0.01
@@ -186,5 +187,6 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} answers {{ $value | humanizePercentage }} of its requests with a server error.'
+          summary: >-
+            {{ $labels.instance }} answers {{ $value | humanizePercentage }} of its requests with a server error.
           description: Run `flotilla doctor`, and read the log of the node.
