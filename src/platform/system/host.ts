@@ -19,11 +19,10 @@ export function nodeHost(): {
 
 function checkpoint(): (() => void) | undefined {
   try {
+    // The flag stays on, since V8 discards the bytecode of a function that is not called for a while, and later parses it again.
     setFlagsFromString('--allow-natives-syntax');
     return new Function('%PerformMicrotaskCheckpoint()') as () => void;
   } catch {
     return undefined;
-  } finally {
-    setFlagsFromString('--no-allow-natives-syntax');
   }
 }
