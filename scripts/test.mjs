@@ -39,6 +39,7 @@ const simulations = {
   node: newestOf([process.execPath, ...OTHER_NODES]),
 };
 const foreground = [
+  ...(TIER === 'quick' ? [] : STATIC_CHECKS),
   testStep('unit tests', '--project=unit'),
   testStep('tests on real processes', '--project=process', '--project=alone'),
   // CI has time only for the first of them, which is the oldest supported one.
@@ -62,7 +63,7 @@ const steps = [...foreground, simulations];
 rmSync(REPORTS, { recursive: true, force: true });
 mkdirSync(REPORTS, { recursive: true });
 const failedSteps = [
-  ...(await runLanes([BUILD], TIER === 'quick' ? [] : STATIC_CHECKS)),
+  ...(await runSteps([BUILD])),
   ...(await (IDLE_CGROUP ? runLanes(foreground, [simulations]) : runSteps(steps))),
 ];
 recordDurations(steps.flatMap(durationsOf));

@@ -3,8 +3,9 @@ import { readdirSync } from 'node:fs';
 /** The projects of vitest.config.ts, which say how a file is run. */
 export type Project = 'unit' | 'mit' | 'sim' | 'process' | 'alone';
 /**
- * Each tier includes those before it. `npm test` runs `quick`, which needs nothing but Node.js. `.ci/run` runs `all`, which has every check
- * of data and of stored formats. `.ci/release` runs `release`, which adds the long tests and asserts real durations.
+ * Each tier includes those before it. `npm test` runs `quick`, which needs nothing but Node.js. `.ci/run` runs `all`, which checks
+ * every feature and opens the data of every release. `.ci/release` runs `release`, which adds the long tests and further variants, and asserts
+ * real durations.
  */
 export type Tier = (typeof ORDER)[number];
 const ORDER = ['quick', 'all', 'release', 'on-request'] as const;
@@ -40,6 +41,30 @@ const LONG_UNIT_TESTS = [
   'tools/formats/documents',
 ];
 
+/** CI has no time for these. Shorter tests of the same features stay in the tier `all`. */
+const LONG_SIMULATIONS = [
+  'cluster/jobs/busy-shards.sim',
+  'sim/command.sim',
+  'worlds/bursts',
+  'worlds/neighbours',
+];
+const LONG_PROCESS_TESTS = [
+  'console/cluster.process',
+  'console/requests.process',
+  'process/drill',
+  'process/package',
+  'process/region-drill',
+  'process/usage',
+  'server/library/programs.process',
+  'tools/stack/dev.process',
+  'tools/transfer/migrate-command.process',
+  'tools/triggers/commands.process',
+];
+
+function rowsOf(names: readonly string[], project: Project, tier: Tier): Row[] {
+  return names.map((name) => [new RegExp(`^${name}$`), project, tier]);
+}
+
 /** The first row that matches decides. A pattern sees the path below test/, without `.test.ts`. */
 export const TIERS: readonly Row[] = [
   [/^process\/(endurance|overload|slow-neighbours)\.alone$/, 'alone', 'release'],
@@ -50,6 +75,9 @@ export const TIERS: readonly Row[] = [
   // The rolling upgrade from level 1. Its data and its messages are also checked by released-data and worlds/released.sim.
   [/^process\/upgrade$/, 'process', 'release'],
   [/^process\/compaction-kills$/, 'process', 'release'],
+  ...rowsOf(LONG_PROCESS_TESTS, 'process', 'release'),
+  ...rowsOf(LONG_SIMULATIONS, 'sim', 'release'),
+  [/^mit\/sharded\/library$/, 'mit', 'release'],
   // Like the other sessions of OpenTofu (test/clients), it takes minutes and needs the provider for AWS.
   [/^process\/region-opentofu$/, 'process', 'on-request'],
 
@@ -67,7 +95,7 @@ export const TIERS: readonly Row[] = [
   [/^mit\/kv\/versioned-single$/, 'mit', 'all'],
   [/^mit\/[^.]+$/, 'mit', 'quick'],
 
-  ...LONG_UNIT_TESTS.map((name): Row => [new RegExp(`^${name}$`), 'unit', 'all']),
+  ...rowsOf(LONG_UNIT_TESTS, 'unit', 'all'),
   [/^[^.]+$/, 'unit', 'quick'],
 ];
 
@@ -93,6 +121,11 @@ export function rowOf(file: string): Row {
 /** Whether this run includes a tier, for the parts of a file that belong to a later tier than the file. */
 export function includesTier(tier: Tier, run = TIER): boolean {
   return ORDER.indexOf(tier) <= ORDER.indexOf(run);
+}
+
+/** Returns the cases of a test: those for every tier, and in the tier `release` also the further ones. */
+export function cases<Case>(usual: readonly Case[], further: readonly Case[]): readonly Case[] {
+  return includesTier('release') ? [...usual, ...further] : usual;
 }
 
 export function filesOf(project: Project, tier: Tier): string[] {

@@ -139,7 +139,7 @@ export function isSeeded(file: string): boolean {
 export function stepsOfRound(isWhole: boolean, folder: string): Step[] {
   const files = [
     ...(['sim', 'mit', 'unit'] as const)
-      .flatMap((project) => filesOf(project, 'all'))
+      .flatMap((project) => filesOf(project, 'release'))
       .filter((file) => isWhole || isSeeded(file)),
     ...(['process', 'alone'] as const)
       .flatMap((project) => filesOf(project, 'all'))

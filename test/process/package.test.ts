@@ -15,7 +15,6 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { includesTier } from '../tiers.ts';
 import { call, FlotillaProcess, freePorts, until } from './processes.ts';
 
 /** What people install, made of what is committed, and used outside of the repository. */
@@ -59,10 +58,7 @@ let root: string;
 let clone: string;
 /** Empty projects that have the package from there, by where it is from. */
 const projects = { tarball: '', 'git URL': '' };
-/** The installation from a git URL builds the package from nothing, which takes minutes. */
-const SOURCES = includesTier('release')
-  ? (['tarball', 'git URL'] as const)
-  : (['tarball'] as const);
+const SOURCES = ['tarball', 'git URL'] as const;
 
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'flotilla-package-'));

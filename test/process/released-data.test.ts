@@ -4,14 +4,16 @@ import { afterEach, expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { checkAccess, masterKeyFileOf } from '../fixtures/access.ts';
 import { Era } from '../fixtures/era.ts';
-import { ENDS, itemsOf, type Kept, levelOf, shardsOf, unpack } from '../fixtures/kept.ts';
+import { type End, itemsOf, type Kept, levelOf, shardsOf, unpack } from '../fixtures/kept.ts';
 import { checkLedger, locksOf, makeTransfers } from '../fixtures/ledger.ts';
 import { checkOldVoyages, checkVoyages, storeArguments } from '../fixtures/voyages.ts';
 import type { Item } from '../fixtures/writer.ts';
+import { cases } from '../tiers.ts';
 import { type ClusterNode, call, PROGRAM, ProcessCluster, until } from './processes.ts';
 
 /** Data directories that released builds wrote (test/fixtures/make.ts), opened by this one. */
 const LEVELS = [1, 3, 4];
+const ENDS = cases<End>(['killed'], ['stopped']);
 /** The time from the end of a fixture to the first start and to the second, in milliseconds. */
 const [SOON_MS, LATER_MS] = [10_000, 400 * 86_400_000];
 const MORE = 50;

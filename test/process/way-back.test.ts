@@ -1,25 +1,43 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import { levelFor, NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { checkAccess, grantAccess, masterKeyFileOf } from '../fixtures/access.ts';
 import { itemsOf, levelOf } from '../fixtures/kept.ts';
 import { checkLedger, createLedger, makeTransfers } from '../fixtures/ledger.ts';
 import { storeArguments } from '../fixtures/voyages.ts';
 import { Writer } from '../fixtures/writer.ts';
-import { RELEASED, type ReleasedLevel, releasedTree } from '../support/released.ts';
+import { LAST_RELEASED, RELEASED, type ReleasedLevel, releasedTree } from '../support/released.ts';
 import { inCanonicalOrder } from '../support/unordered.ts';
+import { includesTier } from '../tiers.ts';
 import { type ClusterNode, FlotillaProcess, PROGRAM, ProcessCluster, until } from './processes.ts';
 import { replace, SdkClients, TABLE } from './rolling.ts';
 import { Witness } from './witness.ts';
 
 const TRANSFERS_OF_A_STEP = 5;
+/** Level 4 is the first with streams and archives. Each release takes about a minute, so that CI begins with the last one. */
+const OLD_LEVEL = includesTier('release') ? 4 : LAST_RELEASED;
+const LATER_LEVELS = (Object.keys(RELEASED).map(Number) as ReleasedLevel[]).filter(
+  (level) => level > OLD_LEVEL,
+);
 
 function programOf(level: ReleasedLevel): string[] {
   return [process.execPath, join(releasedTree(RELEASED[level]), 'dist/cli/main.js')];
 }
 
-test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes back to each release from its --max-level, and is upgraded for good, with all that was written in its tables, its stream and its archive', async () => {
-  const [old, middle] = [programOf(4), programOf(5)];
+function untilRewritten(cluster: ProcessCluster): Promise<void> {
+  const { nodes } = cluster;
+  return until('the items are rewritten', async () => {
+    const metrics = nodes.map(({ httpPort }) => fetch(`http://127.0.0.1:${httpPort}/metrics`));
+    const texts = await Promise.all(metrics.map(async (response) => (await response).text()));
+    const hasRun = (await Promise.all(nodes.map((node) => cluster.status(node)))).some((status) =>
+      JSON.stringify(status).includes('"rewrite"'),
+    );
+    return hasRun && texts.every((text) => text.includes('\nflotilla_shards_to_rewrite 0\n'));
+  });
+}
+
+test('[V1] [V2] [V4] [Y1] [P7] a cluster of a released build is upgraded under load, goes back to each release from its --max-level, and is upgraded for good, with all that was written in its tables, its stream and its archive', async () => {
+  const old = programOf(OLD_LEVEL);
   const present = [process.execPath, PROGRAM];
   const cluster = await ProcessCluster.create();
   onTestFinished(() => cluster.stop());
@@ -33,7 +51,7 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes b
   cluster.nodeArguments = usual;
   for (const node of nodes) cluster.startNode(node, undefined, old);
   await cluster.ready();
-  await untilLevel(4);
+  await untilLevel(OLD_LEVEL);
   await cluster.createTable(TABLE);
   await createLedger(first);
   // The third node will require a key at times.
@@ -63,14 +81,14 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes b
     for (const node of nodes) await checkLedger(node, { acknowledged, inFlight: [] });
   };
 
-  await replaceAll(present, ['--max-level', '4']);
+  await replaceAll(present, ['--max-level', `${OLD_LEVEL}`]);
   // The present build writes tables, items, keys and policies, which the old one has to read.
   const writer = new Writer(second);
   await writer.createTables();
   await writer.putAll();
   await writer.change(0);
   const access = await grantAccess(second, present);
-  expect(await levels()).toEqual([4, 4, 4]);
+  expect(await levels()).toEqual(nodes.map(() => OLD_LEVEL));
 
   /** The clients have no key, so the node that requires one is out of their service. */
   const checkAll = async (build: readonly string[]) => {
@@ -90,25 +108,11 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes b
   await checkAll(old);
   await witness.mark('back', clients);
 
-  await replaceAll(present, ['--max-level', '5']);
-  await untilLevel(5);
-  await until('the items are rewritten', async () => {
-    const metrics = nodes.map(({ httpPort }) => fetch(`http://127.0.0.1:${httpPort}/metrics`));
-    const texts = await Promise.all(metrics.map(async (response) => (await response).text()));
-    const hasRun = (await Promise.all(nodes.map((node) => cluster.status(node)))).some((status) =>
-      JSON.stringify(status).includes('"rewrite"'),
-    );
-    return hasRun && texts.every((text) => text.includes('\nflotilla_shards_to_rewrite 0\n'));
-  });
-
-  // 0.3.0 has to read the compact items that the present build wrote.
-  await replaceAll(middle, [], second);
-  await checkAll(middle);
-
-  const later = (Object.keys(RELEASED).map(Number) as ReleasedLevel[]).filter((level) => level > 5);
-  for (const level of later) {
+  for (const level of LATER_LEVELS) {
     await replaceAll(present, ['--max-level', `${level}`]);
     await untilLevel(level);
+    // The released build has to read the compact items that the present build wrote.
+    if (level === levelFor('compact-items')) await untilRewritten(cluster);
     await replaceAll(programOf(level), [], second);
     await checkAll(programOf(level));
   }
@@ -123,7 +127,7 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes b
   await Promise.all([witness.checkStream(clients), witness.checkRestores()]);
 
   await cluster.process(first).end('SIGTERM');
-  for (const build of [old, middle, ...later.map(programOf)]) {
+  for (const build of [old, ...LATER_LEVELS.map(programOf)]) {
     const refused = await cluster.startNode(first, undefined, build).finished;
     expect(refused.code).toBe(1);
     expect(refused.stderr).toMatch(

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { nodeHost } from '../../src/platform/system/index.ts';
 import { type Drawn, FAULTS, type FaultKind, runWorld } from '../../src/sim/index.ts';
+import { cases } from '../tiers.ts';
 
 /** Faults that do not prevent each other, and the conditions under which they can occur. */
 interface Group {
@@ -70,12 +71,12 @@ const WITH_CONDITIONS: readonly Group[] = [
 const PLACED = new Set([...DAMAGE, ...WITH_CONDITIONS.flatMap(({ faults }) => faults)]);
 /** A new fault is among these unless it is named above. */
 const OTHERS = FAULTS.filter((kind) => !PLACED.has(kind));
-const GROUPS: readonly Group[] = [
-  ...DAMAGE.map((kind, i) => ({
+const GROUPS = cases<Group>(
+  DAMAGE.map((kind, i) => ({
     faults: [kind, ...OTHERS.filter((_, k) => k % DAMAGE.length === i)],
   })),
-  ...WITH_CONDITIONS,
-];
+  WITH_CONDITIONS,
+);
 
 test.each(GROUPS.map((group) => [group.faults.join(', '), group] as const))(
   '[R2] [D1] [S3] [Q3] a simulated world survives %s',

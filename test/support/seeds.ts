@@ -1,4 +1,5 @@
 // The seeds of all randomised tests. They are the same in every run, unless SEEDS or FIRST_SEED asks for others, as .ci/nightly does.
+import { includesTier } from '../tiers.ts';
 
 function numberOf(variable: string): number | undefined {
   const text = process.env[variable];
@@ -10,7 +11,8 @@ function numberOf(variable: string): number | undefined {
 
 export const FIRST_SEED = numberOf('FIRST_SEED') ?? 1;
 
-/** Returns consecutive seeds from {@link FIRST_SEED} on. The variable SEEDS replaces `count`. */
+/** Returns consecutive seeds from {@link FIRST_SEED} on. The tiers before `release` take half of `count`, and the variable SEEDS replaces it. */
 export function seeds(count: number): number[] {
-  return Array.from({ length: numberOf('SEEDS') ?? count }, (_, i) => FIRST_SEED + i);
+  const usual = includesTier('release') ? count : Math.ceil(count / 2);
+  return Array.from({ length: numberOf('SEEDS') ?? usual }, (_, i) => FIRST_SEED + i);
 }
