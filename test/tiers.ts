@@ -51,10 +51,7 @@ const LONG_SIMULATIONS = [
 const LONG_PROCESS_TESTS = [
   'console/cluster.process',
   'console/requests.process',
-  'process/drill',
   'process/package',
-  'process/region-drill',
-  'process/usage',
   'server/library/programs.process',
   'tools/stack/dev.process',
   'tools/transfer/migrate-command.process',
