@@ -114,6 +114,8 @@ test('[M4] an import gets through throttling, a target that is away, SIGKILL and
   const saved = () =>
     JSON.parse(readFileSync(shell.path('flotilla-import-many.json'), 'utf8')).rows as number;
   let savedFirst = 0;
+  let slowUntil: number | undefined;
+  const throttled = { error: 'ProvisionedThroughputExceededException' };
   const takingOnly = (count: number, writes: Typed[]) => ({
     input: { RequestItems: { many: writes.slice(0, count) } },
     adding: { UnprocessedItems: { many: writes.slice(count) } },
@@ -124,13 +126,14 @@ test('[M4] an import gets through throttling, a target that is away, SIGKILL and
     const first = Number(/item (\d+)/.exec(JSON.stringify(writes))?.[1]);
     if (mode === 'leaving') return first < 500 ? 'pass' : 'close';
     if (mode === 'slow') {
-      // Progress is saved once a second. Until then the target takes a few items of each batch, so that the import backs off.
-      if (saved() > savedFirst) return 'hold';
-      return writes.length <= 3 ? 'pass' : takingOnly(3, writes);
+      // Progress is saved when rows are done and a second has passed. However fast the machine is, this run gets no further than row 1000.
+      if (first >= 1_000) return 'hold';
+      slowUntil ??= performance.now() + 1_000;
+      return performance.now() < slowUntil ? throttled : 'pass';
     }
     expect(first).toBeGreaterThan(savedFirst);
     if (JSON.stringify(writes).includes('"item 1777"')) return { error: 'ValidationException' };
-    if (++batches % 5 === 0) return { error: 'ProvisionedThroughputExceededException' };
+    if (++batches % 5 === 0) return throttled;
     if (writes.length < 20) return 'pass';
     return takingOnly(10, writes);
   });
