@@ -5,7 +5,7 @@ import { checkBackups } from '../../src/server/doctor/backup-checks.ts';
 import { type Image, SimStore, type World, type WorldOptions } from '../../src/sim/index.ts';
 import { mapOf } from './nodes.ts';
 import { tableWithKey } from './streams.ts';
-import { formedWorld, statusOf } from './world.ts';
+import { formedWorld, sendApi, statusOf } from './world.ts';
 
 export const ON = { PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true } };
 
@@ -83,14 +83,7 @@ export class BackupWorld {
     more: Partial<ApiRequest> = {},
     via = 'n1',
   ): Promise<Body> {
-    const { router: database, backups, runs } = this.world.machine(via);
-    if (!database) throw new Error(`${via} does not run`);
-    const request = {
-      target: `DynamoDB_20120810.${operation}`,
-      body: new TextEncoder().encode(JSON.stringify(parameters)),
-      ...more,
-    };
-    const { error, body } = await runs.handle(request, { database, backups, address: '' });
+    const { error, body } = await sendApi(this.world, operation, parameters, via, more);
     return error ?? JSON.parse(new TextDecoder().decode(body));
   }
 

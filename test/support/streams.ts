@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import { type ApiRequest, handle } from '../../src/api/dynamodb/index.ts';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
+import type { ApiRequest } from '../../src/api/dynamodb/index.ts';
+import { utf8Text } from '../../src/base/bytes/index.ts';
 import {
   type Ask,
   type Image,
@@ -11,7 +11,7 @@ import {
 } from '../../src/sim/index.ts';
 import { isShardAtRest, ROLLOVER_TAG, type Table } from '../../src/state/controller/index.ts';
 import { mapOf } from './nodes.ts';
-import { nodeOf, routerOf } from './world.ts';
+import { nodeOf, sendApi } from './world.ts';
 
 export function streamOn(StreamViewType = 'NEW_AND_OLD_IMAGES') {
   return { StreamSpecification: { StreamEnabled: true, StreamViewType } };
@@ -66,12 +66,13 @@ export class StreamApi {
 
   /** Needs somebody else to let the time pass. */
   readonly ask: Ask = async (operation, parameters) => {
-    const request = {
-      target: `DynamoDB_20120810.${operation}`,
-      body: utf8(JSON.stringify(parameters)),
-    };
-    const context = { database: routerOf(this.#world, this.#via), address: '' };
-    const { error, body } = await handle({ ...request, ...this.#more }, context);
+    const { error, body } = await sendApi(
+      this.#world,
+      operation,
+      parameters,
+      this.#via,
+      this.#more,
+    );
     return error ?? JSON.parse(utf8Text(body) || '{}');
   };
 

@@ -1,10 +1,10 @@
 import { beforeAll, expect, test } from 'vitest';
-import { type ApiRequest, handle } from '../../src/api/dynamodb/index.ts';
-import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
+import type { ApiRequest } from '../../src/api/dynamodb/index.ts';
+import { utf8Text } from '../../src/base/bytes/index.ts';
 import { keyOf, TABLE } from '../api/dynamodb/access-requests.ts';
 import { type Json, N, S } from '../api/dynamodb/helpers.ts';
 import { allow, arn, callerWith, policy, variable } from '../support/policies.ts';
-import { formedWorld, makeWorld, routerOf } from '../support/world.ts';
+import { formedWorld, makeWorld, sendApi } from '../support/world.ts';
 
 let world: Awaited<ReturnType<typeof formedWorld>>;
 
@@ -14,12 +14,7 @@ async function send(
   request: object,
   more: Partial<ApiRequest> = {},
 ): Promise<Json> {
-  const sent = {
-    target: `DynamoDB_20120810.${operation}`,
-    body: utf8(JSON.stringify(request)),
-    ...more,
-  };
-  const { error, body } = await handle(sent, { database: routerOf(world, node), address: '' });
+  const { error, body } = await sendApi(world, operation, request, node, more);
   return error ? { error } : JSON.parse(utf8Text(body));
 }
 

@@ -1,6 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { handle } from '../../src/api/dynamodb/index.ts';
-import { utf8 } from '../../src/base/bytes/index.ts';
 import { HINT_BYTES_MAX, parseHint } from '../../src/base/hints/index.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
 import type { ShardRecord } from '../../src/state/controller/index.ts';
@@ -9,7 +7,7 @@ import { type Application, FailoverWorld, processAddress } from '../support/fail
 import { ask, isEven, mapOf } from '../support/nodes.ts';
 import { allow, callerWith } from '../support/policies.ts';
 import { releasedSoftware } from '../support/released-software.ts';
-import { createTable, formedWorld, routerOf } from '../support/world.ts';
+import { createTable, formedWorld, sendApi } from '../support/world.ts';
 
 const TableName = 'Calls';
 const CALLS = 60;
@@ -248,10 +246,9 @@ test('[FO5] a hint comes with a failed condition, never with a refusal, and has 
   }
   const caller = callerWith('app', allow('DeleteItem', TableName));
   const send = async (operation: string, input: object, route: string | undefined) => {
-    const body = utf8(JSON.stringify({ TableName, Key: { pk: S('a') }, ...input }));
-    const request = { target: `DynamoDB_20120810.${operation}`, body, caller, route };
-    const context = { database: routerOf(world, 'n2'), address: '' };
-    const { error, headers } = await world.settle(handle(request, context));
+    const request = { TableName, Key: { pk: S('a') }, ...input };
+    const response = sendApi(world, operation, request, 'n2', { caller, route });
+    const { error, headers } = await world.settle(response);
     return [error, headers?.[1]] as const;
   };
   const failing = { ConditionExpression: 'attribute_exists(pk)' };
