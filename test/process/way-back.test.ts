@@ -127,8 +127,9 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of a released build is upgraded under l
   await Promise.all([witness.checkStream(clients), witness.checkRestores()]);
 
   await cluster.process(first).end('SIGTERM');
-  for (const build of [old, ...LATER_LEVELS.map(programOf)]) {
-    const refused = await cluster.startNode(first, undefined, build).finished;
+  // The last release knows the newest level until a new format raises it.
+  for (const level of [OLD_LEVEL, ...LATER_LEVELS].filter((one) => one < NEWEST_LEVEL)) {
+    const refused = await cluster.startNode(first, undefined, programOf(level)).finished;
     expect(refused.code).toBe(1);
     expect(refused.stderr).toMatch(
       /^flotilla: the data directory has format \d+, which is not known here\n$/,
