@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
+import { FEATURES } from '../../src/base/levels/index.ts';
 import { publicNames } from '../support/public-names.ts';
-import { RELEASED, releasedTree } from '../support/released.ts';
+import { LAST_RELEASED, RELEASED, releasedTree } from '../support/released.ts';
+import { releasedExports } from '../support/released-software.ts';
 
 const present = publicNames('.');
 
@@ -28,3 +30,15 @@ test.each(Object.values(RELEASED))(
     expect(released.filter((name) => !present.has(name))).toEqual([]);
   },
 );
+
+test('[V1] no feature has joined or left a released level', async () => {
+  type Levels = { FEATURES: Record<string, readonly [level: number, about: string]> };
+  const levelsOf = (build: Levels) =>
+    Object.fromEntries(
+      Object.entries(build.FEATURES)
+        .map(([name, [level]]) => [name, level] as const)
+        .filter(([, level]) => level <= LAST_RELEASED),
+    );
+  const released = await releasedExports<Levels>(LAST_RELEASED, 'base/levels/index.js');
+  expect(levelsOf({ FEATURES })).toEqual(levelsOf(released));
+});

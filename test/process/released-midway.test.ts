@@ -1,10 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import { NEWEST_LEVEL, supports } from '../../src/base/levels/index.ts';
 import { Era } from '../fixtures/era.ts';
 import { itemsOf, levelOf } from '../fixtures/kept.ts';
 import {
   CARGO,
   CARGO_ITEMS,
+  CHART_ITEMS,
+  CHARTS,
+  hasMidway,
   IMPORTED,
   IMPORTED_ROWS,
   INDEX,
@@ -19,6 +22,7 @@ import {
   WRECK,
 } from '../fixtures/midway.ts';
 import { ask, type Item } from '../fixtures/writer.ts';
+import { RELEASED_LEVELS } from '../support/released.ts';
 import { type ClusterNode, PROGRAM, ProcessCluster, until } from './processes.ts';
 import { recordsOf } from './recorded.ts';
 
@@ -28,7 +32,7 @@ const LATER_MS = 3_600_000;
 const byKey = (items: readonly Item[]) =>
   Object.fromEntries(items.map((item) => [(item['pk'] as { S: string }).S, item]));
 
-test.each([6, 7])(
+test.each(RELEASED_LEVELS.filter(hasMidway))(
   '[V1] [S8] [Y1] a cluster of level %i that was killed finishes its import, backfill and deletion, has its stream, and remembers its retried calls',
   async (level) => {
     const cluster = await ProcessCluster.create();
@@ -53,6 +57,10 @@ test.each([6, 7])(
     await until('the index is active', async () => (await indexOf(first)).IndexStatus === 'ACTIVE');
     expect(byKey(await itemsOf(first, CARGO))).toEqual(byKey(CARGO_ITEMS));
     expect(byKey(await itemsOf(first, CARGO, INDEX))).toEqual(byKey(CARGO_ITEMS));
+
+    if (supports(level, 'fragments'))
+      for (const node of cluster.nodes)
+        expect(byKey(await itemsOf(node, CHARTS))).toEqual(byKey(CHART_ITEMS));
 
     const described = () => importOf(first, importArn);
     await until('the import ends', async () => (await described()).ImportStatus !== 'IN_PROGRESS');

@@ -6,7 +6,13 @@ import { itemsOf, levelOf } from '../fixtures/kept.ts';
 import { checkLedger, createLedger, makeTransfers } from '../fixtures/ledger.ts';
 import { storeArguments } from '../fixtures/voyages.ts';
 import { Writer } from '../fixtures/writer.ts';
-import { LAST_RELEASED, RELEASED, type ReleasedLevel, releasedTree } from '../support/released.ts';
+import {
+  LAST_RELEASED,
+  RELEASED,
+  RELEASED_LEVELS,
+  type ReleasedLevel,
+  releasedTree,
+} from '../support/released.ts';
 import { inCanonicalOrder } from '../support/unordered.ts';
 import { includesTier } from '../tiers.ts';
 import { type ClusterNode, FlotillaProcess, PROGRAM, ProcessCluster, until } from './processes.ts';
@@ -16,9 +22,7 @@ import { Witness } from './witness.ts';
 const TRANSFERS_OF_A_STEP = 5;
 /** Level 4 is the first with streams and archives. Each release takes about a minute, so that CI begins with the last one. */
 const OLD_LEVEL = includesTier('release') ? 4 : LAST_RELEASED;
-const LATER_LEVELS = (Object.keys(RELEASED).map(Number) as ReleasedLevel[]).filter(
-  (level) => level > OLD_LEVEL,
-);
+const LATER_LEVELS = RELEASED_LEVELS.filter((level) => level > OLD_LEVEL);
 
 function programOf(level: ReleasedLevel): string[] {
   return [process.execPath, join(releasedTree(RELEASED[level]), 'dist/cli/main.js')];

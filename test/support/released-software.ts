@@ -44,7 +44,8 @@ export async function releasedExports<Exports>(
 
 const indexes = (...folders: readonly string[]) => folders.map((folder) => `${folder}/index.js`);
 
-const LOADERS: Record<ReleasedLevel, (present: Software) => Promise<Parts>> = {
+/** Later builds have {@link ownSoftware}. */
+const LOADERS: Partial<Record<ReleasedLevel, (present: Software) => Promise<Parts>>> = {
   async 1({ openApi }) {
     const modules = indexes('node', 'router', 'jobs', 'dynamodb');
     const parts = await releasedExports<PartsOfLevel1>(1, ...modules);
@@ -103,10 +104,6 @@ const LOADERS: Record<ReleasedLevel, (present: Software) => Promise<Parts>> = {
       },
     };
   },
-
-  5: () => ownParts(5),
-  6: () => ownParts(6),
-  7: () => ownParts(7),
 };
 
 async function ownParts(level: ReleasedLevel): Promise<Parts> {
@@ -151,7 +148,7 @@ async function shareErrors(level: ReleasedLevel, { errors }: Software): Promise<
  */
 export async function releasedSoftware(level: ReleasedLevel, present = PRESENT): Promise<Software> {
   await shareErrors(level, present);
-  const parts = await LOADERS[level](present);
+  const parts = await (LOADERS[level]?.(present) ?? ownParts(level));
   if (supports(level, 'shared-imports')) return { level, errors: present.errors, ...parts };
   const openService: Software['openService'] = ({ transfers, ...ports }, options) =>
     parts.openService(

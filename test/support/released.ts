@@ -18,8 +18,10 @@ export const RELEASED = {
 
 export type ReleasedLevel = keyof typeof RELEASED;
 
+export const RELEASED_LEVELS = Object.keys(RELEASED).map(Number) as ReleasedLevel[];
+
 /** The level of the last release, which soak runs and benchmarks use by default. */
-export const LAST_RELEASED = Math.max(...Object.keys(RELEASED).map(Number)) as ReleasedLevel;
+export const LAST_RELEASED = Math.max(...RELEASED_LEVELS) as ReleasedLevel;
 
 function lmdbVersionIn(tree: string): string {
   const { packages } = JSON.parse(readFileSync(join(tree, 'package-lock.json'), 'utf8'));

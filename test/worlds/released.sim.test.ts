@@ -3,6 +3,7 @@ import type { Node } from '../../src/cluster/node/index.ts';
 import { nodeHost } from '../../src/platform/system/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import { runWorld } from '../../src/sim/index.ts';
+import { RELEASED_LEVELS } from '../support/released.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 import { UPGRADING } from '../support/upgrading.ts';
 import { Workload } from '../support/workload.ts';
@@ -60,7 +61,7 @@ const BUSY = {
   endsInDisaster: false,
 } as const;
 
-test.each([3, 4, 5, 6, 7] as const)(
+test.each(RELEASED_LEVELS.filter((level) => level > 1))(
   '[V1] [V2] a world that begins with the released build of level %i is upgraded under faults',
   async (level) => {
     const { wrong, occurred } = await runWorld({
