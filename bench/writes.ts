@@ -1,8 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { someOf } from './harness/options.ts';
+import { namesOf, someOf } from './harness/options.ts';
 import { refuse } from './harness/processes.ts';
-import { BUILDS, PUBLISH, SERVERS, TIMING } from './harness/run.ts';
+import { BUILDS, PUBLISH, SERVERS, TIMING, type TimedRow } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
 import { ItemTable } from './items/item-table.ts';
 import { Items } from './items/items.ts';
@@ -15,7 +15,6 @@ import { BOTH_IMAGES, indexOn, stringAttributes } from './systems/definitions.ts
 import { DATA_SETS } from './vectors/data-sets.ts';
 import { createVectorTable, itemWith, listOf, VECTOR_TABLE } from './vectors/table.ts';
 
-const TableName = 'items';
 const ALL = ['indexes', 'stream', 'recovery'] as const;
 type Feature = (typeof ALL)[number];
 /** Each write moves its entry in the first index, and replaces that in the second. */
@@ -24,7 +23,6 @@ const INDEX_KEYS = [
   ['sk', 'pk'],
 ] as const;
 
-/** The rows run in this order, so that the indexes are built once. */
 const ROWS = [
   'put',
   'lone',
@@ -73,22 +71,23 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     }),
   );
   const items = new Items(keys, (number) => itemOf(shape, number));
-  let loaded: ItemTable[] | undefined;
-  let enabled: readonly Feature[] = [];
-  const measures: Record<(typeof ROWS)[number], () => Promise<void>> = {
-    put: () => timeWrites('PutItem, bare table', [], put),
-    lone: () =>
-      timeWrites('PutItem, one connection', [], (store) => store.put(items.changed(), 0), 1),
-    update: () => timeWrites('UpdateItem, bare table', [], update),
-    batch: timeBatches,
-    recovery: () => timeWrites('PutItem with recovery', ['recovery'], put),
-    stream: () => timeWrites('PutItem with a stream', ['stream'], put),
-    indexes: () => timeWrites('PutItem with two indexes', ['indexes'], put),
-    all: () => timeWrites(ALL_FEATURES, ALL, put),
-    'update-all': () => timeWrites('UpdateItem with all three', ALL, update),
-    embeddings: timeEmbeddings,
+  const tables = new Map<string, ItemTable[]>();
+  const singleWrites = {
+    put: () => rowOf('PutItem, bare table', [], put),
+    lone: () => rowOf('PutItem, one connection', [], (store) => store.put(items.changed(), 0), 1),
+    update: () => rowOf('UpdateItem, bare table', [], update),
+    recovery: () => rowOf('PutItem with recovery', ['recovery'], put),
+    stream: () => rowOf('PutItem with a stream', ['stream'], put),
+    indexes: () => rowOf('PutItem with two indexes', ['indexes'], put),
+    all: () => rowOf(ALL_FEATURES, ALL, put),
+    'update-all': () => rowOf('UpdateItem with all three', ALL, update),
   };
-  for (const name of ROWS) if (rows.includes(name)) await measures[name]();
+  const timed: TimedRow<ItemTable>[] = [];
+  for (const name of namesOf(singleWrites))
+    if (rows.includes(name)) timed.push(await singleWrites[name]());
+  await run.timeInTurn(timed);
+  if (rows.includes('batch')) await timeBatches();
+  if (rows.includes('embeddings')) await timeEmbeddings();
 
   function put(store: ItemTable): Promise<unknown> {
     return store.put(items.changed());
@@ -102,30 +101,27 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     return Promise.all(clusters.map((cluster) => ItemTable.create(cluster, table)));
   }
 
-  async function timeWrites(
+  async function rowOf(
     title: string,
     features: readonly Feature[],
     write: typeof put,
-    clients?: number,
-  ): Promise<void> {
-    if (!loaded) {
-      loaded = await createStores(TableName);
-      await Promise.all(loaded.map((store) => store.load(items.json)));
-    }
-    await switchTo(features);
+    clients = connections,
+  ): Promise<TimedRow<ItemTable>> {
+    const table = ['items', ...features].join('-');
+    const subjects = tables.get(table) ?? (await createLoaded(table, features));
+    tables.set(table, subjects);
     const load = (store: ItemTable, seconds: number) =>
-      closedLoop(clients ?? connections, seconds, () => write(store).then(() => 1));
-    await run.time<ItemTable>(title, loaded, { load, drain: ({ cluster }) => cluster.drain() });
+      closedLoop(clients, seconds, () => write(store).then(() => 1));
+    return { title, subjects, workload: { load, drain: ({ cluster }) => cluster.drain() } };
   }
 
-  async function switchTo(features: readonly Feature[]): Promise<void> {
-    const switches = { indexes: addIndexes, stream: switchStream, recovery: switchRecovery };
-    for (const feature of ALL) {
-      const isOn = features.includes(feature);
-      if (isOn !== enabled.includes(feature))
-        await Promise.all(clusters.map((cluster) => switches[feature](cluster, isOn)));
-    }
-    enabled = features;
+  async function createLoaded(table: string, features: readonly Feature[]): Promise<ItemTable[]> {
+    const stores = await createStores(table);
+    await Promise.all(stores.map((store) => store.load(items.json)));
+    const adders = { indexes: addIndexes, stream: addStream, recovery: addRecovery };
+    for (const feature of features)
+      await Promise.all(clusters.map((cluster) => adders[feature](cluster, table)));
+    return stores;
   }
 
   async function timeBatches(): Promise<void> {
@@ -137,7 +133,6 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   }
 
   async function timeEmbeddings(): Promise<void> {
-    await switchTo(enabled.filter((feature) => feature !== 'recovery'));
     const data = DATA_SETS.random();
     const lists = Array.from({ length: 1000 }, (_, id) => listOf(data.at(id)));
     let id = 0;
@@ -152,7 +147,7 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   }
 }
 
-async function addIndexes(cluster: Cluster): Promise<void> {
+async function addIndexes(cluster: Cluster, TableName: string): Promise<void> {
   for (const [hash, range] of INDEX_KEYS) {
     await cluster.alter('UpdateTable', TableName, {
       AttributeDefinitions: stringAttributes(hash, range),
@@ -161,21 +156,17 @@ async function addIndexes(cluster: Cluster): Promise<void> {
   }
 }
 
-function switchStream(cluster: Cluster, isOn: boolean): Promise<void> {
-  return cluster.alter(
-    'UpdateTable',
-    TableName,
-    isOn ? BOTH_IMAGES : { StreamSpecification: { StreamEnabled: false } },
-  );
+function addStream(cluster: Cluster, TableName: string): Promise<void> {
+  return cluster.alter('UpdateTable', TableName, BOTH_IMAGES);
 }
 
-async function switchRecovery({ client }: Cluster, isOn: boolean): Promise<void> {
+async function addRecovery({ client }: Cluster, TableName: string): Promise<void> {
   await client.ask('UpdateContinuousBackups', {
     TableName,
-    PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: isOn },
+    PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
   });
-  await poll('recovery is switched', async () => {
+  await poll('recovery is on', async () => {
     const state = await client.send('DescribeContinuousBackups', JSON.stringify({ TableName }));
-    return state.includes('LatestRestorableDateTime') === isOn;
+    return state.includes('LatestRestorableDateTime');
   });
 }

@@ -41,6 +41,12 @@ export interface Workload<One> {
   drain?(subject: One): Promise<void>;
 }
 
+export interface TimedRow<One> {
+  readonly title: string;
+  readonly subjects: readonly One[];
+  readonly workload: Workload<One>;
+}
+
 /** One run of a scenario: its options, directory, ports, warm-up, rounds, results and verdicts. */
 export class Run<Values extends object = object> extends Judges {
   readonly options: Values;
@@ -132,30 +138,47 @@ export class Run<Values extends object = object> extends Judges {
   }
 
   /** Warms the subjects up, and compares the processor time of their servers until these have come to rest. */
-  async time<One extends Subject>(
+  time<One extends Subject>(
     title: string,
     subjects: readonly One[],
     workload: Workload<One>,
   ): Promise<void> {
-    const settle = async (subject: One) => {
+    return this.#time([{ title, subjects, workload }]);
+  }
+
+  /** Times rows in alternating rounds, so that they can be compared with each other. A profile needs each row in one piece. */
+  async timeInTurn<One extends Subject>(rows: readonly TimedRow<One>[]): Promise<void> {
+    if (!this.profiler) return this.#time(rows);
+    for (const row of rows) await this.#time([row]);
+  }
+
+  async #time<One extends Subject>(rows: readonly TimedRow<One>[]): Promise<void> {
+    const settle = async (workload: Workload<One>, subject: One) => {
       await workload.drain?.(subject);
       await quiet(subject.pids);
     };
-    await this.warmUp(subjects, (subject, seconds) => workload.load(subject, seconds));
-    if (workload.drain) await Promise.all(subjects.map(settle));
+    for (const { subjects, workload } of rows) {
+      await this.warmUp(subjects, (subject, seconds) => workload.load(subject, seconds));
+      if (workload.drain) await Promise.all(subjects.map((one) => settle(workload, one)));
+    }
+    const turns = rows.flatMap((row) => row.subjects.map((subject) => ({ ...row, subject })));
+    const [first] = turns;
+    if (!first) return;
     const rounds = async () => {
       let total = 0;
-      await this.compare(title, subjects, async (subject) => {
+      const samples = await inRounds(turns, this.#common.rounds, async ({ subject, workload }) => {
         const [before, began] = [processorSeconds(subject.pids), performance.now()];
         const count = await workload.load(subject, this.#common.seconds);
         const rate = (1000 * count) / (performance.now() - began);
-        await settle(subject);
-        if (subject === subjects[0]) total += count;
+        await settle(workload, subject);
+        if (subject === first.subject) total += count;
         return { µs: (1e6 * (processorSeconds(subject.pids) - before)) / count, 'a second': rate };
       });
+      for (const { title, subjects } of rows)
+        this.record(title, subjects, samples.splice(0, subjects.length));
       return total;
     };
-    await (this.profiler?.measure(title, subjects[0]?.pids ?? [], rounds) ?? rounds());
+    await (this.profiler?.measure(first.title, first.subject.pids, rounds) ?? rounds());
   }
 
   /** Prints the results and verdicts, publishes them unless a check has failed, and ends the process with its servers. */
