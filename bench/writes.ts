@@ -81,7 +81,7 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     indexes: () => rowOf('PutItem with two indexes', ['indexes'], put),
     all: () => rowOf(ALL_FEATURES, ALL, put),
     'update-all': () => rowOf('UpdateItem with all three', ALL, update),
-  };
+  } satisfies Record<Exclude<(typeof ROWS)[number], 'batch' | 'embeddings'>, unknown>;
   const timed: TimedRow<ItemTable>[] = [];
   for (const name of namesOf(singleWrites))
     if (rows.includes(name)) timed.push(await singleWrites[name]());
