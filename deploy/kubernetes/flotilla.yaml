@@ -108,7 +108,7 @@ spec:
                   app.kubernetes.io/name: flotilla
       containers:
         - name: flotilla
-          image: flotilla:0.6.0
+          image: flotilla:0.7.0
           args: [start, --config, /etc/flotilla/config/flotilla.toml]
           env:
             - name: FLOTILLA_NODE

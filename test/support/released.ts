@@ -14,6 +14,7 @@ export const RELEASED = {
   5: 'aa6b6d3f',
   6: '3001a672',
   7: 'ef281ec2',
+  8: 'b6578436',
 } as const;
 
 export type ReleasedLevel = keyof typeof RELEASED;
