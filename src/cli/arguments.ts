@@ -6,6 +6,7 @@ import { PLACE_FORMS, type Place } from '../api/policy/index.ts';
 import { MEMORY_LIMIT_MIN } from '../base/budgets/index.ts';
 import type { EntryName } from '../cluster/group/index.ts';
 import { splitAddress } from '../platform/system/index.ts';
+import { HASH_TEXT } from '../state/item/index.ts';
 import { DEFAULT_ENDPOINT } from './endpoint.ts';
 import { setSender } from './send.ts';
 
@@ -190,7 +191,7 @@ export function pause(text: string): number {
 }
 
 export function hash(text: string): string {
-  if (!/^[0-9a-f]{16}$/.test(text)) {
+  if (!HASH_TEXT.test(text)) {
     throw new InvalidArgumentError('It must be 16 hex digits in lower case.');
   }
   return text;

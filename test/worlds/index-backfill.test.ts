@@ -3,8 +3,9 @@ import { READ_COST, STEP } from '../../src/cluster/jobs/indexes/backfill-round.t
 import { backfillsOf } from '../../src/cluster/node/status/backfills.ts';
 import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
-import { type ShardRecord, shareOf, type Table } from '../../src/state/controller/index.ts';
+import type { ShardRecord, Table } from '../../src/state/controller/index.ts';
 import { deleted } from '../../src/state/controller/tables/indexes.ts';
+import { shareOf } from '../../src/state/item/index.ts';
 import { ENTRY_LIFE_MS } from '../../src/state/store/index.ts';
 import { ask, mapOf } from '../support/nodes.ts';
 import { seeds } from '../support/seeds.ts';

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { utf8Text } from '../../base/bytes/index.ts';
 import {
-  ALL_HASHES,
   type DrilledTable,
   isBackupFailure,
   itemsFrom,
@@ -16,6 +15,7 @@ import {
 import { EncryptedStore, OverlayStore } from '../../platform/object-store/index.ts';
 import { prepareRuntime } from '../../platform/system/index.ts';
 import { StartError, storeInMemory } from '../../server/startup/index.ts';
+import { ALL_HASHES } from '../../state/item/index.ts';
 import { fail } from '../fail.ts';
 import { counted, timeText as durationText } from '../progress.ts';
 import { openForReading, type ReaderFlags } from '../store-reader.ts';

@@ -79,7 +79,6 @@ export {
 export { GuardedStore, STORE_ABSENT } from './guarded-store.ts';
 export { MemoryStore } from './memory-store.ts';
 export {
-  ALL_HASHES,
   itemsFrom,
   merged,
   ownerOfCopy,

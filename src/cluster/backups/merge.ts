@@ -1,17 +1,14 @@
 import type { SliceLimits } from '../../base/budgets/index.ts';
 import { equalBytes } from '../../base/bytes/index.ts';
+import { firstNotBelow } from '../../base/collections/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
-import {
-  type CopiedPart,
-  FIRST_HASH,
-  type FileRef,
-  firstNotBelow,
-  type HashRange,
-  hasEveryHashOnce,
-  overlaps,
-  type RestoreSource,
-  type TableCopy,
+import type {
+  CopiedPart,
+  FileRef,
+  RestoreSource,
+  TableCopy,
 } from '../../state/controller/index.ts';
+import { type HashRange, hasEveryHashOnce, overlaps } from '../../state/item/index.ts';
 import { Folder, type StoreAccess } from './folder.ts';
 import type { ArchiveBase, ArchiveIndex, Base, Run } from './format.ts';
 import { compareVersions, filesOf, type KeyVersion, readRun } from './runs.ts';
@@ -29,8 +26,6 @@ const BATCH: SliceLimits = { items: 2_000, bytes: 512 * 1024 };
 export const RUNS_BYTES = 32 * 1024 * 1024;
 /** So many runs can each hold a whole file of the usual size within that budget. With more, each file is read several times. */
 export const WHOLE_FILES_MAX = 12;
-
-export const ALL_HASHES: HashRange = { hashStart: FIRST_HASH, hashEnd: '' };
 
 /** Merges sorted sources in batches, and removes duplicate records. */
 export async function* merged(

@@ -8,9 +8,10 @@ import {
   toHex,
   writeU32,
 } from '../../base/bytes/index.ts';
+import { firstNotBelow } from '../../base/collections/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
-import type { DataFile, FileList, HashRange } from '../../state/controller/index.ts';
-import { firstNotBelow } from '../../state/controller/index.ts';
+import type { DataFile, FileList } from '../../state/controller/index.ts';
+import { endsAfter, type HashRange } from '../../state/item/index.ts';
 import type { Folder } from './folder.ts';
 import type { Run } from './format.ts';
 
@@ -238,7 +239,7 @@ export async function* readRun(
 ): AsyncGenerator<readonly KeyVersion[], void> {
   for (const list of lists) {
     for (const file of await filesOf(folder, list)) {
-      if (file.lastHash < range.hashStart || !isBeforeEnd(file.firstHash, range)) continue;
+      if (file.lastHash < range.hashStart || !endsAfter(range, file.firstHash)) continue;
       if (shareBytes === undefined) {
         const records = await recordsIn(folder, file, range);
         if (records.length > 0) yield records;
@@ -253,15 +254,11 @@ export async function* readRun(
   }
 }
 
-function isBeforeEnd(hash: string, { hashEnd }: HashRange): boolean {
-  return hashEnd === '' || hash < hashEnd;
-}
-
 async function recordsIn(folder: Folder, file: DataFile, range: HashRange): Promise<KeyVersion[]> {
   const records = await readDataFile(folder, file);
   return records.slice(
     firstNotBelow(records, (record) => hashOf(record) < range.hashStart),
-    firstNotBelow(records, (record) => isBeforeEnd(hashOf(record), range)),
+    firstNotBelow(records, (record) => endsAfter(range, hashOf(record))),
   );
 }
 

@@ -1,12 +1,14 @@
 import { Semaphore } from '../../base/budgets/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
+import type { ShardId, TableId } from '../../state/controller/index.ts';
 import {
+  endsAfter,
   type HashRange,
+  hashToHex,
+  keyBoundsOf,
   missingIn,
-  type ShardId,
-  type TableId,
-} from '../../state/controller/index.ts';
-import { hashBound, hashFromHex, hashToHex, storagePlace } from '../../state/item/index.ts';
+  storagePlace,
+} from '../../state/item/index.ts';
 import type { Shard } from '../../state/store/index.ts';
 import { JobBase } from './job-base.ts';
 import type { JobContext } from './job-context.ts';
@@ -100,8 +102,8 @@ export class RangeScanner extends JobBase {
 
   async #scan(work: RangeWork, id: ShardId, range: HashRange, scan: RangeScan): Promise<boolean> {
     const { clock, runner } = this.context;
-    const { hashStart, hashEnd } = range;
-    let first = hashBound(work.table, hashFromHex(hashStart));
+    const { hashStart } = range;
+    let first = keyBoundsOf(work.table, range).from;
     let doneBelow = hashStart;
     let checkpointAt = clock.monotonic() + CHECKPOINT_MS;
     for (;;) {
@@ -115,7 +117,7 @@ export class RangeScanner extends JobBase {
       }
       const { next, bytes } = step;
       const hash = next === first ? doneBelow : next && hashToHex(storagePlace(next).hash);
-      if (!next || hash === undefined || (hashEnd !== '' && hash >= hashEnd)) {
+      if (!next || hash === undefined || !endsAfter(range, hash)) {
         await scan.checkpoint(range, false);
         return true;
       }

@@ -1,6 +1,7 @@
 import type { ClusterStatus, Hole } from '../../cluster/node/index.ts';
 import { hasMajority, missingVoters } from '../../cluster/node/portable.ts';
-import { hostOf, nameAlone, rangeText } from '../../state/controller/index.ts';
+import { hostOf, nameAlone } from '../../state/controller/index.ts';
+import { rangeText } from '../../state/item/index.ts';
 import { type Finding, ok, orOk, problem, skipped, warning } from './finding.ts';
 
 type Group = ClusterStatus['groups'][number];

@@ -1,6 +1,7 @@
 import type { LargePartition } from '../../cluster/node/index.ts';
 import {
   attributeMapText,
+  contains,
   encodeKeyValue,
   globalPartition,
   hashToHex,
@@ -71,7 +72,7 @@ function keyInShard(item: unknown, partition: LargePartition): string | undefine
   if (!parsed.ok) return undefined;
   const values = attributes.flatMap((name) => parsed.value.get(name) ?? []);
   const hash = hashToHex(globalPartition(values.map(encodeKeyValue)).hash);
-  const isInShard = hash >= hashStart && (hashEnd === '' || hash < hashEnd);
+  const isInShard = contains({ hashStart, hashEnd }, hash);
   return isInShard ? attributeMapText(parsed.value) : undefined;
 }
 

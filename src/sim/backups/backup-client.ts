@@ -9,7 +9,6 @@ import type {
   StoreAccess,
 } from '../../cluster/backups/index.ts';
 import {
-  ALL_HASHES,
   archiveFolder,
   BackupRefusal,
   Catalogue,
@@ -22,6 +21,7 @@ import {
   readRun,
 } from '../../cluster/backups/index.ts';
 import { lookupOf, type RestoreSource, type Table } from '../../state/controller/index.ts';
+import { ALL_HASHES } from '../../state/item/index.ts';
 import { consumerOf, imagesFrom, savedImages } from '../../state/store/index.ts';
 import { dataReplicasOf } from '../check/inspect.ts';
 import { countIn } from '../counts.ts';

@@ -1,4 +1,4 @@
-import { overlaps } from '../../state/controller/index.ts';
+import { overlaps } from '../../state/item/index.ts';
 import type { DataMachine, Shard } from '../../state/store/index.ts';
 import { InvariantError } from './raft-invariants.ts';
 

@@ -6,10 +6,10 @@ import {
   type ControllerState,
   type GroupId,
   maximum,
-  rangeText,
   type ShardRecord,
   type TableId,
 } from '../../state/controller/index.ts';
+import { rangeText } from '../../state/item/index.ts';
 import { itemsOf, type Shard } from '../../state/store/index.ts';
 import type { World } from '../world.ts';
 import { dataReplicasOf, inspect, nodesOf } from './inspect.ts';

@@ -1,6 +1,5 @@
 import { utf8Text } from '../../base/bytes/index.ts';
 import {
-  ALL_HASHES,
   archiveFolder,
   BackupAdministration,
   type BackupListing,
@@ -17,6 +16,7 @@ import {
   verifyBackup,
 } from '../../cluster/backups/index.ts';
 import { lookupOf, type RestoreSource, storeIdOf } from '../../state/controller/index.ts';
+import { ALL_HASHES } from '../../state/item/index.ts';
 import { itemsText, type LedgerItem } from '../backups/ledger.ts';
 import { InvariantError } from '../check/raft-invariants.ts';
 import type { SimRandom } from '../random.ts';

@@ -1,13 +1,13 @@
 import { utf8, utf8Text } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 import type { FeatureLevel } from '../../base/levels/index.ts';
+import type { HashRange } from '../item/index.ts';
 import type {
   ArchivePointer,
   BackupFailure,
   BackupJob,
   BackupSchedule,
   CopiedPart,
-  HashRange,
   ImportShare,
   ImportSharing,
   RestoreSource,

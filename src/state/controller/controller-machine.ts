@@ -2,6 +2,7 @@ import { ByteWriter, crc32c, utf8, utf8Text } from '../../base/bytes/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
 import { type FeatureLevel, FIRST_LEVEL, supports } from '../../base/levels/index.ts';
 import type { Reader, Write } from '../../storage/engine/index.ts';
+import { hasEveryHashOnce } from '../item/index.ts';
 import { Answers } from './answers.ts';
 import { withArchives } from './backups/archives.ts';
 import { withImports } from './backups/transfers.ts';
@@ -24,7 +25,6 @@ import { Receipts } from './receipts.ts';
 import { RecentMaps } from './recent-maps.ts';
 import type { RecordChanges } from './records.ts';
 import { withSharedSettings } from './regions/shared-settings.ts';
-import { hasEveryHashOnce } from './tables/indexes.ts';
 import { withStreams } from './tables/streams.ts';
 import { lookupOf } from './tables/table-lookup.ts';
 import type {

@@ -29,7 +29,6 @@ export {
   type BackupProgress,
   backupProgressOf,
   type JobPace,
-  shareOf,
   weightedShare,
 } from './backups/backup-progress.ts';
 export type {
@@ -42,7 +41,6 @@ export type {
   DataFile,
   FileList,
   FileRef,
-  HashRange,
   ImportShare,
   ImportSharing,
   RestoreSource,
@@ -127,8 +125,6 @@ export {
   highest,
   type KeyCandidates,
   maximum,
-  overlaps,
-  rangeText,
 } from './rebuild/holdings.ts';
 export { commandsFor, isRebuildCommand, REBUILDING } from './rebuild/rebuild.ts';
 export {
@@ -138,7 +134,7 @@ export {
   rebuildState,
 } from './rebuild/rebuild-state.ts';
 export { RecentMaps } from './recent-maps.ts';
-export { firstNotBelow, recordChanges, recordWith } from './records.ts';
+export { recordChanges, recordWith } from './records.ts';
 export {
   dependentOf,
   isDraining,
@@ -182,11 +178,7 @@ export { DELETE_VALID_MS, outlasts, survivorsOf } from './regions/survivor.ts';
 export { findShard, groupsInUse, successors, TAGS_MAX } from './tables/catalogue.ts';
 export { hasLag } from './tables/clock-lags.ts';
 export {
-  FIRST_HASH,
   GLOBAL_INDEXES_MAX,
-  hasEveryHashOnce,
-  missingIn,
-  united,
   VECTOR_INDEXES_MAX,
 } from './tables/indexes.ts';
 export {

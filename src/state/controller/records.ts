@@ -1,3 +1,5 @@
+import { firstNotBelow } from '../../base/collections/index.ts';
+
 // Lists of records in ascending order of their ids. They are immutable, and share the records that have not changed. A list may have ten
 // thousand records, so that unchanged ones are only copied as references, and a list remembers how it was made.
 
@@ -115,16 +117,4 @@ export function recordWith<T extends Identified>(
   if (id === undefined) return undefined;
   const found = records[firstNotBelow(records, (one) => one.id < id)];
   return found?.id === id ? found : undefined;
-}
-
-/** The number of elements at the beginning of a sorted list for which `isBelow` is true. */
-export function firstNotBelow<T>(sorted: readonly T[], isBelow: (element: T) => boolean): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (isBelow(sorted[middle] as T)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -1,8 +1,7 @@
 import type { FeatureLevel } from '../../base/levels/index.ts';
-import type { KeyType, SecondaryIndex, VectorSettings } from '../item/index.ts';
+import type { HashRange, KeyType, SecondaryIndex, VectorSettings } from '../item/index.ts';
 import type {
   BackupState,
-  HashRange,
   RestoreSource,
   TableArchive,
   TableCopy,

@@ -53,6 +53,21 @@ export type {
 } from './expression.ts';
 export { mapPaths, namesIn, namesInUpdate, pathsOf } from './expression-paths.ts';
 export {
+  ALL_HASHES,
+  contains,
+  endsAfter,
+  FIRST_HASH,
+  type HashRange,
+  hasEveryHashOnce,
+  keyBoundsOf,
+  missingIn,
+  overlapping,
+  overlaps,
+  rangeText,
+  shareOf,
+  united,
+} from './hash-range.ts';
+export {
   decodeIndexPlace,
   encodeIndexPlace,
   globalEntryKey,
@@ -67,6 +82,7 @@ export {
   compareHash,
   decodeKeyValue,
   encodeKeyValue,
+  HASH_TEXT,
   hashBound,
   hashFromHex,
   hashToHex,

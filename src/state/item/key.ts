@@ -151,6 +151,8 @@ export function compareHash(a: Hash64, b: Hash64): number {
   return a.high === b.high ? a.low - b.low : a.high - b.high;
 }
 
+export const HASH_TEXT = /^[0-9a-f]{16}$/;
+
 /** Returns 16 lower-case hexadecimal digits. Their order as text is the order of the hashes. */
 export function hashToHex(hash: Hash64): string {
   return hexU32(hash.high) + hexU32(hash.low);
@@ -158,7 +160,7 @@ export function hashToHex(hash: Hash64): string {
 
 /** The inverse of {@link hashToHex}. Throws RangeError for any other text. */
 export function hashFromHex(text: string): Hash64 {
-  if (!/^[0-9a-f]{16}$/.test(text)) throw new RangeError(`not a hash: ${text}`);
+  if (!HASH_TEXT.test(text)) throw new RangeError(`not a hash: ${text}`);
   return {
     high: Number.parseInt(text.slice(0, 8), 16),
     low: Number.parseInt(text.slice(8), 16),

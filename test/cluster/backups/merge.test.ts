@@ -4,7 +4,6 @@ import { expect, it } from 'vitest';
 import type { FileCodec } from '../../../src/base/ports/index.ts';
 import type { Run } from '../../../src/cluster/backups/index.ts';
 import {
-  ALL_HASHES,
   Folder,
   filesOf,
   itemsFrom,
@@ -14,6 +13,7 @@ import {
 } from '../../../src/cluster/backups/index.ts';
 import { NODE_CODEC } from '../../../src/platform/object-store/index.ts';
 import { nodeClock, nodeRandom } from '../../../src/platform/system/index.ts';
+import { ALL_HASHES } from '../../../src/state/item/index.ts';
 
 const MIB = 1024 * 1024;
 

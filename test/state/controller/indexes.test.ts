@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { globalIndex } from '../../../src/sim/run/items.ts';
 import type { Change, ControllerState } from '../../../src/state/controller/change.ts';
-import { type HashRange, missingIn } from '../../../src/state/controller/index.ts';
 import { stateAfter } from '../../../src/state/controller/placement/steps.ts';
 import { shardServing } from '../../../src/state/controller/tables/catalogue.ts';
 import { createIndex, indexFilled } from '../../../src/state/controller/tables/indexes.ts';
+import { type HashRange, missingIn } from '../../../src/state/item/index.ts';
 import { mapOf, tableOf } from '../../cluster/router/fake-cluster.ts';
 import { formed } from './support.ts';
 

@@ -3,13 +3,10 @@ import type { Clock } from '../../../base/ports/index.ts';
 import {
   backupsOf,
   copiesOfCut,
-  type HashRange,
-  missingIn,
   recordWith,
-  shareOf,
   type TableId,
-  united,
 } from '../../../state/controller/index.ts';
+import { type HashRange, missingIn, shareOf, united } from '../../../state/item/index.ts';
 import type { Shard } from '../../../state/store/index.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 import { STALLED_MS } from './store-waits.ts';

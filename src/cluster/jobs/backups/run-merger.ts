@@ -1,5 +1,5 @@
+import { ALL_HASHES } from '../../../state/item/index.ts';
 import {
-  ALL_HASHES,
   archiveFolder,
   DamagedError,
   DraftFolder,

@@ -1,14 +1,16 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
+import { firstNotBelow } from '../../../base/collections/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
-import type {
-  HashRange,
-  ShardId,
-  Table,
-  TableCopy,
-  TableId,
-} from '../../../state/controller/index.ts';
-import { firstNotBelow, lookupOf, missingIn, united } from '../../../state/controller/index.ts';
-import { hashBound, hashFromHex, JsonBuffer } from '../../../state/item/index.ts';
+import type { ShardId, Table, TableCopy, TableId } from '../../../state/controller/index.ts';
+import { lookupOf } from '../../../state/controller/index.ts';
+import {
+  endsAfter,
+  type HashRange,
+  JsonBuffer,
+  keyBoundsOf,
+  missingIn,
+  united,
+} from '../../../state/item/index.ts';
 import { type CopiedSlice, copiedItems, ITEM_SLICE } from '../../../state/store/index.ts';
 import type { KeyVersion } from '../../backups/index.ts';
 import { DraftFolder, hashOf, ownerOfCopy, RunWriter, withoutTable } from '../../backups/index.ts';
@@ -134,7 +136,7 @@ export class TableCopier extends JobBase {
       // The files of a scan that has lost its leadership or its copy would probably be refused.
       if (isInterrupted) return;
       // The scan is in the middle of a large partition.
-      if (hashEnd !== '' && lastHash >= hashEnd) return;
+      if (!endsAfter({ hashEnd }, lastHash)) return;
       const { records: items, size: bytes } = writer.totals;
       const beganAt = clock.monotonic();
       const files = await this.#waits.during(waiter, writer.files());
@@ -190,8 +192,8 @@ function wholePartitions(
 }
 
 async function workOfFirstSlice({ group, shard }: ShardLeft) {
-  const { id, table, hashStart, settings } = shard;
-  const first = hashBound(table, hashFromHex(hashStart));
+  const { id, table, settings } = shard;
+  const first = keyBoundsOf(table, shard).from;
   const slice = await group.inSlices(copiedItems(id, { archive: settings.archive }, first));
   if (typeof slice !== 'object') return undefined;
   return workOf(slice.items.map(({ size, json }) => ({ size, item: json })));

@@ -1,9 +1,15 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import { supports } from '../../../base/levels/index.ts';
-import type { HashRange, Table, TableId } from '../../../state/controller/index.ts';
-import { lookupOf, missingIn, recordWith } from '../../../state/controller/index.ts';
-import { inForm, jsonLengthOf } from '../../../state/item/index.ts';
+import type { Table, TableId } from '../../../state/controller/index.ts';
+import { lookupOf, recordWith } from '../../../state/controller/index.ts';
+import {
+  endsAfter,
+  type HashRange,
+  inForm,
+  jsonLengthOf,
+  missingIn,
+} from '../../../state/item/index.ts';
 import { encodeCommand, type LoadItemsCommand, type Shard } from '../../../state/store/index.ts';
 import type { KeyVersion } from '../../backups/index.ts';
 import {
@@ -114,10 +120,7 @@ export class TableLoader extends JobBase {
         const [item] = items;
         if (!item) return { next: first, bytes: BATCH_BYTES };
         const last = hashOf({ key: withoutTable((items.at(-1) ?? item).key) });
-        invariant(
-          range.hashEnd === '' || last < range.hashEnd,
-          `shard ${shard.id} is offered items beyond its range`,
-        );
+        invariant(endsAfter(range, last), `shard ${shard.id} is offered items beyond its range`);
         inFlight = this.#propose(id, { kind: 'load-items', ...place, sequence, items });
         inFlight.catch(() => {});
         sequence += items.length;

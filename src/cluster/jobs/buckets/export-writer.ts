@@ -2,11 +2,16 @@ import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { compareBytes, utf8 } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import { CLOCK_ERROR_MS, fromMs, StoreError, toMs } from '../../../base/ports/index.ts';
-import { type ClusterMap, type RestoreSource, shareOf } from '../../../state/controller/index.ts';
-import { decodeBase64, decodeStoredItem, encodeBase64 } from '../../../state/item/index.ts';
-import type { ExportedFile, ExportPlan, KeyVersion, NamedBucket } from '../../backups/index.ts';
+import type { ClusterMap, RestoreSource } from '../../../state/controller/index.ts';
 import {
   ALL_HASHES,
+  decodeBase64,
+  decodeStoredItem,
+  encodeBase64,
+  shareOf,
+} from '../../../state/item/index.ts';
+import type { ExportedFile, ExportPlan, KeyVersion, NamedBucket } from '../../backups/index.ts';
+import {
   archiveFolder,
   exportFolderOf,
   hashOf,

@@ -1,12 +1,6 @@
+import { ALL_HASHES } from '../../../state/item/index.ts';
 import type { KeyVersion, Run } from '../../backups/index.ts';
-import {
-  ALL_HASHES,
-  compareVersions,
-  filesOf,
-  merged,
-  RunWriter,
-  readRun,
-} from '../../backups/index.ts';
+import { compareVersions, filesOf, merged, RunWriter, readRun } from '../../backups/index.ts';
 import type { TransferTask } from './transfer-task.ts';
 
 // The external sort of an import. Each run that is read has one file in memory, so that their number is bounded.

@@ -1,7 +1,7 @@
 import { nameOf } from '../../../base/bytes/index.ts';
 import { DiskError } from '../../../base/ports/index.ts';
-import type { GroupId, HashRange, ShardId, TableId } from '../../../state/controller/index.ts';
-import { jsonLengthOf } from '../../../state/item/index.ts';
+import type { GroupId, ShardId, TableId } from '../../../state/controller/index.ts';
+import { type HashRange, jsonLengthOf } from '../../../state/item/index.ts';
 import {
   type ChangeWatch,
   currentEntries,

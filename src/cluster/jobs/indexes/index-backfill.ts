@@ -1,18 +1,13 @@
 import { ITEM_COST_BYTES, Semaphore } from '../../../base/budgets/index.ts';
 import type { BackfillReport } from '../../../base/monitor/index.ts';
+import { lookupOf, type TableId } from '../../../state/controller/index.ts';
 import {
   type HashRange,
-  lookupOf,
+  hashToHex,
+  keyBoundsOf,
   missingIn,
   shareOf,
-  type TableId,
-} from '../../../state/controller/index.ts';
-import {
-  hashBound,
-  hashFromHex,
-  hashToHex,
   storagePlace,
-  tableEnd,
 } from '../../../state/item/index.ts';
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
@@ -161,7 +156,6 @@ export class IndexBackfill extends JobBase {
   #missing(work: Work): Missing {
     const { table, index, cursors } = work;
     const filled = this.#filled(work);
-    const boundOf = (hash: string) => hashBound(table, hashFromHex(hash));
     const ranges: MissingRange[] = [];
     let [items, cost] = [0, 0];
     for (const shard of filled ? shardsServedHere(this.node, table) : []) {
@@ -171,10 +165,14 @@ export class IndexBackfill extends JobBase {
       const share = gaps.length > 0 ? Math.min(1, shareOf(gaps) / shareOf([shard]) || 1) : 0;
       items += share * shard.items;
       cost += share * (shard.bytes + ITEM_COST_BYTES * shard.items);
-      for (const { hashStart, hashEnd } of gaps) {
-        const first = cursors.get(hashStart) ?? boundOf(hashStart);
-        const end = hashEnd === '' ? tableEnd(table) : boundOf(hashEnd);
-        ranges.push({ shard: shard.id, hashStart, hashEnd, first, end });
+      for (const gap of gaps) {
+        const { from, to } = keyBoundsOf(table, gap);
+        ranges.push({
+          shard: shard.id,
+          ...gap,
+          first: cursors.get(gap.hashStart) ?? from,
+          end: to,
+        });
       }
     }
     return { ranges, items, cost };

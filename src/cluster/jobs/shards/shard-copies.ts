@@ -1,10 +1,5 @@
-import {
-  overlaps,
-  type ShardRecord,
-  successors,
-  type Table,
-} from '../../../state/controller/index.ts';
-import { hashFromHex, storageKey } from '../../../state/item/index.ts';
+import { type ShardRecord, successors, type Table } from '../../../state/controller/index.ts';
+import { hashFromHex, overlaps, storageKey } from '../../../state/item/index.ts';
 import { isIncomplete, type Shard } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../../router/index.ts';
 

@@ -3,7 +3,6 @@ import { supports } from '../../../base/levels/index.ts';
 import {
   type GroupId,
   lookupOf,
-  overlaps,
   recordWith,
   type ShardId,
   type ShardRecord,
@@ -11,6 +10,7 @@ import {
   type Table,
   type TableId,
 } from '../../../state/controller/index.ts';
+import { overlaps } from '../../../state/item/index.ts';
 import {
   type Counts,
   type DataCommand,

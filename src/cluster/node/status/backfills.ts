@@ -1,10 +1,6 @@
 import type { BackfillReport } from '../../../base/monitor/index.ts';
-import {
-  type ClusterMap,
-  type JobPace,
-  lookupOf,
-  shareOf,
-} from '../../../state/controller/index.ts';
+import { type ClusterMap, type JobPace, lookupOf } from '../../../state/controller/index.ts';
+import { shareOf } from '../../../state/item/index.ts';
 
 /** A global index that is being filled. `done` is from 0 to 1. */
 export interface BackfillProgress {

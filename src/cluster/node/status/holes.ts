@@ -2,13 +2,13 @@ import {
   type ClusterMap,
   findShard,
   type GroupId,
-  type HashRange,
   lookupOf,
   type ShardId,
   type ShardRecord,
   successors,
   type Table,
 } from '../../../state/controller/index.ts';
+import type { HashRange } from '../../../state/item/index.ts';
 import type { DataMachine } from '../../../state/store/index.ts';
 
 /** A range of a table that no group serves (C10). */

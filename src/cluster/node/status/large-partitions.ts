@@ -2,11 +2,10 @@ import {
   type ClusterMap,
   findShard,
   type GroupId,
-  type HashRange,
   recordWith,
   type ShardId,
 } from '../../../state/controller/index.ts';
-import { hashToHex } from '../../../state/item/index.ts';
+import { type HashRange, hashToHex } from '../../../state/item/index.ts';
 import { onlyPartitionOf } from '../../../state/store/index.ts';
 import type { DataReplica } from '../hosting/replicas.ts';
 import { segmentOf } from './vitals.ts';

@@ -18,6 +18,7 @@ import {
   OPERATOR_KINDS,
   type OperatorRequest,
 } from '../../../state/controller/index.ts';
+import { HASH_TEXT } from '../../../state/item/index.ts';
 
 /** The commands that operators may send. The controller's other commands come from nodes only. */
 export type OperatorCommand =
@@ -39,7 +40,7 @@ const GROUPS_MAX = 1_000;
 const LIMIT_MIN = 1024 * 1024;
 
 const id = integer(1, 0xffff_ffff);
-const hash = text(/^[0-9a-f]{16}$/);
+const hash = text(HASH_TEXT);
 /** The names that the command line accepts. */
 export const nodeName = text(/^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$/);
 

@@ -1,7 +1,8 @@
+import { shareOf } from '../../item/index.ts';
 import { recordWith } from '../records.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { ClusterMap, TableId } from '../types.ts';
-import type { BackupState, HashRange, TransferFailure, TransferJob } from './backup-types.ts';
+import type { BackupState, TransferFailure, TransferJob } from './backup-types.ts';
 import { backupsOf, copiesOfCut } from './backups.ts';
 import { transfersOf } from './transfers.ts';
 
@@ -117,13 +118,4 @@ export function weightedShare(
     all += weight;
   }
   return done / Math.max(1, all);
-}
-
-export function shareOf(ranges: readonly HashRange[]): number {
-  const placeOf = (hash: string) =>
-    hash === '' ? 1 : Number.parseInt(hash.slice(0, 8), 16) / 2 ** 32;
-  return ranges.reduce(
-    (sum, { hashStart, hashEnd }) => sum + placeOf(hashEnd) - placeOf(hashStart),
-    0,
-  );
 }

@@ -1,10 +1,6 @@
-// The records of backups in the map. They describe only work in progress: whatever is complete is found in the backup store.
+import type { HashRange } from '../../item/index.ts';
 
-/** Hashes as in `ShardRecord`. */
-export interface HashRange {
-  readonly hashStart: string;
-  readonly hashEnd: string;
-}
+// The records of backups in the map. They describe only work in progress: whatever is complete is found in the backup store.
 
 /** A file of the backup store. Its name is relative to the folder of its backup or archive. */
 export interface FileRef {

@@ -1,12 +1,20 @@
 import { supports } from '../../../base/levels/index.ts';
 import { CLOCK_ERROR_MS } from '../../../base/ports/index.ts';
+import {
+  ALL_HASHES,
+  endsAfter,
+  type HashRange,
+  missingIn,
+  overlaps,
+  united,
+} from '../../item/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
-import { changed, FIRST_HASH, missingIn, united } from '../tables/indexes.ts';
+import { changed } from '../tables/indexes.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { ClusterMap, Table } from '../types.ts';
-import type { BackupFailure, BackupState, HashRange, TableCopy } from './backup-types.ts';
+import type { BackupFailure, BackupState, TableCopy } from './backup-types.ts';
 
 // A backup is a job in the map and a copy in each of its tables, from the first attempt to cut until its manifest is in the store.
 
@@ -62,7 +70,7 @@ export function copiesOfCut(
 
 /** Whether the parts cover all hashes. */
 export function isCopied(parts: readonly HashRange[]): boolean {
-  return missingIn({ hashStart: FIRST_HASH, hashEnd: '' }, united(parts)) === undefined;
+  return missingIn(ALL_HASHES, united(parts)) === undefined;
 }
 
 /** Why the table cannot be backed up now. Undefined: it can. */
@@ -175,12 +183,10 @@ export function partCopied(
   const table = recordWith(map.tables, id);
   const copy = table?.copies?.find((one) => one.id === copyId);
   if (!table || !copy) return refused('The copy has ended');
-  const endsAfter = ({ hashEnd }: HashRange, hash: string) => hashEnd === '' || hashEnd > hash;
   const isReplaced = (one: HashRange) =>
     one.hashStart === part.hashStart && one.hashEnd !== '' && endsAfter(part, one.hashEnd);
   const others = copy.parts.filter((one) => !isReplaced(one));
-  if (others.some((one) => endsAfter(one, part.hashStart) && endsAfter(part, one.hashStart)))
-    return refused('The range is copied already');
+  if (others.some((one) => overlaps(one, part))) return refused('The range is copied already');
   const parts = [...others, part].sort((a, b) => (a.hashStart < b.hashStart ? -1 : 1));
   return { ...DONE, tables: changed([withCopy(table, copy, { ...copy, parts })]) };
 }

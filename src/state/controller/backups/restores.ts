@@ -1,8 +1,9 @@
+import { united } from '../../item/index.ts';
 import { type Change, type ControllerState, DONE } from '../change.ts';
 import type { Command } from '../command.ts';
 import { changesIndexes } from '../placement/rest.ts';
 import { recordWith } from '../records.ts';
-import { changed, deleted, united, withIndexes } from '../tables/indexes.ts';
+import { changed, deleted, withIndexes } from '../tables/indexes.ts';
 import type { Table } from '../types.ts';
 import { newArchive } from './archives.ts';
 import { backupsOf, headWith, isCopied, withFailure } from './backups.ts';

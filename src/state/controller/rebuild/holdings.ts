@@ -1,5 +1,4 @@
-import type { SecondaryIndex } from '../../item/index.ts';
-import type { HashRange } from '../backups/backup-types.ts';
+import type { HashRange, SecondaryIndex } from '../../item/index.ts';
 import type {
   ConfigNumber,
   GroupId,
@@ -48,16 +47,6 @@ export interface KeyCandidates {
 /** A held shard with its group. */
 export interface Copy extends HeldShard {
   readonly group: GroupId;
-}
-
-export function overlaps(a: HashRange, b: HashRange): boolean {
-  const startsBefore = (one: HashRange, other: HashRange) =>
-    other.hashEnd === '' || one.hashStart < other.hashEnd;
-  return startsBefore(a, b) && startsBefore(b, a);
-}
-
-export function rangeText({ hashStart, hashEnd }: HashRange): string {
-  return `${hashStart} to ${hashEnd || 'the end'}`;
 }
 
 /** The element with the highest value; of several, the first one. */

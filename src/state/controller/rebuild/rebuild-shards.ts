@@ -1,7 +1,7 @@
-import type { HashRange } from '../backups/backup-types.ts';
+import { endsAfter, type HashRange, overlaps } from '../../item/index.ts';
 import { successors } from '../tables/catalogue.ts';
 import type { GroupId, ShardId, ShardRecord } from '../types.ts';
-import { type Copy, highest, maximum, overlaps } from './holdings.ts';
+import { type Copy, highest, maximum } from './holdings.ts';
 
 // Along the history of any hash, each move, split and merge raises the epoch. The complete copy with the highest epoch therefore has the
 // newest items that are left, whatever the map says.
@@ -129,8 +129,7 @@ function isAtRest(copy: Copy | undefined): boolean {
 /** Cuts the range of a record wherever a copy begins or ends, and gives each piece its newest copy. */
 function piecesOf(record: ShardRecord, complete: readonly Copy[]): Piece[] {
   const near = complete.filter((copy) => overlaps(copy, record));
-  const isInside = (hash: string) =>
-    hash > record.hashStart && (record.hashEnd === '' || hash < record.hashEnd);
+  const isInside = (hash: string) => hash > record.hashStart && endsAfter(record, hash);
   const cuts = near.flatMap(({ hashStart, hashEnd }) => [hashStart, hashEnd]).filter(isInside);
   const starts = [record.hashStart, ...new Set(cuts.sort())];
   return starts.map((hashStart, i) => {

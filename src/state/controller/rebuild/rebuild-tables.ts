@@ -1,8 +1,9 @@
+import { rangeText } from '../../item/index.ts';
 import type { ControllerState } from '../change.ts';
 import { recordWith } from '../records.ts';
 import { withIndexes } from '../tables/indexes.ts';
 import type { ClusterMap, GlobalIndexSpec, GroupId, Table, TableId } from '../types.ts';
-import { type Copy, type Holdings, highest, rangeText } from './holdings.ts';
+import { type Copy, type Holdings, highest } from './holdings.ts';
 import { type Groups, rebuildShards, unfitAmong } from './rebuild-shards.ts';
 import { globalIndexFrom, tableFrom } from './unknown-table.ts';
 

@@ -1,5 +1,5 @@
 import type { Timestamp } from '../../../base/ports/index.ts';
-import type { HashRange } from '../backups/backup-types.ts';
+import type { HashRange } from '../../item/index.ts';
 import type { TableSpec } from '../types.ts';
 import type {
   Ballot,

@@ -1,11 +1,12 @@
 import { invariant } from '../../../base/invariant/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import { toMs } from '../../../base/ports/index.ts';
+import { FIRST_HASH, missingIn, united } from '../../item/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
 import { createTable } from '../tables/catalogue.ts';
-import { changed, FIRST_HASH, missingIn, united } from '../tables/indexes.ts';
+import { changed } from '../tables/indexes.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { Table } from '../types.ts';
 import { afterDepartures, type Departure } from './departures.ts';

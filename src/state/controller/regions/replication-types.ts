@@ -1,5 +1,5 @@
 import type { Timestamp } from '../../../base/ports/index.ts';
-import type { HashRange } from '../backups/backup-types.ts';
+import type { HashRange } from '../../item/index.ts';
 
 /**
  * The sentinel for a timestamp that is not known yet. It is below 0, the timestamp of items that are older than their table's first

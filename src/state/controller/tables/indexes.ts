@@ -1,4 +1,4 @@
-import type { HashRange } from '../backups/backup-types.ts';
+import { FIRST_HASH, type HashRange, united } from '../../item/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { initialShards } from '../placement/placement.ts';
@@ -157,44 +157,6 @@ function unlessComplete(filled: readonly HashRange[]): readonly HashRange[] | un
 export const GLOBAL_INDEXES_MAX = 20;
 /** They do not count among the other global indexes. */
 export const VECTOR_INDEXES_MAX = 5;
-export const FIRST_HASH = '0000000000000000';
-
-/** The part of a range of hashes that has no entries in the index yet, from its first missing hash on. Undefined: it has all. */
-export function missingIn(
-  { hashStart, hashEnd }: HashRange,
-  filled: readonly HashRange[],
-): HashRange | undefined {
-  const first = filled.find((range) => range.hashStart <= hashStart && isBefore(hashStart, range));
-  const from = first ? first.hashEnd : hashStart;
-  if (first && (from === '' || (hashEnd !== '' && from >= hashEnd))) return undefined;
-  const next = filled.find((range) => range.hashStart > from);
-  const to = next && isBefore(next.hashStart, { hashEnd }) ? next.hashStart : hashEnd;
-  return { hashStart: from, hashEnd: to };
-}
-
-/** Merges adjacent and overlapping ranges, and sorts them. */
-export function united(ranges: readonly HashRange[]): readonly HashRange[] {
-  const all: HashRange[] = [];
-  for (const range of [...ranges].sort((a, b) => (a.hashStart < b.hashStart ? -1 : 1))) {
-    const last = all.at(-1);
-    if (!last || (last.hashEnd !== '' && last.hashEnd < range.hashStart)) all.push(range);
-    else if (last.hashEnd !== '' && (range.hashEnd === '' || range.hashEnd > last.hashEnd)) {
-      all[all.length - 1] = { ...last, hashEnd: range.hashEnd };
-    }
-  }
-  return all;
-}
-
-/** Whether the ranges follow each other from the first hash to the last one, and none is empty. */
-export function hasEveryHashOnce(ranges: readonly HashRange[]): boolean {
-  const follows = (range: HashRange, i: number) =>
-    range.hashStart === (ranges[i - 1]?.hashEnd ?? FIRST_HASH) && isBefore(range.hashStart, range);
-  return ranges.every(follows) && ranges.at(-1)?.hashEnd === '';
-}
-
-function isBefore(hash: string, { hashEnd }: Pick<HashRange, 'hashEnd'>): boolean {
-  return hashEnd === '' || hash < hashEnd;
-}
 
 function withIndex(
   table: Table,

@@ -1,10 +1,10 @@
+import { endsAfter, HASH_TEXT } from '../../item/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import type { ShardRecord, Table } from '../types.ts';
 import { findShard, startMove, successors, withShards } from './catalogue.ts';
 import { hasStream } from './streams.ts';
 
-const HASH = /^[0-9a-f]{16}$/;
 const HASHES = 1n << 64n;
 const PARTICIPLES = { split: 'split', merge: 'merged', rollover: 'rolled over' };
 
@@ -17,7 +17,7 @@ export function splitShard(state: ControllerState, command: Command<'split-shard
   if (reason !== undefined) return refused(reason);
   const { hashStart: start, hashEnd: end } = record;
   const middle = at ?? middleOf(start, end);
-  const isInside = HASH.test(middle) && middle > start && (end === '' || middle < end);
+  const isInside = HASH_TEXT.test(middle) && middle > start && endsAfter(record, middle);
   if (!isInside) {
     return refused(
       `shard ${shard} covers ${start} to ${end || 'the end'}: ${middle} divides nothing`,

@@ -1,12 +1,7 @@
-import type { HashRange } from '../backups/backup-types.ts';
+import { firstNotBelow } from '../../../base/collections/index.ts';
+import type { HashRange } from '../../item/index.ts';
 import { isTableAtRest } from '../placement/rest.ts';
-import {
-  firstNotBelow,
-  type RecordChanges,
-  recordChanges,
-  recordWith,
-  withRecordChanges,
-} from '../records.ts';
+import { type RecordChanges, recordChanges, recordWith, withRecordChanges } from '../records.ts';
 import type { GroupId, ShardId, Table, TableId } from '../types.ts';
 
 /** Lists that were made from one another share a lookup. */

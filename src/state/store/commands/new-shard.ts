@@ -1,4 +1,5 @@
 import { type ByteReader, type ByteWriter, MalformedError } from '../../../base/bytes/index.ts';
+import { HASH_TEXT } from '../../item/index.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ShardState } from '../shards/shards.ts';
 import { type Applied, done, refused } from './command-kind.ts';
@@ -41,7 +42,7 @@ export function readNewShard(reader: ByteReader): NewShard {
 /** Reads 16 hex digits, or the text that stands for no hash. */
 export function readHash(reader: ByteReader, none?: string): string {
   const text = reader.text();
-  if (text !== none && !/^[0-9a-f]{16}$/.test(text)) throw new MalformedError(`hash ${text}`);
+  if (text !== none && !HASH_TEXT.test(text)) throw new MalformedError(`hash ${text}`);
   return text;
 }
 

@@ -10,6 +10,7 @@ import {
   compareHash,
   hashBound,
   hashFromHex,
+  overlaps,
   type StoragePlace,
   tableEnd,
 } from '../../item/index.ts';
@@ -268,7 +269,7 @@ export class Shards {
   /** The other shards of the group that have hashes in common with this range. No shard is received or installed over them (K6). */
   overlapping(range: ShardRange): Shard[] {
     return [...(this.#ofTable.get(range.table) ?? [])].filter(
-      (shard) => shard.id !== range.id && isOverlap(shard, range),
+      (shard) => shard.id !== range.id && overlaps(shard, range),
     );
   }
 
@@ -349,12 +350,6 @@ function* without({ from: start, to }: Range, others: readonly Range[]): Iterabl
     if (compareBytes(from, other.to) < 0) from = other.to;
   }
   if (compareBytes(from, to) < 0) yield { from, to };
-}
-
-/** Both ranges are of one table. */
-function isOverlap(a: ShardRange, b: ShardRange): boolean {
-  const aBeginsInTime = b.hashEnd === '' || a.hashStart < b.hashEnd;
-  return aBeginsInTime && (a.hashEnd === '' || b.hashStart < a.hashEnd);
 }
 
 function newShard(

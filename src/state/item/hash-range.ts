@@ -1,0 +1,93 @@
+import { firstNotBelow } from '../../base/collections/index.ts';
+import { hashBound, hashFromHex, tableEnd } from './key.ts';
+
+/** A range of the hashes of partition keys. Hashes are 16 hexadecimal digits, whose order as text is the order of the hashes. */
+export interface HashRange {
+  /** Inclusive. */
+  readonly hashStart: string;
+  /** Exclusive. Empty if the range ends after ffffffffffffffff. */
+  readonly hashEnd: string;
+}
+
+export const FIRST_HASH = '0000000000000000';
+export const ALL_HASHES: HashRange = { hashStart: FIRST_HASH, hashEnd: '' };
+
+export function endsAfter({ hashEnd }: Pick<HashRange, 'hashEnd'>, hash: string): boolean {
+  return hashEnd === '' || hash < hashEnd;
+}
+
+export function contains(range: HashRange, hash: string): boolean {
+  return hash >= range.hashStart && endsAfter(range, hash);
+}
+
+export function overlaps(a: HashRange, b: HashRange): boolean {
+  return endsAfter(a, b.hashStart) && endsAfter(b, a.hashStart);
+}
+
+/** The bounds of the storage keys that a table has in the range. */
+export function keyBoundsOf(
+  table: number,
+  { hashStart, hashEnd }: HashRange,
+): { readonly from: Uint8Array; readonly to: Uint8Array } {
+  return {
+    from: hashBound(table, hashFromHex(hashStart)),
+    to: hashEnd === '' ? tableEnd(table) : hashBound(table, hashFromHex(hashEnd)),
+  };
+}
+
+export function rangeText({ hashStart, hashEnd }: HashRange): string {
+  return `${hashStart} to ${hashEnd || 'the end'}`;
+}
+
+/** The part of all hashes that the ranges have, from 0 to 1. */
+export function shareOf(ranges: readonly HashRange[]): number {
+  const placeOf = (hash: string) =>
+    hash === '' ? 1 : Number.parseInt(hash.slice(0, 8), 16) / 2 ** 32;
+  return ranges.reduce(
+    (sum, { hashStart, hashEnd }) => sum + placeOf(hashEnd) - placeOf(hashStart),
+    0,
+  );
+}
+
+/** Those of the ranges that overlap `range`. They must be in order, and must not overlap each other. */
+export function overlapping<Range extends HashRange>(
+  ranges: readonly Range[],
+  range: HashRange,
+): Range[] {
+  return ranges.slice(
+    firstNotBelow(ranges, (one) => !endsAfter(one, range.hashStart)),
+    firstNotBelow(ranges, (one) => endsAfter(range, one.hashStart)),
+  );
+}
+
+/** The first part of a range that is in none of the ranges `done`, which must be {@link united}. Undefined if they cover it. */
+export function missingIn(range: HashRange, done: readonly HashRange[]): HashRange | undefined {
+  const at = firstNotBelow(done, (one) => one.hashStart <= range.hashStart);
+  const [before, next] = [done[at - 1], done[at]];
+  const isBegun = before !== undefined && endsAfter(before, range.hashStart);
+  if (isBegun && (before.hashEnd === '' || !endsAfter(range, before.hashEnd))) return undefined;
+  return {
+    hashStart: isBegun ? before.hashEnd : range.hashStart,
+    hashEnd: next && endsAfter(range, next.hashStart) ? next.hashStart : range.hashEnd,
+  };
+}
+
+/** Merges adjacent and overlapping ranges, and sorts them. A range that touches no other stays the same object. */
+export function united(ranges: readonly HashRange[]): readonly HashRange[] {
+  const all: HashRange[] = [];
+  for (const range of [...ranges].sort((a, b) => (a.hashStart < b.hashStart ? -1 : 1))) {
+    const last = all.at(-1);
+    if (!last || (last.hashEnd !== '' && last.hashEnd < range.hashStart)) all.push(range);
+    else if (last.hashEnd !== '' && endsAfter(range, last.hashEnd)) {
+      all[all.length - 1] = { ...last, hashEnd: range.hashEnd };
+    }
+  }
+  return all;
+}
+
+/** Whether the ranges follow each other from the first hash to the last one, and none is empty. */
+export function hasEveryHashOnce(ranges: readonly HashRange[]): boolean {
+  const follows = (range: HashRange, i: number) =>
+    range.hashStart === (ranges[i - 1]?.hashEnd ?? FIRST_HASH) && endsAfter(range, range.hashStart);
+  return ranges.every(follows) && ranges.at(-1)?.hashEnd === '';
+}
