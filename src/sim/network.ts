@@ -1,5 +1,8 @@
+import { hostIn, portIn } from '../base/addresses/index.ts';
+import { HostNames } from '../base/names/index.ts';
 import type { Connection, ConnectionHandler, Listener, Network } from '../base/ports/index.ts';
 import { Endpoint, type Wire } from './endpoint.ts';
+import { NameServer } from './name-server.ts';
 import type { SimProcess } from './process.ts';
 import { SimRandom } from './random.ts';
 import type { VirtualTime } from './virtual-time.ts';
@@ -72,6 +75,9 @@ export class SimNetwork {
   readonly #limits = new Map<string, { readonly bytesPerMs: number; freeAt: number }>();
   /** The host names that lead to a machine with another name. */
   readonly hosts = new Map<string, string>();
+  readonly nameServer = new NameServer((host) => this.#machineOf(host));
+  /** Further spellings of host names, which lead to the same listeners. */
+  readonly aliases = new Map<string, string>();
   weather = FAIR;
   /** The least time that data takes between two machines, in milliseconds. Healing does not end it. */
   distanceMs: ((from: string, to: string) => number) | undefined;
@@ -105,10 +111,17 @@ export class SimNetwork {
 
   /** Returns the network for one process on a machine. */
   on(machine: string, process: SimProcess): Network {
+    const names = new HostNames(process.clock, this.nameServer.on(machine, process.clock));
     return {
       listen: (address, accept) => this.#listen(process, address, accept),
-      connect: (address, handler) => this.#connect(machine, process, address, handler),
+      connect: (address, handler) => this.#connect(machine, process, names, address, handler),
+      watchName: (address) => names.watch(hostIn(address)),
     };
+  }
+
+  #machineOf(spelling: string): string {
+    const host = this.aliases.get(spelling) ?? spelling;
+    return this.hosts.get(host) ?? host;
   }
 
   #isCut(from: string, to: string): boolean {
@@ -184,6 +197,7 @@ export class SimNetwork {
     this.#clogs.clear();
     this.#limits.clear();
     this.weather = FAIR;
+    this.nameServer.faults.clear();
     for (const cut of [...this.#cuts.keys()]) {
       const [from, to] = cut.split('>') as [string, string];
       this.mend(from, to);
@@ -235,20 +249,29 @@ export class SimNetwork {
   #connect(
     machine: string,
     process: SimProcess,
+    names: HostNames<string>,
     address: string,
     handler: ConnectionHandler,
   ): Connection {
     const client = this.#endpoint(machine, process);
     client.handler = handler;
-    if (process.isAlive) this.#knock(client, address, 0);
-    else client.vanish();
+    if (!process.isAlive) {
+      client.vanish();
+      return client;
+    }
+    const host = hostIn(address);
+    names.resolve(host, ([found]) => {
+      if (!client.isOpen) return;
+      // Nothing listens at an address that the name has lost.
+      if (found !== this.#machineOf(host)) client.endLocally(found ? 'refused' : 'failed', 0);
+      else this.#knock(client, `${this.aliases.get(host) ?? host}:${portIn(address)}`, 0);
+    });
     return client;
   }
 
   /** Sends a SYN. */
   #knock(client: Endpoint, address: string, tries: number): void {
-    const host = address.slice(0, address.lastIndexOf(':'));
-    const machine = this.hosts.get(host) ?? host;
+    const machine = this.#machineOf(hostIn(address));
     this.#time.after(this.#latency(client.machine, machine), () => {
       if (!client.isOpen) return;
       const { isPassable } = this.#wire;

@@ -56,6 +56,7 @@ const TABLES = [
       'unfit',
       'receiving',
       'drain',
+      'lookups',
       'unreached',
       'transactions',
       'damage',

@@ -13,6 +13,8 @@ const OF_TOPOLOGY = {
   'peer-disk-full': 'warning',
   'peer-disk-freed': 'info',
   'link-closed': 'info',
+  'lookup-failing': 'warning',
+  'lookup-recovered': 'info',
   'leader-changed': 'info',
   'majority-lost': 'warning',
   'majority-back': 'info',

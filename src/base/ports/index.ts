@@ -17,7 +17,7 @@ export {
 export { BUGGIFY_SITES, type Buggify, type BuggifySite, NEVER } from './buggify.ts';
 export { CLOCK_ERROR_MS, CLOCK_SKEW_MS, type Clock, type Timer, wait } from './clock.ts';
 export { type Disk, DiskError, type DiskErrorCode, type DiskFile } from './disk.ts';
-export type { Connection, ConnectionHandler, Listener, Network } from './network.ts';
+export type { Connection, ConnectionHandler, Listener, LookupTrouble, Network } from './network.ts';
 export { AT_ONCE, type Pace } from './pace.ts';
 export type { Random } from './random.ts';
 export type { RegionFailure, Regions } from './regions.ts';

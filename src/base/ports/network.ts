@@ -28,6 +28,15 @@ export interface Listener {
   close(): Promise<void>;
 }
 
+/** A host name whose lookup is slow or fails. */
+export interface LookupTrouble {
+  readonly host: string;
+  /** Continues "the lookup of HOST". */
+  readonly reason: string;
+  /** Whether an earlier lookup has given an address, which is used meanwhile. */
+  readonly isKnown: boolean;
+}
+
 /** Byte streams between nodes. Addresses have the form `host:port`. */
 export interface Network {
   /**
@@ -35,6 +44,8 @@ export interface Network {
    * the reason if the address is not available, for example because it is in use or not local.
    */
   listen(address: string, accept: (connection: Connection) => ConnectionHandler): Promise<Listener>;
-  /** Starts to connect. `onOpen` or `onClose` follows, never within this call. */
+  /** Starts to connect. `onOpen` or `onClose` follows, never within this call. While a lookup is in trouble, it uses the last known address. */
   connect(address: string, handler: ConnectionHandler): Connection;
+  /** Returns the trouble with the host name of an address, if any. It starts a lookup if there was none yet, or one was in trouble a while ago. */
+  watchName(address: string): LookupTrouble | undefined;
 }

@@ -57,6 +57,7 @@ export class ScratchCluster {
       auth: true,
       masterKey,
       wrapNetwork: (network) => ({
+        watchName: (address) => network.watchName(address),
         connect: (address, handler) => network.connect(address, handler),
         listen: async (address) => ({ address, close: async () => {} }),
       }),

@@ -20,6 +20,8 @@ export {
 } from './hello.ts';
 export type { Responder } from './link.ts';
 export { BASELINE_RISE_MS, TURNS_PER_TRIP } from './link-probe.ts';
+export { lookupText } from './lookups.ts';
 export type { DiskState } from './peer-reports.ts';
-export { type ClosedLink, type PeerReply, Peers } from './peers.ts';
+export { Peers } from './peers.ts';
+export type { ClosedLink, PeerReply } from './peers-options.ts';
 export { Relay } from './relay.ts';

@@ -1,7 +1,8 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes/index.ts';
 import type { Buggify } from '../../base/ports/index.ts';
 import type { Responder } from './link.ts';
-import type { PeerReply, Peers } from './peers.ts';
+import type { Peers } from './peers.ts';
+import type { PeerReply } from './peers-options.ts';
 
 // The outcomes of a relayed request, as they are encoded.
 const ANSWERED = 1;

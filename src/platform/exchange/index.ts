@@ -6,6 +6,7 @@
  */
 import http from 'node:http';
 import https from 'node:https';
+import { lookup } from '../resolver/index.ts';
 import { clearTimeout, setImmediate, setTimeout } from '../timers/index.ts';
 import { proxyFor } from './proxy.ts';
 import { tunnelAgent } from './tunnel-agent.ts';
@@ -38,7 +39,7 @@ export function exchange(wanted: Request): Promise<Response> {
   let timer: NodeJS.Timeout | undefined;
   let isSettled = false;
   return new Promise<Response>((resolve, reject) => {
-    const request = moduleFor(url).request(url, options, (message) => {
+    const request = moduleFor(url).request(url, { ...options, lookup }, (message) => {
       const head = { status: message.statusCode ?? 0, headers: message.headers };
       const limit = bytesMax?.(head) ?? Number.POSITIVE_INFINITY;
       bodyOf(message, limit).then((bytes) => resolve({ ...head, body: bytes }), reject);

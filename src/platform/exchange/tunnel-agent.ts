@@ -1,5 +1,6 @@
 import type { Agent } from 'node:http';
 import type { AgentOptions } from 'node:https';
+import { lookup } from '../resolver/index.ts';
 import { clearTimeout, setTimeout } from '../timers/index.ts';
 
 /** A tunnel that is never opened would keep its place among the agent's connections. */
@@ -33,5 +34,5 @@ export async function tunnelAgent(proxy: URL, options: AgentOptions): Promise<Ag
       }
     }
   }
-  return new TunnelAgent(proxy, { keepAlive: true, ...pooling });
+  return new TunnelAgent(proxy, { keepAlive: true, lookup, ...pooling });
 }

@@ -1,5 +1,7 @@
 import net from 'node:net';
+import { hostIn } from '../../base/addresses/index.ts';
 import type { Connection, ConnectionHandler, Listener, Network } from '../../base/ports/index.ts';
+import { peerLookup, watchName } from '../resolver/index.ts';
 
 /** All connections that this process has dialed read into one buffer. A stream would allocate one for each read. */
 const RECEIVED = new Uint8Array(256 * 1024);
@@ -15,11 +17,13 @@ export const nodeNetwork: Network = {
   connect(address, handler) {
     const { host, port } = splitAddress(address);
     const onread = { buffer: RECEIVED, callback: (length: number) => receive(handler, length) };
-    const socket = net.connect({ host, port, noDelay: true, onread });
+    const socket = net.connect({ host, port, noDelay: true, onread, lookup: peerLookup });
     attach(socket, handler);
     socket.on('connect', () => handler.onOpen());
     return connectionOver(socket);
   },
+
+  watchName: (address) => watchName(hostIn(address).replace(/^\[(.*)\]$/, '$1')),
 };
 
 /** Gives each incoming socket to `take`, paused. All of them are closed with the listener. */

@@ -1,5 +1,5 @@
 import type { ClusterStatus } from '../../cluster/node/index.ts';
-import { checkAddresses } from './address-checks.ts';
+import { checkAddresses, checkLookups } from './address-checks.ts';
 import { checkBackups } from './backup-checks.ts';
 import { checkGroups, checkLevels, checkNodes, checkShards } from './cluster-checks.ts';
 import { checkEncryption } from './encryption-checks.ts';
@@ -22,6 +22,7 @@ const OF_STATUS = {
   nodes: (status: ClusterStatus) => [
     ...checkNodes(status),
     ...checkAddresses(status),
+    ...checkLookups(status),
     ...checkVectorCaches(status),
   ],
   groups: checkGroups,

@@ -9,7 +9,9 @@ export const LEFT_OUT = '(left out)';
 const HARMLESS: ReadonlySet<string> = new Set(
   `cluster leaderZone masterKeys next name id http peer zone host state status kind phase unreached leader voters learners table index
   attributes becomes operation outcome sees region lost lostTables draining creating attribute withoutRoom unfit.reason
-  mistakes.message mistakes.advice processHttp waiting.message lostDirectory`.split(/\s+/),
+  lookups.reason  mistakes.message mistakes.advice processHttp waiting.message lostDirectory`.split(
+    /\s+/,
+  ),
 );
 /** A shard may begin at the hash of one key. So few digits of it confirm no guess. */
 const HASH_DIGITS = 3;

@@ -36,6 +36,7 @@ export class Isolation {
         this.#admit(connection);
         return connection;
       },
+      watchName: (address) => network.watchName(address),
     };
   }
 

@@ -98,6 +98,21 @@ export const NETWORK_FAULTS = {
     return true;
   },
 
+  /** Lookups are slow or fail, for one name or for all, and connections break meanwhile so that they are needed (F51). */
+  lookups: ({ world, name, other, random, until }) => {
+    const { faults } = world.network.nameServer;
+    const fault = {
+      machine: random.once(2) ? name : undefined,
+      host: random.once(2) ? world.machine(other).host : undefined,
+      ms: random.pick([0, 500, 5_000]),
+      fails: random.once(2),
+    };
+    faults.add(fault);
+    world.network.halfOpen(name, other);
+    until(random.between(...WEATHER_MS), () => faults.delete(fault));
+    return true;
+  },
+
   loss(scene) {
     const { world, random } = scene;
     const lossAt = random.once(2) ? random.pick(world.machines).name : undefined;

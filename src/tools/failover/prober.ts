@@ -1,5 +1,6 @@
 import http from 'node:http';
 import https from 'node:https';
+import { lookup } from '../../platform/resolver/index.ts';
 import { NODE_LIST_BYTES_MAX, type ProbeOptions } from '../client/index.ts';
 import type { NodeClocks } from './node-clocks.ts';
 import { locationOf, type SdkConfig, type SdkRequest } from './sdk.ts';
@@ -102,7 +103,7 @@ export class Prober {
     if (!this.#agents.has(protocol) && model && Object.is(model.constructor, Agent))
       this.#agents.set(
         protocol,
-        new Agent({ ...model.options, keepAlive: true, timeout: IDLE_MS }),
+        new Agent({ lookup, ...model.options, keepAlive: true, timeout: IDLE_MS }),
       );
     return this.#agents.get(protocol);
   }

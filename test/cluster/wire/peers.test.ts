@@ -35,7 +35,7 @@ class Side {
     const { clock } = this.process;
     const inner = network.on(place, this.process);
     const counting: Network = {
-      connect: inner.connect,
+      ...inner,
       listen: (address, accept) =>
         inner.listen(address, (connection) => {
           this.taken.push(connection as Endpoint);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { ByteReader, ByteWriter } from '../../../src/base/bytes/index.ts';
 import { NEVER } from '../../../src/base/ports/index.ts';
-import type { PeerReply } from '../../../src/cluster/wire/peers.ts';
+import type { PeerReply } from '../../../src/cluster/wire/peers-options.ts';
 import { Relay } from '../../../src/cluster/wire/relay.ts';
 
 const SERVICE = 1;

@@ -4,6 +4,7 @@ import type { NodeName } from '../../../state/controller/index.ts';
 import type { Peers } from '../../wire/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import { LeaderEvents } from './leader-events.ts';
+import { LookupEvents } from './lookup-events.ts';
 import { MajorityEvents } from './majority-events.ts';
 import { MapEvents } from './map-events.ts';
 import { OverloadEvents } from './overload-events.ts';
@@ -21,6 +22,7 @@ export interface NodeEventsOptions {
 export class NodeEvents {
   readonly peers: PeerEvents;
   readonly leaders: LeaderEvents;
+  readonly #lookups: LookupEvents;
   readonly #majority: MajorityEvents;
   readonly #map: MapEvents;
   readonly #overload: OverloadEvents;
@@ -31,6 +33,7 @@ export class NodeEvents {
     const shared = { self, clock, events, peers };
     this.#log = events;
     this.peers = new PeerEvents({ ...shared, members: () => replicas.roster.nodes });
+    this.#lookups = new LookupEvents(events, peers);
     this.leaders = new LeaderEvents(clock, events, replicas);
     const hasFailed = (name: NodeName) => this.peers.hasFailed(name);
     this.#majority = new MajorityEvents({ ...shared, replicas, hasFailed });
@@ -41,6 +44,7 @@ export class NodeEvents {
   /** `isServing` says that the replicas are open, and that the node is not stopping. */
   tick(isServing: boolean): void {
     this.peers.tick();
+    this.#lookups.tick();
     if (isServing) this.#majority.tick();
     this.leaders.tick();
     this.#map.tick();

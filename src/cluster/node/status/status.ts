@@ -1,5 +1,6 @@
 import { type FeatureLevel, FIRST_LEVEL } from '../../../base/levels/index.ts';
 import type { Monitor, Vitals } from '../../../base/monitor/index.ts';
+import type { LookupTrouble } from '../../../base/ports/index.ts';
 import { voters } from '../../../raft/index.ts';
 import {
   type BackupProgress,
@@ -20,6 +21,7 @@ import {
   type Weights,
 } from '../../../state/controller/index.ts';
 import type { Replica } from '../../group/index.ts';
+import type { Peers } from '../../wire/index.ts';
 import type { CompactionProgress } from '../compaction/progress.ts';
 import type { DataService } from '../data/data-service.ts';
 import type { LockCounts } from '../data/lock-queue.ts';
@@ -51,6 +53,7 @@ export interface NodeStatus {
   readonly unfit?: NodeHealth | undefined;
   readonly vitals?: Vitals;
   readonly unreached?: readonly NodeName[];
+  readonly lookups?: readonly LookupTrouble[];
   readonly arrivals?: Arrivals;
   /** Whether its replica of the controller waits for the end of `nodes forget`. Builds before level 4 do not report it. */
   readonly recovering?: boolean;
@@ -145,6 +148,8 @@ export interface ClusterStatus {
     readonly unfit?: NodeHealth | undefined;
     /** The members to which it has no connection. Undefined if it reports none. */
     readonly unreached?: readonly NodeName[] | undefined;
+    /** The host names of members whose lookups are slow or fail on this node. Undefined if there are none. */
+    readonly lookups?: readonly LookupTrouble[] | undefined;
     /** Undefined unless replicas are being copied to the node. */
     readonly receiving?: CopyProgress | undefined;
     /** Undefined unless the node is being drained. */
@@ -245,7 +250,7 @@ interface Reporter {
   readonly self: NodeName;
   readonly level: FeatureLevel;
   readonly monitor: Monitor;
-  readonly peers: { isUp(node: NodeName): boolean };
+  readonly peers: Pick<Peers, 'isUp' | 'lookupTroubles'>;
   readonly map: () => ClusterMap;
   readonly loss: () => string | undefined;
   readonly isRedundant: () => boolean;
@@ -311,6 +316,7 @@ export function nodeStatus(
     },
     recovering: replicas.controller?.machine.isRebuilding ?? false,
     ...(unreached.length > 0 && { unreached }),
+    ...(peers.lookupTroubles.size > 0 && { lookups: [...peers.lookupTroubles.values()] }),
   };
 }
 
@@ -538,6 +544,7 @@ export function clusterStatus(
       isRedundant: reports.get(name)?.isRedundant,
       unfit: reports.get(name)?.unfit,
       unreached: reports.get(name)?.unreached,
+      lookups: reports.get(name)?.lookups,
       receiving: copies.to(name),
       drain: draining ? copies.from(name) : undefined,
       transactions: reports.get(name)?.transactions ?? { waits: 0, conflicts: 0 },

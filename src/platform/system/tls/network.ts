@@ -4,8 +4,10 @@ import type {
   Connection,
   ConnectionHandler,
   Listener,
+  LookupTrouble,
   Network,
 } from '../../../base/ports/index.ts';
+import { peerLookup } from '../../resolver/index.ts';
 import { setTimeout } from '../../timers/index.ts';
 import { attach, connectionOver, listenOn, nodeNetwork, serve, splitAddress } from '../network.ts';
 import { TlsAcceptor } from './acceptor.ts';
@@ -68,7 +70,12 @@ export class TlsNetwork implements Network {
   connect(address: string, handler: ConnectionHandler): Connection {
     if (this.#mode === 'accept') return nodeNetwork.connect(address, handler);
     const secureContext = this.#credentials.identity.context;
-    const socket = tls.connect({ ...splitAddress(address), ...MUTUAL, secureContext });
+    const socket = tls.connect({
+      ...splitAddress(address),
+      ...MUTUAL,
+      secureContext,
+      lookup: peerLookup,
+    });
     socket.setNoDelay(true);
     // Early writes are buffered until the peer has been verified.
     socket.cork();
@@ -88,6 +95,10 @@ export class TlsNetwork implements Network {
       handler.onOpen();
     });
     return connectionOver(socket);
+  }
+
+  watchName(address: string): LookupTrouble | undefined {
+    return nodeNetwork.watchName(address);
   }
 
   /** Whether the connection may be used. If not, it is closed and the reason is logged. */
