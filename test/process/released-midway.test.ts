@@ -3,28 +3,34 @@ import { NEWEST_LEVEL, supports } from '../../src/base/levels/index.ts';
 import { Era } from '../fixtures/era.ts';
 import { itemsOf, levelOf } from '../fixtures/kept.ts';
 import {
+  BACKUP,
   CARGO,
   CARGO_ITEMS,
   CHART_ITEMS,
   CHARTS,
+  hasCopy,
   hasMidway,
   IMPORTED,
   IMPORTED_ROWS,
   INDEX,
   importOf,
   indexOf,
+  isBackingUp,
   LOGBOOK,
   limitBackground,
   sendRetriedCalls,
   startMidway,
+  streamShardsOf,
+  TIDE_KEYS,
   tagsOfLogbook,
   unpackMidway,
   WRECK,
 } from '../fixtures/midway.ts';
 import { ask, type Item } from '../fixtures/writer.ts';
 import { RELEASED_LEVELS } from '../support/released.ts';
+import { compactAt } from './compaction.ts';
 import { type ClusterNode, PROGRAM, ProcessCluster, until } from './processes.ts';
-import { recordsOf } from './recorded.ts';
+import { endpointOf, recordsOf } from './recorded.ts';
 
 /** After this time, the responses to the retried calls are forgotten, and only their tokens are left. */
 const LATER_MS = 3_600_000;
@@ -33,18 +39,32 @@ const byKey = (items: readonly Item[]) =>
   Object.fromEntries(items.map((item) => [(item['pk'] as { S: string }).S, item]));
 
 test.each(RELEASED_LEVELS.filter(hasMidway))(
-  '[V1] [S8] [Y1] a cluster of level %i that was killed finishes its import, backfill and deletion, has its stream, and remembers its retried calls',
+  '[V1] [S8] [Y1] a cluster of level %i that was killed finishes its import, backfill, deletion and backup, has its streams, and remembers its retried calls',
   async (level) => {
     const cluster = await ProcessCluster.create();
     onTestFinished(() => cluster.stop());
-    const [first, second] = cluster.nodes as [ClusterNode, ClusterNode];
-    const { endedAt, importArn, stream, records } = unpackMidway(level, cluster);
-    await startMidway(cluster, new Era(PROGRAM, endedAt + LATER_MS));
+    const [first, second, last] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
+    const { endedAt, importArn, stream, tides, records } = unpackMidway(level, cluster);
+    const era = new Era(PROGRAM, endedAt + LATER_MS);
+    expect(hasCopy(last)).toBe(supports(level, 'compactions'));
+    await startMidway(cluster, era);
+    expect(hasCopy(last)).toBe(false);
     await until('the level has risen', async () => (await levelOf(first)) === NEWEST_LEVEL);
     await limitBackground(first, null);
 
     const byId = (all: typeof records) => Object.fromEntries(all.map((one) => [one.eventID, one]));
     expect(byId(await recordsOf(second, stream))).toEqual(byId(records));
+
+    expect(tides !== undefined).toBe(supports(level, 'rollovers'));
+    if (tides) {
+      const shards = await streamShardsOf(second, tides);
+      expect(shards.filter(({ ParentShardId }) => ParentShardId)).toHaveLength(shards.length / 2);
+      const images = (await recordsOf(second, tides)).map(({ dynamodb }) => dynamodb.NewImage);
+      for (const S of TIDE_KEYS)
+        expect(images.filter((image) => JSON.stringify(image).includes(`"${S}"`))).toEqual(
+          ['ebb', 'flood'].map((state) => ({ pk: { S }, state: { S: state } })),
+        );
+    }
 
     await sendRetriedCalls(second, 1);
     const isNew = { state: { S: 'new' } };
@@ -75,5 +95,16 @@ test.each(RELEASED_LEVELS.filter(hasMidway))(
     );
     await cluster.createTable(WRECK);
     expect(await itemsOf(first, WRECK)).toEqual([]);
+
+    if (supports(level, 'backup-sizes')) {
+      await until('the backup ends', async () => !(await isBackingUp(first)));
+      await era.run('restore', BACKUP, '--suffix=-back', '--endpoint', endpointOf(first));
+      expect(byKey(await itemsOf(first, `${CARGO}-back`))).toEqual(byKey(CARGO_ITEMS));
+      expect(byKey(await itemsOf(first, `${CHARTS}-back`))).toEqual(byKey(CHART_ITEMS));
+    }
+    if (supports(level, 'compactions')) {
+      expect(await compactAt(first.httpPort, last.name).finished).toMatchObject({ code: 0 });
+      expect(byKey(await itemsOf(last, CHARTS))).toEqual(byKey(CHART_ITEMS));
+    }
   },
 );
