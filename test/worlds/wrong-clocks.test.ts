@@ -1,6 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { assert, describe, expect, it } from 'vitest';
+import { utf8Text } from '../../src/base/bytes/index.ts';
 import type { RestorePlan } from '../../src/cluster/backups/index.ts';
-import { DAY_MS } from '../../src/cluster/backups/index.ts';
+import { ALL_HASHES, archiveFolder, DAY_MS, itemsFrom } from '../../src/cluster/backups/index.ts';
 import { BackupWorld, findingsOf, ON } from '../support/backups.ts';
 import { mapOf } from '../support/nodes.ts';
 
@@ -150,6 +151,39 @@ describe('a single host whose clock was wrong', () => {
     expect(await restoredTo(after)).toEqual(item('later'));
     expect(mapOf(world).backups?.archive?.name).toBe(first);
   });
+
+  it.each([
+    ['while it runs', false],
+    ['by a restart', true],
+  ])(
+    '[P17] and is set back by 20 s %s offers no time before the clock has caught up with its timestamps',
+    async (_, restarts) => {
+      const { one, world } = await archived(2, { nodes: 1, thresholds: { archiveMs: 1_000 } });
+      await restartWith(one, 20_000);
+      if (restarts) await restartWith(one, 0);
+      else world.machine('n1').wallErrorMs = 0;
+      const writes: number[] = [];
+      while (writes.length < 100) {
+        await one.fill('orders', 1, `${writes.length}`);
+        writes.push(world.time.wall);
+        await world.run(250);
+      }
+      const { access } = one.catalogue;
+      const name = mapOf(world).backups?.archive?.name as string;
+      const [table] = (await world.settle(one.catalogue.newestHead(name)))?.tables ?? [];
+      const [stamp] = table?.windows.at(-1) ?? [];
+      assert(table && stamp);
+      const source = { folder: archiveFolder(name), index: table.index, stamp };
+      const items: unknown[] = [];
+      const read = async () => {
+        for await (const records of itemsFrom(access, source, ALL_HASHES))
+          items.push(...records.map(({ item }) => JSON.parse(utf8Text(item))));
+      };
+      await world.settle(read());
+      const last = writes.findLastIndex((time) => time <= stamp / 1000);
+      expect(items).toEqual([{ pk: { S: 'k0' }, v: { S: `${last}` } }]);
+    },
+  );
 
   it('[P17] goes on with its schedule, and keeps the backups that are truly the newest', async () => {
     const one = await BackupWorld.start(3, { nodes: 1 });

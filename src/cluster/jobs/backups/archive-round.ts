@@ -48,6 +48,7 @@ import {
 } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
+import { firstDatedAfter } from './archive-time.ts';
 import type { GroupSurvey } from './group-survey.ts';
 import { type Allowance, type Drained, drainJournals, skipJournals } from './journal-drain.ts';
 import type { SettingsChanges } from './settings-log.ts';
@@ -359,13 +360,14 @@ export class ArchiveRound {
   #withGaps(old: ArchiveIndex, groups: readonly GroupId[], resolvedTo: number): ArchiveIndex {
     const { survey, time } = this.#input;
     if (time === undefined || resolvedTo === 0) return old;
-    const present = Math.max(fromMs(time), survey.highestTimestamp) + 1;
+    const highest = survey.highestTimestamp;
+    const present = firstDatedAfter(highest, time);
     const misdated: Window[] = survey.hasMisdated(groups, resolvedTo)
       ? [[resolvedTo, present]]
       : [];
     const gaps = [...this.#input.gaps, ...misdated]
       .filter(([from]) => from < (groups.length > 0 ? present : resolvedTo))
-      .map(([from, until]): Window => [from, Math.min(until, present)]);
+      .map(([from, until]): Window => [from, until > highest ? present : until]);
     const index = gaps.reduce(withAmbiguous, old);
     const isKnown = ([from]: Window) =>
       old.ambiguous?.some((one) => one[0] <= from && from <= one[1]);

@@ -15,6 +15,19 @@ import type { GroupSurvey } from './group-survey.ts';
 export const UNCERTAIN = 'the clocks of the hosts disagree, or have just jumped';
 const UNREWOUND = 'its groups have stamps from a clock that was ahead';
 
+/** A group makes fewer changes than this in a microsecond. */
+const CHANGES_PER_TIMESTAMP = 1 / 4;
+
+/**
+ * A timestamp after the groups' highest one and after the time, from which timestamps say when their changes were made. A group that is ahead
+ * of the clock counts up by one with each change until the clock has caught up. It reports those timestamps as misdated only while they are
+ * more than `CLOCK_SKEW_MS` ahead, so that the rest needs room here.
+ */
+export function firstDatedAfter(highest: number, time: number): number {
+  const ahead = Math.min(highest - fromMs(time), fromMs(CLOCK_SKEW_MS));
+  return 1 + (ahead > 0 ? highest + Math.floor(ahead * CHANGES_PER_TIMESTAMP) : fromMs(time));
+}
+
 /** The inputs of a round. */
 export interface Judged {
   /** The archive that it continues, or a new one. */
