@@ -73,6 +73,15 @@ describe('the reader of a trigger', () => {
     expect(await (await readerAt(latest)).read()).toEqual(['b']);
   });
 
+  test('[X5] reports a loss again if it has stayed at the oldest record for more than a day', async () => {
+    const { api, readerAt } = await smallStream();
+    await api.put(TableName, 'a');
+    const hoursAgo = (hours: number) =>
+      readerAt({ kind: 'oldest', time: Date.now() / 1000 - 3_600 * hours });
+    expect(await (await hoursAgo(23)).read()).toEqual(['a']);
+    expect(await (await hoursAgo(25)).read()).toEqual(['loss', 'a']);
+  });
+
   test('[X5] goes on at its place when its iterator has expired', async () => {
     const { world, api, start, readerAt } = await smallStream();
     await api.put(TableName, 'a');

@@ -6,13 +6,16 @@ export type Position =
    * from its oldest record, without those from before the time, which is in seconds since 1970.
    */
   | { readonly kind: 'since'; readonly iterator: string; readonly time: number }
-  /** Earlier records were trimmed. If they were wanted, the trigger has said so. */
-  | { readonly kind: 'oldest' }
-  /** The shard is closed, and all its records are done. */
-  | { readonly kind: 'end' };
+  /**
+   * Earlier records were trimmed. If they were wanted, the trigger has said so. `time` says when, in seconds since 1970. Builds before
+   * 0.7.0 have not saved it.
+   */
+  | { readonly kind: 'oldest'; readonly time?: number }
+  /** The shard is closed, and all its records are done. With `awaitsChildren`, it may have children that have no checkpoints yet. */
+  | { readonly kind: 'end'; readonly awaitsChildren?: true };
 
-export const OLDEST: Position = { kind: 'oldest' };
 export const END: Position = { kind: 'end' };
+export const END_BEFORE_CHILDREN: Position = { kind: 'end', awaitsChildren: true };
 
 /** The stream that a trigger reads. Shards that have no checkpoint are read from their first record. */
 export interface Start {

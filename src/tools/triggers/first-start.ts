@@ -1,5 +1,6 @@
-import type { ApiClient } from '../client/index.ts';
-import type { Checkpoints, Progress, Start } from './checkpoints.ts';
+import { type ApiClient, isRefusal } from '../client/index.ts';
+import { type Checkpoints, END, type Position, type Progress, type Start } from './checkpoints.ts';
+import { Lineage } from './lineage.ts';
 import type { Settings } from './settings.ts';
 import { startPosition } from './shard-reader.ts';
 import { describeStream, streamsOf } from './streams.ts';
@@ -22,20 +23,43 @@ export async function firstStart(
   onLoss: (() => void) | undefined,
 ): Promise<Start> {
   const streamArn = await newestStream(client, table);
-  const { shards = [], isDisabled } = (await describeStream(client, streamArn)) ?? {};
-  if (isDisabled) notice(`the stream of ${table} is disabled, and gets no more records`);
+  const stream = await describeStream(client, streamArn);
+  const lineage = new Lineage(stream);
+  const reportLoss = (source: string) => {
+    notice(`records of ${source} may be lost: the stream was trimmed past the start`);
+    onLoss?.();
+  };
+  const noteExpired = (shardId: string) => {
+    if (typeof from !== 'string' && lineage.mayReach(shardId, from)) reportLoss(shardId);
+  };
+  if (stream?.isDisabled) notice(`the stream of ${table} is disabled, and gets no more records`);
   // These are left of a first start that has failed, or of progress that the user has deleted in part.
   for (const shardId of progress.shards.keys()) await checkpoints.save(shardId, undefined);
   progress.shards.clear();
-  for (const shard of shards) {
-    const position = await startPosition(client, streamArn, shard, from, () => {
-      notice(`records of ${shard.ShardId} may be lost: the stream was trimmed past the start`);
-      onLoss?.();
-    });
-    await checkpoints.save(shard.ShardId, position);
-    progress.shards.set(shard.ShardId, position);
+  if (!stream && typeof from !== 'string') reportLoss(table);
+  for (const shardId of lineage.expiredParents()) noteExpired(shardId);
+  for (const shard of lineage.shards) {
+    const { ShardId: shardId } = shard;
+    const position = await unlessExpired(() =>
+      startPosition(client, streamArn, shard, from, () => reportLoss(shardId)),
+    );
+    if (!position) noteExpired(shardId);
+    const checkpoint = lineage.checkpointOf(shardId, position ?? END);
+    await checkpoints.save(shardId, checkpoint);
+    progress.shards.set(shardId, checkpoint);
   }
   const start = { streamArn };
   await checkpoints.saveStart(start);
   return start;
+}
+
+/** Undefined: the shard has expired since it was listed. A refusal of GetRecords does not tell that from trimming, but a second attempt does. */
+function unlessExpired(attempt: () => Promise<Position>): Promise<Position | undefined> {
+  return attempt()
+    .catch((error: unknown) =>
+      isRefusal(error, 'TrimmedDataAccess') ? attempt() : Promise.reject(error),
+    )
+    .catch((error: unknown) =>
+      isRefusal(error, 'ResourceNotFound') ? undefined : Promise.reject(error),
+    );
 }

@@ -4,10 +4,10 @@
  *
  * In: the options of public-types.ts, not yet checked. Out: a `Trigger`, and calls of its handler.
  * Promised: every record is delivered at least once, or discarded by the limits that the user has set, or its loss is reported. The records
- * of a shard come in order, and after all those of its parent (X5). After `stop` nothing keeps the process alive.
+ * of a shard come in order, and after all those of its ancestors (X5). After `stop` nothing keeps the process alive.
  *
- * Begin with `trigger.ts`. `stream-follower.ts` decides which shards are read, `shard-reader.ts` reads one, and `delivery.ts` calls the
- * handler.
+ * Begin with `trigger.ts`. `stream-follower.ts` decides by `lineage.ts` which shards are read and which are lost, `shard-reader.ts`
+ * reads one, and `delivery.ts` calls the handler.
  */
 export { type Checkpoints, checkpointsInMemory, type Position, type Start } from './checkpoints.ts';
 export { type Deployment, inLayers, isLooseCommonJs, type Layer } from './deployment.ts';

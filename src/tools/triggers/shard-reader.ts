@@ -1,7 +1,7 @@
 import { performance, RealDate } from '../../platform/timers/index.ts';
 import type { StreamRecord } from '../../public-types.ts';
 import { type ApiClient, isRefusal } from '../client/index.ts';
-import { END, OLDEST, type Position } from './checkpoints.ts';
+import { END, type Position } from './checkpoints.ts';
 import type { ListedShard } from './streams.ts';
 
 /** DynamoDB often gives four or five empty pages before further records. After this many, a shard is assumed to have no more. */
@@ -46,6 +46,8 @@ export class ShardReader {
   #since = 0;
   /** When the last pages were asked for, if they were all empty. */
   #emptyAt: number[] = [];
+  /** Records were skipped. That is reported with the next page, so that the report covers all records before that page. */
+  #hasSkipped = false;
 
   /** `onLoss` is called if records were trimmed before they were read. */
   constructor(
@@ -82,10 +84,10 @@ export class ShardReader {
         const isPastEnd =
           this.#isClosed && this.position.kind !== 'since' && isRefusal(error, 'Validation');
         const isTrimmed = isRefusal(error, 'TrimmedDataAccess');
-        if (isTrimmed || isRefusal(error, 'ResourceNotFound'))
-          this.#onLoss(isTrimmed ? 'trimmed' : 'gone');
+        if (isTrimmed) this.#hasSkipped = true;
+        else if (isRefusal(error, 'ResourceNotFound')) this.#onLoss('gone');
         else if (!isPastEnd) throw error;
-        this.position = isTrimmed ? OLDEST : END;
+        this.position = isTrimmed ? oldestNow() : END;
       }
     }
     return [];
@@ -107,6 +109,8 @@ export class ShardReader {
     const at = performance.now();
     const { records, next } = await pageAt(this.#client, this.#iterator);
     this.#iterator = next;
+    if (this.#hasSkipped) this.#onLoss('trimmed');
+    this.#hasSkipped = false;
     this.#notePage(at, records.at(-1));
     const first = records.findIndex((record) => timeOf(record) >= this.#since);
     const wanted = first < 0 ? [] : records.slice(first);
@@ -126,9 +130,11 @@ export class ShardReader {
   async #newIterator(): Promise<string> {
     const { position } = this;
     const { ShardIterator } = await iteratorAt(this.#client, this.#shard, placeOf(position));
-    if (position.kind === 'since') {
-      this.#since = position.time;
-      if (isBeyondRetention(position.time)) this.#onLoss('trimmed');
+    if (position.kind === 'since') this.#since = position.time;
+    // Such a position names no record, so that the service does not refuse it.
+    if ('time' in position && isBeyondRetention(position.time)) {
+      this.#hasSkipped = true;
+      this.position = oldestNow();
     }
     return ShardIterator;
   }
@@ -144,6 +150,10 @@ export class ShardReader {
 
 export function positionAfter({ dynamodb }: Pick<StreamRecord, 'dynamodb'>): Position {
   return { kind: 'after', sequence: dynamodb.SequenceNumber };
+}
+
+function oldestNow(): Position {
+  return { kind: 'oldest', time: Math.floor(RealDate.now() / 1000) };
 }
 
 export function firstPosition({ SequenceNumberRange: range }: ListedShard): Position {
@@ -167,8 +177,7 @@ export async function startPosition(
       : { ShardIteratorType: 'AT_TIMESTAMP', Timestamp: from.getTime() / 1000 };
   const shard = { streamArn, shardId: listed.ShardId };
   const now = RealDate.now() / 1000;
-  const { ShardIterator: iterator, RecordsTrimmed } = await iteratorAt(client, shard, place);
-  if (RecordsTrimmed) onLoss();
+  const { ShardIterator: iterator } = await iteratorAt(client, shard, place);
   const isForeign = sequenceIn(iterator) === undefined;
   if (isForeign && from === 'latest') {
     const isClosed = listed.SequenceNumberRange.EndingSequenceNumber !== undefined;
@@ -180,11 +189,13 @@ export async function startPosition(
   const lacksFirst = isForeign && (await wasTrimmed(client, shard, firstPosition(listed)));
   if (lacksFirst && time !== undefined && isBeyondRetention(time)) onLoss();
   const { records, next } = await pageAt(client, iterator, 1);
+  // Only the page has fixed the position, so that the question comes after it.
+  if (time !== undefined && (await iteratorAt(client, shard, place)).RecordsTrimmed) onLoss();
   if (records[0]) return { kind: 'at', sequence: records[0].dynamodb.SequenceNumber };
   if (next === undefined) return END;
   if (isForeign && time !== undefined && !isBeyondRetention(time))
     return { kind: 'since', iterator: next, time };
-  return positionOf(next) ?? (lacksFirst ? OLDEST : firstPosition(listed));
+  return positionOf(next) ?? (lacksFirst ? oldestNow() : firstPosition(listed));
 }
 
 /**
@@ -199,7 +210,11 @@ export async function isExactStream(
   const shardId = shards.at(-1)?.ShardId;
   if (shardId === undefined) return undefined;
   try {
-    const { ShardIterator } = await iteratorAt(client, { streamArn, shardId }, placeOf(OLDEST));
+    const { ShardIterator } = await iteratorAt(
+      client,
+      { streamArn, shardId },
+      placeOf(oldestNow()),
+    );
     return sequenceIn(ShardIterator) !== undefined;
   } catch (error) {
     if (isRefusal(error, 'ResourceNotFound', 'TrimmedDataAccess')) return undefined;

@@ -2,17 +2,12 @@ import { setMaxListeners } from 'node:events';
 import { performance } from '../../platform/timers/index.ts';
 import { type ApiClient, forEach, isRefusal, pause } from '../client/index.ts';
 import { CatchUp } from './catch-up.ts';
-import type { Checkpoints, Position, Start } from './checkpoints.ts';
+import { type Checkpoints, END, type Position, type Start } from './checkpoints.ts';
+import { Lineage } from './lineage.ts';
 import { PollSchedule } from './poll-schedule.ts';
 import type { Settings } from './settings.ts';
 import { consumeShard } from './shard-consumer.ts';
-import {
-  firstPosition,
-  isExactStream,
-  type Loss,
-  newestSequence,
-  ShardReader,
-} from './shard-reader.ts';
+import { firstPosition, isExactStream, newestSequence, ShardReader } from './shard-reader.ts';
 import {
   type DescribedStream,
   describeStream,
@@ -27,6 +22,8 @@ const DESCRIBE_MS = 10_000;
 const IDLE_DESCRIBE_MS = 250;
 /** DynamoDB may list the children of a closed shard some seconds late. They are expected for this long. */
 const CHILDREN_MS = 30_000;
+/** A large stream may lose shards during every description, and must be read nevertheless. */
+const DESCRIPTIONS_MAX = 5;
 const RENEW_MS = 1_500;
 const MARKS_IN_FLIGHT = 16;
 
@@ -42,7 +39,7 @@ export interface FollowerHost {
 }
 
 /**
- * Reads all shards of a stream, each after its parent (X5). When the stream has ended, it continues with the next stream of a table
+ * Reads all shards of a stream, each after all its ancestors (X5). When the stream has ended, it continues with the next stream of a table
  * of the same name. It lives as long as this process holds the checkpoints, and ends with the first error.
  */
 export class StreamFollower {
@@ -50,7 +47,9 @@ export class StreamFollower {
   readonly #positions: Map<string, Position>;
   readonly #ending = new AbortController();
   /** The shards that are being read. One that has ended stays until its children are here. */
-  readonly #reading = new Map<string, { hasEnded: boolean }>();
+  readonly #reading = new Map<string, { hasEnded: boolean; isGone: boolean }>();
+  /** The last description. All its shards have checkpoints. */
+  #lineage = new Lineage(undefined);
   /** For the shards that were listed last. */
   #catchUps = new Map<string, CatchUp>();
   /** The listed shards that were open. There are none to mark if the endpoint does not tell their newest records. */
@@ -60,8 +59,6 @@ export class StreamFollower {
   /** Since when each closed shard has been listed without a child. */
   #childless = new Map<string, number>();
   #lacksShards = false;
-  /** The stream whose missing shards have already been reported to the user. */
-  #goneArn: string | undefined;
   readonly #tasks = new Set<Promise<void>>();
   #start: Start;
   #wake = new AbortController();
@@ -114,33 +111,55 @@ export class StreamFollower {
     const at = performance.now();
     // Only a description that is asked for after a shard's end is sure to have its children.
     const ended = [...this.#reading].flatMap(([id, { hasEnded }]) => (hasEnded ? id : []));
+    const awaiting = [...this.#positions].flatMap(([id, position]) =>
+      'awaitsChildren' in position ? id : [],
+    );
     const newest = await this.#newestRecords();
-    const stream = await describeStream(this.#host.client, this.#start.streamArn);
-    const shards = stream?.shards ?? [];
+    const { stream, lineage } = await this.#describe();
+    const { shards } = lineage;
     this.#isExact ??= await isExactStream(this.#host.client, this.#start.streamArn, shards);
-    const listed = new Set(shards.map(({ ShardId }) => ShardId));
-    const isOpen = (id: string) =>
-      this.#reading.has(id) || (listed.has(id) && this.#positions.get(id)?.kind !== 'end');
-    // A shard that has a checkpoint is missed if it expires unread.
-    for (const shard of shards)
-      if (!this.#positions.has(shard.ShardId))
-        await this.#save(shard.ShardId, firstPosition(shard));
+    // A call for a shard that has expired must end before the loss is reported, and nothing says which shards descend from that one.
+    if ([...this.#reading.keys()].some((id) => !lineage.has(id) && !ended.includes(id))) return;
+    await this.#adopt(lineage, ended);
     // Nothing may be awaited between these steps, or the others would seem caught up without the children.
     this.#noteListed(shards, newest, at);
     this.#noteMissing(stream, at);
     for (const id of ended) this.#reading.delete(id);
-    for (const shard of shards) {
-      const { ShardId: id, ParentShardId: parent } = shard;
-      const mustWait = parent !== undefined && isOpen(parent);
-      if (isOpen(id) && !this.#reading.has(id) && !mustWait) this.#consume(shard);
-    }
+    for (const shard of lineage.readable(this.#isDone))
+      if (!this.#reading.has(shard.ShardId)) this.#consume(shard);
     this.#report();
-    for (const [id, { kind }] of this.#positions) {
-      if (listed.has(id) || this.#reading.has(id)) continue;
-      if (kind !== 'end') this.#reportLoss(id, 'gone');
-      await this.#save(id, undefined);
-    }
+    for (const id of awaiting)
+      if (lineage.has(id) && !this.#expectsChildren(id, at)) await this.#save(id, END);
     if (this.#reading.size === 0 && !this.#lacksShards) await this.#goOn(stream, at);
+  }
+
+  async #describe() {
+    for (let before = this.#lineage, attempts = 1; ; attempts++) {
+      const stream = await describeStream(this.#host.client, this.#start.streamArn);
+      const lineage = new Lineage(stream);
+      if (attempts === DESCRIPTIONS_MAX || !lineage.mayBeTorn(before, this.#isDone))
+        return { stream, lineage };
+      before = lineage;
+    }
+  }
+
+  readonly #isDone = (id: string): boolean =>
+    !this.#reading.has(id) && this.#positions.get(id)?.kind === 'end';
+
+  /** Makes the checkpoints those of the listed shards. A loss is reported first, so that it is reported again after a crash. */
+  async #adopt(lineage: Lineage, ended: readonly string[]): Promise<void> {
+    const gone = ended.filter((id) => this.#reading.get(id)?.isGone);
+    if (gone.length > 0 || lineage.hasLost(this.#positions))
+      this.#reportLoss(
+        `records of ${this.#host.settings.table} may be lost: shards of its stream have expired or were reset before their ends were read`,
+      );
+    // A shard that has a checkpoint is missed if it expires unread.
+    for (const shard of lineage.shards)
+      if (!this.#positions.has(shard.ShardId))
+        await this.#save(shard.ShardId, firstPosition(shard));
+    this.#lineage = lineage;
+    for (const id of gone) if (lineage.has(id)) await this.#save(id, END);
+    for (const id of this.#positions.keys()) if (!lineage.has(id)) await this.#save(id, undefined);
   }
 
   /** The open shards whose newest records a caller needs to know, since a shard that is written to steadily has no empty page. */
@@ -201,7 +220,11 @@ export class StreamFollower {
     }
     this.#lacksShards =
       (stream?.isEnabling === true && !this.#isExact) ||
-      [...this.#childless.values()].some((since) => at - since < CHILDREN_MS);
+      [...this.#childless.keys()].some((id) => this.#expectsChildren(id, at));
+  }
+
+  #expectsChildren(id: string, at: number): boolean {
+    return at - (this.#childless.get(id) ?? Number.NEGATIVE_INFINITY) < CHILDREN_MS;
   }
 
   #report(): void {
@@ -231,12 +254,16 @@ export class StreamFollower {
   #consume(listed: ListedShard): void {
     const { ShardId: shardId } = listed;
     const { client, settings, checkpoints } = this.#host;
-    const state = { hasEnded: false };
+    const state = { hasEnded: false, isGone: false };
     const shard = { streamArn: this.#start.streamArn, shardId };
     const position = this.#positions.get(shardId) ?? firstPosition(listed);
-    const reader = new ShardReader(client, shard.streamArn, listed, position, (loss) =>
-      this.#reportLoss(shardId, loss),
-    );
+    const reader = new ShardReader(client, shard.streamArn, listed, position, (loss) => {
+      if (loss === 'gone') state.isGone = true;
+      else
+        this.#reportLoss(
+          `records of ${shardId} may be lost: the stream was trimmed before they were read`,
+        );
+    });
     this.#reading.set(shardId, state);
     const task: Promise<void> = consumeShard(reader, {
       settings,
@@ -245,7 +272,9 @@ export class StreamFollower {
       signal: this.#ending.signal,
       assertHeld: () => checkpoints.assertHeld(),
       save: async (reached) => {
-        await this.#save(shardId, reached);
+        // The next poll reports all shards that are gone at once, and no checkpoint may pass their records before that.
+        if (state.isGone) return;
+        await this.#save(shardId, this.#lineage.checkpointOf(shardId, reached));
         // A shard that is written to steadily has no run of empty pages.
         if (this.#isExact || JSON.stringify(reached) !== JSON.stringify(reader.position)) return;
         this.#catchUps.get(shardId)?.estimated(reader.reachedAt);
@@ -275,19 +304,8 @@ export class StreamFollower {
     this.#report();
   }
 
-  #reportLoss(shardId: string, loss: Loss): void {
-    const { onLoss, settings } = this.#host;
-    const { streamArn } = this.#start;
-    onLoss?.();
-    if (loss === 'trimmed') {
-      settings.notice(
-        `records of ${shardId} may be lost: the stream was trimmed before they were read`,
-      );
-    } else if (this.#goneArn !== streamArn) {
-      this.#goneArn = streamArn;
-      settings.notice(
-        `records of ${settings.table} may be lost: shards of its stream have expired or were reset before their ends were read`,
-      );
-    }
+  #reportLoss(notice: string): void {
+    this.#host.onLoss?.();
+    this.#host.settings.notice(notice);
   }
 }
