@@ -98,10 +98,10 @@ export async function ask(
   return outputOf(await askFor(serve, operation, input));
 }
 
-/** The body of a success. */
+/** The body of a success. That of TagResource and UntagResource is empty. */
 export function outputOf(outcome: Outcome): Document | undefined {
   if (outcome === 'disconnect' || outcome.status !== 200) return undefined;
-  return objectOf(JSON.parse(utf8Text(outcome.body)));
+  return outcome.body.length === 0 ? {} : objectOf(JSON.parse(utf8Text(outcome.body)));
 }
 
 export function success({ operation }: SeenRequest, output: Document): ApiResponse {
