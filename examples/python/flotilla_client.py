@@ -316,6 +316,7 @@ class Member:
         self.listed_at = Moment()
         self.is_alias = True  # Whether it is a load balancer, a second name, or the shared port of processes that have their own.
         self.is_process = False  # Whether it is the own port of a process.
+        self.is_shared = False  # Whether it is the listed address of a host.
         self.is_admitted = self.was_admitted = False
         self.is_down = self.is_probing = False
         # Whether a probe has ended, and whether the last one has got no useful response, or has timed out.
@@ -411,12 +412,16 @@ class Pool:
         # A node that waits for indexes does so only for the writes that it has acknowledged itself.
         is_sticky = listed is not None and listed.waits_for_indexes
 
+        # A shared port is the second choice only while a process of its host can be reached at its own port.
+        with_ports = {one.list.node for one, rank in ranks.items() if one.is_process and one.list and rank != DOWN}
+
         def order(member):
             rank = ranks[member]
+            is_alias = member.is_alias and not (member.is_shared and member.entry.name not in with_ports)
             health = (rank >= NOT_READY, call.failures[member])
             if is_sticky:
                 return (*health, rank >= NOT_READY and rank, member is not self.kept)
-            return (*health, rank, member.is_alias, -call.points_of(member))
+            return (*health, rank, is_alias, -call.points_of(member))
 
         orders = {member: order(member) for member in ranks}
         least = min(orders.values())
@@ -695,7 +700,7 @@ class Pool:
         machines = {entry.name: entry for entry in listed.nodes}
         for member in self.members.values():
             member.entry, member.is_alias = member.list and machines.get(member.list.node), True
-            member.is_process = False
+            member.is_process = member.is_shared = False
         entries = [(entry, entry.name in with_ports) for entry in listed.nodes]
         for entry, is_alias in entries + [(entry, False) for entry in listed.processes]:
             url = f"{scheme}://{entry.address}"
@@ -706,7 +711,8 @@ class Pool:
             # Nodes that this client cannot reach are listed under the address that it has asked.
             if member and (member.is_alias or (member.list and member.list.node == entry.name)):
                 member.entry, member.is_alias, member.listed_at = entry, is_alias, listed.asked_at
-                member.is_process = entry not in listed.nodes
+                member.is_shared = entry in listed.nodes
+                member.is_process = not member.is_shared
         for member in list(self.members.values()):
             if not member.is_seed and listed.asked_at.since(member.listed_at) > LIST_AGE_MAX:
                 del self.members[member.url]

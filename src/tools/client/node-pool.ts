@@ -463,7 +463,13 @@ export class NodePool {
     this.#reviewApartness();
     const usable = members.filter((member) => this.#isUsable(member));
     const own = usable.filter(({ hasOwnAddress }) => hasOwnAddress);
-    const byPrecedence = [...usable, ...own, ...own.filter(({ isProcess }) => isProcess)];
+    // A shared port that works takes precedence over the ports of processes only if these are down.
+    const up = own.filter(({ state }) => state !== 'down');
+    const processesLast = (ports: readonly PoolMember[]) => [
+      ...ports,
+      ...ports.filter(({ isProcess }) => isProcess),
+    ];
+    const byPrecedence = [...usable, ...processesLast(own), ...processesLast(up)];
     const byMachine = new Map(byPrecedence.map((member) => [member.list?.node, member]));
     for (const member of usable) {
       const { list, isProcess } = member;

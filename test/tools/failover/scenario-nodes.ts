@@ -44,6 +44,8 @@ export class ScriptedNode {
   readonly calls: IncomingHttpHeaders[] = [];
   /** The address at which it is listed. */
   port!: Port;
+  /** The own port of its only process. */
+  processPort: Port | undefined;
 
   constructor(name: string) {
     this.name = name;
@@ -72,7 +74,10 @@ export class ScriptedNode {
       address: one.port.address,
       ready: one.isReady && (one === this || (this.isReady && one.port.isOpen)),
     }));
-    const ids = process && { process, peers };
+    const processes = this.listed.flatMap(({ processPort }, i) =>
+      processPort ? { ...nodes[i], address: processPort.address } : [],
+    );
+    const ids = process && { process, peers, processName: name, processes };
     const time = CLUSTER_TIME;
     return { cluster, node: name, nodes, hedgeWrites: true, waitsForIndexes, time, ...ids };
   }

@@ -103,6 +103,20 @@ const SCENARIOS: Record<string, Scenario> = {
     await settled({ routeByKey: false });
     expect(await reached()).toBe('abc');
   },
+  async 'hosts whose process ports refuse connections get calls at their shared ports'(scene) {
+    for (const node of scene.ours) node.processPort = await Port.open(node);
+    for (const { processPort } of [scene.b, scene.c]) processPort?.close();
+    await scene.settled();
+    expect([await scene.reached(), await scene.reached('GetItem')]).toEqual(['b', 'abc']);
+  },
+  async 'so do hosts whose process ports have worked before'({ b, c, ours, ...scene }) {
+    for (const node of ours) node.processPort = await Port.open(node);
+    await scene.settled();
+    for (const { processPort } of [b, c]) processPort?.close();
+    await scene.reached('GetItem');
+    await scene.settle();
+    expect([await scene.reached(), await scene.reached('GetItem')]).toEqual(['b', 'abc']);
+  },
   async 'a dead node costs no retry, even after a long pause'({ client, a, b, settled, reached }) {
     await settled();
     for (const { port } of [a, b]) port.close();
