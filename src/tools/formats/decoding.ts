@@ -9,11 +9,17 @@ const OTHER_FILES = [
   ['\xd0\xcf\x11\xe0', 'a workbook: save the sheet as CSV'],
   ['\xe0\x01\x00\xea', 'binary Ion: only the text form is read'],
   ['PAR1\x15', 'a Parquet file: convert it to JSON lines'],
+  [
+    'SQLite format 3\0',
+    'an SQLite database: if it is that of DynamoDB Local, run that on the file, and copy the tables with flotilla migrate',
+  ],
   ['\x1f\x8b', 'compressed with gzip'],
   ['\x28\xb5\x2f\xfd', 'compressed with zstd'],
   ['\xfd7zXZ', 'compressed with xz: unpack it'],
   ['BZh91AY', 'compressed with bzip2: unpack it'],
 ] as const;
+
+const MAGIC_LENGTH_MAX = Math.max(...OTHER_FILES.map(([magic]) => magic.length));
 
 const UTF8_MARK = '\xef\xbb\xbf';
 const MARKS = [UTF8_MARK, '\xff\xfe', '\xfe\xff', '\0\0\xfe\xff'];
@@ -37,7 +43,8 @@ export async function* decode(
   const queue = new ByteQueue(bytes);
   try {
     const head = await queue.peek(8);
-    const other = OTHER_FILES.find(([magic]) => latin1Of(head).startsWith(magic));
+    const beginning = latin1Of(await queue.peek(MAGIC_LENGTH_MAX));
+    const other = OTHER_FILES.find(([magic]) => beginning.startsWith(magic));
     if (other) throw new FormatError(`it is ${other[1]}`);
     const mark = MARKS.find((one) => latin1Of(head).startsWith(one));
     if (mark) onMark(mark === UTF8_MARK);

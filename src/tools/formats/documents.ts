@@ -5,6 +5,7 @@ import { ExactNumber, JsonParser } from './json-parser.ts';
 import { checkedRow, foldedName, rowOf } from './keys.ts';
 import { isMembers, type Members, mapMembers, membersOf } from './members.ts';
 import type { ReadOptions } from './options.ts';
+import { inTypedJson } from './other-exports.ts';
 import { attributesOf, inJson, isTypedValue } from './plain.ts';
 import { FormatError, type Row, shown } from './rows.ts';
 import { INCOMPLETE, SyntaxFault, type TextWindow } from './text-window.ts';
@@ -13,7 +14,14 @@ const EXPORTED_HEAD = '{"Item":';
 /** A batch of rows ends with the one that reaches this number of characters, so that reading it takes about a millisecond. */
 const BATCH_LENGTH = 32 * 1024;
 const MORE_PAGES = ['LastEvaluatedKey', 'NextToken'];
-const SCAN_MEMBERS = ['Count', 'ScannedCount', 'ConsumedCapacity', '$metadata', ...MORE_PAGES];
+const SCAN_MEMBERS = [
+  'Count',
+  'ScannedCount',
+  'ConsumedCapacity',
+  '$metadata',
+  'ResponseMetadata',
+  ...MORE_PAGES,
+];
 const BATCH_MEMBERS = ['ReturnConsumedCapacity', 'ReturnItemCollectionMetrics'];
 const REQUESTS = ['PutRequest', 'DeleteRequest'];
 /** An object that begins like the output of Scan or the input of BatchWriteItem, and is longer than this, is not an item. */
@@ -40,7 +48,7 @@ export class DocumentReader {
   }
 
   async *batches(): AsyncGenerator<readonly Row[]> {
-    const { format, isStrict, notice } = this.#options;
+    const { format, isStrict, notice, onMorePages = notice } = this.#options;
     const takesScans = format === 'json' && !isStrict;
     try {
       for (;;) {
@@ -68,7 +76,7 @@ export class DocumentReader {
       throw new FormatError(error.reason, this.#window.lineAt(error.at));
     }
     if (this.#hasMorePages)
-      notice?.('its last page names a next one, so that it has only a part of the table');
+      onMorePages?.('its last page names a next one, so that it has only a part of the table');
   }
 
   /** Parses something, and goes past it. */
@@ -286,8 +294,10 @@ export class DocumentReader {
     if (!isObject(value)) throw new TypeError('expected an object');
     const written = isWrapped ? membersOf(outer['Item']) : outer;
     const item = isStrict ? written : this.#withKeyNames(written);
-    const isTyped = format === 'json' && (isStrict || isTypedValue(item[this.#keyNames[0] ?? '']));
-    return isTyped ? item : attributesOf(item, 'item');
+    const [keyName = ''] = this.#keyNames;
+    if (format === 'json' && isStrict) return item;
+    const isTyped = format === 'json' && isTypedValue(item[keyName]);
+    return isTyped ? inTypedJson(item, keyName) : attributesOf(item, 'item');
   }
 
   #hasKey(item: Members): boolean {

@@ -33,6 +33,8 @@ export interface ReadOptions {
   readonly columns?: ReadonlyMap<string, Column> | undefined;
   /** Gets the columns, if there are any, that `surveyColumns` would rather give the type `DYNAMODB_JSON`. Only the user can tell. */
   readonly onTypedJson?: ((columns: readonly string[]) => void) | undefined;
+  /** Gets the notice that the file ends with a page of a Scan that names a next one. By default, `notice` does. */
+  readonly onMorePages?: ((message: string) => void) | undefined;
   /** Gets one line for each thing that was passed over or renamed. The same line may come many times. */
   readonly notice?: ((message: string) => void) | undefined;
 }

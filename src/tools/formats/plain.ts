@@ -4,6 +4,10 @@ import { isMembers, kindOf, type Members, mapMembers, membersOf } from './member
 
 const TYPE_NAMES: ReadonlySet<string> = new Set('S N B BOOL NULL L M SS NS BS'.split(' '));
 
+export function isTypeName(name: string): boolean {
+  return TYPE_NAMES.has(name);
+}
+
 /** Whether the value of a key is typed. A plain key is never an object, whereas any other plain attribute may look like `{ S: 'a' }`. */
 export function isTypedValue(key: unknown): boolean {
   return isMembers(key) && !isNumberValue(key);

@@ -247,3 +247,32 @@ test('[M3] a batch must not delete, nor mix tables, and an item that holds one s
     await expect(rowsIn(...values)).rejects.toThrow('items of the tables "T" and "U"');
   expect(await rowsIn({ T: PUTS, id: 'job' })).toMatchObject([{ id: { S: 'job' } }]);
 });
+
+test('[M2] every type comes back from an export of Data Pipeline', async () => {
+  const line = JSON.stringify(EVERY_TYPE).replaceAll(
+    /\{"(S|N|B|BOOL|NULL|L|M|SS|NS|BS)":(?!\{"S":""\})/g,
+    (_, type: string) =>
+      `{"${type === 'NULL' ? 'nULLValue' : type.replace(/./, (first) => first.toLowerCase())}":`,
+  );
+  expect(line).toContain('"sS"');
+  const nested = '{"id":{"s":"a"},"m":{"m":{"s":{"l":[{"m":{"n":{"n":"1"}}}]}}}}';
+  expect(await rowsOf(`${line}\n${nested}\n`, JSON_FILE)).toEqual([
+    EVERY_TYPE,
+    { ...A, m: { M: { s: { L: [{ M: { n: { N: '1' } } }] } } } },
+  ]);
+});
+
+test.each([
+  ['{"$oid":"65a1f0c2e4b0a1b2c3d4e5f6"}', /the key "id" is a \$oid of MongoDB.*mongoexport.*jq/],
+  ['{"$numberLong":"7"}', /is a \$numberLong of MongoDB/],
+  ['{"country":"SE","number":7}', /the key "id" is an object without a type/],
+  ['{}', /the key "id" is an object without a type/],
+])('a key %s is named for what it is', async (key, problem) => {
+  expect(await rowsOf(`{"id":${key}}`, JSON_FILE)).toEqual([expect.stringMatching(problem)]);
+});
+
+test.each(['json', 'csv'] as const)('the file of DynamoDB Local is not taken for %s', (format) =>
+  expect(rowsOf(Buffer.from('SQLite format 3\0\x10\0\xff', 'latin1'), { format })).rejects.toThrow(
+    /SQLite.*DynamoDB Local.*flotilla migrate/,
+  ),
+);

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cluster, startCluster } from '../../../src/index.ts';
 import type { ApiClient } from '../../../src/tools/client/index.ts';
@@ -208,4 +208,37 @@ test("the option that the hint for a CSV file of DynamoDB's console suggests wor
     'crew, all': { L: [{ S: 'x' }] },
     tags: { SS: ['y'] },
   });
+});
+
+test('a dynamodump is a part of its table only if it lacks a page', async () => {
+  const shell = shellOf();
+  const [a, b] = [{ id: { S: 'a' } }, { id: { S: 'b' } }];
+  mkdirSync(shell.path('dump/ships/data'), { recursive: true });
+  const write = (name: string, content: object) =>
+    writeFileSync(shell.path(`dump/ships/${name}.json`), JSON.stringify(content, null, 2));
+  write('schema', { Table: { TableName: 'ships' } });
+  write('data/0001', { Items: [a], Count: 1, LastEvaluatedKey: a, ResponseMetadata: {} });
+  const check = () => shell.run('flotilla import dump --table dumped --create id --dry-run');
+  expect((await check()).stderr).toMatch(/0001.json: .*only a part/);
+  write('data/0002', { Items: [b], Count: 1 });
+  expect(await check()).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('2 '),
+    stderr: '',
+  });
+});
+
+test('an export of Data Pipeline is imported if it has all files of its manifest', async () => {
+  const shell = shellOf();
+  mkdirSync(shell.path('export'));
+  const entries = ['one', 'two'].map((name) => ({ url: `s3://b/export/${name}`, mandatory: true }));
+  const write = (name: string, text: string) => writeFileSync(shell.path(`export/${name}`), text);
+  write('manifest', JSON.stringify({ name: 'DynamoDB-export', version: 3, entries }));
+  write('_SUCCESS', '');
+  write('one', '{"id":{"s":"a"}}\n');
+  const run = () => shell.run('flotilla import export --table piped --create id');
+  expect(await run()).toMatchObject({ code: 1, stderr: expect.stringMatching(/lacks .*two/) });
+  write('two', '{"id":{"s":"b"},"n":{"n":"1"}}\n');
+  expect((await run()).code).toBe(0);
+  expect([...(await itemsIn(client, 'piped')).keys()].sort()).toEqual(['a', 'b']);
 });

@@ -61,6 +61,7 @@ export class Input {
   /** `file` is a position in `sources`. */
   async *rows(): AsyncGenerator<{ readonly file: number; readonly row: Row }> {
     this.bytesRead = 0;
+    const names = new Set<string | undefined>(this.sources.map(({ name }) => name));
     for (const [file, source] of this.sources.entries()) {
       const format = this.#formats.get(source) as Format;
       let count = 0;
@@ -69,6 +70,10 @@ export class Input {
           ...this.#options,
           format,
           columns: this.#columns,
+          onMorePages: (message) => {
+            if (!names.has(nameOfNextPage(source)))
+              this.#options.notice?.(`${source.name}: ${message}`);
+          },
         })) {
           count++;
           yield { file, row };
@@ -94,6 +99,14 @@ export class Input {
       yield chunk;
     }
   }
+}
+
+/** Programs such as dynamodump write each page of a Scan to a file, and number these. Undefined: the name has no number. */
+function nameOfNextPage({ name }: Source): string | undefined {
+  const next = name.replace(/\d+(?=[^\d/\\]*$)/, (digits) =>
+    `${BigInt(digits) + 1n}`.padStart(digits.length, '0'),
+  );
+  return next === name ? undefined : next;
 }
 
 function failIn({ name }: Source, error: unknown): never {

@@ -1,12 +1,22 @@
 import { createHash } from 'node:crypto';
-import { createReadStream, existsSync, readdirSync, statSync } from 'node:fs';
+import { createReadStream, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { readUserFile } from '../../../platform/system/index.ts';
-import { type Bytes, type DataFile, dataFilesIn, FormatError } from '../../formats/index.ts';
+import { jsonIn } from '../../client/index.ts';
+import {
+  type Bytes,
+  type DataFile,
+  dataFilesIn,
+  FormatError,
+  objectsOf,
+} from '../../formats/index.ts';
 import { Scratch } from '../files.ts';
 
 const LIST = 'manifest-files.json';
 const SUMMARY = 'manifest-summary.json';
+const PIPELINE_LIST = 'manifest';
+/** A manifest has a line for each of at most some thousand files. */
+const PIPELINE_LIST_BYTES_MAX = 16 * 1024 * 1024;
 
 /** A file to import. It can be read several times. */
 export interface Source {
@@ -36,6 +46,11 @@ function sourcesIn(directory: string): Source[] {
     .sort();
   if ([LIST, SUMMARY, '_started'].some((name) => entries.includes(name)))
     return sourcesOfExport(directory);
+  // This is a table of dynamodump.
+  if (entries.join() === 'data,schema.json' && statSync(join(directory, 'data')).isDirectory())
+    return sourcesIn(join(directory, 'data'));
+  const ofPipeline = entries.includes(PIPELINE_LIST) && sourcesOfPipeline(directory);
+  if (ofPipeline) return ofPipeline;
   const paths = entries.map((name) => join(directory, name));
   const inner = paths.filter((path) => statSync(path).isDirectory());
   // An export lies in PREFIX/AWSDynamoDB/ID.
@@ -55,15 +70,29 @@ function sourcesOfExport(directory: string): Source[] {
   };
   try {
     return dataFilesIn(textOf(LIST), textOf(SUMMARY)).map((listed) => {
-      // Only the last part of the key is used, so that a manifest cannot lead outside its export.
-      const path = join(directory, 'data', basename(listed.dataFileS3Key));
-      if (!statSync(path, { throwIfNoEntry: false })?.isFile())
-        throw new Error(`the export ${directory} is not complete: it lacks ${path}`);
+      const path = listedPath(directory, 'data', listed.dataFileS3Key);
       return { ...fileAt(path), listed, bytes: () => checked(createReadStream(path), listed) };
     });
   } catch (error) {
     throw error instanceof FormatError ? error.in(directory) : error;
   }
+}
+
+/** The files of an export of Data Pipeline. Undefined: the directory's manifest is something else. */
+function sourcesOfPipeline(directory: string): Source[] | undefined {
+  const path = join(directory, PIPELINE_LIST);
+  const stats = statSync(path);
+  if (!stats.isFile() || stats.size > PIPELINE_LIST_BYTES_MAX) return undefined;
+  const { name, entries } = Object(jsonIn(readFileSync(path, 'utf8')));
+  if (name !== 'DynamoDB-export') return undefined;
+  return objectsOf(entries).map(({ url }) => fileAt(listedPath(directory, '', String(url))));
+}
+
+/** Only the last part of the key is used, so that a manifest cannot lead outside its export. */
+function listedPath(directory: string, folder: string, key: string): string {
+  const path = join(directory, folder, basename(key));
+  if (statSync(path, { throwIfNoEntry: false })?.isFile()) return path;
+  throw new Error(`the export ${directory} is not complete: it lacks ${path}`);
 }
 
 async function* checked(bytes: Bytes, { md5Checksum }: DataFile): Bytes {
