@@ -250,7 +250,7 @@ export interface TriggerOptions {
   readonly endpoint: string;
   /** Needed only if the cluster authenticates requests. */
   readonly credentials?: TriggerCredentials | undefined;
-  /** It has no effect. */
+  /** With `flotilla dev --separate-keys`, the region of the table. The default is the only one in which the key has tables. */
   readonly region?: string | undefined;
   /** The certificate authority to trust for an https endpoint, in PEM. */
   readonly ca?: string | undefined;

@@ -55,6 +55,7 @@ export function addStreamsCommands(program: CommandWithExample): void {
 function reading<C extends Command>(command: C, from: string): C {
   return asking(command)
     .argument('<table>', 'name of the table')
+    .option('--region <name>', 'with dev --separate-keys: the region of the table')
     .option('--from <start>', 'oldest, latest, or a time such as 2026-01-31T12:00:00Z', start, from)
     .option(
       '--filter <json>',

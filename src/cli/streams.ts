@@ -25,6 +25,7 @@ const DESTINATION_TIMEOUT_MS = 30_000;
 const SAME_SIGNAL_MS = 2_000;
 
 interface ReadingFlags extends Asked {
+  readonly region?: string;
   readonly from: TriggerOptions['from'];
   readonly filter?: readonly string[];
   readonly filterFile?: readonly string[];
@@ -116,13 +117,14 @@ async function readingOptions(
   table: string,
   flags: ReadingFlags,
 ): Promise<Omit<TriggerOptions, 'handler'>> {
-  const { endpoint, masterKey, tlsCa, from, filter = [], filterFile = [] } = flags;
+  const { endpoint, masterKey, tlsCa, region, from, filter = [], filterFile = [] } = flags;
   const filters = [...filter, ...filterFile.flatMap(filtersIn)];
   const ca = tlsCa === undefined ? undefined : readText(tlsCa);
   return {
     endpoint,
     credentials: await credentialsOf(masterKey),
     ca,
+    region,
     table,
     from,
     filters,
@@ -144,14 +146,14 @@ function filtersIn(file: string): (object | string)[] {
 async function startPool(
   path: string,
   triggerName: string,
-  { endpoint, export: name }: TriggerFlags,
+  { endpoint, region = 'local', export: name }: TriggerFlags,
   timeoutMs: number,
 ): Promise<HandlerPool> {
   const file = resolve(path);
   if (!existsSync(file)) fail(`there is no file ${file}`);
   // A client that the handler makes without options then talks to this cluster, and not to AWS.
   const environment = {
-    AWS_REGION: 'local',
+    AWS_REGION: region,
     AWS_ENDPOINT_URL_DYNAMODB: endpoint,
     AWS_ENDPOINT_URL_DYNAMODB_STREAMS: endpoint,
     ...variablesOf(triggerName),

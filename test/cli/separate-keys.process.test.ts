@@ -141,6 +141,19 @@ describe('with seeds', async () => {
     expect(await ids(as('tool', 'local'))).toEqual(['seed']);
   });
 
+  test('a request that is not from a tool means the region of its signature, whatever its user agent', async () => {
+    await put(as('bare'), 'own');
+    const headers = {
+      'content-type': 'application/x-amz-json-1.0',
+      'x-amz-target': 'DynamoDB_20120810.Scan',
+      'user-agent': 'flotilla-trigger',
+      authorization: 'AWS4-HMAC-SHA256 Credential=bare/20260101/local/dynamodb/aws4_request',
+    };
+    const body = JSON.stringify({ TableName });
+    const response = await fetch(endpoint, { method: 'POST', headers, body });
+    expect(await response.json()).toMatchObject({ Count: 1 });
+  });
+
   test.runIf(hasPython)('the example for pytest passes', async () => {
     const args = [
       '-m',
@@ -153,6 +166,25 @@ describe('with seeds', async () => {
     const env = { ...ENV, AWS_ENDPOINT_URL: endpoint };
     expect((await promisify(execFile)(PYTHON, args, { env })).stdout).toContain('2 passed');
   });
+});
+
+test('streams tail finds the only region with tables, and takes --region if there are several', async () => {
+  const { endpoint, as } = await startDev('--separate-keys', '4');
+  const fill = async (region: string) => {
+    const StreamSpecification = { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } as const;
+    await as('tool', region).createTable({ ...TABLE, StreamSpecification });
+    await put(as('tool', region), `from ${region}`);
+  };
+  const env = { ...ENV, AWS_ACCESS_KEY_ID: 'tool', AWS_SECRET_ACCESS_KEY: 'any' };
+  const args = [PROGRAM, 'streams', 'tail', TableName, '--from', 'oldest', '--no-follow'];
+  const tail = (...flags: string[]) =>
+    promisify(execFile)(process.execPath, [...args, '--endpoint', endpoint, ...flags], { env });
+  await fill('us-east-1');
+  await as('tool', 'eu-west-1').listTables({});
+  expect((await tail()).stdout).toContain('from us-east-1');
+  await fill('eu-west-1');
+  await expect(tail()).rejects.toThrow('name the region');
+  expect((await tail('--region', 'eu-west-1')).stdout).toContain('from eu-west-1');
 });
 
 test('the longest unused key loses its tables and is told so, unless a key without tables can go', async () => {

@@ -2,7 +2,7 @@
 
 import { REGION } from '../../api/policy/index.ts';
 import { utf8Text } from '../../base/bytes/index.ts';
-import { jsonIn, TRIGGER_AGENT } from '../../tools/client/index.ts';
+import { jsonIn, REGION_HEADER } from '../../tools/client/index.ts';
 import { ADMIN_PREFIX, type HttpRequest, unreadable } from '../http/index.ts';
 
 /** The manual uses these keys. They belong to the main cluster, like requests without a signature. */
@@ -12,14 +12,14 @@ const CREDENTIAL = /Credential=(.*?)\/\d{8}\/([^/]*)\/[^/]*\/aws4_request/;
 
 export interface Named {
   readonly key: string;
-  /** Only a query may leave it out. */
+  /** Only a query or one of Flotilla's tools may leave it out. */
   readonly region: string | undefined;
   readonly isInQuery: boolean;
 }
 
 /**
  * The API goes by the signature. Administration goes by `key` and `region` in the query, since commands and clients sign those requests
- * for a region of their own. Undefined: the request is for the main cluster.
+ * for a region of their own. The tools name their region in a header. Undefined: the request is for the main cluster.
  */
 export function namedIn(request: HttpRequest): Named | undefined {
   const query = new URLSearchParams(request.query);
@@ -28,13 +28,14 @@ export function namedIn(request: HttpRequest): Named | undefined {
   const [key, region] = isInQuery
     ? [query.get('key') ?? undefined, query.get('region') ?? undefined]
     : (CREDENTIAL.exec(signed)?.slice(1) ?? []);
-  return key === undefined || OF_MAIN.includes(key) ? undefined : { key, region, isInQuery };
+  if (key === undefined || OF_MAIN.includes(key)) return undefined;
+  const ofTool = isInQuery ? undefined : request.headerValues(REGION_HEADER);
+  return { key, region: ofTool === undefined ? region : regionOfTool(ofTool), isInQuery };
 }
 
-/** Flotilla's own commands sign for `local` unless they are given a region. Unlike the SDKs, they name no user agent, except in triggers. */
-export function lacksRegion({ region, isInQuery }: Named, request: HttpRequest): boolean {
-  if (isInQuery || region !== REGION) return false;
-  return (request.headerValues('user-agent') ?? TRIGGER_AGENT) === TRIGGER_AGENT;
+function regionOfTool(header: string): string | undefined {
+  const region = new URLSearchParams(`region=${header}`).get('region');
+  return region && region !== REGION ? region : undefined;
 }
 
 export function isReset(request: HttpRequest): boolean {

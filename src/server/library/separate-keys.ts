@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { PLACE_FORMS, type Place, placeOf } from '../../api/policy/index.ts';
+import { PLACE_FORMS, type Place, placeOf, REGION } from '../../api/policy/index.ts';
 import type { RecordedRequest } from '../../public-types.ts';
 import { reasonOf } from '../../tools/client/index.ts';
 import type { DeclaredTable } from '../../tools/tables/index.ts';
@@ -13,7 +13,7 @@ import {
   type Responder,
 } from '../http/index.ts';
 import { withFreePorts } from './cluster.ts';
-import { isReset, lacksRegion, type Named, namedIn } from './key-requests.ts';
+import { isReset, type Named, namedIn } from './key-requests.ts';
 import { LocalCluster, type LocalOptions } from './local-cluster.ts';
 import { layOut } from './local-layout.ts';
 
@@ -101,11 +101,11 @@ export class SeparateKeys {
         ? malformed(text, status)
         : errorReply('AccessDeniedException', text);
     const dropped = this.#dropped.get(idOf(key)) ?? [];
-    const regions = this.#regionsFor(named, request, dropped);
+    const regions = this.#regionsFor(named, dropped);
     const [region] = regions;
     if (region === undefined || regions.length > 1)
       return refusal(
-        `the key ${key} has tables in ${regions.length} regions: name the region`,
+        `the key ${key} has tables in ${regions.length} regions: name the region, as with --region`,
         400,
       );
     if (dropped.includes(region)) {
@@ -124,15 +124,17 @@ export class SeparateKeys {
     return tenant;
   }
 
-  /** The regions that the request may mean. If it names none, these are those in which its key has had tables. */
-  #regionsFor(named: Named, request: HttpRequest, dropped: readonly string[]): readonly string[] {
-    const { key, region } = named;
-    if (region !== undefined && !lacksRegion(named, request)) return [region];
-    const kept = this.list().flatMap((one) => (one.key === key ? one.region : []));
-    const known = [...kept, ...dropped];
-    return region !== undefined && (known.length === 0 || known.includes(region))
-      ? [region]
-      : known;
+  /**
+   * The regions that the request may mean. If it names none, these are those in which its key has had tables, or else those in which the
+   * key was used. A tool prefers `local`, in which an earlier tool has begun with the key.
+   */
+  #regionsFor({ key, region, isInQuery }: Named, dropped: readonly string[]): readonly string[] {
+    if (region !== undefined) return [region];
+    const own = [...this.#tenants.values()].filter((one) => one.key === key);
+    const filled = own.filter(({ cluster }) => !cluster?.isEmpty).map((one) => one.region);
+    const withTables = [...filled, ...dropped];
+    const known = withTables.length > 0 ? withTables : own.map((one) => one.region);
+    return !isInQuery && (known.length === 0 || known.includes(REGION)) ? [REGION] : known;
   }
 
   #pass(tenant: Tenant, request: HttpRequest, responder: Responder): void {

@@ -126,3 +126,8 @@ export function jsonIn(text: string): unknown {
 
 /** The user agent of triggers. They represent Lambda's own readers, so that the faults and recordings of tests leave them out. */
 export const TRIGGER_AGENT = 'flotilla-trigger';
+/**
+ * A tool that signs for `local`, as every cluster allows, names the region of its tables in this header, for `--separate-keys`. The value
+ * is URL-encoded. `local` means the region in which the key has tables.
+ */
+export const REGION_HEADER = 'x-flotilla-region';

@@ -18,7 +18,14 @@ import {
 } from '../../platform/exchange/index.ts';
 import { type Credentials, signedHeaders } from '../../platform/sigv4/index.ts';
 import { performance, RealDate } from '../../platform/timers/index.ts';
-import { ApiClient, apiHeaders, jsonIn, type Send, type Transport } from './api-client.ts';
+import {
+  ApiClient,
+  apiHeaders,
+  jsonIn,
+  REGION_HEADER,
+  type Send,
+  type Transport,
+} from './api-client.ts';
 import { MISDIRECTED } from './attempt-header.ts';
 import type { Host, Retries } from './backoff.ts';
 import { ApiRefusal, isRefusal, Unreachable } from './errors.ts';
@@ -38,6 +45,8 @@ export interface Endpoint {
   readonly streamsEndpoint?: string | undefined;
   /** The region that signatures name. The default is `local`, which every Flotilla cluster accepts and which stands for DynamoDB's own there. */
   readonly region?: string | undefined;
+  /** The region of the tables if signatures name `local`. See {@link REGION_HEADER}. */
+  readonly tableRegion?: string | undefined;
   /** For DynamoDB itself, the default is those that the AWS SDKs would find. */
   readonly credentials?: Credentials | undefined;
   /** The certificate authority to trust, in PEM. */
@@ -63,7 +72,7 @@ export function clientOn(transport: Transport, retries: Retries): ApiClient {
 
 /** Sends signed requests over connections that are kept open. */
 export function connect(options: Endpoint): Required<Transport> {
-  const { endpoint, ca, userAgent, timeoutMs = TOOL_TIMEOUT_MS } = options;
+  const { endpoint, ca, userAgent, tableRegion = 'local', timeoutMs = TOOL_TIMEOUT_MS } = options;
   const { region, streamsEndpoint, source } = completed(options);
   const tables = connectionsTo(endpoint, ca);
   const streams = streamsEndpoint === undefined ? tables : connectionsTo(streamsEndpoint, ca);
@@ -82,6 +91,7 @@ export function connect(options: Endpoint): Required<Transport> {
   ) => {
     const headers = signedHeaders(unsigned, credentials, RealDate.now(), region);
     if (unsigned.closes) headers['connection'] = 'close';
+    if (region === 'local') headers[REGION_HEADER] = encodeURIComponent(tableRegion);
     if (userAgent) headers['user-agent'] = userAgent;
     if (plan?.header !== undefined) headers[ROUTE_HEADER] = plan.header;
     try {

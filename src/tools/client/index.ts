@@ -9,7 +9,7 @@
  * DynamoDB itself are the region and the host of the streams derived, AWS's credentials searched for, and HTTPS_PROXY used.
  */
 
-export { TRIGGER_AGENT } from './api-client.ts';
+export { REGION_HEADER, TRIGGER_AGENT } from './api-client.ts';
 export {
   type Addressee,
   addresseeOf,

@@ -30,7 +30,7 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose =
 /** See `startTrigger` in src/index.ts. `onLoss` is called when records may be lost. */
 export async function startTrigger(options: TriggerOptions, onLoss?: () => void): Promise<Trigger> {
   const settings = settingsOf(options);
-  const { endpoint, credentials, ca } = options;
+  const { endpoint, credentials, ca, region } = options;
   if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint))
     throw new TypeError(`endpoint must be http://HOST:PORT, not ${endpoint}`);
   const { table, name, checkpointTable } = settings;
@@ -40,6 +40,8 @@ export async function startTrigger(options: TriggerOptions, onLoss?: () => void)
         endpoint,
         credentials,
         ca,
+        // The configuration of an SDK may have a function here.
+        tableRegion: (typeof region === 'string' && region) || undefined,
         userAgent: TRIGGER_AGENT,
         failover: true,
       });
