@@ -1,7 +1,8 @@
 import { assert, describe, expect, it } from 'vitest';
 import { utf8Text } from '../../src/base/bytes/index.ts';
 import type { RestorePlan } from '../../src/cluster/backups/index.ts';
-import { ALL_HASHES, archiveFolder, DAY_MS, itemsFrom } from '../../src/cluster/backups/index.ts';
+import { archiveFolder, DAY_MS, itemsFrom } from '../../src/cluster/backups/index.ts';
+import { ALL_HASHES } from '../../src/state/item/index.ts';
 import { BackupWorld, findingsOf, ON } from '../support/backups.ts';
 import { mapOf } from '../support/nodes.ts';
 
