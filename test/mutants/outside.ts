@@ -24,6 +24,17 @@ export const OUTSIDE_MUTANTS: readonly Mutant[] = [
     to: 'gaps: [],',
   },
   {
+    name: 'outside: a gap ends before the timestamps that a group will still count up',
+    rule: 'P17',
+    file: 'cluster/jobs/backups/archive-time.ts',
+    from: 'const CHANGES_PER_TIMESTAMP = 1 / 4;',
+    to: 'const CHANGES_PER_TIMESTAMP = 0;',
+    test: {
+      file: 'test/worlds/wrong-clocks.test.ts',
+      name: 'offers no time before the clock has caught up',
+    },
+  },
+  {
     name: 'outside: the schedule waits for the time of a wrong clock',
     rule: 'P17',
     file: 'state/controller/backups/backups.ts',

@@ -1,10 +1,12 @@
-// The steps of a round of .ci/nightly: simulated worlds of each kind, the tests, and random requests.
+// The steps of a round of .ci/nightly: simulated worlds of each kind, the tests, random requests, and a share of the mutants.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { JsonTestResults } from 'vitest/reporters';
+import { SimRandom } from '../../src/sim/random.ts';
+import { MUTANTS } from '../mutants/mutants.ts';
 import { filesOf } from '../tiers.ts';
 
 export interface Outcome {
@@ -41,6 +43,11 @@ const PROGRAMS = [
   ['model', '--operations 1000 --faults'],
   ['inputs', '--inputs 20000'],
 ] as const;
+
+/** A round tries a tenth of the mutants, in one step for each kind of world. */
+const MUTANTS_IN_STEP = Math.ceil(MUTANTS.length / 10 / WORLDS.length);
+/** Several times the most seeds that a mutant has needed, so that one which is no longer found does not take the night. */
+const MUTANT_SEEDS_MAX = 150;
 
 /** Runs Node.js, passes its output on, and returns the lines of that. */
 async function node(args: string[], variables: Variables) {
@@ -89,6 +96,35 @@ function program(name: string, flags: string): Step {
     },
   };
 }
+
+/** The names of the mutants that a step with this seed tries. */
+export function mutantsOf(seed: number): string[] {
+  const names = MUTANTS.map(({ name }) => name);
+  const random = new SimRandom(seed, 'mutants');
+  return Array.from({ length: MUTANTS_IN_STEP }, () =>
+    names.splice(random.below(names.length), 1),
+  ).flat();
+}
+
+/** A mutant fails if no seed finds it, or if the world that finds it also fails without it. */
+const MUTANT_STEP: Step = {
+  name: `${MUTANTS_IN_STEP} mutants`,
+  async run(seed) {
+    const names = mutantsOf(seed);
+    const seeds = ['--seeds', `${MUTANT_SEEDS_MAX}`];
+    const only = names.flatMap((name) => ['--only', name]);
+    const program = ['--import', 'tsx', 'test/mutants/main.ts', ...seeds, ...only];
+    const { isClean, lines } = await node(program, {});
+    const missed = names.filter((name) =>
+      lines.some((line) => line.includes(`NOT FOUND  ${name}`)),
+    );
+    const failures = (isClean || missed.length > 0 ? missed : names).map(
+      (name) =>
+        `npm run sim:mutants -- ${seeds.join(' ')} --only '${name.replaceAll("'", "'\\''")}'`,
+    );
+    return { passed: names.length - failures.length, failures };
+  },
+};
 
 /** The argument of Vitest's `-t` that selects a test, quoted for a shell. */
 function patternOf(name: string): string {
@@ -151,6 +187,7 @@ export function stepsOfRound(isWhole: boolean, folder: string): Step[] {
     return [
       worlds(flags, count, folder),
       tests(share, folder),
+      MUTANT_STEP,
       ...(requests ? [program(requests[0], requests[1])] : []),
     ];
   });
