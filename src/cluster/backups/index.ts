@@ -123,7 +123,7 @@ export {
   timeText,
   wholeSeconds,
 } from './snapshots.ts';
-export { hasClaim, isPresent, mayAdopt } from './store-presence.ts';
+export { isPresent, mayAdopt, presenceOfClaim } from './store-presence.ts';
 export type { Timeline } from './timeline.ts';
 export { advanced, afterClockRegression, agedTo, aheadSince, wasBehind } from './timeline.ts';
 export { type Verification, verifyArchive, verifyBackup } from './verify.ts';

@@ -26,19 +26,33 @@ import {
 /** A file of the claim is a root with the name of a node. */
 const CLAIM_BYTES_MAX = 1_024;
 
-/** Whether the store has the cluster's claim. While no claim has been found, any store that is in use or may be adopted counts. */
+/** What shows that a store is the cluster's, as docs/internals/backups.md names it, or `absent` if nothing does. */
+export type Presence =
+  | 'found-claim'
+  | 'two-later-claims'
+  | 'later-claim-and-root'
+  | 'in-use'
+  | 'shared'
+  | 'absent';
+
 export async function isPresent(store: BackupStore, map: ClusterMap): Promise<boolean> {
+  return (await presenceOf(store, map)) !== 'absent';
+}
+
+/** Looks for the cluster's claim. While no claim has been found, any store that is in use or may be adopted counts. */
+export async function presenceOf(store: BackupStore, map: ClusterMap): Promise<Presence> {
   const { id, found } = claimOf(map);
   if (found !== undefined) {
     const folder = claimFolder(id);
-    if (await store.get(`${folder}/${found}`, CLAIM_BYTES_MAX)) return true;
-    return hasClaim(store, map, await namesIn(store, folder), found);
+    if (await store.get(`${folder}/${found}`, CLAIM_BYTES_MAX)) return 'found-claim';
+    return presenceOfClaim(store, map, await namesIn(store, folder), found);
   }
   // The first file of the claim may have been written just as the store was unmounted, so that it proves nothing. A single host has no
   // better proof.
-  if (await isInUse(store, countHosts(map.nodes) > 1 ? id : undefined)) return true;
+  if (await isInUse(store, countHosts(map.nodes) > 1 ? id : undefined)) return 'in-use';
+  if (!(await isShared(store, map))) return 'absent';
   // The request of a cluster's first import is written before its claim.
-  return (await isShared(store, map)) && (!isLoading(map) || (await hasFiles(store, TRANSFERS)));
+  return !isLoading(map) || (await hasFiles(store, TRANSFERS)) ? 'shared' : 'absent';
 }
 
 /**
@@ -46,18 +60,19 @@ export async function isPresent(store: BackupStore, map: ClusterMap): Promise<bo
  * on keeps two files. A single later one may have been written just as the store was unmounted, or the store has lost the other. Only in the
  * second case does it have a head or a manifest, since the leader writes those after its check of the claim.
  */
-export async function hasClaim(
+export async function presenceOfClaim(
   store: BackupStore,
   { backups }: ClusterMap,
   names: readonly string[],
   found: string,
-): Promise<boolean> {
+): Promise<Presence> {
   const later = names.filter((name) => numberOfName(name) !== undefined && name > found);
-  if (names.includes(found) || later.length > 1) return true;
-  if (later.length === 0) return false;
+  if (names.includes(found)) return 'found-claim';
+  if (later.length > 1) return 'two-later-claims';
+  if (later.length === 0) return 'absent';
   const archive = backups?.archive?.name;
-  if (archive !== undefined && (await hasFiles(store, headsFolder(archive)))) return true;
-  return hasFiles(store, CATALOGUE);
+  const hasHead = archive !== undefined && (await hasFiles(store, headsFolder(archive)));
+  return hasHead || (await hasFiles(store, CATALOGUE)) ? 'later-claim-and-root' : 'absent';
 }
 
 /** Whether another cluster has a claim or a backup in the store, which no mount point of this cluster can have. */

@@ -481,7 +481,7 @@ export class NodePool {
   #followCluster(): void {
     const members = [...this.#members.values()];
     this.#cluster?.update(members);
-    const founder = nextFounder(this.#cluster, members, this.#isUnreachable);
+    const { founder } = nextFounder(this.#cluster, members, this.#isUnreachable);
     if (!founder?.list) return;
     if (this.#cluster && (founder === this.endpoint || founder.list.cluster !== this.#cluster.id)) {
       this.#switches++;

@@ -104,22 +104,37 @@ export class RunningCluster {
   }
 }
 
+export interface Succession {
+  /** The member whose cluster replaces the current one. Undefined: the pool stays where it is. */
+  readonly founder: PoolMember | undefined;
+  /** The case that applies, as docs/internals/failover.md names it. */
+  readonly reason:
+    | 'endpoint-decides'
+    | 'endpoint-has-no-list'
+    | 'seed-lists-endpoint'
+    | 'cluster-responds'
+    | 'seed-has-peers'
+    | 'majority-restarted'
+    | 'no-successor';
+}
+
 /**
- * Returns the member whose cluster replaces the current one, or undefined if the pool stays where it is (FO2). The endpoint, which is the
- * first member, decides. Others stand in only for what it cannot say. `isUnreachable` says that its last probe has failed.
+ * Decides which cluster gets the calls (FO2). The endpoint, which is the first member, decides. Others stand in only for what it cannot say.
+ * `isUnreachable` says that its last probe has failed.
  */
 export function nextFounder(
   current: RunningCluster | undefined,
   members: readonly PoolMember[],
   isUnreachable: boolean,
-): PoolMember | undefined {
+): Succession {
   const endpoint = members[0] as PoolMember;
   const responding = members.filter(({ list, state }) => list && state !== 'down');
   const insiders = responding.filter((member) => current?.includes(member));
   const outsiders = responding.filter((member) => !insiders.includes(member));
   // A node that has just restarted or is cut off has no peers by which it could be recognized.
   const decides = endpoint.list?.cluster !== current?.id || worksWithPeers(endpoint);
-  if (outsiders.includes(endpoint) && decides) return endpoint;
+  if (outsiders.includes(endpoint) && decides)
+    return { founder: endpoint, reason: 'endpoint-decides' };
   const others = members.filter((member) => member.isSeed && member !== endpoint);
   const seeds = others.filter((member) => outsiders.includes(member));
   // A copy lists the addresses of its original, but is not reached at one of them.
@@ -127,22 +142,27 @@ export function nextFounder(
   const mayVote = others.every((member) => member.wasProbed && !isFellow(member));
   const standIn = (candidates: readonly PoolMember[]) =>
     best(candidates.filter((one) => isFellow(one) || (mayVote && isOfMost(one, candidates))));
-  if (!current) return isUnreachable ? standIn(seeds) : best(seeds.filter(isFellow));
+  if (!current) {
+    const founder = isUnreachable ? standIn(seeds) : best(seeds.filter(isFellow));
+    return { founder, reason: 'endpoint-has-no-list' };
+  }
   const isGuess =
     !current.hasIncluded(endpoint) &&
     !members.some((one) => current.includes(one) && isFellow(one));
-  if (isGuess && !endpoint.list && seeds.some(isFellow)) return standIn(seeds);
+  if (isGuess && !endpoint.list && seeds.some(isFellow))
+    return { founder: standIn(seeds), reason: 'seed-lists-endpoint' };
   const isNamesake = (one: PoolMember) => one.list?.cluster === current.id && worksWithPeers(one);
-  if (insiders.length > 0 && !current.isProvisional) return undefined;
+  if (insiders.length > 0 && !current.isProvisional)
+    return { founder: undefined, reason: 'cluster-responds' };
   // The cluster is known only from a node without peers, or all nodes have restarted. A copy would have to take over most of their addresses.
   const former = outsiders.filter((member) => isNamesake(member) && current.hasIncluded(member));
   // A seed that was never admitted to a working cluster may have been a copy all along.
   const mayBelong = (one: PoolMember) =>
     current.isProvisional || former.includes(one) || isFellow(one);
-  return (
-    standIn(seeds.filter(isNamesake).filter(mayBelong)) ??
-    former.find((one) => hasMajority(one, former))
-  );
+  const seed = standIn(seeds.filter(isNamesake).filter(mayBelong));
+  if (seed) return { founder: seed, reason: 'seed-has-peers' };
+  const founder = former.find((one) => hasMajority(one, former));
+  return { founder, reason: founder ? 'majority-restarted' : 'no-successor' };
 }
 
 function best(members: readonly PoolMember[]): PoolMember | undefined {

@@ -6,11 +6,11 @@ import {
   Catalogue,
   claimFolder,
   Folder,
-  hasClaim,
   isPresent,
   mayAdopt,
   numberedName,
   numberOfName,
+  presenceOfClaim,
   randomHex,
   STORE_ABSENT,
   type StoreAccess,
@@ -109,7 +109,7 @@ export class ClaimKeeper {
     const isOvertaken = hasLaterHeads || stored.some((name) => isForeign(name, claim));
     const isThere =
       expected !== undefined && claim.found !== undefined
-        ? await hasClaim(unguarded, map, stored, expected)
+        ? (await presenceOfClaim(unguarded, map, stored, expected)) !== 'absent'
         : await isPresent(unguarded, map);
     const mayLeave = !isThere && (await mayAdopt(unguarded, map));
     if (isOvertaken || (isCopy && (isThere || mayLeave))) {
