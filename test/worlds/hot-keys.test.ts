@@ -3,11 +3,13 @@ import { segmentRange } from '../../src/api/dynamodb/plan/scan-segment.ts';
 import { utf8Text } from '../../src/base/bytes/index.ts';
 import { hotKeys } from '../../src/cli/status-load.ts';
 import {
+  callApi,
   createTable,
   formedWorld,
   get,
   put,
   routerOf,
+  sendApi,
   statusOf,
   wholeTable,
 } from '../support/world.ts';
@@ -37,4 +39,41 @@ test('the status names a hot key by a segment in which a Scan finds it, and not 
   expect(page.kind === 'page' && page.items.toArray().map((json) => utf8Text(json))).toEqual([
     expect.stringContaining('secret'),
   ]);
+});
+
+test.each(['PutItem', 'Query'])('%s makes a key of a global index hot', async (operation) => {
+  const world = await formedWorld(1);
+  const [TableName, IndexName] = ['tab', 'byState'];
+  const schemaOf = (AttributeName: string) => [{ AttributeName, KeyType: 'HASH' }];
+  await callApi(world, 'CreateTable', {
+    TableName,
+    BillingMode: 'PAY_PER_REQUEST',
+    AttributeDefinitions: ['pk', 'v'].map((AttributeName) => ({
+      AttributeName,
+      AttributeType: 'S',
+    })),
+    KeySchema: schemaOf('pk'),
+    GlobalSecondaryIndexes: [
+      { IndexName, KeySchema: schemaOf('v'), Projection: { ProjectionType: 'KEYS_ONLY' } },
+    ],
+  });
+  const v = { S: 'open' };
+  const put = (i: number) => ({ TableName, Item: { pk: { S: `${i}` }, v } });
+  const query = { KeyConditionExpression: 'v = :v', ExpressionAttributeValues: { ':v': v } };
+  await callApi(world, 'PutItem', put(0));
+  await world.run(10_000 - world.time.now);
+  for (let at = 0; at < 2_000; at += 100) {
+    const inputs = Array.from({ length: 100 }, (_, i) =>
+      operation === 'Query' ? { TableName, IndexName, ...query } : put(at + i),
+    );
+    await world.settle(Promise.all(inputs.map((input) => sendApi(world, operation, input))));
+  }
+  await world.run(500);
+
+  const { hotKeys } = await statusOf(world, 'n2');
+  expect(hotKeys).toMatchObject([{ table: 'tab/byState' }]);
+  expect(hotKeys[0]?.perSecond).toBeGreaterThan(120);
+  expect(hotKeys[0]?.perSecond).toBeLessThan(260);
+  const scan = { TableName, IndexName, Segment: hotKeys[0]?.segment, TotalSegments: 1_000_000 };
+  expect((await callApi(world, 'Scan', { ...scan, Limit: 1 })).Items).toMatchObject([{ v }]);
 });

@@ -42,6 +42,7 @@ export interface LocalNode {
     | 'regions'
     | 'tombstones'
     | 'gatheredIndexSteps'
+    | 'hotKeys'
   >;
   /**
    * The median of the hosts' clocks, in milliseconds since the Unix epoch. Only a `confirmed` time may delete anything, and only a time that

@@ -1,6 +1,7 @@
 import { Semaphore } from '../../../base/budgets/index.ts';
 import { nameOf } from '../../../base/bytes/index.ts';
 import { type GroupId, recordWith, type TableId } from '../../../state/controller/index.ts';
+import { storagePlace } from '../../../state/item/index.ts';
 import {
   encodeCommand,
   type GlobalEntry,
@@ -175,7 +176,12 @@ export class IndexFeeder extends JobBase {
       ?.then(() => forget(group, progressOf(changes, taken).done))
       .catch((error) => this.context.runner.failed(error));
     const visited = Math.max(1, changes.filter(({ isLastOfItem }) => isLastOfItem).length);
-    return { group, ...progressOf(changes, taken), visited, isCut, isExpired, isDiskFull, readMs };
+    const progress = progressOf(changes, taken);
+    // No router sees these writes. An entry that has to be sent again counts when it is taken.
+    for (const { index, key } of entries)
+      if (progress.left === 0 || taken.has(nameOf(key)))
+        this.node.monitor.hotKeys.use(index, storagePlace(key).hash);
+    return { group, ...progress, visited, isCut, isExpired, isDiskFull, readMs };
   }
 }
 
