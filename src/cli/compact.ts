@@ -38,6 +38,16 @@ interface Options extends Asked {
   readonly json?: true;
 }
 
+interface Result {
+  readonly node: NodeName;
+  readonly bytesBefore: number;
+  readonly bytesAfter: number;
+}
+
+interface Placement {
+  readonly groups: readonly Pick<ClusterStatus['groups'][number], 'id' | 'lag'>[];
+}
+
 /** `flotilla nodes compact`. With `--json`, the progress goes to standard error. */
 export async function compactNodes(names: readonly string[], options: Options): Promise<void> {
   const { endpoint, json } = options;
@@ -53,10 +63,36 @@ export async function compactNodes(names: readonly string[], options: Options): 
   if (refusal) fail(`refused: ${refusal}`);
   if (options.dryRun) return;
   const compaction = new Compaction(endpoint, json ? console.error : console.log);
-  const results = [];
-  for (const node of nodes) results.push(await compaction.of(node));
+  const results = new Map<NodeName, Result>();
+  const covered = new Map<NodeName, readonly number[]>();
+  for (let now = status; ; now = await fetchStatus(endpoint, { limit: 0 })) {
+    const node = nextNode(chosen(now, names), now, covered);
+    if (node === undefined) break;
+    covered.set(node, groupsOn(node, now));
+    const result = await compaction.of(node);
+    results.set(node, { ...result, bytesBefore: (results.get(node) ?? result).bytesBefore });
+  }
   compaction.close();
-  if (json) console.log(JSON.stringify(results));
+  if (json) console.log(JSON.stringify([...results.values()]));
+}
+
+/**
+ * `covered` has the groups that each node had before its compaction. A node that has got another replica since then is compacted again,
+ * since that may have come with parts of deleted items.
+ */
+export function nextNode(
+  nodes: readonly NodeName[],
+  status: Placement,
+  covered: ReadonlyMap<NodeName, readonly number[]>,
+): NodeName | undefined {
+  return (
+    nodes.find((node) => !covered.has(node)) ??
+    nodes.find((node) => groupsOn(node, status).some((id) => !covered.get(node)?.includes(id)))
+  );
+}
+
+function groupsOn(node: NodeName, { groups }: Placement): number[] {
+  return groups.filter(({ lag }) => node in lag).map(({ id }) => id);
 }
 
 /** The nodes of one host follow each other. They share a disk, so that each leaves more room for the next. */
@@ -112,7 +148,8 @@ async function cancelAll(
 class Compaction {
   readonly #endpoint: string;
   readonly #print: (line: string) => void;
-  readonly #id = randomUUID();
+  /** That of the present compaction. */
+  #id = '';
   #isInterrupted = false;
   #printed = { line: '', phase: '', at: 0 };
 
@@ -131,7 +168,8 @@ class Compaction {
     process.off('SIGINT', this.#interrupt).off('SIGTERM', this.#interrupt);
   }
 
-  async of(node: NodeName) {
+  async of(node: NodeName): Promise<Result> {
+    this.#id = randomUUID();
     await this.#untilAllowed(node);
     this.#exitIfInterrupted();
     await ask(this.#endpoint, { kind: 'start-compaction', node, id: this.#id });

@@ -1,9 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { utf8 } from '../../src/base/bytes/index.ts';
 import { type CompactionProgress, isRunning } from '../../src/cluster/node/index.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
 import { RETRY_WINDOW_MS } from '../../src/state/store/retries/idempotency-store.ts';
-import { collect } from '../storage/engine/contract.ts';
+import { placesWith } from '../support/erasure.ts';
 import { expectNothingLost } from '../support/nodes.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 import { Workload } from '../support/workload.ts';
@@ -44,17 +43,7 @@ async function withSecrets(options: Partial<WorldOptions> = {}) {
   return { world, kept };
 }
 
-/** The files of a machine that have the secret. */
-function secretsOn(world: World, name: string): string[] {
-  const { disk, engine } = world.machine(name);
-  const has = (bytes: Uint8Array) => Buffer.from(bytes).includes(Buffer.from(utf8(SECRET)));
-  const records = collect(engine.range({ from: Uint8Array.of(0), to: Uint8Array.of(0xff) }));
-  const kinds = records.filter(({ key, value }) => has(key) || has(value)).map(({ key }) => key[4]);
-  return [
-    ...disk.paths().filter((path) => has(disk.content(path))),
-    ...[...new Set(kinds)].map((kind) => `records of kind ${kind}`),
-  ];
-}
+const secretsOn = (world: World, name: string) => placesWith(SECRET, world, name);
 
 let requests = 0;
 
@@ -192,7 +181,9 @@ describe.each(['deleting', 'erasing-log', 'copying', 'verifying', 'replacing'])(
 );
 
 test('[E16] a compaction is refused without room, beside another one, and if a group could not lose the node', async () => {
-  const world = await formedWorld(1, { limits: LIMITS });
+  const world = await formedWorld(1, {
+    limits: { ...LIMITS, diskReserveBytes: 2 * SEGMENT_BYTES },
+  });
   await world.until(() => world.map?.level === world.newestLevel);
   const refusal = async (node: string) => (await start(world, node)).reason;
   expect(await refusal('n9')).toBe('there is no node n9');

@@ -1,4 +1,4 @@
-import { chmodSync, closeSync, fsyncSync, openSync, renameSync, statSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterKey } from '../../base/bytes/index.ts';
 import type { CopyStep } from '../../storage/engine/index.ts';
@@ -97,7 +97,6 @@ export class CopyWriter {
     this.#catchUp();
     // The path may lead to the directory of another process by now (L6).
     if (!original.isAt(to) || !this.database.isAt(from)) throw new Error('a file was replaced');
-    chmodSync(from, statSync(to).mode);
     sync(from);
     renameSync(from, to);
     this.#stage = 'renamed';

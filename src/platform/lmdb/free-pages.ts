@@ -6,8 +6,9 @@ interface TreeStats {
   readonly overflowPages: number;
 }
 
-/** The statistics that lmdb-js reports of the tree of the records, of the tree that lists the free pages, and of the file. */
+/** The statistics that lmdb-js reports of the tree of the records, of those of the digests and the free pages, and of the file. */
 export interface PageStats extends TreeStats {
+  readonly digests: TreeStats;
   readonly free: TreeStats;
   readonly pageSize: number;
   readonly lastPageNumber: number;
@@ -41,7 +42,7 @@ export function usageOf(stats: PageStats): EngineUsage {
 }
 
 function pagesIn(stats: PageStats) {
-  const used = pagesOf(stats) + pagesOf(stats.free);
+  const used = pagesOf(stats) + pagesOf(stats.digests) + pagesOf(stats.free);
   return { used, free: Math.max(0, stats.lastPageNumber - used) };
 }
 

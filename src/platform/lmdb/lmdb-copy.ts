@@ -1,16 +1,16 @@
-import { lstatSync } from 'node:fs';
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdir, rm, stat } from 'node:fs/promises';
 import { constants } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { invariant } from '../../base/invariant/index.ts';
 import { DiskError } from '../../base/ports/index.ts';
 import type { CopyStep, EngineCopy } from '../../storage/engine/index.ts';
 import { isThere } from '../system/index.ts';
 import { asideOf } from './damage-note.ts';
 import { type Environment, openEnvironment } from './environment.ts';
+import { copyAttributes, replacementObstacle } from './file-attributes.ts';
 import { isFull } from './free-space.ts';
 import { anyCodeOf, reasonOf } from './lmdb-error.ts';
-import { COPY_DIRECTORY, DATA_FILE } from './options.ts';
+import { COPY_DIRECTORY, DATA_FILE, LOCK_FILE } from './options.ts';
 import type { Answer, CopyOrder } from './writer-thread.ts';
 
 /** The part of the engine that its copy uses. */
@@ -22,6 +22,8 @@ export interface CopiedEngine {
   isOpen(): boolean;
 }
 
+const REPLACED_FILES = [DATA_FILE, LOCK_FILE];
+
 /** Deletes what a compaction has left. */
 export function removeCopy(directory: string): Promise<void> {
   return rm(join(directory, COPY_DIRECTORY), { recursive: true, force: true });
@@ -29,10 +31,15 @@ export function removeCopy(directory: string): Promise<void> {
 
 /** See `Engine.copyObstacle`. */
 export function copyObstacle(directory: string): string | undefined {
-  const [aside, file] = [asideOf(directory), join(directory, DATA_FILE)];
+  const aside = asideOf(directory);
   if (isThere(aside)) return `${aside} may hold deleted items: delete it, or move it elsewhere`;
-  const isLink = lstatSync(file, { throwIfNoEntry: false })?.isSymbolicLink();
-  return isLink ? `${file} is a symbolic link: link its directory instead` : undefined;
+  return REPLACED_FILES.flatMap((name) => replacementObstacle(join(directory, name)) ?? [])[0];
+}
+
+/** Whether the engine's directory is a link to another file system than that of the data directory, or the mount point of one. */
+export async function isApart(directory: string): Promise<boolean> {
+  const [own, parent] = await Promise.all([stat(directory), stat(dirname(directory))]);
+  return own.dev !== parent.dev;
 }
 
 /** The main thread's side of a compaction. The writer thread does the work (copy-writer.ts). */
@@ -49,14 +56,20 @@ export class LmdbCopy implements EngineCopy {
 
   async step(): Promise<CopyStep> {
     invariant(!this.#ending, 'the copy has ended');
-    this.#opening ??= this.#open();
-    this.#environment = await this.#opening;
+    if (!this.#opening) {
+      this.#opening = this.#open();
+      this.#environment = await this.#opening;
+      // If that is not allowed, the compaction fails before its work.
+      await this.#copyAttributes();
+    }
     const answer = await this.#ask({ kind: 'copy-step' });
     invariant(answer.kind === 'copied', `a step of the copy was answered with ${answer.kind}`);
     return answer.step;
   }
 
   async replace(): Promise<void> {
+    // They may have changed since the beginning.
+    await this.#copyAttributes();
     await this.#ask({ kind: 'copy-replace' });
   }
 
@@ -86,6 +99,16 @@ export class LmdbCopy implements EngineCopy {
       await mkdir(join(directory, COPY_DIRECTORY), { mode: 0o700 });
       await assertRoom(directory);
       return await openEnvironment(join(directory, COPY_DIRECTORY));
+    } catch (error) {
+      throw await this.#failure(anyCodeOf(error), reasonOf(error));
+    }
+  }
+
+  async #copyAttributes(): Promise<void> {
+    const { directory } = this.#engine;
+    try {
+      for (const name of REPLACED_FILES)
+        await copyAttributes(join(directory, name), join(directory, COPY_DIRECTORY, name));
     } catch (error) {
       throw await this.#failure(anyCodeOf(error), reasonOf(error));
     }

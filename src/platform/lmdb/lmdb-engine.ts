@@ -4,6 +4,7 @@ import { InvariantError, invariant } from '../../base/invariant/index.ts';
 import { AT_ONCE, DiskError, type Pace } from '../../base/ports/index.ts';
 import {
   type Commit,
+  type CopyRoom,
   type Cursor,
   type Deleted,
   damageText,
@@ -26,7 +27,7 @@ import type { Environment } from './environment.ts';
 import { FRAGMENT_BYTES, ownerOf } from './fragments.ts';
 import { FreePages, type PageStats, usageOf } from './free-pages.ts';
 import { freeBytes, isFull } from './free-space.ts';
-import { copyObstacle, LmdbCopy } from './lmdb-copy.ts';
+import { copyObstacle, isApart, LmdbCopy } from './lmdb-copy.ts';
 import { codeOf, isDamageCode, reasonOf } from './lmdb-error.ts';
 import { SMALL_COMMIT_BYTES } from './options.ts';
 import { packWrites, WriteBuffers } from './packed-writes.ts';
@@ -236,6 +237,12 @@ export class LmdbEngine implements Engine {
     return copyObstacle(dirname(this.#file));
   }
 
+  async copyRoom(): Promise<CopyRoom> {
+    const directory = dirname(this.#file);
+    const sharers = Math.round(1 / this.#diskShare);
+    return { freeBytes: await freeBytes(directory), sharers, isApart: await isApart(directory) };
+  }
+
   beginCopy(): EngineCopy {
     this.#check();
     this.#copy = new LmdbCopy({
@@ -299,7 +306,7 @@ export class LmdbEngine implements Engine {
   #stats(): PageStats | undefined {
     if (!this.#open || this.#failure) return undefined;
     try {
-      return this.#records.getStats();
+      return { ...this.#records.getStats(), digests: this.#used.digests.getStats() };
     } catch (error) {
       this.#unreadable(NO_KEY, codeOf(error), reasonOf(error));
       return undefined;

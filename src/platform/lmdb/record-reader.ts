@@ -41,7 +41,7 @@ export interface Database {
   getKeys(options: LmdbRange): Iterable<Uint8Array>;
   useReadTransaction(): Transaction;
   resetReadTxn(): void;
-  getStats(): PageStats;
+  getStats(): Omit<PageStats, 'digests'>;
 }
 
 /** Reports to the engine what went wrong in a read. The caller throws the result. */

@@ -90,8 +90,11 @@ function gainOf({ name, disk, engine }: Measured): readonly Finding[] {
   const { usedBytes, reusableBytes } = engine;
   if (reusableBytes <= Math.max(usedBytes, GAIN_SHARE * disk.sizeBytes)) return [];
   const message = `${gib(reusableBytes)} of the ${gib(usedBytes + reusableBytes)} in the engine's file on ${name} are free`;
-  const advice = `New items reuse them. \`flotilla nodes compact ${name}\` gives them back to the file system.`;
-  return [warning(message, advice)];
+  const remedy =
+    disk.freeBytes > usedBytes
+      ? `\`flotilla nodes compact ${name}\` gives them back to the file system.`
+      : `To give them back to the file system, make room for a copy of the other ${gib(usedBytes)} and compact the node, or replace it.`;
+  return [warning(message, `New items reuse them. ${remedy}`)];
 }
 
 function speedOf({ name, logWrites: { meanMs, pendingMs } }: Measured): readonly Finding[] {

@@ -103,6 +103,7 @@ export {
   type VersionSlice,
   versionsAfter,
 } from './queries/replica-versions.ts';
+export { markResidue } from './queries/residue.ts';
 export { lowestShard } from './queries/resolved.ts';
 export { type SearchRequest, scannedBytes } from './queries/search-vectors.ts';
 export {

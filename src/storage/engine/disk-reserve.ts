@@ -6,7 +6,7 @@ export const DISK_RESERVE_BYTES = 64 * 1024 * 1024;
 /** A flush stores its data twice, and pages may be half empty. This many bytes of free space are reserved for each live byte in memtables. */
 const ROOM_PER_BYTE = 4;
 /** Hysteresis: writes resume only when free space exceeds the reserve by this fraction, so that a node does not flap with each flush. */
-const MARGIN = 1 / 8;
+export const RESERVE_MARGIN = 1 / 8;
 
 /**
  * Reserves disk space for the work that frees space (L4). A delete frees nothing until it is flushed, together with everything
@@ -36,7 +36,7 @@ export class DiskReserve {
 
   /** Whether only the reserve is left. */
   get isReached(): boolean {
-    return this.spareBytes < (this.#wasReached ? MARGIN * this.#bytes : 0);
+    return this.spareBytes < (this.#wasReached ? RESERVE_MARGIN * this.#bytes : 0);
   }
 
   /**
@@ -45,7 +45,8 @@ export class DiskReserve {
    */
   isNear(bytes = 0): boolean {
     return (
-      this.spareBytes - bytes < ROOM_PER_BYTE * this.#memtables.liveBytes + MARGIN * this.#bytes
+      this.spareBytes - bytes <
+      ROOM_PER_BYTE * this.#memtables.liveBytes + RESERVE_MARGIN * this.#bytes
     );
   }
 

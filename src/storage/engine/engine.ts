@@ -82,6 +82,8 @@ export interface Engine extends Reader {
   readonly usage: EngineUsage | undefined;
   /** Why a copy must not be begun, in one line for the operator. Undefined if it may. */
   copyObstacle(): string | undefined;
+  /** Undefined if the engine has no file. */
+  copyRoom(): Promise<CopyRoom | undefined>;
   /** Begins a compaction (E15). The copy before it must have ended. Reads and commits continue meanwhile. */
   beginCopy(): EngineCopy;
   /** Closes the engine after the commits in progress. */
@@ -116,6 +118,16 @@ export interface EngineUsage {
   readonly usedBytes: number;
   /** The free pages, which new records take before the file grows. */
   readonly reusableBytes: number;
+}
+
+/** The file system on which a copy of the engine's file is made. */
+export interface CopyRoom {
+  /** Infinite if it does not report them. */
+  readonly freeBytes: number;
+  /** The number of processes that each count on an equal share of it, this one included. */
+  readonly sharers: number;
+  /** Whether it is not the file system of the data directory. */
+  readonly isApart: boolean;
 }
 
 export interface ScrubStatus {

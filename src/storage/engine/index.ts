@@ -36,9 +36,10 @@
 export { CacheModel } from './cache-model.ts';
 export { Cursor, DelegatingCursor, LentRecord, type Pair } from './cursor.ts';
 export { SLICE_DELETED_MAX } from './deleted-keys.ts';
-export { DISK_RESERVE_BYTES } from './disk-reserve.ts';
+export { DISK_RESERVE_BYTES, RESERVE_MARGIN } from './disk-reserve.ts';
 export {
   type Commit,
+  type CopyRoom,
   type CopyStep,
   type Deleted,
   damageText,

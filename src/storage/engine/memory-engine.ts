@@ -226,6 +226,10 @@ export class MemoryEngine implements Engine {
     return undefined;
   }
 
+  copyRoom(): Promise<undefined> {
+    return Promise.resolve(undefined);
+  }
+
   /** There are no free pages here. Each step is an empty commit, so that it has the delays and faults of one. */
   beginCopy(): EngineCopy {
     const phases: CopyStep['phase'][] = ['copying', 'verifying'];

@@ -28,7 +28,9 @@ export interface DeletedFrom {
 export async function deleteHidden(from: DeletedFrom): Promise<number> {
   const { engine, prefetcher, prefix, tombstones, change } = from;
   const emptied: RangeTombstone[] = [];
-  for (const tombstone of tombstones.all.filter(({ unflushedIn }) => !unflushedIn)) {
+  const flushed = tombstones.all.filter(({ unflushedIn }) => !unflushedIn);
+  const awaited = flushed.filter(({ isAwaited }) => isAwaited);
+  for (const tombstone of awaited.length > 0 ? awaited : flushed) {
     const range = { from: inSpace(prefix, tombstone.next), to: inSpace(prefix, tombstone.to) };
     await prefetcher.forJob({ ...range, ...DELETE_STEP });
     if (!isEmpty(engine, range)) {

@@ -31,6 +31,8 @@ export interface RangeTombstone extends Range {
   next: Uint8Array;
   /** The steps of deletion since the estimate was stored. */
   steps: number;
+  /** Whether a compaction waits for it. It is then deleted before the others. */
+  isAwaited?: true;
 }
 
 /** The range tombstones of one replica, from the write of each until its last record is deleted. */
@@ -94,6 +96,11 @@ export class RangeTombstones {
   remove(gone: readonly RangeTombstone[]): void {
     this.#all = this.#all.filter((tombstone) => !gone.includes(tombstone));
   }
+}
+
+/** An estimate of the records that are left. It is 0 only if there is no tombstone. */
+export function recordsBelow(tombstones: readonly RangeTombstone[]): number {
+  return tombstones.reduce((sum, { records }) => sum + records, 0) || tombstones.length;
 }
 
 /** Whether reads skip this key. `hidden` has the ranges of the tombstones, in order. */

@@ -191,6 +191,17 @@ export class ReplicaStates implements SharedStates {
     return records;
   }
 
+  /** The records that are hidden now are deleted before all later ones, and count as {@link awaitedRecords}. */
+  awaitHidden(): void {
+    for (const state of this.#opened.values()) state?.awaitHidden();
+  }
+
+  get awaitedRecords(): number {
+    let records = 0;
+    for (const state of this.#opened.values()) records += state?.awaitedRecords ?? 0;
+    return records;
+  }
+
   /**
    * Deletes the data of replaced and removed replicas, and the records below range tombstones, in small commits at this pace. Resolves when
    * {@link hasGarbage} is false. After a crash, the next call continues.
@@ -298,8 +309,13 @@ export class ReplicaStates implements SharedStates {
   }
 
   #nextWithHidden(): ReplicaState | undefined {
-    for (const state of this.#opened.values()) if (state?.canDeleteHidden) return state;
-    return undefined;
+    let first: ReplicaState | undefined;
+    for (const state of this.#opened.values()) {
+      if (!state?.canDeleteHidden) continue;
+      if (state.awaitedRecords > 0) return state;
+      first ??= state;
+    }
+    return first;
   }
 
   async #deleteSpace(space: number, pace: Pace): Promise<void> {

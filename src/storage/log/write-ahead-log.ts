@@ -16,7 +16,7 @@ import {
 import type { LiveIndex } from './live-index.ts';
 import { type LogOptions, SEGMENT_BYTES } from './options.ts';
 import { becameDurable, encode, type Queued, WrittenRecords } from './queued.ts';
-import type { RecoveredLog } from './recovery.ts';
+import { FIRST_GENERATION, type RecoveredLog } from './recovery.ts';
 import type { SegmentSupply } from './segment-supply.ts';
 import type { OpenSegment, SegmentFiles } from './segments.ts';
 import { Tails } from './tails.ts';
@@ -162,6 +162,12 @@ export class WriteAheadLog {
   /** The length of a segment, in bytes. The first segment of a new node is shorter. */
   get segmentBytes(): number {
     return this.#segmentBytes;
+  }
+
+  /** The number of segments, with the spare ones and without the short one that a log begins with. */
+  get wholeSegments(): number {
+    const names = [...this.#segments, ...this.#supply.spareNames];
+    return names.filter(({ generation }) => generation !== FIRST_GENERATION).length;
   }
 
   /** The number of segments that have a part of the log. The spare ones are not counted. */

@@ -6,7 +6,14 @@ const EMPTY = { treeBranchPageCount: 0, treeLeafPageCount: 0, overflowPages: 0 }
 test('[L4] pages that deletes have freed are room, unless the file grows in spite of them', () => {
   const pages = new FreePages();
   const freeSpace = (overflowPages: number, lastPageNumber: number) =>
-    pages.freeSpace({ ...EMPTY, free: EMPTY, overflowPages, lastPageNumber, pageSize: 1 });
+    pages.freeSpace({
+      ...EMPTY,
+      free: EMPTY,
+      digests: EMPTY,
+      overflowPages,
+      lastPageNumber,
+      pageSize: 1,
+    });
   expect(freeSpace(100, 100)).toBe(0);
   expect(freeSpace(70, 100)).toBe(30);
   expect(freeSpace(80, 110)).toBe(0);

@@ -1,6 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import {
+  chmodSync,
+  chownSync,
   cpSync,
+  linkSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -206,6 +209,57 @@ describe('the compaction of LMDB', () => {
     await engine.beginCopy().step();
     await engine.close();
     expect(readdirSync(directory)).not.toContain('copy');
+  });
+
+  it('[E16] a copy of many small tables has hardly any reusable page', async () => {
+    const engine = await openLmdb(newDirectory());
+    // Each of these keys has a digest of its own.
+    const keys = Array.from({ length: 10_000 }, (_, i) => utf8(`${1e9 + i} item`));
+    await engine.commit(keys.map((key) => ({ key, value: new Uint8Array(100) }))).durable;
+    await compact(engine.beginCopy());
+    const { usedBytes = 0, reusableBytes } = engine.usage ?? {};
+    expect(reusableBytes).toBeLessThan(usedBytes / 10);
+    await engine.close();
+  });
+
+  it.runIf(process.geteuid?.() === 0)(
+    '[E16] the files keep their owner, group and mode',
+    async () => {
+      const directory = newDirectory();
+      const engine = await openLmdb(directory);
+      const files = ['data.mdb', 'lock.mdb'].map((name) => join(directory, name));
+      for (const file of files) {
+        chownSync(file, 1_234, 5_678);
+        chmodSync(file, 0o640);
+      }
+      await compact(engine.beginCopy());
+      await engine.close();
+      for (const file of files)
+        expect(statSync(file)).toMatchObject({ uid: 1_234, gid: 5_678, mode: 0o100640 });
+    },
+  );
+
+  it('[E16] the file keeps its extended attributes', async ({ skip }) => {
+    const directory = newDirectory();
+    const engine = await openLmdb(directory);
+    onTestFinished(() => engine.close());
+    const python = (call: string) =>
+      spawnSync('python3', [
+        '-c',
+        `import os, sys; print(os.${call})`,
+        join(directory, 'data.mdb'),
+      ]);
+    if (python('setxattr(sys.argv[1], "user.backup", b"never")').status !== 0) skip();
+    await compact(engine.beginCopy());
+    expect(`${python('getxattr(sys.argv[1], "user.backup")').stdout}`).toContain('never');
+  });
+
+  it('[E16] a hard link, which would keep the old file, is an obstacle', async () => {
+    const directory = newDirectory();
+    const engine = await openLmdb(directory);
+    linkSync(join(directory, 'data.mdb'), `${directory}.link`);
+    expect(engine.copyObstacle()).toMatch(/data.mdb has another hard link/);
+    await engine.close();
   });
 
   it('[E16] a kill after any step leaves all commits', async () => {

@@ -1,5 +1,5 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
-import type { NodeName } from '../../../state/controller/index.ts';
+import { hostOf, type NodeName } from '../../../state/controller/index.ts';
 import { DISK_RESERVE_BYTES } from '../../../storage/engine/index.ts';
 import type { NodeOptions } from '../options.ts';
 import { json } from '../rpc/codecs.ts';
@@ -7,6 +7,7 @@ import type { PeerService, Rpc } from '../rpc/rpc.ts';
 import type { ClusterStatus } from '../status/status.ts';
 import { type CompactionPlan, clusterRefusal, levelRefusal, planOf } from './plan.ts';
 import { type CompactionProgress, isRunning } from './progress.ts';
+import type { Room } from './room.ts';
 import { type CompactedNode, type CompactedParts, CompactionRun } from './run.ts';
 
 /** `start` may be repeated with its `id`. `cancel` without an `id` concerns any compaction of the node. */
@@ -111,21 +112,27 @@ export class Compactor {
   async #plan(): Promise<CompactionPlan> {
     const { self } = this.#parts.rpc;
     const status = await this.#owner.status();
-    const plan = await this.#roomPlan();
+    const plan = planOf(self, await this.#room(status), this.#isDeleting);
     const refusal = clusterRefusal(self, status) ?? this.#options.engine.copyObstacle();
     return { ...plan, refusal: refusal ?? plan.refusal };
   }
 
-  async #roomPlan(isDeleting = this.#isDeleting): Promise<CompactionPlan> {
+  /** Measures the room. `status` has the files of the host's other processes, which change little while this one is compacted. */
+  async #room({ nodes }: ClusterStatus): Promise<Room> {
     const { log, rpc } = this.#parts;
     const { engine, disk } = this.#options;
-    return planOf(rpc.self, {
-      freeBytes: await disk.freeBytes(),
-      usage: engine.usage,
+    const host = nodes.find(({ name }) => name === rpc.self)?.host ?? rpc.self;
+    const siblings = nodes.filter((node) => node.name !== rpc.self && hostOf(node) === host);
+    const [freeBytes, copyRoom] = await Promise.all([disk.freeBytes(), engine.copyRoom()]);
+    const { usage } = engine;
+    return {
+      freeBytes,
+      engine: usage && copyRoom && { ...usage, ...copyRoom },
+      siblings: siblings.map(({ vitals }) => vitals?.engine),
       segmentBytes: log.segmentBytes,
-      reserveBytes: this.#reserveBytes,
-      isDeleting,
-    });
+      segments: log.wholeSegments,
+      reserveBytes: this.#options.limits?.diskReserveBytes ?? DISK_RESERVE_BYTES,
+    };
   }
 
   get #isDeleting(): boolean {
@@ -138,10 +145,6 @@ export class Compactor {
     return hasShards || states.hiddenRecords > 0 || states.hasOldStates;
   }
 
-  get #reserveBytes(): number {
-    return this.#options.limits?.diskReserveBytes ?? DISK_RESERVE_BYTES;
-  }
-
   async #rival(): Promise<NodeName | undefined> {
     const { self } = this.#parts.rpc;
     const { nodes } = await this.#owner.status();
@@ -149,11 +152,15 @@ export class Compactor {
   }
 
   async #start(id: string): Promise<void> {
-    const [options, node, reserveBytes] = [this.#options, this.#owner, this.#reserveBytes];
+    const [options, node] = [this.#options, this.#owner];
     const { events } = options.monitor;
-    const plan = () => this.#roomPlan(false);
+    const gauge = async () => {
+      const status = await node.status();
+      return () => this.#room(status);
+    };
+    const { self } = this.#parts.rpc;
     const rival = () => this.#rival();
-    const run = new CompactionRun({ ...this.#parts, options, node, reserveBytes, plan, rival }, id);
+    const run = new CompactionRun({ ...this.#parts, options, node, self, gauge, rival }, id);
     this.#run = run;
     events.record('compaction-began', 'this node is being compacted, and others lead meanwhile');
     await run.run();

@@ -5,14 +5,13 @@ import type { EngineUsage } from '../../../storage/engine/index.ts';
 import type { ClusterStatus } from '../status/status.ts';
 import { missingVoters } from '../status/voters.ts';
 import { isRunning } from './progress.ts';
+import { fits, needOf, type Room } from './room.ts';
 
-/** The log makes this many new segments before its old ones are gone: one to continue in, and a spare one. */
-const NEW_SEGMENTS = 2;
 const MIB = 1024 * 1024;
 
 /** The prospects of a compaction of one node, in bytes. */
 export interface CompactionPlan extends EngineUsage {
-  /** The free space that the file system must have: for the used bytes, for new segments of the log, and for the node's reserve. */
+  /** The free space that the file system must have: for the used bytes, the log, and the reserves of the host's processes. */
   readonly neededBytes: number;
   /** Null if the file system does not report them. */
   readonly freeBytes: number | null;
@@ -22,20 +21,13 @@ export interface CompactionPlan extends EngineUsage {
   readonly refusal?: string | undefined;
 }
 
-export interface Room {
-  readonly usage: EngineUsage | undefined;
-  readonly segmentBytes: number;
-  readonly reserveBytes: number;
-  readonly freeBytes: number;
-  readonly isDeleting: boolean;
-}
-
 /** The room is judged only when nothing is left to delete, which a compaction waits for before it writes anything. */
-export function planOf(self: NodeName, room: Room): CompactionPlan {
-  const { usage, segmentBytes, reserveBytes, freeBytes, isDeleting } = room;
-  const { usedBytes = 0, reusableBytes = 0 } = usage ?? {};
-  const neededBytes = usedBytes + NEW_SEGMENTS * segmentBytes + reserveBytes;
+export function planOf(self: NodeName, room: Room, isDeleting: boolean): CompactionPlan {
+  const { usedBytes = 0, reusableBytes = 0 } = room.engine ?? {};
+  const need = needOf(room);
+  const { neededBytes, freeBytes } = need;
   const [needed, free] = [Math.ceil(neededBytes / MIB), Math.floor(freeBytes / MIB)];
+  const where = need.of ? ` on the file system of its ${need.of}` : '';
   return {
     usedBytes,
     reusableBytes,
@@ -43,9 +35,9 @@ export function planOf(self: NodeName, room: Room): CompactionPlan {
     freeBytes: Number.isFinite(freeBytes) ? freeBytes : null,
     isDeleting,
     refusal:
-      freeBytes < neededBytes && !isDeleting
-        ? `node ${self} needs ${needed} MiB of free space for the copy, and has ${free} MiB`
-        : undefined,
+      fits(need) || isDeleting
+        ? undefined
+        : `node ${self} needs ${needed} MiB of free space${where}, and has ${free} MiB`,
   };
 }
 

@@ -2,9 +2,9 @@
  * A compaction passes through these phases in order, and ends in one of the last three.
  *
  * - `handing-over`: other nodes take over the groups that this one leads.
- * - `deleting`: the node waits until it has deleted all records of deleted tables.
+ * - `deleting`: the node waits until it has no record of what was deleted before.
  * - `erasing-log`: the segments of the log are replaced by new ones.
- * - `copying`, `verifying`, `replacing`: the same for the engine's file.
+ * - `copying`, `verifying`, `replacing`: the same for the engine's file. On a nearly full disk, they come before `erasing-log`.
  */
 export type CompactionPhase =
   | 'handing-over'

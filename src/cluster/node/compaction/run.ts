@@ -1,17 +1,16 @@
-import { supports } from '../../../base/levels/index.ts';
-import { DiskError, wait } from '../../../base/ports/index.ts';
-import { REQUEST_TIMEOUT_MS, TICK_MS } from '../../../base/timing/index.ts';
-import { type ClusterMap, type TableId, visibleStatus } from '../../../state/controller/index.ts';
-import { encodeCommand } from '../../../state/store/index.ts';
+import { DiskError } from '../../../base/ports/index.ts';
+import type { ClusterMap, NodeName } from '../../../state/controller/index.ts';
 import type { EngineCopy, ReplicaStates } from '../../../storage/engine/index.ts';
 import type { WriteAheadLog } from '../../../storage/log/index.ts';
-import type { Replica } from '../../group/index.ts';
 import type { GroupRequests } from '../data/group-requests.ts';
 import type { Leaders } from '../hosting/leaders.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { NodeOptions } from '../options.ts';
-import type { CompactionPlan } from './plan.ts';
+import { Deletions } from './deletions.ts';
+import { planOf } from './plan.ts';
 import type { CompactionPhase, CompactionProgress } from './progress.ts';
+import { copiesFirst, keptBytes, logBytes, type Room } from './room.ts';
+import { Waits } from './waits.ts';
 
 /** The interface of `Node` that a compaction calls. */
 export interface CompactedNode {
@@ -35,11 +34,14 @@ export interface CompactedParts {
 export interface RunOptions extends CompactedParts {
   readonly options: Pick<NodeOptions, 'clock' | 'disk' | 'engine' | 'background'>;
   readonly node: CompactedNode;
-  readonly reserveBytes: number;
-  readonly plan: () => Promise<CompactionPlan>;
+  readonly self: NodeName;
+  /** Asks the other processes of the host for their files, and resolves with a function that measures the room. */
+  readonly gauge: () => Promise<Gauge>;
   /** Asks all nodes, and resolves with the name of another one that is being compacted. */
   readonly rival: () => Promise<string | undefined>;
 }
+
+type Gauge = () => Promise<Room>;
 
 /** An expected end of a compaction before it is done. */
 class Ended extends Error {
@@ -56,11 +58,20 @@ class Ended extends Error {
  */
 export class CompactionRun {
   readonly #parts: RunOptions;
+  readonly #waits: Waits;
+  readonly #deletions: Deletions;
   #progress: CompactionProgress;
   #cancelledFor: string | undefined;
 
   constructor(parts: RunOptions, id: string) {
+    const { options, replicas, node } = parts;
+    const { clock } = options;
+    const report = (reason: string) => this.#report(this.#progress.phase, { reason });
+    const waits = new Waits({ clock, replicas, check: () => this.#check(), report });
+    const newestMap = () => this.#newestMap();
     this.#parts = parts;
+    this.#waits = waits;
+    this.#deletions = new Deletions({ ...parts, clock, waits, map: node.map, newestMap });
     this.#progress = { id, phase: 'handing-over', bytesBefore: this.#fileBytes };
   }
 
@@ -79,13 +90,20 @@ export class CompactionRun {
       // Each node shows its compaction before it looks, so that at least one of two sees the other.
       const rival = await this.#parts.rival();
       if (rival) throw new Ended('failed', `a compaction of ${rival} began at the same moment`);
-      await this.#forEach((replica) => this.#releaseResponses(replica), 'waits for its leader');
+      // This precedes the handover, since a new leader continues the session time at the last entry.
+      await this.#deletions.releaseResponses();
       await this.#parts.leaders.whileAside(async () => {
-        await this.#awaitDeletions();
-        const { refusal } = await this.#parts.plan();
+        this.#report('deleting');
+        await this.#deletions.complete();
+        const gauge = await this.#parts.gauge();
+        const room = await gauge();
+        const { refusal } = planOf(this.#parts.self, room, false);
         if (refusal) throw new Ended('failed', refusal);
-        await this.#eraseLog();
-        await this.#replaceEngine();
+        // Either order erases all: the entries with deleted items are flushed, so that none of them reaches the engine again.
+        const isCopiedFirst = copiesFirst(room);
+        if (isCopiedFirst) await this.#replaceEngine(gauge);
+        await this.#eraseLog(gauge);
+        if (!isCopiedFirst) await this.#replaceEngine(gauge);
       });
       this.#report('done', { bytesAfter: this.#fileBytes });
     } catch (error) {
@@ -98,67 +116,16 @@ export class CompactionRun {
     }
   }
 
-  /**
-   * Responses may have items, and a few expired ones stay until an entry releases them. This precedes the handover, since a new leader
-   * continues the session time at the last entry.
-   */
-  async #releaseResponses({ group, leader }: Replica): Promise<boolean> {
-    const { replicas, groupRequests } = this.#parts;
-    const machine = replicas.data(group)?.machine;
-    if (!machine || !supports(machine.level, 'response-release')) return true;
-    const node = replicas.nodeOf(group, leader);
-    if (node === undefined) return false;
-    const command = encodeCommand({ kind: 'release-responses', session: undefined });
-    const request = { kind: 'propose', group, command } as const;
-    return (await groupRequests.ask(node, request, REQUEST_TIMEOUT_MS)).kind === 'result';
-  }
-
-  /** A table leaves the map before its groups drop it, and they drop it before this node has deleted its records. */
-  async #awaitDeletions(): Promise<void> {
-    const { replicas, states } = this.#parts;
-    this.#report('deleting');
-    const { number, tables } = await this.#newestMap();
-    const doomed = tables.filter((table) => visibleStatus(table) === 'DELETING');
-    await this.#until(() => {
-      const map = this.#parts.node.map();
-      const ids = new Set(map.tables.map(({ id }) => id));
-      const left = doomed.find(({ id }) => map.number < number || ids.has(id));
-      return left && `table ${left.spec.name} is being deleted`;
-    });
-    await this.#forEach(hasCaughtUp, 'is behind its group');
-    // These were in some map, so that a newer one lacks only those that are deleted.
-    const gone = this.#heldTables();
-    for (const table of (await this.#newestMap()).tables)
-      if (table.status !== 'DELETING') gone.delete(table.id);
-    await this.#until(() => {
-      const left = [...this.#heldTables()].some((table) => gone.has(table));
-      return left ? 'a group has yet to drop a deleted table' : undefined;
-    });
-    await this.#forEach((replica) => replica.flushApplied(), 'cannot write its state');
-    await this.#until(() => {
-      if (states.hiddenRecords > 0) return `about ${states.hiddenRecords} records are left`;
-      if (replicas.isUnsettled || states.hasOldStates) return 'the state of an old replica is left';
-      return undefined;
-    });
-  }
-
-  #heldTables(): Set<TableId> {
-    return new Set(
-      [...this.#parts.replicas.allData()].flatMap(({ machine }) => [
-        ...Array.from(machine.shards(), ({ table }) => table),
-        ...machine.outbox.tables(),
-      ]),
-    );
-  }
-
-  async #eraseLog(): Promise<void> {
+  async #eraseLog(gauge: Gauge): Promise<void> {
     const { log, replicas } = this.#parts;
     this.#report('erasing-log');
     log.beginErasing();
     try {
-      await this.#until(async () => {
+      await this.#waits.until(async () => {
         if (log.isErased) return undefined;
-        await this.#checkRoom(log.cannotGrow);
+        const room = await gauge();
+        // The segments that it has made by now are those for which the plan had room.
+        this.#assertRoom(room.freeBytes >= logBytes({ ...room, engine: undefined }));
         const pinning = [...replicas.all()].filter(({ id }) => log.pinnedThrough(id) > 0);
         // Those that sleep would get to it only once a second.
         for (const replica of pinning) if (replica.isAtRest) replica.tickCompaction();
@@ -170,13 +137,13 @@ export class CompactionRun {
     }
   }
 
-  async #replaceEngine(): Promise<void> {
+  async #replaceEngine(gauge: Gauge): Promise<void> {
     const { options, node } = this.#parts;
     // The flushes have made the file longer.
     this.#report('copying', { share: 0, bytesBefore: this.#fileBytes });
     const copy = options.engine.beginCopy();
     try {
-      await this.#fill(copy);
+      await this.#fill(copy, gauge);
       this.#report('replacing');
       await node.replacingEngine(() => copy.replace());
     } finally {
@@ -184,10 +151,11 @@ export class CompactionRun {
     }
   }
 
-  async #fill(copy: EngineCopy): Promise<void> {
+  async #fill(copy: EngineCopy, gauge: Gauge): Promise<void> {
     const { options, states } = this.#parts;
     for (let isVerified = false; ; ) {
-      await this.#checkRoom();
+      const room = await gauge();
+      this.#assertRoom((room.engine ?? room).freeBytes >= keptBytes(room));
       this.#check();
       if (isVerified) return;
       const { phase, share, bytes, next } = await copy.step();
@@ -198,34 +166,10 @@ export class CompactionRun {
     }
   }
 
-  /** The writes of clients have priority over the copy (L4). */
-  async #checkRoom(isTight = false): Promise<void> {
-    const { options, log, reserveBytes } = this.#parts;
-    const wanted = reserveBytes + (isTight ? log.segmentBytes : 0);
-    if ((await options.disk.freeBytes()) < wanted || log.isFull)
+  /** The writes of clients have priority over the compaction (L4). */
+  #assertRoom(hasRoom: boolean): void {
+    if (!hasRoom || this.#parts.log.isFull)
       throw new Ended('failed', 'only the reserve of the disk is left');
-  }
-
-  /** Repeats a step for each replica until it has succeeded, or the replica has left the node. */
-  async #forEach(step: (replica: Replica) => Promise<boolean>, trouble: string): Promise<void> {
-    let left = [...this.#parts.replicas.all()];
-    await this.#until(async () => {
-      const results = await Promise.all(left.map(async (one) => one.isClosed || step(one)));
-      left = left.filter((_, i) => !results[i]);
-      return left[0] && `the replica of group ${left[0].group} ${trouble}`;
-    });
-  }
-
-  /** Waits for as long as `obstacle` names one. The operator sees it, and decides how long is too long. */
-  async #until(obstacle: () => Promise<string | undefined> | string | undefined): Promise<void> {
-    for (;;) {
-      this.#check();
-      const reason = await obstacle();
-      this.#check();
-      if (reason === undefined) return;
-      this.#report(this.#progress.phase, { reason });
-      await wait(this.#parts.options.clock, TICK_MS);
-    }
   }
 
   async #newestMap(): Promise<ClusterMap> {
@@ -253,9 +197,4 @@ export class CompactionRun {
     const { usage } = this.#parts.options.engine;
     return usage ? usage.usedBytes + usage.reusableBytes : 0;
   }
-}
-
-/** Resolves with true when the replica has applied all entries that were committed before this call. */
-function hasCaughtUp(replica: Replica): Promise<boolean> {
-  return new Promise((resolve) => replica.confirmRead(resolve));
 }

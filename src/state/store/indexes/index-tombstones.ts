@@ -103,10 +103,24 @@ export class IndexTombstones {
     return prefixes;
   }
 
+  /** The session time at which the period of the oldest record begins. Undefined: there is no record. */
+  oldestTime(state: Reader): number | undefined {
+    if (this.#first === undefined) return undefined;
+    const cursor = state.range({ ...removedBefore(LAST_PERIOD), from: this.#from, keysOnly: true });
+    const pair = cursor.next();
+    cursor.close();
+    return pair && readU32(pair.key, 1) * this.#lifeMs;
+  }
+
+  /** Whether an entry with this session time may delete records. */
+  hasDue(time: number): boolean {
+    return this.#first !== undefined && this.#first < this.#periodOf(time) - 1;
+  }
+
   /** Adds the writes that delete old records. Must be called with each entry of the log, before its command is applied. */
   advance(time: number, state: Reader, writes: Write[]): void {
+    if (!this.hasDue(time)) return;
     const end = this.#periodOf(time) - 1;
-    if (this.#first === undefined || this.#first >= end) return;
     const { to } = removedBefore(LAST_PERIOD);
     const cursor = state.range({ from: this.#from, to, keysOnly: true });
     this.#first = undefined;

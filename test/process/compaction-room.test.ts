@@ -1,0 +1,86 @@
+import { cpSync, rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { itemsOf } from '../fixtures/kept.ts';
+import { makeSmallFileSystem, type SmallFileSystem } from '../platform/lmdb/small-file-system.ts';
+import { compactAt, filesWithSecret, SECRET } from './compaction.ts';
+import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
+
+const MIB = 1024 * 1024;
+
+/** Starts a single node. `place` may change its directory before. */
+async function withNode(
+  fileSystem: SmallFileSystem,
+  place: (node: ClusterNode) => ClusterNode,
+  ...more: string[]
+) {
+  const cluster = await ProcessCluster.create(1);
+  onTestFinished(async () => {
+    await cluster.stop();
+    fileSystem.destroy();
+  });
+  const node = place(cluster.nodes[0] as ClusterNode);
+  cluster.startWith(cluster.nodes[0] as ClusterNode, [...cluster.argumentsOf(node), ...more]);
+  await cluster.ready();
+  await cluster.createTable('kept');
+  const put = async (TableName: string, pk: string, v = '') =>
+    (await call(node.httpPort, 'PutItem', { TableName, Item: { pk: { S: pk }, v: { S: v } } }))
+      .status;
+  return { cluster, node, put };
+}
+
+const within =
+  ({ directory }: SmallFileSystem) =>
+  (node: ClusterNode) => ({ ...node, directory: join(directory, 'data') });
+
+test('[E16] [L4] a table is deleted on a full disk, and the compaction gives its space back', async ({
+  skip,
+}) => {
+  const fileSystem = makeSmallFileSystem('compaction-full', 280) ?? skip();
+  const { cluster, node, put } = await withNode(
+    fileSystem,
+    within(fileSystem),
+    '--log-segment',
+    '32',
+  );
+  await cluster.createTable('doomed');
+  expect(await put('kept', 'one')).toBe(200);
+  const value = SECRET.repeat(10_000);
+  let items = 0;
+  await until('the disk is full', async () => {
+    while ((await put('doomed', `${items}`, value)) === 200) items++;
+    return (await cluster.status()).nodes.every(({ diskFull }) => diskFull);
+  });
+  await call(node.httpPort, 'DeleteTable', { TableName: 'doomed' });
+  await until('its pages are free', async () =>
+    (await cluster.status()).nodes.every(
+      ({ vitals, recordsToDelete }) =>
+        !recordsToDelete && (vitals?.engine?.usedBytes ?? 0) < 8 * MIB,
+    ),
+  );
+  fileSystem.fill(40 * MIB);
+  const { code, stderr } = await compactAt(node.httpPort).finished;
+  expect(code, stderr).toBe(0);
+  expect(filesWithSecret(node.directory)).toEqual([]);
+  expect(await put('kept', 'two')).toBe(200);
+  expect(await itemsOf(node, 'kept')).toHaveLength(2);
+});
+
+test("[E16] [L4] the plan looks at the file system to which the engine's directory is linked", async ({
+  skip,
+}) => {
+  const fileSystem = makeSmallFileSystem('compaction-link', 128) ?? skip();
+  const { cluster, node } = await withNode(fileSystem, (one) => one);
+  await cluster.process(node).end('SIGTERM');
+  const [link, engine] = [join(node.directory, 'engine'), join(fileSystem.directory, 'engine')];
+  cpSync(link, engine, { recursive: true });
+  rmSync(link, { recursive: true });
+  symlinkSync(engine, link);
+  cluster.startWith(node, cluster.argumentsOf(node));
+  await cluster.ready();
+  expect((await compactAt(node.httpPort).finished).code).toBe(0);
+  fileSystem.fill(70 * MIB);
+  const { code, stderr } = await compactAt(node.httpPort).finished;
+  expect(stderr).toMatch(/needs 7\d MiB of free space on the file system of its engine/);
+  expect(code).toBe(1);
+});
