@@ -15,7 +15,7 @@ import type {
 
 /** Rises when a reader of an earlier version would misread a file. */
 export const FORMAT_VERSION = 1;
-/** The version of a root that has `hasVectorIndex`. Earlier builds would restore such an index as an ordinary global one. */
+/** The version of a root that has `hasVectorIndex`. Builds before 0.3.0 would restore such an index as an ordinary global one. */
 export const VECTOR_FORMAT_VERSION = 2;
 
 export const DAY_MS = 24 * 60 * 60_000;

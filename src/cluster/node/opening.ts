@@ -84,7 +84,7 @@ export async function openDirectory(
     if (!cluster && (held.size > 0 || inQuarantine.length > 0)) {
       throw new StartError(lostText('cluster'));
     }
-    // This build writes the roster before the record of the cluster. Earlier builds wrote it shortly after, when the log was still empty.
+    // This build writes the roster before the record of the cluster. The level 1 build wrote it shortly after, when the log was still empty.
     const hasStates = [...durable.values()].some((index) => index > 0);
     isRosterLost = cluster !== undefined && !found && (isBegun || hasStates);
     if (isRosterLost && inLog.damage.some(({ replicas }) => !replicas)) {
@@ -96,7 +96,7 @@ export async function openDirectory(
     return { file: LOG_DIRECTORY, offset: 0, reason: lost, replicas: undefined };
   };
 
-  // Earlier builds kept snapshots in files.
+  // Builds before 0.2.0 kept snapshots in files.
   await disk.remove('snapshots');
   const opened = await whereThereIsRoom(() =>
     openLog(disk, LOG_DIRECTORY, {

@@ -47,7 +47,7 @@ import { WriteRequest } from './write-request.ts';
 type KeyMonitor = Pick<Monitor, 'hotKeys' | 'keyUses'>;
 
 /**
- * The whole database, on top of all groups. It inherits the catalogue because `flotilla/sim` exposes routers, also those of earlier builds,
+ * The whole database, on top of all groups. It inherits the catalogue because `flotilla/sim` exposes routers, also those of 0.6.0 and before,
  * with the methods of both.
  */
 export class Router extends ClusterCatalogue implements Database {

@@ -65,13 +65,13 @@ export interface PeerRejection {
   readonly reason: string;
   /** Whether the other node was removed from the cluster, so that it must not try again. */
   readonly isFinal: boolean;
-  /** Whether the refusing node has dialed the address of another node. Released builds do not send this. */
+  /** Whether the refusing node has dialed the address of another node. Builds before 0.3.0 do not send this. */
   readonly isMisdialed?: true;
   /** Defined if the other node's directory is an older copy of itself. It is the progress that the node had reached before (F28). */
   readonly forgot?: Progress;
 }
 
-/** Released builds report a misdial only through this wording, and also match on it, so `peers.ts` must keep it. */
+/** Builds before 0.3.0 report a misdial only through this wording, and also match on it, so `peers.ts` must keep it. */
 const MISDIALED = / was expected here, not /;
 
 function parseJson(bytes: Uint8Array): unknown {

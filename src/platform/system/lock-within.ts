@@ -44,7 +44,7 @@ interface Lock {
   release(): Promise<void>;
 }
 
-/** On other systems than Linux, earlier builds have a socket with the name `lock`, and would fail if it were a directory. */
+/** On other systems than Linux, the level 1 build has a socket with the name `lock`, and would fail if it were a directory. */
 const NAME = process.platform === 'linux' ? 'lock' : 'locks';
 /** The maximum length of a socket's path in bytes, without the zero at its end (unix(7)). The limit on macOS is 104 with the zero. */
 const PATH_BYTES_MAX = process.platform === 'linux' ? 107 : 103;

@@ -42,7 +42,7 @@ export class MountFaults {
       lacks.set(name, lack);
       return `a node lacked the ${lack}`;
     }
-    // Released builds take an empty mount point for the store, and a single host has no other host to compare with.
+    // Builds before 0.6.0 take an empty mount point for the store, and a single host has no other host to compare with.
     const canTell = map && supports(map.level, 'bucket-views') && countHosts(map.nodes) > 1;
     if (!canTell || !this.areAllMounted || !random.once(4)) return undefined;
     const kind = random.pick(['store', 'buckets'] as const);

@@ -48,7 +48,7 @@ export function unlikeTheirTables(world: World): string[] {
 /** The changes and fillings of global indexes that are in progress, in words. */
 export function unsettledIndexes({ machines }: World): string[] {
   const nodes = machines.flatMap(({ node }) => node ?? []);
-  // Released builds have no such outbox. They are upgraded before a world is at rest.
+  // The level 1 build has no outbox. All nodes are upgraded before a world is at rest.
   const present = machines.flatMap(({ node, runs }) => (runs === PRESENT && node) || []);
   const isPending = present.some(({ replicas }) =>
     [...replicas.allData()].some(({ machine }) => machine.outbox.size.changes > 0),

@@ -23,7 +23,7 @@ const FEATURES = Object.keys(AGE_MS_MAX) as readonly Feature[];
 const ROUNDS_AT_MS = [0, 4_000];
 const READY_MS_MAX = 120_000;
 const POLL_MS = 250;
-/** The state of earlier builds has another form. */
+/** The state of builds before 0.3.0 has another form. */
 const LEVEL_MIN = 5;
 
 /**

@@ -1,9 +1,11 @@
-import { FIRST_LEVEL, NEWEST_LEVEL } from '../../base/levels/index.ts';
+import { FIRST_LEVEL } from '../../base/levels/index.ts';
 import { SECTOR_BYTES, type Transfer } from '../../storage/engine/index.ts';
 import type { Backup, Machine } from '../machine.ts';
 import { canDoWithout } from './operator.ts';
 import { isUp } from './process-faults.ts';
 import { type Fault, HOLD_MS, type Scene } from './scene.ts';
+
+const LEVEL_OF_0_5_0 = 7;
 
 /**
  * The age at which a copy of a disk is used, in milliseconds. It is longer than a node needs to write down the progress of the
@@ -181,9 +183,9 @@ export const DAMAGE = {
     return true;
   },
 
-  /** An operator deletes the directory of a running node (L6). Released builds do not notice that. */
+  /** An operator deletes the directory of a running node (L6). Builds before 0.5.0 do not notice that. */
   'remove-directory': ({ machine }) => {
-    if (!isUp(machine) || machine.runs.level < NEWEST_LEVEL) return false;
+    if (!isUp(machine) || machine.runs.level < LEVEL_OF_0_5_0) return false;
     machine.removeDirectory();
     return true;
   },

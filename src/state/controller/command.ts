@@ -44,7 +44,7 @@ import type {
  */
 type RequestToken = string;
 
-/** A command that may begin or close segments of a stream has the time of day, in milliseconds since the Unix epoch. Released builds send none. */
+/** A command that may begin or close segments of a stream has the time of day, in milliseconds since the Unix epoch. Builds before 0.2.0 send none. */
 interface Timed {
   readonly time?: number | undefined;
 }

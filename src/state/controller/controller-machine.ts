@@ -101,7 +101,7 @@ export class ControllerMachine {
     const value = state.get(HEAD_KEY);
     if (value) {
       const { map: known, ...ids } = JSON.parse(utf8Text(value)) as Head;
-      // States of earlier builds have neither of them.
+      // States of the level 1 build have no level, and may have no digest.
       const map = { ...known, digest: known.digest ?? 0, level: known.level ?? FIRST_LEVEL };
       this.#hasGroupRecords = !map.groups;
       const groups = map.groups ?? records<GroupRecord>(state, GROUP);

@@ -163,7 +163,7 @@ export interface TableSpec {
   /** The contents of the records of the table's stream. Undefined: it has no stream. Below level 4, this has no effect. */
   readonly stream?: StreamView | undefined;
 
-  // The following properties are returned and have no effect. They are optional, since tables of earlier builds do not have them.
+  // The following properties are returned and have no effect. They are optional, since tables of builds before 0.3.0 do not have them.
   // Those builds keep the specification complete.
 
   /** Set if CreateTable named the table class. Only then, the class is returned. */

@@ -124,7 +124,7 @@ export async function writeIdentity(
 
 /**
  * Whether the copy of the identity exists. A start writes it after everything else, so that it proves that the log has a batch and that
- * there is a quarantine record. If one of these is missing later, it was lost. Earlier builds did not write the copy, and their directories
+ * there is a quarantine record. If one of these is missing later, it was lost. The level 1 build did not write the copy, and its directories
  * may lack it without any loss.
  */
 export function isComplete(disk: Disk): Promise<boolean> {

@@ -89,7 +89,7 @@ export async function forgetNodes(
   const situation = await situationOf(host, lost, loseGroups);
   if (typeof situation === 'string') return refused(situation);
   const { surveys } = situation;
-  // Earlier builds do not say what their groups hold.
+  // Builds before 0.2.0 do not say what their groups hold.
   const isKnown = [...surveys.values()].every(({ levels }) => levels);
   const remains = isKnown ? await collectRemains(host, situation) : undefined;
   if (typeof remains === 'string') return refused(remains);

@@ -2,7 +2,7 @@ import type { JobReport } from '../../../base/monitor/index.ts';
 import type { Node } from '../../../cluster/node/index.ts';
 import { counter, gauge, type Metric } from './metric.ts';
 
-/** Released builds call catching up `recovery`. */
+/** The label for catching up has been `recovery` since 0.2.0. */
 const labelsOf = (priority: string) => ({
   priority: priority === 'catchUp' ? 'recovery' : priority,
 });

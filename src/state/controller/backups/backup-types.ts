@@ -63,7 +63,7 @@ export interface TableArchive {
 /** The items of a table at one instant, in the store. */
 export type RestoreSource = {
   readonly folder: string;
-  /** Only for showing the progress, and missing if an earlier build has made the source: the size of a restore's items, and when an import had read its files. */
+  /** Only for showing the progress, and missing if a build before 0.5.0 has made the source: the size of a restore's items, and when an import had read its files. */
   readonly bytes?: number | undefined;
   readonly readAt?: number | undefined;
 } & (
