@@ -1,6 +1,7 @@
 /** The table of what features cost, from the parts `writes`, `indexes`, `transactions` and `protection`. */
 import { median } from '../harness/ratios.ts';
 import { table } from '../harness/tables.ts';
+import { withOrigin } from './parts.ts';
 import { ALL_FEATURES, RATE, RELATIVE, type Report, roundsOf } from './report.ts';
 
 export function featuresOf({ writes, indexes, transactions, protection }: Report): string {
@@ -33,5 +34,6 @@ export function featuresOf({ writes, indexes, transactions, protection }: Report
   const rows = Object.entries(features)
     .filter(([, [, ratio]]) => Number.isFinite(ratio))
     .map(([feature, [requests, ratio]]) => [feature, requests, ratio.toFixed(2)]);
-  return table(['feature', 'requests'], ['rate ÷ without the feature'], rows);
+  const runs = [writes, indexes, transactions, protection].flatMap((run) => run ?? []);
+  return withOrigin(table(['feature', 'requests'], ['rate ÷ without the feature'], rows), runs);
 }

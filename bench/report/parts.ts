@@ -31,7 +31,7 @@ const REQUESTS: readonly Column[] = [
 ];
 const COSTS = ['seconds', 'µs an item', 'bytes written for an item'];
 const ROUTES = {
-  direct: 'healthy nodes',
+  direct: 'a client of the other two nodes',
   client: '`flotilla/client`',
   haproxy: 'HAProxy',
   etcd: 'etcd',
@@ -78,15 +78,21 @@ const TABLES: Readonly<Record<string, (published: Published) => string>> = {
 };
 
 export function partOf(name: string, published: Published): string {
-  const { command, commit, machine, versions, revision, rows } = published;
+  const { revision, rows } = published;
+  return withOrigin(TABLES[name]?.(published) ?? tableOf(rows, revision), [published]);
+}
+
+/** Puts the commands of the runs before their table, and their machines after it. */
+export function withOrigin(text: string, runs: readonly Published[]): string {
+  const commands = runs.map(({ command }) => `    ${command}`);
+  return [commands.join('\n'), text, [...new Set(runs.map(originOf))].join('\n')].join('\n\n');
+}
+
+function originOf({ commit, machine, versions }: Published): string {
   const programs = new Intl.ListFormat('en-GB').format(
     Object.entries(versions).map((pair) => pair.join(' ')),
   );
-  return [
-    `    ${command}`,
-    TABLES[name]?.(published) ?? tableOf(rows, revision),
-    `Measured${commit ? ` at ${commit}` : ''} on ${machine} with ${programs}.`,
-  ].join('\n\n');
+  return `Measured${commit ? ` at ${commit}` : ''} on ${machine} with ${programs}.`;
 }
 
 /** A table with one row for each title except `omitted`, and with those columns that have a figure. */

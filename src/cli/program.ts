@@ -477,7 +477,7 @@ asking(shards.command('list'))
   .option('--json', 'print JSON')
   .action(listShards);
 asking(shards.command('move'))
-  .description('move a shard to another group, where it stays until groups join or leave')
+  .description('move a shard to another group; the balancer may move it again')
   .example('flotilla shards move 17 --to 4')
   .argument('<shard>', 'number of the shard', wholeNumber(1, ID_MAX))
   .requiredOption('--to <group>', 'number of the group', wholeNumber(1, ID_MAX))

@@ -1,5 +1,6 @@
 /**
- * Assertions. They stay on in production: a node whose own state contradicts itself stops before it stores or sends anything else.
+ * Assertions. They stay on in production: a replica whose own state contradicts itself stops before it stores or sends anything else (V7).
+ * Outside a replica, the whole process stops.
  *
  * Only an {@link InvariantError} means that. Other errors, such as those of Node.js for files and sockets, fail the request or the step
  * of a job in which they occur.

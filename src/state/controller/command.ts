@@ -218,7 +218,7 @@ type UntimedCommand =
       readonly request?: RequestToken;
       readonly groups: readonly GroupId[];
     }
-  /** Moves a shard to a group, where it stays until groups join or leave. */
+  /** Moves a shard to a group. The balancer may move it again. */
   | {
       readonly kind: 'move-shard';
       readonly request?: RequestToken;
