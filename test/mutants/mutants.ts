@@ -290,7 +290,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'the log is trimmed beyond what the engine has',
     worlds: 'flushes',
     rule: 'L3',
-    file: 'cluster/group/compaction.ts',
+    file: 'cluster/group/log-trimming.ts',
     from: 'const index = Math.min(this.#pinnedThrough(), state.durableIndex, this.#neededAfter());',
     to: 'const index = Math.min(this.#pinnedThrough(), state.appliedIndex, this.#neededAfter());',
   },

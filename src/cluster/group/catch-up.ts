@@ -6,7 +6,7 @@ import {
   type SnapshotMeta,
 } from '../../raft/index.ts';
 import type { Backlog } from './backlog.ts';
-import type { Compaction, PartOptions } from './compaction.ts';
+import type { LogTrimming, PartOptions } from './log-trimming.ts';
 import { isNeededToCommit, restoresRedundancy } from './retention.ts';
 import { NEED, type Need } from './snapshot-work.ts';
 import type { Snapshots } from './snapshots.ts';
@@ -24,7 +24,7 @@ const LARGE_BYTE_COST = 1 / 8;
 export interface CatchUpOptions extends PartOptions {
   readonly backlog: Backlog;
   readonly snapshots: Snapshots;
-  readonly compaction: Compaction;
+  readonly trimming: LogTrimming;
   /** Called when an install failed for another reason than a damaged snapshot or a full disk. */
   readonly onError: (error: unknown) => void;
   /** Called when Raft has something to do at the end of this turn. */
@@ -108,13 +108,13 @@ export class CatchUp {
 
   /** On a leader: offers a follower a snapshot when its turn has come. */
   async offerSnapshot(to: ReplicaId): Promise<void> {
-    const { raft, snapshots, compaction, isClosed, schedule } = this.#options;
+    const { raft, snapshots, trimming, isClosed, schedule } = this.#options;
     const { term } = raft;
     const isWanted = () => {
       const follower = raft.status().followers.find(({ id }) => id === to);
       return raft.term === term && follower?.state === 'snapshot' && follower.snapshotIndex === 0;
     };
-    const made = await snapshots.offer(to, () => compaction.caches(), {
+    const made = await snapshots.offer(to, () => trimming.caches(), {
       term,
       storedIndex: raft.status().storedIndex,
       isWanted,
@@ -136,15 +136,15 @@ export class CatchUp {
   }
 
   async #install(from: ReplicaId, meta: SnapshotMeta): Promise<void> {
-    const { host, group, raft, machine, state, backlog, snapshots, compaction } = this.#options;
+    const { host, group, raft, machine, state, backlog, snapshots, trimming } = this.#options;
     const { isClosed, onError, schedule } = this.#options;
     if (isClosed()) return;
     this.#isInstalling = true;
     try {
-      await compaction.flushing;
+      await trimming.flushing;
       if (isClosed()) return; // a log that is closing accepts no more writes
       // An engine that has a state, while the log knows nothing of the replica, would be mistaken for one that lost its log (F31).
-      await compaction.logDurable();
+      await trimming.logDurable();
       const isInstalled = await snapshots.install(from, meta.index);
       if (isClosed()) return;
       if (isInstalled) {

@@ -1,7 +1,7 @@
 import { utf8Text } from '../../base/bytes/index.ts';
 import { ELECTION_TICKS, HEARTBEAT_TICKS } from '../../base/timing/index.ts';
 import { type Config, Raft } from '../../raft/index.ts';
-import { CONFIG_KEY } from './compaction.ts';
+import { CONFIG_KEY } from './log-trimming.ts';
 import type { ReplicaLimits, ReplicaOptions } from './options.ts';
 import { reconcile } from './reconcile.ts';
 import {

@@ -128,7 +128,7 @@ export class CompactionRun {
         this.#assertRoom(room.freeBytes >= logBytes({ ...room, engine: undefined }));
         const pinning = [...replicas.all()].filter(({ id }) => log.pinnedThrough(id) > 0);
         // Those that sleep would get to it only once a second.
-        for (const replica of pinning) if (replica.isAtRest) replica.tickCompaction();
+        for (const replica of pinning) if (replica.isAtRest) replica.tickLogTrimming();
         const [first] = pinning;
         return first ? `group ${first.group} has yet to trim its log` : 'a new segment is made';
       });

@@ -3,7 +3,7 @@ import type { Replica } from '../../group/index.ts';
 import type { Replicas } from './replicas.ts';
 
 /** A quiesced replica's memory and log are compacted at this interval in ticks, which is once a second. */
-const COMPACTION_TICKS = 10;
+const TRIMMING_TICKS = 10;
 
 /**
  * Knows which replicas of the node are awake, so that a tick only costs what these need. A replica is woken when something happens to it,
@@ -31,7 +31,7 @@ export class Wakes {
     }
     let number = this.#ticks;
     for (const replica of this.#replicas.all()) {
-      if (number++ % COMPACTION_TICKS === 0 && !this.#awake.has(replica)) replica.tickCompaction();
+      if (number++ % TRIMMING_TICKS === 0 && !this.#awake.has(replica)) replica.tickLogTrimming();
     }
   }
 

@@ -34,7 +34,7 @@ const FLUSH_MS = { fixed: 10, perKey: 0.01, perByte: 2e-5 };
 /** The key of the group's configuration, which is stored with the data of the state machine. */
 export const CONFIG_KEY = Uint8Array.of(0x0f);
 
-/** The options that compaction and catch-up have in common. */
+/** The options that the trimming of the log and catch-up have in common. */
 export interface PartOptions {
   readonly host: ReplicaHost;
   readonly group: number;
@@ -47,7 +47,7 @@ export interface PartOptions {
   readonly isClosed: () => boolean;
 }
 
-export interface CompactionOptions extends PartOptions {
+export interface LogTrimmingOptions extends PartOptions {
   readonly limits: ReplicaLimits;
   /** Whether the state must not be touched, since it is being replaced or the replica is closed. */
   readonly isStateBusy: () => boolean;
@@ -61,8 +61,8 @@ export interface CompactionOptions extends PartOptions {
  * Frees the resources that applied entries take. It flushes the state to the engine, removes entries from memory, and trims the
  * log, as far as the engine and the followers do not need it (L3).
  */
-export class Compaction {
-  readonly #options: CompactionOptions;
+export class LogTrimming {
+  readonly #options: LogTrimmingOptions;
   #flushing: Promise<void> | undefined;
   /** Ticks until the next attempt after a flush that found the disk full. */
   #ticksToFlush = 0;
@@ -73,7 +73,7 @@ export class Compaction {
   #keepsNothing = false;
   #packedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(options: CompactionOptions) {
+  constructor(options: LogTrimmingOptions) {
     this.#options = options;
   }
 

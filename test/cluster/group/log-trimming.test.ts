@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Compaction, type CompactionOptions } from '../../../src/cluster/group/compaction.ts';
+import { LogTrimming, type LogTrimmingOptions } from '../../../src/cluster/group/log-trimming.ts';
 import { waitingClock } from '../../support/waiting-clock.ts';
 import { drain } from '../../support/world.ts';
 
@@ -36,7 +36,7 @@ function closing() {
     status: () => ({ followers: [] }),
   };
   const priorities = { isBusy: false, hasReplayingLeader: false };
-  const compaction = new Compaction({
+  const trimming = new LogTrimming({
     id: 1,
     group: 1,
     state,
@@ -55,9 +55,9 @@ function closing() {
     isStateBusy: () => isClosed,
     isClosed: () => isClosed,
     onFlushed: () => asked.push('flushed'),
-  } as never as CompactionOptions);
+  } as never as LogTrimmingOptions);
   return {
-    compaction,
+    trimming,
     priorities,
     log,
     state,
@@ -73,8 +73,8 @@ function closing() {
 }
 
 test('[L3] after a flush the log lets go of what the engine has', async () => {
-  const { compaction, asked, end } = closing();
-  compaction.afterApply(0);
+  const { trimming, asked, end } = closing();
+  trimming.afterApply(0);
   await end();
   expect(asked).toEqual(['trim 9', 'flushed']);
 });
@@ -84,11 +84,11 @@ test.each([
   { hasReplayingLeader: true, pressure: 1, begins: true },
   { hasReplayingLeader: false, pressure: 0, begins: true },
 ])('[E10] only an urgent flush begins while a leader replays: %o', (given) => {
-  const { compaction, priorities, state } = closing();
+  const { trimming, priorities, state } = closing();
   priorities.hasReplayingLeader = given.hasReplayingLeader;
   state.pressure = given.pressure;
-  compaction.afterApply(0);
-  expect(compaction.flushing !== undefined).toBe(given.begins);
+  trimming.afterApply(0);
+  expect(trimming.flushing !== undefined).toBe(given.begins);
 });
 
 test.each([
@@ -98,23 +98,23 @@ test.each([
 ])(
   '[L3] a flush begins early if it costs far less than a replay would: %o',
   ({ size, tookMs, begins }) => {
-    const { compaction, state, log } = closing();
+    const { trimming, state, log } = closing();
     Object.assign(state, {
       needsFlush: false,
       unflushed: { size, liveBytes: 500 * size },
       tick() {},
     });
     log.pinnedThrough = () => 0;
-    compaction.afterApply(tookMs);
-    compaction.tick();
-    expect(compaction.flushing !== undefined).toBe(begins);
+    trimming.afterApply(tookMs);
+    trimming.tick();
+    expect(trimming.flushing !== undefined).toBe(begins);
   },
 );
 
 // World 4 of three nodes: the log was closing and accepted no more records.
 test('[R8] a flush that ends after its replica was closed asks nothing of the log', async () => {
-  const { compaction, asked, close, end } = closing();
-  compaction.afterApply(0);
+  const { trimming, asked, close, end } = closing();
+  trimming.afterApply(0);
   close();
   await end();
   expect(asked).toEqual([]);
