@@ -198,7 +198,7 @@ test.each([
     const output = {
       Streams: [{ StreamArn: 'arn' }],
       StreamStatus: 'DISABLED',
-    Shards,
+      Shards,
       ShardIterator: 'iterator',
     };
     const send = async () => ({ status: 200, text: JSON.stringify(output) });
