@@ -209,7 +209,7 @@ export class Lane<Request extends Arrival> {
   }
 }
 
-/** A client that has only closed its side of the connection looks the same, and is served if that happens soon. */
+/** A request that begins earlier still changes nothing for a client that has left (S11). */
 function isAbandoned({ request, since }: Waiting<Arrival>, now: number): boolean {
   return now - since >= REFUSAL_MS && (request.source.hasLeft?.() ?? false);
 }

@@ -4,7 +4,11 @@ import { crc32c, utf8, utf8TextIn } from '../../base/bytes/index.ts';
 const TABLE_QUEUES = 256;
 /** SDKs write the parameters in the order of their model, of the alphabet or of the application. The table is then near one end. */
 const END_BYTES = 512;
-const TABLE = /"(?:TableName"\s*:|RequestItems"\s*:\s*\{)\s*"([^"]*)"/;
+/** The member that names a table, or the ARN of a table or stream, with which an iterator begins too. */
+const NAMED =
+  /"(?:(?:TableName|ShardIterator|StreamArn)"\s*:|RequestItems"\s*:\s*\{)\s*"(?:arn:[^"/]*\/)?([\w.-]*)/;
+/** The table of a statement of PartiQL, whose line breaks and quotes are escaped. */
+const IN_STATEMENT = /(?:\b|\\[nrt])(?:FROM|INTO|UPDATE)(?:\s|\\[nrt"]|\\u0022)+([\w.-]+)/i;
 
 /**
  * The queue of its lane in which a request waits. The table is only guessed, since the body is neither parsed nor authenticated yet. A wrong
@@ -12,13 +16,18 @@ const TABLE = /"(?:TableName"\s*:|RequestItems"\s*:\s*\{)\s*"([^"]*)"/;
  */
 export function queueKeyOf(body: Uint8Array, mayBeRetry: boolean): number {
   const { length } = body;
-  const found =
-    TABLE.exec(utf8TextIn(body, 0, Math.min(length, END_BYTES))) ??
-    TABLE.exec(utf8TextIn(body, Math.max(0, length - END_BYTES), length));
+  const head = utf8TextIn(body, 0, Math.min(length, END_BYTES));
+  const end = () => utf8TextIn(body, Math.max(0, length - END_BYTES), length);
+  const found = NAMED.exec(head) ?? NAMED.exec(end()) ?? inStatement(head) ?? inStatement(end());
   return (crc32c(utf8(found?.[1] ?? '')) % TABLE_QUEUES) + (mayBeRetry ? TABLE_QUEUES : 0);
 }
 
 /** The same number for both queues of a table. */
 export function tableOf(queue: number): number {
   return queue % TABLE_QUEUES;
+}
+
+/** The parameters of a statement may come before it, and hold any text. */
+function inStatement(text: string): RegExpExecArray | null {
+  return IN_STATEMENT.exec(text.slice(Math.max(0, text.indexOf('"Statement"'))));
 }

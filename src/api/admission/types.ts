@@ -15,7 +15,7 @@ export interface Arrival {
   /** Identifies the connection: all of its requests share this object. */
   readonly source: object & {
     readonly isFenced?: (() => boolean) | undefined;
-    /** Whether the client has closed the connection, or at least its side. */
+    /** Whether the client has closed the connection, or the node is about to. */
     readonly hasLeft?: (() => boolean) | undefined;
   };
   /** Set when the request begins. See `OnBackoff` of router/. */

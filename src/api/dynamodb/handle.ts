@@ -13,7 +13,7 @@ import { attemptNumber } from './plan/retry-token.ts';
 import { failureError } from './plan/table.ts';
 import type { ReadProbe } from './read-probe.ts';
 import { RouteQuestion } from './route-question.ts';
-import { finished, tableCallOf } from './table-calls.ts';
+import { finished, tableCallOf, untilApplied } from './table-calls.ts';
 
 /** A request as it arrives over HTTP. */
 export interface ApiRequest
@@ -139,6 +139,8 @@ function respond(
       host,
       onBackoff,
       isFenced: source?.isFenced,
+      hasLeft: source?.hasLeft,
+      onApplied: undefined as Call['onApplied'],
       tableCall: undefined as Call['tableCall'],
       calls: context.calls,
       returnConsumedCapacity: undefined,
@@ -159,6 +161,7 @@ function respond(
     begun = call;
     if (access.scope === 'account') authorizeAccount(call);
     if (mayChange && admission === 'control' && body.length > 0) call.tableCall = tableCallOf(call);
+    if (admission === 'control') Object.assign(call, untilApplied(source?.hasLeft));
     const answer = request.forwarding
       ? forwarded(call, request.forwarding)
       : operation.answer(call);

@@ -1,6 +1,6 @@
 import { toHex, utf8Text } from '../../base/bytes/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
-import { asStep, noting, UNAVAILABLE } from '../../cluster/router/index.ts';
+import { asStep, noting, type Origin, UNAVAILABLE } from '../../cluster/router/index.ts';
 import type { CallReceipt, Table } from '../../state/controller/index.ts';
 import type { Call } from './call.ts';
 import { ApiError, ERRORS } from './errors.ts';
@@ -15,6 +15,17 @@ import { TableAttempt } from './table-attempt.ts';
 export function tableCallOf(call: Call): TableAttempt | undefined {
   const token = call.calls?.namesCalls ? attemptOf(call)?.token : undefined;
   return token && new TableAttempt(toHex(token), attemptNumber(call.attempt));
+}
+
+/** An operation on tables ends with its client only before its first command has taken effect. It is not left half done (S11). */
+export function untilApplied(hasLeft: Origin['hasLeft']): Pick<Origin, 'hasLeft' | 'onApplied'> {
+  let isApplied = false;
+  return {
+    hasLeft: hasLeft && (() => !isApplied && hasLeft()),
+    onApplied: () => {
+      isApplied = true;
+    },
+  };
 }
 
 /**

@@ -24,7 +24,7 @@ export interface Source {
   readonly isSecure: boolean;
   /** Whether the node has been frozen since the connection was opened (S9). */
   readonly isFenced?: (() => boolean) | undefined;
-  /** Whether the client has closed the connection, or at least its side. */
+  /** Whether the client has closed the connection, or the node is about to (S11). */
   readonly hasLeft?: (() => boolean) | undefined;
 }
 

@@ -149,6 +149,8 @@ export const FEATURES = {
   rollovers: [8, 'the tag `flotilla:end-stream-shards` takes effect'],
   compactions: [8, '`nodes compact`'],
   'leader-chains': [8, 'chains of hand-overs spread the leaders also if no nodes share a host'],
+  withdrawals: [9, 'a leader drops the waiting writes of clients that have left another node'],
+  'local-receipts': [9, 'a local cluster forgets earlier calls on tables at `reset`'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

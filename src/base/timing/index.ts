@@ -45,6 +45,8 @@ export const ATTEMPT_MS = 3_000;
 export const CLIENT_TIMEOUT_MS = 3_500;
 /** A refusal is sent within this time after its request was read. The rest of the client's timeout is left for sockets and the network. */
 export const REFUSAL_MS = CLIENT_TIMEOUT_MS - 1_000;
+/** A client that has closed its side of the connection counts as gone only when its request is this old, since some do so and still read (S11). */
+export const HALF_CLOSE_MS = 2 * TICK_MS;
 /** A write waits this long for items that transactions have locked. Then the client learns of the conflict (T6). */
 export const LOCK_TIMEOUT_MS = 5_000;
 /** A write is sent again for this long while its leader has no room for it, as in a burst (H6) or before a flush (Y5). */
@@ -95,6 +97,10 @@ export function assertDeadlineOrder(): void {
   invariant(
     WRITE_STALL_TIMEOUT_MS + WRITE_STALL_PAUSE_MS + WRITE_QUEUE_MS < REQUEST_TIMEOUT_MS,
     'a stalled write must be throttled before its request times out',
+  );
+  invariant(
+    HALF_CLOSE_MS < WRITE_STALL_PAUSE_MS / 2,
+    'a refused write of a client that has left must not be sent again',
   );
   invariant(REQUEST_TIMEOUT_MS < TOOL_TIMEOUT_MS, 'a tool must see the error of the router');
 }

@@ -10,10 +10,10 @@ export class CallRegistry {
   readonly #isLocal: boolean;
 
   /** A local cluster has no defence against late attempts, since tests have breakpoints and fixed invocation ids. */
-  constructor(client: ClusterClient, isLocal: boolean) {
+  constructor(client: ClusterClient) {
     this.#client = client;
     this.#controller = new ControllerClient(client);
-    this.#isLocal = isLocal;
+    this.#isLocal = client.isLocal;
   }
 
   /** Whether retried calls are remembered, so that their late attempts are refused. */

@@ -17,8 +17,9 @@ import {
   type GroupId,
   type NodeName,
 } from '../../state/controller/index.ts';
-import type { GroupReply, GroupRequest } from '../../state/store/index.ts';
+import type { AttemptId, GroupReply, GroupRequest } from '../../state/store/index.ts';
 import type { Cluster } from './cluster.ts';
+import { Departures } from './departures.ts';
 import { Leaders } from './leaders.ts';
 import { ReadLanes } from './read-lanes.ts';
 import { Refusals } from './refusals.ts';
@@ -41,6 +42,8 @@ const BACKOFF_OVERHEAD_BYTES = 8 * 1024;
 
 /** A node that is cut off gives a client's change only this long, in which another node may still forward it. */
 const CUT_OFF_TIMEOUT_MS = 250;
+
+const GIVE_UP: RetryDecision<undefined> = { kind: 'answer', answer: undefined };
 
 export interface ClientOptions {
   /** The memory for requests in backoff. */
@@ -65,7 +68,10 @@ export class ClusterClient {
   readonly cluster: Cluster;
   readonly refusals: Refusals;
   readonly tests: () => TestSettings;
+  /** Whether this is a node of `flotilla dev` or `startCluster`. */
+  readonly isLocal: boolean;
   readonly timestamps = new SeenTimestamps(() => this.timeOfDay());
+  readonly #departures: Departures;
   /** Requests for a group that does not respond must not take the memory that those for other groups need (Q1). */
   #backoffBytesFree: number;
   #routing: RoutingTable | undefined;
@@ -79,13 +85,10 @@ export class ClusterClient {
     clock: Clock,
     random: Random,
     buggify: Buggify = NEVER,
-    {
-      backoffBytes = budgetsOf().backoff,
-      refusals = new Map(),
-      tests = () => NO_TEST,
-    }: ClientOptions = {},
+    { backoffBytes = budgetsOf().backoff, refusals = new Map(), tests }: ClientOptions = {},
   ) {
-    this.tests = tests;
+    this.tests = tests ?? (() => NO_TEST);
+    this.isLocal = tests !== undefined;
     this.refusals = new Refusals(refusals);
     this.#backoffBytesFree = backoffBytes;
     this.clock = clock;
@@ -94,6 +97,7 @@ export class ClusterClient {
     this.time = new RequestTime(clock);
     this.leaders = new Leaders(cluster, clock);
     this.lanes = new ReadLanes(cluster, clock);
+    this.#departures = new Departures(cluster);
     this.cluster = cluster;
   }
 
@@ -163,6 +167,7 @@ export class ClusterClient {
       const sent = request.send(attempts);
       const verdict =
         sent instanceof Promise ? request.judge(this.#received(await sent), attempts) : sent;
+      attempts.inFlight = undefined;
       if (verdict.kind === 'answer') return verdict.answer;
       if (verdict.kind === 'at-once' && attempts.mayRetryAtOnce()) continue;
       // A move, a split or a merge may be done before the map says so.
@@ -209,6 +214,7 @@ export class ClusterClient {
   /** Does the same for the leader of the controller. */
   askController(request: ControllerRequest, origin?: Origin): Promise<ControllerReply | undefined> {
     const send = (attempts: RetryState) => {
+      if (attempts.isAbandoned) return GIVE_UP;
       const controllers = controllersOf(this.cluster.map);
       // There is no map until the cluster is formed. The command that forms it must be the first
       // one, so that no leader may be asked before, even if this node knows it.
@@ -232,8 +238,22 @@ export class ClusterClient {
    * The time and the attempts of a new request. Requests that {@link run} repeats need it only to
    * share the deadline of another one.
    */
-  begin(deadline?: number): RetryState {
-    return new RetryState(this.time, this.random, deadline);
+  begin(deadline?: number, hasLeft?: Origin['hasLeft']): RetryState {
+    return new RetryState(this.time, this.random, deadline, hasLeft);
+  }
+
+  /** Works like {@link sendToLeader} for a client's command, which is withdrawn if the client leaves while it waits (S11). */
+  propose(
+    group: GroupId,
+    command: Uint8Array,
+    id: AttemptId,
+    attempts: RetryState,
+  ): Promise<GroupReply> | RetryDecision<never> {
+    if (attempts.hasLeft) {
+      attempts.inFlight = id;
+      this.#departures.watch(attempts);
+    }
+    return this.sendToLeader({ kind: 'propose', group, command }, attempts);
   }
 
   /**
@@ -302,7 +322,7 @@ export class ClusterClient {
 
   #askLeader<Reply extends GroupReply | ControllerReply>(
     group: GroupId,
-    send: (attempts: RetryState) => Promise<Reply> | RetryDecision<never>,
+    send: (attempts: RetryState) => Promise<Reply> | RetryDecision<undefined>,
     origin?: Origin,
   ): Promise<Reply | undefined> {
     const judge = (reply: Reply | Unknown, attempts: RetryState): RetryDecision<Reply> => {
@@ -318,7 +338,7 @@ export class ClusterClient {
           return { kind: 'answer', answer: reply as Reply };
       }
     };
-    const attempts = this.begin(this.deadlineFor(origin));
+    const attempts = this.begin(this.deadlineFor(origin), origin?.hasLeft);
     return this.run<Reply, Reply | undefined>({ send, judge }, undefined, attempts);
   }
 

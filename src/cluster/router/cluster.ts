@@ -7,7 +7,7 @@ import type {
   GroupId,
   NodeName,
 } from '../../state/controller/index.ts';
-import type { GroupReply, GroupRequest } from '../../state/store/index.ts';
+import type { AttemptId, GroupReply, GroupRequest } from '../../state/store/index.ts';
 
 /**
  * The connection of a router to the cluster. `Node` in node/ implements it, also in the simulator.
@@ -40,6 +40,8 @@ export interface Cluster {
   readonly isCutOff?: boolean;
   /** Whether the own replica of the group has been behind for most of a second. */
   isLagging?(group: GroupId): boolean;
+  /** Calls back with each tick of the node. */
+  onTick?(listener: () => void): void;
   /** Calls back when the own replica of a group learns of a new leader. */
   onLeader?(listener: (group: GroupId) => void): void;
   /**
@@ -57,7 +59,9 @@ export interface Cluster {
    * or not. Resolves with `overloaded` if there is no room to send the request.
    */
   askGroup(node: NodeName, request: GroupRequest, timeoutMs: number): Promise<GroupReply>;
-  /** Does the same for the controller, with `unavailable` in both cases. */
+  /** Asks a node to refuse a write or a prepare that it has not proposed yet. The reply to that command tells whether it did. */
+  withdraw?(node: NodeName, command: AttemptId): void;
+  /** Works like `askGroup` for the controller, with `unavailable` in both cases. */
   askController(
     node: NodeName,
     request: ControllerRequest,

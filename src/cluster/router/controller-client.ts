@@ -1,3 +1,4 @@
+import { supports } from '../../base/levels/index.ts';
 import {
   CALL_SUPERSEDED,
   type ConfigNumber,
@@ -48,6 +49,7 @@ export class ControllerClient {
       clock.after(lateMs, again);
     }
     if (reply?.kind !== 'outcome') return undefined;
+    origin?.onApplied?.();
     if (reply.outcome.kind === 'repeated' && call) {
       call.onReceipt(reply.outcome.receipt);
       return undefined;
@@ -61,7 +63,9 @@ export class ControllerClient {
   }
 
   #named({ token, attempt, completes }: TableCall): TableCall {
-    return { token, attempt, completes, time: this.#client.timeOfDay() };
+    const { isLocal, cluster } = this.#client;
+    const local = isLocal && supports(cluster.map.level, 'local-receipts') && { isLocal };
+    return { token, attempt, completes, time: this.#client.timeOfDay(), ...local };
   }
 
   /** See `ClusterClient`. */

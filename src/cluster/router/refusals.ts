@@ -13,6 +13,7 @@ export type RefusalReason =
   | 'index-behind'
   | 'disk-full'
   | 'no-leader'
+  | 'abandoned'
   | 'search-deadline'
   | 'search-results'
   | 'vector-cache'
@@ -38,6 +39,7 @@ const MESSAGES = {
   network: 'The connection between two nodes is congested.',
   'unknown-command': 'The leader of the group does not know the command yet.',
   'no-leader': 'Too many requests wait for a group that does not respond.',
+  abandoned: 'The client has closed its connection, or the node is stopping.',
   unspecified: 'The cluster is busy.',
 } satisfies Record<Exclude<RefusalReason, 'index-behind' | 'disk-full'>, string>;
 

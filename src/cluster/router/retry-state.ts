@@ -2,6 +2,7 @@ import { backoffMs } from '../../base/budgets/index.ts';
 import type { Random } from '../../base/ports/index.ts';
 import { ATTEMPT_MS, REQUEST_TIMEOUT_MS, WRITE_STALL_PAUSE_MS } from '../../base/timing/index.ts';
 import type { GroupId, NodeName } from '../../state/controller/index.ts';
+import type { AttemptId } from '../../state/store/index.ts';
 import type { RequestTime } from './request-time.ts';
 
 /** The maximum number of consecutive retries without backoff. */
@@ -17,6 +18,10 @@ const PAUSE_MAX_MS = 200;
 export class RetryState {
   /** The group of the last attempt. */
   group: GroupId | undefined;
+  /** The client's command that the node which was asked last has not answered yet. */
+  inFlight: AttemptId | undefined;
+  /** See `Origin`. */
+  readonly hasLeft: (() => boolean) | undefined;
   readonly #time: RequestTime;
   readonly #random: Random;
   readonly #deadline: number;
@@ -31,7 +36,13 @@ export class RetryState {
   #awaitsRoom = false;
 
   /** `deadline` is a time of `RequestTime.now`. */
-  constructor(time: RequestTime, random: Random, deadline = time.now() + REQUEST_TIMEOUT_MS) {
+  constructor(
+    time: RequestTime,
+    random: Random,
+    deadline = time.now() + REQUEST_TIMEOUT_MS,
+    hasLeft?: () => boolean,
+  ) {
+    this.hasLeft = hasLeft;
     this.#time = time;
     this.#random = random;
     this.#deadline = deadline;
@@ -41,6 +52,10 @@ export class RetryState {
   /** Milliseconds until the request times out; zero or less afterwards. */
   get remainingMs(): number {
     return this.#deadline - this.#time.now();
+  }
+
+  get isAbandoned(): boolean {
+    return this.hasLeft?.() ?? false;
   }
 
   /** Milliseconds since the request began, by the clock of this process. */

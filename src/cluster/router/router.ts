@@ -105,7 +105,7 @@ export class Router extends ClusterCatalogue implements Database {
     origin?: Origin,
   ): Promise<WriteOutcome | Failure> {
     this.#count(table, key.hash, 'write');
-    const attempts = this.#client.begin(this.#client.deadlineFor(origin));
+    const attempts = this.#client.begin(this.#client.deadlineFor(origin), origin?.hasLeft);
     return this.#write(table, key, operation, retry, origin?.onBackoff, attempts);
   }
 

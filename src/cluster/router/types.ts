@@ -187,6 +187,10 @@ export interface Origin {
   readonly onBackoff?: OnBackoff;
   /** Whether its connection is older than a freeze of this node. No change begins for it then (S9). */
   readonly isFenced?: (() => boolean) | undefined;
+  /** Whether nobody waits for the response any more. No change begins or is sent again then (S11). */
+  readonly hasLeft?: (() => boolean) | undefined;
+  /** Called when the controller has applied a command of the request. */
+  readonly onApplied?: (() => void) | undefined;
   /** Set for operations on tables that have an invocation id, from level 6 on (S8). */
   readonly tableCall?: AttemptOnTable | undefined;
 }

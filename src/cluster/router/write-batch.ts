@@ -84,7 +84,7 @@ async function writeTogether(
   let members: BatchOutcome['members'] = [];
   if (writes.length > 1) {
     const request = new BatchRequest(memory, writes, retry);
-    const attempts = client.begin(deadline);
+    const attempts = client.begin(deadline, origin?.hasLeft);
     const ended = await client
       .run<GroupReply, BatchOutcome | Outcome>(request, UNAVAILABLE, attempts, origin?.onBackoff)
       .finally(() => request.end());
@@ -97,7 +97,11 @@ async function writeTogether(
       const outcome = members[i]?.outcome;
       if (outcome?.kind === 'written') indexWaits?.acknowledged(table.id, key.hash, false);
       if (outcome) return outcome;
-      return writeAlone(write, retry && memberAttempt(retry, position), client.begin(deadline));
+      return writeAlone(
+        write,
+        retry && memberAttempt(retry, position),
+        client.begin(deadline, origin?.hasLeft),
+      );
     }),
   );
 }

@@ -74,8 +74,9 @@ export abstract class SessionWrite<Outcome>
     this.#retry = retry;
   }
 
-  send(attempts: RetryState): Promise<GroupReply> | RetryDecision<TooLarge> {
+  send(attempts: RetryState): Promise<GroupReply> | RetryDecision<TooLarge | Failure> {
     const { client, sessions } = this.#memory;
+    if (attempts.isAbandoned) return this.#abandon();
     const shard = shardOf(client, this.#table, this.#key, attempts);
     if (!shard) return STALE;
     const { group } = shard;
@@ -87,7 +88,7 @@ export abstract class SessionWrite<Outcome>
     this.#commandBytes = command.length;
     if (command.length > COMMAND_BYTES_MAX + WRITE_OVERHEAD_BYTES)
       return { kind: 'answer', answer: COMMAND_TOO_LARGE };
-    return client.sendToLeader({ kind: 'propose', group, command }, attempts);
+    return client.propose(group, command, this.#pending, attempts);
   }
 
   judge(reply: GroupReply, attempts: RetryState): RetryDecision<Outcome | Failure> {
@@ -104,6 +105,7 @@ export abstract class SessionWrite<Outcome>
       case 'overloaded':
       case 'index-behind':
       case 'disk-full':
+        if (attempts.isAbandoned) return this.#abandon();
         if (isStall(reply) && attempts.ageMs < WRITE_STALL_TIMEOUT_MS) return NO_ROOM;
         return overloaded(pending, this.#memory.client.refusals.of(reply));
       case 'locked': {
@@ -162,6 +164,11 @@ export abstract class SessionWrite<Outcome>
     const leader = attempts.asked as NodeName;
     this.#memory.ownWrites.acknowledged(this.#group, hash, leader, sessionTime);
     if (stamp) this.#memory.client.timestamps.note(this.#table.id, stamp);
+  }
+
+  #abandon(): RetryDecision<Failure> {
+    const refusal = this.#memory.client.refusals.because('abandoned');
+    return { kind: 'answer', answer: this.isUncertain ? UNAVAILABLE : refusal };
   }
 
   #encode(pending: PendingWrite, shard: ShardRecord): Uint8Array {

@@ -1,10 +1,11 @@
+import { supports } from '../../base/levels/index.ts';
 import { backupsOf, type ClusterMap, ownMember, storeIdOf } from '../../state/controller/index.ts';
 import { type Backups, TransferFolders } from '../backups/index.ts';
 import { newUuid } from '../router/index.ts';
 
 /**
- * Deletes all tables by the given function, and with them what otherwise outlives a table: its streams, its archive, its backups, and the records of
- * exports and imports. This is for a cluster that tests share. Files in buckets stay.
+ * Deletes all tables by the given function, and with them what otherwise outlives a table: its streams, its archive, its backups, the receipts of
+ * its calls, and the records of exports and imports. This is for a cluster that tests share. Files in buckets stay.
  */
 export async function forgetPast(
   backups: Backups,
@@ -17,6 +18,7 @@ export async function forgetPast(
   await deleteTables();
   await backups.settled(hasEnded);
   const map = await backups.map();
+  if (supports(map.level, 'local-receipts')) await backups.command({ kind: 'forget-calls' });
   if (map.streams)
     await backups.command({ kind: 'expire-segments', before: Number.MAX_SAFE_INTEGER });
   const made = (await backups.list()).filter(

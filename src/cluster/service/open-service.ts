@@ -111,7 +111,7 @@ export async function openService(
   const globalTables = new GlobalTables(client, links, router);
   return {
     catchUp,
-    calls: new CallRegistry(client, isLocal),
+    calls: new CallRegistry(client),
     fence,
     node,
     client,

@@ -9,7 +9,13 @@ import { type Admission, type Api, requestPipeline } from '../../api/admission/i
 import { type Budgets, budgetsOf } from '../../base/budgets/index.ts';
 import type { Random } from '../../base/ports/index.ts';
 import type { Fence } from '../../cluster/router/index.ts';
-import { clearTimeout, nextTick, setImmediate, setTimeout } from '../../platform/timers/index.ts';
+import {
+  clearTimeout,
+  nextTick,
+  performance,
+  setImmediate,
+  setTimeout,
+} from '../../platform/timers/index.ts';
 import { BACKLOG, drainAcceptQueue } from './accept-queue.ts';
 import type { Audit } from './audit-scope.ts';
 import { audited } from './audited.ts';
@@ -20,6 +26,7 @@ import type { Authentication } from './guard.ts';
 import { Health } from './health.ts';
 import { HttpCounters } from './metrics/counters.ts';
 import { Origins } from './origins.ts';
+import { errorReply } from './replies.ts';
 import type { HttpRequest, RequestHandler } from './request.ts';
 import { requestIds } from './request-ids.ts';
 import { SharedConnections, type SharedPort } from './shared-port.ts';
@@ -76,7 +83,7 @@ export interface HttpServer {
   leave(): void;
   /**
    * Accepts no more connections. Idle ones have a moment for one more request, requests in flight
-   * have a bounded time to finish, and the rest is dropped.
+   * have a bounded time to finish, and the rest gets an error.
    */
   close(): Promise<void>;
 }
@@ -123,6 +130,18 @@ export interface HttpListenerOptions {
 /** The event loop reads from all sockets in each turn. The present turn may have passed that already. */
 const READING_TURNS = 2;
 
+/**
+ * The parts of `closeTimeoutMs` after which a listener that closes takes its further steps (H5). It first withdraws the writes that still wait,
+ * so that their clients learn that nothing was done. Later it answers whatever is left.
+ */
+const GIVE_UP_PART = 0.4;
+const ANSWER_PART = 0.8;
+
+const STOPPED = errorReply(
+  'InternalServerError',
+  'The node has stopped before the request was answered. It may have been carried out or not; try again.',
+);
+
 /** The options with which node:http accepts its own connections. */
 const SOCKET_OPTIONS = { allowHalfOpen: true, noDelay: true };
 
@@ -138,6 +157,7 @@ export class HttpListener {
   #fastPath: FastPath | undefined;
   #standardPath: StandardPath | undefined;
   #isLeaving = false;
+  #givesUp = false;
   #accepted = 0;
   /** The number of open connections on all addresses. */
   #open = 0;
@@ -204,6 +224,7 @@ export class HttpListener {
       throttleDelay: admission.throttleDelay,
       authenticator: authentication?.isRequired ? authentication.authenticator : undefined,
       fence,
+      givesUp: () => this.#givesUp,
       isClosing: () => this.#isLeaving || (this.#options.turnsAway?.() ?? false),
       nextId: requestIds(random),
       failed: (event: string, error: unknown) => log(event, { error }),
@@ -276,9 +297,14 @@ export class HttpListener {
   async #close(): Promise<void> {
     const { closeIdleMs, closeTimeoutMs } = this.#limits;
     this.#admission?.close();
+    const givingUp = setTimeout(() => {
+      this.#givesUp = true;
+    }, GIVE_UP_PART * closeTimeoutMs);
     // Connections that wait to be accepted would be reset.
     await this.#shared?.withdraw();
-    await readSockets();
+    const acceptUntil = performance.now() + closeTimeoutMs;
+    // Clients that keep connecting must not keep the listener open.
+    await drainAcceptQueue(() => (performance.now() < acceptUntil ? this.#accepted : 0));
     // The `close` of node:http would also drop idle connections, on which a request may be in flight.
     const close = (server: NetServer) =>
       new Promise((done) => NetServer.prototype.close.call(server, done));
@@ -290,6 +316,11 @@ export class HttpListener {
     this.#leave();
     const timers = [
       setTimeout(() => void readSockets().then(() => this.#dropIdle()), closeIdleMs),
+      givingUp,
+      setTimeout(() => {
+        this.#fastPath?.answerAll(STOPPED);
+        this.#standardPath?.answerAll(STOPPED);
+      }, ANSWER_PART * closeTimeoutMs),
       setTimeout(() => this.#dropAll(), closeTimeoutMs),
     ];
     await closed;

@@ -147,6 +147,7 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'prefer-zone': { decide: preferZone, feature: 'leader-zone' },
   'raise-level': { decide: raiseLevel },
   'finish-call': { decide: () => DONE, feature: 'late-attempts' },
+  'forget-calls': { decide: () => DONE, feature: 'local-receipts' },
   'check-call': { decide: () => DONE, feature: 'late-attempts' },
 };
 

@@ -57,6 +57,8 @@ export interface TableCall {
   readonly token: string;
   /** Counts from 1. */
   readonly attempt: number;
+  /** From level 9 on, it is set in a local cluster, where an attempt with a lower number than that of a receipt is a new call. */
+  readonly isLocal?: boolean | undefined;
   /** Set if the command completes the call. From level 8 on, its change leaves a receipt. */
   readonly completes?: Pick<CallReceipt, 'note'> | undefined;
 }
@@ -490,6 +492,8 @@ type BackupCommand =
     }
   /** Changes nothing, but may leave a receipt. Its outcome says whether its `call` is superseded or repeated. */
   | { readonly kind: 'check-call' }
+  /** Deletes all receipts, since the next test on a local cluster may use the invocation ids of the last one. */
+  | { readonly kind: 'forget-calls' }
   /** The store has the record of a job that has ended. */
   | { readonly kind: 'transfer-recorded'; readonly id: string }
   /** The table is deleted, since its source is damaged. */

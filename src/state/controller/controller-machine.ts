@@ -199,6 +199,7 @@ export class ControllerMachine {
       return this.#finished.add(command.token, isRepeated ? undefined : command.upTo, command.time);
     }
     if (isRepeated) return [];
+    if (command.kind === 'forget-calls' && outcome.kind === 'done') return this.#receipts.clear();
     const receipt = hasReceipts ? this.#receipts.add(command, change, this.map) : [];
     return [...this.#answers.remember(command, outcome), ...receipt];
   }

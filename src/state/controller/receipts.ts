@@ -14,7 +14,7 @@ const SPACE = 0x0a;
  */
 export const RECEIPT_BYTES_MAX = 4 * 1024 * 1024;
 
-interface Kept extends Required<Omit<TableCall, 'completes'>> {
+interface Kept extends Required<Omit<TableCall, 'completes' | 'isLocal'>> {
   /** The sequence number of the record, which is also its key. */
   readonly sequence: number;
   readonly receipt: CallReceipt;
@@ -38,13 +38,13 @@ export class Receipts {
 
   /**
    * Returns the receipt of another attempt of the call. An attempt with the same number is a new call, since a client may send a fixed id.
-   * For the same reason, one with a lower number counts as late only while its client may still wait.
+   * For the same reason, one with a lower number counts as late only while its client may still wait, and never in a local cluster.
    */
-  find({ token, attempt, time = 0 }: TableCall): CallReceipt | undefined {
+  find({ token, attempt, time = 0, isLocal }: TableCall): CallReceipt | undefined {
     const value = this.#byToken.get(token);
     const kept = value === undefined ? undefined : decode(value);
     if (!kept || kept.attempt === attempt) return undefined;
-    const isAwaited = time - kept.time < AWAITED_MS;
+    const isAwaited = !isLocal && time - kept.time < AWAITED_MS;
     return attempt > kept.attempt || isAwaited ? kept.receipt : undefined;
   }
 
@@ -65,6 +65,10 @@ export class Receipts {
       writes.push(...this.#forget(oldest));
     }
     return writes;
+  }
+
+  clear(): Write[] {
+    return [...this.#byToken.keys()].flatMap((token) => this.#forget(token));
   }
 
   #keep(value: string): void {

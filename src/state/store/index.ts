@@ -144,6 +144,7 @@ export {
 export { type Counts, isIncomplete, lacksIndexSizes, type Shard } from './shards/shards.ts';
 export {
   type Attempt,
+  type AttemptId,
   compareAges,
   isSameAttempt,
   TOO_LARGE,

@@ -40,6 +40,7 @@ const REASONS = new Map([
   ['index-behind', 'Index is behind'],
   ['disk-full', 'Disk full'],
   ['no-leader', 'No leader'],
+  ['abandoned', 'Client has left'],
 ]);
 
 /** The last `spanMs` up to the newest sample. Undefined if there is none yet. */

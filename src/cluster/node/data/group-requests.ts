@@ -1,7 +1,9 @@
 import type { ByteWriter } from '../../../base/bytes/index.ts';
 import { supports } from '../../../base/levels/index.ts';
+import { ATTEMPT_MS } from '../../../base/timing/index.ts';
 import type { ClusterMap, NodeName } from '../../../state/controller/index.ts';
 import {
+  type AttemptId,
   type GroupReply,
   type GroupRequest,
   readGroupReply,
@@ -9,11 +11,20 @@ import {
   writeGroupReply,
   writeGroupRequest,
 } from '../../../state/store/index.ts';
-import type { Endpoint, Rpc } from '../rpc/rpc.ts';
+import { BOOLEAN, json } from '../rpc/codecs.ts';
+import type { Endpoint, PeerService, Rpc } from '../rpc/rpc.ts';
 import type { DataService } from './data-service.ts';
 
 export const GROUP: Endpoint = { number: 1, route: 'relayed' };
 const PART_OF_SHARD: Endpoint = { ...GROUP, route: 'bulk' };
+const WITHDRAW: PeerService<AttemptId, boolean> = {
+  number: 23,
+  route: 'relayed',
+  feature: 'withdrawals',
+  timeoutMs: ATTEMPT_MS,
+  request: json(),
+  response: BOOLEAN,
+};
 const NO_LEADER: GroupReply = { kind: 'not-leader', leader: '' };
 
 /**
@@ -37,6 +48,14 @@ export class GroupRequests {
 
   serve(data: DataService): void {
     this.#data = data;
+    this.#rpc.serve(WITHDRAW, (command) => {
+      data.proposer.withdrawals.add(command);
+      return true;
+    });
+  }
+
+  withdraw(node: NodeName, command: AttemptId): void {
+    void this.#rpc.ask(node, WITHDRAW, command);
   }
 
   ask(node: NodeName, request: GroupRequest, timeoutMs: number): Promise<GroupReply> {

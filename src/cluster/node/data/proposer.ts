@@ -20,6 +20,7 @@ import type { Backlogs } from './backlogs.ts';
 import { CutGate } from './cut-gate.ts';
 import type { Reply } from './lock-queue.ts';
 import { ShardBackpressure } from './shard-backpressure.ts';
+import { Withdrawals } from './withdrawals.ts';
 import { type WaitingBudget, WriteScheduler } from './write-scheduler.ts';
 
 /**
@@ -57,6 +58,7 @@ export interface ProposerOptions {
 /** Admits commands to the logs of the groups that this node leads, by the work, memory and disk space that they cause (Q1). */
 export class Proposer {
   readonly resharding: ShardBackpressure;
+  readonly withdrawals: Withdrawals;
   readonly #options: ProposerOptions;
   readonly #budget: WaitingBudget;
   readonly #estimator = new WorkEstimator();
@@ -67,6 +69,7 @@ export class Proposer {
   constructor(options: ProposerOptions) {
     this.#options = options;
     this.resharding = new ShardBackpressure(options.clock);
+    this.withdrawals = new Withdrawals(options.clock);
     this.#gate = new CutGate(options.clock);
     this.#budget = { freeBytes: options.waitingBytes };
   }
@@ -148,6 +151,7 @@ export class Proposer {
     const { fullNode, isNewlyFull, notLeader, backlogs, timeOfDay } = this.#options;
     const { replica } = held;
     if (!replica.isLeader || replica.isClosed) return notLeader(replica);
+    if (this.withdrawals.has(command)) return WITHDRAWN;
     if (!timeOfDay.isCertain && items.some(isJournaled) && timeOfDay.isAwaited()) return TOO_EARLY;
     const full = fullNode(replica.group);
     if (full !== undefined && !usesReserve(command)) {
@@ -205,6 +209,7 @@ export class Proposer {
     const { replica } = held;
     return this.#gate.holds(replica, command, () => {
       if (replica.isClosed || !replica.isLeader) reply(this.#options.notLeader(replica));
+      else if (this.withdrawals.has(command)) reply(WITHDRAWN);
       else this.#append(held, bytes, command, reply);
     });
   }
@@ -252,6 +257,8 @@ function mayAwaitFlush(
   return kind !== 'prepare' && items.some(isJournaled) && supports(machine.level, 'flush-waits');
 }
 
+/** It needs no reason, since the router knows why. */
+const WITHDRAWN: GroupReply = { kind: 'overloaded' };
 const JOURNAL_FLUSH: GroupReply = { kind: 'overloaded', reason: 'journal-flush' };
 const TABLE_WRITES: GroupReply = { kind: 'overloaded', reason: 'table-writes' };
 const TRANSACTIONS_FULL: GroupReply = { kind: 'overloaded', reason: 'transactions' };

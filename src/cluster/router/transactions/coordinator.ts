@@ -102,7 +102,7 @@ export class Coordinator {
       bytes > COMMAND_BYTES_MAX ? COMMAND_TOO_LARGE : undefined,
     );
     if (reasons.includes(COMMAND_TOO_LARGE)) return { kind: 'cancelled', reasons };
-    const outcome = await this.#run(items, identity, until, origin?.onBackoff);
+    const outcome = await this.#run(items, identity, until, origin);
     const isDone = outcome.kind === 'committed' || outcome.kind === 'replayed';
     if (token && isDone) this.#tokens.add(token, caller, now, actions[0]?.table.id ?? 0);
     return outcome;
@@ -133,7 +133,7 @@ export class Coordinator {
     items: readonly TransactionItem[],
     identity: TransactionIdentity,
     until: number,
-    onBackoff?: OnBackoff,
+    { onBackoff, hasLeft }: Origin = {},
   ): Promise<TransactionOutcome> {
     const { client } = this.#memory;
     const book = this.#book;
@@ -144,7 +144,7 @@ export class Coordinator {
         book.silent.size > 0 ? await this.#awaitSilent(items, until, onBackoff) : undefined;
       if (failure) return failure;
       const attempt = book.begin(age, places);
-      const preparation = new Preparation(this.#memory, book, attempt, identity, until);
+      const preparation = new Preparation(this.#memory, book, attempt, identity, until, hasLeft);
       try {
         this.#resolver.hurry();
         await askPlaces(client, items, preparation, onBackoff);

@@ -23,6 +23,8 @@ export interface Placed {
 export interface Question<Item> {
   /** The time of `RequestTime.now` at which the question times out. */
   readonly until: number;
+  /** See `Origin`. */
+  readonly hasLeft?: (() => boolean) | undefined;
   send(
     group: GroupId,
     items: readonly Item[],
@@ -69,7 +71,7 @@ export async function askPlaces<Item extends Placed>(
       turnBytes += bytes;
       if (turn) await turn;
       const request = new PlacesRequest(client, some, question);
-      const attempts = client.begin(question.until);
+      const attempts = client.begin(question.until, question.hasLeft);
       const end = await client.run<GroupReply, End>(request, 'done', attempts, onBackoff);
       if (end === 'divided') await askPlaces(client, some, question, onBackoff);
       if (end === 'singly')

@@ -24,9 +24,10 @@ export interface TransactionItem extends PreparedItem, Placed {}
 /** Collects the votes for one attempt (T1). After a timeout, a lock or a moved shard it retries under the same id (T6). */
 export class Preparation implements Question<TransactionItem> {
   readonly until: number;
+  readonly hasLeft: (() => boolean) | undefined;
   /** By position; undefined while it is not known. */
   readonly votes: (Vote | undefined)[];
-  /** Set if a group has rejected its items for lack of capacity. */
+  /** Set if a group has rejected its items for lack of capacity, or the client has left. */
   failure: Failure | undefined;
   /** Whether a message got no reply, so that it may have taken effect. */
   isUncertain = false;
@@ -47,7 +48,9 @@ export class Preparation implements Question<TransactionItem> {
     attempt: Attempt,
     identity: TransactionIdentity,
     until: number,
+    hasLeft?: () => boolean,
   ) {
+    this.hasLeft = hasLeft;
     this.until = until;
     this.votes = attempt.places.map(() => undefined);
     this.#memory = memory;
@@ -64,6 +67,7 @@ export class Preparation implements Question<TransactionItem> {
   ): Promise<GroupReply> | RetryDecision<'done' | 'singly'> {
     if (this.failure) return DONE;
     const { client, sessions } = this.#memory;
+    if (attempts.isAbandoned) return this.#fail(client.refusals.because('abandoned'));
     if (client.buggify('router: a prepare comes late')) return AGAIN;
     const bytes = items.reduce((sum, { action }) => sum + action.length, 0);
     if (!client.leaders.isWorthRepeating(group, bytes, attempts)) return AGAIN;
@@ -81,7 +85,7 @@ export class Preparation implements Question<TransactionItem> {
       items,
       after: timestampBefore(client, items),
     });
-    return client.sendToLeader({ kind: 'propose', group, command }, attempts);
+    return client.propose(group, command, this.#attempt, attempts);
   }
 
   judge(
@@ -96,6 +100,7 @@ export class Preparation implements Question<TransactionItem> {
     if (reply.kind !== 'votes') {
       if (reply.kind === 'unknown') this.isUncertain = true;
       if (reply.kind === 'locked') this.#wasLocked = true;
+      if (attempts.isAbandoned) return AT_ONCE;
       const verdict = judgeRefusal(client, reply);
       return verdict.kind === 'answer' ? this.#fail(verdict.answer) : verdict;
     }

@@ -50,6 +50,7 @@ export async function intercepted(
   const { target, attempt, invocationId, source } = request;
   // A request that a fault delays must not keep others from being admitted.
   request.onBackoff?.();
+  const hadLeft = source?.hasLeft?.();
   let served: ApiResponse | undefined;
   const serve: Serve = async ({ isSeparate, earlier, ...passed }) => {
     const probe = earlier && new ReadProbe(earlier);
@@ -57,6 +58,8 @@ export async function intercepted(
       ...request,
       ...passed,
       onBackoff: undefined,
+      // A test that delays a request beyond its client's timeout expects it to take effect late.
+      ...(!hadLeft && source?.hasLeft?.() && { source: { ...source, hasLeft: undefined } }),
       probe,
       testSettings: tests.settings,
       ...(isSeparate ? { invocationId: undefined, attempt: undefined } : { invocationId }),

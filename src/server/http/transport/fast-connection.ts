@@ -8,7 +8,6 @@ import {
 } from '../../../api/admission/index.ts';
 import type { Source } from '../../../api/policy/index.ts';
 import { dataViewOf } from '../../../base/bytes/index.ts';
-import type { Fence } from '../../../cluster/router/index.ts';
 import { nextTick } from '../../../platform/timers/index.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { Arrivals } from './arrivals.ts';
@@ -21,17 +20,16 @@ import { mayAnswerLong } from './long-responses.ts';
 import { PartialRequest } from './partial-request.ts';
 import { refusalOf } from './refusal.ts';
 import { isRenderedWhole, type ReplyRenderer } from './reply-writer.ts';
-import { sourceOf } from './source.ts';
+import { type ListenerState, sourceOf } from './source.ts';
 
 /** Everything that the connections of the fast path share. */
-export interface FastPathContext {
+export interface FastPathContext extends ListenerState {
   readonly limits: HttpLimits;
   readonly budget: ByteBudget;
   readonly admission: Admission<HttpRequest>;
   readonly parser: HeadParser;
   readonly renderer: ReplyRenderer;
   readonly arrivals: Arrivals;
-  readonly fence?: Fence | undefined;
   /**
    * The time in milliseconds, in steps of the sweep. It is rounded up, so that no time limit ends
    * too early. It does not advance while this process stalls, so that a stall is not counted
@@ -133,7 +131,7 @@ export class FastConnection implements ExchangeOwner {
   constructor(context: FastPathContext, socket: Socket) {
     this.#context = context;
     this.#socket = socket;
-    this.source = sourceOf(socket, context.fence);
+    this.source = sourceOf(socket, context, () => this.#readAt);
     this.#movedAt = context.now();
     socket.on('data', this.#onData).on('end', this.#onEnd).on('drain', this.#onDrain);
     socket.on('close', this.#onClosed).on('timeout', this.#onTimeout).on('error', this.#onError);
@@ -439,6 +437,14 @@ export class FastConnection implements ExchangeOwner {
   drop(): void {
     this.#detach();
     this.#socket.on('error', this.#onError).destroy();
+  }
+
+  /** Gives this reply to the requests that have none yet, and writes all responses. */
+  answerAll(reply: HttpReply): void {
+    const pending = this.#pending;
+    for (const [i, { charge, reply: own }] of pending.entries())
+      if (own === undefined) pending[i] = { ...REFUSED, charge, reply };
+    this.#writeReady();
   }
 
   /** Closes the connection if no request is in flight on it. */

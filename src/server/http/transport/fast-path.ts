@@ -18,13 +18,13 @@ import { HeadParser } from './head-parser.ts';
 import type { HttpLimits } from './limits.ts';
 import { refusalText } from './refusal.ts';
 import { ReplyRenderer } from './reply-writer.ts';
+import type { ListenerState } from './source.ts';
 
-export interface FastPathOptions {
+export interface FastPathOptions extends ListenerState {
   readonly limits: HttpLimits;
   readonly budget: ByteBudget;
   readonly authenticator: Authenticator | undefined;
   readonly admission: Admission<HttpRequest>;
-  readonly fence: Fence | undefined;
   /** Whether a connection ends when its requests are answered. */
   readonly isClosing: () => boolean;
   readonly nextId: () => string;
@@ -97,6 +97,10 @@ export class FastPath implements FastPathContext {
     for (const connection of this.#connections) connection.dropIfIdle();
   }
 
+  answerAll(reply: HttpReply): void {
+    for (const connection of this.#connections) connection.answerAll(reply);
+  }
+
   dropAll(): void {
     for (const connection of this.#connections) connection.drop();
   }
@@ -150,6 +154,10 @@ export class FastPath implements FastPathContext {
 
   isClosing(): boolean {
     return this.#options.isClosing();
+  }
+
+  givesUp(): boolean {
+    return this.#options.givesUp();
   }
 
   refusal(reply: HttpReply): string {

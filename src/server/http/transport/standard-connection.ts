@@ -1,10 +1,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Source } from '../../../api/policy/index.ts';
-import type { Fence } from '../../../cluster/router/index.ts';
 import { ByteBudget } from './byte-budget.ts';
 import type { HttpLimits } from './limits.ts';
-import { sourceOf } from './source.ts';
+import { type ListenerState, sourceOf } from './source.ts';
 
 /**
  * The number of requests that may wait for each one that may be in flight. One chunk of the socket holds some thousand tiny
@@ -22,6 +21,8 @@ export class StandardConnection {
   readonly source: Source;
   /** The request that came last. */
   newest: IncomingMessage | undefined;
+  /** When a request was last read, by the monotonic clock. */
+  readAt = 0;
   /** The code of node:http's error, after which nothing is read. */
   failure: string | undefined;
   /** The number of requests that have started, and the place among them of the first that was refused. */
@@ -38,9 +39,9 @@ export class StandardConnection {
   /** Whether a request with a potentially long response is in flight. No other request starts until it completes. */
   #isLong = false;
 
-  constructor(socket: Socket, limits: HttpLimits, fence: Fence | undefined) {
+  constructor(socket: Socket, limits: HttpLimits, listener: ListenerState) {
     this.#socket = socket;
-    this.source = sourceOf(socket, fence);
+    this.source = sourceOf(socket, listener, () => this.readAt);
     this.#limits = limits;
   }
 

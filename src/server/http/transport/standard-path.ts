@@ -5,7 +5,6 @@ import {
   REQUEST_OVERHEAD_BYTES,
   type ThrottleDelay,
 } from '../../../api/admission/index.ts';
-import type { Fence } from '../../../cluster/router/index.ts';
 import { clearTimeout, performance, setTimeout } from '../../../platform/timers/index.ts';
 import { errorReply } from '../replies.ts';
 import type { HttpReply, HttpRequest, RequestHandler } from '../request.ts';
@@ -16,12 +15,12 @@ import type { HttpLimits } from './limits.ts';
 import { mayAnswerLong } from './long-responses.ts';
 import { refusalOf, refusalText } from './refusal.ts';
 import { writeHead } from './reply-writer.ts';
+import type { ListenerState } from './source.ts';
 import { StandardConnection } from './standard-connection.ts';
 
-export interface StandardPathOptions {
+export interface StandardPathOptions extends ListenerState {
   readonly limits: HttpLimits;
   readonly budget: ByteBudget;
-  readonly fence: Fence | undefined;
   readonly handler: RequestHandler;
   readonly throttleDelay: ThrottleDelay;
   /** Whether a connection ends when its requests are answered. */
@@ -35,6 +34,8 @@ export class StandardPath {
   readonly #options: StandardPathOptions;
   readonly #connections = new WeakMap<object, StandardConnection>();
   readonly #server: Server;
+  /** Each responds to a request that the handler has. */
+  readonly #unanswered = new Set<(reply: HttpReply) => void>();
   #dropsIdle = false;
 
   constructor(server: Server, options: StandardPathOptions) {
@@ -55,6 +56,11 @@ export class StandardPath {
   dropIdle(): void {
     this.#dropsIdle = true;
     this.#server.closeIdleConnections();
+  }
+
+  /** Gives this reply to the requests that have none yet. */
+  answerAll(reply: HttpReply): void {
+    for (const respond of this.#unanswered) respond(reply);
   }
 
   #begin(message: IncomingMessage, response: ServerResponse, expectsContinue = false): void {
@@ -111,7 +117,15 @@ export class StandardPath {
     }
     const request = requestOf(message, result, connection);
     const since = performance.now();
-    let reply = await new Promise<HttpReply>((respond) => handler(request, { respond }));
+    connection.readAt = since;
+    let reply = await new Promise<HttpReply>((resolve) => {
+      const respond = (found: HttpReply) => {
+        this.#unanswered.delete(respond);
+        resolve(found);
+      };
+      this.#unanswered.add(respond);
+      handler(request, { respond });
+    });
     if (isThrottling(reply))
       await new Promise<void>((send) => throttleDelay.pace(send, since, request.body.length));
     const encoding = wantsCompression(reply) && encodingFor(request.header('accept-encoding'));
@@ -190,7 +204,7 @@ export class StandardPath {
   #connectionOf(socket: Socket): StandardConnection {
     let connection = this.#connections.get(socket);
     if (connection === undefined) {
-      connection = new StandardConnection(socket, this.#options.limits, this.#options.fence);
+      connection = new StandardConnection(socket, this.#options.limits, this.#options);
       this.#connections.set(socket, connection);
     }
     return connection;
