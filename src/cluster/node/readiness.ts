@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/ports/index.ts';
-import { LEADERLESS_MS } from '../../base/timing/index.ts';
+import { LEADERLESS_MS, PROBATION_MS } from '../../base/timing/index.ts';
 import {
   type ClusterMap,
   type HostName,
@@ -11,10 +11,13 @@ import type { Peers } from '../wire/index.ts';
 import type { Health } from './hosting/health.ts';
 import type { Replicas } from './hosting/replicas.ts';
 
+/** A link that loses packets fails again and again. The peer's last report counts for this long, in milliseconds. */
+const REPORT_LIFE_MS = PROBATION_MS / 2;
+
 export interface ReadinessOptions {
   readonly self: NodeName;
   readonly clock: Clock;
-  readonly peers: Pick<Peers, 'isUp' | 'canLead'>;
+  readonly peers: Pick<Peers, 'isUp' | 'isSuspect' | 'canLead'>;
   readonly replicas: Replicas;
   readonly health: Pick<Health, 'verdict' | 'isLost'>;
   readonly map: () => ClusterMap;
@@ -34,6 +37,8 @@ export class Readiness {
   #anyLedAt = Number.POSITIVE_INFINITY;
   #isCutOff = false;
   #sickness: string | undefined;
+  /** When each peer was last seen to be healthy, while this node is not. */
+  readonly #healthyAt = new Map<NodeName, number>();
   #holders:
     | { readonly map: ClusterMap; readonly byHost: readonly (readonly NodeName[])[] }
     | undefined;
@@ -65,7 +70,7 @@ export class Readiness {
    * open.
    */
   tick(): void {
-    const { replicas, clock, health, peers, isLocal } = this.#options;
+    const { replicas, clock, health, isLocal } = this.#options;
     const now = clock.monotonic();
     let balance = 0;
     for (const { replica } of replicas.allData()) {
@@ -77,8 +82,21 @@ export class Readiness {
     if (isLocal) return;
     this.#isCutOff = now - this.#anyLedAt >= LEADERLESS_MS && !this.#reachesMajority;
     const { verdict } = health;
-    const isSpared = verdict?.isSick && this.#mostHostsHave((name) => peers.canLead(name));
-    this.#sickness = isSpared ? verdict.reason : undefined;
+    if (!verdict) this.#healthyAt.clear();
+    const isSpared = verdict && this.#mostHostsHave((name) => this.#isHealthy(name, now));
+    this.#sickness = isSpared && verdict.isSick ? verdict.reason : undefined;
+  }
+
+  /** Must be called when no process listens at the address of a peer. */
+  onExit(name: NodeName): void {
+    this.#healthyAt.delete(name);
+  }
+
+  #isHealthy(name: NodeName, now: number): boolean {
+    const { peers } = this.#options;
+    if (peers.canLead(name)) this.#healthyAt.set(name, now);
+    else if (peers.isUp(name) && !peers.isSuspect(name)) this.#healthyAt.delete(name);
+    return now - (this.#healthyAt.get(name) ?? Number.NEGATIVE_INFINITY) < REPORT_LIFE_MS;
   }
 
   get #reachesMajority(): boolean {

@@ -50,6 +50,7 @@ const SICKNESSES: ReadonlySet<NodeTrouble['kind']> = new Set([
   'stalled',
   'disk',
 ]);
+const OF_LINKS: ReadonlySet<NodeTrouble['kind']> = new Set(['slow', 'cut-off']);
 const DISK_FULL: NodeTrouble = { kind: 'full', reason: 'the disk is full' };
 
 /** A fault that has not ended, and for how long it has lasted or recurred. */
@@ -222,6 +223,9 @@ export class Health {
     this.#episodes.set(trouble.kind, { since, at: now });
     const isLasting = now - since >= LASTING_MS || this.isLost;
     const verdict = { ...trouble, isLasting, isSick: isLasting && SICKNESSES.has(trouble.kind) };
+    // A lossy network shows now as slow links and now as failed ones, with gaps between them. All of that is one fault.
+    if (this.#verdict && OF_LINKS.has(this.#verdict.kind) && OF_LINKS.has(trouble.kind))
+      this.#verdictAt = now;
     // A persistent fault stays the verdict through its probation, unless a worse one follows.
     if (
       this.#verdict &&
