@@ -147,11 +147,14 @@ groups:
           description: Slow consumers lose records. Raise --stream-size, enlarge the disks, or choose a smaller view.
 
       - alert: FlotillaCertificateExpires
-        expr: flotilla_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        # With a lifetime of less than 120 days, the 14 days shrink in proportion.
+        expr: >-
+          flotilla_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          unless flotilla_certificate_expiry_timestamp_seconds - time() > flotilla_certificate_lifetime_seconds * 14 / 120
         labels:
           severity: warning
         annotations:
-          summary: The certificate "{{ $labels.certificate }}" of {{ $labels.instance }} has less than 14 days left.
+          summary: The certificate "{{ $labels.certificate }}" of {{ $labels.instance }} expires soon.
           description: Replace its file, which the node reads again by itself.
 
       - alert: FlotillaAuditLogBehind

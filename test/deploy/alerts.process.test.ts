@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { createCertificates } from '../../src/cli/certs/create.ts';
 import type { Backups } from '../../src/cluster/backups/index.ts';
 import { BackupAdministration } from '../../src/cluster/backups/index.ts';
 import { auditMetrics, HttpCounters, nodeMetrics } from '../../src/server/http/index.ts';
@@ -263,19 +264,7 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
     const cluster = await ProcessCluster.create(1);
     onTestFinished(() => cluster.stop().finally(disk.destroy));
     const path = (name: string) => join(disk.directory, name);
-    const certify = (days: string) =>
-      run(
-        process.execPath,
-        PROGRAM,
-        'certs',
-        'create',
-        '--dir',
-        disk.directory,
-        '--days',
-        days,
-        'n1',
-      );
-    certify('365');
+    run(process.execPath, PROGRAM, 'certs', 'create', '--dir', disk.directory, '--days', '7', 'n1');
     cluster.nodeArguments = [
       ...['--tls-cert', path('n1.crt'), '--tls-key', path('n1.key'), '--tls-ca', path('ca.crt')],
       ...['--tls-mode', 'accept', '--log-segment', '1'],
@@ -308,7 +297,9 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
       names?.filter((name) => !text.includes(`# TYPE ${name.replace(/_bucket$/, '')} `)),
     ).toEqual([]);
 
-    certify('10');
+    vi.setSystemTime(Date.now() - 355 * 86_400_000);
+    const old = { dir: disk.directory, days: 365 };
+    await createCertificates([{ name: 'n1', hosts: [] }], old).finally(() => vi.useRealTimers());
     const { bavail, bfree, blocks, bsize } = statfsSync(disk.directory);
     const usable = blocks - bfree + bavail;
     run('fallocate', '--length', `${Math.round(bavail - 0.08 * usable) * bsize}`, path('filler'));

@@ -127,6 +127,18 @@ test('the doctor judges room, files and certificates, and allows for slow answer
   expect(withFirst({ clock: { offsetMs: 1_400, errorMs: 500 } })).toBeUndefined();
   expect(withFirst(expiring(40))).toBe('warning: n2 does not use TLS');
   expect(withFirst(expiring(20))).toBe('warning: the certificate "ca" of n1 expires on 1970-01-21');
+  const weekly = (days: number) => ({
+    certificates: [{ name: 'node', notBefore: (days - 7) * DAY_MS, notAfter: days * DAY_MS }],
+  });
+  expect([7, 2, 1, 0.5].map((days) => withFirst(weekly(days))?.slice(0, 14))).toEqual([
+    'warning: n2 do',
+    'warning: n2 do',
+    'warning: the c',
+    'problem: the c',
+  ]);
+  expect(withFirst(weekly(9))).toBe(
+    'problem: the certificate "node" of n1 is not valid before 1970-01-03',
+  );
   expect(withFirst(expiring(-1))).toBe('problem: the certificate "ca" of n1 expired on 1969-12-31');
 });
 

@@ -15,6 +15,8 @@ const OF_TOPOLOGY = {
   'link-closed': 'info',
   'lookup-failing': 'warning',
   'lookup-recovered': 'info',
+  'clock-wrong': 'warning',
+  'clock-right': 'info',
   'leader-changed': 'info',
   'majority-lost': 'warning',
   'majority-back': 'info',

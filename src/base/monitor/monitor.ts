@@ -1,6 +1,7 @@
 import type { Clock } from '../ports/index.ts';
 import type { BackfillReport } from './backfills.ts';
 import { BackupMonitor, type BackupVitals } from './backups.ts';
+import type { Validity } from './certificates.ts';
 import { EventLog, type NodeEvent } from './event-log.ts';
 import { ExpiryMonitor, type ExpiryReport } from './expiry.ts';
 import { History, type KeyUses } from './history.ts';
@@ -27,10 +28,7 @@ export interface HostVitals {
     readonly encryptsBackups?: boolean | undefined;
     readonly masterKeys: readonly string[];
   };
-  /** `notAfter` is in milliseconds since 1970. */
-  readonly certificates?:
-    | readonly { readonly name: string; readonly notAfter: number }[]
-    | undefined;
+  readonly certificates?: readonly (Validity & { readonly name: string })[] | undefined;
 }
 
 /** The statistics of one background job on this node since its start. The job's runner keeps it up to date. */

@@ -27,6 +27,7 @@ export interface Cluster {
   readonly clusterClock?: {
     now(): number;
     confirmed(): number | undefined;
+    readonly isCertain: boolean;
     readonly isSteady: boolean;
     readonly lag: ClockLag | undefined;
   };

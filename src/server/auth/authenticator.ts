@@ -34,7 +34,7 @@ export type AuthOutcome = Caller | AuthFailure;
 export class Authenticator {
   readonly #ring: KeyRing;
   readonly #map: MapCheck;
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, 'wall'>;
   readonly #region: string | undefined;
   /** Signers whose signatures were right, by `signerName`. Making one costs several times as much as checking a signature. */
   readonly #signers = new SignerCache<Signer>();
@@ -42,7 +42,7 @@ export class Authenticator {
   #latest: Signer | undefined;
 
   /** Without a `region`, signatures may name any. */
-  constructor(ring: KeyRing, map: MapCheck, clock: Clock, region?: string) {
+  constructor(ring: KeyRing, map: MapCheck, clock: Pick<Clock, 'wall'>, region?: string) {
     this.#ring = ring;
     this.#map = map;
     this.#clock = clock;
@@ -57,13 +57,13 @@ export class Authenticator {
     const now = this.#clock.wall();
     const verdict = this.#judge(request, takesPassword, now);
     if (verdict === UNKNOWN_KEY) return undefined;
-    return verdict instanceof AuthFailure || this.#map.admit(now) ? verdict : undefined;
+    return verdict instanceof AuthFailure || this.#map.admit() ? verdict : undefined;
   }
 
   /** Does the same for requests that have come together and take no password. It reads the clock and the keys only once. */
   identifyAll(requests: readonly (SignedRequest & { verdict: AuthOutcome | undefined })[]): void {
     const now = this.#clock.wall();
-    if (requests.length === 0 || !this.#map.admit(now)) return;
+    if (requests.length === 0 || !this.#map.admit()) return;
     this.#updateKeys();
     for (const request of requests) {
       const verdict = this.#byLatestSigner(request, now) ?? this.#byHeaders(request, false, now);
@@ -96,7 +96,7 @@ export class Authenticator {
   }
 
   async #withNewMap(judge: (now: number) => AuthOutcome): Promise<AuthOutcome> {
-    if (!this.#map.admit(this.#clock.wall())) {
+    if (!this.#map.admit()) {
       await this.#map.latest;
       const early = judge(this.#clock.wall());
       if (early !== UNKNOWN_KEY) return early;

@@ -34,7 +34,8 @@ export class MapCheck {
   }
 
   /** Whether a request may proceed without waiting for a check. Begins the next check when it is due. */
-  admit(now: number): boolean {
+  admit(): boolean {
+    const now = this.#clock.wall();
     if (Math.abs(now - this.#askedAt) > INTERVAL_MS) void this.check();
     return Math.abs(now - this.#checkedAt) <= AGE_MS_MAX;
   }

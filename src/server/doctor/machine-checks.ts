@@ -1,3 +1,4 @@
+import { validityTrouble } from '../../base/monitor/index.ts';
 import type { ClusterStatus, NodeVitals } from '../../cluster/node/index.ts';
 import { hostOf } from '../../state/controller/index.ts';
 import { type Finding, orOk, problem, skipped, warning } from './finding.ts';
@@ -15,7 +16,6 @@ const USED_SHARE: Limits = [0.8, 0.9];
 const GAIN_SHARE = USED_SHARE[1] - USED_SHARE[0];
 const WRITE_MS: Limits = [25, 100];
 const PENDING_WRITE_MS: Limits = [1_000, 5_000];
-const EXPIRED_MS: Limits = [-30 * DAY_MS, -14 * DAY_MS];
 const SCRUB_MS: Limits = [30 * DAY_MS, Number.POSITIVE_INFINITY];
 /** With a lower limit on open files, a node accepts fewer connections than it could. */
 const FILES_WANTED = 10_256;
@@ -169,14 +169,16 @@ export function checkCertificates(status: ClusterStatus, now = Date.now()): read
       certificates.map((one) => ({ ...one, node })),
     );
     if (all.length === 0) return [skipped('no node uses TLS')];
-    const expiring = all.flatMap(({ node, name, notAfter }) =>
-      judged(
-        now - notAfter,
-        EXPIRED_MS,
-        `the certificate "${name}" of ${node} ${notAfter < now ? 'expired' : 'expires'} on ${day(notAfter)}`,
-        'Replace its file, which the node reads again by itself (docs/tls.md).',
-      ),
-    );
+    const expiring = all.flatMap((one) => {
+      const trouble = validityTrouble(one, now, day);
+      if (!trouble) return [];
+      return (trouble.kind === 'ending' ? warning : problem)(
+        `the certificate "${one.name}" of ${one.node} ${trouble.text}`,
+        trouble.kind === 'early'
+          ? 'Check the clocks of this machine, of the node and of the issuer.'
+          : 'Replace its file, which the node reads again by itself (docs/tls.md).',
+      );
+    });
     const plain = nodes
       .filter(({ certificates }) => !certificates?.length)
       .map(({ name }) =>

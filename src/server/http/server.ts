@@ -66,6 +66,8 @@ export interface HttpServerOptions
   readonly turnsAway?: () => boolean;
   /** Gets the stages behind admission, and returns what handles the requests in their place, except those of other sites' pages (W1). */
   readonly wrapHandler?: ((handler: RequestHandler) => RequestHandler) | undefined;
+  /** The time for the header Date, by which SDKs correct their signatures. The default is the machine's. */
+  readonly timeOfDay?: (() => number) | undefined;
   /** Without it, connections outlast a freeze of the process. */
   readonly fence?: Fence | undefined;
   /** The default is for a memory limit of 1 GiB. */
@@ -121,6 +123,7 @@ export interface HttpListenerOptions {
   readonly budgets?: Budgets;
   readonly fence?: Fence | undefined;
   readonly turnsAway?: () => boolean;
+  readonly timeOfDay?: (() => number) | undefined;
   readonly handle: Api;
   readonly authentication?: Authentication | undefined;
   /** Makes the stages between admission and the API, for the address that was taken. */
@@ -224,6 +227,7 @@ export class HttpListener {
       throttleDelay: admission.throttleDelay,
       authenticator: authentication?.isRequired ? authentication.authenticator : undefined,
       fence,
+      timeOfDay: this.#options.timeOfDay,
       givesUp: () => this.#givesUp,
       isClosing: () => this.#isLeaving || (this.#options.turnsAway?.() ?? false),
       nextId: requestIds(random),

@@ -30,13 +30,9 @@ function dialed(listener: string | undefined): string | undefined {
   return `127.0.0.1:${splitAddress(listener).port}`;
 }
 
-/** The node starts nevertheless, since its certificate can be replaced while it runs. Other nodes do not check host names. */
+/** The node starts nevertheless, since its certificate can be replaced while it runs. */
 export function warnOfUncertifiedHost(tls: ServerTls, options: ServerOptions): void {
   const address = options.advertised?.[options.http];
   if (address === undefined || options.processOf !== undefined) return;
-  const { host } = splitAddress(address);
-  if (tls.isApiValidFor(host)) return;
-  options.warn(
-    `the certificate of the API is not valid for ${host}, so clients cannot use the address of --advertise-http`,
-  );
+  tls.expectApiHost(splitAddress(address).host);
 }

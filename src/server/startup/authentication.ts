@@ -16,6 +16,8 @@ export function authenticationOf(
   }: Pick<ServerOptions, 'auth' | 'authRegion' | 'place' | 'warn'>,
 ): Authentication & {
   readonly keys: KeyCommands;
+  /** The time by which signatures and the expiry of keys are judged (A4). */
+  readonly timeOfDay: () => number;
   /** Why the node can check no client's key; undefined if it can. */
   readonly trouble: () => string | undefined;
 } {
@@ -31,13 +33,16 @@ export function authenticationOf(
   const keys = () =>
     cluster.map.number < vouchedFrom && cluster.hasOldKeys ? undefined : cluster.map.keys;
   const ring = new KeyRing({ keys, masters, warn });
+  // While the clocks disagree or most of them have just jumped, the machine's own one is as good as any.
+  const timeOfDay = () => (cluster.clusterClock?.isCertain ? client.timeOfDay() : clock.wall());
   const map = new MapCheck(clock, refresh);
   return {
-    authenticator: new Authenticator(ring, map, clock, authRegion),
+    authenticator: new Authenticator(ring, map, { wall: timeOfDay }, authRegion),
+    timeOfDay,
     isRequired: auth,
     keys: new KeyCommands(client, masters, place),
     trouble() {
-      const lacked = auth ? ring.lackedMasters(clock.wall()) : [];
+      const lacked = auth ? ring.lackedMasters(timeOfDay()) : [];
       return lacked.length > 0 ? `it lacks the master key ${lacked.join(' and ')}` : undefined;
     },
   };

@@ -31,6 +31,8 @@ import type { ServerTls } from './tls.ts';
 export const ADMINISTRATORS_MAX = 64;
 
 interface ListenerParts {
+  /** See `HttpServerOptions`. */
+  readonly timeOfDay?: (() => number) | undefined;
   readonly administration: Administration;
   readonly health: Health;
   readonly counters: HttpCounters;
@@ -59,6 +61,7 @@ export async function startListeners(
     authentication,
     audit,
     forwarders,
+    timeOfDay,
   }: ListenerParts,
 ): Promise<readonly HttpServer[]> {
   const database = options.enforceThroughput ? throttled(router) : router;
@@ -92,6 +95,7 @@ export async function startListeners(
     counters,
     health,
     authentication,
+    timeOfDay,
     audit,
     consoleHosts: options.consoleHosts,
     place: options.place,

@@ -126,6 +126,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     const parts = { administration, health, counters, connections, tls, authentication, audit };
     const listeners = await startListeners(options, service, {
       ...parts,
+      timeOfDay: authentication?.timeOfDay,
       forwarders: peers?.forwarders,
     });
     opened.push(async () => {

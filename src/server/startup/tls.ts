@@ -12,6 +12,7 @@ import {
 } from '../../platform/system/index.ts';
 import { clearInterval, setInterval } from '../../platform/timers/index.ts';
 import { type CertificateInfo, DEFAULT_LIMITS, type ListenerTls } from '../http/index.ts';
+import { CertificateWatch } from './certificate-watch.ts';
 import { reasonOf } from './system-errors.ts';
 
 /** The paths of PEM files, and the mode (docs/tls.md). */
@@ -30,8 +31,8 @@ export interface ServerTls {
   readonly api: ListenerTls;
   readonly admin: ListenerTls;
   certificates(): readonly CertificateInfo[];
-  /** Whether the certificate that clients get has this name or IP address. */
-  isApiValidFor(host: string): boolean;
+  /** Warns now and after each reload if the certificate that clients get lacks this name or IP address. */
+  expectApiHost(host: string): void;
   reload(): Promise<void>;
   /** Reloads files that change, until the returned function is called. */
   watch(): () => Promise<void>;
@@ -53,22 +54,32 @@ export async function loadTls(options: TlsOptions, log: TlsLog): Promise<ServerT
     acceptor: new TlsAcceptor({ credentials, isMutual: false, timeoutMs }),
     isRequired: mode === 'require',
   });
+  const certificates = () => [
+    ...described('node', node.identity.chain),
+    ...described('api', api?.identity.chain ?? []),
+    ...described('ca', node.identity.authorities),
+  ];
+  const watch = new CertificateWatch(log.warn);
+  let apiHost: string | undefined;
+  const check = () => {
+    const [certificate] = (api ?? node).identity.chain;
+    const isCertified = apiHost === undefined || isValidFor(certificate, apiHost);
+    watch.check(certificates(), isCertified ? undefined : apiHost);
+  };
   const reload = async () => {
     await node.reload();
     await api?.reload();
+    check();
   };
+  check();
   return {
     network: new TlsNetwork(node, mode, log.warn),
     api: listenerWith(api ?? node),
     admin: listenerWith(node),
-    certificates: () => [
-      ...described('node', node.identity.chain),
-      ...described('api', api?.identity.chain ?? []),
-      ...described('ca', node.identity.authorities),
-    ],
-    isApiValidFor(host) {
-      const [certificate] = (api ?? node).identity.chain;
-      return (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host)) !== undefined;
+    certificates,
+    expectApiHost(host) {
+      apiHost = host;
+      check();
     },
     reload,
     watch() {
@@ -78,10 +89,15 @@ export async function loadTls(options: TlsOptions, log: TlsLog): Promise<ServerT
   };
 }
 
+function isValidFor(certificate: X509Certificate, host: string): boolean {
+  return (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host)) !== undefined;
+}
+
 function described(name: string, file: readonly X509Certificate[]): CertificateInfo[] {
   return file.map((certificate, at) => ({
     name: at === 0 ? name : `${name}-${at + 1}`,
     subject: subjectOf(certificate),
+    notBefore: Date.parse(certificate.validFrom),
     notAfter: Date.parse(certificate.validTo),
   }));
 }

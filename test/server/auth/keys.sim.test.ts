@@ -2,7 +2,14 @@ import { expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
 import type { Credentials } from '../../../src/platform/sigv4/index.ts';
 import { openSession } from '../../../src/server/auth/index.ts';
-import { createTable, formedWorld, makeWorld, routerOf, statusOf } from '../../support/world.ts';
+import {
+  createTable,
+  formedWorld,
+  makeWorld,
+  nodeOf,
+  routerOf,
+  statusOf,
+} from '../../support/world.ts';
 import { mastersOf, NEW, OLD, on, policy, UNKNOWN } from './simulated-node.ts';
 
 async function cluster(nodes = 3) {
@@ -33,6 +40,35 @@ test('[A7] an old secret holds for its grace, also if the rotation is repeated',
   expect(await n3.who(third)).toBe('app');
   await n1.rotate('app', 0);
   expect(await n3.who(third)).toBe(UNKNOWN);
+});
+
+test.each([3_600_000, -3_600_000])(
+  "[A4] a node whose clock is off by %i ms judges by the cluster's time",
+  async (errorMs) => {
+    const { world, n1 } = await cluster();
+    const old = await n1.create('app');
+    await n1.rotate('app', 600);
+    world.machine('n3').wallErrorMs = errorMs;
+    await world.run(3_000);
+    expect(await on(world, 'n3', -errorMs).who(old)).toBe('app');
+    expect(await on(world, 'n3').who(old)).toBe('InvalidSignatureException');
+    const clockEvents = (name: string) =>
+      nodeOf(world, name).monitor.events.kept.flatMap(({ event }) =>
+        event.startsWith('clock-') ? event : [],
+      );
+    world.machine('n3').wallErrorMs = 0;
+    await world.run(3_000);
+    expect([clockEvents('n1'), clockEvents('n3')]).toEqual([[], ['clock-wrong', 'clock-right']]);
+  },
+);
+
+test('[A4] a single node follows the correction of its clock within seconds', async () => {
+  const world = await formedWorld(1, { nodes: 1 });
+  await world.until(() => world.map?.level === NEWEST_LEVEL);
+  const key = await on(world, 'n1').create('app');
+  world.machine('n1').wallErrorMs = 3_600_000;
+  await world.run(1_500);
+  expect(await on(world, 'n1').who(key)).toBe('app');
 });
 
 test('[A7] [F20] a node that was away judges its first request by the newest keys', async () => {

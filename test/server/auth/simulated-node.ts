@@ -16,8 +16,8 @@ export const policy = NAMED_POLICIES.get('read-write') as string;
 export const UNKNOWN = 'UnrecognizedClientException';
 export const mastersOf = (...lines: string[]) => MasterKeys.parse(lines.join('\n')) as MasterKeys;
 
-/** The authentication of the process that runs on a machine now. */
-export function on(world: World, name: string) {
+/** The authentication of the process that runs on a machine now. Its clients' clocks are ahead of the machine's by `signerErrorMs`. */
+export function on(world: World, name: string, signerErrorMs = 0) {
   const { node, process } = world.machine(name);
   if (!process) throw new Error(`${name} does not run`);
   const { clock } = process;
@@ -54,7 +54,7 @@ export function on(world: World, name: string) {
       const headers = signedHeaders(
         { method, url: new URL('http://node'), headers: {}, body },
         credentials,
-        clock.wall(),
+        clock.wall() + signerErrorMs,
       );
       const request = {
         method,

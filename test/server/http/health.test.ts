@@ -159,3 +159,12 @@ describe('headers', () => {
     expect(text.includes('Content-Encoding: gzip')).toBe(isCompressed);
   });
 });
+
+test.each([true, false])(
+  "[A4] the header Date has the node's time of day (fast path: %s)",
+  async (fastPath) => {
+    server = await startTestServer({ fastPath, timeOfDay: () => 86_400_000 });
+    const text = await connectClient().send(post('ListTables', '{}')).until(isAnswered);
+    expect(text.match(/^Date: .*$/gim)).toEqual(['Date: Fri, 02 Jan 1970 00:00:00 GMT']);
+  },
+);

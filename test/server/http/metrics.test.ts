@@ -109,7 +109,7 @@ test('the page on monitoring has every metric, and no other', async () => {
   const metrics = [
     ...(node ? nodeMetrics(node) : []),
     ...auditMetrics({ written: 0, lost: 0, isBehind: false }),
-    ...certificateMetrics([{ name: 'node', subject: 'n1', notAfter: 0 }]),
+    ...certificateMetrics([{ name: 'node', subject: 'n1', notBefore: 0, notAfter: 0 }]),
   ];
   const server = await start({ administration: { ...administration, metrics: () => metrics } });
   const text = await (await fetch(`http://${server.address}/metrics`)).text();

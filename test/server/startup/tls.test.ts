@@ -1,5 +1,7 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { RealDate } from '../../../src/platform/timers/index.ts';
 import { type ServerOptions, StartError, startServer } from '../../../src/server/startup/index.ts';
+import { loadTls } from '../../../src/server/startup/tls.ts';
 import { freePorts } from '../../process/processes.ts';
 import { makeCertificates } from '../../support/certificates.ts';
 import { isAnswered, RawClient } from '../http/helpers.ts';
@@ -54,4 +56,30 @@ test('[SEC-T1] every listener has TLS, the API with its own certificate, and exp
     Math.round((Number(time) - Date.now() / 1000) / 86_400),
   ]);
   expect(Object.fromEntries(days)).toEqual({ node: 365, api: 7, ca: 3650 });
+});
+
+test('[SEC-T1] the log tells once of each state of a certificate that needs the operator', async () => {
+  const made = await makeCertificates();
+  onTestFinished(made.remove);
+  await made.issue('n1', { days: 7 });
+  const lines: string[] = [];
+  const log = { warn: (line: string) => void lines.push(line), notice: () => {} };
+  const tls = await loadTls(made.filesOf('n1'), log);
+  const start = Date.now();
+  const after = async (days: number) => {
+    vi.spyOn(RealDate, 'now').mockReturnValue(start + days * 86_400_000);
+    await tls.reload();
+    await tls.reload();
+    return lines.splice(0).join('\n');
+  };
+  onTestFinished(() => void vi.restoreAllMocks());
+  expect(await after(1)).toBe('');
+  expect(await after(6)).toMatch(/^the certificate "node" .* expires on [^\n]*$/);
+  expect(await after(8)).toMatch(/^the certificate "node" .* expired on .*new connections fail$/);
+  expect(await after(-1)).toMatch(
+    /"node" .* is not valid before .*\n.*"ca" .* is not valid before/,
+  );
+  expect(await after(0)).toBe('');
+  tls.expectApiHost('db.invalid');
+  expect(await after(0)).toMatch(/^the certificate of the API is not valid for db.invalid[^\n]*$/);
 });

@@ -3,6 +3,7 @@ import type { Clock } from '../../../base/ports/index.ts';
 import type { NodeName } from '../../../state/controller/index.ts';
 import type { Peers } from '../../wire/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
+import { ClockEvents } from './clock-events.ts';
 import { LeaderEvents } from './leader-events.ts';
 import { LookupEvents } from './lookup-events.ts';
 import { MajorityEvents } from './majority-events.ts';
@@ -22,6 +23,7 @@ export interface NodeEventsOptions {
 export class NodeEvents {
   readonly peers: PeerEvents;
   readonly leaders: LeaderEvents;
+  readonly clocks: ClockEvents;
   readonly #lookups: LookupEvents;
   readonly #majority: MajorityEvents;
   readonly #map: MapEvents;
@@ -33,6 +35,7 @@ export class NodeEvents {
     const shared = { self, clock, events, peers };
     this.#log = events;
     this.peers = new PeerEvents({ ...shared, members: () => replicas.roster.nodes });
+    this.clocks = new ClockEvents(clock, events);
     this.#lookups = new LookupEvents(events, peers);
     this.leaders = new LeaderEvents(clock, events, replicas);
     const hasFailed = (name: NodeName) => this.peers.hasFailed(name);

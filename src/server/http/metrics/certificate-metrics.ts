@@ -6,6 +6,7 @@ export interface CertificateInfo {
   readonly name: string;
   readonly subject: string;
   /** Milliseconds since 1970. */
+  readonly notBefore: number;
   readonly notAfter: number;
 }
 
@@ -19,6 +20,14 @@ export function certificateMetrics(certificates: readonly CertificateInfo[]): re
       certificates.map(({ name, notAfter }) => ({
         labels: { certificate: name },
         value: notAfter / 1000,
+      })),
+    ),
+    gauge(
+      'flotilla_certificate_lifetime_seconds',
+      'Time for which each `certificate` in use was issued; only with TLS.',
+      certificates.map(({ name, notBefore, notAfter }) => ({
+        labels: { certificate: name },
+        value: (notAfter - notBefore) / 1000,
       })),
     ),
   ];

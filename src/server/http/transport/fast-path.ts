@@ -27,6 +27,7 @@ export interface FastPathOptions extends ListenerState {
   readonly admission: Admission<HttpRequest>;
   /** Whether a connection ends when its requests are answered. */
   readonly isClosing: () => boolean;
+  readonly timeOfDay?: (() => number) | undefined;
   readonly nextId: () => string;
   readonly failed: (event: string, error: unknown) => void;
   /**
@@ -76,7 +77,7 @@ export class FastPath implements FastPathContext {
     this.admission = admission;
     this.fence = options.fence;
     this.parser = new HeadParser(limits.headerBytes, limits.bodyBytes);
-    this.renderer = new ReplyRenderer(nextId, limits.keepAliveTimeoutMs, new RealDate());
+    this.renderer = new ReplyRenderer(nextId, limits.keepAliveTimeoutMs, this.#date());
     const shortest = Math.min(
       limits.headersTimeoutMs,
       limits.requestTimeoutMs,
@@ -112,8 +113,12 @@ export class FastPath implements FastPathContext {
 
   #sweep(): void {
     this.#now += this.#sweepMs;
-    this.renderer.setDate(new RealDate());
+    this.renderer.setDate(this.#date());
     for (const connection of this.#connections) connection.sweep(this.#now);
+  }
+
+  #date(): Date {
+    return new RealDate(this.#options.timeOfDay?.() ?? RealDate.now());
   }
 
   now(): number {

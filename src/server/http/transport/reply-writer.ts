@@ -6,6 +6,7 @@ import {
 } from 'node:http';
 import { crc32 } from 'node:zlib';
 import { nativeChecksums } from '../../../platform/system/index.ts';
+import { RealDate } from '../../../platform/timers/index.ts';
 import { JSON_TYPE } from '../replies.ts';
 import type { HttpReply } from '../request.ts';
 
@@ -33,6 +34,7 @@ export function writeHead(
   reply: HttpReply,
   requestId: string,
   closing: boolean,
+  time?: number,
 ): void {
   const { status, contentType = JSON_TYPE, body, headers } = reply;
   const lines = [
@@ -46,6 +48,7 @@ export function writeHead(
     String(body.length),
   ];
   if (headers) lines.push(...headers);
+  if (time !== undefined) lines.push('Date', new RealDate(time).toUTCString());
   if (closing) lines.push('Connection', 'close');
   response.writeHead(status, lines);
   // In a response that waits for earlier ones, node:http would put the head before a 100 Continue.

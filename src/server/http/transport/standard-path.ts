@@ -25,6 +25,7 @@ export interface StandardPathOptions extends ListenerState {
   readonly throttleDelay: ThrottleDelay;
   /** Whether a connection ends when its requests are answered. */
   readonly isClosing: () => boolean;
+  readonly timeOfDay?: (() => number) | undefined;
   readonly nextId: () => string;
   readonly failed: (event: string, error: unknown) => void;
 }
@@ -136,7 +137,13 @@ export class StandardPath {
     const { budget, limits } = this.#options;
     if (budget.isTight) message.socket.setTimeout(limits.tightStallTimeoutMs);
     const isLast = connection.newest === message;
-    writeHead(response, reply, nextId(), this.#options.isClosing() && isLast);
+    writeHead(
+      response,
+      reply,
+      nextId(),
+      this.#options.isClosing() && isLast,
+      this.#options.timeOfDay?.(),
+    );
     response.end(reply.body);
   }
 
