@@ -155,6 +155,28 @@ describe('a lone outlier', () => {
     },
   );
 
+  test.each([1, 2, 3])(
+    '[O1] whose links lose packets is not ready until that ends (seed %i)',
+    async (seed) => {
+      const world = await formedWorld(seed);
+      const table = await createTable(world, 't');
+      const workload = new Workload(world, table, { seed, thinkMs: [100, 300], keys: 20 });
+      await world.run(3_000);
+      const node = nodeOf(world, 'n2');
+      world.network.weather = { ...world.network.weather, lossOnceIn: 3, lossAt: 'n2' };
+      await world.until(() => node.sickness !== undefined, 20_000);
+      let readyMs = 0;
+      for (let ms = 0; ms < 90_000; ms += 100) {
+        await world.run(100);
+        if (node.isReady) readyMs += 100;
+      }
+      expect(readyMs).toBe(0);
+      await workload.stop();
+      world.heal();
+      await world.until(() => node.isReady, 45_000);
+    },
+  );
+
   test('[R12] whose links flap loses its groups once, and gets them back after its probation', async () => {
     const { world, workload, sick, healthy } = await underLoad(3);
     const seen = new Set<string>();
