@@ -18,6 +18,7 @@ import { steady } from './steady.ts';
 import { streams } from './streams.ts';
 import { transactions } from './transactions.ts';
 import { vectors } from './vectors.ts';
+import { wide } from './wide/wide.ts';
 import { writes } from './writes.ts';
 
 export const BENCH: Suite = {
@@ -40,6 +41,7 @@ export const BENCH: Suite = {
     'scale-out': scaleOut,
     extremes,
     growth,
+    'wide-table': wide,
     'idle-groups': idleGroups,
     start,
     encoding,

@@ -6,23 +6,28 @@ interface Waiter {
   readonly begin: () => void;
 }
 
+const NOT_URGENT: Urgency = () => 0;
+
 /** Lets a few tasks run at a time, in the order in which they came, and urgent ones first. A task that asks again goes to the end. */
 export class Semaphore {
   readonly #waiting: Waiter[] = [];
   /** Negative while more tasks run than there are permits. */
   #free: number;
+  /** The waiting tasks that may become urgent. Without any, the next task is found without a search among thousands. */
+  #ranked = 0;
 
   constructor(count: number) {
     this.#free = count;
   }
 
   /** Acquires a permit. Resolves with a function that releases it, and must be called once. */
-  take(urgency: Urgency = () => 0): Promise<() => void> {
+  take(urgency: Urgency = NOT_URGENT): Promise<() => void> {
     const end = () => this.#end();
     if (this.#free > 0) {
       this.#free--;
       return Promise.resolve(end);
     }
+    if (urgency !== NOT_URGENT) this.#ranked++;
     return new Promise((resolve) => this.#waiting.push({ urgency, begin: () => resolve(end) }));
   }
 
@@ -39,6 +44,7 @@ export class Semaphore {
 
   /** The urgency of the most urgent task that waits; 0 if there is none. */
   get urgency(): number {
+    if (this.#ranked === 0) return 0;
     return this.#waiting.reduce((most, { urgency }) => Math.max(most, Number(urgency())), 0);
   }
 
@@ -54,8 +60,9 @@ export class Semaphore {
   #beginNext(): void {
     const most = this.urgency;
     const at = this.#waiting.findIndex(({ urgency }) => Number(urgency()) >= most);
-    const [next] = this.#waiting.splice(Math.max(0, at), 1);
+    const next = at > 0 ? this.#waiting.splice(at, 1)[0] : this.#waiting.shift();
     if (!next) return;
+    if (next.urgency !== NOT_URGENT) this.#ranked--;
     this.#free--;
     next.begin();
   }

@@ -151,6 +151,12 @@ export const FEATURES = {
   'leader-chains': [8, 'chains of hand-overs spread the leaders also if no nodes share a host'],
   withdrawals: [9, 'a leader drops the waiting writes of clients that have left another node'],
   'local-receipts': [9, 'a local cluster forgets earlier calls on tables at `reset`'],
+
+  'map-pieces': [
+    9,
+    'the controller and the nodes store long lists in parts, and the map lacks the files of backups in progress',
+  ],
+  'command-batches': [9, 'the controller applies many reports of shards and groups as one change'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

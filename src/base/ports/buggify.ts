@@ -45,6 +45,10 @@ export const BUGGIFY_SITES = [
   'router: items are prepared singly',
   'group: the node is busy',
   'jobs: changes for indexes are gathered',
+  'controller: reports are gathered',
+  'controller: maps are gathered',
+  'controller: small messages',
+  'node: the roster counts as large',
 ] as const;
 
 export type BuggifySite = (typeof BUGGIFY_SITES)[number];

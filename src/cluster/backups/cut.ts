@@ -1,7 +1,7 @@
 import { wait } from '../../base/ports/index.ts';
 import { REQUEST_TIMEOUT_MS } from '../../base/timing/index.ts';
 import type { BackupJob, ClusterMap, Command, GroupId } from '../../state/controller/index.ts';
-import { copiesOfCut } from '../../state/controller/index.ts';
+import { copiesOfCut, type ShardEpoch } from '../../state/controller/index.ts';
 import type { CutShardsCommand, CutTable, DataCommand } from '../../state/store/index.ts';
 import { decodeResult, encodeCommand } from '../../state/store/index.ts';
 import {
@@ -108,10 +108,13 @@ async function attemptCut(
 ): Promise<number | undefined> {
   const groups = new Map<GroupId, CutTable[]>();
   for (const { table, copy } of copiesOfCut(map, cut)) {
-    for (const group of new Set(table.shards.map((shard) => shard.group))) {
-      const shards = table.shards
-        .filter((shard) => shard.group === group)
-        .map(({ id, epoch }) => ({ shard: id, epoch }));
+    const byGroup = new Map<GroupId, ShardEpoch[]>();
+    for (const { id, epoch, group } of table.shards) {
+      const own = byGroup.get(group) ?? [];
+      byGroup.set(group, own);
+      own.push({ shard: id, epoch });
+    }
+    for (const [group, shards] of byGroup) {
       const tables = groups.get(group) ?? [];
       groups.set(group, tables);
       tables.push({ table: table.id, space: copy.space, shards });

@@ -79,12 +79,15 @@ export {
 export { GuardedStore, STORE_ABSENT } from './guarded-store.ts';
 export { MemoryStore } from './memory-store.ts';
 export {
+  filesOfSource,
   itemsFrom,
+  itemsOf,
   merged,
   ownerOfCopy,
   partsOf,
   putBase,
   RUNS_BYTES,
+  type SourceFiles,
   WHOLE_FILES_MAX,
 } from './merge.ts';
 export type { ClusterSource } from './restore-source.ts';

@@ -8,7 +8,7 @@ import type {
   RestoreSource,
   TableCopy,
 } from '../../state/controller/index.ts';
-import { type HashRange, hasEveryHashOnce, overlaps } from '../../state/item/index.ts';
+import { type HashRange, hasEveryHashOnce, overlapping } from '../../state/item/index.ts';
 import { Folder, type StoreAccess } from './folder.ts';
 import type { ArchiveBase, ArchiveIndex, Base, Run } from './format.ts';
 import { compareVersions, filesOf, type KeyVersion, readRun } from './runs.ts';
@@ -82,22 +82,36 @@ export async function partsOf(folder: Folder, file: FileRef): Promise<readonly C
   return parts;
 }
 
-/**
- * The items that a table had in a range of hashes, in batches in the order of their keys: the newest version of each key up to the source's
- * timestamp (P5). A batch may be empty, so that the caller can pace the work.
- */
+/** The files that make up the source of a restore. The runs count above the timestamp `after`, and up to `stamp`. */
+export interface SourceFiles {
+  readonly folder: Folder;
+  readonly parts: readonly CopiedPart[];
+  readonly runs: readonly Run[];
+  readonly after: number;
+  readonly stamp: number;
+}
+
+/** Like {@link itemsOf}, for a caller that reads only one range. */
 export async function* itemsFrom(
   access: StoreAccess,
   source: RestoreSource,
   range: HashRange,
 ): AsyncGenerator<readonly KeyVersion[], void> {
-  const folder = new Folder(access, source.folder);
-  const { parts: file, runs, after, stamp } = await planOf(folder, source);
-  const parts = (file ? await partsOf(folder, file) : []).filter((part) => overlaps(part, range));
+  yield* itemsOf(await filesOfSource(access, source), range);
+}
+
+/**
+ * The items that a table had in a range of hashes, in batches in the order of their keys: the newest version of each key up to the source's
+ * timestamp (P5). A batch may be empty, so that the caller can pace the work.
+ */
+export async function* itemsOf(
+  { folder, parts, runs, after, stamp }: SourceFiles,
+  range: HashRange,
+): AsyncGenerator<readonly KeyVersion[], void> {
   const sources = [
     readRun(
       folder,
-      parts.map(({ files }) => files),
+      overlapping(parts, range).map(({ files }) => files),
       range,
     ),
     ...runs.map(({ files }) => readRun(folder, [files], range, RUNS_BYTES / runs.length)),
@@ -115,11 +129,16 @@ export async function* itemsFrom(
   if (newest?.item.length) yield [newest];
 }
 
-async function planOf(folder: Folder, source: RestoreSource) {
-  if ('base' in source) return { parts: source.base, runs: [], after: 0, stamp: 0 };
+export async function filesOfSource(
+  access: StoreAccess,
+  source: RestoreSource,
+): Promise<SourceFiles> {
+  const folder = new Folder(access, source.folder);
+  if ('base' in source)
+    return { folder, parts: await partsOf(folder, source.base), runs: [], after: 0, stamp: 0 };
   if ('runs' in source) {
     const runs = await folder.getDocument<Run[]>(source.runs);
-    return { parts: undefined, runs, after: 0, stamp: Number.MAX_SAFE_INTEGER };
+    return { folder, parts: [], runs, after: 0, stamp: Number.MAX_SAFE_INTEGER };
   }
   const { stamp } = source;
   const index = await folder.getDocument<ArchiveIndex>(source.index);
@@ -129,7 +148,7 @@ async function planOf(folder: Folder, source: RestoreSource) {
   const runs = index.runs.filter(
     ({ firstStamp, lastStamp }) => lastStamp > after && firstStamp <= stamp,
   );
-  return { parts, runs, after, stamp };
+  return { folder, parts: await partsOf(folder, parts), runs, after, stamp };
 }
 
 /**

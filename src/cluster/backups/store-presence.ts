@@ -1,12 +1,7 @@
 import type { BackupStore } from '../../base/ports/index.ts';
 import type { ClusterMap } from '../../state/controller/index.ts';
-import {
-  claimOf,
-  countHosts,
-  isCopied,
-  lookupOf,
-  storeIdOf,
-} from '../../state/controller/index.ts';
+import { claimOf, countHosts, lookupOf, storeIdOf } from '../../state/controller/index.ts';
+import { hasAllHashes } from '../../state/item/index.ts';
 import {
   ARCHIVES,
   BACKUPS,
@@ -109,7 +104,7 @@ async function isShared(store: BackupStore, { clusterId, nodes }: ClusterMap): P
 function isLoading({ tables }: ClusterMap): boolean {
   return lookupOf(tables)
     .changing()
-    .some(({ restore }) => restore && !isCopied(restore.loaded));
+    .some(({ restore }) => restore && !hasAllHashes(restore.loaded));
 }
 
 async function hasFiles(store: BackupStore, folder: string): Promise<boolean> {

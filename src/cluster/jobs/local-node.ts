@@ -5,6 +5,7 @@ import type { Disk, Pace } from '../../base/ports/index.ts';
 import type {
   ClockLag,
   ClusterMap,
+  CopiedPart,
   GroupId,
   NodeName,
   NodeRecord,
@@ -62,6 +63,8 @@ export interface LocalNode {
   readonly leadsController: boolean;
   /** On the controller's leader: the map in its replica, which `map` may lag behind. */
   readonly ledMap: ClusterMap | undefined;
+  /** On the controller's leader: the parts of a copy that is complete. Undefined if this node cannot name them all. */
+  copiedParts(table: TableId, copy: number): readonly CopiedPart[] | undefined;
   /** See `BucketViews` in node/. */
   readonly bucketViews: {
     look: (question: BucketQuestion) => Promise<BucketView>;

@@ -1,6 +1,11 @@
 import { Semaphore } from '../../base/budgets/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
-import type { ShardId, TableId } from '../../state/controller/index.ts';
+import {
+  type ShardId,
+  shardChanges,
+  type Table,
+  type TableId,
+} from '../../state/controller/index.ts';
 import {
   endsAfter,
   type HashRange,
@@ -66,15 +71,28 @@ export class RangeScanner extends JobBase {
     this.#scans = new Semaphore(scansMax);
   }
 
-  /** Starts a task for each shard that lacks the work and has no task yet. */
-  begin(work: RangeWork): void {
-    for (const shard of shardsServedHere(this.node, work.table)) {
+  /**
+   * Starts a task for each shard that lacks the work and has no task yet. With `since`, an older version of the table that had the work
+   * already, only the shards that have changed are looked at.
+   */
+  begin(work: RangeWork, since?: Table): void {
+    const shards = since ? this.#changedHere(since) : shardsServedHere(this.node, work.table);
+    for (const shard of shards) {
       if (!missingOf(work, shard)) continue;
       this.context.runner.begin(`${work.id} ${shard.id}`, () => {
         const task = this.#complete(work, shard.id);
         return work.failed ? task.catch(work.failed) : task;
       });
     }
+  }
+
+  #changedHere(since: Table): Readonly<Shard>[] {
+    const { added } = shardChanges(since, this.table(since.id));
+    if (added.length === 0) return [];
+    const led = new Map(Array.from(this.node.led(), (group) => [group.id, group]));
+    return added
+      .flatMap(({ id, group }) => led.get(group)?.shard(id) ?? [])
+      .filter(({ state }) => state === 'serving');
   }
 
   async #complete(work: RangeWork, id: ShardId): Promise<void> {

@@ -48,9 +48,9 @@ interface Job {
   /**
    * Compares the map with the node, and starts the work that is missing. Called when one of them
    * has changed, and every two seconds besides. `changed` has the tables of the map that are new to
-   * the jobs; undefined: the job looks for everything that is still to be done.
+   * the jobs; undefined: the job looks for everything that is still to be done. `before` has the tables that they knew.
    */
-  run(changed?: readonly Table[]): void;
+  run(changed?: readonly Table[], before?: readonly Table[]): void;
   /**
    * Immediately starts the work that a test is waiting for, and returns the groups in which some remains. `since` is the wall-clock
    * time of the test's call.
@@ -162,8 +162,9 @@ export function startJobs(
     const isComplete = tables === known || now >= completeAt;
     // The first map may have thousands of tables, in which nothing has changed.
     const changed = completeAt === 0 ? [] : recordChanges(known, tables).changed;
+    const before = known;
     known = tables;
-    if (changed.length > 0) for (const job of jobs) job.run(changed);
+    if (changed.length > 0) for (const job of jobs) job.run(changed, before);
     if (!isComplete) return;
     completeAt = now + COMPLETE_MS;
     for (const job of jobs) job.run();

@@ -114,7 +114,7 @@ export class ClusterClient {
   /** The newest map that this node has seen. */
   get routing(): RoutingTable {
     const { map } = this.cluster;
-    if (this.#routing?.map !== map) this.#routing = new RoutingTable(map);
+    if (this.#routing?.map !== map) this.#routing = new RoutingTable(map, this.#routing);
     return this.#routing;
   }
 

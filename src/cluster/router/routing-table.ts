@@ -5,6 +5,7 @@ import {
   type GroupRecord,
   lookupOf,
   type NodeName,
+  recordChanges,
   recordWith,
   type ShardRecord,
   successors,
@@ -22,13 +23,15 @@ export interface Route {
   readonly changes: boolean;
 }
 
+/** The routes of one version of a table's shards. They are made when they are first needed, from those of an older version. */
 interface Routes {
+  readonly shards: Table['shards'];
   readonly now: readonly Route[];
   /** The routes as they will be after all changes in progress. */
-  readonly upcoming: readonly Route[];
+  upcoming?: readonly Route[];
 }
 
-const NO_ROUTES: Routes = { now: [], upcoming: [] };
+const NO_ROUTES: Routes = { shards: [], now: [], upcoming: [] };
 
 /**
  * An index of one map. Records that have not changed are the same objects in the next map, so that what follows from them is kept with
@@ -39,8 +42,14 @@ export class RoutingTable {
   /** The tables that were asked for. */
   readonly #byName = new Map<string, Table>();
 
-  constructor(map: ClusterMap) {
+  /** Shared with the routing tables of older maps. */
+  readonly #routes: Map<TableId, Routes>;
+
+  constructor(map: ClusterMap, older?: RoutingTable) {
     this.map = map;
+    this.#routes = older ? older.#routes : new Map();
+    for (const id of older ? recordChanges(older.map.tables, map.tables).gone : [])
+      this.#routes.delete(id);
   }
 
   table(name: string): Table | undefined {
@@ -60,12 +69,22 @@ export class RoutingTable {
 
   /** The shards that the table will have after all changes in progress. */
   upcoming(table: TableId): readonly Route[] {
-    return this.#routesOf(table).upcoming;
+    const routes = this.#routesOf(table);
+    const { shards, now } = routes;
+    routes.upcoming ??= now.some(({ changes }) => changes)
+      ? routesOf(successors(shards), now)
+      : now;
+    return routes.upcoming;
   }
 
   #routesOf(id: TableId): Routes {
-    const table = recordWith(this.map.tables, id);
-    return table ? routesOf(table) : NO_ROUTES;
+    const shards = recordWith(this.map.tables, id)?.shards;
+    if (!shards) return NO_ROUTES;
+    const known = this.#routes.get(id);
+    if (known?.shards === shards) return known;
+    const routes = { shards, now: routesOf(shards, known?.now ?? []) };
+    this.#routes.set(id, routes);
+    return routes;
   }
 
   route(table: TableId, hash: Hash64): Route | undefined {
@@ -83,17 +102,16 @@ export class RoutingTable {
   }
 }
 
-const ROUTES = new WeakMap<Table, Routes>();
-
-function routesOf(table: Table): Routes {
-  let routes = ROUTES.get(table);
-  if (!routes) {
-    const now = table.shards.map(routeOf);
-    const isChanging = now.some(({ changes }) => changes);
-    routes = { now, upcoming: isChanging ? successors(table.shards).map(routeOf) : now };
-    ROUTES.set(table, routes);
-  }
-  return routes;
+/** Takes the route of each unchanged shard from the older ones. */
+function routesOf(shards: Table['shards'], older: readonly Route[]): readonly Route[] {
+  let at = 0;
+  return shards.map((shard) => {
+    for (let old = older[at]; old; old = older[++at]) {
+      if (old.shard === shard) return older[at++] as Route;
+      if (old.shard.hashStart >= shard.hashStart) break;
+    }
+    return routeOf(shard);
+  });
 }
 
 const NODES = new WeakMap<GroupRecord, readonly NodeName[]>();

@@ -49,6 +49,10 @@ const ONCE_IN: Readonly<Record<BuggifySite, number>> = {
   'router: items are prepared singly': 10,
   'group: the node is busy': 40,
   'jobs: changes for indexes are gathered': 1,
+  'controller: reports are gathered': 1,
+  'controller: maps are gathered': 2,
+  'controller: small messages': 2,
+  'node: the roster counts as large': 1,
 };
 
 /** It slows every change of the cluster down, so that only a world which asks for it has it. */

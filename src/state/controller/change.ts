@@ -1,3 +1,4 @@
+import type { CopiedPart } from './backups/backup-types.ts';
 import type { ControllerOutcome } from './command.ts';
 import type { ClusterMap, GroupId, ShardId, Table, TableId } from './types.ts';
 
@@ -30,6 +31,12 @@ export interface Change {
   };
   /** The changed tables. `next` is undefined if the table is deleted. */
   readonly tables?: readonly { readonly id: TableId; readonly next: Table | undefined }[];
+  /** The new parts of copies, which are not in the map. */
+  readonly parts?: readonly {
+    readonly table: TableId;
+    readonly copy: number;
+    readonly all: readonly CopiedPart[];
+  }[];
 }
 
 export const DONE: Change = { outcome: { kind: 'done' } };

@@ -6,19 +6,19 @@ import {
   backupSized,
   beginBackup,
   endBackup,
-  partCopied,
   scheduleBackups,
 } from './backups/backups.ts';
+import type { CopiedParts } from './backups/copied-parts.ts';
 import { advanceShare, declineImport, releaseShare, takeShare } from './backups/import-shares.ts';
-import { rangeLoaded, restoreFailed, withRestores } from './backups/restores.ts';
-import { claimStore, placeDirectory } from './backups/store-claims.ts';
+import { restoreFailed } from './backups/restores.ts';
+import { claimStore } from './backups/store-claims.ts';
 import { advanceTransfer, beginTransfer, transferRecorded } from './backups/transfers.ts';
+import { decideBatch, decideReport } from './batches.ts';
 import { type Change, type ControllerState, DONE, LEVEL_TOO_LOW, refused } from './change.ts';
 import type { Command, ControllerCommand } from './command.ts';
-import { join, leave, moveShard, shardMoved } from './placement/assignment.ts';
-import { form, membersSettled, moveReplica, renewReplicas } from './placement/members.ts';
+import { join, leave, moveShard } from './placement/assignment.ts';
+import { form, moveReplica, renewReplicas } from './placement/members.ts';
 import {
-  addNode,
   drainNode,
   forgetNodes,
   limitBackground,
@@ -47,22 +47,20 @@ import {
   reopenShard,
   setInsights,
   setTablePolicy,
-  shardGone,
-  shardServing,
   tagTable,
 } from './tables/catalogue.ts';
 import { recordClockLag } from './tables/clock-lags.ts';
-import { createIndex, deleteIndex, indexFilled } from './tables/indexes.ts';
-import { mergeShards, shardReshaped, splitShard } from './tables/resharding.ts';
+import { createIndex, deleteIndex } from './tables/indexes.ts';
+import { mergeShards, splitShard } from './tables/resharding.ts';
 import { rollOverShards } from './tables/rollovers.ts';
-import { expireSegments, segmentsSettled, setStreamPolicy } from './tables/streams.ts';
+import { expireSegments, setStreamPolicy } from './tables/streams.ts';
 
 /** The commands of a rebuild are decided by `Rebuild`, at any level: their sender has made sure that all remaining nodes know them. */
 type Kind = Exclude<ControllerCommand['kind'], 'begin-recovery' | 'recovery-part' | 'end-recovery'>;
 
 interface CommandKind<Of extends Kind> {
   /** Depends on the state and the command alone, so that it does the same on each replica (S1). */
-  readonly decide: (state: ControllerState, command: Command<Of>) => Change;
+  readonly decide: (state: ControllerState, command: Command<Of>, parts: CopiedParts) => Change;
   /** Replicas of builds without this feature cannot apply the command, so the leader does not propose it at a lower level (V6). */
   readonly feature?: Feature;
 }
@@ -80,25 +78,25 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'create-index': { decide: createIndex, feature: 'indexes' },
   'delete-index': { decide: deleteIndex, feature: 'indexes' },
   'index-filled': {
-    decide: (state, command) => withRestores(state, indexFilled(state, command)),
+    decide: decideReport,
     feature: 'indexes',
   },
   'put-key': { decide: putKey, feature: 'access-keys' },
   'delete-key': { decide: deleteKey, feature: 'access-keys' },
-  'segments-settled': { decide: segmentsSettled, feature: 'streams' },
+  'segments-settled': { decide: decideReport, feature: 'streams' },
   'expire-segments': { decide: expireSegments, feature: 'streams' },
   'record-clock-lag': { decide: recordClockLag, feature: 'clock-lags' },
   'begin-backup': { decide: beginBackup, feature: 'backups' },
   'backup-cut': { decide: backupCut, feature: 'backups' },
   'backup-sized': { decide: backupSized, feature: 'backup-sizes' },
-  'part-copied': { decide: partCopied, feature: 'backups' },
+  'part-copied': { decide: decideReport, feature: 'backups' },
   'end-backup': { decide: endBackup, feature: 'backups' },
   'schedule-backups': { decide: scheduleBackups, feature: 'backups' },
   'set-recovery': { decide: setPointInTime, feature: 'backups' },
   'archive-advanced': { decide: archiveAdvanced, feature: 'backups' },
   'claim-store': { decide: claimStore, feature: 'store-claims' },
-  'place-directory': { decide: placeDirectory, feature: 'store-claims' },
-  'range-loaded': { decide: rangeLoaded, feature: 'backups' },
+  'place-directory': { decide: decideReport, feature: 'store-claims' },
+  'range-loaded': { decide: decideReport, feature: 'backups' },
   'restore-failed': { decide: restoreFailed, feature: 'backups' },
   'begin-transfer': { decide: beginTransfer, feature: 'backups' },
   'advance-transfer': { decide: advanceTransfer, feature: 'backups' },
@@ -121,26 +119,27 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'release-tombstones': { decide: releaseTombstones, feature: 'unsent-writes' },
   'follow-settings': { decide: followSettings, feature: 'global-tables' },
   'shard-serving': {
-    decide: (state, command) => withRestores(state, shardServing(state, command)),
+    decide: decideReport,
   },
   'reopen-shard': { decide: reopenShard, feature: 'rebuild' },
-  'shard-gone': { decide: shardGone },
+  'shard-gone': { decide: decideReport },
   join: { decide: join },
   leave: { decide: leave },
   'move-shard': { decide: moveShard },
-  'shard-moved': { decide: shardMoved },
+  'shard-moved': { decide: decideReport },
   'split-shard': { decide: splitShard },
   'merge-shards': { decide: mergeShards },
   'roll-over-shards': { decide: rollOverShards, feature: 'rollovers' },
-  'shard-reshaped': { decide: shardReshaped },
+  'shard-reshaped': { decide: decideReport },
   'move-replica': { decide: moveReplica },
   'renew-replicas': { decide: renewReplicas },
-  'members-settled': { decide: membersSettled },
-  'add-node': { decide: addNode },
+  'members-settled': { decide: decideReport },
+  'add-node': { decide: decideReport },
   'drain-node': { decide: drainNode },
   'undrain-node': { decide: undrainNode, feature: 'undrain' },
   'remove-node': { decide: removeNode },
   'forget-nodes': { decide: forgetNodes },
+  batch: { decide: decideBatch, feature: 'command-batches' },
   place: { decide: place },
   'add-group': { decide: addGroup, feature: 'bounded-groups' },
   'limit-background': { decide: limitBackground, feature: 'background-limit' },
@@ -154,10 +153,14 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
 /** Each row is given commands of its own kind only, which the type of a lookup cannot express. */
 const BY_NAME = new Map(Object.entries(KINDS) as unknown as [string, CommandKind<Kind>][]);
 
-export function decide(state: ControllerState, command: ControllerCommand): Change {
+export function decide(
+  state: ControllerState,
+  command: ControllerCommand,
+  parts: CopiedParts,
+): Change {
   const kind = BY_NAME.get(command.kind);
   if (!kind) return refused(`${command.kind} is not known to this controller`);
-  return kind.decide(state, command as Command<Kind>);
+  return kind.decide(state, command as Command<Kind>, parts);
 }
 
 /** The feature that the cluster's level must have for this kind of command. */

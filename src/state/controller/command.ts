@@ -337,6 +337,8 @@ type UntimedCommand =
     }
   /** Adds an empty data group, unless `upTo` groups have joined. It gets no replica on a node that is `down`. */
   | { readonly kind: 'add-group'; readonly upTo: number; readonly down: readonly NodeName[] }
+  /** Reports of one kind, which make one map together. The outcome has one for each of them. */
+  | { readonly kind: 'batch'; readonly commands: readonly ControllerCommand[] }
   /** Limits the background work of each node; null: no limit. */
   | {
       readonly kind: 'limit-background';
@@ -526,6 +528,12 @@ export type OperatorRequest = Command<(typeof OPERATOR_KINDS)[number]>;
 /** A command of one kind. */
 export type Command<Kind extends ControllerCommand['kind']> = ControllerCommand & { kind: Kind };
 
+/** One or more commands of one kind and about the same thing, such as one table. */
+export type Reports<Kind extends ControllerCommand['kind']> = readonly [
+  Command<Kind>,
+  ...Command<Kind>[],
+];
+
 export type ControllerOutcome =
   /** Only a recovery has `findings`: one-line notices for the operator. */
   | { readonly kind: 'done'; readonly findings?: readonly string[] }
@@ -535,6 +543,8 @@ export type ControllerOutcome =
   | { readonly kind: 'busy'; readonly table: Table }
   | { readonly kind: 'protected'; readonly table: Table }
   | { readonly kind: 'no-table' }
+  /** Only the controller's leader sees this, since it makes the batches. */
+  | { readonly kind: 'batch'; readonly outcomes: readonly ControllerOutcome[] }
   /** Nothing was done, because another attempt of the command's call has taken effect. Only from level 8 on. */
   | { readonly kind: 'repeated'; readonly receipt: CallReceipt }
   /** Nothing was done, for this reason. */

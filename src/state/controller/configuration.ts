@@ -1,10 +1,15 @@
+import { firstNotBelow } from '../../base/collections/index.ts';
+import { supports } from '../../base/levels/index.ts';
 import { recordChanges, recordWith } from './records.ts';
+import { shardAt, shardChanges } from './tables/shard-list.ts';
 import type {
   ClusterMap,
   ConfigNumber,
   Configuration,
   GroupId,
   GroupRecord,
+  ShardId,
+  ShardRecord,
   Table,
   TableId,
 } from './types.ts';
@@ -23,6 +28,17 @@ export interface ConfigurationChanges {
   readonly shards: readonly ConfiguredShard[];
   /** The tables whose former shards are not there any more. They include all that have changed. */
   readonly tables: readonly TableId[];
+  /** From level 9 on, the tables that were there before and stay are here instead of in `shards` and `tables`. */
+  readonly edits?: readonly ShardEdits[];
+}
+
+/** The changes among the shards of one table. Positions are in ascending order. */
+interface ShardEdits {
+  readonly table: TableId;
+  /** The positions in the former list. */
+  readonly removed: readonly number[];
+  /** With their positions in the new list. */
+  readonly added: readonly (readonly [at: number, id: ShardId, home: GroupId])[];
 }
 
 /** Returns the configuration of a map. Tables that are being deleted are not included. */
@@ -40,9 +56,18 @@ export function configurationChanges(
   since: ConfigNumber,
 ): ConfigurationChanges | undefined {
   const groups = recordChanges(before.groups, after.groups);
-  const tables = recordChanges(before.tables, after.tables);
+  const { changed, gone } = recordChanges(before.tables, after.tables);
+  const hasEdits = supports(after.level, 'map-pieces');
+  const stays = ({ id, status }: Table) =>
+    hasEdits && (recordWith(before.tables, id)?.status === 'DELETING') === (status === 'DELETING');
+  const tables = { changed: changed.filter((table) => !stays(table)), gone };
+  const edits = changed
+    .filter(stays)
+    .flatMap((one) => editsOf(recordWith(before.tables, one.id), one));
   const isSame =
-    isUnchanged(before.groups, groups, configured) && isUnchanged(before.tables, tables, homesOf);
+    edits.length === 0 &&
+    isUnchanged(before.groups, groups, configured) &&
+    isUnchanged(before.tables, tables, homesOf);
   if (isSame) return undefined;
   const left = groups.changed.filter(({ joined }) => !joined).map(({ id }) => id);
   return {
@@ -52,7 +77,27 @@ export function configurationChanges(
     goneGroups: [...groups.gone, ...left],
     shards: tables.changed.flatMap(homesOf),
     tables: [...tables.gone, ...tables.changed.map(({ id }) => id)],
+    ...(edits.length > 0 && { edits }),
   };
+}
+
+function editsOf(before: Table | undefined, after: Table): ShardEdits[] {
+  if (after.status === 'DELETING') return [];
+  const { added, removed } = shardChanges(before, after);
+  const lacks = (table: Table | undefined) => (shard: ShardRecord) => {
+    const other = table && shardAt(table, shard.hashStart);
+    return other?.id !== shard.id || other.home !== shard.home;
+  };
+  const placeIn = (table: Table | undefined, shard: ShardRecord) =>
+    firstNotBelow(table?.shards ?? [], ({ hashStart }) => hashStart < shard.hashStart);
+  const edits = {
+    table: after.id,
+    removed: removed.filter(lacks(after)).map((shard) => placeIn(before, shard)),
+    added: added
+      .filter(lacks(before))
+      .map((one) => [placeIn(after, one), one.id, one.home] as const),
+  };
+  return edits.removed.length + edits.added.length > 0 ? [edits] : [];
 }
 
 /** Returns the configuration after all these changes. */
@@ -73,6 +118,12 @@ export function withConfigurationChanges(
     for (const group of changes.groups) groups.set(group.id, group);
     for (const id of changes.tables) tables.delete(id);
     for (const shard of changes.shards) add(shard);
+    for (const { table, removed, added } of changes.edits ?? []) {
+      const shards = tables.get(table) ?? [];
+      tables.set(table, shards);
+      for (const at of removed.toReversed()) shards.splice(at, 1);
+      for (const [at, id, home] of added) shards.splice(at, 0, { id, table, home });
+    }
   }
   return {
     number: (all.at(-1) ?? before).number,

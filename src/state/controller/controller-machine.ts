@@ -1,10 +1,11 @@
-import { ByteWriter, crc32c, utf8, utf8Text } from '../../base/bytes/index.ts';
+import { crc32c } from '../../base/bytes/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
-import { type FeatureLevel, FIRST_LEVEL, supports } from '../../base/levels/index.ts';
+import { supports } from '../../base/levels/index.ts';
 import type { Reader, Write } from '../../storage/engine/index.ts';
-import { hasEveryHashOnce } from '../item/index.ts';
 import { Answers } from './answers.ts';
 import { withArchives } from './backups/archives.ts';
+import type { CopiedPart } from './backups/backup-types.ts';
+import { CopiedParts } from './backups/copied-parts.ts';
 import { withImports } from './backups/transfers.ts';
 import { type Change, type ControllerState, refused } from './change.ts';
 import {
@@ -18,45 +19,19 @@ import {
 import { decide, levelRefusal } from './command-kinds.ts';
 import { FinishedCalls } from './finished-calls.ts';
 import { History } from './history.ts';
-import { changesBetween, EMPTY_MAP, optionalsOf } from './map-changes.ts';
+import { EMPTY_MAP } from './maps/map-changes.ts';
+import { RecentMaps } from './maps/recent-maps.ts';
+import { StoredMap } from './maps/stored-map.ts';
+import { readPages } from './maps/stored-pages.ts';
 import { stateAfter } from './placement/steps.ts';
 import { isRebuildCommand, REBUILDING, Rebuild } from './rebuild/rebuild.ts';
 import { Receipts } from './receipts.ts';
-import { RecentMaps } from './recent-maps.ts';
-import type { RecordChanges } from './records.ts';
+import { recordWith } from './records.ts';
 import { withSharedSettings } from './regions/shared-settings.ts';
+import { staysWhole } from './tables/shard-list.ts';
 import { withStreams } from './tables/streams.ts';
 import { lookupOf } from './tables/table-lookup.ts';
-import type {
-  AccessKey,
-  ClusterMap,
-  ConfigNumber,
-  Configuration,
-  GroupRecord,
-  Stream,
-  Table,
-} from './types.ts';
-
-// The keys of the controller's state. The values are JSON. docs/internals/on-disk.md describes all of them.
-const HEAD_KEY = Uint8Array.of(0x01);
-const TABLE = 0x02;
-const GROUP = 0x05;
-const ACCESS_KEY = 0x06;
-const STREAM = 0x08;
-
-function recordKey(space: number, id: number): Uint8Array {
-  return new ByteWriter(5).u8(space).u32(id).take();
-}
-
-/** The state except the groups, tables, keys and streams, each of which has a record of its own. */
-interface Head extends Omit<ControllerState, 'map'> {
-  readonly map: Omit<ClusterMap, 'groups' | 'tables' | 'keys' | 'streams' | 'level'> & {
-    /** Undefined at level 1, so that the level 1 build finds the same record that it would write itself. */
-    readonly level?: FeatureLevel;
-    /** All groups, in states of builds in which they had no records of their own. */
-    readonly groups?: readonly GroupRecord[];
-  };
-}
+import type { ClusterMap, ConfigNumber, Configuration, TableId } from './types.ts';
 
 const EMPTY: ControllerState = {
   map: EMPTY_MAP,
@@ -71,7 +46,8 @@ export class ControllerMachine {
   /** Contains every map, even one that was replaced within a turn, since another node may have seen it. */
   readonly recent = new RecentMaps();
   #state: ControllerState = EMPTY;
-  #hasGroupRecords = true;
+  readonly #stored = new StoredMap();
+  readonly #parts = new CopiedParts();
   readonly #history = new History();
   readonly #answers = new Answers();
   readonly #finished = new FinishedCalls();
@@ -98,28 +74,22 @@ export class ControllerMachine {
   }
 
   restore(state: Reader): void {
-    const value = state.get(HEAD_KEY);
-    if (value) {
-      const { map: known, ...ids } = JSON.parse(utf8Text(value)) as Head;
-      // States of the level 1 build have no level, and may have no digest.
-      const map = { ...known, digest: known.digest ?? 0, level: known.level ?? FIRST_LEVEL };
-      this.#hasGroupRecords = !map.groups;
-      const groups = map.groups ?? records<GroupRecord>(state, GROUP);
-      const tables = records<Table>(state, TABLE);
-      const keys = records<AccessKey>(state, ACCESS_KEY);
-      const streams = records<Stream>(state, STREAM);
-      const optional = { ...(keys.length > 0 && { keys }), ...(streams.length > 0 && { streams }) };
-      this.#state = { ...ids, map: { ...map, groups, tables, ...optional } };
-    } else {
-      this.#hasGroupRecords = true;
-      this.#state = EMPTY;
-    }
-    if (value) this.recent.remember(this.map);
+    const pages = readPages(state);
+    const stored = this.#stored.restore(state, pages);
+    this.#state = stored ?? EMPTY;
+    if (stored) this.recent.remember(this.map);
+    this.#parts.restore(pages);
     this.#history.restore(state);
     this.#answers.restore(state);
     this.#finished.restore(state);
     this.#receipts.restore(state);
     this.#rebuild.restore(state);
+  }
+
+  /** The parts of a copy, in the order of their hashes. Undefined if it has ended. */
+  copiedParts(table: TableId, id: number): readonly CopiedPart[] | undefined {
+    const copy = recordWith(this.map.tables, table)?.copies?.find((one) => one.id === id);
+    return copy && this.#parts.of(table, copy);
   }
 
   /** See `History.find`. `state` must be the state to which this machine has been applied. */
@@ -159,13 +129,18 @@ export class ControllerMachine {
     if (this.#rebuild.isInProgress) return refused(REBUILDING);
     const receipt = this.#receiptFor(command);
     if (receipt) return { outcome: { kind: 'repeated', receipt } };
-    const decided = withImports(this.#state, decide(this.#state, command), command.time);
+    const decided = withImports(
+      this.#state,
+      decide(this.#state, command, this.#parts),
+      command.time,
+    );
     // An attempt that fails anyway keeps its own error, such as that the table exists.
     const succeeds = decided.head || decided.tables?.length || decided.outcome.kind === 'done';
     if (succeeds && command.call && this.#finished.supersedes(command.call))
       return this.#finished.insteadOf(decided, command, this.map);
-    for (const { next } of decided.tables ?? []) {
-      const isWhole = !next || next.status === 'DELETING' || hasEveryHashOnce(next.shards);
+    for (const { id, next } of decided.tables ?? []) {
+      const isWhole =
+        !next || next.status === 'DELETING' || staysWhole(recordWith(this.map.tables, id), next);
       invariant(
         isWhole,
         `[C5] after ${command.kind}, the shards of table ${next?.id} do not have every hash once`,
@@ -223,46 +198,10 @@ export class ControllerMachine {
     this.#state = { ...ids, map: after };
     this.recent.remember(after);
 
-    const { groups, tables, keys, streams } = changesBetween(
-      this.#hasGroupRecords ? before : { ...before, groups: [] },
-      after,
-    );
-    this.#hasGroupRecords = true;
-    const { digest, clusterId, level, nodes, removed } = after;
-    const newer = supports(level, 'level-records') ? { level, ...optionalsOf(after) } : {};
-    const head: Head = { ...ids, map: { number, digest, clusterId, ...newer, nodes, removed } };
     return [
-      { key: HEAD_KEY, value: json(head) },
-      ...recordWrites(TABLE, tables),
-      ...recordWrites(GROUP, groups),
-      ...(keys ? recordWrites(ACCESS_KEY, keys) : []),
-      ...(streams ? recordWrites(STREAM, streams) : []),
+      ...this.#stored.writes(before, this.#state),
+      ...this.#parts.take(before, after, change),
       ...this.#history.record(before, after),
     ];
   }
-}
-
-/** Returns the records in the order of their ids. */
-function records<T>(state: Reader, space: number): T[] {
-  const found: T[] = [];
-  const cursor = state.range({ from: Uint8Array.of(space), to: Uint8Array.of(space + 1) });
-  for (let pair = cursor.next(); pair; pair = cursor.next()) {
-    found.push(JSON.parse(utf8Text(pair.value)) as T);
-  }
-  cursor.close();
-  return found;
-}
-
-function recordWrites<T extends { readonly id: number }>(
-  space: number,
-  { changed, gone }: RecordChanges<T>,
-): Write[] {
-  return [
-    ...changed.map((record) => ({ key: recordKey(space, record.id), value: json(record) })),
-    ...gone.map((id) => ({ key: recordKey(space, id), value: undefined })),
-  ];
-}
-
-function json(value: unknown): Uint8Array {
-  return utf8(JSON.stringify(value));
 }

@@ -21,6 +21,7 @@
  * | which nodes belong to the cluster                          | nodes.ts, with hosts.ts for the nodes of one machine    |
  * | which nodes have the replicas of a group                   | spread.ts decides, steps.ts and members.ts carry it out |
  * | the first groups of a cluster, the first shards of a table | placement.ts                                            |
+ * | how a map is stored and sent                               | maps/, beginning with pieces.ts                         |
  * | which map follows the loss of a majority                   | rebuild/, beginning with rebuild-state.ts               |
  */
 export { mastersInUse } from './access-keys.ts';
@@ -54,6 +55,7 @@ export type {
 } from './backups/backup-types.ts';
 export {
   backupsOf,
+  copiedRanges,
   copiesOfCut,
   isBackupDue,
   isCopied,
@@ -62,6 +64,7 @@ export {
 export { hasShareFor } from './backups/import-shares.ts';
 export { claimOf, isSamePlace, storeIdOf } from './backups/store-claims.ts';
 export { BAD_ROWS, TOO_MANY_TRANSFERS, transfersOf } from './backups/transfers.ts';
+export { isReport, outcomeAt } from './batches.ts';
 export type { ControllerState } from './change.ts';
 export { CALL_SUPERSEDED } from './change.ts';
 export type { CallReceipt, TableCall } from './command.ts';
@@ -82,7 +85,10 @@ export {
   type MapChanges,
   type MapVersion,
   withChanges,
-} from './map-changes.ts';
+} from './maps/map-changes.ts';
+export { type ListDelta, type MapDelta, withDelta } from './maps/map-delta.ts';
+export { type Patch, patchBetween, patched } from './maps/patches.ts';
+export { RecentMaps } from './maps/recent-maps.ts';
 export { balance } from './placement/balance.ts';
 export {
   countHosts,
@@ -133,8 +139,7 @@ export {
   type Remains,
   rebuildState,
 } from './rebuild/rebuild-state.ts';
-export { RecentMaps } from './recent-maps.ts';
-export { recordChanges, recordWith } from './records.ts';
+export { type RecordChanges, recordChanges, recordWith, withRecordChanges } from './records.ts';
 export {
   dependentOf,
   isDraining,
@@ -175,7 +180,7 @@ export {
   sharedValue,
 } from './regions/shared-settings.ts';
 export { DELETE_VALID_MS, outlasts, survivorsOf } from './regions/survivor.ts';
-export { findShard, groupsInUse, successors, TAGS_MAX } from './tables/catalogue.ts';
+export { findShard, groupsInUse, successors, successorsIn, TAGS_MAX } from './tables/catalogue.ts';
 export { hasLag } from './tables/clock-lags.ts';
 export {
   GLOBAL_INDEXES_MAX,
@@ -189,6 +194,7 @@ export {
   type RollingShard,
   rollingShards,
 } from './tables/rollovers.ts';
+export { shardAt, shardChanges } from './tables/shard-list.ts';
 export { hasExpiredSegments, isOn, isUnsettled } from './tables/streams.ts';
 export { lookupOf } from './tables/table-lookup.ts';
 export {

@@ -58,6 +58,7 @@ export {
   endsAfter,
   FIRST_HASH,
   type HashRange,
+  hasAllHashes,
   hasEveryHashOnce,
   keyBoundsOf,
   missingIn,
@@ -66,6 +67,7 @@ export {
   rangeText,
   shareOf,
   united,
+  withRanges,
 } from './hash-range.ts';
 export {
   decodeIndexPlace,

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { globalIndex } from '../../../src/sim/run/items.ts';
 import type { Change, ControllerState } from '../../../src/state/controller/change.ts';
 import { stateAfter } from '../../../src/state/controller/placement/steps.ts';
-import { shardServing } from '../../../src/state/controller/tables/catalogue.ts';
+import { shardsServing } from '../../../src/state/controller/tables/catalogue.ts';
 import { createIndex, indexFilled } from '../../../src/state/controller/tables/indexes.ts';
 import { type HashRange, missingIn } from '../../../src/state/item/index.ts';
 import { mapOf, tableOf } from '../../cluster/router/fake-cluster.ts';
@@ -44,7 +44,7 @@ describe('[I5] the ranges that a new index has', () => {
         const ids = { nextReplica: 1, nextTable: 10, nextShard: 9, nextGroup: 9 };
         const has = new Set<number>();
         for (const one of done) {
-          const change = indexFilled({ map, ...ids }, { kind: 'index-filled', index: 9, ...one });
+          const change = indexFilled({ map, ...ids }, [{ kind: 'index-filled', index: 9, ...one }]);
           for (const { next } of change.tables ?? [])
             if (next) map = { ...map, tables: [next, entries] };
           for (const found of hashesOf(one)) has.add(found);
@@ -83,11 +83,11 @@ test('[I5] a new index can be read when its shards are served, too, however soon
   } as const;
   take(createIndex(state, { kind: 'create-index', request: 'r', table: 1, index }));
   const isFilled = () => state.map.tables[0]?.spec.globalIndexes?.[0]?.filled === undefined;
-  take(indexFilled(state, { kind: 'index-filled', index: 10, hashStart: hash(0), hashEnd: '' }));
+  take(indexFilled(state, [{ kind: 'index-filled', index: 10, hashStart: hash(0), hashEnd: '' }]));
   const shards = state.map.tables[1]?.shards ?? [];
   for (const { id, epoch } of shards) {
     expect(isFilled()).toBe(false);
-    take(shardServing(state, { kind: 'shard-serving', shard: id, epoch }));
+    take(shardsServing(state, [{ kind: 'shard-serving', shard: id, epoch }]));
   }
   expect(isFilled()).toBe(true);
   expect(state.map.tables.map(({ status }) => status)).toEqual(['ACTIVE', 'ACTIVE']);
@@ -115,11 +115,13 @@ test('[C10] [I5] an index that a recovery builds again for a table that is being
   const shards = [{ ...other, state: 'creating' as const }];
   const map = mapOf(1, [{ ...base, spec }, tableOf(2, { status: 'CREATING', indexOf: 1, shards })]);
   const state = { map, nextReplica: 1, nextTable: 3, nextShard: 99, nextGroup: 9 };
-  const served = shardServing(state, {
-    kind: 'shard-serving',
-    shard: other.id,
-    epoch: other.epoch,
-  });
+  const served = shardsServing(state, [
+    {
+      kind: 'shard-serving',
+      shard: other.id,
+      epoch: other.epoch,
+    },
+  ]);
   const [table] = stateAfter(state, served).map.tables;
   expect(table?.status).toBe('ACTIVE');
   expect(table?.spec.globalIndexes?.map((index) => index.filled)).toEqual([undefined]);

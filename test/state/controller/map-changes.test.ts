@@ -9,7 +9,7 @@ import {
   RecentMaps,
   withChanges,
 } from '../../../src/state/controller/index.ts';
-import { changesBetween, type MapChanges } from '../../../src/state/controller/map-changes.ts';
+import { changesBetween, type MapChanges } from '../../../src/state/controller/maps/map-changes.ts';
 import { formed, nodes, type TestController } from './support.ts';
 
 const step = fc.record({

@@ -6,7 +6,7 @@ import {
   lookupOf,
   withChanges,
 } from '../../../src/state/controller/index.ts';
-import { isTableAtRest } from '../../../src/state/controller/placement/rest.ts';
+import { isShardAtRest, isTableChanging } from '../../../src/state/controller/placement/rest.ts';
 import { recordChanges, withRecordChanges } from '../../../src/state/controller/records.ts';
 import { formed } from './support.ts';
 
@@ -45,7 +45,9 @@ test('[C1] tables are looked up as a search finds them, in whichever order maps 
       tables.find((one) => one.shards.some((shard) => shard.id === id)),
     );
     expect(lookup.shardsAt(home)).toBe(living.filter((one) => one.home === home).length);
-    expect(lookup.changing()).toEqual(tables.filter((one) => !isTableAtRest(one)));
+    expect(lookup.changing()).toEqual(
+      tables.filter((one) => isTableChanging(one) || !one.shards.every(isShardAtRest)),
+    );
   }
 });
 

@@ -12,7 +12,13 @@ import type {
   TableArchive,
   TableCopy,
 } from '../../../state/controller/index.ts';
-import { backupsOf, hasVectorIndex, isCopied, storeIdOf } from '../../../state/controller/index.ts';
+import {
+  backupsOf,
+  type CopiedPart,
+  hasVectorIndex,
+  isCopied,
+  storeIdOf,
+} from '../../../state/controller/index.ts';
 import {
   type ArchivedTable,
   type ArchiveIndex,
@@ -47,6 +53,7 @@ import {
   withoutExpired,
 } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
 import { firstDatedAfter } from './archive-time.ts';
 import type { GroupSurvey } from './group-survey.ts';
@@ -66,6 +73,7 @@ export type Finding = { readonly archive: number } & (
 export interface RoundInput {
   readonly before: ArchiveSnapshot;
   readonly map: ClusterMap;
+  readonly partsOf: LocalNode['copiedParts'];
   readonly survey: GroupSurvey;
   readonly findings: readonly Finding[];
   readonly changes: SettingsChanges;
@@ -231,9 +239,10 @@ export class ArchiveRound {
     let pending = resolvedTo;
     if (copy?.kind === 'base') {
       const isUseless = !isCopiedHere || copy.after < index.lostUpTo;
-      if (isUseless || isCopied(copy.parts)) this.ended.push(copy.id);
+      const parts = isCopied(copy) ? this.#input.partsOf(table.id, copy.id) : undefined;
+      if (isUseless || parts) this.ended.push(copy.id);
       else pending = copy.after;
-      if (!isUseless && isCopied(copy.parts)) index = await this.#withBase(index, copy);
+      if (!isUseless && parts) index = await this.#withBase(index, copy, parts);
     } else if (
       table.status === 'ACTIVE' &&
       resolvedTo > 0 &&
@@ -387,12 +396,13 @@ export class ArchiveRound {
   async #withBase(
     index: ArchiveIndex,
     copy: TableCopy & { readonly kind: 'base' },
+    parts: readonly CopiedPart[],
   ): Promise<ArchiveIndex> {
     const owner = ownerOfCopy(copy);
     this.#listed ??= this.#namesOfBases();
     try {
-      const base = await putBase(this.#folder, owner, copy.parts, await this.#listed);
-      const from = copy.parts.reduce((highest, { stamp }) => Math.max(highest, stamp), copy.after);
+      const base = await putBase(this.#folder, owner, parts, await this.#listed);
+      const from = parts.reduce((highest, { stamp }) => Math.max(highest, stamp), copy.after);
       return { ...index, bases: [...index.bases, { ...base, owner, after: copy.after, from }] };
     } catch (error) {
       if (!(error instanceof DamagedError)) throw error;

@@ -206,6 +206,7 @@ export class Archiver extends JobBase {
     const round = new ArchiveRound(this.context, {
       before,
       map,
+      partsOf: (table, copy) => this.node.copiedParts(table, copy),
       survey,
       findings: [...merges, ...damage],
       changes: this.#settings.between(before.head?.map ?? map.number, map.number),
@@ -331,7 +332,7 @@ function awaitsRound({ archive, copies = [], status }: Table): boolean {
   return (
     status === 'ACTIVE' &&
     (archive?.isRestorable === false || bases.length > 0) &&
-    bases.every(({ parts }) => isCopied(parts))
+    bases.every(isCopied)
   );
 }
 

@@ -2,11 +2,12 @@ import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import {
   backupsOf,
+  copiedRanges,
   copiesOfCut,
   recordWith,
   type TableId,
 } from '../../../state/controller/index.ts';
-import { type HashRange, missingIn, shareOf, united } from '../../../state/item/index.ts';
+import { type HashRange, missingIn, shareOf } from '../../../state/item/index.ts';
 import type { Shard } from '../../../state/store/index.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 import { STALLED_MS } from './store-waits.ts';
@@ -145,7 +146,7 @@ export class BackupDeadline {
   #shardsLeft(cut: number | undefined): ShardLeft[] {
     const { map } = this.#node;
     const copies = cut === undefined ? undefined : copiesOfCut(map, cut);
-    const copied = new Map(copies?.map(({ table, copy }) => [table.id, united(copy.parts)]));
+    const copied = new Map(copies?.map(({ table, copy }) => [table.id, copiedRanges(copy)]));
     const doneIn = (id: TableId): readonly HashRange[] | undefined => {
       if (copies) return copied.get(id);
       const table = recordWith(map.tables, id);

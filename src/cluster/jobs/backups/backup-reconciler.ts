@@ -63,7 +63,7 @@ export class BackupReconciler extends JobBase {
       }
       const copies = copiesOfCut(map, cut);
       const isUnsized = copies.length > 1 && copies[0]?.copy.size === undefined;
-      if (copies.every(({ copy }) => isCopied(copy.parts)))
+      if (copies.every(({ copy }) => isCopied(copy)))
         runner.begin(job.id, () => this.#complete(job, cutAt, map));
       else if (isUnsized && supports(map.level, 'backup-sizes'))
         runner.begin(`sizes ${cut}`, () =>
@@ -120,6 +120,11 @@ export class BackupReconciler extends JobBase {
   ): Promise<void> {
     const { catalogue } = this.context.backups;
     if (!backupsOf(await this.context.claim.check()).jobs.some((job) => job.cut === cut)) return;
+    const copies = copiesOfCut(map, cut).map(({ table }) => ({
+      table,
+      parts: this.node.copiedParts(table.id, cut),
+    }));
+    if (copies.some(({ parts }) => !parts)) return;
     const sequence = supports(map.level, 'wrong-clocks') ? cut : undefined;
     const backup = { sequence, id, name, clusterId: storeIdOf(map), time, isScheduled, header };
     const folder = new Folder(catalogue.access, folderOf(backup));
@@ -131,10 +136,10 @@ export class BackupReconciler extends JobBase {
         hasVectorIndex: true as const,
       };
       const tables = await Promise.all(
-        copiesOfCut(map, cut).map(async ({ table: { spec, uuid }, copy }) => ({
+        copies.map(async ({ table: { spec, uuid }, parts = [] }) => ({
           name: spec.name,
           uuid,
-          ...(await turns.run(() => putBase(folder, 'parts', copy.parts, listed))),
+          ...(await turns.run(() => putBase(folder, 'parts', parts, listed))),
         })),
       );
       // The backup may have been cancelled, or completed by another leader and deleted since.

@@ -1,5 +1,5 @@
 import type { ClusterMap, GroupId, Table, TableId } from '../../../state/controller/index.ts';
-import { lookupOf, recordWith } from '../../../state/controller/index.ts';
+import { lookupOf, recordWith, shardChanges } from '../../../state/controller/index.ts';
 import { encodeCommand, imagesFrom, savedImages } from '../../../state/store/index.ts';
 import { JobBase } from '../job-base.ts';
 import type { LedGroup } from '../local-node.ts';
@@ -13,13 +13,26 @@ export class CutSweeper extends JobBase {
   readonly #rounds = new ShardRounds();
   readonly #pollAt = new Map<GroupId, number>();
 
-  run(changed?: readonly Table[]): void {
+  run(changed?: readonly Table[], before: readonly Table[] = []): void {
     const { map } = this.node;
     if (!map.backups) return;
     const now = this.context.clock.monotonic();
+    const hasEndedCopy = ({ id: table }: Table) =>
+      recordWith(before, table)?.copies?.some(({ id }) => !isLive(map, table, id)) ?? false;
+    // A shard may bring a cut with it.
+    const concerned = changed?.map((table) => ({
+      table: table.id,
+      added: hasEndedCopy(table)
+        ? undefined
+        : shardChanges(recordWith(before, table.id), table).added,
+    }));
     for (const group of this.node.led()) {
       const shards =
-        changed?.flatMap(({ id }) => [...group.shards(id)]) ?? this.#rounds.next(group);
+        concerned?.flatMap(({ table, added }) =>
+          added
+            ? added.flatMap((one) => (one.group === group.id && group.shard(one.id)) || [])
+            : [...group.shards(table)],
+        ) ?? this.#rounds.next(group);
       const ended = shards.flatMap(({ table, cuts }) =>
         cuts.flatMap(({ id, space }) => (isLive(map, table, id) ? [] : { id, table, space })),
       );

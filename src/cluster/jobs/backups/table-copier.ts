@@ -2,14 +2,13 @@ import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { firstNotBelow } from '../../../base/collections/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import type { ShardId, Table, TableCopy, TableId } from '../../../state/controller/index.ts';
-import { lookupOf } from '../../../state/controller/index.ts';
+import { copiedRanges, lookupOf, recordWith } from '../../../state/controller/index.ts';
 import {
   endsAfter,
   type HashRange,
   JsonBuffer,
   keyBoundsOf,
   missingIn,
-  united,
 } from '../../../state/item/index.ts';
 import { type CopiedSlice, copiedItems, ITEM_SLICE } from '../../../state/store/index.ts';
 import type { KeyVersion } from '../../backups/index.ts';
@@ -17,7 +16,7 @@ import { DraftFolder, hashOf, ownerOfCopy, RunWriter, withoutTable } from '../..
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
-import { type RangeScan, RangeScanner, scansMaxOf } from '../range-scan.ts';
+import { type RangeScan, RangeScanner, type RangeWork, scansMaxOf } from '../range-scan.ts';
 import { ScanVerifier } from '../scan-verifier.ts';
 import { servedHere } from '../served-shard.ts';
 import { BackupDeadline, type CopyWork, type ShardLeft } from './backup-deadline.ts';
@@ -40,7 +39,7 @@ export class TableCopier extends JobBase {
     this.#deadline = new BackupDeadline(node, context.clock, shardsMax);
   }
 
-  run(changed?: readonly Table[]): void {
+  run(changed?: readonly Table[], before: readonly Table[] = []): void {
     const { backups, tables } = this.node.map;
     if (!backups) return;
     if (!changed) {
@@ -50,26 +49,32 @@ export class TableCopier extends JobBase {
     }
     for (const table of changed ?? lookupOf(tables).changing()) {
       for (const copy of table.copies ?? []) {
-        if (copy.kind === 'backup' && !copy.isCut) continue;
-        this.#scanner.begin({
+        if (!canBegin(copy)) continue;
+        const old = recordWith(before, table.id);
+        const isKnown = old?.copies?.some((one) => one.id === copy.id && canBegin(one));
+        const work: RangeWork = {
           id: copy.id,
           table: table.id,
-          done: () => {
-            const parts = this.#present(table.id, copy.id)?.parts;
-            return parts && united(parts);
-          },
+          done: () => this.#done(table.id, copy.id),
           open: ({ id }, range) => this.#open(table, copy, id, range),
           failed: (error) => {
             this.#deadline.failed();
             throw error;
           },
-        });
+        };
+        this.#scanner.begin(work, isKnown ? old : undefined);
       }
     }
   }
 
   #present(table: TableId, copy: number): TableCopy | undefined {
     return this.table(table)?.copies?.find(({ id }) => id === copy);
+  }
+
+  /** The ranges that are copied. Undefined if the copy has ended. */
+  #done(table: TableId, id: number): readonly HashRange[] | undefined {
+    const copy = this.#present(table, id);
+    return copy && copiedRanges(copy);
   }
 
   #open(table: Table, copy: TableCopy, shard: ShardId, range: HashRange): RangeScan {
@@ -85,11 +90,8 @@ export class TableCopier extends JobBase {
       kind: 'backup',
       table: table.spec.name,
       isWanted: () => {
-        const [here, parts] = [
-          servedHere(this.node, shard),
-          this.#present(table.id, copy.id)?.parts,
-        ];
-        return Boolean(here && parts && missingIn(here.shard, united(parts)));
+        const [here, done] = [servedHere(this.node, shard), this.#done(table.id, copy.id)];
+        return Boolean(here && done && missingIn(here.shard, done));
       },
     };
 
@@ -163,6 +165,10 @@ export class TableCopier extends JobBase {
       time: this.node.clusterClock.now(),
     });
   }
+}
+
+function canBegin(copy: TableCopy): boolean {
+  return copy.kind !== 'backup' || copy.isCut;
 }
 
 function workOf(records: readonly Pick<KeyVersion, 'size' | 'item'>[]): Omit<CopyWork, 'ms'> {

@@ -2,7 +2,7 @@ import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import type { Table, TableId } from '../../../state/controller/index.ts';
-import { lookupOf, recordWith } from '../../../state/controller/index.ts';
+import { lookupOf, type RestoreSource, recordWith } from '../../../state/controller/index.ts';
 import {
   endsAfter,
   type HashRange,
@@ -14,15 +14,17 @@ import { encodeCommand, type LoadItemsCommand, type Shard } from '../../../state
 import type { KeyVersion } from '../../backups/index.ts';
 import {
   DamagedError,
+  filesOfSource,
   hashOf,
-  itemsFrom,
+  itemsOf,
   RUNS_BYTES,
+  type SourceFiles,
   storedItemIn,
   withoutTable,
   withTable,
 } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
-import { type RangeScan, RangeScanner, scansMaxOf } from '../range-scan.ts';
+import { type RangeScan, RangeScanner, type RangeWork, scansMaxOf } from '../range-scan.ts';
 import { servedHere } from '../served-shard.ts';
 import { isConfigured } from '../shards/shard-steps.ts';
 import { StoreWaits, type Waiter } from './store-waits.ts';
@@ -45,19 +47,24 @@ export class TableLoader extends JobBase {
     scansMaxOf(this.context.machine, this.#loadBytes),
   );
   readonly #waits = new StoreWaits(this.node, this.context.clock);
+  /** These lists have the parts of all shards, so that they are read only once for each table. */
+  readonly #sources = new Map<TableId, Promise<SourceFiles>>();
 
-  run(changed?: readonly Table[]): void {
+  run(changed?: readonly Table[], before: readonly Table[] = []): void {
     const { backups, tables } = this.node.map;
     if (!backups) return;
+    for (const id of this.#sources.keys()) if (!this.table(id)?.restore) this.#sources.delete(id);
     for (const { id, restore } of changed ?? lookupOf(tables).changing()) {
       if (!restore?.source) continue;
-      this.#scanner.begin({
+      const old = recordWith(before, id);
+      const work: RangeWork = {
         id,
         table: id,
         done: () => this.table(id)?.restore?.loaded,
         open: (shard, range) => this.#open(id, shard, range),
         failed: (error) => this.#giveUp(id, error),
-      });
+      };
+      this.#scanner.begin(work, old?.restore?.source && old);
     }
   }
 
@@ -85,7 +92,7 @@ export class TableLoader extends JobBase {
     shard: Readonly<Shard>,
     range: HashRange,
   ): Promise<RangeScan | undefined> {
-    const { client, controller, backups } = this.context;
+    const { client, controller } = this.context;
     // The table is CREATING in a map that is newer than this sequence, so that no client has written before it.
     const place = { shard: shard.id, epoch: shard.epoch };
     let { sequence } = shard;
@@ -98,7 +105,7 @@ export class TableLoader extends JobBase {
     if (missing?.hashStart !== range.hashStart || missing.hashEnd !== range.hashEnd)
       return undefined;
 
-    const records = itemsFrom(backups.catalogue.access, table.restore.source, range);
+    const records = this.#itemsIn(id, table.restore.source, range);
     const bytesMax = Math.min(BATCH_BYTES, group.commandBytesMax / 2);
     const batches = batchesOf(records, id, bytesMax, supports(map.level, 'compact-changes'));
     const waiter: Waiter = {
@@ -136,6 +143,17 @@ export class TableLoader extends JobBase {
         }),
       close: () => batches.return(undefined),
     };
+  }
+
+  async *#itemsIn(table: TableId, source: RestoreSource, range: HashRange) {
+    const files =
+      this.#sources.get(table) ?? filesOfSource(this.context.backups.catalogue.access, source);
+    this.#sources.set(table, files);
+    const known = await files.catch((error: unknown) => {
+      if (this.#sources.get(table) === files) this.#sources.delete(table);
+      throw error;
+    });
+    yield* itemsOf(known, range);
   }
 
   /** Repeats a batch that was refused, as by a full disk, for as long as the shard is as the batch expects it. */

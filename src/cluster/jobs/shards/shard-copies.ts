@@ -1,5 +1,5 @@
-import { type ShardRecord, successors, type Table } from '../../../state/controller/index.ts';
-import { hashFromHex, overlaps, storageKey } from '../../../state/item/index.ts';
+import { type ShardRecord, successorsIn, type Table } from '../../../state/controller/index.ts';
+import { hashFromHex, overlapping, storageKey } from '../../../state/item/index.ts';
 import { isIncomplete, type Shard } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../../router/index.ts';
 
@@ -30,10 +30,10 @@ export async function isServedElsewhere(
     });
     return reply?.kind === 'item';
   };
-  for (const record of table.shards.filter((one) => overlaps(one, copy))) {
+  for (const record of overlapping(table.shards, copy)) {
     if (await isServed(record)) continue;
     // A move, a split or a merge may be done before the map says so.
-    const next = successors(table.shards).filter((one) => overlaps(one, record));
+    const next = successorsIn(table, record);
     if (next.includes(record)) return false;
     for (const one of next) if (!(await isServed(one))) return false;
   }

@@ -60,10 +60,10 @@ export class ShardMover extends JobBase {
   run(changed: readonly Table[] = lookupOf(this.node.map.tables).changing()): void {
     const led = new Set<GroupId>();
     for (const { id } of this.node.led()) led.add(id);
-    for (const { shards } of changed) {
-      for (const { id, movingTo } of shards) {
-        if (led.has(movingTo)) this.context.runner.begin(id, () => this.#fetch(id));
-      }
+    for (const table of changed) {
+      const lookup = lookupOf(this.node.map.tables);
+      for (const { id } of lookup.restless(table.id, ({ movingTo }) => led.has(movingTo)))
+        this.context.runner.begin(id, () => this.#fetch(id));
     }
   }
 

@@ -1,12 +1,16 @@
+import { Semaphore } from '../../../base/budgets/index.ts';
 import { InvariantError } from '../../../base/invariant/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import {
+  findShard,
   type GroupId,
   lookupOf,
   recordWith,
   type ShardId,
   type ShardRecord,
-  successors,
+  shardAt,
+  shardChanges,
+  successorsIn,
   type Table,
   type TableId,
 } from '../../../state/controller/index.ts';
@@ -25,7 +29,10 @@ import type { LedGroup } from '../local-node.ts';
 import { pacedQuery } from '../paced-query.ts';
 import { isServedElsewhere } from './shard-copies.ts';
 import { ShardRounds } from './shard-rounds.ts';
-import { isConfigured, isUncounted, ShardSteps } from './shard-steps.ts';
+import { haveSameSettings, isConfigured, isUncounted, ShardSteps } from './shard-steps.ts';
+
+/** The shards of one table that are installed, configured or retired at a time. A node may have thousands, which must not share a turn. */
+const TASKS_PER_TABLE = 64;
 
 /**
  * Makes the groups hold the shards that the map gives them, and no others. It installs the shards
@@ -39,20 +46,20 @@ export class ShardReconciler extends JobBase {
   /** The deleted tables whose shards this node has retired. They leave the map without a further change that would name them. */
   readonly #retired = new Set<TableId>();
 
-  run(changed?: readonly Table[]): void {
+  /** The turns of the tables that have tasks. */
+  readonly #turns = new Map<TableId, { readonly slots: Semaphore; tasks: number }>();
+
+  run(changed?: readonly Table[], before: readonly Table[] = []): void {
     const { number, tables } = this.node.map;
     if (number === 0) return;
     const led = new Map<GroupId, LedGroup>();
     for (const group of this.node.led()) led.set(group.id, group);
     if (led.size === 0) return;
     for (const table of changed ?? lookupOf(tables).changing()) {
-      for (const record of table.shards) {
-        const group = led.get(record.group);
-        if (group) this.#keep(group, table, record);
-      }
-      for (const group of led.values()) {
-        for (const shard of group.shards(table.id)) this.#review(group, shard, table);
-      }
+      const old = recordWith(before, table.id);
+      if (old && old.status === table.status && haveSameSettings(old, table))
+        this.#reviewChanges(led, old, table);
+      else this.#reviewAll(led, table);
     }
     if (changed) return;
     for (const id of this.#retired) {
@@ -68,27 +75,83 @@ export class ShardReconciler extends JobBase {
     }
   }
 
+  #reviewAll(led: ReadonlyMap<GroupId, LedGroup>, table: Table): void {
+    for (const record of table.shards) {
+      const group = led.get(record.group);
+      if (group) this.#keep(group, table, record);
+    }
+    for (const group of led.values()) {
+      for (const shard of group.shards(table.id))
+        if (!recordFor(group, shard, table)) this.#review(group, shard, table);
+    }
+  }
+
+  #reviewChanges(led: ReadonlyMap<GroupId, LedGroup>, old: Table, table: Table): void {
+    const { added, removed } = shardChanges(old, table);
+    for (const record of added) {
+      const group = led.get(record.group);
+      if (group) this.#keep(group, table, record);
+    }
+    const concerned = new Set(
+      removed.flatMap(({ group, movingTo }) =>
+        [group, movingTo].flatMap((id) => led.get(id) ?? []),
+      ),
+    );
+    for (const group of concerned) {
+      // A deleted table is dropped with the last shard that the map has for the group.
+      const isLast = table.status === 'DELETING' && awaitedBy(group.id, table).length === 0;
+      const held = isLast
+        ? group.shards(table.id)
+        : removed.flatMap(({ id }) => group.shard(id) ?? []);
+      for (const shard of held) this.#review(group, shard, table);
+    }
+  }
+
   /** Purges a shard that the group is not to hold, neither now nor when all changes in progress are done. */
-  #review(group: LedGroup, { id, epoch }: Readonly<Shard>, table: Table | undefined): void {
-    const isIt = (record: ShardRecord) =>
-      record.id === id && record.group === group.id && record.epoch === epoch;
-    const record = table?.shards.find(isIt);
+  #review(group: LedGroup, shard: Readonly<Shard>, table: Table | undefined): void {
+    const { id, epoch } = shard;
+    const record = table && recordFor(group, shard, table);
     if (table && record) this.#keep(group, table, record);
-    else if (!table || !successors(table.shards).some(isIt))
+    else if (!table || !successorsIn(table, shard).some((one) => isRecordOf(one, group, shard)))
       this.context.runner.begin(id, () => this.#purge(group, id, epoch, table));
   }
 
   #keep(group: LedGroup, table: Table, record: ShardRecord): void {
     const { id: shard, epoch, state, becomes } = record;
     const begin = (task: () => Promise<unknown>) => this.context.runner.begin(shard, task);
-    if (table.status === 'DELETING') begin(() => this.#empty(group, table, record));
-    else if (state === 'creating') begin(() => this.#install(group, table, record));
+    if (this.#shortTask(group, table, record)) begin(() => this.#inTurn(group, table.id, shard));
     else if (state !== 'serving') begin(() => this.#recover(group, table, record));
     else if (becomes) begin(() => this.#reshape(group, table, record));
-    else if (!isConfigured(group, table, shard))
-      begin(() => this.#steps.configure(group, table, { shard, epoch }, this.node.map.number));
     else if (isUncounted(group, shard))
       begin(() => this.#steps.scan(group, { shard, epoch }, 'count-indexes'));
+  }
+
+  /** The next step for a shard, if it is one that all shards of a table may need at the same moment. */
+  #shortTask(group: LedGroup, table: Table, record: ShardRecord) {
+    const { id: shard, epoch, state, becomes } = record;
+    if (table.status === 'DELETING') return () => this.#empty(group, table, record);
+    if (state === 'creating') return () => this.#install(group, table, record);
+    if (state !== 'serving') return undefined;
+    if (becomes)
+      return becomes.kind === 'rollover' ? () => this.#reshape(group, table, record) : undefined;
+    if (isConfigured(group, table, shard)) return undefined;
+    return () => this.#steps.configure(group, table, { shard, epoch }, this.node.map.number);
+  }
+
+  /** The task is chosen when its turn has come, since its commands bear the number of the map that the node has then. */
+  async #inTurn(group: LedGroup, id: TableId, shard: ShardId): Promise<void> {
+    const turns = this.#turns.get(id) ?? { slots: new Semaphore(TASKS_PER_TABLE), tasks: 0 };
+    this.#turns.set(id, turns);
+    turns.tasks++;
+    try {
+      await turns.slots.run(async () => {
+        const { table, record } = findShard(this.node.map, shard) ?? {};
+        if (table && record?.group === group.id && !this.node.isStopped)
+          await this.#shortTask(group, table, record)?.();
+      });
+    } finally {
+      if (--turns.tasks === 0) this.#turns.delete(id);
+    }
   }
 
   async #install(group: LedGroup, table: Table, record: ShardRecord): Promise<void> {
@@ -140,7 +203,7 @@ export class ShardReconciler extends JobBase {
         ? await this.#divide(group, { shard, epoch, at: becomes.at, into: becomes.into })
         : await this.#steps.reshape(group, { shard, epoch }, command);
     if (!isDone) return;
-    const made = successors(table.shards).filter(({ parents }) => parents.includes(shard));
+    const made = successorsIn(table, record).filter(({ parents }) => parents.includes(shard));
     if (made.some(({ id }) => !group.shard(id))) return;
     await this.context.controller.command({
       kind: 'shard-reshaped',
@@ -210,7 +273,7 @@ export class ShardReconciler extends JobBase {
     if (!copy) return;
     const isDeleted = !table || table.status === 'DELETING';
     if (isDeleted && supports(group.level, 'table-drops'))
-      return this.#drop(group, copy, table?.shards ?? [], config);
+      return this.#drop(group, copy, table ? awaitedBy(group.id, table) : [], config);
     const isNeeded = !isDeleted && copy.state !== 'purging';
     if (isNeeded && !(await isServedElsewhere(copy, table, this.context.client))) return;
     await this.#steps.purge(group, shard, epoch, config);
@@ -223,16 +286,38 @@ export class ShardReconciler extends JobBase {
   async #drop(
     group: LedGroup,
     copy: Readonly<Shard>,
-    left: readonly ShardRecord[],
+    awaited: readonly ShardRecord[],
     config: number,
   ): Promise<void> {
     const { id, epoch, table } = copy;
     if (!(await this.#steps.retire(group, { id, epoch, movingTo: 0 }, config))) return;
-    const awaited = left.filter((one) => one.group === group.id || one.movingTo === group.id);
-    const held = [...group.shards(table)];
     if (awaited.some((one) => one.movingTo === group.id && overlaps(one, copy)))
       await this.#steps.purge(group, id, epoch, config);
-    else if (awaited.length === 0 && held.every(({ state }) => state === 'purging'))
-      await this.#steps.drop(group, table, config);
+    else if (awaited.length === 0)
+      this.context.runner.begin(`drop ${group.id} ${table}`, async () => {
+        if ([...group.shards(table)].every(({ state }) => state === 'purging'))
+          await this.#steps.drop(group, table, config);
+      });
   }
+}
+
+function isRecordOf(record: ShardRecord, group: LedGroup, { id, epoch }: Readonly<Shard>): boolean {
+  return record.id === id && record.group === group.id && record.epoch === epoch;
+}
+
+/** The record by which the group holds the shard, if the table has one. */
+function recordFor(group: LedGroup, shard: Readonly<Shard>, table: Table): ShardRecord | undefined {
+  const record = shardAt(table, shard.hashStart);
+  return record && isRecordOf(record, group, shard) ? record : undefined;
+}
+
+const AWAITED = new WeakMap<Table, Map<GroupId, readonly ShardRecord[]>>();
+
+/** The shards of a table that the group has or is getting. */
+function awaitedBy(group: GroupId, table: Table): readonly ShardRecord[] {
+  const known = AWAITED.get(table) ?? new Map<GroupId, readonly ShardRecord[]>();
+  const shards =
+    known.get(group) ?? table.shards.filter((one) => one.group === group || one.movingTo === group);
+  AWAITED.set(table, known.set(group, shards));
+  return shards;
 }

@@ -70,13 +70,48 @@ function taggedSettingsOf(table: Table): TaggedSettings {
   };
 }
 
+/** The settings of a table as its shards are compared with them. */
+interface Wanted {
+  readonly tagged: TaggedSettings;
+  readonly localIndexes: number;
+  readonly globalIndexes: readonly { readonly id: number }[];
+}
+
+const WANTED = new WeakMap<Table, Wanted>();
+
+function wantedBy(table: Table): Wanted {
+  const wanted = WANTED.get(table) ?? {
+    tagged: taggedSettingsOf(table),
+    localIndexes: localIndexesOf(table).length,
+    globalIndexes: globalIndexesOf(table),
+  };
+  WANTED.set(table, wanted);
+  return wanted;
+}
+
+function isSame(a: Wanted, b: Wanted): boolean {
+  return (
+    a.localIndexes === b.localIndexes &&
+    haveSameTaggedSettings(a.tagged, b.tagged) &&
+    a.globalIndexes.length === b.globalIndexes.length &&
+    a.globalIndexes.every(({ id }, at) => id === b.globalIndexes[at]?.id)
+  );
+}
+
+/** Whether two versions of a table ask the same of their shards. */
+export function haveSameSettings(a: Table, b: Table): boolean {
+  return isSame(wantedBy(a), wantedBy(b));
+}
+
 /** Whether the group has the settings of the table for the shard. */
 export function isConfigured(group: LedGroup, table: Table, shard: ShardId): boolean {
   const settings = group.shard(shard)?.settings;
-  if (!settings || settings.localIndexes.length !== localIndexesOf(table).length) return false;
-  if (!haveSameTaggedSettings(settings, taggedSettingsOf(table))) return false;
-  const ids = (indexes: readonly { readonly id: number }[]) => indexes.map(({ id }) => id).join();
-  return ids(settings.globalIndexes) === ids(globalIndexesOf(table));
+  if (!settings) return false;
+  const { localIndexes, globalIndexes } = settings;
+  return isSame(
+    { tagged: settings, localIndexes: localIndexes.length, globalIndexes },
+    wantedBy(table),
+  );
 }
 
 /** Whether the group should count the entries of the shard's local indexes. */

@@ -13,7 +13,7 @@ import { JobBase } from '../job-base.ts';
 import { FutureDates } from './future-dates.ts';
 
 /**
- * The number of rollovers that begin at each reconciliation. Each one sends the record of its stream to all nodes again. At this rate, a
+ * The number of rollovers that begin at each reconciliation. At this rate, a
  * period of four hours has room for several times as many rollovers as the map keeps segments.
  */
 const STEP_SHARDS = 16;

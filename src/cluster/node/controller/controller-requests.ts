@@ -1,4 +1,7 @@
-import { type ByteWriter, utf8 } from '../../../base/bytes/index.ts';
+import type { ByteWriter } from '../../../base/bytes/index.ts';
+import { utf8 } from '../../../base/bytes/index.ts';
+import type { Buggify, Clock } from '../../../base/ports/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import {
   type ClusterMap,
   type ControllerReply,
@@ -7,44 +10,75 @@ import {
   type MapVersion,
   type NodeName,
   withChanges,
+  withDelta,
 } from '../../../state/controller/index.ts';
 import { json } from '../rpc/codecs.ts';
 import type { Endpoint, Rpc } from '../rpc/rpc.ts';
 import type { ControllerService } from './controller-service.ts';
+import { type DeltaCursor, type DeltaMessage, DeltaMessages } from './delta-messages.ts';
 
-/** Maps can be large, so a request names the version that its node has, and the response has only what has changed since. */
-interface Asked {
-  readonly request: ControllerRequest;
-  readonly known: MapVersion;
-}
+type Asked =
+  /** Maps can be large, so a request names the version that its node has, and the response has only what has changed since. */
+  | {
+      readonly request: ControllerRequest;
+      readonly known: MapVersion;
+      /** Builds before 0.7.0 neither set this nor look at it, and so exchange `changes`. */
+      readonly takesDelta?: true;
+    }
+  /** The next message of a long delta. */
+  | { readonly cursor: DeltaCursor };
 
 type Answered =
   | Exclude<ControllerReply, { readonly kind: 'map' }>
+  | DeltaMessage
   | { readonly kind: 'changes'; readonly changes: MapChanges };
 
 const CONTROLLER: Endpoint = { number: 2, route: 'relayed' };
 const ASKED = json<Asked>();
 const ANSWERED = json<Answered>();
 const UNAVAILABLE = { kind: 'unavailable' } as const;
+/** The attempts for one message of a long delta. A single loss must not waste all messages before it. */
+const MESSAGE_ATTEMPTS = 4;
+
+export interface RequestsOptions {
+  readonly rpc: Rpc;
+  readonly clock: Clock;
+  readonly buggify: Buggify;
+  readonly map: () => ClusterMap;
+}
 
 /** Sends requests to the controller's replica on any node. A node that does not serve yet responds that it is not ready. */
 export class ControllerRequests {
-  readonly #rpc: Rpc;
-  readonly #map: () => ClusterMap;
+  readonly #options: RequestsOptions;
+  readonly #messages: DeltaMessages;
   #controller: ControllerService | undefined;
   #lastChanges: { readonly versions: string; readonly bytes: Uint8Array } | undefined;
+  /** A node fetches one long delta at a time, and goes on when the request that began it has timed out. */
+  #fetching: Promise<void> | undefined;
+  /** The result of that, until the node has taken this map or a newer one. */
+  #fetched: ClusterMap | undefined;
 
-  constructor(rpc: Rpc, map: () => ClusterMap) {
-    this.#rpc = rpc;
-    this.#map = map;
-    rpc.receive(CONTROLLER, (payload, respond) => {
+  constructor(options: RequestsOptions) {
+    this.#options = options;
+    this.#messages = new DeltaMessages(options.clock, options.buggify);
+    options.rpc.receive(CONTROLLER, (payload, respond) => {
       const controller = this.#controller;
-      const answer = (reply: Answered) => respond((writer) => ANSWERED.write(writer, reply));
+      const answer = (reply: Answered | Uint8Array) =>
+        respond((writer) =>
+          reply instanceof Uint8Array ? writer.raw(reply) : ANSWERED.write(writer, reply),
+        );
       if (!controller) return answer(UNAVAILABLE);
-      const { request, known } = ASKED.read(payload);
-      controller.handle(request, (reply) =>
-        reply.kind === 'map' ? respond(this.#changes(controller, known, reply.map)) : answer(reply),
-      );
+      const asked = ASKED.read(payload);
+      if ('cursor' in asked) return answer(this.#messages.next(asked.cursor) ?? UNAVAILABLE);
+      const { request, known, takesDelta } = asked;
+      controller.handle(request, (reply) => {
+        if (reply.kind === 'unchanged' && !takesDelta) return answer(UNAVAILABLE);
+        if (reply.kind !== 'map') return answer(reply);
+        const { map } = reply;
+        if (!takesDelta) return answer(this.#changes(controller, known, map));
+        const deltaOf = () => controller.recentWith(known, map).deltaSince(known, map);
+        answer(this.#messages.first(known, map, deltaOf));
+      });
     });
   }
 
@@ -54,29 +88,84 @@ export class ControllerRequests {
 
   ask = (node: NodeName, request: ControllerRequest, timeoutMs: number): Promise<ControllerReply> =>
     new Promise((resolve) => {
-      if (node === this.#rpc.self) {
-        if (this.#controller) this.#controller.handle(request, resolve);
-        else resolve(UNAVAILABLE);
-        return;
-      }
-      const known = this.#map();
-      const asked = { request, known: { number: known.number, digest: known.digest } };
-      const write = (writer: ByteWriter) => ASKED.write(writer, asked);
-      this.#rpc.send(node, CONTROLLER, write, timeoutMs, (reply) => {
-        const answered = typeof reply === 'object' ? ANSWERED.read(reply) : UNAVAILABLE;
-        if (answered.kind !== 'changes') resolve(answered);
-        else resolve({ kind: 'map', map: withChanges(known, answered.changes) });
-      });
+      if (node !== this.#options.rpc.self) this.#askPeer(node, request, timeoutMs, resolve);
+      else if (this.#controller) this.#controller.handle(request, resolve);
+      else resolve(UNAVAILABLE);
     });
 
+  #askPeer(
+    node: NodeName,
+    request: ControllerRequest,
+    timeoutMs: number,
+    resolve: (reply: ControllerReply) => void,
+  ): void {
+    const { clock, map } = this.#options;
+    if (this.#fetched && this.#fetched.number <= map().number) this.#fetched = undefined;
+    const known = this.#fetched ?? map();
+    const { number, digest } = known;
+    const endsAt = clock.monotonic() + timeoutMs;
+    this.#send(
+      node,
+      { request, known: { number, digest }, takesDelta: true },
+      timeoutMs,
+      (answered) => {
+        if (answered.kind === 'changes')
+          return resolve({ kind: 'map', map: withChanges(known, answered.changes) });
+        if (answered.kind !== 'delta') return resolve(answered);
+        if (!answered.next) return resolve({ kind: 'map', map: withDelta(known, answered) });
+        this.#fetching ??= this.#fetch(node, known, answered).finally(() => {
+          this.#fetching = undefined;
+        });
+        // The map is seconds old when it is complete, so the request is repeated with it.
+        const timer = clock.after(Math.max(0, endsAt - clock.monotonic()), () =>
+          resolve(UNAVAILABLE),
+        );
+        void this.#fetching.then(() => {
+          timer.cancel();
+          const leftMs = Math.floor(endsAt - clock.monotonic());
+          const newest = Math.max(this.#fetched?.number ?? 0, map().number);
+          if (leftMs > 0 && newest > number) this.#askPeer(node, request, leftMs, resolve);
+          else resolve(UNAVAILABLE);
+        });
+      },
+    );
+  }
+
+  async #fetch(node: NodeName, known: ClusterMap, first: DeltaMessage): Promise<void> {
+    const lists = [...first.lists];
+    for (let [cursor, failures] = [first.next, 0]; cursor; ) {
+      const asked = { cursor };
+      const answered = await new Promise<Answered>((resolve) =>
+        this.#send(node, asked, REQUEST_TIMEOUT_MS / MESSAGE_ATTEMPTS, resolve),
+      );
+      if (answered.kind === 'delta') {
+        for (const list of answered.lists) lists.push(list);
+        [cursor, failures] = [answered.next, 0];
+      } else if (++failures === MESSAGE_ATTEMPTS) return;
+    }
+    this.#fetched = withDelta(known, { ...first, lists });
+  }
+
+  #send(
+    node: NodeName,
+    asked: Asked,
+    timeoutMs: number,
+    settle: (answered: Answered) => void,
+  ): void {
+    const write = (writer: ByteWriter) => ASKED.write(writer, asked);
+    this.#options.rpc.send(node, CONTROLLER, write, timeoutMs, (reply) =>
+      settle(typeof reply === 'object' ? ANSWERED.read(reply) : UNAVAILABLE),
+    );
+  }
+
   /** All nodes that watch the map ask for the same changes at once, so these are encoded only for the first one. */
-  #changes(controller: ControllerService, known: MapVersion, map: ClusterMap) {
+  #changes(controller: ControllerService, known: MapVersion, map: ClusterMap): Uint8Array {
     const versions = `${known.number} ${known.digest} ${map.number} ${map.digest}`;
     if (this.#lastChanges?.versions !== versions) {
-      const answer: Answered = { kind: 'changes', changes: controller.changesSince(known, map) };
+      const changes = controller.recentWith(known, map).changesSince(known, map);
+      const answer: Answered = { kind: 'changes', changes };
       this.#lastChanges = { versions, bytes: utf8(JSON.stringify(answer)) };
     }
-    const { bytes } = this.#lastChanges;
-    return (writer: ByteWriter) => writer.raw(bytes);
+    return this.#lastChanges.bytes;
   }
 }

@@ -1,5 +1,5 @@
 import { supports } from '../../../base/levels/index.ts';
-import { CLOCK_ERROR_MS, type Clock } from '../../../base/ports/index.ts';
+import { CLOCK_ERROR_MS, type Clock, NEVER } from '../../../base/ports/index.ts';
 import {
   type ClusterMap,
   type ControllerCommand,
@@ -8,24 +8,17 @@ import {
   decodeControllerOutcome,
   encodeControllerCommand,
   isRebuildCommand,
-  type MapChanges,
+  isReport,
   type MapVersion,
   REBUILDING,
   RecentMaps,
 } from '../../../state/controller/index.ts';
-import type { ProposalResult } from '../../group/index.ts';
+import type { ProposalResult, Replica } from '../../group/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import { ownTimeOfDay, type TimeOfDay } from '../members/cluster-clock.ts';
 import type { ClusterRecord } from '../records/identity.ts';
-
-/** A watcher gets a response after at most this long, in milliseconds, even if the map has not changed. */
-const WATCH_MS_MAX = 2_000;
-
-interface Watcher {
-  readonly after: number;
-  readonly expiresAt: number;
-  readonly reply: (reply: ControllerReply) => void;
-}
+import { MapWatchers } from './map-watchers.ts';
+import { ReportBatches } from './report-batches.ts';
 
 /** The part of `Replicas` that is needed here. */
 export type HeldController = Pick<Replicas, 'controller' | 'nodeOf' | 'confirm'>;
@@ -33,24 +26,39 @@ export type HeldController = Pick<Replicas, 'controller' | 'nodeOf' | 'confirm'>
 /** Handles requests to the controller's replica on this node. Any node serves requests for a map that need not be the newest. */
 export class ControllerService {
   readonly #replicas: HeldController;
-  readonly #clock: Clock;
   readonly #timeOfDay: TimeOfDay;
-  #watchers: Watcher[] = [];
+  readonly #watchers: MapWatchers;
+  readonly #reports: ReportBatches;
   #forming = false;
   /** The newest map that this node has seen. */
   #map: ClusterMap | undefined;
   readonly #recent = new RecentMaps();
 
-  constructor(replicas: HeldController, clock: Clock, timeOfDay = ownTimeOfDay(clock)) {
+  constructor(
+    replicas: HeldController,
+    clock: Clock,
+    timeOfDay = ownTimeOfDay(clock),
+    buggify = NEVER,
+  ) {
     this.#timeOfDay = timeOfDay;
     this.#replicas = replicas;
-    this.#clock = clock;
+    this.#watchers = new MapWatchers(clock, buggify);
+    this.#reports = new ReportBatches({
+      clock,
+      buggify,
+      mistakeIn: (command) => this.#mistakeIn(command),
+      propose: (command, reply) => {
+        const held = this.#replicas.controller;
+        if (held) this.#propose(held.replica, command, reply);
+        else clock.endOfTurn(() => reply({ kind: 'not-leader', leader: '' }));
+      },
+    });
   }
 
   /** `reply` is called exactly once, now or later. */
   handle(request: ControllerRequest, reply: (reply: ControllerReply) => void): void {
     const held = this.#replicas.controller;
-    const map = this.#map;
+    const map = request.kind === 'watch' ? this.#watchers.published : this.#map;
     const after = request.kind === 'watch' ? request.after : 0;
     if (request.kind === 'watch' && request.durable) {
       void this.#durableMap(after).then(reply);
@@ -66,12 +74,7 @@ export class ControllerService {
       return;
     }
     const { replica, machine } = held;
-    // A leader that hands over its leadership names no leader, because asking it again at once would be pointless.
-    const notLeader = (): ControllerReply => ({
-      kind: 'not-leader',
-      leader:
-        (replica.isLeader ? undefined : this.#replicas.nodeOf(replica.group, replica.leader)) ?? '',
-    });
+    const notLeader = () => this.#notLeader(replica);
     switch (request.kind) {
       case 'command': {
         if (!replica.isLeader) {
@@ -92,25 +95,13 @@ export class ControllerService {
           reply({ kind: 'unavailable' });
           return;
         }
-        // The command can only be validated when all entries of earlier terms are applied, because it may refer to them.
-        if (replica.isCurrent) {
-          const reason = machine.mistakeIn(command);
-          if (reason !== undefined) {
-            reply({ kind: 'outcome', outcome: { kind: 'refused', reason } });
-            return;
-          }
+        if (isReport(command) && supports(machine.map.level, 'command-batches')) {
+          this.#reports.add(command, reply);
+          return;
         }
-        const settle = (result: ProposalResult) => {
-          if (result.kind === 'applied') {
-            const outcome = decodeControllerOutcome(result.result);
-            const isEarly = outcome.kind === 'refused' && outcome.reason === REBUILDING;
-            reply(isEarly ? { kind: 'unavailable' } : { kind: 'outcome', outcome });
-          } else {
-            reply(result.kind === 'not-leader' ? notLeader() : { kind: 'unavailable' });
-          }
-        };
-        // All commands may use the reserve of a full disk. They are small, and they delete tables and add nodes (L4).
-        replica.propose(encodeControllerCommand(command), settle, true);
+        const reason = this.#mistakeIn(command);
+        if (reason === undefined) this.#propose(replica, command, reply);
+        else reply({ kind: 'outcome', outcome: { kind: 'refused', reason } });
         break;
       }
       case 'map':
@@ -137,12 +128,40 @@ export class ControllerService {
           else reply({ kind: 'configuration', configuration: found });
         });
         break;
-      case 'watch': {
-        const expiresAt = this.#clock.monotonic() + WATCH_MS_MAX;
-        this.#watchers.push({ after: request.after, expiresAt, reply });
+      case 'watch':
+        this.#watchers.add(request.after, reply);
         break;
-      }
     }
+  }
+
+  /** A command can only be validated when all entries of earlier terms are applied, because it may refer to them. */
+  #mistakeIn(command: ControllerCommand): string | undefined {
+    const held = this.#replicas.controller;
+    return held?.replica.isCurrent ? held.machine.mistakeIn(command) : undefined;
+  }
+
+  #propose(
+    replica: Replica,
+    command: ControllerCommand,
+    reply: (reply: ControllerReply) => void,
+  ): void {
+    const settle = (result: ProposalResult) => {
+      if (result.kind === 'applied') {
+        const outcome = decodeControllerOutcome(result.result);
+        const isEarly = outcome.kind === 'refused' && outcome.reason === REBUILDING;
+        reply(isEarly ? { kind: 'unavailable' } : { kind: 'outcome', outcome });
+      } else {
+        reply(result.kind === 'not-leader' ? this.#notLeader(replica) : { kind: 'unavailable' });
+      }
+    };
+    // All commands may use the reserve of a full disk. They are small, and they delete tables and add nodes (L4).
+    replica.propose(encodeControllerCommand(command), settle, true);
+  }
+
+  /** A leader that hands over its leadership names no leader, because asking it again at once would be pointless. */
+  #notLeader({ isLeader, group, leader }: Replica): ControllerReply {
+    const node = isLeader ? undefined : this.#replicas.nodeOf(group, leader);
+    return { kind: 'not-leader', leader: node ?? '' };
   }
 
   /**
@@ -172,19 +191,16 @@ export class ControllerService {
       : { kind: 'unavailable' };
   }
 
-  /** The changes since the map that another node knows. */
-  changesSince(known: MapVersion, map: ClusterMap): MapChanges {
+  /** The recent maps from which the changes between two maps are made. */
+  recentWith(known: MapVersion, map: MapVersion): RecentMaps {
     const applied = this.#replicas.controller?.machine.recent;
-    const recent = applied?.has(known) && applied.has(map) ? applied : this.#recent;
-    return recent.changesSince(known, map);
+    return applied?.has(known) && applied.has(map) ? applied : this.#recent;
   }
 
   onMap(map: ClusterMap): void {
     this.#map = map;
     this.#recent.remember(map);
-    const told = this.#watchers.filter(({ after }) => map.number > after);
-    this.#watchers = this.#watchers.filter(({ after }) => map.number <= after);
-    for (const { reply } of told) reply({ kind: 'map', map });
+    this.#watchers.onMap(map, this.#replicas.controller !== undefined);
   }
 
   /**
@@ -192,12 +208,9 @@ export class ControllerService {
    * cluster.
    */
   tick(cluster: ClusterRecord): void {
-    const now = this.#clock.monotonic();
-    const expired = this.#watchers.filter(({ expiresAt }) => expiresAt <= now);
-    this.#watchers = this.#watchers.filter(({ expiresAt }) => expiresAt > now);
-    for (const { reply } of expired) reply({ kind: 'unavailable' });
-
     const held = this.#replicas.controller;
+    const isLed = held && held.replica.leader !== 0 && !held.replica.isLagging;
+    this.#watchers.expire({ kind: isLed ? 'unchanged' : 'unavailable' });
     if (!held?.replica.isCurrent || held.machine.map.number > 0 || this.#forming) return;
     this.#forming = true;
     const { clusterId, nodes, groups } = cluster;

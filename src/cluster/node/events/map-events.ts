@@ -4,6 +4,7 @@ import {
   type GroupRecord,
   recordChanges,
   recordWith,
+  shardChanges,
   type Table,
 } from '../../../state/controller/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
@@ -53,7 +54,7 @@ function* changesBetween(before: ClusterMap, after: ClusterMap): Iterable<Change
   }
   for (const table of recordChanges(before.tables, after.tables).changed) {
     const old = recordWith(before.tables, table.id);
-    if (old && old.shards !== table.shards) yield* shardChanges(old, table);
+    if (old && old.shards !== table.shards) yield* changesOfShards(old, table);
   }
 }
 
@@ -90,9 +91,11 @@ function onlyIn(one: GroupRecord, other: GroupRecord): string {
     .join(', ');
 }
 
-function* shardChanges(before: Table, { spec, shards }: Table): Iterable<Change> {
-  const known = new Map(before.shards.map((shard) => [shard.id, shard]));
-  for (const { id, group, movingTo, parents, state, hashStart, hashEnd } of shards) {
+function* changesOfShards(before: Table, after: Table): Iterable<Change> {
+  const { spec } = after;
+  const { added, removed } = shardChanges(before, after);
+  const known = new Map(removed.map((shard) => [shard.id, shard]));
+  for (const { id, group, movingTo, parents, state, hashStart, hashEnd } of added) {
     const old = known.get(id);
     const parent = known.get(parents[0] ?? 0);
     const shard = `shard ${id} of table ${spec.name}`;

@@ -8,7 +8,10 @@ import {
   type GroupId,
   type GroupRecord,
   type NodeName,
+  patchBetween,
   type ReplicaRecord,
+  recordChanges,
+  recordWith,
 } from '../../../state/controller/index.ts';
 import { DataMachine, type MachineLimits, type VectorCache } from '../../../state/store/index.ts';
 import type { ReplicaStates } from '../../../storage/engine/index.ts';
@@ -28,10 +31,10 @@ import {
   EMPTY_ROSTER,
   isFollowed,
   type Roster,
+  RosterFile,
   recordOn,
   replicasOn,
   rosterOf,
-  writeRoster,
 } from '../records/roster.ts';
 
 /** The delay before retrying a step that found the disk full. */
@@ -94,8 +97,8 @@ export class Replicas {
   #quarantine: readonly QuarantineRecord[];
   #newest: ReplicaId = 0;
   #roster = EMPTY_ROSTER;
-  /** The roster that this process wrote last. Several maps may come while one is being written. Then only the newest of them is written. */
-  #written: Roster | undefined;
+  /** Several maps may come while a roster is being written. Then only the newest of them is written. */
+  readonly #file: RosterFile;
   /**
    * The newest roster was lost, and the one in use may be older than the replicas here. Until the controller has sent the newest map, only
    * replicas that are in the log are opened, none is deleted, and the roster is not written.
@@ -115,6 +118,7 @@ export class Replicas {
   constructor(options: ReplicasOptions) {
     this.#options = options;
     this.#quarantine = options.quarantine;
+    this.#file = new RosterFile(options.host.disk, options.host.buggify);
   }
 
   /** The newest nodes and groups that this node knows. */
@@ -216,17 +220,15 @@ export class Replicas {
   /** Creates and deletes replicas by a map that was the newest one at some moment after this node had opened its replicas. */
   settle(map: ClusterMap): Promise<void> {
     if (map.number > this.#roster.number) this.#take(rosterOf(map));
-    const { disk } = this.#options.host;
     this.#changing = this.#changing.then(async () => {
       // This must not happen earlier. A change that is still in progress may follow an older map, with replicas that this node has deleted
       // since.
       this.#isUncertain = false;
       const roster = this.#roster;
-      await this.#whenRoom(() => writeRoster(disk, roster));
-      this.#written = roster;
+      await this.#write(roster);
       const held = [...this.all()].map(({ group }) => group);
       for (const id of new Set([...held, ...this.#broken.keys(), ...this.#groups.keys()])) {
-        if (!this.#closed) await this.#follow(id, roster);
+        if (!this.#closed && this.#concerns(id, roster)) await this.#follow(id, roster);
       }
       if (!this.#closed) await this.#clearOthers(roster, true);
     });
@@ -243,7 +245,9 @@ export class Replicas {
     // must find the others open. The preferred leaders come first, so that the followers yield to their replay.
     const rankOf = ({ id, replicas }: GroupRecord) =>
       id === CONTROLLER_GROUP ? 2 : Number(replicas[0]?.node !== this.#options.self);
-    const groups = [...this.#roster.groups].sort((a, b) => rankOf(a) - rankOf(b));
+    const groups = this.#roster.groups
+      .filter((group) => recordOn(group, this.#options.self))
+      .sort((a, b) => rankOf(a) - rankOf(b));
     const logs = await this.#readLogs(replicasOn(this.#roster, this.#options.self));
     let pausedAt = clock.monotonic();
     for (const group of groups) {
@@ -270,11 +274,9 @@ export class Replicas {
   onMap(map: ClusterMap): boolean {
     if (map.number <= this.#roster.number) return false;
     const before = this.#roster;
-    const known = new Map(this.#groups);
-    this.#take(rosterOf(map));
-    const ids = [...known.keys(), ...this.#groups.keys()];
-    const changed = [...new Set(ids)].filter((id) => !isSame(this.#groups.get(id), known.get(id)));
-    const areNodesSame = isSame(before.nodes, map.nodes) && isSame(before.removed, map.removed);
+    this.#file.level = map.level;
+    const changed = this.#take(rosterOf(map));
+    const areNodesSame = !patchBetween([before.nodes, before.removed], [map.nodes, map.removed]);
     if (changed.length === 0 && areNodesSame) return true;
     const { clock, buggify, fatal } = this.#options.host;
     // The roster is durable before replicas are created or deleted, so that the node finds them after a restart without the controller.
@@ -285,6 +287,7 @@ export class Replicas {
         if (buggify('node: a map is late on the disk')) await wait(clock, LATE_MS);
         await this.#write(roster);
         for (const id of changed) {
+          if (!this.#concerns(id, roster)) continue;
           // If the node is stopping, the roster may not have been written.
           if (this.#closed) return;
           await this.#follow(id, roster);
@@ -301,24 +304,29 @@ export class Replicas {
       this.#roster = { ...this.#roster, confirmed: number };
     this.#changing = this.#changing.then(() => this.#write(this.#roster)).catch(fatal);
     await this.#changing;
-    return !this.#closed && (this.#written?.confirmed ?? 0) >= number;
+    return !this.#closed && (this.#file.written?.confirmed ?? 0) >= number;
   }
 
   async #write(roster: Roster): Promise<void> {
-    if (this.#written === roster || this.#isUncertain) return;
-    await this.#whenRoom(() => writeRoster(this.#options.host.disk, roster));
-    this.#written = roster;
+    if (this.#file.written === roster || this.#isUncertain) return;
+    await this.#whenRoom(() => this.#file.write(roster));
   }
 
-  #take(roster: Roster): void {
+  /** Returns the groups that have changed. */
+  #take(roster: Roster): GroupId[] {
+    const { changed, gone } = recordChanges(this.#roster.groups, roster.groups);
     // A roster that is made from a map lacks `confirmed`, which stays as it is.
     this.#roster = { ...this.#roster, ...roster };
-    this.#groups.clear();
-    this.#moving.clear();
-    for (const group of roster.groups) {
-      this.#groups.set(group.id, group);
-      if (group.changing) this.#moving.add(group.id);
+    const differing = changed.filter((group) => patchBetween(this.#groups.get(group.id), group));
+    for (const id of gone) {
+      this.#groups.delete(id);
+      this.#moving.delete(id);
     }
+    for (const group of changed) {
+      this.#groups.set(group.id, group);
+      this.#moving[group.changing ? 'add' : 'delete'](group.id);
+    }
+    return [...gone, ...differing.map(({ id }) => id)].sort((a, b) => a - b);
   }
 
   /** The groups whose members have to change, with the controller's plan for them, as far as this node knows. */
@@ -335,10 +343,19 @@ export class Replicas {
     else this.#data.delete(group);
   }
 
+  #concerns(id: GroupId, { groups }: Roster): boolean {
+    const group = recordWith(groups, id);
+    return !!(
+      this.get(id) ??
+      this.#broken.get(id) ??
+      (group && recordOn(group, this.#options.self))
+    );
+  }
+
   /** Creates or deletes this node's replica of a group, as the roster says. */
   async #follow(id: GroupId, { groups }: Roster): Promise<void> {
     const held = this.get(id) ?? this.#broken.get(id)?.replica;
-    const group = groups.find((other) => other.id === id);
+    const group = recordWith(groups, id);
     const own = group && recordOn(group, this.#options.self);
     if (held && own?.replica !== held.id && !this.#isUncertain) {
       this.#leave(id);
@@ -478,8 +495,4 @@ function birthConfig({ born }: GroupRecord, replica: ReplicaId): Config {
 
 function membersOf(records: readonly ReplicaRecord[]): Member[] {
   return records.map(({ replica, incarnation }) => ({ id: replica, incarnation }));
-}
-
-function isSame(a: unknown, b: unknown): boolean {
-  return a === b || JSON.stringify(a) === JSON.stringify(b);
 }

@@ -26,7 +26,7 @@ interface Watching {
  *
  * A controller replica that has a leader gets every change itself. One that was removed in the meantime has no leader any more, and
  * one that does not know its leader's address cannot respond and gets nothing. In these cases the node asks the controller's members
- * in turn. From time to time it asks any other node, which has a map, too: when a node comes back, all members that it knew may have
+ * in turn. While they fail, it sometimes asks any other node, which has a map, too: when a node comes back, all members that it knew may have
  * been replaced. These include the connected nodes that it does not know yet. It may need one of their replicas for a majority of
  * the controller.
  */
@@ -54,6 +54,12 @@ export function watchMap(
       if (reply.kind === 'map') {
         node.learnMap(reply.map);
         void ask(); // it answers: stay with it
+        return;
+      }
+      if (reply.kind === 'unchanged') {
+        // The controller works, so that only its members are asked. They take turns, since one of them may be cut off.
+        turn += turn % ASKS_OF_A_ROUND === ASKS_OF_A_ROUND - 2 ? 2 : 1;
+        void ask();
         return;
       }
     }

@@ -1,4 +1,5 @@
-import type { Disk } from '../../../base/ports/index.ts';
+import { FIRST_LEVEL, supports } from '../../../base/levels/index.ts';
+import type { Buggify, Disk } from '../../../base/ports/index.ts';
 import type { ReplicaId } from '../../../raft/index.ts';
 import {
   type ClusterMap,
@@ -7,13 +8,25 @@ import {
   type GroupRecord,
   type MemberRecord,
   type NodeName,
+  type Patch,
+  patchBetween,
+  patched,
+  type RecordChanges,
   type RemovedNode,
   type ReplicaRecord,
+  recordChanges,
+  withRecordChanges,
 } from '../../../state/controller/index.ts';
 import { type ClusterRecord, whereThereIsRoom, writeCluster } from './identity.ts';
 import { readIfWhole, writeRecord } from './small-file.ts';
 
 const ROSTER_FILE = 'replicas';
+const CHANGES_FILE = 'replicas.changes';
+
+/** A roster with fewer groups is always written whole. It has about 100 KB at most. */
+const LARGE_GROUPS = 256;
+/** The whole roster is written again when the changes since then concern more than this part of its groups. */
+const CHANGED_SHARE = 1 / 8;
 
 /**
  * A node's locally stored view of the cluster: the nodes with their addresses, and which node has which replica, those of the
@@ -44,9 +57,82 @@ export function firstRoster({ nodes }: ClusterRecord): Roster {
   };
 }
 
-/** Reads the roster that the node stored last. Undefined if the file is missing or damaged. */
+/** How a large roster differs from the one in its file, which has the number `from`. */
+interface RosterChanges extends Pick<Roster, 'number'> {
+  readonly from: ConfigNumber;
+  readonly members?: Patch | undefined;
+  readonly groups: RecordChanges<GroupRecord>;
+}
+
+/** Reads the roster that the node stored last. Undefined if a file of it is missing or damaged. */
 export async function readRoster(disk: Disk): Promise<Roster | undefined> {
-  return (await readIfWhole(disk, ROSTER_FILE)) as Roster | undefined;
+  const stored = (await readIfWhole(disk, ROSTER_FILE)) as
+    | (Roster & { readonly hasChanges?: true })
+    | undefined;
+  if (!stored?.hasChanges) return stored;
+  const { hasChanges: _, ...base } = stored;
+  const changes = (await readIfWhole(disk, CHANGES_FILE)) as RosterChanges | undefined;
+  if (changes?.from !== base.number) return changes && base;
+  const groups = withRecordChanges(base.groups, changes.groups);
+  return { ...base, ...patched(membersOf(base), changes.members), number: changes.number, groups };
+}
+
+/** Stores the rosters of a running node. Of a large one it usually writes only the changes, since every node does so for every change (C15). */
+export class RosterFile {
+  /** That of the cluster, as far as it is known. */
+  level = FIRST_LEVEL;
+  readonly #disk: Disk;
+  readonly #buggify: Buggify;
+  #written: Roster | undefined;
+  /** The roster in the main file, if this process has written it as one that may have changes. */
+  #base: Roster | undefined;
+
+  constructor(disk: Disk, buggify: Buggify) {
+    this.#disk = disk;
+    this.#buggify = buggify;
+  }
+
+  /** The roster that this process wrote last. */
+  get written(): Roster | undefined {
+    return this.#written;
+  }
+
+  /** Must not be called while another call is in progress. */
+  async write(roster: Roster): Promise<void> {
+    const isForced = this.#buggify('node: the roster counts as large');
+    const isLarge =
+      supports(this.level, 'map-pieces') && (isForced || roster.groups.length >= LARGE_GROUPS);
+    const base = isLarge && this.#base?.confirmed === roster.confirmed ? this.#base : undefined;
+    const changes = base && changesSince(base, roster);
+    const count = changes ? changes.groups.changed.length + changes.groups.gone.length : 0;
+    if (changes && (isForced || count <= CHANGED_SHARE * roster.groups.length))
+      await writeRecord(this.#disk, CHANGES_FILE, changes);
+    else {
+      // Changes that the file has are needed until the whole roster is durable. After that they do not fit its number.
+      if (isLarge && !this.#base && !(await readIfWhole(this.#disk, CHANGES_FILE)))
+        await writeRecord(this.#disk, CHANGES_FILE, changesSince(EMPTY_ROSTER, EMPTY_ROSTER));
+      this.#base = undefined;
+      await writeRecord(this.#disk, ROSTER_FILE, {
+        ...roster,
+        ...(isLarge && { hasChanges: true }),
+      });
+      if (isLarge) this.#base = roster;
+    }
+    this.#written = roster;
+  }
+}
+
+function changesSince(base: Roster, roster: Roster): RosterChanges {
+  return {
+    from: base.number,
+    number: roster.number,
+    members: patchBetween(membersOf(base), membersOf(roster)),
+    groups: recordChanges(base.groups, roster.groups),
+  };
+}
+
+function membersOf({ nodes, removed }: Roster): Pick<Roster, 'nodes' | 'removed'> {
+  return { nodes, removed };
 }
 
 export function writeRoster(disk: Disk, roster: Roster): Promise<void> {
@@ -88,5 +174,6 @@ export function recordOn(
   { replicas, leaving }: GroupRecord,
   node: NodeName,
 ): ReplicaRecord | undefined {
-  return [...replicas, ...leaving].find((record) => record.node === node);
+  const isThere = (record: ReplicaRecord) => record.node === node;
+  return replicas.find(isThere) ?? leaving.find(isThere);
 }

@@ -1,7 +1,9 @@
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
+import { elementWith } from '../sorted-lists.ts';
 import { changed } from '../tables/indexes.ts';
+import { shardsToFollow } from '../tables/shard-list.ts';
 import type { ClusterMap, GroupId, Table } from '../types.ts';
 import type { BackupState, TableArchive, TableCopy } from './backup-types.ts';
 import { backupsOf, headWith, withCopies, withFailure, withoutCopies } from './backups.ts';
@@ -87,17 +89,12 @@ export function withArchives(
   const tables = change.tables.map(({ id, next }) => {
     if (!next?.archive) return { id, next };
     const { archive, shards } = next;
+    const before = recordWith(state.map.tables, id);
     if (next.status !== 'DELETING') {
-      const groups = withGroups(
-        archive.groups,
-        shards.map(({ group }) => group),
-      );
-      return {
-        id,
-        next: groups === archive.groups ? next : { ...next, archive: { ...archive, groups } },
-      };
+      const added = shardsToFollow(map.level, before, next)?.added ?? shards;
+      return { id, next: withArchivingGroups(next, added) };
     }
-    if (recordWith(state.map.tables, id)?.status === 'DELETING') return { id, next };
+    if (before?.status === 'DELETING') return { id, next };
     const groups = withGroups(
       archive.groups,
       shards.flatMap(({ group, movingTo }) => [group, movingTo]),
@@ -111,6 +108,17 @@ export function withArchives(
     ...headWith(map, { deleted: [...backupsOf(map).deleted, ...ended] }),
   };
   return { ...change, head, tables };
+}
+
+/** Returns the table with the groups of these shards among those of its archive, if it has one. */
+export function withArchivingGroups(table: Table, shards: Table['shards']): Table {
+  const { archive } = table;
+  if (!archive) return table;
+  const groups = withGroups(
+    archive.groups,
+    shards.map(({ group }) => group),
+  );
+  return groups === archive.groups ? table : { ...table, archive: { ...archive, groups } };
 }
 
 /** The groups that may have records for some archive. */
@@ -127,6 +135,8 @@ export function withoutArchive(table: Table): Table {
 
 /** Returns `groups` itself if it already contains all of `more`. */
 function withGroups(groups: readonly GroupId[], more: readonly GroupId[]): readonly GroupId[] {
-  const added = more.filter((group) => group !== 0 && !groups.includes(group));
+  const added = more.filter(
+    (group) => group !== 0 && elementWith(groups, group, (one) => one) === undefined,
+  );
   return added.length === 0 ? groups : [...new Set([...groups, ...added])].sort((a, b) => a - b);
 }

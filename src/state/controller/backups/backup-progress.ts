@@ -3,7 +3,7 @@ import { recordWith } from '../records.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { ClusterMap, TableId } from '../types.ts';
 import type { BackupState, TransferFailure, TransferJob } from './backup-types.ts';
-import { backupsOf, copiesOfCut } from './backups.ts';
+import { backupsOf, copiedBytes, copiedRanges, copiesOfCut } from './backups.ts';
 import { transfersOf } from './transfers.ts';
 
 /** The average since the present phase of a job began, and the time that the rest of the phase takes at that rate. */
@@ -49,11 +49,9 @@ export function backupProgressOf(map: ClusterMap, now: number): BackupProgress {
   const backups = jobs.map(({ id, name, beganAt, cut, cutAt }) => {
     const copies = copiesOfCut(map, cut);
     const done = weightedShare(
-      copies.map(({ copy }) => ({ done: shareOf(copy.parts), bytes: copy.size })),
+      copies.map(({ copy }) => ({ done: shareOf(copiedRanges(copy)), bytes: copy.size })),
     );
-    const bytes = copies
-      .flatMap(({ copy }) => copy.parts)
-      .reduce((sum, part) => sum + part.bytes, 0);
+    const bytes = copies.reduce((sum, { copy }) => sum + copiedBytes(copy), 0);
     return { id, name, beganAt, done, pace: paceOf(done, cutAt, now, 'bytesPerSecond', bytes) };
   });
   const restores = lookupOf(map.tables)

@@ -36,8 +36,11 @@ export type TableCopy = {
   /** With a backup, this is the id of the cut. */
   readonly id: number;
   readonly folder: string;
-  /** In the order of their hashes. They do not overlap. */
+  /** In the order of their hashes. They do not overlap. Empty if `done` is set: the controller then keeps them to itself. */
   readonly parts: readonly CopiedPart[];
+  /** Set with the first part from level 9 on: the ranges of all parts, in order and not touching each other, and the sum of their sizes. */
+  readonly done?: readonly HashRange[] | undefined;
+  readonly bytes?: number | undefined;
 } /** `size` is only for showing the progress: about the work of the whole copy, in bytes. A backup of one table has none. */ & (
   | {
       readonly kind: 'backup';

@@ -1,20 +1,23 @@
 import { supports } from '../../../base/levels/index.ts';
 import { CLOCK_ERROR_MS } from '../../../base/ports/index.ts';
 import {
-  ALL_HASHES,
   endsAfter,
   type HashRange,
-  missingIn,
+  hasAllHashes,
+  overlapping,
   overlaps,
-  united,
+  withRanges,
 } from '../../item/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
-import type { Command } from '../command.ts';
+import type { Command, Reports } from '../command.ts';
 import { recordWith } from '../records.ts';
+import { withListChanges } from '../sorted-lists.ts';
 import { changed } from '../tables/indexes.ts';
+import { startOf } from '../tables/shard-list.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { ClusterMap, Table } from '../types.ts';
-import type { BackupFailure, BackupState, TableCopy } from './backup-types.ts';
+import type { BackupFailure, BackupState, CopiedPart, TableCopy } from './backup-types.ts';
+import type { CopiedParts } from './copied-parts.ts';
 
 // A backup is a job in the map and a copy in each of its tables, from the first attempt to cut until its manifest is in the store.
 
@@ -68,9 +71,23 @@ export function copiesOfCut(
     );
 }
 
-/** Whether the parts cover all hashes. */
-export function isCopied(parts: readonly HashRange[]): boolean {
-  return missingIn(ALL_HASHES, united(parts)) === undefined;
+const UNITED = new WeakMap<readonly CopiedPart[], readonly HashRange[]>();
+
+/** The ranges of hashes that are copied, in order. They do not touch each other. */
+export function copiedRanges({ done, parts }: TableCopy): readonly HashRange[] {
+  if (done) return done;
+  const ranges = UNITED.get(parts) ?? withRanges([], parts);
+  UNITED.set(parts, ranges);
+  return ranges;
+}
+
+/** The size of the items that are copied, by DynamoDB's rules. */
+export function copiedBytes({ bytes, parts }: TableCopy): number {
+  return bytes ?? parts.reduce((sum, part) => sum + part.bytes, 0);
+}
+
+export function isCopied(copy: TableCopy): boolean {
+  return hasAllHashes(copiedRanges(copy));
 }
 
 /** Why the table cannot be backed up now. Undefined: it can. */
@@ -176,19 +193,40 @@ function nextDue({ dueAt, everyMs }: NonNullable<BackupState['schedule']>, time:
  * Two leaders may copy the same range. A part is taken if it overlaps no other, except a shorter one with the same beginning. That is how
  * a leader extends its own part.
  */
-export function partCopied(
+export function partsCopied(
   { map }: ControllerState,
-  { table: id, copy: copyId, part }: Command<'part-copied'>,
+  reports: Reports<'part-copied'>,
+  known: Pick<CopiedParts, 'of'>,
 ): Change {
+  const [{ table: id, copy: copyId }] = reports;
   const table = recordWith(map.tables, id);
   const copy = table?.copies?.find((one) => one.id === copyId);
   if (!table || !copy) return refused('The copy has ended');
-  const isReplaced = (one: HashRange) =>
-    one.hashStart === part.hashStart && one.hashEnd !== '' && endsAfter(part, one.hashEnd);
-  const others = copy.parts.filter((one) => !isReplaced(one));
-  if (others.some((one) => overlaps(one, part))) return refused('The range is copied already');
-  const parts = [...others, part].sort((a, b) => (a.hashStart < b.hashStart ? -1 : 1));
-  return { ...DONE, tables: changed([withCopy(table, copy, { ...copy, parts })]) };
+  const old = known.of(id, copy);
+  const taken = new Map<string, CopiedPart>();
+  let bytes = copiedBytes(copy);
+  const outcomes = reports.map(({ part }) => {
+    const [met, ...others] = [
+      ...overlapping(old, part).filter(({ hashStart }) => !taken.has(hashStart)),
+      ...[...taken.values()].filter((one) => overlaps(one, part)),
+    ];
+    const isExtended =
+      met?.hashStart === part.hashStart && met.hashEnd !== '' && endsAfter(part, met.hashEnd);
+    if (others.length > 0 || (met && !isExtended))
+      return refused('The range is copied already').outcome;
+    taken.set(part.hashStart, part);
+    bytes += part.bytes - (met?.bytes ?? 0);
+    return DONE.outcome;
+  });
+  const outcome = { kind: 'batch', outcomes } as const;
+  if (taken.size === 0) return { outcome };
+  const added = [...taken.values()];
+  const all = withListChanges<CopiedPart, string>(old, { changed: added, gone: [] }, startOf);
+  if (!supports(map.level, 'map-pieces'))
+    return { outcome, tables: changed([withCopy(table, copy, { ...copy, parts: all })]) };
+  const next = { ...copy, parts: [], done: withRanges(copiedRanges(copy), added), bytes };
+  const parts = [{ table: id, copy: copyId, all }];
+  return { outcome, tables: changed([withCopy(table, copy, next)]), parts };
 }
 
 export function endBackup(

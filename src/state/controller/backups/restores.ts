@@ -1,24 +1,21 @@
-import { united } from '../../item/index.ts';
+import { hasAllHashes, withRanges } from '../../item/index.ts';
 import { type Change, type ControllerState, DONE } from '../change.ts';
-import type { Command } from '../command.ts';
+import type { Command, Reports } from '../command.ts';
 import { changesIndexes } from '../placement/rest.ts';
 import { recordWith } from '../records.ts';
 import { changed, deleted, withIndexes } from '../tables/indexes.ts';
 import type { Table } from '../types.ts';
 import { newArchive } from './archives.ts';
-import { backupsOf, headWith, isCopied, withFailure } from './backups.ts';
+import { backupsOf, headWith, withFailure } from './backups.ts';
 import { importInto, withFailedImports } from './transfers.ts';
 
 // A restored table is CREATING while its items are loaded, and then while its global indexes are filled (P7).
 
-export function rangeLoaded(
-  state: ControllerState,
-  { table: id, hashStart, hashEnd }: Command<'range-loaded'>,
-): Change {
-  const table = recordWith(state.map.tables, id);
-  if (!table?.restore || isCopied(table.restore.loaded)) return DONE;
-  const loaded = united([...table.restore.loaded, { hashStart, hashEnd }]);
-  if (!isCopied(loaded))
+export function rangeLoaded(state: ControllerState, reports: Reports<'range-loaded'>): Change {
+  const table = recordWith(state.map.tables, reports[0].table);
+  if (!table?.restore || hasAllHashes(table.restore.loaded)) return DONE;
+  const loaded = withRanges(table.restore.loaded, reports);
+  if (!hasAllHashes(loaded))
     return { ...DONE, tables: changed([{ ...table, restore: { ...table.restore, loaded } }]) };
   const indexes = table.restore.globalIndexes.map((index) => ({ ...index, filled: [] }));
   const complete = { ...table, restore: { ...table.restore, loaded, globalIndexes: [] } };
@@ -31,7 +28,7 @@ export function restoreFailed(
   { table: id, reason, time }: Command<'restore-failed'>,
 ): Change {
   const table = recordWith(map.tables, id);
-  if (!table?.restore || isCopied(table.restore.loaded)) return DONE;
+  if (!table?.restore || hasAllHashes(table.restore.loaded)) return DONE;
   const failure = { kind: 'restore', name: table.spec.name, time, reason } as const;
   const failed = importInto(map, id)
     ? withFailedImports(
@@ -51,7 +48,7 @@ export function restoreFailed(
 /** Completes a change: a table that has all its items and indexes by now becomes ACTIVE, and gets its last settings. */
 export function withRestores(state: ControllerState, change: Change): Change {
   const done = change.tables?.find(
-    ({ next }) => next?.restore && isCopied(next.restore.loaded) && !changesIndexes(next.spec),
+    ({ next }) => next?.restore && hasAllHashes(next.restore.loaded) && !changesIndexes(next.spec),
   )?.next;
   if (!done?.restore) return change;
   const { restore, ...table } = done;

@@ -1,6 +1,8 @@
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
-import { findShard, startMove, successors, withShards } from '../tables/catalogue.ts';
+import { recordWith } from '../records.ts';
+import { findShard, reportedShards, startMove, successors } from '../tables/catalogue.ts';
+import { withShards } from '../tables/shard-list.ts';
 import type {
   GroupId,
   GroupRecord,
@@ -62,7 +64,7 @@ export function moveShard({ map }: ControllerState, { shard, to }: Command<'move
   const { table, record } = findShard(map, shard) ?? {};
   if (!table || !record) return refused(`there is no shard ${shard}`);
   if (table.status === 'DELETING') return refused(`the table of shard ${shard} is being deleted`);
-  const group = map.groups.find(({ id }) => id === to);
+  const group = recordWith(map.groups, to);
   if (!group?.joined) return refused(`group ${to} ${group ? 'has left' : 'does not exist'}`);
   if (record.home === to) return DONE;
   const next = withShards(table, [settle({ ...record, home: to })]);
@@ -73,11 +75,17 @@ export function moveShard({ map }: ControllerState, { shard, to }: Command<'move
  * A shard has arrived at its group. If its home has changed meanwhile, its next move begins, since it changes only one thing at a
  * time (C2).
  */
-export function shardMoved({ map }: ControllerState, command: Command<'shard-moved'>): Change {
-  const { shard, epoch } = command;
-  const { table, record } = findShard(map, shard) ?? {};
-  if (!table || !record || record.epoch + 1 !== epoch || record.movingTo === 0) return DONE;
-  const arrived = successors([record]).map(startMove);
+export function shardsMoved(
+  { map }: ControllerState,
+  reports: readonly Command<'shard-moved'>[],
+): Change {
+  const { table, records } = reportedShards(
+    map,
+    reports,
+    ({ epoch }, record) => record.epoch + 1 === epoch && record.movingTo !== 0,
+  );
+  if (!table) return DONE;
+  const arrived = successors(records).map(startMove);
   return { ...DONE, tables: [{ id: table.id, next: withShards(table, arrived) }] };
 }
 

@@ -1,10 +1,11 @@
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
-import { NO_GROUP } from '../types.ts';
+import { recordWith, withRecordChanges } from '../records.ts';
+import { type GroupRecord, NO_GROUP } from '../types.ts';
 import { crowding } from './hosts.ts';
 import { controllerGroup, initialGroups } from './placement.ts';
 import { arrivingOf } from './spread.ts';
-import { replaced, stateAfter, withGroup } from './steps.ts';
+import { replaced, stateAfter } from './steps.ts';
 
 export function form({ map }: ControllerState, command: Command<'form'>): Change {
   if (map.number > 0) return DONE;
@@ -33,7 +34,7 @@ export function moveReplica(
   { group: id, from, to }: Command<'move-replica'>,
 ): Change {
   const { map } = state;
-  const group = map.groups.find((other) => other.id === id);
+  const group = recordWith(map.groups, id);
   const node = map.nodes.find(({ name }) => name === to);
   if (!group || !node) return refused(`there is no ${group ? `node ${to}` : `group ${id}`}`);
   const has = (name: string) => group.replicas.some((replica) => replica.node === name);
@@ -57,7 +58,7 @@ export function renewReplicas(
 ): Change {
   let now = state;
   for (const { group: id, replica } of replicas) {
-    const group = now.map.groups.find((other) => other.id === id);
+    const group = recordWith(now.map.groups, id);
     const old = group?.replicas.find((record) => record.replica === replica);
     if (!group || !old || (group.changing && !arrivingOf(group).includes(old))) continue;
     now = stateAfter(now, replaced(now, group, old.node, old.node));
@@ -67,14 +68,19 @@ export function renewReplicas(
 
 export function membersSettled(
   { map }: ControllerState,
-  command: Command<'members-settled'>,
+  reports: readonly Command<'members-settled'>[],
 ): Change {
-  const group = map.groups.find((other) => other.id === command.group);
-  const wanted = group?.replicas.map(({ replica }) => replica) ?? [];
-  const isIt =
-    wanted.length === command.replicas.length &&
-    wanted.every((id) => command.replicas.includes(id));
-  if (!group?.changing || command.plan !== group.plan || !isIt) return DONE;
-  const { isRedirected: _, ...settled } = group;
-  return { ...DONE, head: { map: withGroup(map, { ...settled, leaving: [], changing: false }) } };
+  const changed = reports.flatMap((report): GroupRecord[] => {
+    const group = recordWith(map.groups, report.group);
+    const wanted = group?.replicas.map(({ replica }) => replica) ?? [];
+    const isIt =
+      wanted.length === report.replicas.length &&
+      wanted.every((id) => report.replicas.includes(id));
+    if (!group?.changing || report.plan !== group.plan || !isIt) return [];
+    const { isRedirected: _, ...settled } = group;
+    return [{ ...settled, leaving: [], changing: false }];
+  });
+  if (changed.length === 0) return DONE;
+  const groups = withRecordChanges(map.groups, { changed, gone: [] });
+  return { ...DONE, head: { map: { ...map, groups } } };
 }

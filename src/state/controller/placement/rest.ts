@@ -10,9 +10,9 @@ export function changesIndexes({ globalIndexes }: TableSpec): boolean {
   return globalIndexes?.some(({ filled, isDeleted }) => filled || isDeleted) ?? false;
 }
 
-/** Whether nothing is in progress with the table, its indexes and its shards. */
-export function isTableAtRest({ status, spec, shards, copies }: Table): boolean {
-  return status === 'ACTIVE' && !copies && !changesIndexes(spec) && shards.every(isShardAtRest);
+/** Whether something is in progress with the table or its indexes, whatever its shards do. */
+export function isTableChanging({ status, spec, copies }: Table): boolean {
+  return status !== 'ACTIVE' || copies !== undefined || changesIndexes(spec);
 }
 
 /** Whether a backup or the first base of an archive still needs the table's items. The table cannot be deleted meanwhile. */

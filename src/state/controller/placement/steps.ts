@@ -2,6 +2,7 @@ import { InvariantError } from '../../../base/invariant/index.ts';
 import { archivingGroups } from '../backups/archives.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
+import { recordWith, withRecordChanges } from '../records.ts';
 import { hasSegmentsIn } from '../tables/streams.ts';
 import { withTableChanges } from '../tables/table-lookup.ts';
 import {
@@ -102,13 +103,13 @@ export function withMovesCancelled(
 }
 
 export function withGroup(map: ClusterMap, next: GroupRecord): ClusterMap {
-  return { ...map, groups: map.groups.map((group) => (group.id === next.id ? next : group)) };
+  return { ...map, groups: withRecordChanges(map.groups, { changed: [next], gone: [] }) };
 }
 
 function taken(state: ControllerState, step: Step): Change {
   const { map } = state;
   if (step.kind === 'new-group') return withNewGroup(state, step.nodes);
-  const group = map.groups.find(({ id }) => id === step.group);
+  const group = recordWith(map.groups, step.group);
   if (!group)
     throw new InvariantError(`step ${JSON.stringify(step)} is for a group that is not there`);
   switch (step.kind) {

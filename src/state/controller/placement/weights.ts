@@ -103,9 +103,7 @@ export function splitWaitMs(
 export function isAtRest({ groups, tables }: ClusterMap): boolean {
   return (
     groups.every(({ changing, retiring }) => !changing && !retiring) &&
-    lookupOf(tables)
-      .changing()
-      .every(({ shards }) => shards.every(isShardAtRest))
+    lookupOf(tables).areShardsAtRest
   );
 }
 

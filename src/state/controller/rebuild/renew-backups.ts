@@ -1,4 +1,9 @@
-import { archivingGroups, newArchive, withoutArchive } from '../backups/archives.ts';
+import {
+  archivingGroups,
+  newArchive,
+  withArchivingGroups,
+  withoutArchive,
+} from '../backups/archives.ts';
 import { withFailure, withoutCopies } from '../backups/backups.ts';
 import { withFailedImports } from '../backups/transfers.ts';
 import type { ControllerState } from '../change.ts';
@@ -47,11 +52,12 @@ export function withRenewedBackups(
   let { nextShard } = state;
   let { failures } = map.backups;
   const tables = map.tables.map((old): Table => {
-    const table = withoutCopies(old, ({ kind }) => isRenewed || kind === 'backup');
+    // The parts of a base that has `done` were known only to the controller. The archive begins another base.
+    const table = withoutCopies(old, ({ kind, done }) => isRenewed || kind === 'backup' || !!done);
     if (isRenewed && table.status === 'DELETING') return withoutArchive(table);
     if (table.archive && isRenewed)
       return { ...table, archive: newArchive(nextShard++, table.archive.days, table) };
-    if (!table.restore) return table;
+    if (!table.restore) return withArchivingGroups(table, table.shards);
     if (!isOutdated) return table;
     if (table.status === 'CREATING') return { ...table, restore: { ...table.restore, loaded: [] } };
     // A newer map may have completed the restore, and clients may have written since.

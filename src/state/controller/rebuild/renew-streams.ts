@@ -53,6 +53,7 @@ export function withRenewedStreams(
     { ...ended, map: { ...ended.map, tables: before.tables } },
     { ...DONE, tables },
     now,
+    true,
   );
   return { state: stateAfter(ended, change), findings };
 }

@@ -1,5 +1,7 @@
+import { firstNotBelow } from '../../../base/collections/index.ts';
 import { InvariantError } from '../../../base/invariant/index.ts';
 import { supports } from '../../../base/levels/index.ts';
+import { type HashRange, overlapping } from '../../item/index.ts';
 import { headWith } from '../backups/backups.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command, ControllerOutcome } from '../command.ts';
@@ -18,6 +20,7 @@ import {
   type TableSpec,
 } from '../types.ts';
 import { deleted, withIndexes, withoutIndex, withServedIndexes } from './indexes.ts';
+import { withShards } from './shard-list.ts';
 import { lookupOf } from './table-lookup.ts';
 import { withThroughputHistory } from './throughput-history.ts';
 
@@ -167,13 +170,34 @@ export function tagTable(
   return { ...DONE, tables: [{ id, next: { ...table, spec } }] };
 }
 
-export function shardServing(
+/** The shards of one table that reports name, each once. `concerns` says whether a report is about the shard as it is now. */
+export function reportedShards<Report extends { readonly shard: ShardId }>(
+  map: ClusterMap,
+  reports: readonly Report[],
+  concerns: (report: Report, record: ShardRecord) => boolean,
+): { readonly table: Table | undefined; readonly records: readonly ShardRecord[] } {
+  const lookup = lookupOf(map.tables);
+  const records = reports.flatMap((report) => {
+    const record = lookup.shard(report.shard);
+    return record && concerns(report, record) ? record : [];
+  });
+  return { table: records[0] && lookup.withShard(records[0].id), records: [...new Set(records)] };
+}
+
+export function shardsServing(
   { map }: ControllerState,
-  { shard, epoch }: Command<'shard-serving'>,
+  reports: readonly Command<'shard-serving'>[],
 ): Change {
-  const { table, record } = findShard(map, shard) ?? {};
-  if (!table || record?.epoch !== epoch || record.state === 'serving') return DONE;
-  const next = withShards(table, [startMove({ ...record, state: 'serving' })]);
+  const { table, records } = reportedShards(
+    map,
+    reports,
+    ({ epoch }, record) => record.epoch === epoch && record.state !== 'serving',
+  );
+  if (!table) return DONE;
+  const next = withShards(
+    table,
+    records.map((record) => startMove({ ...record, state: 'serving' })),
+  );
   // A new table and its indexes can be used from the same moment on.
   const base = table.indexOf ?? table.id;
   const family = [recordWith(map.tables, base) ?? [], lookupOf(map.tables).indexesOf(base)]
@@ -201,15 +225,18 @@ export function reopenShard({ map }: ControllerState, { shard }: Command<'reopen
   return { ...DONE, tables: [{ id: table.id, next }] };
 }
 
-export function shardGone(
+export function shardsGone(
   { map }: ControllerState,
-  { shard, epoch }: Command<'shard-gone'>,
+  reports: readonly Command<'shard-gone'>[],
 ): Change {
-  const { table, record } = findShard(map, shard) ?? {};
+  const { table, records } = reportedShards(
+    map,
+    reports,
+    ({ epoch }, record) => epoch === undefined || epoch === record.epoch,
+  );
   if (table?.status !== 'DELETING') return DONE;
-  if (epoch !== undefined && epoch !== record?.epoch) return DONE;
-  const shards = table.shards.filter(({ id }) => id !== shard);
-  if (shards.length > 0) return { ...DONE, tables: [{ id: table.id, next: { ...table, shards } }] };
+  const next = withShards(table, [], records);
+  if (next.shards.length > 0) return { ...DONE, tables: [{ id: table.id, next }] };
   const base = recordWith(map.tables, table.indexOf);
   const rest = base ? [{ id: base.id, next: withoutIndex(base, table.id) }] : [];
   return { ...DONE, tables: [{ id: table.id, next: undefined }, ...rest] };
@@ -237,8 +264,8 @@ export function findShard(
   { tables }: Pick<ClusterMap, 'tables'>,
   shard: ShardId,
 ): { readonly table: Table; readonly record: ShardRecord } | undefined {
-  const table = lookupOf(tables).withShard(shard);
-  const record = table?.shards.find(({ id }) => id === shard);
+  const lookup = lookupOf(tables);
+  const [table, record] = [lookup.withShard(shard), lookup.shard(shard)];
   return table && record && { table, record };
 }
 
@@ -247,7 +274,7 @@ export function findShard(
  * of their hashes, and both shards of a merge must be among them.
  */
 export function successors(shards: readonly ShardRecord[]): ShardRecord[] {
-  return shards.flatMap((shard) => {
+  return shards.flatMap((shard, at) => {
     const { movingTo, becomes } = shard;
     const epoch = shard.epoch + 1;
     if (movingTo !== 0) return { ...shard, group: movingTo, movingTo: 0, epoch };
@@ -261,7 +288,7 @@ export function successors(shards: readonly ShardRecord[]): ShardRecord[] {
         { ...from, id: into[1], hashStart: at, epoch },
       ];
     }
-    const other = shards.find(({ id }) => id === becomes.other);
+    const other = [shards[at - 1], shards[at + 1]].find((one) => one?.id === becomes.other);
     if (!other)
       throw new InvariantError(
         `shard ${shard.id} merges with ${becomes.other}, which is not there`,
@@ -277,8 +304,18 @@ export function successors(shards: readonly ShardRecord[]): ShardRecord[] {
   });
 }
 
-/** Returns the table with some of its shards replaced. */
-export function withShards(table: Table, next: readonly ShardRecord[]): Table {
-  const shards = table.shards.map((shard) => next.find(({ id }) => id === shard.id) ?? shard);
-  return { ...table, shards };
+/** Those of the {@link successors} of a table's shards that overlap a range. */
+export function successorsIn({ shards }: Table, range: HashRange): ShardRecord[] {
+  const near = overlapping(shards, range);
+  const [first, last] = [near[0], near.at(-1)];
+  if (!first || !last) return [];
+  const partnerOf = ({ becomes }: ShardRecord, neighbour: ShardRecord | undefined) =>
+    becomes?.kind === 'merge' && neighbour?.id === becomes.other ? [neighbour] : [];
+  const at = firstNotBelow(shards, ({ hashStart }) => hashStart < first.hashStart);
+  const whole = [
+    ...partnerOf(first, shards[at - 1]),
+    ...near,
+    ...partnerOf(last, shards[at + near.length]),
+  ];
+  return overlapping(successors(whole), range);
 }

@@ -1,6 +1,6 @@
-import { FIRST_HASH, type HashRange, united } from '../../item/index.ts';
+import { type HashRange, hasAllHashes, withRanges } from '../../item/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
-import type { Command } from '../command.ts';
+import type { Command, Reports } from '../command.ts';
 import { initialShards } from '../placement/placement.ts';
 import { changesIndexes } from '../placement/rest.ts';
 import { recordWith } from '../records.ts';
@@ -120,15 +120,13 @@ export function withoutIndex(table: Table, entries: TableId): Table {
 }
 
 /** The index has the entries of all items with these hashes. */
-export function indexFilled(
-  { map }: ControllerState,
-  { index: id, hashStart, hashEnd }: Command<'index-filled'>,
-): Change {
+export function indexFilled({ map }: ControllerState, reports: Reports<'index-filled'>): Change {
+  const [{ index: id }] = reports;
   const entries = recordWith(map.tables, id);
   const table = recordWith(map.tables, entries?.indexOf);
   const index = table?.spec.globalIndexes?.find((one) => one.table === id);
   if (!table || !index?.filled) return DONE;
-  const filled = united([...index.filled, { hashStart, hashEnd }]);
+  const filled = withRanges(index.filled, reports);
   const isServed = entries?.status !== 'CREATING';
   const next = withIndex(table, index.name, (one) => ({
     ...one,
@@ -150,8 +148,7 @@ export function withServedIndexes(table: Table): Table {
 
 /** Returns the ranges, or undefined if they cover all hashes. */
 function unlessComplete(filled: readonly HashRange[]): readonly HashRange[] | undefined {
-  const isComplete = filled[0]?.hashStart === FIRST_HASH && filled[0].hashEnd === '';
-  return isComplete ? undefined : filled;
+  return hasAllHashes(filled) ? undefined : filled;
 }
 
 export const GLOBAL_INDEXES_MAX = 20;

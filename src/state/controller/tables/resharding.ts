@@ -1,8 +1,10 @@
 import { endsAfter, HASH_TEXT } from '../../item/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
+import { compareKeys } from '../sorted-lists.ts';
 import type { ShardRecord, Table } from '../types.ts';
-import { findShard, startMove, successors, withShards } from './catalogue.ts';
+import { findShard, reportedShards, startMove, successors } from './catalogue.ts';
+import { withShards } from './shard-list.ts';
 import { hasStream } from './streams.ts';
 
 const HASHES = 1n << 64n;
@@ -31,7 +33,8 @@ export function splitShard(state: ControllerState, command: Command<'split-shard
 
 export function mergeShards(state: ControllerState, command: Command<'merge-shards'>): Change {
   const { table, record: lower } = findShard(state.map, command.shard) ?? {};
-  const upper = table?.shards.find(({ id }) => id === command.next);
+  const other = findShard(state.map, command.next);
+  const upper = other?.table === table ? other?.record : undefined;
   if (!table || !lower || !upper) {
     return refused(`there are no shards ${command.shard} and ${command.next} of one table`);
   }
@@ -56,20 +59,24 @@ export function mergeShards(state: ControllerState, command: Command<'merge-shar
 }
 
 /** A split, merge or rollover is complete. The resulting shards may have to move. */
-export function shardReshaped(
+export function shardsReshaped(
   { map }: ControllerState,
-  command: Command<'shard-reshaped'>,
+  reports: readonly Command<'shard-reshaped'>[],
 ): Change {
-  const { table, record } = findShard(map, command.shard) ?? {};
-  if (!table || !record?.becomes || record.epoch !== command.epoch) return DONE;
-  const { becomes, id } = record;
-  const isDone = (shard: ShardRecord) =>
-    shard.id === id || (becomes.kind === 'merge' && shard.id === becomes.other);
-  const done = table.shards.filter(isDone);
-  const made = successors(done).map(startMove);
-  const at = table.shards.findIndex(isDone);
-  const shards = table.shards.toSpliced(at, done.length, ...made);
-  return { ...DONE, tables: [{ id: table.id, next: { ...table, shards } }] };
+  const { table, records } = reportedShards(
+    map,
+    reports,
+    ({ epoch }, record) => record.becomes !== undefined && record.epoch === epoch,
+  );
+  if (!table) return DONE;
+  const partners = records.flatMap(
+    ({ becomes }) => (becomes?.kind === 'merge' && findShard(map, becomes.other)?.record) || [],
+  );
+  const done = [...new Set([...records, ...partners])].sort((a, b) =>
+    compareKeys(a.hashStart, b.hashStart),
+  );
+  const next = withShards(table, successors(done).map(startMove), done);
+  return { ...DONE, tables: [{ id: table.id, next }] };
 }
 
 function planned(table: Table, next: readonly ShardRecord[], nextShard: number): Change {

@@ -3,8 +3,9 @@ import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { isShardAtRest } from '../placement/rest.ts';
 import { recordWith } from '../records.ts';
-import type { ClusterMap, ShardRecord, Stream, Table, TableId } from '../types.ts';
-import { findShard, withShards } from './catalogue.ts';
+import type { ClusterMap, ShardRecord, Stream, Table } from '../types.ts';
+import { findShard } from './catalogue.ts';
+import { withShards } from './shard-list.ts';
 
 // A rollover replaces a shard by one with the same range in the same group. It only serves to end the shard's segment of a stream (Y9).
 
@@ -61,17 +62,22 @@ export function rollOverShards(
   const { map } = state;
   if (hasTooManySegments(map)) return refused('the map has too many closed shards of streams');
   let { nextShard } = state;
-  const changed = new Map<TableId, Table>();
+  const changed = new Map<Table, ShardRecord[]>();
   for (const { shard, epoch } of shards) {
     const { table, record } = findShard(map, shard) ?? {};
     const stream = recordWith(map.streams ?? [], table?.latestStream?.id);
     if (!table || !stream || !rollsOver(table, stream)) continue;
     if (record?.epoch !== epoch || !isShardAtRest(record)) continue;
     const next: ShardRecord = { ...record, becomes: { kind: 'rollover', into: [nextShard++] } };
-    changed.set(table.id, withShards(changed.get(table.id) ?? table, [next]));
+    const own = changed.get(table) ?? [];
+    changed.set(table, own);
+    own.push(next);
   }
   if (changed.size === 0) return DONE;
-  const tables = Array.from(changed, ([id, next]) => ({ id, next }));
+  const tables = Array.from(changed, ([table, own]) => ({
+    id: table.id,
+    next: withShards(table, own),
+  }));
   return { ...DONE, head: { nextShard }, tables };
 }
 

@@ -1,27 +1,35 @@
 import { supports } from '../../../base/levels/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
-import type { Command } from '../command.ts';
+import type { Command, Reports } from '../command.ts';
 import { recordWith, withRecordChanges } from '../records.ts';
+import { withListChanges } from '../sorted-lists.ts';
 import {
   type ClusterMap,
   type GroupId,
   type SegmentRecord,
   type ShardEpoch,
+  type ShardId,
   type ShardRecord,
   type Stream,
   streamPolicyRevision,
   type Table,
   type TableId,
 } from '../types.ts';
+import { findShard } from './catalogue.ts';
+import { type ShardChanges, shardsToFollow } from './shard-list.ts';
 
 // The streams of the map follow from its tables. Whichever command changes a table, the same change of the map closes the segments of
 // the shards that are gone and publishes their children (Y3).
 
-/** Extends a command's change with its effects on streams. `time` is the time of day at which the command was sent, if it has one. */
+/**
+ * Extends a command's change with its effects on streams.
+ * `time` is the time of day at which the command was sent, if it has one. `isRebuilt` says that the streams may not fit the tables of the state.
+ */
 export function withStreams(
   state: ControllerState,
   change: Change,
   time: number | undefined,
+  isRebuilt = false,
 ): Change {
   const { head, tables: changed = [], outcome } = change;
   const { level, streams: known = [] } = head?.map ?? state.map;
@@ -43,10 +51,13 @@ export function withStreams(
       const guarded = streams.flatMap((one) => (one.table === id ? { ...one, guard } : []));
       streams = withRecordChanges(streams, { changed: guarded, gone: [] });
     }
-    const followed = streamsOf(streams, id).map((one) => following(one, before, table, time));
+    const changes = isRebuilt ? undefined : shardsToFollow(state.map.level, before, table);
+    const followed = streamsOf(streams, id).map((one) =>
+      following(one, { before, table, changes }, time),
+    );
     if (table?.spec.stream && table.status !== 'DELETING' && !followed.some(isOn)) {
       const made = newStream(nextShard++, table, table.spec.stream, streams, time);
-      const stream = following(made, undefined, table, made.createdAt, before === undefined);
+      const stream = following(made, { table }, made.createdAt, before === undefined);
       followed.push(stream);
       tables.set(id, { ...table, latestStream: { id: made.id, createdAt: made.createdAt } });
     }
@@ -66,25 +77,27 @@ export function withStreams(
 /** The shards write their changes to the stream, or they have stopped to do so. */
 export function segmentsSettled(
   { map }: ControllerState,
-  command: Command<'segments-settled'>,
+  reports: Reports<'segments-settled'>,
 ): Change {
-  const stream = recordWith(map.streams ?? [], command.stream);
+  const [{ stream: id, isOn: isOnNow }] = reports;
+  const stream = recordWith(map.streams ?? [], id);
   const table = recordWith(map.tables, stream?.table);
-  if (!stream || !table || table.status === 'DELETING' || isOn(stream) !== command.isOn)
-    return DONE;
-  const named = new Set(command.shards.map(nameOf));
-  // The successors of a shard that moves or splits may have records already, and need segments of their own.
-  const changing = new Set(
-    table.shards.filter((one) => one.movingTo !== 0 || one.becomes).map(idOf),
+  if (!stream || !table || table.status === 'DELETING' || isOn(stream) !== isOnNow) return DONE;
+  const times = new Map(
+    reports.flatMap(({ shards, time }) => shards.map((shard) => [nameOf(shard), time] as const)),
   );
-  const segments = stream.segments.map((segment): SegmentRecord => {
-    const name = nameOf(segment);
-    if (!named.has(name) || !isUnsettled(stream, segment)) return segment;
-    if (command.isOn) return { ...segment, state: 'open' };
-    return changing.has(name) ? segment : closed(segment, command.time);
+  const ids = new Set(reports.flatMap(({ shards }) => shards.map(({ shard }) => shard)));
+  const changed = stream.segments.flatMap((segment): SegmentRecord[] => {
+    const time = ids.has(segment.shard) ? times.get(nameOf(segment)) : undefined;
+    if (time === undefined || !isUnsettled(stream, segment)) return [];
+    if (isOnNow) return [{ ...segment, state: 'open' }];
+    // The successors of a shard that moves or splits may have records already, and need segments of their own.
+    const shard = findShard(map, segment.shard)?.record;
+    const isChanging = shard?.epoch === segment.epoch && (shard.movingTo !== 0 || shard.becomes);
+    return isChanging ? [] : [closed(segment, time)];
   });
-  if (segments.every((segment, i) => segment === stream.segments[i])) return DONE;
-  return changeOf(map, [withStatus({ ...stream, segments }, table)], []);
+  if (changed.length === 0) return DONE;
+  return changeOf(map, [withStatus(withSegments(stream, changed), table)], []);
 }
 
 export function setStreamPolicy(
@@ -169,18 +182,37 @@ function newStream(
   return { ...names, view, createdAt: earliest, status: 'ENABLING', segments: [] };
 }
 
+/** A change of a table. Without `changes`, all of its shards are looked at. */
+interface TableChange {
+  readonly before?: Table | undefined;
+  readonly table: Table | undefined;
+  readonly changes?: ShardChanges | undefined;
+}
+
 /** The stream after its table has changed. The shards of a new table have their settings before they take a write. */
 function following(
   stream: Stream,
-  before: Table | undefined,
-  table: Table | undefined,
+  { before, table, changes }: TableChange,
   time: number | undefined,
   isNewTable = false,
 ): Stream {
   const isWanted = isOn(stream) && !isDeleted(table) && table?.spec.stream === stream.view;
-  const shards = new Map(table?.shards.map((shard) => [idOf(shard), shard]));
-  const open = stream.segments.filter(({ state }) => state !== 'closed');
-  const known = new Set(stream.segments.map(nameOf));
+  // The end of a stream concerns all its segments. Any other change concerns only those of the shards that have changed.
+  const isPartial = changes && isWanted === isOn(stream) && isDeleted(before) === isDeleted(table);
+  const { added, removed } = isPartial
+    ? changes
+    : { added: table?.shards ?? [], removed: before?.shards ?? [] };
+  if (isPartial && added.length + removed.length === 0) return stream;
+  const ids = new Set([...added, ...removed].map(({ id }) => id));
+  const concerned = stream.segments.filter(({ shard }) => !isPartial || ids.has(shard));
+  const shards = new Map(added.map((shard) => [idOf(shard), shard]));
+  const open = new Map<ShardId, SegmentRecord[]>();
+  for (const segment of concerned) {
+    if (segment.state !== 'closed')
+      open.set(segment.shard, [...(open.get(segment.shard) ?? []), segment]);
+  }
+  const plans = new Map(removed.flatMap(({ id, becomes }) => (becomes ? [[id, becomes]] : [])));
+  const known = new Set(concerned.map(nameOf));
   const born: SegmentRecord[] = [];
   let bornAt = stream.segments.at(-1)?.bornAt ?? 0;
   const now = Math.floor(time ?? Math.max(bornAt, stream.createdAt));
@@ -193,14 +225,12 @@ function following(
     if (known.has(name)) continue;
     // The shards of a merge that was planned before the stream have had no records.
     const parent =
-      open.find((one) => one.shard === shard && one.epoch === epoch - 1) ??
-      open.find(
-        (one) => parents.length === 1 && one.shard === parents[0] && !shards.has(nameOf(one)),
-      );
+      open.get(shard)?.find((one) => one.epoch === epoch - 1) ??
+      open.get(parents[0] ?? 0)?.find((one) => parents.length === 1 && !shards.has(nameOf(one)));
     const state = parent?.state ?? (isNewTable ? 'open' : 'opening');
     if (parent || isWanted) add({ shard, epoch, group, state, parent: parent && refOf(parent) });
   }
-  const segments = stream.segments.map((segment): SegmentRecord => {
+  const segments = concerned.map((segment): SegmentRecord => {
     if (segment.state === 'closed') return segment;
     const shard = shards.get(nameOf(segment));
     if (!shard) {
@@ -211,16 +241,19 @@ function following(
     }
     if (!isWanted && !takesWrites(shard)) return closed(segment, now);
     // The deletion ends a split or rollover in the map, but the group may have made it.
-    const becomes = isDeleted(table)
-      ? before?.shards.find(({ id }) => id === shard.id)?.becomes
-      : undefined;
+    const becomes = isDeleted(table) ? plans.get(shard.id) : undefined;
     if (becomes && becomes.kind !== 'merge') return { ...segment, splitsInto: becomes.into };
     return shard.group === segment.group ? segment : { ...segment, group: shard.group };
   });
   const status = isWanted ? stream.status : 'DISABLING';
-  const next = withStatus({ ...stream, status, segments: [...segments, ...born] }, table);
-  const isSame = born.length === 0 && segments.every((one, i) => one === stream.segments[i]);
-  return isSame && next.status === stream.status ? stream : next;
+  const changed = [...segments.filter((one, i) => one !== concerned[i]), ...born];
+  const next = withStatus(withSegments({ ...stream, status }, changed), table);
+  return changed.length === 0 && next.status === stream.status ? stream : next;
+}
+
+function withSegments(stream: Stream, changed: readonly SegmentRecord[]): Stream {
+  const segments = withListChanges(stream.segments, { changed, gone: [] }, ({ bornAt }) => bornAt);
+  return { ...stream, segments };
 }
 
 function isDeleted(table: Table | undefined): boolean {
@@ -233,9 +266,15 @@ function takesWrites({ state, group }: ShardRecord): boolean {
 }
 
 function withStatus(stream: Stream, table: Table | undefined): Stream {
-  const writing = new Set(table?.shards.filter(takesWrites).map(idOf));
-  const waits = (one: SegmentRecord) => isUnsettled(stream, one) && writing.has(nameOf(one));
-  if (stream.segments.some(waits)) return stream;
+  if (stream.status === 'ENABLED') return stream;
+  const unsettled = new Map<ShardId, number[]>();
+  for (const segment of stream.segments) {
+    if (isUnsettled(stream, segment))
+      unsettled.set(segment.shard, [...(unsettled.get(segment.shard) ?? []), segment.epoch]);
+  }
+  const waits = (one: ShardRecord) =>
+    takesWrites(one) && unsettled.get(one.id)?.includes(one.epoch);
+  if (table?.shards.some(waits)) return stream;
   return { ...stream, status: isOn(stream) ? 'ENABLED' : 'DISABLED' };
 }
 

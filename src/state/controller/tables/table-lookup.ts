@@ -1,8 +1,10 @@
 import { firstNotBelow } from '../../../base/collections/index.ts';
 import type { HashRange } from '../../item/index.ts';
-import { isTableAtRest } from '../placement/rest.ts';
+import { isShardAtRest, isTableChanging } from '../placement/rest.ts';
 import { type RecordChanges, recordChanges, recordWith, withRecordChanges } from '../records.ts';
-import type { GroupId, ShardId, Table, TableId } from '../types.ts';
+import { compareKeys } from '../sorted-lists.ts';
+import type { GroupId, ShardId, ShardRecord, Table, TableId } from '../types.ts';
+import { shardChanges } from './shard-list.ts';
 
 /** Lists that were made from one another share a lookup. */
 const LOOKUPS = new WeakMap<readonly Table[], TableLookup>();
@@ -50,6 +52,9 @@ class TableLookup {
   /** In the order of `isBefore`. */
   readonly #byName: Table[] = [];
   readonly #byShard = new Map<ShardId, TableId>();
+  readonly #records = new Map<ShardId, ShardRecord>();
+  /** The shards that are not at rest, by their tables. */
+  readonly #restless = new Map<TableId, Set<ShardRecord>>();
   readonly #indexes = new Map<TableId, Set<Table>>();
   readonly #changing = new Set<Table>();
   readonly #replicated = new Set<Table>();
@@ -76,6 +81,21 @@ class TableLookup {
 
   withShard(shard: ShardId): Table | undefined {
     return recordWith(this.#tables, this.#byShard.get(shard));
+  }
+
+  shard(id: ShardId): ShardRecord | undefined {
+    return this.#records.get(id);
+  }
+
+  /** The shards of a table that are not at rest, in the order of their hashes. Only those are sorted for which `isWanted` is true. */
+  restless(table: TableId, isWanted: (shard: ShardRecord) => boolean = () => true): ShardRecord[] {
+    const found = [...(this.#restless.get(table) ?? [])].filter(isWanted);
+    return found.sort((a, b) => compareKeys(a.hashStart, b.hashStart));
+  }
+
+  /** Whether all shards of all tables are at rest. */
+  get areShardsAtRest(): boolean {
+    return this.#restless.size === 0;
   }
 
   hasUuid(uuid: string): boolean {
@@ -132,9 +152,10 @@ class TableLookup {
     const { changed, gone } = recordChanges(this.#tables, tables);
     for (const id of [...gone, ...changed.map((table) => table.id)]) {
       const old = recordWith(this.#tables, id);
+      const next = recordWith(tables, id);
       if (old) this.#count(old, -1);
-      if (old && recordWith(tables, id)?.spec.name !== old.spec.name)
-        this.#byName.splice(this.#placeOf(old), 1);
+      this.#countShards(id, old, next);
+      if (old && next?.spec.name !== old.spec.name) this.#byName.splice(this.#placeOf(old), 1);
     }
     // In this order, the tables of a first list are appended.
     for (const table of changed.toSorted((a, b) => (isBefore(a, b) ? -1 : 1))) {
@@ -151,18 +172,40 @@ class TableLookup {
     return firstNotBelow(this.#byName, (other) => isBefore(other, table));
   }
 
-  /** Adds or removes a table everywhere but among the names. */
+  #countShards(table: TableId, old: Table | undefined, next: Table | undefined): void {
+    const [wasLiving, isLiving] = [old?.status !== 'DELETING', next?.status !== 'DELETING'];
+    const { added, removed } =
+      wasLiving === isLiving
+        ? shardChanges(old, next)
+        : { added: next?.shards ?? [], removed: old?.shards ?? [] };
+    const restless = this.#restless.get(table) ?? new Set();
+    for (const shard of removed) {
+      // After `nodes forget`, a map of another history may have the id in another table.
+      if (this.#byShard.get(shard.id) === table) {
+        this.#byShard.delete(shard.id);
+        this.#records.delete(shard.id);
+      }
+      restless.delete(shard);
+      if (wasLiving) add(this.#homes, shard.home, -1);
+    }
+    for (const shard of added) {
+      this.#byShard.set(shard.id, table);
+      this.#records.set(shard.id, shard);
+      if (!isShardAtRest(shard)) restless.add(shard);
+      if (isLiving) add(this.#homes, shard.home, 1);
+    }
+    if (restless.size > 0) this.#restless.set(table, restless);
+    else this.#restless.delete(table);
+  }
+
+  /** Adds or removes a table everywhere but among the names and the shards. */
   #count(table: Table, sign: 1 | -1): void {
-    const { uuid, status, shards, indexOf } = table;
+    const { uuid, shards, indexOf } = table;
     const change = sign > 0 ? 'add' : 'delete';
     add(this.#uuids, uuid, sign);
     add(this.#sizes, shards.length, sign);
-    for (const { id, home } of shards) {
-      if (sign > 0) this.#byShard.set(id, table.id);
-      else this.#byShard.delete(id);
-      if (status !== 'DELETING') add(this.#homes, home, sign);
-    }
-    if (!isTableAtRest(table)) this.#changing[change](table);
+    if (sign < 0 || isTableChanging(table) || this.#restless.has(table.id))
+      this.#changing[change](table);
     if (table.replication) this.#replicated[change](table);
     if (indexOf === undefined && table.spec.encryption) this.#withSse += sign;
     if (indexOf === undefined) return;

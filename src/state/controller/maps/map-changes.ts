@@ -1,8 +1,8 @@
-import { MalformedError } from '../../base/bytes/index.ts';
-import { type FeatureLevel, FIRST_LEVEL } from '../../base/levels/index.ts';
-import type { BackupState } from './backups/backup-types.ts';
-import { type RecordChanges, recordChanges, withRecordChanges } from './records.ts';
-import { withTableChanges } from './tables/table-lookup.ts';
+import { MalformedError } from '../../../base/bytes/index.ts';
+import { type FeatureLevel, FIRST_LEVEL } from '../../../base/levels/index.ts';
+import type { BackupState } from '../backups/backup-types.ts';
+import { type RecordChanges, recordChanges, withRecordChanges } from '../records.ts';
+import { withTableChanges } from '../tables/table-lookup.ts';
 import type {
   AccessKey,
   ClusterMap,
@@ -12,7 +12,7 @@ import type {
   RemovedNode,
   Stream,
   Table,
-} from './types.ts';
+} from '../types.ts';
 
 export const EMPTY_MAP: ClusterMap = {
   number: 0,
@@ -29,8 +29,8 @@ export const EMPTY_MAP: ClusterMap = {
 export type MapVersion = Pick<ClusterMap, 'number' | 'digest'>;
 
 /**
- * The changes that turn the map `from` into the map `number`. If `from` is 0, this is the complete map. Everything that is not
- * included stays the same.
+ * What builds before 0.7.0 send and expect instead of a `MapDelta`: the whole records that differ between the maps `from` and `number`. If
+ * `from` is 0, this is the complete map. Everything that is not included stays the same.
  */
 export interface MapChanges extends MapVersion {
   readonly from: ConfigNumber;

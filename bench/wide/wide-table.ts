@@ -1,0 +1,81 @@
+import { mkdtempSync } from 'node:fs';
+import { join } from 'node:path';
+import { ITEMS, keyOf, put, TABLE, write } from '../growth/data.ts';
+import type { Build, Run } from '../harness/run.ts';
+import { each } from '../load/loops.ts';
+import { Cluster, poll } from '../systems/cluster.ts';
+
+export const NODES = 4;
+export const GROUPS = 16;
+
+type ShownShard = { readonly id: number; readonly group: number };
+
+/** Four real nodes with a table of few items and many shards, in 16 groups. */
+export class WideTable {
+  readonly cluster: Cluster;
+
+  constructor(run: Run, build: Build) {
+    const store = mkdtempSync(join(run.directory, 'store-'));
+    this.cluster = new Cluster(build, run.directory, NODES, ['--backup-store', store]);
+  }
+
+  /** Starts the nodes, and makes a table that has one shard in each group. */
+  async start(): Promise<void> {
+    const { cluster } = this;
+    await cluster.start();
+    const names = cluster.nodes.map(({ name }) => name);
+    const groups = Array.from({ length: GROUPS - NODES }, (_, i) => ({
+      id: NODES + 1 + i,
+      nodes: [0, 1, 2].map((k) => names[(i + k) % NODES]),
+    }));
+    await cluster.command({ kind: 'join', groups });
+    await cluster.alter('CreateTable', TABLE, {
+      BillingMode: 'PAY_PER_REQUEST',
+      KeySchema: [
+        { AttributeName: 'pk', KeyType: 'HASH' },
+        { AttributeName: 'sk', KeyType: 'RANGE' },
+      ],
+      AttributeDefinitions: [
+        { AttributeName: 'pk', AttributeType: 'S' },
+        { AttributeName: 'sk', AttributeType: 'N' },
+      ],
+    });
+    await write(cluster, ITEMS, (i) => put(keyOf(i)));
+    await this.growTo(GROUPS);
+    for (const [at, { id }] of (await this.shards()).entries())
+      await cluster.command({ kind: 'move-shard', shard: id, to: at + 1 });
+    await cluster.rest();
+  }
+
+  async shards(): Promise<readonly ShownShard[]> {
+    return (await this.cluster.status(`table=${TABLE}`)).tables[0]?.shards ?? [];
+  }
+
+  /** Splits all shards until the table has this many. */
+  async growTo(count: number): Promise<void> {
+    for (let shards = await this.shards(); shards.length < count; shards = await this.shards())
+      await this.split(shards.slice(0, count - shards.length), 32);
+  }
+
+  async split(shards: readonly ShownShard[], atOnce: number): Promise<void> {
+    await each(shards.length, atOnce, (i) =>
+      this.cluster.command({ kind: 'split-shard', shard: shards[i]?.id }),
+    );
+    await this.cluster.rest();
+  }
+
+  /** Resolves with the ARN of a complete backup. */
+  async backUp(): Promise<string> {
+    type Details = { readonly BackupArn: string; readonly BackupStatus: string };
+    const { client } = this.cluster;
+    const request = { TableName: TABLE, BackupName: 'wide' };
+    const { BackupArn } = (await client.ask<{ BackupDetails: Details }>('CreateBackup', request))
+      .BackupDetails;
+    type Described = { readonly BackupDescription: { readonly BackupDetails: Details } };
+    const isComplete = async () =>
+      (await client.ask<Described>('DescribeBackup', { BackupArn })).BackupDescription.BackupDetails
+        .BackupStatus === 'AVAILABLE';
+    await poll('the backup is complete', isComplete, 50);
+    return BackupArn;
+  }
+}

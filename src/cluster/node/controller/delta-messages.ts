@@ -1,0 +1,134 @@
+import { utf8 } from '../../../base/bytes/index.ts';
+import type { Buggify, Clock } from '../../../base/ports/index.ts';
+import type { ListDelta, MapDelta, MapVersion } from '../../../state/controller/index.ts';
+
+/** A message ends with the slice that makes its JSON longer than this. It then takes about a millisecond to encode and to parse. */
+const MESSAGE_LENGTH = 256 * 1024;
+/** The elements that are encoded at a time. A table with 20 indexes, its tags and a policy has about 100 KB, and a shard 150 bytes. */
+const SLICE = 32;
+/** A delta is forgotten when no node has asked for it for this long, in milliseconds. It is given to further nodes for as long. */
+const KEPT_MS = 5_000;
+/** The number of deltas of one message that are kept. Watchers ask for the same few. */
+const SHORT_MAX = 4;
+
+/** The place at which a message begins: the name of its delta, a list, and a position among the elements and then the keys of that list. */
+export type DeltaCursor = readonly [delta: string, list: number, at: number];
+
+/** A part of a delta. Only the first one has `rest`. */
+export interface DeltaMessage extends MapDelta {
+  readonly kind: 'delta';
+  /** Undefined in the last message. */
+  readonly next?: DeltaCursor;
+}
+
+interface Kept {
+  readonly name: string;
+  readonly delta: MapDelta;
+  readonly madeAt: number;
+  askedAt: number;
+  /** Its first message. All are kept only of a complete map, which hundreds of nodes may ask for after a power cut. */
+  readonly messages: Map<string, Uint8Array>;
+}
+
+/** Cuts the deltas of maps into messages, and keeps them while their receivers ask for one after the other. */
+export class DeltaMessages {
+  readonly #clock: Clock;
+  readonly #buggify: Buggify;
+  readonly #short = new Map<string, Uint8Array>();
+  readonly #long = new Map<string, Kept>();
+  /** The last long delta that has a complete map. */
+  #complete: Kept | undefined;
+
+  constructor(clock: Clock, buggify: Buggify) {
+    this.#clock = clock;
+    this.#buggify = buggify;
+  }
+
+  /**
+   * The first message of the delta between two maps. If that takes several messages, it may lead to a map that is a few seconds older, so
+   * that its receiver must ask again afterwards.
+   */
+  first(known: MapVersion, map: MapVersion, deltaOf: () => MapDelta): Uint8Array {
+    const short = this.#short.get(nameOf(known, map));
+    if (short) return short;
+    const delta = this.#long.get(nameOf(known, map))?.delta ?? deltaOf();
+    const name = nameOf(delta.from === 0 ? { number: 0, digest: 0 } : known, map);
+    const now = this.#clock.monotonic();
+    const complete = delta.from === 0 ? this.#complete : undefined;
+    const isShared =
+      complete && now - complete.madeAt < KEPT_MS && complete.delta.number > known.number;
+    const kept = isShared ? complete : this.#long.get(name);
+    if (kept) return this.#message(kept, 0, 0);
+    const { bytes, isLast } = this.#encode(name, delta, 0, 0);
+    if (isLast) {
+      this.#short.set(name, bytes);
+      if (this.#short.size > SHORT_MAX) this.#short.delete(this.#short.keys().next().value ?? '');
+    } else
+      this.#keep({ name, delta, madeAt: now, askedAt: now, messages: new Map([['0 0', bytes]]) });
+    return bytes;
+  }
+
+  /** Undefined if the delta is forgotten. */
+  next([name, list, at]: DeltaCursor): Uint8Array | undefined {
+    const kept = this.#long.get(name);
+    return kept && this.#message(kept, list, at);
+  }
+
+  #keep(kept: Kept): void {
+    this.#long.set(kept.name, kept);
+    if (kept.delta.from === 0) {
+      this.#complete?.messages.clear();
+      this.#complete = kept;
+    }
+    const forgetIfUnused = () => {
+      const leftMs = kept.askedAt + KEPT_MS - this.#clock.monotonic();
+      if (leftMs > 0) {
+        this.#clock.after(leftMs, forgetIfUnused);
+        return;
+      }
+      this.#long.delete(kept.name);
+      if (this.#complete === kept) this.#complete = undefined;
+    };
+    forgetIfUnused();
+  }
+
+  #message(kept: Kept, list: number, at: number): Uint8Array {
+    kept.askedAt = this.#clock.monotonic();
+    const place = `${list} ${at}`;
+    const bytes = kept.messages.get(place) ?? this.#encode(kept.name, kept.delta, list, at).bytes;
+    if (kept === this.#complete) kept.messages.set(place, bytes);
+    return bytes;
+  }
+
+  #encode(name: string, { lists, rest, ...versions }: MapDelta, first: number, from: number) {
+    const isSmall = this.#buggify('controller: small messages');
+    const [size, lengthMax] = isSmall ? [2, 512] : [SLICE, MESSAGE_LENGTH];
+    const slices: string[] = [];
+    let [list, at, length] = [first, from, 0];
+    for (let all = lists[list]; all && length < lengthMax; all = lists[list]) {
+      const text = JSON.stringify(sliceOf(all, at, at + size));
+      slices.push(text);
+      length += text.length;
+      at += size;
+      if (at >= all.changed.length + all.gone.length) [list, at] = [list + 1, 0];
+    }
+    const isLast = list >= lists.length;
+    const head: Omit<DeltaMessage, 'lists'> = {
+      kind: 'delta',
+      ...versions,
+      rest: first === 0 && from === 0 ? rest : undefined,
+      ...(!isLast && { next: [name, list, at] }),
+    };
+    const text = `${JSON.stringify(head).slice(0, -1)},"lists":[${slices.join()}]}`;
+    return { bytes: utf8(text), isLast };
+  }
+}
+
+function nameOf(known: MapVersion, map: MapVersion): string {
+  return `${known.number} ${known.digest} ${map.number} ${map.digest}`;
+}
+
+function sliceOf({ name, changed, gone }: ListDelta, from: number, to: number): ListDelta {
+  const [first, end] = [from, to].map((at) => Math.max(0, at - changed.length));
+  return { name, changed: changed.slice(from, to), gone: gone.slice(first, end) };
+}
