@@ -157,6 +157,10 @@ export const FEATURES = {
     'the controller and the nodes store long lists in parts, and the map lacks the files of backups in progress',
   ],
   'command-batches': [9, 'the controller applies many reports of shards and groups as one change'],
+  'bounded-plans': [
+    9,
+    'the placement is planned in short steps, and a new index of a wide table is wide from its beginning',
+  ],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -19,7 +19,7 @@
  * | which streams exist, and their segments                    | streams.ts                                              |
  * | which tables have replicas in other regions                | regions/, beginning with replicas.ts                    |
  * | which nodes belong to the cluster                          | nodes.ts, with hosts.ts for the nodes of one machine    |
- * | which nodes have the replicas of a group                   | spread.ts decides, steps.ts and members.ts carry it out |
+ * | which nodes have the replicas of a group                   | spread.ts plans,   steps.ts and members.ts carry it out |
  * | the first groups of a cluster, the first shards of a table | placement.ts                                            |
  * | how a map is stored and sent                               | maps/, beginning with pieces.ts                         |
  * | which map follows the loss of a majority                   | rebuild/, beginning with rebuild-state.ts               |
@@ -90,6 +90,7 @@ export { type ListDelta, type MapDelta, withDelta } from './maps/map-delta.ts';
 export { type Patch, patchBetween, patched } from './maps/patches.ts';
 export { RecentMaps } from './maps/recent-maps.ts';
 export { balance } from './placement/balance.ts';
+export { arrivingOf, type Step } from './placement/board.ts';
 export {
   countHosts,
   crowding,
@@ -109,7 +110,7 @@ export {
   shardsOfNewTable,
 } from './placement/placement.ts';
 export { awaitsCopy, changesIndexes, isShardAtRest } from './placement/rest.ts';
-export { arrivingOf, nextSteps, type Step } from './placement/spread.ts';
+export { nextSteps } from './placement/spread.ts';
 export {
   canSplit,
   coldPairs,

@@ -1,5 +1,4 @@
 import {
-  type ClusterMap,
   encodeControllerCommand,
   type NodeName,
   nextSteps,
@@ -47,11 +46,8 @@ export class Placer {
   #polledAt = -Infinity;
   #term = 0;
   #isBusy = false;
-  /**
-   * The last map for which there was nothing to do while every node was up. This is the usual case, and thousands of groups need not be
-   * checked again.
-   */
-  #evenMap: ClusterMap | undefined;
+  /** The last members and troubles for which there was nothing to do. This is the usual case, and thousands of groups need not be checked again. */
+  #even: readonly unknown[] = [];
 
   constructor(options: PlacerOptions) {
     this.#options = options;
@@ -82,16 +78,20 @@ export class Placer {
     const { identity, fatal, replaceAfterMs = REPLACE_AFTER_MS } = this.#options.node;
     const isUp = (name: NodeName) => name === identity.name || this.#options.peers.isUp(name);
     const names = map.nodes.map(({ name }) => name);
-    for (const name of this.#heardAt.keys()) if (!names.includes(name)) this.#heardAt.delete(name);
+    const members = new Set(names);
+    for (const name of this.#heardAt.keys()) if (!members.has(name)) this.#heardAt.delete(name);
     for (const name of names) {
       if (isUp(name) || !this.#heardAt.has(name)) this.#heardAt.set(name, now);
     }
     const down = names.filter((name) => !isUp(name));
     const dead = down.filter((name) => now - (this.#heardAt.get(name) ?? now) >= replaceAfterMs);
     this.#replaced = this.#replaced.filter((name) => dead.includes(name));
-    if (this.#isBusy || (down.length === 0 && map === this.#evenMap)) return;
+    // Only a retiring group waits for the shards.
+    const tables = map.groups.some(({ retiring }) => retiring) && map.tables;
+    const facts = [map.nodes, map.groups, map.level, map.leaderZone, tables, `${down} / ${dead}`];
+    if (this.#isBusy || facts.every((fact, at) => fact === this.#even[at])) return;
     if (nextSteps(map, { down, dead }).length === 0) {
-      if (down.length === 0) this.#evenMap = map;
+      this.#even = facts;
       return;
     }
     this.#isBusy = true;

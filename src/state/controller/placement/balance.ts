@@ -104,12 +104,18 @@ function bestMove(
 ): { readonly shard: WeighedShard; readonly from: Load; readonly to: Load } | undefined {
   const to = loads.reduce((a, b) => (b.weight < a.weight ? b : a));
   const sources = loads.filter(({ weight }) => weight - to.weight > leastGap);
-  sources.sort((a, b) => b.weight - a.weight || a.group - b.group);
-  for (const from of sources) {
+  for (const from of heaviestFirst(sources)) {
     const shard = choose(from, to);
     if (shard) return { shard, from, to };
   }
   return undefined;
+}
+
+/** The first one usually has a suitable shard, so that the others are sorted only if it has none. They are in the order of their groups. */
+function* heaviestFirst(loads: readonly Load[]): Iterable<Load> {
+  if (loads.length === 0) return;
+  yield loads.reduce((a, b) => (b.weight > a.weight ? b : a));
+  yield* loads.toSorted((a, b) => b.weight - a.weight || a.group - b.group).slice(1);
 }
 
 /** Returns the shard that leaves the smallest difference. Ties go to the first of the shards that spread their tables best. */

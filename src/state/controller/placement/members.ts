@@ -2,9 +2,9 @@ import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith, withRecordChanges } from '../records.ts';
 import { type GroupRecord, NO_GROUP } from '../types.ts';
+import { arrivingOf } from './board.ts';
 import { crowding } from './hosts.ts';
 import { controllerGroup, initialGroups } from './placement.ts';
-import { arrivingOf } from './spread.ts';
 import { replaced, stateAfter } from './steps.ts';
 
 export function form({ map }: ControllerState, command: Command<'form'>): Change {

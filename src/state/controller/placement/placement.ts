@@ -110,10 +110,14 @@ export function shardsOfNewTable(
   { nodes, groups, tables, level }: Layout,
   added: readonly Table[] = [],
 ): number {
-  const joined = groups.filter((group) => group.joined).length;
+  const joined = joinedCount({ groups });
   const shards = added.reduce((sum, table) => sum + table.shards.length, lookupOf(tables).shards);
   const isWide = supports(level, 'wide-tables') && shards < FEW_SHARDS_PER_NODE * nodes.length;
   return Math.max(1, Math.min(joined, Math.max(NARROW_TABLE_SHARDS, isWide ? nodes.length : 0)));
+}
+
+export function joinedCount({ groups }: Pick<ClusterMap, 'groups'>): number {
+  return groups.reduce((count, { joined }) => count + Number(joined), 0);
 }
 
 function leastLoaded(

@@ -1,4 +1,5 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
+import { supports } from '../../../base/levels/index.ts';
 import { archivingGroups } from '../backups/archives.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
@@ -14,19 +15,27 @@ import {
   type Table,
 } from '../types.ts';
 import { assigned } from './assignment.ts';
+import { newestOf, type Step } from './board.ts';
 import { crowding } from './hosts.ts';
 import { newGroup, REPLICAS, replicaOn } from './placement.ts';
-import { newestOf, nextSteps, nodesOfNewGroup, type Step } from './spread.ts';
+import { nextSteps, nodesOfNewGroup } from './spread.ts';
 
 /** Takes the next steps of the placement in order. They depend only on the state, so that a repeated command does no harm. */
 export function place(state: ControllerState, { down, dead }: Command<'place'>): Change {
   let now = state;
   const changed = new Map<number, { id: number; next: Table | undefined }>();
   const steps = nextSteps(state.map, { down, dead });
-  for (const step of steps) {
-    const change = taken(now, step);
+  const take = (change: Change) => {
     for (const table of change.tables ?? []) changed.set(table.id, table);
     now = stateAfter(now, change);
+  };
+  // The assignment goes through all shards, so that from level 9 on it is done once for all new groups.
+  const last = steps.findLast(({ kind }) => kind === 'new-group');
+  const isOnce = supports(state.map.level, 'bounded-plans');
+  for (const step of steps) {
+    take(taken(now, step));
+    if (step.kind === 'new-group' && (step === last || !isOnce))
+      take(assigned(now, now.map.groups, {}));
   }
   if (steps.length === 0) return DONE;
   return { ...DONE, head: now, tables: [...changed.values()] };
@@ -149,12 +158,13 @@ function withNewGroup(state: ControllerState, names: readonly NodeName[]): Chang
     node.name === names[0] ? { ...node, group: nextGroup } : node,
   );
   const { groups, ...counters } = withGroupOn(state, names);
-  return assigned({ ...state, map: { ...map, nodes } }, groups, counters);
+  return { ...DONE, head: { map: { ...map, nodes, groups }, ...counters } };
 }
 
 function withGroupOn({ map, nextGroup, nextReplica }: ControllerState, names: readonly NodeName[]) {
   const replicas = names.map((name, i) => replicaOn(nodeOf(map, name), nextReplica + i));
-  const groups = [...map.groups, newGroup(nextGroup, replicas)];
+  const changed = [newGroup(nextGroup, replicas)];
+  const groups = withRecordChanges(map.groups, { changed, gone: [] });
   return { groups, nextReplica: nextReplica + names.length, nextGroup: nextGroup + 1 };
 }
 

@@ -6,7 +6,7 @@ import { lookupOf } from '../tables/table-lookup.ts';
 import type { ShardThresholds } from '../thresholds.ts';
 import type { ClusterMap, GroupId, ShardId, ShardRecord, Table } from '../types.ts';
 import { stepsToBalance } from './balance.ts';
-import { shardsOfNewTable } from './placement.ts';
+import { joinedCount, shardsOfNewTable } from './placement.ts';
 import { isShardAtRest } from './rest.ts';
 
 /** The load that a shard puts on its group. */
@@ -85,8 +85,9 @@ export function canSplit(
 ): boolean {
   const { table, record } = findShard({ tables }, id) ?? {};
   if (!table || !record || !isShardAtRest(record)) return false;
-  const joined = groups.filter((group) => group.joined).length;
-  return splitReason === 'large' || table.shards.length < SHARDS_PER_GROUP * joined;
+  return (
+    splitReason === 'large' || table.shards.length < SHARDS_PER_GROUP * joinedCount({ groups })
+  );
 }
 
 /** How long a shard must be busy before it is split. A table that cannot use all nodes yet has several doublings ahead, and waits less. */
@@ -145,12 +146,14 @@ export function rebalancingMoves(
   const lookup = lookupOf(tables);
   if (weights.size < joined.reduce((sum, id) => sum + lookup.shardsAt(id), 0)) return [];
   const living = livingShards(tables);
-  if (living.some(({ shard }) => !weights.has(shard.id) || !joined.includes(shard.home))) return [];
+  const homes = new Set(joined);
+  if (living.some(({ shard }) => !weights.has(shard.id) || !homes.has(shard.home))) return [];
   const steady = groups
     .filter((group) => group.joined && !group.changing && !unmeasured?.has(group.id))
     .map(({ id }) => id);
   if (steady.length === 0) return [];
-  const movable = living.filter(({ shard }) => steady.includes(shard.home));
+  const steadyHomes = new Set(steady);
+  const movable = living.filter(({ shard }) => steadyHomes.has(shard.home));
   const shards = movable.map(({ table, shard }) => {
     const { id, home: group } = shard;
     const weight = LEAST + shareOf(weights.get(id) ?? NOTHING, thresholds);

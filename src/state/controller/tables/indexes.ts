@@ -1,7 +1,8 @@
+import { supports } from '../../../base/levels/index.ts';
 import { type HashRange, hasAllHashes, withRanges } from '../../item/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command, Reports } from '../command.ts';
-import { initialShards } from '../placement/placement.ts';
+import { initialShards, joinedCount, shardsOfNewTable } from '../placement/placement.ts';
 import { changesIndexes } from '../placement/rest.ts';
 import { recordWith } from '../records.ts';
 import type { ClusterMap, GlobalIndexSpec, ShardId, Table, TableId, TableSpec } from '../types.ts';
@@ -26,7 +27,17 @@ export function withIndexes(
   let { nextTable, nextShard } = ids;
   const indexTables: Table[] = [];
   const added = specs.map((spec): GlobalIndexSpec => {
-    const shards = initialShards(map, nextShard, undefined, [table, ...indexTables]);
+    const others = [table, ...indexTables];
+    // The entries of a wide table would otherwise all go to eight groups, until those have split their shards many times.
+    const wide = supports(map.level, 'bounded-plans')
+      ? Math.min(table.shards.length, map.nodes.length, joinedCount(map))
+      : 0;
+    const shards = initialShards(
+      map,
+      nextShard,
+      Math.max(wide, shardsOfNewTable(map, others)),
+      others,
+    );
     const { id: indexOf, uuid, createdAt } = table;
     indexTables.push({
       id: nextTable,
