@@ -84,3 +84,18 @@ test("[E16] [L4] the plan looks at the file system to which the engine's directo
   expect(stderr).toMatch(/needs 7\d MiB of free space on the file system of its engine/);
   expect(code).toBe(1);
 });
+
+test('[E16] [L4] the plan leaves each process of a host its reserve', async ({ skip }) => {
+  const fileSystem = makeSmallFileSystem('compaction-host', 700) ?? skip();
+  const more = ['--processes', '4', '--log-segment', '16'];
+  const { cluster, node, put } = await withNode(fileSystem, within(fileSystem), ...more);
+  await until('all processes are members, and no group changes', async () => {
+    const { nodes, groups } = await cluster.status();
+    return nodes.length === 4 && groups.every(({ changing, leader }) => leader && !changing);
+  });
+  fileSystem.fill(305 * MIB);
+  const { code, stderr } = await compactAt(node.httpPort).finished;
+  expect(stderr).toMatch(/needs 320 MiB of free space/);
+  expect(code).toBe(1);
+  expect(await put('kept', 'one')).toBe(200);
+});

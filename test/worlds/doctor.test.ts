@@ -112,6 +112,19 @@ test('the doctor judges room, files and certificates, and allows for slow answer
   const sparse = (usedBytes: number, reusableBytes: number) =>
     withFirst({ disk: { freeBytes: 30, sizeBytes: 100 }, engine: { usedBytes, reusableBytes } });
   expect(sparse(20, 40)).toMatch(/^warning: .* in the engine's file on n1 are free/);
+  const adviceWith = (usedBytes: number) => {
+    const more = {
+      disk: { freeBytes: 30, sizeBytes: 200 },
+      engine: { usedBytes, reusableBytes: 90 },
+    };
+    const nodes = status.nodes.map((node) => ({
+      ...node,
+      vitals: node.vitals && { ...node.vitals, ...more },
+    }));
+    return JSON.stringify(checkDisks({ ...status, nodes }));
+  };
+  expect(adviceWith(20)).toContain('`flotilla nodes compact n1`');
+  expect(adviceWith(40)).toContain('make room for a copy');
   expect([sparse(40, 20), sparse(1, 9)]).toEqual([undefined, undefined]);
   expect(withFirst({ disk: { freeBytes: 5, sizeBytes: 100 } })).toMatch(/^problem: .* 95 % full/);
   expect(withFirst({ logWrites: { meanMs: null, pendingMs: 9_000 } })).toMatch(
