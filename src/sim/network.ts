@@ -66,6 +66,9 @@ export class SimNetwork {
   readonly #wire: Wire;
   readonly #bound = new Map<string, Bound>();
   readonly #endpoints = new Set<Endpoint>();
+  readonly #endpointsOn = new Map<string, Set<Endpoint>>();
+  readonly #endpointsOf = new WeakMap<SimProcess, Set<Endpoint>>();
+  #sweepAt = 0;
   /** The directions that are cut, as `from>to`, with the time of the cut. */
   readonly #cuts = new Map<string, number>();
   readonly #off = new Set<string>();
@@ -139,8 +142,8 @@ export class SimNetwork {
     this.#cuts.delete(`${from}>${to}`);
     // TCP tries again after a pause that is about as long as it has waited already.
     const pause = this.#random.between(0, this.#time.now - since);
-    for (const endpoint of this.#endpoints) {
-      if (endpoint.machine === from && endpoint.peer?.machine === to) endpoint.pump(pause);
+    for (const endpoint of this.#endpointsOn.get(from) ?? []) {
+      if (endpoint.peer?.machine === to) endpoint.pump(pause);
     }
   }
 
@@ -218,16 +221,14 @@ export class SimNetwork {
   /** The machine has power again. It answers data for its old connections with a reset. */
   switchOn(machine: string): void {
     if (!this.#off.delete(machine)) return;
-    for (const endpoint of this.#endpoints) {
-      if (endpoint.peer?.machine === machine) endpoint.pump(0);
-    }
+    for (const endpoint of this.#endpointsOn.get(machine) ?? []) endpoint.peer?.pump(0);
   }
 
   #forget(process: SimProcess, end: (endpoint: Endpoint) => void): void {
     for (const [address, bound] of this.#bound) {
       if (bound.process === process) this.#bound.delete(address);
     }
-    for (const endpoint of this.#endpoints) if (endpoint.process === process) end(endpoint);
+    for (const endpoint of this.#endpointsOf.get(process) ?? []) end(endpoint);
   }
 
   #listen(process: SimProcess, address: string, accept: Bound['accept']): Promise<Listener> {
@@ -304,10 +305,31 @@ export class SimNetwork {
   }
 
   #endpoint(machine: string, process: SimProcess): Endpoint {
-    for (const old of this.#endpoints) if (isForgotten(old)) this.#endpoints.delete(old);
+    if (this.#endpoints.size >= this.#sweepAt) this.#sweep();
     const endpoint = new Endpoint(machine, process, this.#wire);
     this.#endpoints.add(endpoint);
+    this.#endpointsOf.set(
+      process,
+      (this.#endpointsOf.get(process) ?? new Set<Endpoint>()).add(endpoint),
+    );
+    this.#endpointsOn.set(
+      machine,
+      (this.#endpointsOn.get(machine) ?? new Set<Endpoint>()).add(endpoint),
+    );
     return endpoint;
+  }
+
+  /** Forgets closed connections whenever the number of endpoints has doubled. */
+  #sweep(): void {
+    for (const old of this.#endpoints) {
+      if (!isForgotten(old)) continue;
+      this.#endpoints.delete(old);
+      this.#endpointsOn.get(old.machine)?.delete(old);
+      this.#endpointsOf.get(old.process)?.delete(old);
+    }
+    for (const { accepted } of this.#bound.values())
+      for (const old of accepted) if (isForgotten(old)) accepted.delete(old);
+    this.#sweepAt = 2 * this.#endpoints.size;
   }
 
   #latency(from: string, to: string): number {

@@ -5,5 +5,6 @@
  */
 
 export { firstNotBelow } from './binary-search.ts';
+export { derived } from './derived.ts';
 export { FairQueue } from './fair-queue.ts';
 export { SequenceMap } from './sequence-map.ts';

@@ -27,6 +27,7 @@ export const BUGGIFY_SITES = [
   'link: a message of Raft comes twice',
   'link: a message of Raft comes late',
   'link: break the connection',
+  'link: quiet in a small cluster',
   'router: miss the answer',
   'router: tell the controller again',
   'node: ask by way of another',

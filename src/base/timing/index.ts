@@ -29,6 +29,8 @@ export const LINK_SILENCE_MS = 1_000;
 export const SUSPECT_LINK_TIMEOUT_MS = 2_000;
 /** After this long without data, any connection to a peer is closed, since it may be half open. */
 export const LINK_TIMEOUT_MS = 5_000;
+/** The interval of the keep-alives on a quiet link (R13). They find only the faults of this one link, since lookouts report all others. */
+export const QUIET_KEEP_ALIVE_MS = 4 * LINK_TIMEOUT_MS;
 
 // One attempt of a router.
 

@@ -1,15 +1,11 @@
 import type { Clock } from '../../base/ports/index.ts';
 import { LEADERLESS_MS, PROBATION_MS } from '../../base/timing/index.ts';
-import {
-  type ClusterMap,
-  type HostName,
-  holdersOf,
-  hostsIn,
-  type NodeName,
-} from '../../state/controller/index.ts';
+import type { ClusterMap, HostName, NodeName } from '../../state/controller/index.ts';
 import type { Peers } from '../wire/index.ts';
 import type { Health } from './hosting/health.ts';
 import type { Replicas } from './hosting/replicas.ts';
+import { Holdings } from './members/holdings.ts';
+import { hostFinder } from './members/node-lists.ts';
 
 /** A link that loses packets fails again and again. The peer's last report counts for this long, in milliseconds. */
 const REPORT_LIFE_MS = PROBATION_MS / 2;
@@ -39,12 +35,19 @@ export class Readiness {
   #sickness: string | undefined;
   /** When each peer was last seen to be healthy, while this node is not. */
   readonly #healthyAt = new Map<NodeName, number>();
-  #holders:
-    | { readonly map: ClusterMap; readonly byHost: readonly (readonly NodeName[])[] }
+  /** Those of the map, which may be older than the roster. */
+  readonly #holdings: Holdings;
+  #hosts:
+    | {
+        readonly nodes: object;
+        readonly holders: object;
+        readonly byHost: readonly (readonly NodeName[])[];
+      }
     | undefined;
 
   constructor(options: ReadinessOptions) {
     this.#options = options;
+    this.#holdings = new Holdings(options.self);
   }
 
   get isReady(): boolean {
@@ -106,17 +109,19 @@ export class Readiness {
 
   /** Only the hosts with replicas count. Drained and replaced hosts are ignored. */
   #mostHostsHave(matches: (node: NodeName) => boolean): boolean {
-    const map = this.#options.map();
-    if (this.#holders?.map !== map) this.#holders = { map, byHost: holdersByHost(map) };
-    const { byHost } = this.#holders;
-    return 2 * byHost.filter((nodes) => nodes.some(matches)).length > byHost.length;
+    const { nodes, groups } = this.#options.map();
+    this.#holdings.follow(groups);
+    const { holders } = this.#holdings;
+    if (this.#hosts?.nodes !== nodes || this.#hosts.holders !== holders)
+      this.#hosts = { nodes, holders, byHost: byHostOf(nodes, holders) };
+    const { byHost } = this.#hosts;
+    return 2 * byHost.filter((names) => names.some(matches)).length > byHost.length;
   }
 }
 
-function holdersByHost({ nodes, groups }: ClusterMap): NodeName[][] {
-  const hostOf = hostsIn(nodes);
+function byHostOf(nodes: ClusterMap['nodes'], holders: ReadonlySet<NodeName>): NodeName[][] {
+  const hostOf = hostFinder(nodes);
   const byHost = new Map<HostName, NodeName[]>();
-  for (const name of new Set(groups.flatMap(holdersOf)))
-    byHost.set(hostOf(name), [...(byHost.get(hostOf(name)) ?? []), name]);
+  for (const name of holders) byHost.set(hostOf(name), [...(byHost.get(hostOf(name)) ?? []), name]);
   return [...byHost.values()];
 }

@@ -1,3 +1,5 @@
+import { hostIn } from '../../base/addresses/index.ts';
+
 export interface PeerAddress {
   readonly name: string;
   /** `host:port` of the node's listener for other nodes. */
@@ -16,6 +18,7 @@ export class AddressBook {
   readonly #given: ReadonlyMap<string, string>;
   readonly #mapped = new Map<string, string>();
   readonly #said = new Map<string, string>();
+  #hosts: readonly string[] | undefined;
 
   constructor(given: readonly PeerAddress[]) {
     this.#given = new Map(given.map(({ name, address }) => [name, address]));
@@ -26,23 +29,39 @@ export class AddressBook {
     return [...this.#mapped.keys()];
   }
 
+  /** One address on each host of the nodes in the map. */
+  get hosts(): readonly string[] {
+    if (!this.#hosts) {
+      const places = this.names.flatMap((name) => this.placeOf(name) ?? []);
+      this.#hosts = [...new Map(places.map((place) => [hostIn(place), place])).values()];
+    }
+    return this.#hosts;
+  }
+
+  get size(): number {
+    return this.#mapped.size;
+  }
+
   /** Records an address from the map. Returns true if it has changed. */
   map({ name, address }: PeerAddress): boolean {
     const before = this.#mapped.get(name);
     if (before === address) return false;
     this.#mapped.set(name, address);
+    this.#hosts = undefined;
     // A changed address is newer than the one that the node reported. The first map is not: a joining node meets others before it has one.
     if (before !== undefined) this.#said.delete(name);
     return true;
   }
 
   remove(name: string): void {
+    this.#hosts = undefined;
     this.#mapped.delete(name);
     this.#said.delete(name);
   }
 
   /** Records the address that a node reported itself. */
   say(name: string, address: string): void {
+    this.#hosts = undefined;
     this.#said.delete(name);
     this.#said.set(name, address);
     for (const oldest of this.#said.keys()) {

@@ -18,14 +18,19 @@ export const FRAME_BODY_BYTES_MAX = 32 * 1024 * 1024;
 const FULL_BYTES = 4 * 1024 * 1024;
 /** The maximum size of a message. The rest of a body is for the short messages that a link adds when it sends a frame. */
 export const MESSAGE_BYTES_MAX = FRAME_BODY_BYTES_MAX - 1024;
-const FIRST_BUFFER_BYTES = 64 * 1024;
+const FIRST_BUFFER_BYTES = 4 * 1024;
+/** Of the buffers that have held more than this, only a few are kept. */
+const LARGE_BUFFER = { bytes: 64 * 1024, keptMax: 16 };
+
+/** The buffers of frames that have been sent. A link has one only while it collects messages, since most of a large cluster's are idle. */
+const spareBuffers: ByteWriter[] = [];
 
 /** The cluster id of a node that has not joined a cluster. Ids have 16 hexadecimal digits. */
 export const NO_CLUSTER = '0000000000000000';
 
 /** Collects messages and makes one frame of them. */
 export class FrameWriter {
-  #writer = new ByteWriter(FIRST_BUFFER_BYTES);
+  #buffer: ByteWriter | undefined;
   /** The position of the message that was started last. */
   #start = 0;
   // The cluster id, and its two words in the header.
@@ -33,33 +38,36 @@ export class FrameWriter {
   #clusterHigh = 0;
   #clusterLow = 0;
 
-  constructor() {
-    this.#clear();
+  get #writer(): ByteWriter {
+    if (this.#buffer) return this.#buffer;
+    this.#buffer = spareBuffers.pop()?.reset() ?? new ByteWriter(FIRST_BUFFER_BYTES);
+    for (let i = 0; i < FRAME_HEADER_BYTES; i += 4) this.#buffer.u32(0);
+    return this.#buffer;
   }
 
   /** The size of the frame so far, in bytes. */
   get length(): number {
-    return this.#writer.length;
+    return this.#buffer?.length ?? FRAME_HEADER_BYTES;
   }
 
   get isEmpty(): boolean {
-    return this.#writer.length === FRAME_HEADER_BYTES;
+    return this.length === FRAME_HEADER_BYTES;
   }
 
   /** Whether the frame is so large that it should be sent before the turn ends. */
   get isFull(): boolean {
-    return this.#writer.length >= FULL_BYTES;
+    return this.length >= FULL_BYTES;
   }
 
   /** Whether the frame must not be sent as it is, since its receiver might close the connection. */
   get isOverfull(): boolean {
-    return this.#writer.length - FRAME_HEADER_BYTES - 4 > MESSAGE_BYTES_MAX;
+    return this.length - FRAME_HEADER_BYTES - 4 > MESSAGE_BYTES_MAX;
   }
 
   /** Removes the last message, and returns it. The frame keeps the earlier ones. */
   takeLast(): Uint8Array {
     const bytes = this.#writer.view();
-    this.#writer = new ByteWriter(FIRST_BUFFER_BYTES).raw(bytes.subarray(0, this.#start));
+    this.#buffer = new ByteWriter(FIRST_BUFFER_BYTES).raw(bytes.subarray(0, this.#start));
     return bytes.subarray(this.#start + 4);
   }
 
@@ -86,7 +94,8 @@ export class FrameWriter {
       .patchU32(16, checksum);
     writer.patchU32(20, writer.crc32c(0, FRAME_HEADER_BYTES - 4));
     const frame = writer.take();
-    this.#clear();
+    this.#buffer = undefined;
+    if (isWorthKeeping(writer)) spareBuffers.push(writer);
     return frame;
   }
 
@@ -96,13 +105,12 @@ export class FrameWriter {
     this.#clusterHigh = Number.parseInt(clusterId.slice(0, 8), 16);
     this.#clusterLow = Number.parseInt(clusterId.slice(8), 16);
   }
+}
 
-  #clear(): void {
-    // A link must not keep the memory of an unusually large frame.
-    if (this.#writer.length > 2 * FULL_BYTES) this.#writer = new ByteWriter(FIRST_BUFFER_BYTES);
-    this.#writer.reset();
-    for (let i = 0; i < FRAME_HEADER_BYTES; i += 4) this.#writer.u32(0);
-  }
+/** The process must not keep the memory of an unusually large frame. */
+function isWorthKeeping({ length }: ByteWriter): boolean {
+  if (length <= LARGE_BUFFER.bytes) return true;
+  return length <= 2 * FULL_BYTES && spareBuffers.length < LARGE_BUFFER.keptMax;
 }
 
 /** The other side uses another version of the protocol, so that no messages can be exchanged. */

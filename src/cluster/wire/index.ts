@@ -10,6 +10,7 @@
  * and that frames of another cluster or protocol version do no harm.
  */
 export type { PeerAddress } from './address-book.ts';
+export { callsOfRound } from './calls.ts';
 export { NO_CLUSTER, PROTOCOL_VERSION } from './frame.ts';
 export {
   type Hello,
@@ -24,4 +25,5 @@ export { lookupText } from './lookups.ts';
 export type { DiskState } from './peer-reports.ts';
 export { Peers } from './peers.ts';
 export type { ClosedLink, PeerReply } from './peers-options.ts';
+export { type Interests, SMALL_CLUSTER_NODES } from './quiet-links.ts';
 export { Relay } from './relay.ts';

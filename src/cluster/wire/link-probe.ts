@@ -130,6 +130,18 @@ export class LinkProbe {
     if (bytes >= LARGE_BYTES) this.#large = { at: now };
   }
 
+  /** The link was quiet, and the probe has had no ticks. That time is neither a stall nor silence. */
+  resume(now: number): void {
+    this.#tickedAt = now;
+    this.#unechoed = undefined;
+    this.#stallMs = 0;
+    this.#peerStallMs = 0;
+    this.#silentTicks = 0;
+    this.#peerSilentTicks = 0;
+    this.#watchedTicks = 0;
+    this.#peerWatchesTicks = 0;
+  }
+
   watch(): void {
     this.#watchedTicks = WATCHED_TICKS;
   }

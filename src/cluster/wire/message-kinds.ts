@@ -20,3 +20,7 @@ export const PROBE = 12;
 export const SICKNESS = 13;
 /** Whether the sender is recovering or stopping. It is sent only to peers that know the feature `standings`. */
 export const STANDING = 14;
+/** See pace.ts. It is sent only if both sides know the feature `quiet-links`. */
+export const PACE = 15;
+/** The nodes from which a lookout misses keep-alives (quiet-links.ts). It is sent under the same condition. */
+export const OVERDUE = 16;

@@ -109,7 +109,9 @@ export class PeerReports {
     if (this.#sentDiskState !== undefined) this.sendDiskState(this.#sentDiskState);
   }
 
-  receive(kind: ReportKind, reader: ByteReader): void {
+  /** Returns whether the peer's fitness, sickness or the state of its disk has changed. */
+  receive(kind: ReportKind, reader: ByteReader): boolean {
+    const [canLead, isSick, diskState] = [this.#canLead, this.#isSick, this.#diskState];
     switch (kind) {
       case HEALTH:
         this.#canLead = reader.boolean();
@@ -133,5 +135,6 @@ export class PeerReports {
         this.#journalRoom = reader.varint();
         break;
     }
+    return canLead !== this.#canLead || isSick !== this.#isSick || diskState !== this.#diskState;
   }
 }

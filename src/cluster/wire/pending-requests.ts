@@ -15,6 +15,10 @@ export class PendingRequests {
   readonly #requests = new SequenceMap<PendingRequest>();
   #nextId = 1;
 
+  get isEmpty(): boolean {
+    return this.#requests.size === 0;
+  }
+
   /** Returns the id that the response will carry. */
   add(request: PendingRequest): number {
     const id = this.#nextId++;

@@ -13,6 +13,9 @@ const CONGESTED = 4;
 /** The maximum number of nodes that are asked to forward a request. If the target is down, asking all of them would be too much. */
 const WAYS_TRIED = 3;
 
+/** The maximum number of nodes that are asked whether they reach another one. They are spread evenly over the cluster. */
+const WITNESSES_MAX = 32;
+
 export interface RelayOptions {
   readonly peers: Pick<Peers, 'isUp' | 'request'>;
   /** The number of the service that forwards requests. */
@@ -66,16 +69,21 @@ export class Relay {
     go(ways);
   }
 
-  /** Whether this node or any node that it is connected to can reach `node`. The target must answer requests to `service`. */
+  /** Whether this node or one of the nodes that it asks can reach `node`. The target must answer requests to `service`. */
   async hears(node: string, service: number, timeoutMs: number): Promise<boolean> {
     if (this.#options.peers.isUp(node)) return true;
     const wrapped = wrap(node, service, timeoutMs, () => {});
-    const asked = this.#others(node).map(
-      (way) =>
-        new Promise<boolean>((resolve) => {
-          this.#by(way, wrapped, timeoutMs, (reply) => resolve(typeof reply === 'object'));
-        }),
-    );
+    const others = this.#others(node);
+    const step = Math.ceil(others.length / WITNESSES_MAX);
+    const first = step > 1 ? this.#turn++ % step : 0;
+    const asked = others
+      .filter((_, i) => i % step === first)
+      .map(
+        (way) =>
+          new Promise<boolean>((resolve) => {
+            this.#by(way, wrapped, timeoutMs, (reply) => resolve(typeof reply === 'object'));
+          }),
+      );
     return (await Promise.all(asked)).includes(true);
   }
 
@@ -105,12 +113,20 @@ export class Relay {
 
   /** Returns the nodes that can be asked to forward a request. The one that succeeded last comes first, and the others take turns. */
   #waysTo(to: string): readonly string[] {
-    const others = this.#others(to);
-    const first = this.#turn++ % Math.max(1, others.length);
-    const inTurn = [...others.slice(first), ...others.slice(0, first)];
+    const { peers } = this.#options;
+    const nodes = this.#options.nodes();
     const known = this.#ways.get(to);
-    const ways = known !== undefined && others.includes(known) ? [known] : [];
-    return [...ways, ...inTurn.filter((name) => name !== known)].slice(0, WAYS_TRIED);
+    const ways = known !== undefined && peers.isUp(known) ? [known] : [];
+    const first = this.#turn;
+    let isFirst = true;
+    for (let i = 0; i < nodes.length && ways.length < WAYS_TRIED; i++) {
+      const name = nodes[(first + i) % nodes.length] as string;
+      if (name === to || name === known || !peers.isUp(name)) continue;
+      ways.push(name);
+      if (isFirst) this.#turn = first + i + 1;
+      isFirst = false;
+    }
+    return ways;
   }
 
   #others(than: string): readonly string[] {

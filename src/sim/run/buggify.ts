@@ -31,6 +31,7 @@ const ONCE_IN: Readonly<Record<BuggifySite, number>> = {
   'link: a message of Raft comes twice': 50,
   'link: a message of Raft comes late': 50,
   'link: break the connection': 2_000,
+  'link: quiet in a small cluster': 1,
   'router: miss the answer': 50,
   'router: tell the controller again': 4,
   'node: ask by way of another': 20,

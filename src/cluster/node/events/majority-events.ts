@@ -1,9 +1,16 @@
 import type { EventLog } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
-import { holdersOf, type NodeName } from '../../../state/controller/index.ts';
+import {
+  type GroupId,
+  type GroupRecord,
+  holdersOf,
+  type NodeName,
+  recordChanges,
+} from '../../../state/controller/index.ts';
 import type { Peers } from '../../wire/index.ts';
 import { reachesMajority } from '../hosting/majority.ts';
 import type { Replicas } from '../hosting/replicas.ts';
+import { namesIn } from '../members/node-lists.ts';
 import { ABSENCE_MS } from './peer-events.ts';
 import { groupFields, groupsText, listed, seconds } from './words.ts';
 
@@ -13,7 +20,7 @@ export interface MajorityEventsOptions {
   readonly self: NodeName;
   readonly clock: Clock;
   readonly events: EventLog;
-  readonly peers: Pick<Peers, 'isUp' | 'isSuspect'>;
+  readonly peers: Pick<Peers, 'version' | 'isUp' | 'isSuspect'>;
   readonly replicas: Replicas;
   /** Whether the link to the node has failed, as opposed to a node that is starting or was stopped. */
   readonly hasFailed: (node: NodeName) => boolean;
@@ -22,9 +29,19 @@ export interface MajorityEventsOptions {
 /** Logs the groups of which this node reaches no majority, whenever they change (O4). */
 export class MajorityEvents {
   readonly #options: MajorityEventsOptions;
-  /** The groups are only examined when the roster or the unreached nodes have changed. */
-  #examined: { readonly roster: object; readonly unreached: string } | undefined;
-  #lost: { readonly groups: readonly number[]; readonly nodes: readonly NodeName[] } | undefined;
+  #unreached:
+    | { readonly nodes: object; readonly version: number; readonly key: string }
+    | undefined;
+  /** All groups are examined when the unreached nodes have changed, and otherwise those that have changed themselves. */
+  #examined: { readonly groups: readonly GroupRecord[]; readonly unreached: string } | undefined;
+  readonly #lacking = new Map<GroupId, GroupRecord>();
+  #lost:
+    | {
+        readonly groups: readonly number[];
+        readonly key: string;
+        readonly nodes: readonly NodeName[];
+      }
+    | undefined;
   #lostSince = 0;
   #logged: string | undefined;
 
@@ -39,7 +56,7 @@ export class MajorityEvents {
     if (!this.#lost) this.#lostSince = now;
     this.#examine();
     const lost = this.#lost;
-    const key = lost?.groups.join();
+    const key = lost?.key;
     if (key === this.#logged) return;
     const ms = now - this.#lostSince;
     if (!lost) {
@@ -59,18 +76,39 @@ export class MajorityEvents {
 
   #examine(): void {
     const { self, peers, replicas } = this.#options;
-    const { roster } = replicas;
+    const { nodes, groups } = replicas.roster;
     const reaches = (name: NodeName) =>
       name === self || (peers.isUp(name) && !peers.isSuspect(name));
-    const unreached = roster.nodes.flatMap(({ name }) => (reaches(name) ? [] : name)).join();
-    if (this.#examined?.roster === roster && this.#examined.unreached === unreached) return;
-    this.#examined = { roster, unreached };
-    const lacking = (unreached === '' ? [] : roster.groups).filter(
-      (group) =>
-        reachesMajority(this.#options, group, reaches) === false &&
-        !holdersOf(group).every(reaches),
-    );
-    const nodes = [...new Set(lacking.flatMap(holdersOf))].filter((name) => !reaches(name)).sort();
-    this.#lost = lacking.length > 0 ? { groups: lacking.map(({ id }) => id), nodes } : undefined;
+    const { version } = peers;
+    if (this.#unreached?.nodes !== nodes || this.#unreached.version !== version) {
+      const key = namesIn(nodes)
+        .filter((name) => !reaches(name))
+        .join();
+      this.#unreached = { nodes, version, key };
+    }
+    const unreached = this.#unreached.key;
+    const before = this.#examined?.unreached === unreached ? this.#examined.groups : undefined;
+    if (before === groups) return;
+    this.#examined = { groups, unreached };
+    if (!before) this.#lacking.clear();
+    if (unreached === '') {
+      this.#lost = undefined;
+      return;
+    }
+    const { changed, gone } = before
+      ? recordChanges(before, groups)
+      : { changed: groups, gone: [] };
+    for (const id of gone) this.#lacking.delete(id);
+    for (const group of changed) {
+      const isLacking =
+        !holdersOf(group).every(reaches) &&
+        reachesMajority(this.#options, group, reaches) === false;
+      if (isLacking) this.#lacking.set(group.id, group);
+      else this.#lacking.delete(group.id);
+    }
+    const ids = [...this.#lacking.keys()].sort((a, b) => a - b);
+    const holders = new Set([...this.#lacking.values()].flatMap(holdersOf));
+    const missed = [...holders].filter((name) => !reaches(name)).sort();
+    this.#lost = ids.length > 0 ? { groups: ids, key: ids.join(), nodes: missed } : undefined;
   }
 }

@@ -1,8 +1,9 @@
 import type { EventLog, EventName } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import { LEADERLESS_MS } from '../../../base/timing/index.ts';
-import type { NodeName } from '../../../state/controller/index.ts';
+import type { MemberRecord, NodeName } from '../../../state/controller/index.ts';
 import type { ClosedLink, Hello, Peers } from '../../wire/index.ts';
+import { nodesByName } from '../members/node-lists.ts';
 import { seconds } from './words.ts';
 
 /** Nodes that are started or stopped together may be this far apart, in milliseconds, before a warning is logged. */
@@ -24,9 +25,9 @@ export interface PeerEventsOptions {
   readonly self: NodeName;
   readonly clock: Clock;
   readonly events: EventLog;
-  readonly peers: Pick<Peers, 'isUp' | 'isSuspect' | 'isSick' | 'diskState' | 'missed'>;
+  readonly peers: Pick<Peers, 'version' | 'isUp' | 'isSuspect' | 'isSick' | 'diskState' | 'missed'>;
   /** The members of the cluster, with their addresses for nodes. */
-  readonly members: () => readonly { readonly name: NodeName; readonly peer: string }[];
+  readonly members: () => readonly MemberRecord[];
 }
 
 /** Logs what happens to the links of this node, and the faults that its peers report, whose own logs may be on a failing disk (O4). */
@@ -35,6 +36,8 @@ export class PeerEvents {
   readonly #peers = new Map<NodeName, Peer>();
   /** Like `Peer.failure`, for all connections that are not from a member. */
   readonly #strangers: Pick<Peer, 'failure'> = {};
+  /** The peers are examined only when they or their links have changed, or when an awaited one is overdue. */
+  #examined: { readonly all: object; readonly version: number; readonly until: number } | undefined;
 
   constructor(options: PeerEventsOptions) {
     this.#options = options;
@@ -81,6 +84,11 @@ export class PeerEvents {
   tick(): void {
     const { self, clock, peers, members } = this.#options;
     const all = members();
+    const { version } = peers;
+    const last = this.#examined;
+    if (last?.all === all && last.version === version && clock.monotonic() < last.until) return;
+    const examined = { all, version, until: Number.POSITIVE_INFINITY };
+    this.#examined = examined;
     for (const { name, peer: address } of all) {
       if (name === self) continue;
       const peer = this.#peerOf(name);
@@ -90,13 +98,15 @@ export class PeerEvents {
         continue;
       }
       const ms = clock.monotonic() - peer.since;
-      if (peer.state !== 'awaited' || ms < ABSENCE_MS) continue;
+      if (peer.state !== 'awaited') continue;
+      examined.until = Math.min(examined.until, peer.since + ABSENCE_MS);
+      if (ms < ABSENCE_MS) continue;
       const reason = peers.missed(address) ?? 'it does not answer';
       const message = `${name} has not been reached for ${seconds(ms)} at ${address}: ${reason}`;
       this.#change(name, 'down', 'peer-down', message);
     }
     if (this.#peers.size < all.length) return;
-    const names = new Set(all.map(({ name }) => name));
+    const names = nodesByName(all);
     for (const [name, { state }] of this.#peers) {
       if (!names.has(name) && state !== 'up' && state !== 'suspect') this.#peers.delete(name);
     }
@@ -167,6 +177,6 @@ export class PeerEvents {
   }
 
   #isMember(name: NodeName): boolean {
-    return this.#options.members().some((member) => member.name === name);
+    return nodesByName(this.#options.members()).has(name);
   }
 }

@@ -1,8 +1,15 @@
 import { DiskError } from '../../../base/ports/index.ts';
-import type { ClusterMap, GroupId, NodeName } from '../../../state/controller/index.ts';
+import {
+  type ClusterMap,
+  type GroupId,
+  holdersOf,
+  type NodeName,
+  recordWith,
+} from '../../../state/controller/index.ts';
 import type { ReplicaStates } from '../../../storage/engine/index.ts';
 import type { WriteAheadLog } from '../../../storage/log/index.ts';
 import type { DiskState, Peers } from '../../wire/index.ts';
+import { namesIn, nodesByName } from '../members/node-lists.ts';
 import type { NodeOptions } from '../options.ts';
 import { replicasOn } from '../records/roster.ts';
 import { JournalRoom } from './journal-room.ts';
@@ -29,7 +36,7 @@ export interface DiskSpaceMonitorOptions {
   readonly replicas: Replicas;
   readonly peers: Pick<
     Peers,
-    'isUp' | 'diskState' | 'sendDiskState' | 'journalRoom' | 'sendJournalRoom'
+    'version' | 'isUp' | 'diskState' | 'sendDiskState' | 'journalRoom' | 'sendJournalRoom'
   >;
   readonly map: () => ClusterMap;
   readonly isStopped: () => boolean;
@@ -46,6 +53,7 @@ export class DiskSpaceMonitor {
   /** The number of consecutive ticks in which some disk was full. */
   #fullTicks = 0;
   #peersLowOnSpace: readonly NodeName[] = [];
+  #followed: { readonly names: object; readonly version: number } | undefined;
   readonly #journalRoom = new JournalRoom();
   #roomBytes = Number.POSITIVE_INFINITY;
   #reportedRoomBytes = Number.POSITIVE_INFINITY;
@@ -99,11 +107,11 @@ export class DiskSpaceMonitor {
   journalBound(group: GroupId): JournalBound {
     const { node, replicas, peers } = this.#options;
     let bound = { bytes: this.#roomBytes, node: node.identity.name };
-    for (const { name } of replicas.roster.nodes) {
+    const record = recordWith(replicas.roster.groups, group);
+    for (const name of record ? holdersOf(record) : []) {
       // An older build reports only when its disk is full.
       const bytes = peers.journalRoom(name) ?? (peers.diskState(name) === 'full' ? 0 : bound.bytes);
-      if (bytes < bound.bytes && replicas.replicaOn(group, name) !== undefined)
-        bound = { bytes, node: name };
+      if (bytes < bound.bytes) bound = { bytes, node: name };
     }
     return bound;
   }
@@ -114,20 +122,27 @@ export class DiskSpaceMonitor {
   }
 
   tick(): void {
-    const { node, log, states, replicas, peers } = this.#options;
+    const { node, log, states } = this.#options;
     if (++this.#ticks % IDLE_TICKS === 0 || log.writes !== this.#writes) {
       this.#writes = log.writes;
       states.reserve.look().catch(node.fatal);
     }
     log.tick(states.reserve.isNear(log.segmentBytes));
-    const names = replicas.roster.nodes.map(({ name }) => name);
-    this.#isAnyPeerFull = names.some((name) => peers.diskState(name) === 'full');
-    this.#peersLowOnSpace = names.filter((name) => peers.diskState(name) === 'crowded');
+    this.#followPeers();
     this.#fullTicks = this.#isAnyPeerFull || this.isFull ? this.#fullTicks + 1 : 0;
     this.#announce();
     this.#boundJournals();
     if (this.#isDeleting || !states.hasGarbage) return;
     if (!this.#isBeingDrained || this.#needsSpace) this.#deleteGarbage();
+  }
+
+  #followPeers(): void {
+    const { replicas, peers } = this.#options;
+    const names = namesIn(replicas.roster.nodes);
+    if (this.#followed?.names === names && this.#followed.version === peers.version) return;
+    this.#followed = { names, version: peers.version };
+    this.#isAnyPeerFull = names.some((name) => peers.diskState(name) === 'full');
+    this.#peersLowOnSpace = names.filter((name) => peers.diskState(name) === 'crowded');
   }
 
   /**
@@ -137,7 +152,7 @@ export class DiskSpaceMonitor {
   get #isBeingDrained(): boolean {
     const self = this.#options.node.identity.name;
     const map = this.#options.map();
-    const isDraining = map.nodes.some(({ name, draining }) => draining && name === self);
+    const isDraining = nodesByName(map.nodes).get(self)?.draining === true;
     return isDraining && replicasOn(map, self).length > 0;
   }
 

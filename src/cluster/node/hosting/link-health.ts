@@ -1,10 +1,12 @@
 import {
   type HostName,
   hostOf,
+  type MemberRecord,
   type NodeName,
   type NodeRecord,
 } from '../../../state/controller/index.ts';
 import type { Peers } from '../../wire/index.ts';
+import { nodesByName } from '../members/node-lists.ts';
 import type { NodeTrouble } from './health.ts';
 
 /** A link is slow if its delay exceeds that of the peer's other links by this factor and margin. */
@@ -14,6 +16,19 @@ const OUTLIER_MARGIN_MS = 40;
  * When all links slow down, the peers' reports of that come later than this node's measurements: by this much and half a round trip.
  */
 const REPORT_DELAY_MS = 400;
+
+type Links = Pick<Peers, 'version' | 'steady' | 'probe' | 'isSuspect' | 'isUp'>;
+
+/** The nodes on other hosts, and how many of their links have failed. */
+interface Census {
+  readonly nodes: readonly MemberRecord[];
+  readonly version: number;
+  readonly others: readonly NodeRecord[];
+  readonly hasTwoHosts: boolean;
+  readonly suspect: number;
+  /** Those that are suspect, or have no connection. */
+  readonly down: number;
+}
 
 interface Measured {
   readonly node: NodeRecord;
@@ -31,20 +46,19 @@ interface Measured {
 /**
  * Compares the links of this node with those between the others (R12). Only a node that differs from most of them is at fault, so that
  * load or distance which slows all links has no consequences. Links within a host say nothing about its network, and are left out.
+ *
+ * Quiet links have no round trips. Those with keep-alives stand for them, but failed links are counted among all (R13).
  */
 export class LinkHealth {
   readonly #self: NodeName;
-  readonly #peers: Pick<Peers, 'probe' | 'isSuspect' | 'isUp'>;
-  readonly #nodes: () => readonly NodeRecord[];
+  readonly #peers: Links;
+  readonly #nodes: () => readonly MemberRecord[];
   readonly #fastestMs = new Map<NodeName, number>();
+  #census: Census | undefined;
   #outlierSince: number | undefined;
   #isIsolated = false;
 
-  constructor(
-    self: NodeName,
-    peers: Pick<Peers, 'probe' | 'isSuspect' | 'isUp'>,
-    nodes: () => readonly NodeRecord[],
-  ) {
+  constructor(self: NodeName, peers: Links, nodes: () => readonly MemberRecord[]) {
     this.#self = self;
     this.#peers = peers;
     this.#nodes = nodes;
@@ -58,20 +72,28 @@ export class LinkHealth {
   /** Also updates what the probes tell the peers. `workMs` is the delay that the node's own work explains. */
   trouble(now: number, workMs: number): NodeTrouble | undefined {
     const nodes = this.#nodes();
-    const own = nodes.find(({ name }) => name === this.#self);
+    const byName = nodesByName(nodes);
+    const own = byName.get(this.#self);
     if (!own) return undefined;
-    const others = nodes.filter((node) => hostOf(node) !== hostOf(own));
-    const failing = others.filter(({ name }) => this.#isFailing(name));
-    const measured = others
-      .filter((node) => !failing.includes(node))
+    const { others, hasTwoHosts, suspect, down } = this.#count(nodes, own);
+    const { steady } = this.#peers;
+    const sample = steady
+      ? [...steady]
+          .flatMap((name) => byName.get(name) ?? [])
+          .filter((node) => hostOf(node) !== hostOf(own))
+      : others;
+    const working = sample.filter(({ name }) => !this.#isDown(name));
+    const measured = working
       .map((node) => this.#measure(node, own))
       .filter((one) => one !== undefined);
-    this.#report(others, measured);
-    const isMajority = ({ length }: readonly unknown[]) => 2 * length > others.length;
+    this.#report(sample, measured);
+    const unmeasured = working.filter(({ name }) => this.#peers.probe(name)?.hasTrips === false);
+    const failing = down + unmeasured.length;
+    const isMajority = (count: number) => 2 * count > others.length;
     this.#isIsolated = isMajority(failing);
     // With only two hosts, neither can be identified as the outlier.
-    if (new Set(others.map(hostOf)).size < 2) return undefined;
-    if (isMajority(others.filter(({ name }) => this.#peers.isSuspect(name))))
+    if (!hasTwoHosts) return undefined;
+    if (isMajority(suspect))
       return { kind: 'cut-off', reason: 'its links to most other nodes have failed' };
 
     const exceeds = (ms: number, { peerDelayMs, queuedMs }: Measured) =>
@@ -80,7 +102,8 @@ export class LinkHealth {
     const slow = measured.filter((one) => exceeds(one.delayMs, one));
     const typical = lowerMedian(slow.sort((a, b) => a.delayMs - b.delayMs));
     // A lossy link alternates between being slow, suspect and reconnected.
-    const isOutlier = typical !== undefined && isMajority([...slow, ...failing]);
+    const weight = (others.length - failing) / (working.length - unmeasured.length);
+    const isOutlier = typical !== undefined && isMajority(weight * slow.length + failing);
     this.#outlierSince = isOutlier ? (this.#outlierSince ?? now) : undefined;
     if (!typical || now - (this.#outlierSince ?? now) < REPORT_DELAY_MS + typical.tripMs / 2)
       return undefined;
@@ -107,10 +130,19 @@ export class LinkHealth {
     }
   }
 
-  #isFailing(node: NodeName): boolean {
-    const peers = this.#peers;
-    const probe = peers.probe(node);
-    return !peers.isUp(node) || peers.isSuspect(node) || (probe !== undefined && !probe.hasTrips);
+  #count(nodes: readonly MemberRecord[], own: NodeRecord): Census {
+    const { version } = this.#peers;
+    if (this.#census?.nodes === nodes && this.#census.version === version) return this.#census;
+    const others = nodes.filter((node) => hostOf(node) !== hostOf(own));
+    const hasTwoHosts = others.some((node) => hostOf(node) !== hostOf(others[0] ?? node));
+    const suspect = others.filter(({ name }) => this.#peers.isSuspect(name)).length;
+    const down = others.filter(({ name }) => this.#isDown(name)).length;
+    this.#census = { nodes, version, others, hasTwoHosts, suspect, down };
+    return this.#census;
+  }
+
+  #isDown(node: NodeName): boolean {
+    return !this.#peers.isUp(node) || this.#peers.isSuspect(node);
   }
 
   #measure(node: NodeRecord, own: NodeRecord): Measured | undefined {

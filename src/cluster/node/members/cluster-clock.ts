@@ -170,8 +170,8 @@ export class ClusterClock {
     const hostOf = this.#hosts();
     // The nodes of a host have one clock, which counts once.
     const peers = new Map<HostName, NodeName>();
-    for (const node of [...all.slice(next), ...all.slice(0, next)]) {
-      if (peers.size === PEERS_MAX) break;
+    for (let i = 0; i < all.length && peers.size < PEERS_MAX; i++) {
+      const node = all[(next + i) % all.length] as NodeName;
       const host = hostOf(node);
       if (host !== hostOf(self) && !peers.has(host) && canAsk(node)) peers.set(host, node);
     }
@@ -255,11 +255,15 @@ export class ClusterClock {
     for (const [host, reading] of this.#readings) {
       if (at - reading.at > READING_LIFE_MS) this.#readings.delete(host);
     }
-    if (this.#readings.size === 0 && new Set(members().map(this.#hosts())).size !== 1)
-      return undefined;
+    if (this.#readings.size === 0 && !isOneHost(members(), this.#hosts())) return undefined;
     const wall = clock.wall();
     return [{ wall, offset: wall - at, at }, ...this.#readings.values()];
   }
+}
+
+function isOneHost(nodes: readonly NodeName[], hostOf: (node: NodeName) => HostName): boolean {
+  const first = nodes[0];
+  return first !== undefined && nodes.every((node) => hostOf(node) === hostOf(first));
 }
 
 /** The two middle values. They are equal if the count is odd. */

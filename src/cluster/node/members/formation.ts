@@ -33,6 +33,8 @@ export interface FormationOptions {
   readonly fatal: (error: unknown) => void;
   /** Sends the record to a peer that waits for it. */
   readonly send: (name: string, record: ClusterRecord) => void;
+  /** Whether a peer has a connection, even a silent one, and no record. */
+  readonly lacksRecord: (name: string) => boolean;
   /** Logs one line for the operator. */
   readonly notice: (message: string) => void;
   /** Called if the node cannot continue, with the reason in one line (C7). See `NodeOptions`. */
@@ -43,8 +45,8 @@ export interface FormationOptions {
  * Forms a cluster, and afterwards decides which peers may connect (C7).
  *
  * The first node of the list waits for the hellos of all others. All of them must be empty and started with the same list. Then it writes a
- * record with a random cluster id and the incarnations of all nodes. Each node stores the record once, and sends it to nodes of the record
- * that lack it.
+ * record with a random cluster id and the incarnations of all nodes. It sends the record to each of them. In case it fails, every node that
+ * has the record passes it on to one that still lacks it, about once a second.
  *
  * Afterwards the controller's map says which nodes belong to the cluster. A data directory with another incarnation under the name of one
  * of them was emptied, or is another one. All nodes refuse it, so that it never takes part.
@@ -57,6 +59,8 @@ export class Formation {
   readonly #hellos = new Map<string, Hello>();
   /** The peers that have refused this node since it started. */
   readonly #refusedBy = new Set<string>();
+  /** The peers whose hello said that they wait for the record, with the calls of {@link tick} that they have waited for since this node has it. */
+  readonly #waiting = new Map<string, number>();
   #record: ClusterRecord | undefined;
   #persisting = false;
 
@@ -99,11 +103,29 @@ export class Formation {
 
   /** Called when the connection to a peer is up, after its hello was accepted. */
   onUp(hello: Hello): void {
-    if (this.#record && hello.clusterId === NO_CLUSTER && hello.listHash !== '') {
+    const isWaiting = hello.clusterId === NO_CLUSTER && hello.listHash !== '';
+    if (isWaiting) this.#waiting.set(hello.name, 0);
+    if (!this.#record) this.#maybeForm();
+    else if (isWaiting && this.#isFirstOf(this.#record))
       this.#options.send(hello.name, this.#record);
-    } else {
-      this.#maybeForm();
+  }
+
+  /** Must be called about once a second. */
+  tick(): void {
+    if (!this.#record) return;
+    const { lacksRecord, random, send } = this.#options;
+    const overdue: string[] = [];
+    for (const [name, ticks] of this.#waiting) {
+      if (!lacksRecord(name)) this.#waiting.delete(name);
+      else if (ticks > 0) overdue.push(name);
+      else this.#waiting.set(name, 1);
     }
+    const name = overdue.length > 0 ? overdue[random.uint32() % overdue.length] : undefined;
+    if (name !== undefined) send(name, this.#record);
+  }
+
+  #isFirstOf({ nodes }: ClusterRecord): boolean {
+    return nodes[0]?.name === this.#options.self.name;
   }
 
   /** Called when a peer has sent the record. Resolves with true once the record is durable here. */
@@ -181,6 +203,7 @@ export class Formation {
   #maybeForm(): void {
     const { list, self, random, groups } = this.#options;
     if (this.#record || this.#persisting || list[0]?.name !== self.name) return;
+    if (this.#hellos.size < list.length - 1) return;
     const records: NodeRecord[] = [];
     for (const { name, address } of list) {
       const from = name === self.name ? self : this.#hellos.get(name);
@@ -203,6 +226,7 @@ export class Formation {
     await this.#options.persist(record);
     this.#record = record;
     this.#options.onFormed(record);
+    if (!this.#isFirstOf(record)) return;
     for (const { name } of record.nodes) {
       if (name !== this.#options.self.name) this.#options.send(name, record);
     }

@@ -8,8 +8,9 @@ import {
   type NodeRecord,
   recordAt,
 } from '../../../state/controller/index.ts';
-import type { Peers } from '../../wire/index.ts';
+import { callsOfRound, type Peers } from '../../wire/index.ts';
 import type { ControllerRequests } from '../controller/controller-requests.ts';
+import { addressesIn } from './node-lists.ts';
 
 const TIMEOUT_MS = 4_000;
 /**
@@ -58,11 +59,12 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
   waits = 0;
   for (let turn = 0; !isStopped(); turn++) {
     if (turn % TURNS_OF_A_ROUND === 0) {
-      const missed = addresses.map((address) => {
+      const called = callsOfRound(addresses, Math.max(0, turn / TURNS_OF_A_ROUND - 1));
+      const missed = called.map((address) => {
         const reason = peers.missed(address);
         return reason ? `${address} (${reason})` : address;
       });
-      for (const address of addresses) peers.call(address);
+      for (const address of callsOfRound(addresses, turn / TURNS_OF_A_ROUND)) peers.call(address);
       map = undefined;
       if (turn > 0 && tooLow === undefined) notice(`waits for ${missed.join(', ')} to be let in`);
       else if (turn % TURNS_OF_A_WARNING === TURNS_OF_A_ROUND && tooLow) warn(tooLow);
@@ -79,7 +81,7 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
       switch (reply.kind) {
         case 'map':
           map = reply.map;
-          peers.follow(map.nodes.map(({ name, peer }) => ({ name, address: peer })));
+          peers.follow(addressesIn(map.nodes));
           peers.callOnAll();
           if (map.nodes.some(({ incarnation }) => incarnation === self.incarnation)) return map;
           // `nodes forget` may have gone back to a map from before this node was added.

@@ -15,7 +15,7 @@ import { optionMistakes } from './option-mistakes.ts';
 import { Placer } from './placer.ts';
 import { connectedClock } from './wall-time.ts';
 
-/** The response is ignored, because a peer gets the record again when it is connected again. */
+/** The response is ignored, because a peer gets the record again as long as it lacks it. */
 const FORM: PeerService<ClusterRecord, boolean> = {
   number: 4,
   route: 'direct',
@@ -48,13 +48,14 @@ export function assembleMembers(
       groups: node.initialGroups,
       levels: levels.supported,
       progress,
-      witnessed: () => rollbacks.witnessed,
+      witnessed: () => rollbacks.nextWitnessed(),
       random: node.random,
       roster: () => replicas.roster,
       persist: (record) => persistCluster(node.disk, replicas.roster, record),
       onFormed,
       fatal: (error) => giveUp(node, error),
       send: (name, record) => void rpc.ask(name, FORM, record),
+      lacksRecord: (name) => peers.lacksCluster(name),
       notice: node.notice,
       refuse: node.refuse,
     },

@@ -8,7 +8,9 @@ import type { NodeOptions } from '../options.ts';
 import { whereThereIsRoom } from '../records/identity.ts';
 import { type Roster, rosterOf, writeRoster } from '../records/roster.ts';
 import { type Formation, removedText } from './formation.ts';
+import { Holdings } from './holdings.ts';
 import { joinCluster } from './joining.ts';
+import { addressesIn } from './node-lists.ts';
 
 export interface MembershipOptions {
   readonly node: Pick<NodeOptions, 'join' | 'clock' | 'disk' | 'refuse' | 'notice' | 'warn'>;
@@ -22,11 +24,13 @@ export interface MembershipOptions {
 
 /** Connects this node to the nodes of the newest map, and stops it if it does not belong to them any more. */
 export class Membership {
+  readonly #holdings: Holdings;
   readonly #options: MembershipOptions;
   #stopped = false;
 
   constructor(options: MembershipOptions) {
     this.#options = options;
+    this.#holdings = new Holdings(options.self.name);
   }
 
   /** The node belongs to a cluster. Must be called once. */
@@ -38,11 +42,12 @@ export class Membership {
   /** Connects to the nodes of the newest map. A node that was removed stops (F26). */
   follow(): void {
     const { self, peers, formation, node, replicas } = this.#options;
-    const { nodes, removed } = replicas.roster;
+    const { nodes, removed, groups } = replicas.roster;
     if (removed.some(({ incarnation }) => incarnation === self.incarnation)) {
       node.refuse(removedText(self.name, formation.record?.clusterId ?? NO_CLUSTER), true);
     }
-    peers.follow(nodes.map(({ name, peer }) => ({ name, address: peer })));
+    peers.follow(addressesIn(nodes));
+    if (this.#holdings.follow(groups)) peers.keep(this.#holdings.interests);
   }
 
   /** Adds an empty node to a running cluster, however long that takes. */

@@ -1,10 +1,11 @@
 import { supports } from '../../../base/levels/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
-import { type ClusterMap, hostsIn } from '../../../state/controller/index.ts';
+import type { ClusterMap } from '../../../state/controller/index.ts';
 import type { Peers } from '../../wire/index.ts';
 import { NOTHING } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
 import { ClusterClock, type ShownTime } from './cluster-clock.ts';
+import { hostFinder, namesIn } from './node-lists.ts';
 
 const WALL_TIME: PeerService<undefined, ShownTime> = {
   number: 14,
@@ -35,8 +36,8 @@ export function connectedClock(
   const cluster = new ClusterClock({
     self: rpc.self,
     clock,
-    members: () => map().nodes.map(({ name }) => name),
-    hosts: () => hostsIn(map().nodes),
+    members: () => namesIn(map().nodes),
+    hosts: () => hostFinder(map().nodes),
     canAsk: (node) => supports(map().level, 'cluster-clock') && peers.isUp(node),
     ask: (node, settle) => void rpc.ask(node, WALL_TIME, undefined).then(settle),
   });

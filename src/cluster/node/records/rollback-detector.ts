@@ -1,13 +1,19 @@
 import type { Clock, Disk } from '../../../base/ports/index.ts';
-import type { Hello, PeerRejection, Progress, Witnessed } from '../../wire/index.ts';
+import {
+  type Hello,
+  type PeerRejection,
+  type Progress,
+  SMALL_CLUSTER_NODES,
+  type Witnessed,
+} from '../../wire/index.ts';
 import { readIfWhole, writeRecord } from './small-file.ts';
 
 const FILE = 'witness';
 /** The interval at which the record is written, if it has changed, in milliseconds. */
 const WRITE_MS = 10_000;
 
-/** The largest number of nodes that a hello reports on. */
-const REPORTED_MAX = 200;
+/** The largest number of nodes that a hello reports on. In a larger cluster the hellos take turns, so that each node is in this many. */
+const REPORTED_MAX = SMALL_CLUSTER_NODES;
 
 type Seen = { -readonly [Key in keyof Witnessed]: Witnessed[Key] };
 
@@ -20,6 +26,9 @@ export class RollbackDetector {
   readonly #disk: Disk;
   readonly #clock: Clock;
   readonly #seen = new Map<string, Seen>();
+  /** The process of each incarnation that was connected last. */
+  readonly #runs = new Map<string, string>();
+  #unreported = this.#seen.values();
   #isNew = false;
   #writing = false;
   #nextAt = 0;
@@ -49,9 +58,16 @@ export class RollbackDetector {
     return { reason, isFinal: false, forgot: { lineage, position, replica } };
   }
 
-  /** The positions that the hello of this node reports. */
-  get witnessed(): readonly Witnessed[] {
-    return [...this.#seen.values()].slice(-REPORTED_MAX);
+  /** The positions that the next hello of this node reports. */
+  nextWitnessed(): readonly Witnessed[] {
+    if (this.#seen.size <= REPORTED_MAX) return [...this.#seen.values()];
+    const reported: Witnessed[] = [];
+    while (reported.length < REPORTED_MAX) {
+      const next = this.#unreported.next();
+      if (next.done) this.#unreported = this.#seen.values();
+      else reported.push(next.value);
+    }
+    return reported;
   }
 
   /** Records how far the log of a node is durable. The default is what its hello said. */
@@ -61,15 +77,21 @@ export class RollbackDetector {
     replica = progress?.replica ?? 0,
   ): void {
     if (run === undefined || !progress) return;
+    this.#runs.set(incarnation, run);
     this.#take({ incarnation, run, lineage: progress.lineage, position, replica });
   }
 
-  /** Merges the positions that another node has witnessed, where they are newer. */
-  learn(witnessed: readonly Witnessed[]): void {
-    for (const one of witnessed) this.#take(one);
+  /** Merges the positions that another node has witnessed, where they are newer. Returns whether a connected node may be refused now. */
+  learn(witnessed: readonly Witnessed[]): boolean {
+    let isSuspicious = false;
+    for (const one of witnessed) {
+      const run = this.#runs.get(one.incarnation) ?? one.run;
+      if (this.#take(one) && run !== one.run) isSuspicious = true;
+    }
+    return isSuspicious;
   }
 
-  #take({ incarnation, run, lineage, position, replica }: Witnessed): void {
+  #take({ incarnation, run, lineage, position, replica }: Witnessed): boolean {
     const seen = this.#seen.get(incarnation);
     if (!seen) this.#seen.set(incarnation, { incarnation, run, lineage, position, replica });
     else if (isBefore(seen, { lineage, position })) {
@@ -77,8 +99,9 @@ export class RollbackDetector {
       seen.lineage = lineage;
       seen.position = position;
       seen.replica = Math.max(seen.replica, replica);
-    } else return;
+    } else return false;
     this.#isNew = true;
+    return true;
   }
 
   /** Must be called regularly. Forgets all nodes except these. */
@@ -89,7 +112,9 @@ export class RollbackDetector {
     this.#writing = true;
     const known = new Set(incarnations());
     for (const incarnation of this.#seen.keys()) {
-      if (!known.has(incarnation)) this.#seen.delete(incarnation);
+      if (known.has(incarnation)) continue;
+      this.#seen.delete(incarnation);
+      this.#runs.delete(incarnation);
     }
     // If the disk is full, the next change is written later.
     this.write()

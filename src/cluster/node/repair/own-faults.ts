@@ -40,7 +40,9 @@ export class OwnFaults {
     rollbacks.note(hello);
     const { witnessed = [] } = hello;
     const { incarnation } = node.identity;
-    rollbacks.learn(witnessed.filter((one) => one.incarnation !== incarnation));
+    const isSuspicious = rollbacks.learn(
+      witnessed.filter((one) => one.incarnation !== incarnation),
+    );
     const own = witnessed.find((one) => one.incarnation === incarnation);
     const progress = this.#options.progress();
     if (own && own.run !== formation.run && isBefore(progress, own)) {
@@ -48,7 +50,8 @@ export class OwnFaults {
       this.onRefusal(hello.name, { reason, isFinal: false, forgot: own });
     }
     // A peer may have been accepted before this node learned that the peer's log had been longer.
-    peers.dropRefused((other) => rollbacks.judge(other));
+    if (isSuspicious || rollbacks.judge(hello))
+      peers.dropRefused((other) => rollbacks.judge(other));
   }
 
   /** A peer refuses this node. */
