@@ -42,7 +42,7 @@ describe('host names of peers', () => {
     const world = await formedWorld(2);
     world.powerOff('n1', 'n2', 'n3');
     world.network.nameServer.faults.add({ ms: 5_000 });
-    await world.settle(Promise.all(world.machines.map(({ name }) => world.launch(name))));
+    for (const { name } of world.machines) world.launch(name);
     await world.until(() => world.isReady, 15_000);
     await createTable(world, 't');
   });
