@@ -8,6 +8,7 @@ import type { Mutant } from './mutant.ts';
 import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
 import { OUTSIDE_MUTANTS } from './outside.ts';
 import { PROGRESS_MUTANTS } from './progress.ts';
+import { QUIET_LINK_MUTANTS } from './quiet-links.ts';
 import { REGION_MUTANTS } from './regions.ts';
 import { STREAM_LOSS_MUTANTS, STREAM_MUTANTS } from './streams.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
@@ -819,6 +820,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   ...LATE_ATTEMPT_MUTANTS,
   ...FAILOVER_MUTANTS,
+  ...QUIET_LINK_MUTANTS,
   ...DROP_MUTANTS,
   ...EXPIRY_MUTANTS,
   ...COMPACT_MUTANTS,

@@ -34,6 +34,10 @@ export class Pace {
     return !this.#isNeeded && !this.#isNeededByPeer;
   }
 
+  get receivedAt(): number {
+    return this.#receivedAt;
+  }
+
   get isPeerLookout(): boolean {
     return this.#isPeerLookout;
   }

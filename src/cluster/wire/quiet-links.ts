@@ -77,7 +77,12 @@ export class QuietLinks {
   }
 
   onOverdue(nodes: readonly Overdue[]): void {
-    for (const { name, silentMs } of nodes) this.#links.get(name)?.test(silentMs);
+    for (const { name, silentMs } of nodes) this.#links.get(name)?.doubt(silentMs);
+  }
+
+  /** Tests all links after a fault that no lookout reports. Otherwise a request could meet one cut link after the other. */
+  doubtAll(silentMs: number): void {
+    for (const link of this.#links.values()) link.doubt(silentMs);
   }
 
   /** Must be called every {@link KEEP_ALIVE_MS}. */
@@ -111,8 +116,7 @@ export class QuietLinks {
     if (needsAll && !this.#needsAll) {
       // Whatever has cut this node off from the lookouts may have cut its other links at the same time.
       const silences = isAlone ? lookouts.map((link) => link.silentMs) : [];
-      const silentMs = silences.length > 0 ? Math.min(...silences) : 0;
-      for (const link of this.#links.values()) link.test(silentMs);
+      this.doubtAll(silences.length > 0 ? Math.min(...silences) : 0);
     }
     this.#needsAll = needsAll;
   }

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { levelFor } from '../../../src/base/levels/index.ts';
 import type { Connection } from '../../../src/base/ports/index.ts';
 import { FRAME_BODY_BYTES_MAX, NO_CLUSTER } from '../../../src/cluster/wire/frame.ts';
 import type { Hello, PeerRejection } from '../../../src/cluster/wire/hello.ts';
@@ -30,7 +31,7 @@ class Side {
   readonly link: Link;
   refuse: PeerRejection | undefined;
 
-  constructor(time: VirtualTime, name: string, clusterId = CLUSTER) {
+  constructor(time: VirtualTime, name: string, clusterId = CLUSTER, more: Partial<Hello> = {}) {
     const handler: LinkHandler = {
       position: () => 0,
       newestReplica: () => 0,
@@ -54,7 +55,7 @@ class Side {
       onQueued: () => {},
     };
     this.link = new Link(time.process(name).clock, this.connection, clusterId, handler);
-    this.link.sendHello(helloOf(name, clusterId));
+    this.link.sendHello({ ...helloOf(name, clusterId), ...more });
   }
 
   /** Delivers everything that this side has sent to the other side. */
@@ -322,5 +323,85 @@ describe('[N2] large messages', () => {
     b.deliver(a);
     expect(outcomes).toEqual(['re 1']);
     expect([a.link.isUp, b.events.includes('too large')]).toEqual([true, true]);
+  });
+});
+
+describe('a link that neither side needs', () => {
+  const LEVEL = levelFor('quiet-links');
+
+  async function idlePair(levelOfB = LEVEL) {
+    const time = new VirtualTime(nodeHost());
+    const a = new Side(time, 'a', CLUSTER, { levels: [1, LEVEL] });
+    const b = new Side(time, 'b', CLUSTER, { levels: [1, levelOfB] });
+    const exchange = () => {
+      for (let i = 0; i < 2; i++) {
+        a.deliver(b);
+        b.deliver(a);
+      }
+    };
+    const idle = async (ticks: number) => {
+      for (let i = 0; i < ticks; i++) {
+        await time.pass(250);
+        for (const { link } of [a, b]) link.tick(false);
+        exchange();
+      }
+    };
+    exchange();
+    await idle(2);
+    return { time, a, b, exchange, idle };
+  }
+
+  test('[R13] is quiet, stays up, and carries a request at any time', async () => {
+    const { a, b, exchange, idle } = await idlePair();
+    await idle(100);
+    expect([a.link.isQuiet, b.link.isQuiet, a.link.isUp]).toEqual([true, true, true]);
+    const answers = ask(a, 'one');
+    exchange();
+    expect(answers).toEqual(['re one']);
+    expect(a.link.isAtRest).toBe(true);
+  });
+
+  test('[R13] [V2] keeps its keep-alives if one build is older', async () => {
+    const { a, b, idle } = await idlePair(LEVEL - 1);
+    await idle(100);
+    expect([a.link.isQuiet, b.link.isQuiet]).toEqual([false, false]);
+    expect([...a.events, ...b.events]).toEqual(['hello b', 'hello a']);
+  });
+
+  test('[R13] fails a request that gets no answer as early as with keep-alives', async () => {
+    const { time, a, idle } = await idlePair();
+    await idle(100);
+    const answers = ask(a, 'one');
+    for (let i = 0; i < 5; i++) {
+      await time.pass(251);
+      a.link.tick(false);
+    }
+    expect(answers).toEqual([undefined]);
+  });
+
+  test('[R13] becomes quiet on both sides although a frame was lost', async () => {
+    const { time, a, b, exchange, idle } = await idlePair();
+    a.link.need();
+    exchange();
+    await time.pass(250);
+    a.link.tick(false);
+    a.link.flush();
+    a.connection.sent.length = 0;
+    await idle(8);
+    expect([a.link.isQuiet, b.link.isQuiet, b.link.isUp]).toEqual([true, true, true]);
+  });
+
+  // The clocks of a frozen sender stand still, so that its frame looks the same to the receiver.
+  test.each([
+    [4_000, 'request 7 late'],
+    [6_000, 'down'],
+  ])('[R13] [S9] gets a request that was held up for %i ms: %s', async (ms, event) => {
+    const { time, a, b, idle } = await idlePair();
+    await idle(40);
+    ask(a, 'late');
+    a.link.flush();
+    await time.pass(ms);
+    a.deliver(b);
+    expect(b.events).toEqual(['hello a', event]);
   });
 });
