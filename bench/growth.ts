@@ -13,6 +13,8 @@ import { each } from './load/loops.ts';
 import { Cluster } from './systems/cluster.ts';
 
 const FLAT = 1.5;
+/** A hundred times the nodes would not fit on one machine. */
+const NODES_EXPONENT = 0.6;
 /** A prime, by which requests step through the items. */
 const STRIDE = 7_919;
 /** Every group flushes within FLUSH_MS after this many deletions. As many items all over the table have changed by then. */
@@ -31,7 +33,7 @@ const DEFAULTS = {
 
 export const growth: Scenario<typeof DEFAULTS> = {
   about:
-    '[How costs grow](#growth) with items, deleted items, tables, shards and age. It compares 1, 10 and 100 times a size.',
+    '[How costs grow](#growth) with items, deleted items, tables, shards, groups, nodes and age. It compares 1, 10 and 100 times a size.',
   defaults: DEFAULTS,
   tiny: ['--only deleted --times 2,1 --rounds 1'],
   play,
@@ -41,13 +43,13 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   const { only, rounds } = run.options;
 
   for (const dimension of DIMENSIONS.filter(({ name }) => only.includes(name))) {
-    const subjects = run.options.times.map(
-      (times): Subject => ({
-        cluster: new Cluster(run.build(`size ${times}`), run.directory),
-        size: times * dimension.size,
-        figures: new Map(),
-      }),
-    );
+    const subjects = run.options.times.map((times): Subject => {
+      const { isOfNodes = false } = dimension;
+      const size = Math.round(dimension.size * times ** (isOfNodes ? NODES_EXPONENT : 1));
+      const nodes = isOfNodes ? size : undefined;
+      const cluster = new Cluster(run.build(`size ${size}`), run.directory, nodes);
+      return { cluster, size, sharers: nodes ?? 1, figures: new Map() };
+    });
     await Promise.all(subjects.map((subject) => grow(subject, dimension)));
     if (!dimension.isInMemory) {
       await Promise.all(subjects.map(measureRestart));
@@ -64,11 +66,20 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
 interface Subject {
   readonly cluster: Cluster;
   readonly size: number;
+  /** The number by which the costs of all nodes are divided. */
+  readonly sharers: number;
   /** The rounds of each operation. */
   readonly figures: Map<string, Sample[]>;
 }
 
-function note({ figures }: Subject, name: string, cost: Cost, count = 1, writes = false): void {
+function note(
+  { figures, sharers }: Subject,
+  name: string,
+  cost: Cost,
+  times = 1,
+  writes = false,
+): void {
+  const count = times * sharers;
   const sample = { ms: cost.cpuMs / count, ...(writes && { KiB: cost.bytes / 1024 / count }) };
   figures.set(name, [...(figures.get(name) ?? []), sample]);
 }

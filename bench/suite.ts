@@ -8,6 +8,7 @@ import type { Suite } from './harness/scenario.ts';
 import { idleGroups } from './idle-groups.ts';
 import { indexWaits } from './index-waits.ts';
 import { indexes } from './indexes.ts';
+import { largeCluster } from './large-cluster/large-cluster.ts';
 import { protection } from './protection.ts';
 import { reads } from './reads.ts';
 import { report } from './report/command.ts';
@@ -42,6 +43,7 @@ export const BENCH: Suite = {
     extremes,
     growth,
     'wide-table': wide,
+    'large-cluster': largeCluster,
     'idle-groups': idleGroups,
     start,
     encoding,

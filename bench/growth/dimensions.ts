@@ -7,6 +7,8 @@ export interface Dimension {
   readonly name: string;
   /** The smallest size. */
   readonly size: number;
+  /** The size is the number of nodes, and grows more slowly than the others: 3, 12 and 48. The costs are those of one node. */
+  readonly isOfNodes?: boolean;
   /**
    * Whether a restart would remove what has grown. Otherwise the nodes are restarted before they are measured, because growing has made
    * the compiled code of the larger clusters faster.
@@ -41,7 +43,7 @@ export const DIMENSIONS: readonly Dimension[] = [
   },
   {
     name: 'shards',
-    size: 3,
+    size: 165,
     async grow(cluster, size) {
       for (;;) {
         await cluster.rest();
@@ -53,12 +55,26 @@ export const DIMENSIONS: readonly Dimension[] = [
         const chosen = [...groups].flatMap((id) =>
           shards.filter(({ group }) => group === id).slice(0, Math.ceil(more)),
         );
-        await each(chosen.length, 8, (i) =>
+        await each(chosen.length, 32, (i) =>
           cluster.command({ kind: 'split-shard', shard: chosen[i]?.id }),
         );
       }
     },
   },
+  {
+    name: 'groups',
+    size: 30,
+    async grow(cluster, size) {
+      const names = cluster.nodes.map(({ name }) => name);
+      const groups = Array.from({ length: size - names.length }, (_, i) => ({
+        id: names.length + 1 + i,
+        nodes: names.map((__, k) => names[(i + k) % names.length]),
+      }));
+      for (let at = 0; at < groups.length; at += 100)
+        await cluster.command({ kind: 'join', groups: groups.slice(at, at + 100) });
+    },
+  },
+  { name: 'nodes', size: 3, isOfNodes: true, grow: () => Promise.resolve() },
   {
     name: 'age',
     size: 1_000,

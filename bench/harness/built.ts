@@ -1,6 +1,13 @@
 import { join } from 'node:path';
 import type { nodeHost } from '../../src/platform/system/index.ts';
-import type { PRESENT, runOutsideWorld, runRegionWorld, runWorld } from '../../src/sim/index.ts';
+import type {
+  PRESENT,
+  runOutsideWorld,
+  runRegionWorld,
+  runWorld,
+  SimStore,
+  World,
+} from '../../src/sim/index.ts';
 
 /** The simulator from the built files (`npm run build`). Running the source through tsx would make it a third slower. */
 export interface Built {
@@ -9,6 +16,8 @@ export interface Built {
   readonly runOutsideWorld: typeof runOutsideWorld;
   readonly runRegionWorld: typeof runRegionWorld;
   readonly PRESENT: typeof PRESENT;
+  readonly World: typeof World;
+  readonly SimStore: typeof SimStore;
 }
 
 /** `directory` is the one that it was built to. */

@@ -18,7 +18,8 @@ export interface WorldKind {
   readonly large: boolean;
   readonly bulk: boolean;
   readonly deletions: boolean;
-  readonly gathered: boolean;
+  /** The rare events that all worlds have, besides those of their seeds. */
+  readonly sites: Drawn['buggify'];
   readonly midway: boolean;
   readonly regions: boolean;
   /** The released build with which the worlds begin. */
@@ -69,18 +70,8 @@ process.on('SIGINT', () => {});
 process.stdout.on('error', () => process.exit(1));
 
 const { nodeHost, runWorld, runOutsideWorld, runRegionWorld, PRESENT } = await built();
-const {
-  minutes,
-  transactions,
-  large,
-  bulk,
-  deletions,
-  gathered,
-  midway,
-  regions,
-  released,
-  build,
-} = JSON.parse(process.argv[2] ?? '') as WorldKind;
+const { minutes, transactions, large, bulk, deletions, sites, midway, regions, released, build } =
+  JSON.parse(process.argv[2] ?? '') as WorldKind;
 const builds = {
   ...(released && { released: await releasedSoftware(released, PRESENT) }),
   ...(build && { software: await releasedSoftware(build, PRESENT) }),
@@ -104,7 +95,7 @@ for await (const line of createInterface({ input: process.stdin })) {
     ? runOutsideWorld(options)
     : runWorld({
         ...options,
-        drawn: gathered ? { ...drawn, buggify: withGathering(seed) } : drawn,
+        drawn: sites.length > 0 ? { ...drawn, buggify: sitesOf(seed) } : drawn,
       }));
   const { outcome, wrong, simulatedMs, trace, occurred } = report;
   const happened = [...occurred].filter(([, count]) => count > 0);
@@ -120,10 +111,8 @@ for await (const line of createInterface({ input: process.stdin })) {
   console.log(JSON.stringify(result));
 }
 
-/** The rare events that the seed would have anyway, and the gathering. */
-function withGathering(seed: number): Drawn['buggify'] {
-  const { sites } = new SimBuggify(new SimRandom(seed, 'buggify'));
-  return [...new Set([...sites, 'jobs: changes for indexes are gathered' as const])];
+function sitesOf(seed: number): Drawn['buggify'] {
+  return [...new Set([...new SimBuggify(new SimRandom(seed, 'buggify')).sites, ...sites])];
 }
 
 async function regionWorld(seed: number, nodes: number): Promise<WorldResult> {

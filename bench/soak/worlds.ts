@@ -6,6 +6,7 @@
  * `--released --midway` the level rises in the middle of the faults, beside moves, streams and backups. With
  * `--transactions` most requests are transactions, from the beginning on. With `--large` all worlds have large items, not one in four.
  * With `--bulk` all worlds have imports, restores and backfills. With `--gathered` all worlds gather the changes for global indexes at any rate.
+ * With `--as-if-large` all worlds take the paths of a large cluster: batches, gathered maps, tiny messages, rosters in two files and quiet links.
  * With `--deletions` all worlds delete tables and indexes, and create them again.
  * With `--backups` the seeds of worlds without backups are skipped, and do not count. With `--outside` all worlds have wrong clocks, stores
  * and directories, which one in seven has without any of these flags. With `--regions` all worlds are three regions with a global table.
@@ -31,6 +32,14 @@ import type { WorldKind, WorldResult } from './worlds-child.ts';
 
 const CHILD = join(import.meta.dirname, 'worlds-child.ts');
 const PROGRESS_MS = 30_000;
+const GATHERED = ['jobs: changes for indexes are gathered'] as const;
+const AS_IF_LARGE = [
+  'controller: reports are gathered',
+  'controller: maps are gathered',
+  'controller: small messages',
+  'node: the roster counts as large',
+  'link: quiet in a small cluster',
+] as const;
 /** Only few worlds take these paths. In a run with many seeds, each of them should occur. */
 const RARE = [
   ...FAULTS.map((kind) => `fault: ${kind}`),
@@ -90,6 +99,7 @@ export async function worlds(): Promise<boolean> {
       bulk: { type: 'boolean', default: false },
       deletions: { type: 'boolean', default: false },
       gathered: { type: 'boolean', default: false },
+      'as-if-large': { type: 'boolean', default: false },
       midway: { type: 'boolean', default: false },
       released: { type: 'boolean', default: false },
       'never-upgraded': { type: 'boolean', default: false },
@@ -110,7 +120,7 @@ export async function worlds(): Promise<boolean> {
     large: values.large,
     bulk: values.bulk,
     deletions: values.deletions,
-    gathered: values.gathered,
+    sites: [...(values.gathered ? GATHERED : []), ...(values['as-if-large'] ? AS_IF_LARGE : [])],
     midway: values.midway,
     regions: values.regions,
     released: values.released && !values['never-upgraded'] ? level : undefined,
@@ -126,6 +136,7 @@ export async function worlds(): Promise<boolean> {
       'bulk',
       'deletions',
       'gathered',
+      'as-if-large',
       'outside',
       'regions',
     ] as const

@@ -10,6 +10,10 @@ export const GROUPS = 16;
 
 type ShownShard = { readonly id: number; readonly group: number };
 
+interface Backup {
+  readonly BackupDetails: { readonly BackupArn: string; readonly BackupStatus: string };
+}
+
 /** Four real nodes with a table of few items and many shards, in 16 groups. */
 export class WideTable {
   readonly cluster: Cluster;
@@ -66,16 +70,24 @@ export class WideTable {
 
   /** Resolves with the ARN of a complete backup. */
   async backUp(): Promise<string> {
-    type Details = { readonly BackupArn: string; readonly BackupStatus: string };
-    const { client } = this.cluster;
+    const arn = await this.beginBackup();
+    await this.untilComplete(arn);
+    return arn;
+  }
+
+  async beginBackup(): Promise<string> {
     const request = { TableName: TABLE, BackupName: 'wide' };
-    const { BackupArn } = (await client.ask<{ BackupDetails: Details }>('CreateBackup', request))
-      .BackupDetails;
-    type Described = { readonly BackupDescription: { readonly BackupDetails: Details } };
-    const isComplete = async () =>
-      (await client.ask<Described>('DescribeBackup', { BackupArn })).BackupDescription.BackupDetails
-        .BackupStatus === 'AVAILABLE';
-    await poll('the backup is complete', isComplete, 50);
-    return BackupArn;
+    return (await this.cluster.client.ask<Backup>('CreateBackup', request)).BackupDetails.BackupArn;
+  }
+
+  untilComplete(BackupArn: string): Promise<void> {
+    const isComplete = async () => {
+      const { BackupDescription } = await this.cluster.client.ask<{ BackupDescription: Backup }>(
+        'DescribeBackup',
+        { BackupArn },
+      );
+      return BackupDescription.BackupDetails.BackupStatus === 'AVAILABLE';
+    };
+    return poll('the backup is complete', isComplete, 50);
   }
 }

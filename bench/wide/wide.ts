@@ -1,12 +1,14 @@
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import { LAST_RELEASED, RELEASED, releasedTree } from '../../test/support/released.ts';
 import { costOf } from '../growth/cost.ts';
 import { ITEMS, TABLE } from '../growth/data.ts';
 import { counts, someOf } from '../harness/options.ts';
 import { quiet } from '../harness/proc.ts';
 import { median } from '../harness/ratios.ts';
 import { inRounds } from '../harness/rounds.ts';
-import { BUILDS, PUBLISH, SERVERS } from '../harness/run.ts';
+import { BUILDS, PUBLISH, SERVERS, TREE } from '../harness/run.ts';
 import type { RunOf, Scenario } from '../harness/scenario.ts';
-import { type ClusterNode, poll } from '../systems/cluster.ts';
+import { type Cluster, type ClusterNode, poll } from '../systems/cluster.ts';
 import { SteadyPuts } from './steady-puts.ts';
 import { WideTable } from './wide-table.ts';
 
@@ -18,9 +20,11 @@ const TURN_MS_MAX = 50;
 const RESTORED = 'restored';
 
 const DEFAULTS = {
-  only: someOf(['costs', 'life']),
+  only: someOf(['costs', 'life', 'upgrade']),
   compared: counts(2_048, 64),
   shards: 16_384,
+  /** The shards of the table that is upgraded from the last release. */
+  upgraded: 2_000,
   rounds: 3,
   profile: BUILDS.profile,
   ...PUBLISH,
@@ -31,12 +35,13 @@ type WideRun = RunOf<typeof DEFAULTS>;
 
 export const wide: Scenario<typeof DEFAULTS> = {
   about:
-    'Four nodes with a table of thousands of shards. It compares the costs of a split and a backup between widths, and takes the widest table through its life beside 100 puts a second, of which none may fail.',
+    'Four nodes with a table of thousands of shards. It compares the costs of a split and a backup between widths, and takes the widest table through its life beside 100 puts a second, of which none may fail. Another table is upgraded from the last release during a backup.',
   defaults: DEFAULTS,
-  tiny: ['--compared 32,16 --shards 32 --rounds 1'],
+  tiny: ['--compared 32,16 --shards 32 --upgraded 32 --rounds 1'],
   async play(run) {
     if (run.options.only.includes('costs')) await compareCosts(run);
     if (run.options.only.includes('life')) await playLife(run);
+    if (run.options.only.includes('upgrade')) await playUpgrade(run);
   },
 };
 
@@ -137,20 +142,8 @@ async function playLife(run: WideRun): Promise<void> {
   );
   if (!run.profiler)
     await step('a restart of each node', async () => {
-      for (const node of cluster.nodes) await restart(node);
+      for (const node of cluster.nodes) await restart(cluster, node, puts);
     });
-  async function restart(node: ClusterNode): Promise<void> {
-    puts.spared = node;
-    await puts.settled();
-    await cluster.terminate(node);
-    cluster.startNode(node);
-    await cluster.ready(node);
-    await poll(`${node.name} has caught up`, async () => {
-      const { nodes } = await cluster.status('limit=0', node.port);
-      return nodes.every(({ state }) => state === 'up');
-    });
-    puts.spared = undefined;
-  }
 
   puts.table = RESTORED;
   const written = puts.acknowledged;
@@ -166,6 +159,52 @@ async function playLife(run: WideRun): Promise<void> {
     await client.ask('DeleteTable', { TableName: TABLE });
     await cluster.rest();
   });
+  await judgePuts(run, puts);
+  if (!run.profiler) await cluster.remove();
+}
+
+async function playUpgrade(run: WideRun): Promise<void> {
+  const table = new WideTable(run, { ...run.build(), tree: releasedTree(RELEASED[LAST_RELEASED]) });
+  const { cluster } = table;
+  await table.start();
+  await table.growTo(run.options.upgraded);
+  const puts = new SteadyPuts(cluster, TABLE);
+  const BackupArn = await table.beginBackup();
+  const before = puts.acknowledged;
+  const shown = async () => (await cluster.status('limit=0')).backups?.backups[0]?.done ?? 1;
+  await poll('the backup has begun', async () => (await shown()) > 0);
+  cluster.tree = TREE;
+  for (const node of cluster.nodes) await restart(cluster, node, puts);
+  await poll(
+    'the level rises',
+    async () => (await cluster.status('limit=0')).level === NEWEST_LEVEL,
+  );
+  run.record('the upgrade', [cluster], [[{ '% of the backup at its end': 100 * (await shown()) }]]);
+  await table.untilComplete(BackupArn);
+  await cluster.client.ask('RestoreTableFromBackup', { TargetTableName: RESTORED, BackupArn });
+  await cluster.rest();
+  const restored = await cluster.client.count({ TableName: RESTORED, Select: 'COUNT' });
+  run.checks.atLeast('items of the backup that the upgrade has continued', restored, ITEMS);
+  // The puts that were in flight at its cut may be in it.
+  run.checks.atMost('the same', restored, ITEMS + before + 1_000);
+  await judgePuts(run, puts);
+  await cluster.remove();
+}
+
+async function restart(cluster: Cluster, node: ClusterNode, puts: SteadyPuts): Promise<void> {
+  puts.spared = node;
+  await puts.settled();
+  await cluster.terminate(node);
+  cluster.startNode(node);
+  await cluster.ready(node);
+  await poll(`${node.name} has caught up`, async () => {
+    const { nodes } = await cluster.status('limit=0', node.port);
+    return nodes.every(({ state }) => state === 'up');
+  });
+  puts.spared = undefined;
+}
+
+async function judgePuts(run: WideRun, puts: SteadyPuts): Promise<void> {
   await puts.stop();
   if (puts.failures.length > 0)
     console.log(`failed puts: ${[...new Set(puts.failures)].join('; ')}`);

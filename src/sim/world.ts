@@ -87,6 +87,8 @@ export class World {
   readonly #clockRates: readonly number[];
   #machines: readonly Machine[] = [];
   #gone: readonly Machine[] = [];
+  /** The machines that have been asked for by name. */
+  readonly #byName = new Map<string, Machine>();
 
   constructor(options: WorldOptions) {
     const { seed, nodes = 3, networkLatencyMs, diskLatencyMs = [0.1, 0.4] } = options;
@@ -175,6 +177,16 @@ export class World {
     return machine;
   }
 
+  /** Adds a host with this many nodes, each on a machine with an empty disk. Nothing runs on them yet. */
+  addHost(processes: number, zone = ''): Machine[] {
+    const first = this.add(zone);
+    const further = Array.from({ length: processes - 1 }, (_, k) =>
+      this.#newMachine({ name: nodeOfProcess(first.name, k + 2), zone, processOf: first.name }),
+    );
+    this.#machines = [...this.#machines, ...further];
+    return [first, ...further];
+  }
+
   /** Returns another machine with a copy of a disk. It runs as the same node (F28) and is not part of the world. */
   twinOf(name: string, backup: Backup): Machine {
     const machine = this.machine(name);
@@ -199,8 +211,9 @@ export class World {
 
   /** Returns a machine, also one that was taken away. */
   machine(name: string): Machine {
-    const machine = this.allMachines.find((candidate) => candidate.name === name);
+    const machine = this.#byName.get(name) ?? this.allMachines.find((one) => one.name === name);
     if (!machine) throw new RangeError(`no machine ${name}`);
+    this.#byName.set(name, machine);
     return machine;
   }
 

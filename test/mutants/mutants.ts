@@ -7,6 +7,7 @@ import { LATE_ATTEMPT_MUTANTS } from './late-attempts.ts';
 import type { Mutant } from './mutant.ts';
 import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
 import { OUTSIDE_MUTANTS } from './outside.ts';
+import { PIECE_MUTANTS } from './pieces.ts';
 import { PROGRESS_MUTANTS } from './progress.ts';
 import { QUIET_LINK_MUTANTS } from './quiet-links.ts';
 import { REGION_MUTANTS } from './regions.ts';
@@ -822,6 +823,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FAILOVER_MUTANTS,
   ...QUIET_LINK_MUTANTS,
   ...DROP_MUTANTS,
+  ...PIECE_MUTANTS,
   ...EXPIRY_MUTANTS,
   ...COMPACT_MUTANTS,
   ...VECTOR_MUTANTS,

@@ -6,6 +6,8 @@ import type { Chronicle } from '../chronicle.ts';
 import { countIn } from '../counts.ts';
 import type { Machine } from '../machine.ts';
 import type { SimProcess } from '../process.ts';
+import { PRESENT } from '../software.ts';
+import { ChangedShards } from './changed-shards.ts';
 import type { CheckedWorld } from './checked-world.ts';
 import { Deposed } from './deposed.ts';
 import { dataReplicasOf } from './inspect.ts';
@@ -18,6 +20,8 @@ import { Turns } from './turns.ts';
 
 /** The interval of the more expensive checks, in milliseconds. */
 const POLL_MS = 1_000;
+/** The maps of this many nodes are compared with those of the controller. */
+const MAPS_COMPARED_MAX = 12;
 /** The default of `ReplicaLimits.uncommittedBytesMax`. */
 const PROPOSED_BYTES_MAX = 32 * 1024 * 1024;
 /** The maximum size of one command, and of the JSON of one item, in bytes. */
@@ -39,7 +43,7 @@ export interface CheckOptions {
  *
  * - After each event: Raft's promises in every group (R1, R2, G2), and the limits for uncommitted entries (R5) and for a turn (E9).
  * - Every second: replicas that have applied the same entries have the same state (S3), sleeping replicas wake up (G19),
- *   deposed leaders step down (G8), and no host has two voters of a group (C14).
+ *   deposed leaders step down (G8), no host has two voters of a group (C14), and nodes have the maps that the controller made (C15).
  * - When entries are applied: each shard belongs to one group (C2) and knows its indexes (K4), and the controller's maps
  *   are valid (C5, C6, G15).
  */
@@ -58,6 +62,7 @@ export class Checks {
   readonly #turns: Turns;
   readonly #deposed: Deposed;
   readonly #chronicle: Chronicle;
+  readonly #owners = new WeakMap<SimProcess, Machine | undefined>();
   readonly #heard = new Map<Machine, { notices: number; exits: number }>();
   /** The number of Raft messages that were sent, by type. Refusals are counted separately. */
   readonly messages = new Map<string, number>();
@@ -65,6 +70,7 @@ export class Checks {
   #touched: Replica[] | undefined;
   #ownership = new Ownership();
   #knownIndexes = new KnownIndexes();
+  #changedShards = new ChangedShards();
   #maps = new Maps();
   /** An error that was found within a process of the world. It ends the run, even if the process caught it or ended. */
   #broken: unknown;
@@ -151,23 +157,36 @@ export class Checks {
       for (const machine of machines) this.#listen(machine);
       return;
     }
-    this.#turns.onEvent(owner);
-    if (owner) {
-      for (const machine of machines) if (machine.process === owner) this.#onMachine(machine);
-    }
+    const actor = owner && this.#machineOf(owner);
+    if (owner) this.#turns.onEvent(owner, actor);
+    if (actor) this.#onMachine(actor);
     if (this.#broken !== undefined) throw this.#broken;
     if (time.now < this.#pollAt) return;
     this.#pollAt = time.now + POLL_MS;
     for (const machine of machines) this.#inspect(machine);
+    for (const { node, runs, isRolledBack } of machines.slice(0, MAPS_COMPARED_MAX))
+      if (node && runs === PRESENT && !isRolledBack) this.#maps.compare(node.map);
     this.#sleepers.look();
     this.#deposed.look();
     if (!this.#knowsOwners && this.#world.isReady) this.#learnOwners();
+  }
+
+  /** The machine of the world on which the process runs. The processes of clients have none. */
+  #machineOf(process: SimProcess): Machine | undefined {
+    if (!this.#owners.has(process))
+      this.#owners.set(
+        process,
+        this.#world.machines.find((one) => one.process === process),
+      );
+    const machine = this.#owners.get(process);
+    return machine?.process === process ? machine : undefined;
   }
 
   #learnOwners(): void {
     const leaders = dataReplicasOf(this.#world).filter(({ replica }) => replica.isCurrent);
     this.#ownership.resume(leaders.map(({ replica, machine }) => [replica.group, machine]));
     this.#knowsOwners = true;
+    this.#changedShards = new ChangedShards();
   }
 
   #onMachine(machine: Machine): void {
@@ -222,8 +241,10 @@ export class Checks {
     if (group === CONTROLLER_GROUP && controller) this.#maps.look(controller.machine.map);
     const held = replicas.data(group);
     if (!held) return;
-    if (this.#knowsOwners) this.#ownership.look(group, held.machine);
-    this.#knownIndexes.look(held.machine);
+    const changed = this.#changedShards.of(held.machine);
+    const view = { shards: () => changed };
+    if (this.#knowsOwners) this.#ownership.look(group, view);
+    this.#knownIndexes.look(view);
   }
 
   #countMessage(message: Message): void {

@@ -1,4 +1,4 @@
-import type { DataMachine, Shard } from '../../state/store/index.ts';
+import type { Shard } from '../../state/store/index.ts';
 import { InvariantError } from './raft-invariants.ts';
 
 /**
@@ -12,7 +12,7 @@ export class KnownIndexes {
   readonly #checked = new WeakSet<Shard['settings']>();
 
   /** Must be called when a replica of a data group has applied something. Throws if the check fails. */
-  look(machine: DataMachine): void {
+  look(machine: { shards(): Iterable<Readonly<Shard>> }): void {
     for (const { id, table, settings } of machine.shards()) {
       // Shards of the level 1 build have no settings.
       if (!settings || this.#checked.has(settings)) continue;

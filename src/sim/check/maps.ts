@@ -1,25 +1,28 @@
-import { crc32c, utf8 } from '../../base/bytes/index.ts';
 import { FIRST_LEVEL } from '../../base/levels/index.ts';
 import {
   type ClusterMap,
   crowding,
+  EMPTY_MAP,
+  type GroupId,
   type GroupRecord,
-  groupsInUse,
+  type MemberRecord,
+  type NodeName,
   type ReplicaRecord,
+  recordChanges,
+  recordWith,
   type ShardRecord,
+  type Table,
 } from '../../state/controller/index.ts';
+import { FIRST_HASH } from '../../state/item/index.ts';
 import { InvariantError } from './raft-invariants.ts';
 
-const FIRST_HASH = '0000000000000000';
-/** Only every eighth map is compared between replicas, since this takes long. A difference remains in later maps. */
-const COMPARED_EACH = 8;
-/** The interval grows by that much for each multiple of this number of tables, so that the cost for each map stays constant. */
-const TABLES_PER_INTERVAL = 20;
+/** In a larger cluster, only one map is compared for each multiple of this number of records. A difference remains in later maps. */
+const RECORDS_PER_INTERVAL = 1_000;
 
 /**
  * Checks the maps of the controller:
  *
- * - All its replicas have the same map under the same number (S3).
+ * - All its replicas have the same map under the same number (S3), and so do the nodes that get it in pieces (C15).
  * - Groups change one replica at a time (G15), on nodes that exist (C5), and replica ids are never used twice (C6).
  * - No host is to have two replicas of a group (C14).
  * - The shards of a table include every hash exactly once, and are on groups that exist (C5).
@@ -30,6 +33,7 @@ export class Maps {
   /** The node and group of each replica, by its id. */
   readonly #replicas = new Map<number, string>();
   #last: ClusterMap | undefined;
+  #nodes = new Map<NodeName, MemberRecord>();
   /** How often a replica was replaced on the same node. */
   renewals = 0;
 
@@ -37,17 +41,38 @@ export class Maps {
   look(map: ClusterMap): void {
     const { number } = map;
     if (number === this.#last?.number) return;
-    const interval = COMPARED_EACH * (1 + Math.floor(map.tables.length / TABLES_PER_INTERVAL));
-    if (number % interval === 0) this.#compare(map);
-    if (this.#last && number < this.#last.number) return;
-    for (const group of map.groups) this.#checkGroup(map, group);
-    checkShards(map);
+    const last = this.#last ?? EMPTY_MAP;
+    const records = last.tables.reduce(
+      (sum, { shards }) => sum + shards.length,
+      last.groups.length,
+    );
+    if (number % (1 + Math.floor(records / RECORDS_PER_INTERVAL)) === 0) this.compare(map);
+    if (number < last.number) return;
+    // Whatever is the same object as in the last map has been checked with it.
+    const groups = recordChanges(last.groups, map.groups);
+    if (map.nodes !== last.nodes) this.#nodes = new Map(map.nodes.map((node) => [node.name, node]));
+    const hasOtherNodes = last.nodes.some(({ name, incarnation, host }) => {
+      const node = this.#nodes.get(name);
+      return node?.incarnation !== incarnation || node.host !== host;
+    });
+    for (const group of hasOtherNodes ? map.groups : groups.changed) this.#checkGroup(map, group);
+    const tables =
+      groups.gone.length > 0 ? map.tables : recordChanges(last.tables, map.tables).changed;
+    for (const table of tables)
+      checkShards(
+        map,
+        table,
+        groups.gone.length > 0 ? undefined : recordWith(last.tables, table.id),
+      );
     this.#last = map;
   }
 
-  #compare(map: ClusterMap): void {
-    const { number } = map;
-    const sum = crc32c(utf8(canonical(map)));
+  /** Throws {@link InvariantError} if another map has been seen with the same number. */
+  compare(map: ClusterMap): void {
+    const { number, level = FIRST_LEVEL, keys = [], streams = [] } = map as Partial<ClusterMap>;
+    if (!number) return;
+    // The maps of the level 1 build have no level, and an empty list is the same as none.
+    const sum = checksumOf({ ...map, level, keys, streams });
     const known = this.#sums.get(number) ?? sum;
     if (known !== sum) {
       throw new InvariantError(`[S3] there are two maps with the number ${number}`);
@@ -63,11 +88,11 @@ export class Maps {
       throw broken('C5', map, `group ${group.id} has two replicas on one node`);
     }
     const limit = crowding(
-      map.nodes,
+      group.replicas.flatMap(({ node }) => this.#nodes.get(node) ?? []),
       group.replicas.map(({ node }) => node),
     );
     if (limit) throw broken('C14', map, `group ${group.id} can have ${limit}`);
-    const before = this.#last?.groups.find(({ id }) => id === group.id);
+    const before = recordWith(this.#last?.groups ?? [], group.id);
     if (!before) return;
     // Each map is the result of one decision, which gives a group at most one new replica.
     const had = new Set(before.replicas.map(({ replica }) => replica));
@@ -86,8 +111,7 @@ export class Maps {
 
   #checkReplica(map: ClusterMap, { id }: GroupRecord, record: ReplicaRecord): void {
     const { replica, node, incarnation } = record;
-    const isThere = map.nodes.some((one) => one.name === node && one.incarnation === incarnation);
-    if (!isThere) {
+    if (this.#nodes.get(node)?.incarnation !== incarnation) {
       throw broken(
         'C5',
         map,
@@ -101,18 +125,22 @@ export class Maps {
   }
 }
 
-function checkShards(map: ClusterMap): void {
-  const inUse = groupsInUse(map);
-  for (const id of map.groups.map((group) => group.id)) inUse.delete(id);
+/** `before` is a version of the table that has passed. */
+function checkShards(
+  map: ClusterMap,
+  { spec, status, shards }: Table,
+  before: Table | undefined,
+): void {
+  if (shards === before?.shards && status === before.status) return;
+  const known = new Set(map.groups.length < shards.length ? map.groups.map(({ id }) => id) : []);
   // Shards without a home have group 0.
-  inUse.delete(0);
-  if (inUse.size > 0) {
-    throw broken('C5', map, `shards are on groups that are gone: ${[...inUse].join(', ')}`);
+  const isGone = (id: GroupId) => id !== 0 && !known.has(id) && !recordWith(map.groups, id);
+  for (const { id, group, movingTo, home } of shards) {
+    if (isGone(group) || isGone(movingTo) || isGone(home))
+      throw broken('C5', map, `shards are on groups that are gone: shard ${id} is one of them`);
   }
-  for (const { spec, status, shards } of map.tables) {
-    if (status === 'DELETING') continue;
-    if (!covers(shards)) throw broken('C5', map, `the shards of ${spec.name} do not cover it`);
-  }
+  if (status !== 'DELETING' && !covers(shards))
+    throw broken('C5', map, `the shards of ${spec.name} do not cover it`);
 }
 
 function covers(shards: readonly ShardRecord[]): boolean {
@@ -124,17 +152,33 @@ function covers(shards: readonly ShardRecord[]): boolean {
   return end === '';
 }
 
-/**
- * Returns the same text for equal maps. If a replica has read its map from the disk, the fields have another order. The maps of the
- * level 1 build have no level.
- */
-function canonical(map: ClusterMap): string {
-  const { level = FIRST_LEVEL } = map as Partial<ClusterMap>;
-  return JSON.stringify({ ...map, level }, (_, value: unknown) =>
-    value instanceof Object && !Array.isArray(value)
-      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : value,
-  );
+/** The parts of a map are immutable, and most are shared with the next map. */
+const CHECKSUMS = new WeakMap<object, number>();
+
+/** It is the same for values with equal JSON, whatever the order of their fields, which is another one in a map that was read from a disk. */
+function checksumOf(value: unknown): number {
+  if (typeof value !== 'object' || value === null) return checksumOfText(String(value));
+  let sum = CHECKSUMS.get(value);
+  if (sum !== undefined) return sum;
+  sum = 0;
+  if (Array.isArray(value)) for (const one of value) sum = mixed(sum + 1, checksumOf(one));
+  else {
+    for (const [name, one] of Object.entries(value))
+      if (one !== undefined) sum = (sum + mixed(checksumOfText(name), checksumOf(one))) | 0;
+  }
+  CHECKSUMS.set(value, sum);
+  return sum;
+}
+
+function checksumOfText(text: string): number {
+  let sum = text.length;
+  for (let at = 0; at < text.length; at++) sum = mixed(sum, text.charCodeAt(at));
+  return sum;
+}
+
+function mixed(sum: number, next: number): number {
+  const product = Math.imul(Math.imul(sum, 0x9e37_79b1) ^ next, 0x85eb_ca6b);
+  return product ^ (product >>> 15);
 }
 
 function broken(rule: string, { number }: ClusterMap, what: string): InvariantError {

@@ -1,4 +1,4 @@
-import { overlaps } from '../../state/item/index.ts';
+import { type HashRange, overlaps } from '../../state/item/index.ts';
 import type { DataMachine, Shard } from '../../state/store/index.ts';
 import { InvariantError } from './raft-invariants.ts';
 
@@ -21,6 +21,8 @@ interface Seen {
  */
 export class Ownership {
   readonly #seen = new Map<number, Seen>();
+  /** Their ids by table and slice of the hashes. The slice of a shard that lies in several is empty. */
+  readonly #slices = new Map<number, Map<string, Set<number>>>();
   /** How often a shard moved to another group. */
   moves = 0;
   /** How many splits and merges there were. */
@@ -37,16 +39,16 @@ export class Ownership {
       Array.from(machine.shards(), (shard) => ({ group, shard })),
     );
     for (const { group, shard } of held.sort((a, b) => b.shard.epoch - a.shard.epoch)) {
-      const { id, epoch, state } = shard;
+      const { epoch, state } = shard;
       if (state === 'receiving' || state === 'reclaiming' || state === 'purging')
         this.#copies.add(copyOf(group, shard));
       else if (this.#overlapping(shard).length === 0)
-        this.#seen.set(id, { shard: { ...shard }, epoch, group, phase: PHASES[state] });
+        this.#note({ shard: { ...shard }, epoch, group, phase: PHASES[state] });
     }
   }
 
   /** Must be called when a replica of a data group has applied something. Throws if a check fails. */
-  look(group: number, machine: DataMachine): void {
+  look(group: number, machine: { shards(): Iterable<Readonly<Shard>> }): void {
     for (const shard of machine.shards()) {
       const { id, epoch, state, table, hashStart, hashEnd } = shard;
       const seen = this.#seen.get(id);
@@ -68,8 +70,16 @@ export class Ownership {
         if (seen.epoch !== epoch - 1 || !isFree) throw doubled(group, shard, seen);
         this.moves++;
       }
-      this.#seen.set(id, { shard: { id, table, hashStart, hashEnd }, epoch, group, phase });
+      this.#note({ shard: { id, table, hashStart, hashEnd }, epoch, group, phase });
     }
+  }
+
+  #note(seen: Seen): void {
+    const { id, table } = seen.shard;
+    const slices = this.#slices.get(table) ?? new Map<string, Set<number>>();
+    const slice = sliceOf(seen.shard);
+    this.#slices.set(table, slices.set(slice, (slices.get(slice) ?? new Set()).add(id)));
+    this.#seen.set(id, seen);
   }
 
   /** Whether the shard was replaced or deleted before {@link resume}. A replica that lags behind may still have it. */
@@ -79,9 +89,11 @@ export class Ownership {
   }
 
   #overlapping(shard: Readonly<Shard>): readonly Seen[] {
-    return [...this.#seen.values()].filter(
-      (seen) => seen.shard.table === shard.table && overlaps(seen.shard, shard),
-    );
+    const [slices, own] = [this.#slices.get(shard.table), sliceOf(shard)];
+    const near = own === '' ? [...(slices?.values() ?? [])] : [slices?.get(''), slices?.get(own)];
+    return near
+      .flatMap((ids) => Array.from(ids ?? [], (id) => this.#seen.get(id) as Seen))
+      .filter((seen) => overlaps(seen.shard, shard));
   }
 
   /** Checks a shard that was not seen before. It belongs to a new table, or replaces others. */
@@ -99,6 +111,12 @@ export class Ownership {
     if (live.length === 1) this.splits++;
     else if (live.length > 1) this.merges++;
   }
+}
+
+/** The first two digits that all hashes of the range have, or else the empty text. */
+function sliceOf({ hashStart, hashEnd }: HashRange): string {
+  const slice = hashStart.slice(0, 2);
+  return hashEnd.startsWith(slice) ? slice : '';
 }
 
 function copyOf(group: number, { id, epoch }: Readonly<Shard>): string {

@@ -29,13 +29,12 @@ export class Turns {
     this.#itemBytes = itemBytes;
   }
 
-  /** Must be called after each event. Throws if the check fails. */
-  onEvent(owner: SimProcess | undefined): void {
-    if (!owner) return;
-    const { machines, time } = this.#world;
+  /** Must be called after each event of a process, with its machine if it has one. Throws if the check fails. */
+  onEvent(owner: SimProcess, machine: Machine | undefined): void {
     const meter = this.#meters.get(owner);
-    if (meter) meter.afterEvent(time.now, TURN_BYTES_MAX + TURN_ITEMS_MAX * this.#itemBytes());
-    else for (const machine of machines) if (machine.process === owner) this.#watch(machine, owner);
+    const { now } = this.#world.time;
+    if (meter) meter.afterEvent(now, TURN_BYTES_MAX + TURN_ITEMS_MAX * this.#itemBytes());
+    else if (machine) this.#watch(machine, owner);
   }
 
   #watch({ node, runs }: Machine, process: SimProcess): void {

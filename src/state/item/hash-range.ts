@@ -85,14 +85,6 @@ export function united(ranges: readonly HashRange[]): readonly HashRange[] {
   return all;
 }
 
-/** Adds ranges to others that are {@link united}. Of those that are added, only the bounds are taken. */
-export function withRanges(
-  ranges: readonly HashRange[],
-  more: readonly HashRange[],
-): readonly HashRange[] {
-  return united([...ranges, ...more.map(({ hashStart, hashEnd }) => ({ hashStart, hashEnd }))]);
-}
-
 /** Whether ranges that are {@link united} cover all hashes. */
 export function hasAllHashes([first]: readonly HashRange[]): boolean {
   return first?.hashStart === FIRST_HASH && first.hashEnd === '';

@@ -67,7 +67,6 @@ export {
   rangeText,
   shareOf,
   united,
-  withRanges,
 } from './hash-range.ts';
 export {
   decodeIndexPlace,

@@ -48,11 +48,16 @@ export function backupProgressOf(map: ClusterMap, now: number): BackupProgress {
   const { jobs, schedule, failures } = backupsOf(map);
   const backups = jobs.map(({ id, name, beganAt, cut, cutAt }) => {
     const copies = copiesOfCut(map, cut);
-    const done = weightedShare(
-      copies.map(({ copy }) => ({ done: shareOf(copiedRanges(copy)), bytes: copy.size })),
-    );
+    const shares = copies.map(({ copy }) => ({
+      done: shareOf(copiedRanges(copy)),
+      bytes: copy.size,
+    }));
+    const done = weightedShare(shares);
     const bytes = copies.reduce((sum, { copy }) => sum + copiedBytes(copy), 0);
-    return { id, name, beganAt, done, pace: paceOf(done, cutAt, now, 'bytesPerSecond', bytes) };
+    // A large table shows its work only with its first checkpoint. Until then, small tables that are done say nothing about the rate.
+    const begun = weightedShare(shares.map((one) => ({ ...one, done: Math.ceil(one.done) })));
+    const pace = begun >= 1 / 2 ? paceOf(done, cutAt, now, 'bytesPerSecond', bytes) : undefined;
+    return { id, name, beganAt, done, pace };
   });
   const restores = lookupOf(map.tables)
     .changing()

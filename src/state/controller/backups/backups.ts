@@ -6,14 +6,13 @@ import {
   hasAllHashes,
   overlapping,
   overlaps,
-  withRanges,
 } from '../../item/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command, Reports } from '../command.ts';
+import { startOf, withRanges } from '../range-lists.ts';
 import { recordWith } from '../records.ts';
 import { withListChanges } from '../sorted-lists.ts';
 import { changed } from '../tables/indexes.ts';
-import { startOf } from '../tables/shard-list.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { ClusterMap, Table } from '../types.ts';
 import type { BackupFailure, BackupState, CopiedPart, TableCopy } from './backup-types.ts';

@@ -1,7 +1,8 @@
-import { hasAllHashes, withRanges } from '../../item/index.ts';
+import { hasAllHashes } from '../../item/index.ts';
 import { type Change, type ControllerState, DONE } from '../change.ts';
 import type { Command, Reports } from '../command.ts';
 import { changesIndexes } from '../placement/rest.ts';
+import { withRanges } from '../range-lists.ts';
 import { recordWith } from '../records.ts';
 import { changed, deleted, withIndexes } from '../tables/indexes.ts';
 import type { Table } from '../types.ts';

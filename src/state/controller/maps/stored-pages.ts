@@ -1,4 +1,4 @@
-import { hash32, utf8, utf8Text } from '../../../base/bytes/index.ts';
+import { utf8, utf8Text } from '../../../base/bytes/index.ts';
 import { firstNotBelow } from '../../../base/collections/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { compareKeys, type ListKey } from '../sorted-lists.ts';
@@ -12,7 +12,12 @@ const PAGE = 0x0b;
 const PAGE_PIECES = 32;
 
 function beginsPage(key: ListKey): boolean {
-  return hash32(utf8(String(key)), 0) % PAGE_PIECES === 0;
+  // FNV-1a, whose upper bits depend on all characters. Each change hashes some dozen keys, which are not encoded for that.
+  let hash = 0x811c_9dc5;
+  const text = String(key);
+  for (let at = 0; at < text.length; at++)
+    hash = Math.imul(hash ^ text.charCodeAt(at), 0x0100_0193);
+  return Math.imul(hash ^ (hash >>> 15), 0x85eb_ca6b) >>> 0 < 2 ** 32 / PAGE_PIECES;
 }
 
 /** `first` is empty for the pieces before the first one that begins a page. */

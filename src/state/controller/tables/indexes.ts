@@ -1,9 +1,10 @@
 import { supports } from '../../../base/levels/index.ts';
-import { type HashRange, hasAllHashes, withRanges } from '../../item/index.ts';
+import { type HashRange, hasAllHashes } from '../../item/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command, Reports } from '../command.ts';
 import { initialShards, joinedCount, shardsOfNewTable } from '../placement/placement.ts';
 import { changesIndexes } from '../placement/rest.ts';
+import { withRanges } from '../range-lists.ts';
 import { recordWith } from '../records.ts';
 import type { ClusterMap, GlobalIndexSpec, ShardId, Table, TableId, TableSpec } from '../types.ts';
 

@@ -1,14 +1,11 @@
 import { firstNotBelow } from '../../../base/collections/index.ts';
 import { type FeatureLevel, supports } from '../../../base/levels/index.ts';
-import { endsAfter, FIRST_HASH, type HashRange } from '../../item/index.ts';
+import { endsAfter, FIRST_HASH } from '../../item/index.ts';
+import { startOf } from '../range-lists.ts';
 import { elementWith, listChanges, withListChanges } from '../sorted-lists.ts';
 import type { ShardRecord, Table } from '../types.ts';
 
 // The shards of a table are a sorted list whose keys are their first hashes.
-
-export function startOf({ hashStart }: HashRange): string {
-  return hashStart;
-}
 
 /** The shard of the table that begins at this hash. */
 export function shardAt({ shards }: Table, hashStart: string): ShardRecord | undefined {
