@@ -8,7 +8,7 @@ const ZONES = ['a', 'b', 'c'];
 const POLL_MS = 250;
 const PHASE_MS_MAX = 10 * 60_000;
 /** It is longer than a zone stays away, and short enough to be simulated. */
-export const REPLACE_AFTER_MS = 30_000;
+export const REPLACE_AFTER_MS = 15_000;
 const GROUPS_PER_COMMAND = 500;
 
 /** A simulated cluster of hosts in three zones, and what an operator does with it. */
