@@ -68,6 +68,8 @@ export class EventLog {
   readonly #write: (event: NodeEvent) => void;
   readonly #kept: KeptEvent[] = [];
   readonly #subjects = new Map<string, Subject>();
+  /** No subject may log its held line or can be forgotten before this time. A large cluster has a subject for each peer. */
+  #dueAt = Number.POSITIVE_INFINITY;
   #sequence = 0;
 
   constructor(clock: Pick<Clock, 'monotonic' | 'wall'>, write: (event: NodeEvent) => void) {
@@ -95,6 +97,7 @@ export class EventLog {
     if (subject.held) subject.omitted++;
     subject.held = happened;
     if (hasTurn(subject, at)) this.#release(subject, at);
+    this.#expect(subject);
   }
 
   /** Whether a line of the subject would be logged at once. */
@@ -105,12 +108,21 @@ export class EventLog {
 
   /** Logs the held lines whose turn has come. Must be called regularly. */
   tick(): void {
-    if (this.#subjects.size === 0) return;
     const now = this.#clock.monotonic();
+    if (now < this.#dueAt) return;
+    this.#dueAt = Number.POSITIVE_INFINITY;
     for (const [name, subject] of this.#subjects) {
       if (hasTurn(subject, now)) this.#release(subject, now);
       if (subject.restedAt <= now) this.#subjects.delete(name);
+      else this.#expect(subject);
     }
+  }
+
+  #expect({ held, restedAt }: Subject): void {
+    this.#dueAt = Math.min(
+      this.#dueAt,
+      held ? restedAt - (SUBJECT_BURST - 1) * SUBJECT_INTERVAL_MS : restedAt,
+    );
   }
 
   /** Logs all held lines. Must be called when the node stops. */

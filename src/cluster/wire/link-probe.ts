@@ -52,9 +52,15 @@ export interface RoundTrips {
   readonly peerDelayMs: number | undefined;
 }
 
-interface Slot {
-  readonly ms: number;
-  readonly isQueued: boolean;
+/** Twice the milliseconds of a round trip, plus 1 if it was queued. Objects would cost a node with many links much more to read. */
+type Slot = number;
+
+function slotOf(ms: number, isQueued: boolean): Slot {
+  return 2 * ms + Number(isQueued);
+}
+
+function msOf(slot: Slot): number {
+  return Math.floor(slot / 2);
 }
 
 /**
@@ -235,13 +241,13 @@ export class LinkProbe {
     }
     if (now < this.#slotEndsAt) {
       const last = slots.pop();
-      slots.push(last && last.ms > tripMs ? last : { ms: tripMs, isQueued });
+      slots.push(last !== undefined && msOf(last) > tripMs ? last : slotOf(tripMs, isQueued));
     } else {
       this.#slotEndsAt = now + SLOT_MS;
-      slots.push({ ms: tripMs, isQueued });
+      slots.push(slotOf(tripMs, isQueued));
     }
     for (let step = 1; step < SLOW_SLOTS && step * RETRANSMISSION_STEP_MS < suddenMs; step++)
-      slots.push({ ms: tripMs - step * RETRANSMISSION_STEP_MS, isQueued });
+      slots.push(slotOf(tripMs - step * RETRANSMISSION_STEP_MS, isQueued));
     while (slots.length > SLOTS) slots.shift();
   }
 }
@@ -251,8 +257,8 @@ const LONGEST = new Float64Array(SLOW_SLOTS);
 /** Selects the last of the `SLOW_SLOTS` longest trips, or 0. It does not sort, since it runs for every link several times a second. */
 function slowOf(slots: readonly Slot[], withQueued: boolean): number {
   LONGEST.fill(0);
-  for (const { ms, isQueued } of slots) {
-    let rest = withQueued || !isQueued ? ms : 0;
+  for (const slot of slots) {
+    let rest = withQueued || slot % 2 === 0 ? msOf(slot) : 0;
     if (rest <= (LONGEST[SLOW_SLOTS - 1] as number)) continue;
     for (let i = 0; i < SLOW_SLOTS; i++) {
       const held = LONGEST[i] as number;
