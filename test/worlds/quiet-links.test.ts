@@ -6,6 +6,7 @@ import {
 } from '../../src/base/timing/index.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
 import { controllersOf, holdersOf } from '../../src/state/controller/index.ts';
+import { releasedSoftware } from '../support/released-software.ts';
 import { createTable, formedWorld, get, makeWorld, nodeOf, routerOf } from '../support/world.ts';
 
 const NODES = 18;
@@ -76,12 +77,13 @@ describe('in a large cluster', () => {
 
   test('[R13] so do all nodes while the whole controller is down', async () => {
     const world = await idleWorld(4);
-    const [dead, witness] = strangers(world);
+    const [dead] = strangers(world);
+    const witnesses = strangersOf(world, dead);
     for (const name of lookoutsOf(world)) world.kill(name);
     await world.run(3_000);
     world.powerOff(dead);
     await world.run(NOTICED_MS);
-    expect(reaches(world, witness, dead)).toBe(false);
+    expect(witnesses.filter((name) => reaches(world, name, dead))).toEqual([]);
   });
 
   test('[R13] [F28] a machine that restarts at once after a power cut is soon connected to all', async () => {
@@ -137,6 +139,26 @@ describe('in a large cluster', () => {
     await world.run(4_000);
     expect(namesOf(world).filter((name) => nodeOf(world, name).verdict)).toEqual([slow]);
     expect(world.others(slow).filter((name) => nodeOf(world, name).isFit(slow))).toEqual([]);
+  });
+
+  test('[R13] [V2] links become quiet as 0.6.0 is upgraded, and no other connection is lost', async () => {
+    const released = await releasedSoftware(8);
+    const world = await idleWorld(12, { nodes: 14, released, beginsOld: true });
+    const before = await chunksOfIdleNode(world);
+    for (const machine of world.machines) {
+      await world.stop(machine.name);
+      machine.isOld = false;
+      await world.start(machine.name);
+      await world.run(2_000);
+    }
+    await world.run(3_000);
+    const lost = world.machines.flatMap(({ name }) =>
+      nodeOf(world, name).monitor.events.kept.filter(({ event }) =>
+        /^peer-(lost|suspect)$/.test(event),
+      ),
+    );
+    expect(lost).toEqual([]);
+    expect(await chunksOfIdleNode(world)).toBeLessThan(before);
   });
 });
 
