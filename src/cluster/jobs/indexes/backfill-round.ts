@@ -163,7 +163,9 @@ export class BackfillRound extends JobBase {
       part.next = read.next;
       cost += read.cost;
       this.items += read.items - records.length / 2;
-      await context.runner.spend('bulk', READ_COST * limits.bytes);
+      // The last step of a shard costs only what it has read, or a table of many small shards would wait for nothing.
+      const readBytes = read.next ? limits.bytes : Math.min(limits.bytes, read.cost);
+      await context.runner.spend('bulk', READ_COST * readBytes);
     }
     return cost;
   }

@@ -49,8 +49,9 @@ export class ControllerService {
       mistakeIn: (command) => this.#mistakeIn(command),
       propose: (command, reply) => {
         const held = this.#replicas.controller;
-        if (held) this.#propose(held.replica, command, reply);
-        else clock.endOfTurn(() => reply({ kind: 'not-leader', leader: '' }));
+        if (!held) clock.endOfTurn(() => reply({ kind: 'not-leader', leader: '' }));
+        else if (held.machine.isRebuilding) clock.endOfTurn(() => reply({ kind: 'unavailable' }));
+        else this.#propose(held.replica, command, reply);
       },
     });
   }

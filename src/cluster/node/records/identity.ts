@@ -18,7 +18,14 @@ const CLUSTER_FILE = 'cluster';
 /** Names that may be in the directory before it has an identity: the lock, and an identity file that a crash left unfinished. */
 const OWN_FROM_THE_START: readonly string[] = [`${IDENTITY_FILE}.new`, 'lock', 'locks'];
 /** Names that are only in a directory that once had an identity. */
-const OWN_AFTERWARDS: readonly string[] = [CLUSTER_FILE, 'replicas', 'quarantine', 'log', 'engine'];
+const OWN_AFTERWARDS: readonly string[] = [
+  CLUSTER_FILE,
+  'replicas',
+  'replicas.changes',
+  'quarantine',
+  'log',
+  'engine',
+];
 /**
  * The format of the first level. Each level has the next number, so that a build that does not know the level of the cluster refuses the
  * directory (V4).
