@@ -27,7 +27,7 @@ export const QUIET_LINK_MUTANTS: readonly Mutant[] = [
     file: 'cluster/wire/quiet-links.ts',
     from: ' || isAlone;',
     to: ';',
-    test: { file, name: 'while the whole controller is down' },
+    test: { file, name: 'cut off from all nodes of the controller' },
   },
   {
     name: 'a lookout does not report a connection that was reset',

@@ -5,7 +5,7 @@ import {
   QUIET_KEEP_ALIVE_MS,
 } from '../../src/base/timing/index.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
-import { controllersOf, holdersOf } from '../../src/state/controller/index.ts';
+import { controllersOf, EMPTY_MAP, holdersOf } from '../../src/state/controller/index.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 import { createTable, formedWorld, get, makeWorld, nodeOf, routerOf } from '../support/world.ts';
 
@@ -22,7 +22,7 @@ async function idleWorld(seed: number, options: Partial<WorldOptions> = {}): Pro
 }
 
 const namesOf = (world: World) => world.machines.map(({ name }) => name);
-const lookoutsOf = (world: World) => controllersOf(nodeOf(world, 'n1').map);
+const lookoutsOf = (world: World) => controllersOf(world.map ?? EMPTY_MAP);
 const reaches = (world: World, from: string, to: string) =>
   nodeOf(world, from).levelOf(to) !== undefined;
 
@@ -120,7 +120,7 @@ describe('in a large cluster', () => {
     await world.until(() => reaches(world, a, b) && reaches(world, b, a), 10_000);
   });
 
-  test('[R13] [R12] the loss of a zone makes no other node unfit', async () => {
+  test('[R13] [R12] the loss of a zone makes no other node unfit, and leaves the other links quiet', async () => {
     const world = await idleWorld(8);
     const { zone } = world.leader(0) ?? {};
     const lost = world.machines.filter((one) => one.zone === zone).map(({ name }) => name);
@@ -130,6 +130,12 @@ describe('in a large cluster', () => {
     expect(rest.filter((name) => lost.some((other) => reaches(world, name, other)))).toEqual([]);
     await world.run(6_000);
     expect(rest.filter((name) => nodeOf(world, name).verdict)).toEqual([]);
+    const awake = rest
+      .filter((name) => !lookoutsOf(world).includes(name))
+      .flatMap((name) =>
+        strangersOf(world, name).flatMap((other) => nodeOf(world, name).roundTripMs(other) ?? []),
+      );
+    expect(awake).toEqual([]);
   });
 
   test('[R13] [R12] a node with a slow network finds itself sick, and all others learn of it', async () => {

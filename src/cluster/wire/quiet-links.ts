@@ -35,6 +35,7 @@ export class QuietLinks {
   #interests: Interests | undefined;
   #needsAll = true;
   #lookouts: readonly Link[] = [];
+  #steady: readonly string[] | undefined;
   #overdue: Overdue[] = [];
   /** The number of resting links whose keep-alives are due. */
   #dueKeepAlives = 0;
@@ -48,15 +49,18 @@ export class QuietLinks {
     return this.#awake;
   }
 
-  /** The peers whose links have keep-alives for good. Undefined if that holds for all. */
-  get steady(): ReadonlySet<string> | undefined {
-    if (this.#needsAll) return undefined;
+  /** The peers whose links have keep-alives for good. Undefined if that holds for all, or if the node has no cluster yet. */
+  get steady(): readonly string[] | undefined {
+    if (this.#needsAll || !this.#interests) return undefined;
+    if (this.#steady) return this.#steady;
     const lookouts = this.#lookouts.flatMap(({ peer }) => peer?.name ?? []);
-    return new Set([...(this.#interests?.partners ?? []), ...lookouts]);
+    this.#steady = [...new Set([...this.#interests.partners, ...lookouts])];
+    return this.#steady;
   }
 
   keep(interests: Interests): void {
     this.#interests = interests;
+    this.#steady = undefined;
     for (const name of interests.partners) this.#links.get(name)?.need();
   }
 
@@ -95,6 +99,9 @@ export class QuietLinks {
       if (link.isPeerLookout) lookouts.push(link);
       if (link.isAtRest && this.#awake.delete(link)) this.#resting.add(link);
     }
+    const before = this.#lookouts;
+    if (lookouts.length !== before.length || lookouts.some((link, i) => link !== before[i]))
+      this.#steady = undefined;
     this.#lookouts = lookouts;
     this.#decide();
     this.#sendOverdue();

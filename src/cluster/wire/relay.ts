@@ -17,7 +17,7 @@ const WAYS_TRIED = 3;
 const WITNESSES_MAX = 32;
 
 export interface RelayOptions {
-  readonly peers: Pick<Peers, 'isUp' | 'request'>;
+  readonly peers: Pick<Peers, 'isUp' | 'request'> & Partial<Pick<Peers, 'steady'>>;
   /** The number of the service that forwards requests. */
   readonly service: number;
   /** Returns the nodes that may be asked. */
@@ -114,7 +114,8 @@ export class Relay {
   /** Returns the nodes that can be asked to forward a request. The one that succeeded last comes first, and the others take turns. */
   #waysTo(to: string): readonly string[] {
     const { peers } = this.#options;
-    const nodes = this.#options.nodes();
+    // While a node is down, the requests for it would otherwise wake all quiet links in turn.
+    const nodes = peers.steady ?? this.#options.nodes();
     const known = this.#ways.get(to);
     const ways = known !== undefined && peers.isUp(known) ? [known] : [];
     const first = this.#turn;

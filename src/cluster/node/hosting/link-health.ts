@@ -78,7 +78,7 @@ export class LinkHealth {
     const { others, hasTwoHosts, suspect, down } = this.#count(nodes, own);
     const { steady } = this.#peers;
     const sample = steady
-      ? [...steady]
+      ? steady
           .flatMap((name) => byName.get(name) ?? [])
           .filter((node) => hostOf(node) !== hostOf(own))
       : others;
