@@ -131,7 +131,10 @@ export class FastConnection implements ExchangeOwner {
   constructor(context: FastPathContext, socket: Socket) {
     this.#context = context;
     this.#socket = socket;
-    this.source = sourceOf(socket, context, () => this.#readAt);
+    this.source = sourceOf(socket, context, {
+      readAt: () => this.#readAt,
+      areOpen: () => this.#pending.length > 0,
+    });
     this.#movedAt = context.now();
     socket.on('data', this.#onData).on('end', this.#onEnd).on('drain', this.#onDrain);
     socket.on('close', this.#onClosed).on('timeout', this.#onTimeout).on('error', this.#onError);

@@ -1,8 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Source } from '../../../api/policy/index.ts';
-import { HALF_CLOSE_MS } from '../../../base/timing/index.ts';
 import type { Fence } from '../../../cluster/router/index.ts';
-import { performance } from '../../../platform/timers/index.ts';
+import { HalfClose, type Requests } from './half-close.ts';
 
 /** What the connections of a listener know of it. */
 export interface ListenerState {
@@ -13,18 +12,15 @@ export interface ListenerState {
 
 const SOCKETS = new WeakMap<Source, Socket>();
 
-/**
- * Where the requests of a connection come from. A listener for IPv6 shows clients of IPv4 with a prefix, which is left out. `readAt`
- * returns when the last request was read, by the monotonic clock.
- */
-export function sourceOf(socket: Socket, listener: ListenerState, readAt: () => number): Source {
+/** Where the requests of a connection come from. A listener for IPv6 shows clients of IPv4 with a prefix, which is left out. */
+export function sourceOf(socket: Socket, listener: ListenerState, requests: Requests): Source {
+  const halfClose = new HalfClose(socket, requests);
   const address = socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '') ?? '';
   const source = {
     address,
     isSecure: 'encrypted' in socket,
     isFenced: listener.fence?.register(),
-    hasLeft: () =>
-      listener.givesUp() || (!socket.readable && performance.now() - readAt() >= HALF_CLOSE_MS),
+    hasLeft: () => listener.givesUp() || halfClose.hasLeft,
   };
   SOCKETS.set(source, socket);
   return source;

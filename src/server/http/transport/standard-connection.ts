@@ -41,7 +41,10 @@ export class StandardConnection {
 
   constructor(socket: Socket, limits: HttpLimits, listener: ListenerState) {
     this.#socket = socket;
-    this.source = sourceOf(socket, listener, () => this.readAt);
+    this.source = sourceOf(socket, listener, {
+      readAt: () => this.readAt,
+      areOpen: () => this.#open > 0,
+    });
     this.#limits = limits;
   }
 
