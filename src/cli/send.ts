@@ -54,7 +54,15 @@ export async function send(named: URL, document?: object, operation?: string): P
   const signal = AbortSignal.timeout(ANSWER_MS_MAX);
   let url = named;
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
-    const response = await sendOnce(url, document, operation, { credentials, ca }, signal);
+    const sendAt = (time: number) =>
+      sendOnce(url, document, operation, { credentials, ca }, signal, time);
+    let response = await sendAt(Date.now());
+    if (credentials && [400, 403].includes(response.status)) {
+      // The cluster refuses the signatures of a machine whose clock is wrong, and that is where an operator runs `doctor` (A4).
+      const { timeInRefusal } = await import('../platform/sigv4/index.ts');
+      const time = timeInRefusal(textOf(response));
+      if (time !== undefined) response = await sendAt(time);
+    }
     const { status } = response;
     const location = redirectOf(response);
     if (location === undefined) return { status, text: textOf(response), origin: url.origin };
@@ -80,6 +88,7 @@ async function sendOnce(
   operation: string | undefined,
   { credentials, ca }: Trust,
   signal: AbortSignal,
+  time: number,
 ): Promise<Response> {
   const method = document ? 'POST' : 'GET';
   const body = Buffer.from(document ? JSON.stringify(document) : '');
@@ -91,7 +100,7 @@ async function sendOnce(
     };
   if (credentials) {
     const { signedHeaders } = await import('../platform/sigv4/index.ts');
-    headers = signedHeaders({ method, url, headers, body }, credentials, Date.now());
+    headers = signedHeaders({ method, url, headers, body }, credentials, time);
   }
   headers = { ...USUAL_HEADERS, ...headers };
   const bytesMax = (head: Head) => (redirectOf(head) === undefined ? Number.POSITIVE_INFINITY : 0);

@@ -5,7 +5,7 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { requestOf, sent, signerOf } from '../server/auth/aws-signer.ts';
-import { type ClusterNode, FlotillaProcess, ProcessCluster, until } from './processes.ts';
+import { type ClusterNode, FlotillaProcess, PROGRAM, ProcessCluster, until } from './processes.ts';
 
 const ITEM = { TableName: 'counts', Key: { pk: { S: 'a' } } };
 
@@ -42,6 +42,23 @@ afterAll(() => cluster.stop());
 test('[A4] the AWS SDK corrects its clock after a refusal', async () => {
   const { $metadata } = await sdk({ systemClockOffset: -3_600_000 }).listTables({});
   expect($metadata).toMatchObject({ httpStatusCode: 200, attempts: 2 });
+});
+
+test('[A4] the commands work on a machine whose clock is wrong', async () => {
+  const ahead = `import vm from 'node:vm';
+    import { syncBuiltinESMExports } from 'node:module';
+    const { now } = Date;
+    Date.now = () => now() + 3_600_000;
+    vm.runInNewContext = () => Date;
+    syncBuiltinESMExports();`;
+  const preload = `data:text/javascript,${encodeURIComponent(ahead)}`;
+  const program = [process.execPath, '--import', preload, PROGRAM];
+  const out = join(dirname(master), 'counts.jsonl');
+  for (const command of [['status'], ['export', ITEM.TableName, '--output', out]]) {
+    const args = [...command, '--endpoint', endpoint(), '--master-key', master];
+    const { code, stderr } = await new FlotillaProcess(args, program).finished;
+    expect.soft(code, stderr).toBe(0);
+  }
 });
 
 test('[A8] a write that is recorded and sent again counts once', async () => {

@@ -18,3 +18,10 @@ export function timeOfDate(text: string): string {
   const ms = HTTP_DATE.test(text) ? Date.parse(text) : Number.NaN;
   return Number.isNaN(ms) ? text : timeText(ms);
 }
+
+const REFUSED_AT = /Signature (?:expired|not yet current): [^(]*\((\w{16}) [+-] /;
+
+/** The server's time in its refusal of an early or late signature. The header Date may come from a proxy. Undefined for any other text. */
+export function timeInRefusal(text: string): number | undefined {
+  return timeOf(REFUSED_AT.exec(text)?.[1] ?? '') || undefined;
+}

@@ -2,7 +2,8 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { RegionFailure, Regions } from '../../base/ports/index.ts';
 import type { Response } from '../../platform/exchange/index.ts';
-import { clearInterval, RealDate, setInterval } from '../../platform/timers/index.ts';
+import { timeInRefusal } from '../../platform/sigv4/index.ts';
+import { clearInterval, setInterval } from '../../platform/timers/index.ts';
 import {
   isTlsFailure,
   jsonIn,
@@ -29,8 +30,6 @@ export interface PeerOptions {
 const WATCH_MS = 2_000;
 /** Every build with global tables takes compressed bodies. Below this size, compression saves too little. */
 const COMPRESSED_BYTES_MIN = 4_096;
-/** The node's time in its refusal of an early or late signature. The header Date may come from a proxy. */
-const PEER_TIME = /\((\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z [+-] /;
 const REFUSALS =
   /#(AccessDenied|InvalidSignature|UnrecognizedClient|MissingAuthenticationToken|IncompleteSignature|ExpiredToken)Exception$/;
 
@@ -148,7 +147,5 @@ function failureIn({ status, body }: Response, peer: PeerRegion): RegionFailure 
   const { __type: type, message, Message } = Object(jsonIn(body.toString()));
   const reason = `the response has the status ${status}: ${String(message ?? Message ?? 'it is no node').slice(0, 200)}`;
   if (!REFUSALS.test(String(type))) return { kind: type ? 'busy' : 'unreachable', reason };
-  const [, year, month, day, ...clock] = PEER_TIME.exec(reason) ?? [];
-  const time = year && RealDate.parse(`${year}-${month}-${day}T${clock.join(':')}Z`);
-  return { kind: 'refused', reason: emptyKeyText(peer) ?? reason, time: time || undefined };
+  return { kind: 'refused', reason: emptyKeyText(peer) ?? reason, time: timeInRefusal(reason) };
 }

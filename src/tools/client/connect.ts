@@ -16,7 +16,7 @@ import {
   proxiedAgentFor,
   proxyFor,
 } from '../../platform/exchange/index.ts';
-import { type Credentials, signedHeaders } from '../../platform/sigv4/index.ts';
+import { type Credentials, signedHeaders, timeInRefusal } from '../../platform/sigv4/index.ts';
 import { performance, RealDate } from '../../platform/timers/index.ts';
 import {
   ApiClient,
@@ -82,14 +82,23 @@ export function connect(options: Endpoint): Required<Transport> {
   let standby: Standby | undefined;
   let isClosed = false;
   const mayFailOver = options.failover && streams === tables && !dynamoDbRegionOf(endpoint);
-  const sendSigned = async (
+  /** How far the cluster's time is ahead of this machine's, as far as a refusal has shown that (A4). */
+  let clockOffsetMs = 0;
+  const sendSigned: typeof sendOnce = async (...request) => {
+    const response = await sendOnce(...request);
+    const time = response.status === 200 ? undefined : timeInRefusal(response.text);
+    if (time === undefined) return response;
+    clockOffsetMs = time - RealDate.now();
+    return sendOnce(...request);
+  };
+  const sendOnce = async (
     unsigned: Unsigned,
     credentials: Credentials,
     { agent }: typeof tables,
     signal?: AbortSignal,
     plan?: RoutePlan,
   ) => {
-    const headers = signedHeaders(unsigned, credentials, RealDate.now(), region);
+    const headers = signedHeaders(unsigned, credentials, RealDate.now() + clockOffsetMs, region);
     if (unsigned.closes) headers['connection'] = 'close';
     if (region === 'local') headers[REGION_HEADER] = encodeURIComponent(tableRegion);
     if (userAgent) headers['user-agent'] = userAgent;
