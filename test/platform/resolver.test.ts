@@ -77,3 +77,21 @@ test('[F51] names that were slow leave a thread to the others', async () => {
   await time.pass(5);
   expect(found).toHaveBeenCalledWith(['good'], undefined);
 });
+
+test('[F51] a caller that does not wait for a slow lookup learns that the last one has failed', () => {
+  let now = 0;
+  const open: OnAddresses<string>[] = [];
+  const clock = { monotonic: () => now, after: () => ({ cancel: () => {} }) };
+  const names = new HostNames<string>(clock, (_, done) => open.push(done));
+  const results: unknown[] = [];
+  const lookUp = (...result: Parameters<OnAddresses<string>>) => {
+    names.resolve('gone', (addresses, failure) => results.push(failure?.code ?? addresses[0]));
+    now += 5_000;
+    open.pop()?.(...result);
+  };
+  lookUp(['old']);
+  lookUp([], Object.assign(new Error(), { code: 'ENOTFOUND' }));
+  lookUp(['new']);
+  lookUp(['new']);
+  expect(results).toEqual(['old', 'old', 'ENOTFOUND', 'new']);
+});

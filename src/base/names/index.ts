@@ -29,7 +29,13 @@ interface Name<Address> {
   addresses: readonly Address[];
   /** Set from when a lookup is wanted until it ends. */
   pending: { startedAt?: number; patience?: Timer; isLate: boolean } | undefined;
-  last: { readonly endedAt: number; readonly ms: number; readonly code?: string } | undefined;
+  last:
+    | {
+        readonly endedAt: number;
+        readonly ms: number;
+        readonly failure?: LookupFailure | undefined;
+      }
+    | undefined;
   readonly waiting: OnAddresses<Address>[];
 }
 
@@ -115,19 +121,19 @@ export class HostNames<Address> {
     this.#running.add(name);
     this.#ask(name.host, (addresses, failure) => {
       const ms = this.#since(startedAt);
-      const code = failure && { code: failure.code ?? failure.message };
-      name.last = { endedAt: startedAt + ms, ms, ...code };
+      name.last = { endedAt: startedAt + ms, ms, failure };
       if (!failure) name.addresses = addresses;
       name.pending?.patience?.cancel();
       name.pending = undefined;
       this.#running.delete(name);
       this.#startNext();
-      this.#answer(name, failure);
+      this.#answer(name);
     });
   }
 
-  #answer(name: Name<Address>, failure?: LookupFailure): void {
-    for (const done of name.waiting.splice(0)) done(name.addresses, failure);
+  /** Callers that do not wait for the present lookup get the outcome of the last one. */
+  #answer(name: Name<Address>): void {
+    for (const done of name.waiting.splice(0)) done(name.addresses, name.last?.failure);
   }
 }
 
@@ -136,6 +142,6 @@ function wasSlow({ last }: Pick<Name<unknown>, 'last'>): boolean {
 }
 
 function troubleIn(last: Name<unknown>['last']): string | undefined {
-  if (last?.code !== undefined) return `fails with ${last.code}`;
+  if (last?.failure) return `fails with ${last.failure.code ?? last.failure.message}`;
   return last && last.ms > SLOW_MS ? `takes ${(last.ms / 1000).toFixed(1)} s` : undefined;
 }
