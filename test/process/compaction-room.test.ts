@@ -66,24 +66,29 @@ test('[E16] [L4] a table is deleted on a full disk, and the compaction gives its
   expect(await itemsOf(node, 'kept')).toHaveLength(2);
 });
 
-test("[E16] [L4] the plan looks at the file system to which the engine's directory is linked", async ({
-  skip,
-}) => {
-  const fileSystem = makeSmallFileSystem('compaction-link', 128) ?? skip();
-  const { cluster, node } = await withNode(fileSystem, (one) => one);
-  await cluster.process(node).end('SIGTERM');
-  const [link, engine] = [join(node.directory, 'engine'), join(fileSystem.directory, 'engine')];
-  cpSync(link, engine, { recursive: true });
-  rmSync(link, { recursive: true });
-  symlinkSync(engine, link);
-  cluster.startWith(node, cluster.argumentsOf(node));
-  await cluster.ready();
-  expect((await compactAt(node.httpPort).finished).code).toBe(0);
-  fileSystem.fill(70 * MIB);
-  const { code, stderr } = await compactAt(node.httpPort).finished;
-  expect(stderr).toMatch(/needs 7\d MiB of free space on the file system of its engine/);
-  expect(code).toBe(1);
-});
+test.for([
+  ['engine', 70, /needs 7\d MiB of free space on the file system of its engine/],
+  ['log', 30, /needs \d+ MiB of free space on the file system of its log, and has (29|30) MiB/],
+] as const)(
+  '[E16] [L4] the plan looks at the file system to which the directory %s is linked',
+  async ([name, freeMib, refusal], { skip }) => {
+    const fileSystem = makeSmallFileSystem(`compaction-${name}`, 160) ?? skip();
+    const more = ['--log-segment', '16'];
+    const { cluster, node } = await withNode(fileSystem, (one) => one, ...more);
+    await cluster.process(node).end('SIGTERM');
+    const [link, moved] = [join(node.directory, name), join(fileSystem.directory, name)];
+    cpSync(link, moved, { recursive: true });
+    rmSync(link, { recursive: true });
+    symlinkSync(moved, link);
+    cluster.startWith(node, [...cluster.argumentsOf(node), ...more]);
+    await cluster.ready();
+    expect((await compactAt(node.httpPort).finished).code).toBe(0);
+    fileSystem.fill(freeMib * MIB);
+    const { code, stderr } = await compactAt(node.httpPort).finished;
+    expect(stderr).toMatch(refusal);
+    expect(code).toBe(1);
+  },
+);
 
 test('[E16] [L4] the plan leaves each process of a host its reserve', async ({ skip }) => {
   const fileSystem = makeSmallFileSystem('compaction-host', 700) ?? skip();

@@ -64,6 +64,6 @@ export interface Disk {
   remove(path: string): Promise<void>;
   /** Makes created, renamed and removed names in the directory durable. */
   syncDirectory(path: string): Promise<void>;
-  /** Returns the free bytes of the file system. */
-  freeBytes(): Promise<number>;
+  /** Returns the free bytes of the file system. A directory may be a link to another one, or its mount point. */
+  freeBytes(directory?: string): Promise<number>;
 }

@@ -6,6 +6,7 @@ import { dirname } from 'node:path';
 // What an operator may have set up for a file that a compaction replaces. It is either given to the new file, or refused beforehand.
 
 const SET_GROUP_ID = 0o2000;
+const NOT_SET = /(?:setting attribute|preserving permissions).*/;
 
 /** Why a new file could not take the place of this one, in one line for the operator. Undefined if it could. */
 export function replacementObstacle(file: string): string | undefined {
@@ -25,20 +26,29 @@ export function replacementObstacle(file: string): string | undefined {
     : `${file} belongs to group ${found.gid}, and its copy could not: add the node's user to that group`;
 }
 
-/** Gives `to` the owner, group and mode of `from`, and on Linux its access control list and its other extended attributes. */
-export async function copyAttributes(from: string, to: string): Promise<void> {
+/**
+ * Gives `to` the owner, group and mode of `from`, its access control list and its other extended attributes. Resolves with false if this
+ * system cannot tell whether there are any of the last two, and rejects if one cannot be set.
+ */
+export async function copyAttributes(from: string, to: string): Promise<boolean> {
   const [wanted, present] = await Promise.all([stat(from), stat(to)]);
   if (wanted.uid !== present.uid || wanted.gid !== present.gid)
     await chown(to, wanted.uid, wanted.gid);
   await chmod(to, wanted.mode);
-  if (process.platform === 'linux') await copyExtendedAttributes(from, to);
+  return process.platform === 'linux' && copyExtendedAttributes(from, to);
 }
 
 /**
  * Node.js has no call for these, so GNU's `cp` does it, which leaves the content alone. The `cp` of BusyBox refuses the option, and some
  * images have none. It is another process, so that closing the files releases none of LMDB's locks.
  */
-function copyExtendedAttributes(from: string, to: string): Promise<void> {
+function copyExtendedAttributes(from: string, to: string): Promise<boolean> {
   const options = ['--attributes-only', '--preserve=mode,xattr', '--'];
-  return new Promise((resolve) => execFile('/bin/cp', [...options, from, to], () => resolve()));
+  return new Promise((resolve, reject) => {
+    execFile('/bin/cp', [...options, from, to], { env: { LC_ALL: 'C' } }, (error, _, stderr) => {
+      const refusal = error && NOT_SET.exec(stderr)?.[0];
+      if (refusal) reject(new Error(`an attribute of ${from} would be lost: ${refusal}`));
+      else resolve(!error);
+    });
+  });
 }

@@ -20,6 +20,7 @@ export interface CopiedEngine {
   /** Reads from this environment from now on. Resolves when the last snapshot of the one before has ended, and that is closed. */
   use(environment: Environment): Promise<void>;
   isOpen(): boolean;
+  notice(message: string): void;
 }
 
 const REPLACED_FILES = [DATA_FILE, LOCK_FILE];
@@ -36,10 +37,13 @@ export function copyObstacle(directory: string): string | undefined {
   return REPLACED_FILES.flatMap((name) => replacementObstacle(join(directory, name)) ?? [])[0];
 }
 
-/** Whether the engine's directory is a link to another file system than that of the data directory, or the mount point of one. */
-export async function isApart(directory: string): Promise<boolean> {
-  const [own, parent] = await Promise.all([stat(directory), stat(dirname(directory))]);
-  return own.dev !== parent.dev;
+/** Whether a directory beside that of the engine is on another file system. Either may be a link or a mount point. */
+export async function isApart(directory: string, neighbour: string): Promise<boolean> {
+  const [own, other] = await Promise.all([
+    stat(directory),
+    stat(join(dirname(directory), neighbour)),
+  ]);
+  return own.dev !== other.dev;
 }
 
 /** The main thread's side of a compaction. The writer thread does the work (copy-writer.ts). */
@@ -69,8 +73,12 @@ export class LmdbCopy implements EngineCopy {
 
   async replace(): Promise<void> {
     // They may have changed since the beginning.
-    await this.#copyAttributes();
+    const isComplete = await this.#copyAttributes();
     await this.#ask({ kind: 'copy-replace' });
+    if (!isComplete)
+      this.#engine.notice(
+        `the files in ${this.#engine.directory} were replaced: if they had access control lists or extended attributes, set them again, since only GNU's cp can copy those`,
+      );
   }
 
   /** Must be called as soon as the thread has replaced the file, since its next commit goes to the copy. */
@@ -104,11 +112,13 @@ export class LmdbCopy implements EngineCopy {
     }
   }
 
-  async #copyAttributes(): Promise<void> {
+  async #copyAttributes(): Promise<boolean> {
     const { directory } = this.#engine;
     try {
-      for (const name of REPLACED_FILES)
-        await copyAttributes(join(directory, name), join(directory, COPY_DIRECTORY, name));
+      const copies = REPLACED_FILES.map((name) =>
+        copyAttributes(join(directory, name), join(directory, COPY_DIRECTORY, name)),
+      );
+      return (await Promise.all(copies)).every(Boolean);
     } catch (error) {
       throw await this.#failure(anyCodeOf(error), reasonOf(error));
     }

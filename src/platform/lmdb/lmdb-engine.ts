@@ -62,6 +62,7 @@ export interface LmdbParts {
   readonly scrub: ScrubRecord;
   readonly freeBytesMin: number;
   readonly diskShare: number;
+  readonly notice: (message: string) => void;
 }
 
 interface Waiting {
@@ -84,6 +85,7 @@ export class LmdbEngine implements Engine {
   readonly ready: Promise<void>;
   readonly #file: string;
   readonly #diskShare: number;
+  readonly #notice: LmdbParts['notice'];
   #used: UsedEnvironment;
   /** The environment that a copy has replaced. */
   #replaced: UsedEnvironment | undefined;
@@ -113,6 +115,7 @@ export class LmdbEngine implements Engine {
     const { file, environment, thread, readers, scrub, freeBytesMin } = parts;
     this.#file = file;
     this.#diskShare = parts.diskShare;
+    this.#notice = parts.notice;
     this.#used = this.#toUse(environment);
     this.#thread = thread;
     this.#readers = readers;
@@ -237,10 +240,14 @@ export class LmdbEngine implements Engine {
     return copyObstacle(dirname(this.#file));
   }
 
-  async copyRoom(): Promise<CopyRoom> {
+  async copyRoom(neighbour: string): Promise<CopyRoom> {
     const directory = dirname(this.#file);
     const sharers = Math.round(1 / this.#diskShare);
-    return { freeBytes: await freeBytes(directory), sharers, isApart: await isApart(directory) };
+    return {
+      freeBytes: await freeBytes(directory),
+      sharers,
+      isApart: await isApart(directory, neighbour),
+    };
   }
 
   beginCopy(): EngineCopy {
@@ -256,6 +263,7 @@ export class LmdbEngine implements Engine {
         return this.#open ? this.#replaced.closeAfterSnapshots() : this.#replaced.close();
       },
       isOpen: () => this.#open,
+      notice: this.#notice,
     });
     return this.#copy;
   }

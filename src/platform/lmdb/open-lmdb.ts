@@ -73,6 +73,7 @@ export async function openLmdb(directory: string, options: LmdbOptions = {}): Pr
       scrub,
       freeBytesMin,
       diskShare: options.diskShare ?? 1,
+      notice,
     });
     await engine.ready;
     return engine;

@@ -90,9 +90,11 @@ export function nodeDisk(root: string, system = HERE): Disk {
           await close(directory);
         }
       }),
-    freeBytes: () =>
-      attempt('', async () => {
-        return availableBytes(await fs.promises.statfs(root));
+    freeBytes: (directory = '') =>
+      attempt(directory, async () => {
+        // The loss of a directory is for the calls on its files to report.
+        const { statfs } = fs.promises;
+        return availableBytes(await statfs(full(directory)).catch(() => statfs(root)));
       }),
   };
 }

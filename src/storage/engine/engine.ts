@@ -82,8 +82,8 @@ export interface Engine extends Reader {
   readonly usage: EngineUsage | undefined;
   /** Why a copy must not be begun, in one line for the operator. Undefined if it may. */
   copyObstacle(): string | undefined;
-  /** Undefined if the engine has no file. */
-  copyRoom(): Promise<CopyRoom | undefined>;
+  /** `neighbour` names a directory beside that of the engine. Undefined if the engine has no file. */
+  copyRoom(neighbour: string): Promise<CopyRoom | undefined>;
   /** Begins a compaction (E15). The copy before it must have ended. Reads and commits continue meanwhile. */
   beginCopy(): EngineCopy;
   /** Closes the engine after the commits in progress. */
@@ -126,7 +126,7 @@ export interface CopyRoom {
   readonly freeBytes: number;
   /** The number of processes that each count on an equal share of it, this one included. */
   readonly sharers: number;
-  /** Whether it is not the file system of the data directory. */
+  /** Whether the neighbour is on another file system. */
   readonly isApart: boolean;
 }
 

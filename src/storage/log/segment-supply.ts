@@ -112,7 +112,8 @@ export class SegmentSupply {
   ): Promise<void> {
     const { files, segmentBytes, reserveBytes } = this.#options;
     if (!usesReserve && reserveBytes > 0) {
-      this.#isAtReserve = (await files.disk.freeBytes()) < segmentBytes + reserveBytes;
+      this.#isAtReserve =
+        (await files.disk.freeBytes(files.directory)) < segmentBytes + reserveBytes;
       if (this.#isAtReserve) return;
     }
     try {
@@ -130,7 +131,7 @@ export class SegmentSupply {
     this.#looking = true;
     const { files, segmentBytes, reserveBytes } = this.#options;
     try {
-      const free = await files.disk.freeBytes();
+      const free = await files.disk.freeBytes(files.directory);
       const hasRoom = free >= segmentBytes + (this.#isDiskFull ? 0 : reserveBytes);
       if (free >= segmentBytes) this.#isDiskFull = false;
       if (free >= segmentBytes + reserveBytes) this.#isAtReserve = false;

@@ -21,17 +21,17 @@ const URGENT_SLICE_BYTES = 4 * 1024 * 1024;
 /** Creates, reuses and deletes segment files. All changes are durable. */
 export class SegmentFiles {
   readonly disk: Disk;
-  readonly #directory: string;
+  readonly directory: string;
   readonly #isSparse: boolean;
 
   constructor(disk: Disk, directory: string, isSparse = false) {
     this.disk = disk;
-    this.#directory = directory;
+    this.directory = directory;
     this.#isSparse = isSparse;
   }
 
   path(name: SegmentName): string {
-    return `${this.#directory}/${segmentFile(name)}`;
+    return `${this.directory}/${segmentFile(name)}`;
   }
 
   async open(name: SegmentName): Promise<OpenSegment> {
@@ -44,7 +44,7 @@ export class SegmentFiles {
     const file = await this.disk.open(this.path(name));
     await file.sync();
     await file.close();
-    await this.disk.syncDirectory(this.#directory);
+    await this.disk.syncDirectory(this.directory);
   }
 
   /**
@@ -82,7 +82,7 @@ export class SegmentFiles {
       throw error;
     }
     await file.close();
-    await this.disk.syncDirectory(this.#directory);
+    await this.disk.syncDirectory(this.directory);
     return this.open(name);
   }
 
@@ -98,7 +98,7 @@ export class SegmentFiles {
   /** Gives a segment that is not needed any more a new name, which makes its content invalid. */
   async recycle(from: SegmentName, to: SegmentName): Promise<OpenSegment> {
     await this.disk.rename(this.path(from), this.path(to));
-    await this.disk.syncDirectory(this.#directory);
+    await this.disk.syncDirectory(this.directory);
     return this.open(to);
   }
 
@@ -108,6 +108,6 @@ export class SegmentFiles {
    */
   async remove(name: SegmentName): Promise<void> {
     await this.disk.remove(this.path(name));
-    await this.disk.syncDirectory(this.#directory);
+    await this.disk.syncDirectory(this.directory);
   }
 }

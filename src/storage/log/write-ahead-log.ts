@@ -164,6 +164,10 @@ export class WriteAheadLog {
     return this.#segmentBytes;
   }
 
+  get directory(): string {
+    return this.#files.directory;
+  }
+
   /** The number of segments, with the spare ones and without the short one that a log begins with. */
   get wholeSegments(): number {
     const names = [...this.#segments, ...this.#supply.spareNames];

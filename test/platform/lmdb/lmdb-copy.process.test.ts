@@ -15,8 +15,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { open } from 'lmdb';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
+import { copyAttributes } from '../../../src/platform/lmdb/file-attributes.ts';
 import { openLmdb } from '../../../src/platform/lmdb/index.ts';
 import { ENVIRONMENT, RECORDS } from '../../../src/platform/lmdb/options.ts';
 import type { Engine, EngineCopy } from '../../../src/storage/engine/index.ts';
@@ -252,6 +253,28 @@ describe('the compaction of LMDB', () => {
     if (python('setxattr(sys.argv[1], "user.backup", b"never")').status !== 0) skip();
     await compact(engine.beginCopy());
     expect(`${python('getxattr(sys.argv[1], "user.backup")').stdout}`).toContain('never');
+  });
+
+  it('[E16] an attribute that cannot be set is an error', async ({ skip }) => {
+    const directory = newDirectory();
+    const [from, to] = [join(directory, 'from'), join(directory, 'to')];
+    const script = 'import os, sys; os.setxattr(sys.argv[1], sys.argv[2], b"x" * 3000)';
+    const set = (file: string, name: string) =>
+      spawnSync('python3', ['-c', script, file, name]).status === 0;
+    mkdirSync(directory, { recursive: true });
+    for (const file of [from, to]) writeFileSync(file, '');
+    // In ext4, the attributes of a file share one block.
+    if (!set(from, 'user.a') || !set(to, 'user.b') || set(to, 'user.c')) skip();
+    await expect(copyAttributes(from, to)).rejects.toThrow(/would be lost: .*user\.a/);
+  });
+
+  it('[E16] a system that cannot copy extended attributes says so', async () => {
+    const notice = vi.fn();
+    const engine = await openLmdb(newDirectory(), { notice });
+    onTestFinished(() => engine.close());
+    const platform = vi.spyOn(process, 'platform', 'get').mockReturnValue('freebsd');
+    await compact(engine.beginCopy()).finally(() => platform.mockRestore());
+    expect(notice).toHaveBeenCalledWith(expect.stringContaining('extended attributes'));
   });
 
   it('[E16] a hard link, which would keep the old file, is an obstacle', async () => {

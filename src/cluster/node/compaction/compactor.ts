@@ -123,7 +123,10 @@ export class Compactor {
     const { engine, disk } = this.#options;
     const host = nodes.find(({ name }) => name === rpc.self)?.host ?? rpc.self;
     const siblings = nodes.filter((node) => node.name !== rpc.self && hostOf(node) === host);
-    const [freeBytes, copyRoom] = await Promise.all([disk.freeBytes(), engine.copyRoom()]);
+    const [freeBytes, copyRoom] = await Promise.all([
+      disk.freeBytes(log.directory),
+      engine.copyRoom(log.directory),
+    ]);
     const { usage } = engine;
     return {
       freeBytes,

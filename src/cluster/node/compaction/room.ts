@@ -5,7 +5,7 @@ const NEW_SEGMENTS = 2;
 
 /** What a node measures to judge whether a compaction fits, in bytes. */
 export interface Room {
-  /** The free space of the file system of the data directory, which has the log. */
+  /** The free space of the log's file system. */
   readonly freeBytes: number;
   /** Undefined for an engine without a file. */
   readonly engine: (CopyRoom & EngineUsage) | undefined;

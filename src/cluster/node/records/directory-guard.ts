@@ -62,7 +62,7 @@ export class DirectoryGuard {
       rename: (from, to) => unlessLost(from, () => disk.rename(from, to)),
       remove: (path) => unlessLost(path, () => disk.remove(path)),
       syncDirectory: (path) => disk.syncDirectory(path),
-      freeBytes: () => disk.freeBytes(),
+      freeBytes: (directory) => disk.freeBytes(directory),
     };
   }
 
