@@ -31,6 +31,7 @@ import {
   localIndexId,
   type NamedKey,
   policyRevision,
+  SegmentLookup,
   type Table,
   type TableId,
   type TableSettings,
@@ -92,6 +93,7 @@ export class MemoryDatabase implements Database, Catalogue {
   readonly firsts = new Map<string, WriteOutcome>();
   /** Streams need the journals of groups. test/worlds/streams.test.ts tests them on a cluster. */
   readonly streams: Streams = {
+    segments: new SegmentLookup(() => []),
     now: () => 0,
     known: () => [],
     newest: async () => [],

@@ -9,6 +9,7 @@ import type {
   NamedKey,
   NodeName,
   PeerDeletion,
+  SegmentLookup,
   SegmentRecord,
   Stream,
   Table,
@@ -225,6 +226,7 @@ export interface RecordPage extends Positions {
 
 /** The streams of all tables. Times are in whole milliseconds since the Unix epoch. */
 export interface Streams {
+  readonly segments: SegmentLookup;
   /** The cluster's time of day. */
   now(): number;
   /** The streams in the newest map that this node has seen, in the order of their ids. */

@@ -195,6 +195,7 @@ export {
   type RollingShard,
   rollingShards,
 } from './tables/rollovers.ts';
+export { SegmentLookup } from './tables/segment-lookup.ts';
 export { shardAt, shardChanges } from './tables/shard-list.ts';
 export { hasExpiredSegments, isOn, isUnsettled } from './tables/streams.ts';
 export { lookupOf } from './tables/table-lookup.ts';

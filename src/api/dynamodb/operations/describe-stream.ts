@@ -4,8 +4,9 @@ import { integer, oneOf, string } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { describeKey } from '../encode/table-description.ts';
 import { validationError } from '../errors.ts';
-import { describedStream } from '../streams/find.ts';
+import { describedStream, positionAfter } from '../streams/find.ts';
 import {
+  bornAtIn,
   END_POSITION,
   sequenceNumberOf,
   shardIdOf,
@@ -37,13 +38,16 @@ export const describeStream = operation('DescribeStream', input, async (paramete
     throw validationError('A ShardFilter must have a Type and a ShardId');
   const stream = await describedStream(call, parameters.StreamArn);
   const { partitionKey, sortKey } = stream;
-  const found = stream.segments
-    .map(describeShard)
-    .filter(
-      ({ ShardId, ParentShardId }) =>
-        ShardId > after && (!filter || ParentShardId === filter.ShardId),
-    );
-  const page = found.slice(0, Math.min(limit, SHARDS_MAX));
+  const parentId = filter?.ShardId;
+  const found =
+    parentId === undefined
+      ? stream.segments
+      : call.database.streams.segments
+          .children(stream, bornAtIn(parentId))
+          .filter(({ parent }) => parent && shardIdOf(parent) === parentId);
+  const start = positionAfter(found, after);
+  const end = start + Math.min(limit, SHARDS_MAX);
+  const page = found.slice(start, end).map(describeShard);
   const isCreating = call.database.streams.tableOf(stream)?.status === 'CREATING';
   return jsonBytes({
     StreamDescription: {
@@ -55,7 +59,7 @@ export const describeStream = operation('DescribeStream', input, async (paramete
       TableName: stream.tableName,
       KeySchema: describeKey(sortKey ? [partitionKey, sortKey] : [partitionKey]),
       Shards: page,
-      LastEvaluatedShardId: found.length > page.length ? page.at(-1)?.ShardId : undefined,
+      LastEvaluatedShardId: found.length > end ? page.at(-1)?.ShardId : undefined,
     },
   });
 });

@@ -22,11 +22,9 @@ export const getRecords = operation('GetRecords', input, async (parameters, call
   const { streams } = call.database;
   const iterator = decodeIterator(parameters.ShardIterator);
   if (!iterator) throw validationError('Invalid ShardIterator');
-  const { arn, stream: id, shard, epoch, after, issuedAt } = iterator;
-  const { stream, segment } = await findSegment(
-    call,
-    { arn, id },
-    (one) => one.shard === shard && one.epoch === epoch,
+  const { arn, stream: id, after, issuedAt } = iterator;
+  const { stream, segment } = await findSegment(call, { arn, id }, (one) =>
+    streams.segments.segment(one, iterator),
   );
   if (streams.now() - issuedAt > ITERATOR_LIFE_MS)
     throw new ApiError('ExpiredIteratorException', ITERATOR_EXPIRED);

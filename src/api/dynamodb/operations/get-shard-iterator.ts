@@ -12,14 +12,8 @@ import { type Decoded, oneOf, string, timestamp } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { failureError } from '../plan/table.ts';
-import { findSegment, trimmedError } from '../streams/find.ts';
-import {
-  END_POSITION,
-  encodeIterator,
-  positionIn,
-  shardIdOf,
-  streamArn,
-} from '../streams/names.ts';
+import { findSegment, segmentNamed, trimmedError } from '../streams/find.ts';
+import { END_POSITION, encodeIterator, positionIn, streamArn } from '../streams/names.ts';
 import { shardId } from './describe-stream.ts';
 import { operation } from './operation.ts';
 
@@ -41,7 +35,7 @@ type Parameters = Decoded<typeof input>;
 export const getShardIterator = operation('GetShardIterator', input, async (parameters, call) => {
   const { StreamArn: arn, ShardId: id } = parameters;
   checkPlace(parameters, call.database.streams.now());
-  const { stream, segment } = await findSegment(call, { arn }, (one) => shardIdOf(one) === id);
+  const { stream, segment } = await findSegment(call, { arn }, (one) => segmentNamed(one, id));
   if (!segment)
     throw new ApiError(
       'ResourceNotFoundException',

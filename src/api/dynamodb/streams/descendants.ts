@@ -17,11 +17,11 @@ export async function isFollowedByGap(
 ): Promise<boolean> {
   const stream = recordWith(await newestStreams(call), id);
   if (!stream) return true;
-  // The creation time identifies a segment, and parents are listed before their children.
-  const family = new Set([segment.bornAt]);
-  const descendants = stream.segments.filter(
-    ({ parent, bornAt }) => parent && family.has(parent.bornAt) && family.add(bornAt),
-  );
+  const childrenOf = ({ bornAt }: SegmentRecord) =>
+    call.database.streams.segments.children(stream, bornAt);
+  const descendants = [...childrenOf(segment)];
+  // The loop also visits the segments that it appends.
+  for (const one of descendants) descendants.push(...childrenOf(one));
   const isTrimmed = async (one: SegmentRecord) => {
     const bounds = await call.database.streams.bounds(stream, one, { time: 0, isComplete: false });
     if (bounds.kind !== 'position') throw failureError(bounds);

@@ -1,9 +1,10 @@
+import { firstNotBelow } from '../../../base/collections/index.ts';
 import { recordWith, type SegmentRecord, type Stream } from '../../../state/controller/index.ts';
 import { authorizeStream, type Guarded } from '../access/authorize.ts';
 import type { Call } from '../call.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { failureError } from '../plan/table.ts';
-import { partsOfArn, streamLabel } from './names.ts';
+import { partsOfArn, shardIdOf, streamLabel } from './names.ts';
 
 /** The streams as of a moment not before the call. */
 export async function newestStreams({ database }: Call): Promise<readonly Stream[]> {
@@ -24,7 +25,7 @@ export async function describedStream(call: Call, arn: string): Promise<Stream> 
 export async function findSegment(
   call: Call,
   { arn, id }: { readonly arn: string; readonly id?: number },
-  isIt: (segment: SegmentRecord) => boolean,
+  segmentIn: (stream: Stream) => SegmentRecord | undefined,
 ): Promise<{ readonly stream: Stream; readonly segment: SegmentRecord | undefined }> {
   const among = (streams: readonly Stream[]) =>
     streamIn(id === undefined ? streams : [recordWith(streams, id) ?? []].flat(), arn);
@@ -32,9 +33,19 @@ export async function findSegment(
   const stream = authorized(
     call,
     arn,
-    known?.segments.some(isIt) ? known : among(await newestStreams(call)),
+    known && segmentIn(known) ? known : among(await newestStreams(call)),
   );
-  return { stream, segment: stream.segments.find(isIt) };
+  return { stream, segment: segmentIn(stream) };
+}
+
+/** The position of the first of these segments whose ShardId sorts after the text. ShardIds are in the order of the segments. */
+export function positionAfter(segments: readonly SegmentRecord[], shardId: string): number {
+  return firstNotBelow(segments, (one) => shardIdOf(one) <= shardId);
+}
+
+export function segmentNamed({ segments }: Stream, shardId: string): SegmentRecord | undefined {
+  const found = segments[positionAfter(segments, shardId) - 1];
+  return found && shardIdOf(found) === shardId ? found : undefined;
 }
 
 function streamIn(streams: readonly Stream[], arn: string): Stream | undefined {

@@ -37,6 +37,11 @@ export function shardIdOf({ bornAt, shard }: Pick<SegmentRecord, 'bornAt' | 'sha
   return `shardId-${digits(bornAt, 20)}-${shard.toString(16).padStart(8, '0')}`;
 }
 
+/** The creation time in a ShardId. NaN if the text has none. */
+export function bornAtIn(shardId: string): number {
+  return Number(shardId.split('-')[1]);
+}
+
 /** The position in the EndingSequenceNumber of a closed shard. The map does not know that of its last record. */
 export const END_POSITION = 10 ** 15 - 1;
 

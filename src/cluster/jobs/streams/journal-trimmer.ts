@@ -1,7 +1,12 @@
 import { supports } from '../../../base/levels/index.ts';
 import { CLOCK_ERROR_MS, olderThan } from '../../../base/ports/index.ts';
 import type { ClusterMap } from '../../../state/controller/index.ts';
-import { backupsOf, type GroupId, recordWith } from '../../../state/controller/index.ts';
+import {
+  backupsOf,
+  type GroupId,
+  recordWith,
+  SegmentLookup,
+} from '../../../state/controller/index.ts';
 import {
   BLOCK_SPAN_MS,
   consumerOf,
@@ -36,6 +41,7 @@ export class JournalTrimmer extends JobBase {
   readonly #seenBytes = new Map<GroupId, number>();
   readonly #warnedAt = new Map<GroupId, number>();
   readonly #ahead = new FutureDates(this.context.clock, this.context.thresholds.journalMs);
+  readonly #segments = new SegmentLookup(() => this.node.map.streams ?? []);
   #archives: { readonly map: ClusterMap; readonly ids: ReadonlySet<number> } | undefined;
 
   constructor(node: LocalNode, context: JobContext) {
@@ -241,8 +247,8 @@ export class JournalTrimmer extends JobBase {
   /** As long as clients can name a segment, its positions tell them whether they have missed records. */
   #isOver({ stream, shard, epoch, bytes, lastTime }: Readonly<Segment>, before: number): boolean {
     if (bytes > 0 || lastTime >= before) return false;
-    const { segments = [] } = recordWith(this.node.map.streams ?? [], stream) ?? {};
-    return !segments.some((one) => one.shard === shard && one.epoch === epoch);
+    const record = recordWith(this.node.map.streams ?? [], stream);
+    return !record || !this.#segments.segment(record, { shard, epoch });
   }
 }
 

@@ -5,8 +5,10 @@ import {
   CONTROLLER_GROUP,
   type GroupId,
   hasTooManySegments,
+  holdersOf,
   isShardAtRest,
   type RollingShard,
+  recordWith,
   rollingShards,
 } from '../../../state/controller/index.ts';
 import { JobBase } from '../job-base.ts';
@@ -34,7 +36,7 @@ export class RolloverPlanner extends JobBase {
 
   /** Returns whether segments that are due are about to end. */
   #plan(): boolean {
-    // Every node watches the dates, so that a new leader does not begin to count again.
+    // Every node that could lead the controller watches the dates, so that a new leader does not begin to count again.
     const due = this.#due();
     if (due.length === 0 || !this.node.leadsController || this.#mustWait()) return false;
     const shards = due
@@ -49,7 +51,12 @@ export class RolloverPlanner extends JobBase {
   }
 
   #due(): RollingShard[] {
-    const { map, clusterClock } = this.node;
+    const { map, clusterClock, record, leadsController } = this.node;
+    const controller = recordWith(map.groups, CONTROLLER_GROUP);
+    if (!leadsController && !(controller && holdersOf(controller).includes(record.name))) {
+      this.#known = undefined;
+      return [];
+    }
     if (this.#known?.map !== map)
       this.#known = { map, shards: rollingShards(map).sort((a, b) => a.since - b.since) };
     const { shards } = this.#known;

@@ -1,6 +1,8 @@
 import {
   type ClusterMap,
+  findShard,
   recordWith,
+  type SegmentLookup,
   type SegmentRecord,
   type Stream,
 } from '../../../state/controller/index.ts';
@@ -47,6 +49,7 @@ export class SegmentRequest<Kind extends ReplyKind>
   implements RetriedRequest<GroupReply, SegmentAnswer<Kind>>
 {
   readonly #memory: RouterMemory;
+  readonly #lookup: SegmentLookup;
   readonly #stream: Stream;
   readonly #segment: SegmentRecord;
   readonly #question: SegmentQuestion<Kind>;
@@ -59,11 +62,13 @@ export class SegmentRequest<Kind extends ReplyKind>
 
   constructor(
     memory: RouterMemory,
+    lookup: SegmentLookup,
     stream: Stream,
     segment: SegmentRecord,
     question: SegmentQuestion<Kind>,
   ) {
     this.#memory = memory;
+    this.#lookup = lookup;
     this.#stream = stream;
     this.#segment = segment;
     this.#question = question;
@@ -103,15 +108,14 @@ export class SegmentRequest<Kind extends ReplyKind>
   }
 
   judgeMap({ streams = [], tables }: ClusterMap): RetryDecision<SegmentAnswer<Kind>> {
-    const { shard, epoch } = this.#segment;
-    const segment = recordWith(streams, this.#stream.id)?.segments.find(
-      (one) => one.shard === shard && one.epoch === epoch,
-    );
+    const stream = recordWith(streams, this.#stream.id);
+    const segment = stream && this.#lookup.segment(stream, this.#segment);
     this.#isClosed = segment === undefined || segment.state === 'closed';
-    const table = recordWith(tables, this.#stream.table);
-    const record = table?.shards.find(({ id }) => id === shard);
+    const { table, record } = findShard({ tables }, this.#segment.shard) ?? {};
     const hasSuccessors =
-      table?.status === 'ACTIVE' && record !== undefined && (record.movingTo || record.becomes);
+      table?.id === this.#stream.table &&
+      table.status === 'ACTIVE' &&
+      (record?.movingTo || record?.becomes);
     return this.#isClosed || hasSuccessors || !this.#unconfirmed
       ? AGAIN
       : this.#answer(this.#unconfirmed);

@@ -2,6 +2,7 @@ import {
   type ClockLag,
   hasLag,
   recordWith,
+  SegmentLookup,
   type SegmentRecord,
   type Stream,
   type Table,
@@ -13,6 +14,7 @@ import { type SegmentAnswer, type SegmentQuestion, SegmentRequest } from './segm
 
 /** Reads the streams of the map, and their records from the groups that have written them. */
 export class StreamReader implements Streams {
+  readonly segments = new SegmentLookup(() => this.known());
   readonly #memory: RouterMemory;
 
   constructor(memory: RouterMemory) {
@@ -90,7 +92,7 @@ export class StreamReader implements Streams {
     question: SegmentQuestion<Kind>,
     onBackoff?: OnBackoff,
   ): Promise<SegmentAnswer<Kind>> {
-    const request = new SegmentRequest(this.#memory, stream, segment, question);
+    const request = new SegmentRequest(this.#memory, this.segments, stream, segment, question);
     return this.#memory.client.run(request, UNAVAILABLE, undefined, onBackoff);
   }
 }
