@@ -5,7 +5,6 @@ import {
   type ControllerOutcome,
   featureOf,
   type GlobalIndexSpec,
-  type GroupId,
   hasVectorIndex,
   type IndexThroughput,
   type Insights,
@@ -20,13 +19,12 @@ import {
   type TableSpec,
   type Tag,
 } from '../../state/controller/index.ts';
-import type { GroupReply } from '../../state/store/index.ts';
 import { noting } from './call-registry.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import { ControllerClient } from './controller-client.ts';
 import { oldNodesOf } from './old-nodes.ts';
-import { AGAIN, type RetriedRequest } from './retried-request.ts';
 import { NO_TABLE, UNAVAILABLE } from './shard-request.ts';
+import { countIn, TableCounter } from './table-counter.ts';
 import { tableSettled } from './table-settled.ts';
 import type {
   AlterTableOutcome,
@@ -48,12 +46,18 @@ type Submitted = Extract<ControllerOutcome, { kind: 'done' | 'refused' }> | OldN
 export class ClusterCatalogue implements Catalogue {
   readonly #client: ClusterClient;
   readonly #controller: ControllerClient;
+  readonly #counter: TableCounter;
   readonly #streamShards: number | undefined;
 
   /** For `streamShards`, see `ServiceOptions`. */
   constructor(client: ClusterClient, streamShards?: number) {
     this.#client = client;
     this.#controller = new ControllerClient(client);
+    this.#counter = new TableCounter({
+      clock: client.clock,
+      groupsOf: (table) => new Set(client.routing.routes(table).map(({ shard }) => shard.group)),
+      countIn: (group, table, localIndex) => countIn(client, group, table, localIndex),
+    });
     this.#streamShards = streamShards;
   }
 
@@ -273,44 +277,11 @@ export class ClusterCatalogue implements Catalogue {
     return tables.map(({ spec }) => spec.name);
   }
 
-  async tableStatistics(
+  tableStatistics(
     { id }: Pick<Table, 'id'>,
     localIndex?: number,
   ): Promise<TableStatistics | Failure> {
-    const index = this.supports('local-index-sizes') ? localIndex : undefined;
-    const routes = this.#client.routing.routes(id);
-    const groups = new Set(routes.map(({ shard }) => shard.group));
-    const counts = await Promise.all(
-      Array.from(groups, (group) => this.#countIn(group, id, index)),
-    );
-    let items = 0;
-    let bytes = 0;
-    for (const count of counts) {
-      if (count.kind !== 'statistics') return count;
-      items += count.items;
-      bytes += count.bytes;
-    }
-    return { kind: 'statistics', items, bytes };
-  }
-
-  /** Any replica may count, also while others are unreachable. */
-  #countIn(
-    group: GroupId,
-    table: TableId,
-    localIndex: number | undefined,
-  ): Promise<TableStatistics | Failure> {
-    const request: RetriedRequest<GroupReply, TableStatistics | Failure> = {
-      send: (attempts) => {
-        const replica = this.#client.nextReplica(group, attempts);
-        return this.#client.sendTo(
-          replica,
-          { kind: 'statistics', group, table, localIndex },
-          attempts,
-        );
-      },
-      judge: (reply) => (reply.kind === 'statistics' ? { kind: 'answer', answer: reply } : AGAIN),
-    };
-    return this.#client.run(request, UNAVAILABLE);
+    return this.#counter.count(id, this.supports('local-index-sizes') ? localIndex : undefined);
   }
 
   oldNodes(feature: Feature): Promise<OldNodes | undefined> {
