@@ -1,3 +1,4 @@
+import { grouped } from '../base/collections/index.ts';
 import type { ClusterStatus } from '../cluster/node/index.ts';
 import type { GroupId, NodeName } from '../state/controller/index.ts';
 import { type Asked, command, fetchStatus } from './endpoint.ts';
@@ -39,7 +40,9 @@ export async function leaveGroups(groups: readonly GroupId[], { endpoint }: Aske
 
 /** Leaves out the controller's group, because it cannot join or leave. */
 function groupsOf({ groups, tables }: ClusterStatus): ListedGroup[] {
-  const shards = tables.flatMap((each) => each.shards);
+  const shards = grouped(
+    tables.flatMap((each) => each.shards.map(({ id, group }) => [group, id] as const)),
+  );
   return groups
     .filter(({ id }) => id !== 0)
     .map(({ id, joined, leader, voters, learners }) => ({
@@ -48,7 +51,7 @@ function groupsOf({ groups, tables }: ClusterStatus): ListedGroup[] {
       leader,
       voters,
       learners,
-      shards: shards.filter(({ group }) => group === id).length,
+      shards: shards.get(id)?.length ?? 0,
     }));
 }
 

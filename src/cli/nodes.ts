@@ -1,4 +1,5 @@
 import type { ClusterStatus, CopyProgress } from '../cluster/node/index.ts';
+import { groupsByNode } from '../cluster/node/portable.ts';
 import { type HostName, type NodeName, nodesNamed } from '../state/controller/index.ts';
 import { type Asked, command, fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
@@ -111,11 +112,12 @@ export async function forgetNodes(
 }
 
 function nodesOf({ nodes, groups }: ClusterStatus): ListedNode[] {
-  return nodes.map((node) => ({
-    ...node,
-    replicas: groups.filter(({ lag }) => node.name in lag).length,
-    leads: groups.filter(({ leader }) => leader === node.name).length,
-  }));
+  const held = groupsByNode(groups);
+  return nodes.map((node) => {
+    const own = held.get(node.name) ?? [];
+    const leads = own.filter(({ leader }) => leader === node.name).length;
+    return { ...node, replicas: own.filter(({ lag }) => node.name in lag).length, leads };
+  });
 }
 
 function render(nodes: readonly ListedNode[]): string {

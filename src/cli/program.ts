@@ -374,6 +374,7 @@ asking(program.command('status'))
     wholeNumber(0, ID_MAX),
   )
   .option('--after <name>', 'list the tables whose names come after this one')
+  .option('--all', 'in a large cluster, list every node, group and shard instead of summaries')
   .action(status);
 
 asking(program.command('events'))

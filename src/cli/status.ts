@@ -1,11 +1,13 @@
 import { regionsIn } from '../base/monitor/index.ts';
 import type { ClusterStatus, NodeVitals } from '../cluster/node/index.ts';
+import { isLarge } from '../cluster/node/portable.ts';
 import { backfillLines, backupLines } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
 import { hostColumn } from './host-column.ts';
 import { counted, progressText, sizeText } from './progress.ts';
 import { SHARD_HEAD, shardCells } from './shard-cells.ts';
 import { hotKeys, slowRequests } from './status-load.ts';
+import { firstLines, groupCounts, places, tableSums, whatIsWrong } from './status-summary.ts';
 import { styled } from './style.ts';
 import { table } from './table.ts';
 
@@ -13,25 +15,33 @@ export interface StatusOptions {
   readonly endpoint: string;
   readonly json?: boolean;
   readonly watch?: boolean;
+  readonly all?: boolean;
   readonly limit?: number;
   readonly after?: string;
 }
 
 const WATCH_MS = 1_000;
+/** Every node of a large cluster reports less often. */
+const LARGE_WATCH_MS = 5 * WATCH_MS;
 /** A job that still fails has done so within this time, in milliseconds. */
 const RECENT_MS = 5 * 60_000;
 /** The default number of tables in human-readable output. The others are summed up. */
 const TABLES_SHOWN = 20;
 
-/** `flotilla status`: prints the state of the cluster, with `--watch` every second. */
+/** `flotilla status`: prints the state of the cluster, with `--watch` again and again. */
 export async function status(options: StatusOptions): Promise<void> {
   const { after, limit = options.json ? undefined : TABLES_SHOWN } = options;
   do {
-    const cluster = await fetchStatus(options.endpoint, { limit, after });
-    const shown = options.json ? JSON.stringify(cluster) : render(cluster);
+    const brief = options.json || options.all ? undefined : true;
+    const cluster = await fetchStatus(options.endpoint, { limit, after, brief });
+    const isSummed = brief && isLarge(cluster);
+    const shown = options.json
+      ? JSON.stringify(cluster)
+      : (isSummed ? renderLarge : render)(cluster);
     if (options.watch) process.stdout.write('\u001b[2J\u001b[H');
     process.stdout.write(`${shown}\n`);
-    if (options.watch) await new Promise((resolve) => setTimeout(resolve, WATCH_MS));
+    if (options.watch)
+      await new Promise((resolve) => setTimeout(resolve, isSummed ? LARGE_WATCH_MS : WATCH_MS));
   } while (options.watch);
 }
 
@@ -80,8 +90,14 @@ function troubles({ nodes, groups }: ClusterStatus): string[] {
 
 /** Reports what is left to copy or to delete, and which background work has failed lately. */
 function background(cluster: ClusterStatus): string[] {
+  const { ofNodes, ofCluster } = backgroundLines(cluster);
+  const lines = [...ofNodes, ...ofCluster];
+  return lines.length > 0 ? [lines.join('\n')] : [];
+}
+
+function backgroundLines(cluster: ClusterStatus) {
   const { nodes, backgroundLimit, leaderZone } = cluster;
-  const lines = nodes.flatMap(({ name, receiving, drain, recordsToDelete, vitals }) => [
+  const ofNodes = nodes.flatMap(({ name, receiving, drain, recordsToDelete, vitals }) => [
     ...(recordsToDelete
       ? [
           `${name} frees the space of deleted tables: about ${counted(recordsToDelete, 'record')} left`,
@@ -102,7 +118,7 @@ function background(cluster: ClusterStatus): string[] {
         : [],
     ),
   ]);
-  lines.push(...backupLines(cluster), ...backfillLines(cluster.backfills));
+  const lines = [...backupLines(cluster), ...backfillLines(cluster.backfills)];
   for (const { region, lagMs, trouble } of regionsIn(nodes)) {
     const lag = `the region ${region} lags by ${(lagMs / 1000).toFixed(1)} s`;
     lines.push(trouble === undefined ? lag : styled('yellow', `${lag}: ${trouble}`));
@@ -110,7 +126,7 @@ function background(cluster: ClusterStatus): string[] {
   if (backgroundLimit)
     lines.push(`background work is limited to ${sizeText(backgroundLimit)}/s on each node`);
   if (leaderZone !== undefined) lines.push(`leaders are preferred in the zone ${leaderZone}`);
-  return lines.length > 0 ? [lines.join('\n')] : [];
+  return { ofNodes, ofCluster: lines };
 }
 
 /** Reports how often requests have met transactions. The level 1 build has none. */
@@ -145,10 +161,37 @@ function sizesOf(engine: NodeVitals['engine']): string[] {
   return engine ? [engine.usedBytes, engine.reusableBytes].map(sizeText) : ['', ''];
 }
 
+function title({ cluster, configNumber, level }: ClusterStatus): string {
+  return `${styled('bold', 'cluster')} ${cluster}, configuration ${configNumber}, level ${level}`;
+}
+
+const ALL_ADVICE = 'add --all for every node, group and shard';
+
+/** Begins with what is wrong, and sums up the rest. */
+function renderLarge(cluster: ClusterStatus): string {
+  const { ofCluster, ofNodes } = backgroundLines(cluster);
+  const sections = [ofCluster, ofNodes].flatMap((lines) =>
+    lines.length > 0 ? lines.join('\n') : [],
+  );
+  return [
+    title(cluster),
+    whatIsWrong(cluster),
+    ...damage(cluster).map(firstLines),
+    groupCounts(cluster),
+    ...places(cluster),
+    ...contention(cluster),
+    ...slowRequests(cluster),
+    ...hotKeys(cluster),
+    ...sections.map(firstLines),
+    ...(cluster.tables.length > 0 ? [tableSums(cluster.tables)] : []),
+    ...summary(cluster),
+    ALL_ADVICE,
+  ].join('\n\n');
+}
+
 function render(cluster: ClusterStatus): string {
   if (cluster.configNumber === 0)
     return `the node has no map yet: ${cluster.waiting ? `it ${cluster.waiting.message}` : 'the cluster is being formed, or the node waits for it'}`;
-  const bold = (text: string) => styled('bold', text);
   const state = (text: string, good: string) => styled(text === good ? 'green' : 'red', text);
   const hosts = hostColumn(cluster.nodes);
   const hasFiles = cluster.nodes.some(({ vitals }) => vitals?.engine);
@@ -184,9 +227,11 @@ function render(cluster: ClusterStatus): string {
       [...voters, ...learners].map((node) => `${node}:${lag[node] ?? '?'}`).join(' '),
     ]),
   );
+  const wide = cluster.tables.filter(({ ranges }) => ranges);
+  const narrow = cluster.tables.filter(({ ranges }) => !ranges);
   const shards = table(
     ['table', 'status', 'shard', ...SHARD_HEAD],
-    cluster.tables.flatMap(({ name, status: is, shards: list }) =>
+    narrow.flatMap(({ name, status: is, shards: list }) =>
       list.map((shard, i) => [
         i === 0 ? name : '',
         i === 0 ? state(is, 'ACTIVE') : '',
@@ -196,7 +241,7 @@ function render(cluster: ClusterStatus): string {
     ),
   );
   return [
-    `${bold('cluster')} ${cluster.cluster}, configuration ${cluster.configNumber}, level ${cluster.level}`,
+    title(cluster),
     ...oldNodes(cluster),
     nodes,
     groups,
@@ -206,7 +251,8 @@ function render(cluster: ClusterStatus): string {
     ...background(cluster),
     ...troubles(cluster),
     ...damage(cluster),
-    ...(cluster.tables.length > 0 ? [shards] : []),
+    ...(narrow.length > 0 ? [shards] : []),
+    ...(wide.length > 0 ? [`${tableSums(wide)}\n${ALL_ADVICE}`] : []),
     ...summary(cluster),
   ].join('\n\n');
 }

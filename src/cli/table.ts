@@ -7,7 +7,7 @@ import { styled } from './style.ts';
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const width = (text: string) => stripVTControlCharacters(text).length;
   const widths = head.map((title, i) =>
-    Math.max(width(title), ...rows.map((row) => width(row[i] ?? ''))),
+    rows.reduce((widest, row) => Math.max(widest, width(row[i] ?? '')), width(title)),
   );
   const isNumber = head.map(
     (_, i) => rows.length > 0 && rows.every((row) => /^\d+$/.test(row[i] ?? '')),

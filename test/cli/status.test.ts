@@ -1,15 +1,17 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { stripVTControlCharacters } from 'node:util';
 import { expect, test, vi } from 'vitest';
 import { status } from '../../src/cli/status.ts';
+import { largeMap, MadeUpNodes } from '../support/large-cluster.ts';
 
 /** What `flotilla status` prints if a node answers with this document. */
-async function printed(document: object): Promise<string> {
+async function printed(document: object, all = false): Promise<string> {
   const server = createServer((_, response) => response.end(JSON.stringify(document)));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   try {
-    await status({ endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}` });
+    await status({ endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, all });
     return write.mock.calls.map(([text]) => String(text)).join('');
   } finally {
     write.mockRestore();
@@ -68,4 +70,19 @@ test('[C9] tables that are not listed are summed up', async () => {
   });
   expect(text).toContain('1600 tables in all (2 changing), with 4800 shards, 7 items and 90 bytes');
   expect(text).toContain('--after orders');
+});
+
+test('the status of 512 nodes begins with what is wrong, and sums up the rest unless all is asked for', async () => {
+  const nodes = new MadeUpNodes(await largeMap({ shards: 5_000 }), ({ name }) =>
+    /^h20\b/.test(name),
+  );
+  const text = stripVTControlCharacters(await printed(await nodes.status({ brief: true })));
+  const lines = text.split('\n');
+  expect(lines.length).toBeLessThan(70);
+  expect(lines[2]).toBe('the host h20, with 16 nodes, does not answer');
+  expect(text).toMatch(/^host +zone.*\nh20 +b +16 +down /m);
+  expect(text).toMatch(/^b +11 +176 +16 down /m);
+  expect(text).toMatch(/^orders +ACTIVE +5000 +0 +5000000 /m);
+  const all = await printed(await nodes.status(), true);
+  expect(all.split('\n').length).toBeGreaterThan(512 + 5_000 + 5_000);
 });

@@ -7,4 +7,5 @@
 export { firstNotBelow } from './binary-search.ts';
 export { derived } from './derived.ts';
 export { FairQueue } from './fair-queue.ts';
+export { grouped } from './grouped.ts';
 export { SequenceMap } from './sequence-map.ts';

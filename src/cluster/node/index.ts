@@ -37,5 +37,5 @@ export type { Hole } from './status/holes.ts';
 export type { LargePartition } from './status/large-partitions.ts';
 export type { ClusterProfiles } from './status/profiles.ts';
 export type { StatusPage } from './status/reports.ts';
-export type { ClusterStatus } from './status/status.ts';
+export type { ClusterStatus, ShardRange } from './status/status.ts';
 export type { NodeVitals } from './status/vitals.ts';

@@ -1,3 +1,4 @@
 // The part of this folder that the console uses, without the node itself. The contract is that of index.ts.
 
-export { hasMajority, missingVoters } from './status/voters.ts';
+export { isBusy, isLarge } from './status/brief.ts';
+export { groupsByNode, hasMajority, missingVoters } from './status/voters.ts';

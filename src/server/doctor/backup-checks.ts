@@ -35,9 +35,9 @@ export function checkBackups(status: ClusterStatus, now = Date.now()): readonly 
   const without = nodes.filter(({ store }) => !store).map(({ name }) => name);
   const working = stores.filter(({ error }) => error === null);
   const unshared = working.flatMap(({ name, sees, checkedAt }) => {
+    const seen = new Set(sees);
     const unseen = working.filter(
-      (other) =>
-        !sees.includes(other.name) && (other.writtenAt ?? checkedAt) + VISIBLE_MS < checkedAt,
+      (other) => !seen.has(other.name) && (other.writtenAt ?? checkedAt) + VISIBLE_MS < checkedAt,
     );
     return unseen.length > 0
       ? problem(

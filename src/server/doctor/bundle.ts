@@ -1,3 +1,4 @@
+import { grouped } from '../../base/collections/index.ts';
 import type {
   ClusterEvents,
   ClusterHistory,
@@ -8,6 +9,7 @@ import { ABSENCES } from './absences.ts';
 import { type CheckFinding, checkStatus, noMapFinding } from './check-status.ts';
 import { CHECKS } from './finding.ts';
 import { redactedEvents, redactedStatus } from './redaction.ts';
+import { LISTED_MAX, shortened } from './summary.ts';
 
 /** A response of the node that was asked, or why there is none, in words that quote nothing. */
 export type Fetched<T> = { readonly value: T } | { readonly failure: string };
@@ -73,9 +75,14 @@ function missingIn(parts: BundleParts): string[] {
   for (const [name, title] of Object.entries(TITLES)) {
     const part = parts[name as keyof BundleParts];
     if ('failure' in part) add(part.failure, title);
-    for (const { name: node, state } of 'value' in part ? part.value.nodes : []) {
-      if (state !== 'up' && state !== 'draining') add(`${node} ${ABSENCES[state]}`, title);
-    }
+    const absent = ('value' in part ? part.value.nodes : []).flatMap(({ name: node, state }) =>
+      state === 'up' || state === 'draining' ? [] : [[state, node] as const],
+    );
+    if (absent.length <= LISTED_MAX)
+      for (const [state, node] of absent) add(`${node} ${ABSENCES[state]}`, title);
+    else
+      for (const [state, nodes] of grouped(absent))
+        add(`each of ${shortened(nodes.join(', '))} ${ABSENCES[state]}`, title);
   }
   const { status, events } = parts;
   if ('value' in status && status.value.next !== undefined)

@@ -15,6 +15,8 @@ import {
 } from './machine-checks.ts';
 import { findingOfPartition } from './partition-checks.ts';
 import { checkRegions } from './region-checks.ts';
+import { checkSize } from './size-checks.ts';
+import { summarized } from './summary.ts';
 
 export type CheckFinding = Finding & { readonly check: CheckName };
 
@@ -39,6 +41,7 @@ const OF_STATUS = {
   ttl: checkExpiry,
   backups: checkBackups,
   regions: checkRegions,
+  size: checkSize,
 };
 
 /** The only finding for a status whose `configNumber` is 0. Builds before 0.5.0 do not say what they wait for. */
@@ -53,12 +56,14 @@ export function noMapFinding({ waiting }: ClusterStatus): CheckFinding {
   };
 }
 
-/** Runs those of the checks that need nothing but the status. The check of shards needs one with `holes`. */
+/** Runs those of the checks that need nothing but the status. The check of shards needs one with `holes`. In a large cluster, findings of one kind are summarized unless `all` is set. */
 export function checkStatus(
   status: ClusterStatus,
   checks: readonly CheckName[],
+  { all = false } = {},
 ): readonly CheckFinding[] {
-  return checks.flatMap((check) =>
-    check === 'indexes' ? [] : OF_STATUS[check](status).map((finding) => ({ check, ...finding })),
-  );
+  return checks.flatMap((check) => {
+    const findings = check === 'indexes' ? [] : OF_STATUS[check](status);
+    return (all ? findings : summarized(findings, status)).map((one) => ({ check, ...one }));
+  });
 }

@@ -1,10 +1,13 @@
+import { grouped } from '../../base/collections/index.ts';
 import type { ClusterStatus, Hole } from '../../cluster/node/index.ts';
-import { hasMajority, missingVoters } from '../../cluster/node/portable.ts';
+import { hasMajority, isLarge, missingVoters } from '../../cluster/node/portable.ts';
 import { hostOf, nameAlone } from '../../state/controller/index.ts';
 import { rangeText } from '../../state/item/index.ts';
 import { type Finding, ok, orOk, problem, skipped, warning } from './finding.ts';
 
 type Group = ClusterStatus['groups'][number];
+/** For each node, its position among the nodes, and those to which it has no connection. */
+type Unreached = ReadonlyMap<string, { readonly at: number; readonly others: ReadonlySet<string> }>;
 
 /** Nodes report at different moments, so that a replica under load always seems to lack some entries. */
 const LAG_MAX = 5_000;
@@ -20,12 +23,14 @@ const REMEDIES = {
 };
 
 export function checkNodes({ nodes }: ClusterStatus): readonly Finding[] {
+  const hosts = grouped(nodes.map((node) => [hostOf(node), node] as const));
+  const isOneMachine = hosts.size > 1 && nodes.every((node) => node.mistakes?.some(isLoopback));
   const findings = nodes.flatMap((node) => {
     const { state, peer, lostDirectory } = node;
     if (lostDirectory !== undefined) return lossOf(node, lostDirectory);
-    if (state === 'up') return [...mistakesOf(node, nodes), ...unfitness(node)];
+    if (state === 'up') return [...mistakesOf(node, isOneMachine), ...unfitness(node)];
     // A host whose nodes are all in the same state is named once.
-    const ofHost = nodes.filter((other) => hostOf(other) === hostOf(node));
+    const ofHost = hosts.get(hostOf(node)) ?? [];
     const isWhole = ofHost.length > 1 && ofHost.every((other) => other.state === state);
     if (isWhole && node !== ofHost[0]) return [];
     const name = isWhole ? hostOf(node) : nameAlone(nodes, node.name);
@@ -43,14 +48,15 @@ export function checkNodes({ nodes }: ClusterStatus): readonly Finding[] {
   return orOk(findings, `${nodes.length} of ${nodes.length} are up`);
 }
 
+function isLoopback({ kind }: { readonly kind: string }): boolean {
+  return kind === 'loopback-peer';
+}
+
 /** Nodes that listen on loopback addresses and still reach each other are on one machine, as their operator wants. */
 function mistakesOf(
   { mistakes = [] }: ClusterStatus['nodes'][number],
-  nodes: ClusterStatus['nodes'],
+  isOneMachine: boolean,
 ): Finding[] {
-  const isLoopback = ({ kind }: { readonly kind: string }) => kind === 'loopback-peer';
-  const isOneMachine =
-    new Set(nodes.map(hostOf)).size > 1 && nodes.every((node) => node.mistakes?.some(isLoopback));
   return mistakes.flatMap((one) => {
     if (!isLoopback(one)) return problem(one.message, one.advice);
     return isOneMachine ? [] : warning(one.message, one.advice);
@@ -81,18 +87,27 @@ function unfitness({ name, unfit }: ClusterStatus['nodes'][number]): Finding[] {
 
 /** Groups with the same problem are named together, since one node takes part in many. */
 export function checkGroups({ groups, nodes }: ClusterStatus): readonly Finding[] {
-  const alike = new Map<string, { readonly finding: Finding; readonly ids: readonly number[] }>();
-  for (const group of groups) {
-    const finding = troubleOf(group, nodes);
+  const unit = unitOf(nodes);
+  const unreached: Unreached = new Map(
+    nodes.map((node, at) => [node.name, { at, others: new Set(node.unreached) }]),
+  );
+  const alike = new Map<string, { readonly finding: Finding; readonly ids: number[] }>();
+  // Among hundreds of findings, those about groups that serve nothing must come first.
+  const ordered = isLarge({ nodes, groups })
+    ? [...groups.filter((group) => !hasMajority(group)), ...groups.filter(hasMajority)]
+    : groups;
+  for (const group of ordered) {
+    const finding = troubleOf(group, unreached, unit);
     if (!finding) continue;
-    const ids = [...(alike.get(finding.message)?.ids ?? []), group.id];
+    const ids = alike.get(finding.message)?.ids ?? [];
+    ids.push(group.id);
     alike.set(finding.message, { finding, ids });
   }
   const findings = Array.from(alike.values(), ({ finding, ids }) => ({
     ...finding,
     message: `group${ids.length > 1 ? 's' : ''} ${ids.join(', ')}: ${finding.message}`,
   }));
-  return orOk(findings, `all ${groups.length} have a leader and can lose any one ${unitOf(nodes)}`);
+  return orOk(findings, `all ${groups.length} have a leader and can lose any one ${unit}`);
 }
 
 /** The largest unit that a single failure takes down. */
@@ -101,7 +116,7 @@ function unitOf(nodes: ClusterStatus['nodes']): string {
 }
 
 /** The worst problem of a group. The level 1 build reports neither `changing` nor `behindSeconds`. */
-function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undefined {
+function troubleOf(group: Group, unreached: Unreached, unit: string): Finding | undefined {
   const { voters, learners, lag, stopped, behindSeconds = {} } = group;
   const [broken] = Object.entries(stopped);
   if (broken) {
@@ -124,9 +139,11 @@ function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undef
     );
   }
   if (missing.length > 0) return problem(`no working replica on ${missing.join(', ')}`, WAIT);
-  for (const { name, unreached } of nodes) {
-    const other = unreached?.find((node) => voters.includes(node));
-    if (other === undefined || !voters.includes(name)) continue;
+  const positionOf = (node: string) => unreached.get(node)?.at ?? 0;
+  const inOrder = voters.toSorted((a, b) => positionOf(a) - positionOf(b));
+  for (const name of inOrder) {
+    const other = inOrder.find((node) => unreached.get(name)?.others.has(node));
+    if (other === undefined) continue;
     return problem(
       `no connection between ${name} and ${other}`,
       `Check their network and certificates. ${WAIT}`,
@@ -142,7 +159,7 @@ function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undef
   if (voters.length >= VOTERS_WANTED) return undefined;
   return warning(
     `only ${voters.length} of ${VOTERS_WANTED} replicas`,
-    `Start further ${unitOf(nodes)}s with --join and empty directories. Until then, the loss of one ${unitOf(nodes)} stops the group.`,
+    `Start further ${unit}s with --join and empty directories. Until then, the loss of one ${unit} stops the group.`,
   );
 }
 

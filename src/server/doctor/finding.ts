@@ -11,6 +11,7 @@ export const CHECKS = [
   'ttl',
   'backups',
   'regions',
+  'size',
   'indexes',
 ] as const;
 

@@ -25,9 +25,8 @@ type Measured = NodeVitals & { readonly name: string; readonly host: string | un
 export function checkClocks(status: ClusterStatus): readonly Finding[] {
   return withVitals(status, (measured) => {
     // The nodes of a host have one clock.
-    const nodes = measured.filter(
-      (node) => node === measured.find((other) => hostOf(other) === hostOf(node)),
-    );
+    const firsts = new Map(measured.toReversed().map((node) => [hostOf(node), node]));
+    const nodes = measured.filter((node) => node === firsts.get(hostOf(node)));
     // The node that was asked may itself have the wrong time.
     const sorted = nodes.toSorted((a, b) => a.clock.offsetMs - b.clock.offsetMs);
     const median = sorted[nodes.length >> 1] as Measured;

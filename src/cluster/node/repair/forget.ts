@@ -19,6 +19,7 @@ import { collectRemains, type InventoryHost, type Situation, sourcesOf } from '.
 import {
   nameOf,
   newestRoster,
+  newestSurvey,
   type Plan,
   planRescue,
   type Survey,
@@ -37,6 +38,10 @@ const CONNECTED_MS = 8_000;
 const PART_LENGTH_MAX = 128 * 1024;
 /** A character of a part takes at most this many bytes in its command. */
 const CHARACTER_BYTES = 6;
+/** Groups are rescued in at most this many rounds, so that thousands take no longer than a few dozen. */
+const RESCUE_ROUNDS = 32;
+/** The warning names this many of the groups. */
+const STEPS_NAMED = 32;
 
 export interface RescueHost extends InventoryHost {
   readonly roster: Roster;
@@ -50,7 +55,7 @@ export interface RescueHost extends InventoryHost {
   /** Whether any node that this one reaches can reach the node. A node that is cut off from this one alone is not lost. */
   isHeard(node: NodeName): Promise<boolean>;
   /** Undefined if the node does not answer. */
-  survey(node: NodeName): Promise<Survey | undefined>;
+  survey(node: NodeName, isBrief: boolean): Promise<Survey | undefined>;
   /**
    * Asks a node to make its replica of the group the only voter. `first` is a command that the controller's replica then applies before
    * any other. Resolves with false if it did not.
@@ -149,14 +154,28 @@ async function surveysOf(
       (name) => !asked.has(name),
     );
     if (names.length === 0) {
-      return { surveys: new Map([...answers].filter(([name]) => members.includes(name))), roster };
+      const surveys = new Map([...answers].filter(([name]) => members.includes(name)));
+      await completeNewest(host, surveys);
+      return { surveys, roster };
     }
-    const found = await Promise.all(names.map((name) => host.survey(name)));
+    const found = await Promise.all(names.map((name) => host.survey(name, true)));
     for (const [i, name] of names.entries()) {
       const survey = found[i];
       asked.add(name);
       if (survey) answers.set(name, survey);
     }
+    await completeNewest(host, answers);
+  }
+}
+
+/** Only the newest roster is needed with its lists. A node that does not send them counts as one that has not answered. */
+async function completeNewest(host: RescueHost, answers: Map<NodeName, Survey>): Promise<void> {
+  while (answers.size > 0) {
+    const [name, { isBrief }] = newestSurvey(answers);
+    if (!isBrief) return;
+    const survey = await host.survey(name, false);
+    if (survey) answers.set(name, survey);
+    else answers.delete(name);
   }
 }
 
@@ -197,6 +216,11 @@ function warningOf(
     ...plan.rescues.map(({ group, node }) => `${nameOf(group)} with what ${node} has`),
     ...plan.gone.map((group) => `nothing of ${nameOf(group)}`),
   ];
+  const unnamed = steps.splice(STEPS_NAMED).length;
+  if (unnamed > 0)
+    steps.push(
+      `and so on: ${plan.rescues.length} groups with one replica in all, and ${plan.gone.length} with none`,
+    );
   const unchecked = `${older.join(', ')} cannot take part in a repair of the map: afterwards, run flotilla doctor and create global indexes again`;
   const warning =
     `nothing was done. It would go on with ${steps.join(', ') || 'what the groups hold'}, and whatever only ${lost.join(', ')} had ` +
@@ -214,9 +238,18 @@ async function rescueAll(
   rescues: Plan['rescues'],
   first?: ControllerCommand,
 ): Promise<string | undefined> {
-  for (const { group, node } of rescues.toSorted((a, b) => a.group - b.group)) {
-    if (await host.rescue(node, group, group === CONTROLLER_GROUP ? first : undefined)) continue;
-    return `node ${node} did not go on with ${nameOf(group)} by itself: say it again`;
+  const left = rescues.toSorted((a, b) => a.group - b.group);
+  const atOnce = Math.ceil(left.length / RESCUE_ROUNDS);
+  while (left.length > 0) {
+    const round = left.splice(0, left[0]?.group === CONTROLLER_GROUP ? 1 : atOnce);
+    const isDone = await Promise.all(
+      round.map(({ group, node }) =>
+        host.rescue(node, group, group === CONTROLLER_GROUP ? first : undefined),
+      ),
+    );
+    const failed = round[isDone.indexOf(false)];
+    if (failed)
+      return `node ${failed.node} did not go on with ${nameOf(failed.group)} by itself: say it again`;
   }
   return undefined;
 }

@@ -18,8 +18,6 @@ import {
 } from '../../../state/item/index.ts';
 import { itemsOf, type Shard } from '../../../state/store/index.ts';
 import type { DataReplica, Replicas } from '../hosting/replicas.ts';
-import { json } from '../rpc/codecs.ts';
-import type { PeerService } from '../rpc/rpc.ts';
 import { type MissingShards, missingShards } from '../status/holes.ts';
 import { type IndivisibleShard, indivisibleShards } from '../status/large-partitions.ts';
 
@@ -130,12 +128,3 @@ function attributesWith(
     return isCandidate && equalBytes(encodeKeyValue(value), encoded) ? { name, type } : [];
   });
 }
-
-/** Asks a node for its maps and for the shards that its replicas hold. Builds from 0.2.0 on answer, also under a lower `--max-level`. */
-export const INVENTORY: PeerService<InventoryRequest, Inventory> = {
-  number: 13,
-  route: 'relayed',
-  timeoutMs: 10_000,
-  request: json(),
-  response: json(),
-};

@@ -1,3 +1,4 @@
+import { derived, grouped } from '../../../base/collections/index.ts';
 import { FIRST_LEVEL } from '../../../base/levels/index.ts';
 import { type Clock, wait } from '../../../base/ports/index.ts';
 import {
@@ -55,9 +56,10 @@ export async function collectRemains(
     .filter(({ born }) => born.some(({ node }) => lost.includes(node)))
     .filter(({ id }) => !roster.groups.some((known) => known.id === id));
   const gone = [...plan.gone, ...unborn.map(({ id }) => id)];
+  const goneIds = new Set(gone);
   const groups = records
     .map(({ id }) => id)
-    .filter((id) => id !== CONTROLLER_GROUP && !gone.includes(id));
+    .filter((id) => id !== CONTROLLER_GROUP && !goneIds.has(id));
   const sources = new Map(groups.map((id) => [id, sourcesOf(id, surveys, plan)]));
   const timeoutMs = leader ? LEADERS_MS : 0;
   const holdings = await holdingsOf(host, sources, lastKnownTable({ controller, map }), timeoutMs);
@@ -92,10 +94,14 @@ export async function collectRemains(
   };
 }
 
+const keepersIn = derived(
+  ({ rescues }: Plan) => new Map(rescues.map(({ group, node }) => [group, node])),
+);
+
 /** The nodes whose replicas count for a group, the one with the most up-to-date log first. */
-export function sourcesOf(group: GroupId, surveys: Surveys, { rescues }: Plan): NodeName[] {
-  const rescue = rescues.find((one) => one.group === group);
-  return rescue ? [rescue.node] : survivorsOf(group, surveys).map(({ node }) => node);
+export function sourcesOf(group: GroupId, surveys: Surveys, plan: Plan): NodeName[] {
+  const keeper = keepersIn(plan).get(group);
+  return keeper === undefined ? survivorsOf(group, surveys).map(({ node }) => node) : [keeper];
 }
 
 /** The holdings of each group, from the replica that has applied the most. It waits for some time until each group has a leader. */
@@ -105,16 +111,17 @@ async function holdingsOf(
   lastKnown: number,
   timeoutMs: number,
 ): Promise<readonly ReplicaHoldings[] | string> {
-  const nodes = [...new Set([...sources.values()].flat())];
+  const asked = [
+    ...grouped([...sources].flatMap(([id, names]) => names.map((node) => [node, id] as const))),
+  ];
   const end = host.clock.monotonic() + timeoutMs;
   for (;;) {
     const answers = await Promise.all(
-      nodes.map((node) => {
-        const groups = [...sources].flatMap(([id, names]) => (names.includes(node) ? id : []));
-        return host.inventory(node, { holdings: { groups, lastKnownTable: lastKnown } });
-      }),
+      asked.map(([node, groups]) =>
+        host.inventory(node, { holdings: { groups, lastKnownTable: lastKnown } }),
+      ),
     );
-    const missing = nodes.find((_, i) => !answers[i]);
+    const missing = asked.find((_, i) => !answers[i])?.[0];
     if (missing !== undefined) return silent(missing);
     const best = new Map<GroupId, ReplicaHoldings>();
     const led = new Set<GroupId>();

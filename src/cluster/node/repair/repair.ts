@@ -6,10 +6,11 @@ import type { ControllerRequests } from '../controller/controller-requests.ts';
 import { type Levels, PREPARE_LEVEL } from '../members/levels.ts';
 import { json, NOTHING, VARINT } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
-import { STATUS } from '../status/status.ts';
+import { STATUS } from '../status/node-status.ts';
 import { BrokenReplicas, causeText } from './broken-replicas.ts';
 import type { RescueHost } from './forget.ts';
-import { INVENTORY, inventoryHere } from './inventory.ts';
+import { inventoryHere } from './inventory.ts';
+import { fetchInventory, INVENTORY, InventoryParts } from './inventory-parts.ts';
 import { OwnFaults, type OwnFaultsOptions } from './own-faults.ts';
 import { RESCUE, rescueHere, SURVEY, surveyHere } from './rescue.ts';
 import { type Difference, StateComparison } from './state-comparison.ts';
@@ -73,10 +74,11 @@ export class Repair {
     rpc.serve(DIGESTS, (group) => this.comparison.digestsOf(group));
     rpc.serve(DIFFERENCE, (difference) => void this.faults.onDifference(difference));
     rpc.serve(RESCUE, ({ group, first }) => rescueHere(replicas, group, node.clock, first));
-    rpc.serve(INVENTORY, (request) => inventoryHere(replicas, map(), request));
-    rpc.serve(SURVEY, () => {
+    const inventories = new InventoryParts((request) => inventoryHere(replicas, map(), request));
+    rpc.serve(INVENTORY, (request, from) => inventories.answer(request, from));
+    rpc.serve(SURVEY, (isBrief) => {
       const known = { supported: levels.supported[1], recorded: levels.known };
-      return surveyHere(replicas, { levels: known, cached: map().number });
+      return surveyHere(replicas, { levels: known, cached: map().number }, isBrief);
     });
   }
 
@@ -90,8 +92,9 @@ export class Repair {
       roster: replicas.roster,
       connected: () => peers.up(),
       isHeard: (name) => rpc.isHeard(name),
-      survey: (name) => rpc.ask(name, SURVEY, undefined),
-      inventory: (name, request) => rpc.ask(name, INVENTORY, request),
+      survey: (name, isBrief) => rpc.ask(name, SURVEY, isBrief),
+      inventory: (name, request) =>
+        fetchInventory((part) => rpc.ask(name, INVENTORY, part), request),
       rescue: async (name, group, first) =>
         (await rpc.ask(name, RESCUE, { group, first })) ?? false,
       prepareLevel: async (name, level) => (await rpc.ask(name, PREPARE_LEVEL, level)) ?? false,

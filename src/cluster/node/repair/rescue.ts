@@ -1,3 +1,4 @@
+import { derived, grouped } from '../../../base/collections/index.ts';
 import type { FeatureLevel } from '../../../base/levels/index.ts';
 import { type Clock, wait } from '../../../base/ports/index.ts';
 import {
@@ -18,7 +19,7 @@ import {
 import type { Replica } from '../../group/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { Roster } from '../records/roster.ts';
-import { BOOLEAN, json, NOTHING, trailing } from '../rpc/codecs.ts';
+import { BOOLEAN, json, trailing } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';
 
 // An operator can recover groups that have lost their majorities permanently. The surviving nodes report their replicas, and each
@@ -32,6 +33,8 @@ const POLL_MS = 50;
 /** The report of a node about itself. */
 export interface Survey {
   readonly roster: Roster;
+  /** Set if the roster lacks its lists, which have megabytes in a large cluster. */
+  readonly isBrief?: true;
   readonly replicas: readonly Survivor[];
   /** The highest level that the node supports, and the one on its disk. Builds before level 4 report neither this nor the following. */
   readonly levels?: { readonly supported: FeatureLevel; readonly recorded: FeatureLevel };
@@ -72,9 +75,15 @@ export interface Plan {
   readonly gone: readonly GroupId[];
 }
 
+/** Of several surveys with the newest roster, this is one that has its lists. */
+export function newestSurvey(surveys: Surveys): readonly [NodeName, Survey] {
+  const isNewer = ({ roster: { number }, isBrief }: Survey, other: Survey) =>
+    number > other.roster.number || (number === other.roster.number && other.isBrief && !isBrief);
+  return [...surveys].reduce((a, b) => (isNewer(b[1], a[1]) ? b : a));
+}
+
 export function newestRoster(surveys: Surveys): Roster {
-  const rosters = [...surveys.values()].map(({ roster }) => roster);
-  return rosters.reduce((a, b) => (b.number > a.number ? b : a));
+  return newestSurvey(surveys)[1].roster;
 }
 
 /**
@@ -88,12 +97,13 @@ export function planRescue(
 ): Plan | string {
   const rescues: Rescue[] = [];
   const gone: GroupId[] = [];
+  const lostNodes = new Set(lost);
   for (const group of newestRoster(surveys).groups) {
     const { id } = group;
     const left = survivorsOf(id, surveys);
     // The members of a group may follow a plan that only the lost nodes had in their maps.
     const isAhead = left.some(({ config }) => config.plan > group.plan);
-    if (!isAhead && !holdersOf(group).some((name) => lost.includes(name))) continue;
+    if (!isAhead && !holdersOf(group).some((name) => lostNodes.has(name))) continue;
     const sole = alone(left);
     if (!sole && hasMajority(left)) continue;
     const one = sole ?? left.find(({ isWhole }) => isWhole);
@@ -114,12 +124,21 @@ interface Left extends Survivor {
   readonly node: NodeName;
 }
 
+/** The running and the stopped replicas of each group, in the order of the surveys. */
+const replicasIn = derived((surveys: Surveys) =>
+  grouped(
+    [...surveys].flatMap(([node, { replicas, stopped = [] }]) =>
+      [...replicas, ...stopped].map(
+        (one, at) => [one.group, { ...one, node, isStopped: at >= replicas.length }] as const,
+      ),
+    ),
+  ),
+);
+
 /** The replicas of a group that are left, the one with the most up-to-date log first. */
 export function survivorsOf(group: GroupId, surveys: Surveys): readonly Left[] {
-  const left = [...surveys].flatMap(([node, { replicas }]) =>
-    replicas.filter((replica) => replica.group === group).map((replica) => ({ ...replica, node })),
-  );
-  return left.sort(newestFirst);
+  const all = replicasIn(surveys).get(group) ?? [];
+  return all.filter(({ isStopped }) => !isStopped).sort(newestFirst);
 }
 
 function newestFirst(a: Survivor, b: Survivor): number {
@@ -130,13 +149,13 @@ function newestFirst(a: Survivor, b: Survivor): number {
 export function unusedLogs(surveys: Surveys, { rescues }: Plan): string[] {
   return rescues.flatMap(({ group, node: keeper }) => {
     const kept = survivorsOf(group, surveys).find(({ node }) => node === keeper);
-    return [...surveys].flatMap(([node, { replicas, stopped = [] }]) => {
-      const other = [...replicas, ...stopped].find((one) => one.group === group);
-      if (!kept || !other || node === keeper) return [];
+    return (replicasIn(surveys).get(group) ?? []).flatMap((other, at, all) => {
+      const { node, isStopped } = other;
+      if (!kept || node === keeper || node === all[at - 1]?.node) return [];
       const isAhead = newestFirst(other, kept) < 0;
       // A replica in quarantine has lost the end of its log, which may have been ahead.
-      if (!isAhead && (other.mayVote || stopped.includes(other))) return [];
-      const reason = stopped.includes(other) ? 'has stopped' : whyUnused(other);
+      if (!isAhead && (other.mayVote || isStopped)) return [];
+      const reason = isStopped ? 'has stopped' : whyUnused(other);
       return `the last writes to ${nameOf(group)} on ${node} ${isAhead ? 'are' : 'may be'} lost, since that replica ${reason}`;
     });
   });
@@ -164,11 +183,19 @@ function alone(left: readonly Left[]): Left | undefined {
   });
 }
 
-export function surveyHere(replicas: Replicas, own: Pick<Survey, 'levels' | 'cached'>): Survey {
+export function surveyHere(
+  replicas: Replicas,
+  own: Pick<Survey, 'levels' | 'cached'>,
+  isBrief = false,
+): Survey {
   const running = [...replicas.all()].map(survivorOf);
   const stopped = replicas.broken.map(({ replica }) => survivorOf(replica));
   const isRecovering = replicas.controller?.machine.isRebuilding ?? false;
-  return { roster: replicas.roster, replicas: running, stopped, ...own, isRecovering };
+  const { roster } = replicas;
+  const known = isBrief
+    ? { roster: { ...roster, nodes: [], removed: [], groups: [] }, isBrief }
+    : { roster };
+  return { ...known, replicas: running, stopped, ...own, isRecovering };
 }
 
 function survivorOf({ raft, group, id, mayBeSoleVoter }: Replica): Survivor {
@@ -210,12 +237,12 @@ export function nameOf(id: GroupId): string {
   return id === CONTROLLER_GROUP ? 'the controller' : `group ${id}`;
 }
 
-/** Asks a node which replicas it has, before lost nodes are given up. */
-export const SURVEY: PeerService<undefined, Survey> = {
+/** Asks a node which replicas it has, before lost nodes are given up. True asks for a brief survey, which builds before 0.7.0 ignore. */
+export const SURVEY: PeerService<boolean | undefined, Survey> = {
   number: 9,
   route: 'relayed',
   timeoutMs: 5_000,
-  request: NOTHING,
+  request: trailing(BOOLEAN),
   response: json(),
 };
 

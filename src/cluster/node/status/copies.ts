@@ -1,3 +1,4 @@
+import { grouped } from '../../../base/collections/index.ts';
 import {
   arrivingOf,
   type ClusterMap,
@@ -40,7 +41,7 @@ const ITEM_BYTES = 80;
 
 /** Finds out what is left to copy, for the nodes that get replicas and for those that are drained. */
 export function copiesIn(
-  { groups }: ClusterMap,
+  { nodes, groups }: ClusterMap,
   reportOf: (group: GroupId) => LedReport | undefined,
   arrivalsAt: (node: NodeName) => Arrivals | undefined,
   appliedAt: (node: NodeName, group: GroupId) => number,
@@ -89,18 +90,27 @@ export function copiesIn(
       ...(withoutRoom.length > 0 && { withoutRoom }),
     } satisfies CopyProgress;
   };
+  const byReceiver = grouped(copies.map((copy) => [copy.to, copy] as const));
+  const byGroup = grouped(copies.map((copy) => [copy.group, copy] as const));
+  const drained = new Set(nodes.flatMap(({ name, draining }) => (draining ? name : [])));
+  const heldBy = grouped(
+    (drained.size > 0 ? groups : []).flatMap((group) =>
+      [...new Set(holdersOf(group))].flatMap((node) =>
+        drained.has(node) ? [[node, group] as const] : [],
+      ),
+    ),
+  );
   return {
     /** Undefined if the node gets nothing. */
     to(node: NodeName): CopyProgress | undefined {
-      const own = copies.filter(({ to }) => to === node);
-      if (own.length === 0) return undefined;
+      const own = byReceiver.get(node);
+      if (!own) return undefined;
       return progressOf(own.length, sum(own.map(({ bytesLeft }) => bytesLeft)), own);
     },
-    /** The data that must still be copied elsewhere to drain the node. */
+    /** The data that must still be copied elsewhere from a node that is being drained. */
     from(node: NodeName): CopyProgress {
-      const held = groups.filter((group) => holdersOf(group).includes(node));
-      const ids = new Set(held.map(({ id }) => id));
-      const begun = copies.filter(({ group, to }) => ids.has(group) && to !== node);
+      const held = heldBy.get(node) ?? [];
+      const begun = held.flatMap(({ id }) => byGroup.get(id) ?? []).filter(({ to }) => to !== node);
       const waiting = held.filter(({ replicas }) => replicas.some((one) => one.node === node));
       const bytes = [
         ...begun.map(({ bytesLeft }) => bytesLeft),

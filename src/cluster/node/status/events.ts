@@ -1,10 +1,15 @@
-import type { EventLevel, EventLog, NodeEvent } from '../../../base/monitor/index.ts';
+import {
+  EVENTS_LIMIT_MAX,
+  type EventLevel,
+  type EventLog,
+  type NodeEvent,
+} from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import type { NodeName } from '../../../state/controller/index.ts';
 import { type ClusterClock, JUMP_MS } from '../members/cluster-clock.ts';
 import { json } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';
-import { type Absence, type Asker, askOne } from './answers.ts';
+import { type Absence, type Answer, type Asker, askOne } from './answers.ts';
 
 /** Which events are wanted. A member that is undefined excludes none. */
 export interface EventFilter {
@@ -101,6 +106,45 @@ export function ownEvents(
   return { process, sequence, keptMs, matches: found.length, events };
 }
 
+/** The nodes are first asked for this many events together. A node that has more of the newest ones is asked for `GROWTH` times as many. */
+const FIRST_EVENTS = 2 * EVENTS_LIMIT_MAX;
+const GROWTH = 4;
+
+interface Received {
+  readonly answer: Answer<OwnEvents>;
+  /** By the monotonic clock. */
+  readonly at: number;
+}
+
+/** Asks each node for as many events as it has among the `limit` newest of all, and not for many more. */
+async function askForNewest(
+  asker: Asker & Clocks,
+  names: readonly NodeName[],
+  filter: EventFilter,
+): Promise<Received[]> {
+  const received = new Map<NodeName, Received>();
+  const timesIn = ({ answer, at }: Received) =>
+    answer.state === 'up' ? answer.response.events.map(({ ageMs }) => at - ageMs) : [];
+  let asked = names;
+  for (let share = Math.ceil(FIRST_EVENTS / names.length); asked.length > 0; share *= GROWTH) {
+    const limit = Math.min(filter.limit, share);
+    const round = asked.map(async (name) => ({
+      answer: await askOne(asker, name, EVENTS, { ...filter, limit }),
+      at: asker.clock.monotonic(),
+    }));
+    for (const one of await Promise.all(round)) received.set(one.answer.name, one);
+    if (limit === filter.limit) break;
+    const times = Float64Array.from([...received.values()].flatMap(timesIn)).sort();
+    const oldest = times.at(-filter.limit) ?? Number.NEGATIVE_INFINITY;
+    const hasMore = ({ answer, at }: Received) =>
+      answer.state === 'up' &&
+      answer.response.matches > answer.response.events.length &&
+      timesIn({ answer, at }).every((time) => time >= oldest);
+    asked = [...received].flatMap(([name, one]) => (hasMore(one) ? name : []));
+  }
+  return [...received.values()];
+}
+
 /** Collects the events of these nodes in one order, which no wall clock affects (O5). */
 export async function collectEvents(
   asker: Asker & Clocks,
@@ -108,12 +152,7 @@ export async function collectEvents(
   filter: EventFilter,
 ): Promise<ClusterEvents> {
   const { clock, clusterClock } = asker;
-  const answers = await Promise.all(
-    names.map(async (name) => ({
-      answer: await askOne(asker, name, EVENTS, filter),
-      at: clock.monotonic(),
-    })),
-  );
+  const answers = await askForNewest(asker, names, filter);
   const offset = clusterClock.now() - clock.monotonic();
   const all: ClusterEvent[] = [];
   let matches = 0;

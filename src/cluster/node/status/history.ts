@@ -1,6 +1,7 @@
 import { type FeatureLevel, supports } from '../../../base/levels/index.ts';
 import {
   BUCKETS_MS,
+  HISTORY_MS,
   SAMPLE_MS,
   type Sample,
   type TableSample,
@@ -32,9 +33,14 @@ export const TABLE_HISTORY: PeerService<
   response: json(),
 };
 
+/** A history has at most the samples of an hour from this many nodes, which take about 15 MB. That of a larger cluster is shorter. */
+const NODE_HOURS_MAX = 64;
+
 /** The response of `GET /_flotilla/history`. */
 export interface ClusterHistory<Of extends Sample = Sample> {
   readonly sampleMs: number;
+  /** The longest time that the history may cover. Undefined if that is an hour. */
+  readonly maxMs?: number;
   /** The upper bounds of all buckets of a sample but the last. */
   readonly bucketsMs: readonly number[];
   readonly nodes: readonly {
@@ -52,14 +58,16 @@ interface Sources {
   levelOf(node: NodeName): FeatureLevel | undefined;
 }
 
-/** Collects the samples of the last `ms` from all nodes: their own, or those of one table. */
+/** Collects the samples of the last `wantedMs` from all nodes: their own, or those of one table. */
 export async function collectHistory(
   cluster: Sources,
   rpc: Rpc,
-  ms: number,
+  wantedMs: number,
   table?: string,
 ): Promise<ClusterHistory> {
   const { self, map } = cluster;
+  const maxMs = Math.floor((HISTORY_MS * NODE_HOURS_MAX) / Math.max(1, map.nodes.length));
+  const ms = Math.min(wantedMs, maxMs);
   const feature = table === undefined ? 'history' : 'table-history';
   const asked = map.nodes.map(async ({ name }): Promise<ClusterHistory['nodes'][number]> => {
     const level = cluster.levelOf(name);
@@ -71,5 +79,10 @@ export async function collectHistory(
       : rpc.ask(name, TABLE_HISTORY, { table, ms }));
     return { name, state: samples ? 'up' : 'down', samples: samples ?? [] };
   });
-  return { sampleMs: SAMPLE_MS, bucketsMs: BUCKETS_MS, nodes: await Promise.all(asked) };
+  return {
+    sampleMs: SAMPLE_MS,
+    ...(maxMs < HISTORY_MS && { maxMs }),
+    bucketsMs: BUCKETS_MS,
+    nodes: await Promise.all(asked),
+  };
 }

@@ -1,3 +1,4 @@
+import { derived } from '../../../base/collections/index.ts';
 import {
   type ClusterMap,
   findShard,
@@ -5,7 +6,7 @@ import {
   lookupOf,
   type ShardId,
   type ShardRecord,
-  successors,
+  successorsIn,
   type Table,
 } from '../../../state/controller/index.ts';
 import type { HashRange } from '../../../state/item/index.ts';
@@ -29,9 +30,23 @@ export interface MissingShards {
   readonly shards: readonly ShardId[];
 }
 
+/** The shards that each group has or gets, without those of tables that are being deleted. */
+const shardsByGroup = derived((tables: readonly Table[]) => {
+  const byGroup = new Map<GroupId, ShardRecord[]>();
+  const add = (group: GroupId, record: ShardRecord) =>
+    byGroup.get(group)?.push(record) ?? byGroup.set(group, [record]);
+  for (const { status, shards } of tables) {
+    for (const record of status === 'DELETING' ? [] : shards) {
+      add(record.group, record);
+      if (record.movingTo !== 0) add(record.movingTo, record);
+    }
+  }
+  return byGroup;
+});
+
 /**
  * The shards that the map gives or moves to a group, and that its state lacks. The state must be that of a leader which has applied
- * everything. It goes through all tables, so that it is done only on request (C9).
+ * everything. The first call for a map goes through all tables, so that it is done only on request (C9).
  */
 export function missingShards(
   { number, tables }: ClusterMap,
@@ -44,15 +59,15 @@ export function missingShards(
     return shard?.epoch === epoch && (shard.state === 'serving' || shard.state === 'fenced');
   };
   const missing: ShardId[] = [];
-  for (const { status, shards } of tables) {
-    if (status === 'DELETING') continue;
-    for (const record of shards) {
-      const { id, epoch, movingTo } = record;
-      if (movingTo === group && !isHeld({ id, epoch: epoch + 1 })) missing.push(id);
-      if (record.group !== group || record.state !== 'serving' || isHeld(record)) continue;
-      const made = successors(shards).filter(({ parents }) => parents.includes(id));
-      if (made.length === 0 || !made.every(isHeld)) missing.push(id);
-    }
+  for (const record of shardsByGroup(tables).get(group) ?? []) {
+    const { id, epoch, movingTo } = record;
+    if (movingTo === group && !isHeld({ id, epoch: epoch + 1 })) missing.push(id);
+    if (record.group !== group || record.state !== 'serving' || isHeld(record)) continue;
+    const table = lookupOf(tables).withShard(id);
+    const made = table
+      ? successorsIn(table, record).filter(({ parents }) => parents.includes(id))
+      : [];
+    if (made.length === 0 || !made.every(isHeld)) missing.push(id);
   }
   return missing;
 }
@@ -72,15 +87,14 @@ export function holesIn(map: ClusterMap, missing: readonly MissingShards[]): rea
       return state === 'lost' || state === 'recovering' ? holeOf(table, record, state) : [];
     }),
   );
+  const lacking = new Map(missing.map(({ group, shards }) => [group, shards]));
   const unmarked = missing.flatMap(({ group, shards }) =>
     shards.flatMap((shard) => {
       const found = findShard(map, shard);
       if (found?.record.group !== group) return [];
       // After a recovery, the map may have yet to learn that a move has ended.
       const { movingTo } = found.record;
-      const lacks = (other: MissingShards) =>
-        other.group === movingTo && other.shards.includes(shard);
-      return movingTo === 0 || missing.some(lacks)
+      return movingTo === 0 || lacking.get(movingTo)?.includes(shard)
         ? holeOf(found.table, found.record, 'missing')
         : [];
     }),

@@ -5,25 +5,25 @@ import {
   type GroupId,
   lookupOf,
   type NodeName,
+  recordWith,
+  type ShardId,
   type ShardThresholds,
+  type ShardWeight,
   type Table,
   THRESHOLDS,
   tablesToWeigh,
   type Weighing,
 } from '../../../state/controller/index.ts';
-import { INVENTORY } from '../repair/inventory.ts';
+import { FIRST_HASH, overlapping } from '../../../state/item/index.ts';
+import { fetchInventory, INVENTORY } from '../repair/inventory-parts.ts';
 import type { Rpc } from '../rpc/rpc.ts';
+import { briefStatus } from './brief.ts';
 import { holesIn } from './holes.ts';
 import { largePartitionsIn } from './large-partitions.ts';
-import {
-  type ClusterStatus,
-  clusterStatus,
-  type NodeStatus,
-  STATUS,
-  sumsIn,
-  unmeasuredIn,
-  weightsIn,
-} from './status.ts';
+import { type BriefRequest, type NodeStatus, namesOf, STATUS, withSeen } from './node-status.ts';
+import { Pacer } from './pacer.ts';
+import { type Reports, Said } from './said.ts';
+import { type ClusterStatus, clusterStatus } from './status.ts';
 import type { RoundTrip } from './vitals.ts';
 
 // These functions collect the reports of all nodes, each with the shards of only those tables that are needed.
@@ -40,11 +40,16 @@ export interface StatusPage {
   readonly changing?: true | undefined;
   /** Also lists the holes and the large partitions of all tables. Each leader then compares all of its shards with the map. */
   readonly holes?: true | undefined;
+  /** Lists only the shards that have hashes from this one on, and below that one. */
+  readonly hashStart?: string | undefined;
+  readonly hashEnd?: string | undefined;
+  /** See {@link briefStatus}. */
+  readonly brief?: true | undefined;
 }
 
 export async function collectStatus(
   map: ClusterMap,
-  rpc: Rpc,
+  rpc: Pick<Rpc, 'ask'>,
   page: StatusPage,
   clock: Clock,
   splitBytes = THRESHOLDS.splitBytes,
@@ -54,8 +59,16 @@ export async function collectStatus(
   const next = found?.length === listed?.length ? undefined : listed?.at(-1)?.spec.name;
   const trips = new Map<NodeName, RoundTrip>();
   const askedAt = clock.wall();
-  const said = await reports(map, rpc, listed, (node) => trips.set(node, [askedAt, clock.wall()]));
-  const status = clusterStatus(map, said, trips, listed);
+  const onSettled = (node: NodeName) => trips.set(node, [askedAt, clock.wall()]);
+  const said = await reports(map, rpc, listed, { nodes: namesOf(map.nodes).digest }, onSettled);
+  const whole = await clusterStatus(
+    map,
+    said,
+    trips,
+    new Pacer(clock),
+    within(listed ?? map.tables, page),
+  );
+  const status = page.brief ? briefStatus(whole) : whole;
   const findings = page.holes && (await shardFindings(map, status, said, rpc, splitBytes));
   return { ...status, ...findings, ...(next !== undefined && { next }) };
 }
@@ -67,17 +80,20 @@ export async function collectStatus(
 async function shardFindings(
   map: ClusterMap,
   { groups }: ClusterStatus,
-  said: ReadonlyMap<NodeName, NodeStatus | undefined>,
-  rpc: Rpc,
+  said: Reports,
+  rpc: Pick<Rpc, 'ask'>,
   splitBytes: number,
 ): Promise<Pick<ClusterStatus, 'holes' | 'largePartitions'>> {
   const asked = [...said]
     .filter(([, report]) => report?.recovering !== undefined)
     .map(async ([name]) => {
-      const inventory = await rpc.ask(name, INVENTORY, { missing: true, splitBytes });
+      const inventory = await fetchInventory((part) => rpc.ask(name, INVENTORY, part), {
+        missing: true,
+        splitBytes,
+      });
       const { missing = [], indivisible = [] } = inventory ?? {};
       const isLed = ({ group }: { readonly group: GroupId }) =>
-        groups.some(({ id, leader }) => id === group && leader === name);
+        recordWith(groups, group)?.leader === name;
       return { missing: missing.filter(isLed), indivisible: indivisible.filter(isLed) };
     });
   const found = await Promise.all(asked);
@@ -105,32 +121,59 @@ function tablesFrom(
   return lookupOf(tables).after(after ?? '', (limit ?? tables.length) + 1);
 }
 
-export async function collectWeights(
-  map: ClusterMap,
-  rpc: Rpc,
-  thresholds: ShardThresholds,
-): Promise<Weighing> {
-  const sums = sumsIn(map, await reports(map, rpc, []));
-  const groupBytes = Array.from(sums.values(), ({ bytes }) => bytes);
-  const tables = tablesToWeigh(map, sums, thresholds);
-  if (tables?.length === 0) return { groupBytes, shards: new Map() };
-  const said = await reports(map, rpc, tables);
-  const shards = weightsIn(tables ?? map.tables, said);
-  return { groupBytes, shards, unmeasured: unmeasuredIn(map, said) };
+/** The tables with only the shards that the page asks for. */
+function within(
+  tables: readonly Table[],
+  { hashStart = FIRST_HASH, hashEnd = '' }: StatusPage,
+): readonly Table[] {
+  if (hashStart === FIRST_HASH && hashEnd === '') return tables;
+  return tables.map((one) => ({ ...one, shards: overlapping(one.shards, { hashStart, hashEnd }) }));
 }
 
-/** `undefined` stands for a node that did not answer. */
+/** The sizes and rates of groups and shards, as far as their leaders report them. */
+export async function collectWeights(
+  map: ClusterMap,
+  rpc: Pick<Rpc, 'ask'>,
+  thresholds: ShardThresholds,
+  clock: Clock,
+): Promise<Weighing> {
+  const pacer = new Pacer(clock);
+  const ask = async (tables: readonly Table[] | undefined) =>
+    Said.in(await reports(map, rpc, tables, { onlyLed: true }), pacer);
+  const first = await ask([]);
+  const sums = new Map<GroupId, ShardWeight>();
+  for (const { id } of map.groups) {
+    const own = first.leaderOf(id)?.report.sums;
+    if (own) sums.set(id, own);
+  }
+  const groupBytes = Array.from(sums.values(), ({ bytes }) => bytes);
+  const tables = tablesToWeigh(map, sums, thresholds);
+  const shards = new Map<ShardId, ShardWeight>();
+  if (tables?.length === 0) return { groupBytes, shards };
+  const said = await ask(tables);
+  for (const table of tables ?? map.tables) {
+    await pacer.map(table.shards, ({ id, group }) => {
+      const shard = said.shard(id, group);
+      if (shard) shards.set(id, shard);
+    });
+  }
+  const unmeasured = map.groups.filter(({ id }) => said.leaderOf(id)?.report.isUnmeasured);
+  return { groupBytes, shards, unmeasured: new Set(unmeasured.map(({ id }) => id)) };
+}
+
 async function reports(
-  { nodes, level }: ClusterMap,
-  rpc: Rpc,
+  map: ClusterMap,
+  rpc: Pick<Rpc, 'ask'>,
   tables: readonly Table[] | undefined,
+  brief: Omit<BriefRequest, 'tables'>,
   onSettled?: (node: NodeName) => void,
-): Promise<Map<NodeName, NodeStatus | undefined>> {
-  const ids = supports(level, 'status-by-table') ? tables?.map(({ id }) => id) : undefined;
-  const asked = nodes.map(async ({ name }) => {
-    const report = await rpc.ask(name, STATUS, ids);
+): Promise<Reports> {
+  const ids = supports(map.level, 'status-by-table') ? tables?.map(({ id }) => id) : undefined;
+  const request = supports(map.level, 'brief-reports') ? { tables: ids, ...brief } : ids;
+  const asked = map.nodes.map(async ({ name }): Promise<[NodeName, NodeStatus | undefined]> => {
+    const report = await rpc.ask(name, STATUS, request);
     onSettled?.(name);
-    return [name, report] as const;
+    return [name, report && withSeen(report, map)];
   });
   return new Map(await Promise.all(asked));
 }

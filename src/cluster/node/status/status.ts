@@ -1,12 +1,11 @@
 import { type FeatureLevel, FIRST_LEVEL } from '../../../base/levels/index.ts';
-import type { Monitor, Vitals } from '../../../base/monitor/index.ts';
 import type { LookupTrouble } from '../../../base/ports/index.ts';
-import { voters } from '../../../raft/index.ts';
 import {
   type BackupProgress,
   backupProgressOf,
   type ClusterMap,
   type GroupId,
+  type GroupRecord,
   type HostName,
   hasTooManySegments,
   holdersOf,
@@ -15,82 +14,34 @@ import {
   type NodeName,
   rollingShards,
   type ShardId,
-  type ShardWeight,
-  type Table,
-  type TableId,
-  type Weights,
+  type ShardRecord,
 } from '../../../state/controller/index.ts';
-import type { Replica } from '../../group/index.ts';
-import type { Peers } from '../../wire/index.ts';
+import type { HashRange } from '../../../state/item/index.ts';
 import type { CompactionProgress } from '../compaction/progress.ts';
-import type { DataService } from '../data/data-service.ts';
 import type { LockCounts } from '../data/lock-queue.ts';
-import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
-import type { Health, NodeHealth } from '../hosting/health.ts';
-import type { DataReplica, Replicas } from '../hosting/replicas.ts';
+import type { NodeHealth } from '../hosting/health.ts';
 import type { OptionMistake } from '../members/option-mistakes.ts';
-import { quarantineText } from '../records/quarantine.ts';
-import { json, trailing } from '../rpc/codecs.ts';
-import type { PeerService } from '../rpc/rpc.ts';
 import { type BackfillProgress, backfillsOf } from './backfills.ts';
-import { type Arrivals, type CopyProgress, copiesIn, sum } from './copies.ts';
+import { type CopyProgress, copiesIn, sum } from './copies.ts';
 import type { Hole } from './holes.ts';
 import type { LargePartition } from './large-partitions.ts';
+import type { NodeStatus } from './node-status.ts';
+import type { Pacer } from './pacer.ts';
+import { type Reports, Said } from './said.ts';
 import { type HotKey, hotKeysOf, type NodeVitals, nodeVitals, type RoundTrip } from './vitals.ts';
 
-/** The report of a node about itself and its replicas. */
-export interface NodeStatus {
-  /** Everything that was ever found wrong on its disk, with file and offset. */
-  readonly damage: readonly string[];
-  /** The highest level that it knows. Undefined from the level 1 build, which does not report it. */
-  readonly level?: FeatureLevel;
-  readonly mistakes?: readonly OptionMistake[];
-  readonly diskFull?: boolean;
-  readonly recordsToDelete?: number | undefined;
-  readonly compaction?: CompactionProgress | undefined;
-  readonly lostDirectory?: string | undefined;
-  readonly isRedundant?: true | undefined;
-  readonly unfit?: NodeHealth | undefined;
-  readonly vitals?: Vitals;
-  readonly unreached?: readonly NodeName[];
-  readonly lookups?: readonly LookupTrouble[];
-  readonly arrivals?: Arrivals;
-  /** Whether its replica of the controller waits for the end of `nodes forget`. Builds before level 4 do not report it. */
-  readonly recovering?: boolean;
-  readonly transactions?: Readonly<LockCounts>;
-  /** The replicas that have stopped alone, with the reason (V7). */
-  readonly stopped?: readonly { readonly group: GroupId; readonly reason: string }[];
-  readonly groups: readonly {
-    readonly id: GroupId;
-    readonly isLeader: boolean;
-    readonly term: number;
-    readonly commit: number;
-    readonly applied: number;
-    /** The members in the configuration that this replica has. */
-    readonly voters: readonly NodeName[];
-    readonly learners: readonly NodeName[];
-    /** According to the map of this node. The level 1 build does not report it. */
-    readonly changing?: boolean;
-    /** Why this replica does not vote or acknowledge, with file and offset. Empty if it does. */
-    readonly quarantined: string;
-    readonly behindSeconds?: Readonly<Record<NodeName, number>>;
-    readonly indexLagMs?: number | undefined;
-    readonly needSnapshots?: Readonly<Record<NodeName, number>>;
-    /** The sums of all shards that the group serves. Only leaders of data groups report them, and not those of the level 1 build. */
-    readonly sums?: ShardWeight & { readonly items: number };
-    /** Set by a leader of a group with items that has yet to measure its rates. */
-    readonly isUnmeasured?: true;
-    /** The size of the records of streams. Only leaders that have any report it. */
-    readonly journalBytes?: number;
-    /** The shards of the requested tables. Only the report of the leader counts. */
-    readonly shards: readonly {
-      readonly id: ShardId;
-      readonly items: number;
-      readonly bytes: number;
-      /** Reads and writes per second. 0 unless this node leads the group. */
-      readonly perSecond: number;
-    }[];
-  }[];
+/** The sums of neighbouring shards. */
+export interface ShardRange extends HashRange {
+  readonly shards: number;
+  /** The number of shards that are not at rest, and of those whose groups have no leader. */
+  readonly busy: number;
+  readonly leaderless: number;
+  readonly items: number;
+  readonly bytes: number;
+  readonly perSecond: number;
+  /** Those of the largest shard, and of the one with the most requests. */
+  readonly maxBytes: number;
+  readonly maxPerSecond: number;
 }
 
 /** The output of `flotilla status --json`. */
@@ -208,6 +159,8 @@ export interface ClusterStatus {
   readonly tables: readonly {
     readonly name: string;
     readonly status: string;
+    /** Only in a brief status, for a table with many shards. `shards` then has only some of those that are not at rest. */
+    readonly ranges?: readonly ShardRange[];
     readonly shards: readonly {
       readonly id: ShardId;
       readonly hashStart: string;
@@ -228,281 +181,96 @@ export interface ClusterStatus {
   }[];
 }
 
-/** Asks a node for a report that has at least the shards of these tables; by default those of all. */
-export const STATUS: PeerService<readonly TableId[] | undefined, NodeStatus> = {
-  number: 5,
-  route: 'relayed',
-  timeoutMs: 1_000,
-  request: trailing(json()),
-  response: json(),
-};
-
-interface ReportedParts {
-  readonly replicas: Replicas;
-  readonly data: DataService;
-  readonly diskSpace: DiskSpaceMonitor;
-  readonly health: Health;
-  readonly compactor: { readonly progress: CompactionProgress | undefined };
-  readonly members: { mistakes(): readonly OptionMistake[] };
-}
-
-interface Reporter {
-  readonly self: NodeName;
-  readonly level: FeatureLevel;
-  readonly monitor: Monitor;
-  readonly peers: Pick<Peers, 'isUp' | 'lookupTroubles'>;
-  readonly map: () => ClusterMap;
-  readonly loss: () => string | undefined;
-  readonly isRedundant: () => boolean;
-}
-
-/** The report has the shards of these tables; by default those of all. */
-export function nodeStatus(
-  { replicas, data, diskSpace, health, compactor, members }: ReportedParts,
-  { self, level, monitor, peers, map, loss, isRedundant }: Reporter,
-  tables?: readonly TableId[],
-): NodeStatus {
-  const groups = [...replicas.all()].map((replica) => {
-    const { config } = replica.raft;
-    const { commit, followers } = replica.status;
-    const nodesOf = (some: readonly { readonly id: number }[]) =>
-      some.flatMap(({ id }) => replicas.nodeOf(replica.group, id) ?? []);
-    const needSnapshots = followers
-      .filter(({ state }) => state === 'snapshot')
-      .flatMap((one) => nodesOf([one]).map((node) => [node, one.snapshotIndex] as const));
-    return {
-      id: replica.group,
-      isLeader: replica.isLeader,
-      term: replica.term,
-      commit,
-      applied: replica.state.appliedIndex,
-      voters: nodesOf(voters(config)),
-      learners: nodesOf(config.learners),
-      ...(needSnapshots.length > 0 && { needSnapshots: Object.fromEntries(needSnapshots) }),
-      changing: replicas.isChanging(replica.group),
-      quarantined: loss() === undefined ? reasonOf(replicas, replica) : 'without its files',
-      behindSeconds: Object.fromEntries(
-        replica.behind.flatMap(({ id, ms }) => {
-          const node = replicas.nodeOf(replica.group, id);
-          return node === undefined ? [] : [[node, Math.round(ms / 1000)]];
-        }),
-      ),
-      ...shardsIn(replicas.data(replica.group), data, tables),
-    };
-  });
-  const stopped = replicas.broken.map(({ replica, reason }) => ({ group: replica.group, reason }));
-  const unreached = map().nodes.flatMap(({ name }) =>
-    name === self || peers.isUp(name) ? [] : name,
-  );
-  const mistakes = members.mistakes();
-  return {
-    groups,
-    ...(mistakes.length > 0 && { mistakes }),
-    damage: replicas.damage,
-    level,
-    stopped,
-    diskFull: diskSpace.isFull,
-    recordsToDelete: diskSpace.recordsToDelete || undefined,
-    compaction: compactor.progress,
-    lostDirectory: loss(),
-    isRedundant: isRedundant() || undefined,
-    unfit: health.verdict,
-    transactions: { ...data.locks.counts },
-    vitals: monitor.vitals(),
-    arrivals: {
-      bytesPerSecond: replicas.snapshots.receivedPerSecond,
-      bytes: Object.fromEntries(replicas.snapshots.arriving),
-      withoutRoom: replicas.snapshots.withoutRoom,
-    },
-    recovering: replicas.controller?.machine.isRebuilding ?? false,
-    ...(unreached.length > 0 && { unreached }),
-    ...(peers.lookupTroubles.size > 0 && { lookups: [...peers.lookupTroubles.values()] }),
-  };
-}
-
-function shardsIn(
-  held: DataReplica | undefined,
-  data: DataService,
-  tables: readonly TableId[] | undefined,
-): Pick<GroupStatus, 'shards' | 'sums' | 'isUnmeasured' | 'journalBytes' | 'indexLagMs'> {
-  if (!held?.replica.isLeader) return { shards: [] };
-  const { machine, replica } = held;
-  const loads = data.rates.of(replica.group);
-  const listed = tables?.flatMap((table) => [...machine.shards(table)]) ?? [...machine.shards()];
-  const shards = listed.map(({ id, items, bytes }) => ({
-    id,
-    items,
-    bytes,
-    perSecond: loads.get(id) ?? 0,
-  }));
-  const { items, bytes } = machine.summed.sums;
-  return {
-    shards,
-    sums: { items, bytes, perSecond: sum([...loads.values()]) },
-    ...(items > 0 && !data.rates.isMeasured(replica.group) && { isUnmeasured: true }),
-    ...(machine.journal.bytes > 0 && { journalBytes: machine.journal.bytes }),
-    indexLagMs: replica.isCurrent ? data.indexLagMs(held) : undefined,
-  };
-}
-
-function reasonOf(replicas: Replicas, replica: Replica): string {
-  const record = replicas.quarantineOf(replica.id);
-  return record ? quarantineText(record) : '';
-}
+export type TableStatus = ClusterStatus['tables'][number];
+export type ShardStatus = TableStatus['shards'][number];
 
 const EMPTY_SHARD = { items: 0, bytes: 0, perSecond: 0 };
-
-/** The sizes and rates of whole groups, as far as their leaders report them. */
-export function sumsIn(
-  { groups }: ClusterMap,
-  reports: ReadonlyMap<NodeName, NodeStatus | undefined>,
-): ReadonlyMap<GroupId, ShardWeight> {
-  const said = new Said(reports);
-  return new Map(
-    groups.flatMap(({ id }) => {
-      const sums = said.leaderOf(id)?.report.sums;
-      return sums ? [[id, sums]] : [];
-    }),
-  );
-}
-
-/** The groups whose leaders are too new to know their rates. */
-export function unmeasuredIn(
-  { groups }: ClusterMap,
-  reports: ReadonlyMap<NodeName, NodeStatus | undefined>,
-): ReadonlySet<GroupId> {
-  const said = new Said(reports);
-  return new Set(groups.flatMap(({ id }) => (said.leaderOf(id)?.report.isUnmeasured ? id : [])));
-}
-
-/** The sizes and rates of the shards of these tables, as reported by the leaders of their groups. */
-export function weightsIn(
-  tables: readonly Table[],
-  reports: ReadonlyMap<NodeName, NodeStatus | undefined>,
-): Weights {
-  const said = new Said(reports);
-  const weights = new Map<ShardId, ShardWeight>();
-  for (const { id, group } of tables.flatMap(({ shards }) => shards)) {
-    const shard = said.shard(id, group);
-    if (shard) weights.set(id, shard);
-  }
-  return weights;
-}
-
-type GroupStatus = NodeStatus['groups'][number];
-
-/** Finds the reports about a group or a shard. */
-class Said {
-  readonly #groups = new Map<GroupId, Map<NodeName, GroupStatus>>();
-  readonly #shards = new Map<string, GroupStatus['shards'][number]>();
-
-  constructor(reports: ReadonlyMap<NodeName, NodeStatus | undefined>) {
-    for (const [node, report] of reports) {
-      for (const group of report?.groups ?? []) {
-        const nodes = this.#groups.get(group.id) ?? new Map<NodeName, GroupStatus>();
-        this.#groups.set(group.id, nodes.set(node, group));
-      }
-    }
-    for (const id of this.#groups.keys()) {
-      const { report } = this.leaderOf(id) ?? {};
-      for (const shard of report?.shards ?? []) this.#shards.set(`${id} ${shard.id}`, shard);
-    }
-  }
-
-  of(node: NodeName, group: GroupId): GroupStatus | undefined {
-    return this.#groups.get(group)?.get(node);
-  }
-
-  leaderOf(
-    group: GroupId,
-  ): { readonly leader: NodeName; readonly report: GroupStatus } | undefined {
-    const leaders = [...(this.#groups.get(group) ?? [])].filter(([, { isLeader }]) => isLeader);
-    // After a partition, two replicas may believe that they lead. The one with the higher term is the leader.
-    const [first] = leaders.sort(([, a], [, b]) => b.term - a.term);
-    return first && { leader: first[0], report: first[1] };
-  }
-
-  /** The shard, as the leader of the group reports it. */
-  shard(shard: ShardId, group: GroupId): GroupStatus['shards'][number] | undefined {
-    return this.#shards.get(`${group} ${shard}`);
-  }
-}
 
 function levelIn(report: NodeStatus | undefined): FeatureLevel | null {
   return report ? (report.level ?? FIRST_LEVEL) : null;
 }
 
-/** Combines the reports of all nodes into the status of the cluster. `undefined` stands for a node that did not answer. */
-export function clusterStatus(
-  map: ClusterMap,
-  reports: ReadonlyMap<NodeName, NodeStatus | undefined>,
-  trips: ReadonlyMap<NodeName, RoundTrip>,
-  listed = map.tables,
-): ClusterStatus {
-  const said = new Said(reports);
-  const groups = map.groups.map((record) => {
-    const { id } = record;
-    const nodes = holdersOf(record);
-    const { leader, report } = said.leaderOf(id) ?? {};
-    const commit = report?.commit ?? Math.max(...nodes.map((n) => said.of(n, id)?.commit ?? 0));
-    const lag = Object.fromEntries(
-      nodes.map((node) => {
-        const applied = said.of(node, id)?.applied;
-        return [node, applied === undefined ? null : Math.max(0, commit - applied)];
-      }),
-    );
-    return {
-      id,
-      joined: record.joined,
-      leader: leader ?? '',
-      term: report?.term ?? 0,
-      commit,
-      applied: report?.applied ?? 0,
-      voters: report?.voters ?? nodes,
-      learners: report?.learners ?? [],
-      // Any node may be the first to have a new map.
-      changing: record.changing || nodes.some((node) => said.of(node, id)?.changing),
-      lag,
-      behindSeconds: report?.behindSeconds ?? {},
-      indexLagMs: report?.indexLagMs ?? null,
-      quarantined: Object.fromEntries(
-        nodes.flatMap((node) => {
-          const reason = said.of(node, id)?.quarantined;
-          return reason ? [[node, reason]] : [];
-        }),
-      ),
-      stopped: Object.fromEntries(
-        nodes.flatMap((node) => {
-          const found = reports.get(node)?.stopped?.find(({ group }) => group === id);
-          return found ? [[node, found.reason]] : [];
-        }),
-      ),
-    };
-  });
-
-  const tables = listed.map(({ spec, status, shards }) => ({
-    name: spec.name,
-    status,
-    shards: shards.map(({ id, hashStart, hashEnd, group, movingTo, state, becomes }) => {
-      const { items, bytes, perSecond } = said.shard(id, group) ?? EMPTY_SHARD;
-      const come = movingTo === 0 ? undefined : (said.shard(id, movingTo) ?? EMPTY_SHARD);
-      return {
-        id,
-        hashStart,
-        hashEnd,
-        group,
-        movingTo,
-        state,
-        // Programs that read the status know only splits and merges.
-        becomes: becomes?.kind === 'rollover' ? 'split' : (becomes?.kind ?? ''),
-        progress: come ? Math.min(1, come.bytes / Math.max(1, bytes)) : null,
-        items,
-        bytes,
-        perSecond,
-      };
+function groupStatus(
+  record: GroupRecord,
+  said: Said,
+  reports: Reports,
+): ClusterStatus['groups'][number] {
+  const { id } = record;
+  const nodes = holdersOf(record);
+  const { leader, report } = said.leaderOf(id) ?? {};
+  const commit = report?.commit ?? Math.max(...nodes.map((n) => said.of(n, id)?.commit ?? 0));
+  const lag = Object.fromEntries(
+    nodes.map((node) => {
+      const applied = said.of(node, id)?.applied;
+      return [node, applied === undefined ? null : Math.max(0, commit - applied)];
     }),
-  }));
+  );
+  return {
+    id,
+    joined: record.joined,
+    leader: leader ?? '',
+    term: report?.term ?? 0,
+    commit,
+    applied: report?.applied ?? 0,
+    voters: report?.voters ?? nodes,
+    learners: report?.learners ?? [],
+    // Any node may be the first to have a new map.
+    changing: record.changing || nodes.some((node) => said.of(node, id)?.changing),
+    lag,
+    behindSeconds: report?.behindSeconds ?? {},
+    indexLagMs: report?.indexLagMs ?? null,
+    quarantined: Object.fromEntries(
+      nodes.flatMap((node) => {
+        const reason = said.of(node, id)?.quarantined;
+        return reason ? [[node, reason]] : [];
+      }),
+    ),
+    stopped: Object.fromEntries(
+      nodes.flatMap((node) => {
+        const found = reports.get(node)?.stopped?.find(({ group }) => group === id);
+        return found ? [[node, found.reason]] : [];
+      }),
+    ),
+  };
+}
 
+function shardStatus(
+  { id, hashStart, hashEnd, group, movingTo, state, becomes }: ShardRecord,
+  said: Said,
+): ShardStatus {
+  const { items, bytes, perSecond } = said.shard(id, group) ?? EMPTY_SHARD;
+  const come = movingTo === 0 ? undefined : (said.shard(id, movingTo) ?? EMPTY_SHARD);
+  return {
+    id,
+    hashStart,
+    hashEnd,
+    group,
+    movingTo,
+    state,
+    // Programs that read the status know only splits and merges.
+    becomes: becomes?.kind === 'rollover' ? 'split' : (becomes?.kind ?? ''),
+    progress: come ? Math.min(1, come.bytes / Math.max(1, bytes)) : null,
+    items,
+    bytes,
+    perSecond,
+  };
+}
+
+/** Combines the reports of all nodes into the status of the cluster. */
+export async function clusterStatus(
+  map: ClusterMap,
+  reports: Reports,
+  trips: ReadonlyMap<NodeName, RoundTrip>,
+  pacer: Pacer,
+  listed = map.tables,
+): Promise<ClusterStatus> {
+  const said = await Said.in(reports, pacer);
+  const groups = await pacer.map(map.groups, (record) => groupStatus(record, said, reports));
+  const tables: TableStatus[] = [];
+  for (const { spec, status, shards: records } of listed) {
+    const shards = await pacer.map(records, (record) => shardStatus(record, said));
+    tables.push({ name: spec.name, status, shards });
+  }
   const copies = copiesIn(
     map,
     (group) => said.leaderOf(group)?.report,

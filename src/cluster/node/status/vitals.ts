@@ -1,3 +1,4 @@
+import { firstNotBelow } from '../../../base/collections/index.ts';
 import type { KeyRate, Vitals } from '../../../base/monitor/index.ts';
 import { type ClusterMap, recordWith, type ShardId } from '../../../state/controller/index.ts';
 import { hashToHex } from '../../../state/item/index.ts';
@@ -52,7 +53,8 @@ export function hotKeysOf({ tables }: ClusterMap, rates: readonly KeyRate[]): re
   for (const rate of rates) {
     const hash = hashToHex(rate.hash);
     const table = recordWith(tables, rate.table);
-    const shard = table?.shards.findLast(({ hashStart }) => hashStart <= hash);
+    const shard =
+      table?.shards[firstNotBelow(table.shards, ({ hashStart }) => hashStart <= hash) - 1];
     if (!table || !shard) continue;
     const name = `${table.id} ${hash}`;
     const perSecond = Math.round(rate.perSecond) + (keys.get(name)?.perSecond ?? 0);

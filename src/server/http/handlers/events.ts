@@ -1,5 +1,6 @@
 import { EVENT_LEVELS, EVENTS_KEPT, EVENTS_LIMIT_MAX } from '../../../base/monitor/index.ts';
-import { jsonReply, textReply } from '../replies.ts';
+import { longJsonReply } from '../long-json.ts';
+import { textReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { AdminService } from '../service.ts';
 
@@ -30,7 +31,7 @@ export async function events(
     limit: limit ? Number(limit) : EVENTS_KEPT,
   } as const;
   const asked = known.filter((name) => nodes?.includes(name) ?? true);
-  return jsonReply(200, await diagnostics.events(filter, asked));
+  return longJsonReply(200, await diagnostics.events(filter, asked));
 }
 
 /** The versions, options and metrics of all nodes, for `flotilla doctor --bundle`. */
@@ -39,5 +40,5 @@ export async function profiles(
   { administration: { diagnostics } }: AdminService,
 ): Promise<HttpReply> {
   if (!diagnostics) throw new Error('this listener has no profiles');
-  return jsonReply(200, await diagnostics.profiles());
+  return longJsonReply(200, await diagnostics.profiles());
 }

@@ -1,6 +1,7 @@
 import { isTableName } from '../../../api/dynamodb/index.ts';
 import { HISTORY_MS } from '../../../base/monitor/index.ts';
-import { jsonReply, textReply } from '../replies.ts';
+import { longJsonReply } from '../long-json.ts';
+import { textReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { AdminService } from '../service.ts';
 
@@ -17,5 +18,5 @@ export async function history(
     return textReply(400, 'seconds must be a whole number\n');
   const ms = seconds === null ? HISTORY_MS : Math.min(HISTORY_MS, 1000 * Number(seconds));
   if (!administration.history) throw new Error('this listener has no history');
-  return jsonReply(200, await administration.history(ms, table));
+  return longJsonReply(200, await administration.history(ms, table));
 }

@@ -1,25 +1,39 @@
-import { jsonReply, textReply } from '../replies.ts';
+import { longJsonReply } from '../long-json.ts';
+import { textReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { AdminService } from '../service.ts';
 
-/** The state of the whole cluster. The query may choose which tables are listed. */
+/** The state of the whole cluster. The query may choose which tables and shards are listed. */
 export async function status(
   { query }: HttpRequest,
   { administration }: AdminService,
 ): Promise<HttpReply> {
   const parameters = new URLSearchParams(query);
-  const [table, after, limit] = ['table', 'after', 'limit'].map(
-    (name) => parameters.get(name) ?? undefined,
-  );
+  const [table, after, limit, hashStart, hashEnd] = [
+    'table',
+    'after',
+    'limit',
+    'hashStart',
+    'hashEnd',
+  ].map((name) => parameters.get(name) ?? undefined);
   if (limit !== undefined && !/^\d+$/.test(limit))
     return textReply(400, 'limit must be a whole number\n');
-  const page = { table, after, limit: limit === undefined ? undefined : Number(limit) };
-  return jsonReply(
+  if ([hashStart, hashEnd].some((hash) => hash !== undefined && !/^[0-9a-f]{16}$/.test(hash)))
+    return textReply(400, 'a hash must have 16 hexadecimal digits in lower case\n');
+  const page = {
+    table,
+    after,
+    hashStart,
+    hashEnd,
+    limit: limit === undefined ? undefined : Number(limit),
+  };
+  return longJsonReply(
     200,
     await administration.status({
       ...page,
       ...(parameters.get('changing') === 'true' && { changing: true }),
       ...(parameters.get('holes') === 'true' && { holes: true }),
+      ...(parameters.get('brief') === 'true' && { brief: true }),
     }),
   );
 }

@@ -5,12 +5,18 @@ import { jobMetrics } from './job-metrics.ts';
 import { gauge, histogram, type Metric } from './metric.ts';
 import { regionMetrics } from './region-metrics.ts';
 import { streamMetrics } from './stream-metrics.ts';
+import { type Watched, watchedBy } from './watched.ts';
 
 /** The metrics that show whether the members, the groups and the machine are healthy. */
 export function healthMetrics(node: Node): readonly Metric[] {
+  const watched = watchedBy(
+    node.map.nodes,
+    node.replicas.roster.groups,
+    (id) => node.replicas.get(id) !== undefined,
+  );
   return [
-    ...clusterMetrics(node),
-    ...fitnessMetrics(node),
+    ...clusterMetrics(node, watched),
+    ...fitnessMetrics(node, watched),
     ...machineMetrics(node),
     ...jobMetrics(node),
     ...expiryMetrics(node),
@@ -19,9 +25,9 @@ export function healthMetrics(node: Node): readonly Metric[] {
   ];
 }
 
-function fitnessMetrics(node: Node): readonly Metric[] {
+function fitnessMetrics(node: Node, watched: Watched): readonly Metric[] {
   const { verdict } = node;
-  const trips = node.map.nodes.flatMap(({ name: peer }) => {
+  const trips = watched.nodes.flatMap(({ name: peer }) => {
     const ms = node.roundTripMs(peer);
     return ms === undefined ? [] : { labels: { peer }, value: ms / 1000 };
   });
@@ -39,15 +45,15 @@ function fitnessMetrics(node: Node): readonly Metric[] {
   ];
 }
 
-function clusterMetrics(node: Node): readonly Metric[] {
+function clusterMetrics(node: Node, watched: Watched): readonly Metric[] {
   const { map, replicas, self } = node;
   const hostOf = hostsIn(map.nodes);
   const isOnlyHost = countHosts(map.nodes) === 1;
   // The nodes of a host reach each other even if it is cut off, so that they would hide this from the alert.
-  const peers = map.nodes
+  const peers = watched.nodes
     .filter(({ name }) => (isOnlyHost ? name !== self : hostOf(name) !== hostOf(self)))
     .map(({ name }) => ({ labels: { peer: name }, value: Number(reaches(node, name)) }));
-  const majorities = replicas.roster.groups.flatMap((group) => {
+  const majorities = watched.groups.flatMap((group) => {
     const has = reachesMajority(node, group, (name) => reaches(node, name));
     return has === undefined ? [] : { labels: { group: `${group.id}` }, value: Number(has) };
   });
@@ -58,7 +64,7 @@ function clusterMetrics(node: Node): readonly Metric[] {
   return [
     gauge(
       'flotilla_peer_up',
-      'For each other member, the `peer`: 1 if this node is connected to it, otherwise 0. The processes of a host report on each other only if there is no other host.',
+      'For each other member, the `peer`: 1 if this node is connected to it, otherwise 0. The processes of a host report on each other only if there is no other host. Among more than 64 nodes, a node without a replica of the controller reports only the peers in its groups.',
       peers,
     ),
     gauge(

@@ -1,4 +1,5 @@
-import { endsAfter, type HashRange, overlaps } from '../../item/index.ts';
+import { grouped } from '../../../base/collections/index.ts';
+import { endsAfter, type HashRange, overlapping, overlaps } from '../../item/index.ts';
 import { successors } from '../tables/catalogue.ts';
 import type { GroupId, ShardId, ShardRecord } from '../types.ts';
 import { type Copy, highest, maximum } from './holdings.ts';
@@ -42,14 +43,14 @@ export function rebuildShards(
   const unfit = unfitAmong(records, copies, groups, mayHaveItems);
   if (unfit.size === 0) return { shards: records, isChanged: false, outdated: [] };
   const holes = new Set(records.filter(({ state }) => state === 'lost').map(({ id }) => id));
-  const complete = copies.filter(
-    ({ id, state }) => state !== 'receiving' && state !== 'purging' && !holes.has(id),
-  );
-  const pieces = [...unfit].flatMap((record) => piecesOf(record, complete));
+  const isComplete = ({ id, state }: Copy) =>
+    state !== 'receiving' && state !== 'purging' && !holes.has(id);
+  const near = copiesNear(records, copies);
+  const pieces = [...unfit].flatMap((record) => piecesOf(record, near(record).filter(isComplete)));
   const epoch = 1 + maximum([...successors(records), ...copies].map((one) => one.epoch));
   const made = joined(pieces).map((piece): ShardRecord => {
     const { hashStart, hashEnd, copy } = piece;
-    const group = copy?.group ?? groupOfHole(piece, copies, groups);
+    const group = copy?.group ?? groupOfHole(piece, near(piece.record), groups);
     const state = copy || !mayHaveItems ? 'recovering' : 'lost';
     const place = { group, movingTo: 0, home: group };
     return {
@@ -79,17 +80,26 @@ export function unfitAmong(
   mayHaveItems: boolean,
 ): ReadonlySet<ShardRecord> {
   const upcoming = successors(records);
-  const fitsAlone = (record: ShardRecord) => {
-    const near = <T extends HashRange>(all: readonly T[]) =>
-      all.filter((one) => overlaps(one, record));
-    return fits(record, near(upcoming), near(copies), groups, mayHaveItems);
-  };
+  const near = copiesNear(records, copies);
+  const fitsAlone = (record: ShardRecord) =>
+    fits(record, overlapping(upcoming, record), near(record), groups, mayHaveItems);
   const unfit = new Set(records.filter((record) => !fitsAlone(record)).map(({ id }) => id));
   return new Set(
     records.filter(
       ({ id, becomes }) => unfit.has(id) || (becomes?.kind === 'merge' && unfit.has(becomes.other)),
     ),
   );
+}
+
+/** Returns a function that finds the copies which have hashes in common with one of the records. */
+function copiesNear(
+  records: readonly ShardRecord[],
+  copies: readonly Copy[],
+): (record: ShardRecord) => readonly Copy[] {
+  const near = grouped(
+    copies.flatMap((copy) => overlapping(records, copy).map((record) => [record, copy] as const)),
+  );
+  return (record) => near.get(record) ?? [];
 }
 
 /** `upcoming` and `copies` are those that have hashes in common with the record. */
@@ -126,9 +136,8 @@ function isAtRest(copy: Copy | undefined): boolean {
   return copy?.state === 'serving' && !copy.isMoving;
 }
 
-/** Cuts the range of a record wherever a copy begins or ends, and gives each piece its newest copy. */
-function piecesOf(record: ShardRecord, complete: readonly Copy[]): Piece[] {
-  const near = complete.filter((copy) => overlaps(copy, record));
+/** Cuts the range of a record wherever one of the complete copies `near` it begins or ends, and gives each piece its newest copy. */
+function piecesOf(record: ShardRecord, near: readonly Copy[]): Piece[] {
   const isInside = (hash: string) => hash > record.hashStart && endsAfter(record, hash);
   const cuts = near.flatMap(({ hashStart, hashEnd }) => [hashStart, hashEnd]).filter(isInside);
   const starts = [record.hashStart, ...new Set(cuts.sort())];

@@ -3,7 +3,8 @@ import type { ControllerState } from '../change.ts';
 import { assigned } from '../placement/assignment.ts';
 import { forgetNodes, LOST_MAPS } from '../placement/nodes.ts';
 import { replicaOn } from '../placement/placement.ts';
-import { stateAfter, withGroup } from '../placement/steps.ts';
+import { stateAfter } from '../placement/steps.ts';
+import { recordWith, withRecordChanges } from '../records.ts';
 import { withoutLostReplicas } from '../regions/replicas.ts';
 import {
   type ClusterMap,
@@ -102,9 +103,10 @@ export function rebuildState(remains: Remains): RebuiltState {
   const number = newest + LOST_MAPS + 1;
   let state = { ...ids, ...next, map: { ...map, ...members, number, level, tables } };
   state = stateAfter(state, forgetNodes(state, { kind: 'forget-nodes', nodes: lost }));
-  state = rescued.reduce(withOthersReplaced, state);
+  state = withOthersReplaced(state, rescued);
   state = stateAfter(state, assigned(state, state.map.groups, {}));
-  const isLost = (group: GroupId) => groups.rescued.has(group) || gone.includes(group);
+  const lostGroups = new Set([...groups.rescued, ...gone]);
+  const isLost = (group: GroupId) => lostGroups.has(group);
   const survey = { before: map, isLost, isOutdated, now };
   const renewed = withRenewedStreams(state, survey);
   const backups = withRenewedBackups(renewed.state, survey);
@@ -129,11 +131,13 @@ export function rebuildState(remains: Remains): RebuiltState {
 
 /** The newest nodes and groups, without the groups that are gone. Each group gets a plan that is newer than any that it has seen. */
 function membersOf(remains: Remains): Pick<ClusterMap, 'nodes' | 'removed' | 'groups'> {
-  const { map, roster, gone, plans, rescued } = remains;
+  const { map, roster, plans } = remains;
+  const gone = new Set(remains.gone);
+  const rescued = new Map(remains.rescued.map((one) => [one.group, one]));
   const { nodes, removed, groups } = roster.number > map.number ? roster : map;
   const planned = (group: GroupRecord): GroupRecord => {
     const seen = plans.get(group.id) ?? 0;
-    const rescue = rescued.find((one) => one.group === group.id);
+    const rescue = rescued.get(group.id);
     if (!rescue && seen <= group.plan) return group;
     const next = { ...group, plan: Math.max(seen, group.plan) + 1, changing: true };
     const node = nodes.find(({ name }) => name === rescue?.node);
@@ -146,35 +150,39 @@ function membersOf(remains: Remains): Pick<ClusterMap, 'nodes' | 'removed' | 'gr
   };
   return {
     // A node whose own group is gone gets a new one.
-    nodes: nodes.map((node) => (gone.includes(node.group) ? { ...node, group: 0 } : node)),
+    nodes: nodes.map((node) => (gone.has(node.group) ? { ...node, group: 0 } : node)),
     removed,
-    groups: groups.filter(({ id }) => !gone.includes(id)).map(planned),
+    groups: groups.filter(({ id }) => !gone.has(id)).map(planned),
   };
 }
 
 /**
- * Gives a rescued group new replicas in place of all but the one with which it continues. They may have committed entries that this one
+ * Gives each rescued group new replicas in place of all but the one with which it continues. They may have committed entries that this one
  * lacks, so that Raft could never bring them up to date. Those that were to be removed get no successors.
  */
-function withOthersReplaced(
-  state: ControllerState,
-  { group: id, replica: kept }: Remains['rescued'][number],
-): ControllerState {
-  const group = state.map.groups.find((one) => one.id === id);
-  const isKept = ({ replica }: ReplicaRecord) => replica === kept;
-  if (!group || ![...group.replicas, ...group.leaving].some(isKept)) return state;
+function withOthersReplaced(state: ControllerState, rescued: Remains['rescued']): ControllerState {
+  const { map } = state;
   let { nextReplica } = state;
-  const replicas = group.replicas.map((record) =>
-    isKept(record) ? record : { ...record, replica: nextReplica++ },
-  );
-  const next: GroupRecord = {
-    ...group,
-    replicas,
-    leaving: group.leaving.filter(isKept),
-    // Otherwise only the newest replica would be replaced if its node failed before the change is complete.
-    ...(nextReplica - state.nextReplica > 1 && { isRedirected: true }),
-  };
-  return { ...state, nextReplica, map: withGroup(state.map, next) };
+  const changed = rescued.flatMap(({ group: id, replica: kept }): GroupRecord[] => {
+    const group = recordWith(map.groups, id);
+    const isKept = ({ replica }: ReplicaRecord) => replica === kept;
+    if (!group || ![...group.replicas, ...group.leaving].some(isKept)) return [];
+    const first = nextReplica;
+    const replicas = group.replicas.map((record) =>
+      isKept(record) ? record : { ...record, replica: nextReplica++ },
+    );
+    return [
+      {
+        ...group,
+        replicas,
+        leaving: group.leaving.filter(isKept),
+        // Otherwise only the newest replica would be replaced if its node failed before the change is complete.
+        ...(nextReplica - first > 1 && { isRedirected: true }),
+      },
+    ];
+  });
+  const groups = withRecordChanges(map.groups, { changed, gone: [] });
+  return { ...state, nextReplica, map: { ...map, groups } };
 }
 
 /** Returns ids above all that are in use, with a margin for the given number of maps that the controller has not seen (C6, S6). */

@@ -33,10 +33,13 @@ export function rebuildTables(state: ControllerState, survey: TablesSurvey): Reb
 
 class Rebuilder {
   readonly #map: ClusterMap;
+  /** The map without the groups that leave with their nodes. New shards there would have to be moved and merged, one at a time. */
+  readonly #lastingMap: ClusterMap;
   readonly #survey: TablesSurvey;
   readonly #copies = new Map<TableId, Copy[]>();
   /** Their deletion was decided by a map that may be lost. */
   readonly #dropped: ReadonlySet<TableId>;
+  readonly #holdings: ReadonlyMap<GroupId, Holdings>;
   readonly #tables: Table[] = [];
   readonly #findings: string[] = [];
   #nextTable: TableId;
@@ -45,8 +48,12 @@ class Rebuilder {
 
   constructor({ map, nextTable, nextShard }: ControllerState, survey: TablesSurvey) {
     this.#map = map;
+    const lasting = new Set(survey.groups.lasting);
+    const groups = map.groups.filter(({ id }) => lasting.has(id));
+    this.#lastingMap = groups.length > 0 ? { ...map, groups } : map;
     this.#survey = survey;
     this.#dropped = new Set(survey.holdings.flatMap(({ dropped = [] }) => dropped));
+    this.#holdings = new Map(survey.holdings.map((one) => [one.group, one]));
     this.#nextTable = nextTable;
     this.#nextShard = nextShard;
     for (const { group, shards } of survey.holdings) {
@@ -105,7 +112,7 @@ class Rebuilder {
   }
 
   #hasDropped(group: GroupId, table: TableId): boolean {
-    return this.#survey.holdings.some((one) => one.group === group && one.dropped?.includes(table));
+    return this.#holdings.get(group)?.dropped?.includes(table) ?? false;
   }
 
   /** The groups drop what is left of a table that the map does not have, and so of its indexes. */
@@ -218,12 +225,6 @@ class Rebuilder {
     this.#nextTable = made.nextTable;
     this.#nextShard = made.nextShard;
     this.#tables.push(made.table, ...made.indexTables);
-  }
-
-  /** The map without the groups that leave with their nodes. New shards there would have to be moved and merged, one at a time. */
-  get #lastingMap(): ClusterMap {
-    const groups = this.#map.groups.filter(({ id }) => this.#survey.groups.lasting.includes(id));
-    return groups.length > 0 ? { ...this.#map, groups } : this.#map;
   }
 
   #isIntact(entries: Table): boolean {

@@ -1,0 +1,57 @@
+import type { GroupId, NodeName, ShardId } from '../../../state/controller/index.ts';
+import type { GroupStatus, NodeStatus } from './node-status.ts';
+import type { Pacer } from './pacer.ts';
+
+/** `undefined` stands for a node that did not answer. */
+export type Reports = ReadonlyMap<NodeName, NodeStatus | undefined>;
+
+type ReportedShard = GroupStatus['shards'][number];
+
+interface Led {
+  readonly leader: NodeName;
+  readonly report: GroupStatus;
+}
+
+/** Finds the reports about a group or a shard. */
+export class Said {
+  readonly #nodes = new Map<NodeName, ReadonlyMap<GroupId, GroupStatus>>();
+  readonly #leaders = new Map<GroupId, Led>();
+  readonly #shards = new Map<GroupId, ReadonlyMap<ShardId, ReportedShard>>();
+
+  static async in(reports: Reports, pacer: Pacer): Promise<Said> {
+    const said = new Said();
+    await pacer.map(
+      [...reports],
+      ([node, report]) => said.#add(node, report?.groups ?? []),
+      ([, report]) => report?.groups.length ?? 0,
+    );
+    return said;
+  }
+
+  of(node: NodeName, group: GroupId): GroupStatus | undefined {
+    return this.#nodes.get(node)?.get(group);
+  }
+
+  leaderOf(group: GroupId): Led | undefined {
+    return this.#leaders.get(group);
+  }
+
+  /** The shard, as the leader of the group reports it. */
+  shard(shard: ShardId, group: GroupId): ReportedShard | undefined {
+    let shards = this.#shards.get(group);
+    if (!shards) {
+      shards = new Map(this.leaderOf(group)?.report.shards.map((one) => [one.id, one]));
+      this.#shards.set(group, shards);
+    }
+    return shards.get(shard);
+  }
+
+  #add(node: NodeName, groups: readonly GroupStatus[]): void {
+    this.#nodes.set(node, new Map(groups.map((group) => [group.id, group])));
+    for (const report of groups) {
+      // After a partition, two replicas may believe that they lead. The one with the higher term is the leader.
+      if (report.isLeader && report.term > (this.leaderOf(report.id)?.report.term ?? -1))
+        this.#leaders.set(report.id, { leader: node, report });
+    }
+  }
+}
