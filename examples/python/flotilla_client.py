@@ -252,6 +252,8 @@ PROBATION = PROBE_INTERVAL
 # Both are several times the number of processes in the largest cluster.
 MEMBERS_MAX = 1024
 PROCESS_IDS_MAX = 4096
+# With more processes, only the shared ports of the hosts are used. Each address needs its own probes, and each list has all processes.
+PROCESS_PORTS_MAX = 64
 
 # The ranks of health, best first. `UNKNOWN` is a seed that has sent no list.
 HEALTHY, IN_PROBATION, NOT_READY, SLOW, UNKNOWN, DOWN = range(6)
@@ -696,13 +698,14 @@ class Pool:
     def _adopt(self, listed):
         self.list = listed
         scheme = urlsplit(self.seeds[0].url).scheme
-        with_ports = {entry.name for entry in listed.processes}
+        processes = listed.processes if len(listed.processes) <= PROCESS_PORTS_MAX else []
+        with_ports = {entry.name for entry in processes}
         machines = {entry.name: entry for entry in listed.nodes}
         for member in self.members.values():
             member.entry, member.is_alias = member.list and machines.get(member.list.node), True
             member.is_process = member.is_shared = False
         entries = [(entry, entry.name in with_ports) for entry in listed.nodes]
-        for entry, is_alias in entries + [(entry, False) for entry in listed.processes]:
+        for entry, is_alias in entries + [(entry, False) for entry in processes]:
             url = f"{scheme}://{entry.address}"
             # Without the ids of processes, an address could not prove that it belongs to this cluster.
             if url not in self.members and listed.ids and len(self.members) < MEMBERS_MAX:

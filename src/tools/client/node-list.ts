@@ -68,8 +68,17 @@ function isNode(value: unknown): boolean {
   return typeof name === 'string' && typeof address === 'string' && typeof ready === 'boolean';
 }
 
+/** Each list repeats the addresses of the last one, and parsing hundreds of URLs takes a millisecond. */
+const HREFS = new Map<string, string | undefined>();
+/** This is several times the processes of the largest cluster. */
+const HREFS_MAX = 4_096;
+
 /** The URL of a listed address. Undefined if the address is none. */
 export function hrefOf(protocol: string, address: string): string | undefined {
   const text = `${protocol}//${address}`;
-  return URL.canParse(text) ? new URL(text).href : undefined;
+  if (!HREFS.has(text)) {
+    if (HREFS.size >= HREFS_MAX) HREFS.clear();
+    HREFS.set(text, URL.canParse(text) ? new URL(text).href : undefined);
+  }
+  return HREFS.get(text);
 }

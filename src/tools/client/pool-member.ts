@@ -1,3 +1,4 @@
+import { derived } from '../../base/collections/index.ts';
 import { hrefOf, type ListedNode, type NodeList } from './node-list.ts';
 import type { Moment } from './timers.ts';
 
@@ -7,6 +8,13 @@ const PROBATION_MS_MAX = 30_000;
 
 /** The reasons to avoid a member. Each outweighs all lesser ones together. */
 export const PENALTY = { probation: 1, alias: 2, unready: 4, slow: 8, down: 16 } as const;
+
+/** The names of the machines and of the processes that are ready. Each list is compared with all members. */
+const readyIn = derived(({ nodes, processes = [] }: NodeList) => {
+  const namesOf = (entries: readonly ListedNode[]) =>
+    new Set(entries.filter(({ ready }) => ready).map(({ name }) => name));
+  return { nodes: namesOf(nodes), processes: namesOf(processes) };
+});
 
 /** A client's state for one endpoint. Times are monotonic milliseconds. */
 export class PoolMember {
@@ -25,6 +33,8 @@ export class PoolMember {
   entry: ListedNode | undefined;
   /** Whether it is the own port of a process. */
   isProcess = false;
+  /** Whether its last list has its address in its own entry. */
+  hasOwnAddress = false;
   /** Whether the last list of a node had this process as ready and connected. */
   isVouchedFor = false;
   /** The number of the pool's last choice that fell on it. */
@@ -75,16 +85,13 @@ export class PoolMember {
     this.list = list;
     this.isProcess = this.#isAt(process);
     this.entry = this.isProcess ? process : list?.nodes.find(({ name }) => name === list.node);
-  }
-
-  get hasOwnAddress(): boolean {
-    return this.#isAt(this.entry);
+    this.hasOwnAddress = this.#isAt(this.entry);
   }
 
   /** Whether the node that has written this list considers it ready. */
-  isReadyIn({ nodes, processes = [] }: NodeList): boolean {
-    const entries = this.isProcess ? processes : nodes;
-    return entries.some(({ name, ready }) => name === this.entry?.name && ready);
+  isReadyIn(list: NodeList): boolean {
+    const names = readyIn(list)[this.isProcess ? 'processes' : 'nodes'];
+    return this.entry !== undefined && names.has(this.entry.name);
   }
 
   /** Whether its last list has the address of the other member. */

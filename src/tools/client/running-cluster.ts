@@ -1,3 +1,4 @@
+import { derived } from '../../base/collections/index.ts';
 import type { NodeList } from './node-list.ts';
 import type { PoolMember } from './pool-member.ts';
 
@@ -130,7 +131,7 @@ export function nextFounder(
   const endpoint = members[0] as PoolMember;
   const responding = members.filter(({ list, state }) => list && state !== 'down');
   const insiders = responding.filter((member) => current?.includes(member));
-  const outsiders = responding.filter((member) => !insiders.includes(member));
+  const outsiders = responding.filter((member) => !current?.includes(member));
   // A node that has just restarted or is cut off has no peers by which it could be recognized.
   const decides = endpoint.list?.cluster !== current?.id || worksWithPeers(endpoint);
   if (outsiders.includes(endpoint) && decides)
@@ -196,6 +197,6 @@ function hasMajority({ list }: PoolMember, members: readonly PoolMember[]): bool
   return 2 * new Set(connected.map((other) => other.list?.node)).size > list.nodes.length;
 }
 
-export function processesIn({ process, peers = [] }: NodeList): readonly string[] {
-  return process === undefined ? [] : [process, ...peers];
-}
+export const processesIn = derived(({ process, peers = [] }: NodeList): readonly string[] =>
+  process === undefined ? [] : [process, ...peers],
+);
