@@ -50,6 +50,7 @@ const LONG_SIMULATIONS = [
 ];
 const LONG_PROCESS_TESTS = [
   'console/cluster.process',
+  'console/large-cluster.process',
   'console/requests.process',
   'process/package',
   'server/library/programs.process',

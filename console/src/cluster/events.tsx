@@ -85,6 +85,8 @@ function Filtered({ filter }: { filter: string }) {
   );
 }
 
+const MISSING_NAMED = 12;
+
 function Missing({ nodes }: Pick<ClusterEvents, 'nodes'>) {
   const lines = nodes.flatMap(({ name, state }) =>
     state === 'up' ? [] : `${name} ${ABSENCES[state]}.`,
@@ -92,7 +94,8 @@ function Missing({ nodes }: Pick<ClusterEvents, 'nodes'>) {
   if (lines.length === 0) return null;
   return (
     <Notice tone="warning" title={`The events of ${counted(lines.length, 'node')} are missing`}>
-      {lines.join(' ')}
+      {lines.slice(0, MISSING_NAMED).join(' ')}
+      {lines.length > MISSING_NAMED && ' …'}
     </Notice>
   );
 }

@@ -1,8 +1,13 @@
+import { grouped } from '../../../src/base/collections/index.ts';
 import { hasMajority, missingVoters } from '../../../src/cluster/node/portable.ts';
 import { counted } from '../format.ts';
 import { Badge, Notice, type Tone } from '../ui/index.ts';
-import type { Status } from './status.ts';
+import { hostsOf } from './hosts.ts';
+import { isLarge, type Status } from './status.ts';
 import { groupNames, listed } from './words.ts';
+
+/** The sets of missing nodes that are named. */
+const OUTAGES_SHOWN = 5;
 
 export function HealthBadge({ status, error }: { status: Status; error: unknown }) {
   const [tone, text] = error === undefined ? healthOf(status) : (['bad', 'Not reachable'] as const);
@@ -28,21 +33,36 @@ function healthOf({ configNumber, nodes, groups }: Status): readonly [Tone, stri
   return isDegraded ? ['warning', 'Replicas missing'] : ['good', 'All nodes up'];
 }
 
+/** The nodes that are down. In a large cluster, a host stands for all of its nodes. */
+function downIn(status: Status): readonly string[] {
+  const namesOf = (nodes: Status['nodes']) =>
+    nodes.filter(({ state }) => state === 'down').map(({ name }) => name);
+  if (!isLarge(status)) return namesOf(status.nodes);
+  return [...hostsOf(status.nodes)].flatMap(([host, nodes]) => {
+    const down = namesOf(nodes);
+    return down.length === nodes.length ? host : down;
+  });
+}
+
 /** Says which groups miss which nodes. It is empty while all nodes are there. */
 export function Outage({ status }: { status: Status }) {
-  const idsByMissing = new Map<string, number[]>();
-  for (const group of status.groups.filter((one) => !hasMajority(one))) {
-    const missing = listed(missingVoters(group));
-    idsByMissing.set(missing, [...(idsByMissing.get(missing) ?? []), group.id]);
-  }
-  if (idsByMissing.size > 0) {
+  const stopped = status.groups.filter((one) => !hasMajority(one));
+  const outages = [
+    ...grouped(stopped.map((group) => [listed(missingVoters(group)), group.id] as const)),
+  ];
+  const others = (isLarge(status) ? outages.splice(OUTAGES_SHOWN) : []).flatMap(([, ids]) => ids);
+  const down = downIn(status);
+  const silence = `${listed(down)} ${down.length > 1 ? 'do' : 'does'} not respond`;
+  if (outages.length > 0) {
     return (
       <Notice tone="bad" title="Some groups have no majority">
-        {Array.from(idsByMissing, ([missing, ids]) => (
+        {others.length > 0 && down.length > 0 && <p>{silence}.</p>}
+        {outages.map(([missing, ids]) => (
           <p key={missing}>
             {groupNames(ids)} {ids.length > 1 ? 'miss' : 'misses'} {missing}.
           </p>
         ))}
+        {others.length > 0 && <p>The same holds for {counted(others.length, 'further group')}.</p>}
         <p>
           Such a group takes no writes and no consistent reads until enough of its nodes are back.
           If their data is lost for good, see <code>flotilla nodes forget</code>.
@@ -50,10 +70,9 @@ export function Outage({ status }: { status: Status }) {
       </Notice>
     );
   }
-  const down = status.nodes.filter(({ state }) => state === 'down').map(({ name }) => name);
   if (down.length === 0) return null;
   return (
-    <Notice tone="warning" title={`${listed(down)} ${down.length > 1 ? 'do' : 'does'} not respond`}>
+    <Notice tone="warning" title={silence}>
       Every group still has a majority, so the cluster serves all data. Stop no further node now.
     </Notice>
   );

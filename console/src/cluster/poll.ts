@@ -8,7 +8,7 @@ import { type Loaded, useLoad } from '../ui/index.ts';
  */
 export function usePoll<T>(
   load: (signal: AbortSignal) => Promise<T>,
-  refreshMs: number,
+  refreshMs: number | ((last: T | undefined) => number),
 ): Loaded<T> {
   const last = useRef<T | undefined>(undefined);
   const attempt = async (signal: AbortSignal): Promise<Omit<Loaded<T>, 'reload'>> => {
@@ -19,9 +19,10 @@ export function usePoll<T>(
       return { data: isRefused(error) ? undefined : last.current, error };
     }
   };
-  const { data, reload } = useLoad(attempt, [], ({ error }) =>
-    isRefused(error) ? undefined : refreshMs,
-  );
+  const { data, reload } = useLoad(attempt, [], ({ data: value, error }) => {
+    if (isRefused(error)) return undefined;
+    return typeof refreshMs === 'number' ? refreshMs : refreshMs(value);
+  });
   return { data: data?.data, error: data?.error, reload };
 }
 

@@ -1,5 +1,5 @@
 import { counted, formatBytes } from '../format.ts';
-import type { NodeStatus, Snapshot, TableStatus } from './status.ts';
+import { countShards, type NodeStatus, type Snapshot, type TableStatus } from './status.ts';
 import { formatSeconds, formatShare, paceText } from './words.ts';
 
 export interface Work {
@@ -70,11 +70,12 @@ function copiesOf({ name, drain, receiving }: NodeStatus): readonly Work[] {
   });
 }
 
-function changesOf({ name, status, shards }: TableStatus): readonly Work[] {
+function changesOf(table: TableStatus): readonly Work[] {
+  const { name, status, shards } = table;
   if (status === 'CREATING' || status === 'DELETING') {
     const kind = name.includes('/') ? 'index' : 'table';
     const title = `${status === 'CREATING' ? 'Creating' : 'Deleting'} the ${kind} ${name}`;
-    return [{ title, detail: `It has ${counted(shards.length, 'shard')}.` }];
+    return [{ title, detail: `It has ${counted(countShards(table), 'shard')}.` }];
   }
   return shards.flatMap(({ id, group, movingTo, progress, becomes, bytes }): Work[] => {
     const shard = `shard ${id} of ${name}`;

@@ -27,23 +27,27 @@ export function historyLoader(table?: string): (signal: AbortSignal) => Promise<
     const before = known?.history;
     const seconds = known && Math.ceil(Math.abs(askedAt - known.askedAt) / 1000) + OVERLAP_SECONDS;
     let fresh = await get(seconds);
-    const nodeBefore = (name: string) => before?.nodes.find((node) => node.name === name);
+    const nodesBefore = new Map(before?.nodes.map((node) => [node.name, node]));
     const isBack = fresh.nodes.some(
-      ({ name, state }) => state === 'up' && nodeBefore(name)?.state !== 'up',
+      ({ name, state }) => state === 'up' && nodesBefore.get(name)?.state !== 'up',
     );
     // A node that was cut off has samples from that time.
     if (before && isBack) fresh = await get();
     const nodes = fresh.nodes.map((node) => ({
       ...node,
-      samples: merged(nodeBefore(node.name)?.samples ?? [], node.samples),
+      samples: merged(nodesBefore.get(node.name)?.samples ?? [], node.samples, fresh.maxMs),
     }));
     known = { history: { ...fresh, nodes }, askedAt };
     return known.history;
   };
 }
 
-function merged(old: readonly Sample[], fresh: readonly Sample[]): readonly Sample[] {
+function merged(
+  old: readonly Sample[],
+  fresh: readonly Sample[],
+  keptMs = HOUR_MS,
+): readonly Sample[] {
   const [first, last] = [fresh[0], fresh.at(-1)];
   if (!first || !last) return old;
-  return [...old.filter(({ time }) => time < first.time && time > last.time - HOUR_MS), ...fresh];
+  return [...old.filter(({ time }) => time < first.time && time > last.time - keptMs), ...fresh];
 }

@@ -24,6 +24,8 @@ export interface Timeline {
 }
 
 const COLORS = 6;
+/** With more nodes than this, a chart has lines only for as many of the highest ones as there are colors. */
+const LINES_MAX = 4 * COLORS;
 
 const REASONS = new Map([
   ['node-overload', 'Node overloaded'],
@@ -176,21 +178,29 @@ export function memoriesOf(timeline: Timeline): readonly Series[] {
   return linesOfNodes(timeline, ({ memoryBytes }) => memoryBytes && memoryBytes / 2 ** 20);
 }
 
-/** One line for each node that has a value. A node has the same color in all charts. */
+/** One line for each node that has a value. Up to `LINES_MAX` nodes, each has the same color in all charts. */
 function linesOfNodes(
   { slots }: Timeline,
   measure: (sample: Sample) => number | undefined,
 ): readonly Series[] {
-  const names = new Set(slots.flat().map(({ node }) => node));
-  const lines = [...names].sort().map((name, at) => ({
-    label: name,
-    color: colorAt(at),
-    values: slots.map((slot) => {
-      const sample = slot.find(({ node }) => node === name);
-      return (sample && measure(sample)) ?? null;
-    }),
-  }));
-  return lines.filter(({ values }) => values.some((value) => value !== null));
+  const byNode = new Map<string, (number | null)[]>();
+  for (const [at, slot] of slots.entries()) {
+    for (const sample of slot) {
+      const values = byNode.get(sample.node) ?? slots.map((): number | null => null);
+      byNode.set(sample.node, values);
+      values[at] ??= measure(sample) ?? null;
+    }
+  }
+  const lines = [...byNode.keys()]
+    .sort()
+    .map((label, at) => ({ label, color: colorAt(at), values: byNode.get(label) ?? [] }))
+    .filter(({ values }) => values.some((value) => value !== null));
+  if (lines.length <= LINES_MAX) return lines;
+  return lines
+    .map((line) => ({ line, peak: Math.max(...line.values.map(Number)) }))
+    .sort((a, b) => b.peak - a.peak)
+    .slice(0, COLORS)
+    .map(({ line }, at) => ({ ...line, color: colorAt(at) }));
 }
 
 function ratesOf({ slots, seconds }: Timeline, countOf: (sample: Slot[number]) => number) {

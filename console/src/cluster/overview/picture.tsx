@@ -1,10 +1,11 @@
 import { useState } from 'preact/hooks';
+import { grouped } from '../../../../src/base/collections/index.ts';
 import { hasMajority } from '../../../../src/cluster/node/portable.ts';
 import { counted, formatCount } from '../../format.ts';
 import { href } from '../../router.ts';
 import { Badge, Button, Card } from '../../ui/index.ts';
 import { HeatScale, heatOf, LOAD_FLOOR, topOf } from '../heat.tsx';
-import { type Group, isBusy, type Shard, type Status } from '../status.ts';
+import { type Group, isBusy, isLarge, type Shard, type Status } from '../status.ts';
 import { formatRate } from '../words.ts';
 
 const GROUPS_SHOWN = 30;
@@ -20,7 +21,7 @@ const ROLES = {
 type Role = keyof typeof ROLES;
 type Placed = Shard & { readonly table: string };
 
-/** A row for each group and a column for each node, with the replicas where they meet. */
+/** A row for each group and a column for each node, with the replicas where they meet. A large cluster has one column for all nodes. */
 export function Picture({ status }: { status: Status }) {
   const { nodes, groups, tables, totals } = status;
   const [shown, setShown] = useState(GROUPS_SHOWN);
@@ -37,16 +38,23 @@ export function Picture({ status }: { status: Status }) {
   // Groups in trouble must not be among those that are left out.
   const ordered =
     groups.length > shown
-      ? groups.toSorted((a, b) => Number(isWell(a)) - Number(isWell(b)))
+      ? [...grouped(groups.map((group) => [healthOf(group), group] as const))]
+          .sort(([a], [b]) => a - b)
+          .flatMap(([, some]) => some)
       : groups;
+  const columns = isLarge(status) ? undefined : nodes;
+  const isSummed = tables.some(({ ranges }) => ranges);
   const part =
     tables.length < totals.tables
       ? ` Only the shards of the first ${tables.length} of ${formatCount(totals.tables)} tables are drawn.`
       : '';
+  const busy = isSummed
+    ? ' Of tables with hundreds of shards, only those that move or split are drawn.'
+    : '';
   return (
     <Card
       title="Groups and replicas"
-      description={`Each group keeps its shards on several nodes, and one of them leads it.${part}`}
+      description={`Each group keeps its shards on several nodes, and one of them leads it.${part}${busy}`}
       flush
       actions={
         groups.length > shown && (
@@ -77,7 +85,8 @@ export function Picture({ status }: { status: Status }) {
           <thead>
             <tr>
               <th scope="col">Group</th>
-              {nodes.map(({ name, state }) => (
+              {!columns && <th scope="col">Replicas</th>}
+              {columns?.map(({ name, state }) => (
                 <th key={name} scope="col" class={`place ${state}`}>
                   {name}
                 </th>
@@ -92,9 +101,18 @@ export function Picture({ status }: { status: Status }) {
                   {group.id === 0 ? 'Controller' : `Group ${group.id}`}
                   <Trouble group={group} />
                 </th>
-                <Replicas group={group} nodes={nodes} />
+                {columns ? (
+                  <Replicas group={group} nodes={columns} />
+                ) : (
+                  <NamedReplicas group={group} />
+                )}
                 <td class="picture-shards">
-                  <Chips group={group} shards={byGroup.get(group.id) ?? []} top={top} />
+                  <Chips
+                    group={group}
+                    shards={byGroup.get(group.id) ?? []}
+                    top={top}
+                    isSummed={isSummed}
+                  />
                 </td>
               </tr>
             ))}
@@ -105,8 +123,10 @@ export function Picture({ status }: { status: Status }) {
   );
 }
 
-function isWell(group: Group): boolean {
-  return group.leader !== '' && group.voters.every((node) => roleOf(group, node) !== 'missing');
+/** The lower it is, the graver is the group's trouble. */
+function healthOf(group: Group): number {
+  const isComplete = group.voters.every((node) => roleOf(group, node) !== 'missing');
+  return [hasMajority(group), group.leader !== '', isComplete, false].indexOf(false);
 }
 
 function Trouble({ group }: { group: Group }) {
@@ -148,10 +168,31 @@ function Replicas({ group, nodes }: { group: Group; nodes: Status['nodes'] }) {
   );
 }
 
+function NamedReplicas({ group }: { group: Group }) {
+  return (
+    <td>
+      <span class="picture-legend named">
+        {Object.keys(group.lag).map((node) => {
+          const role = roleOf(group, node) ?? 'missing';
+          return (
+            <span key={node} title={ROLES[role]}>
+              <span class={`replica ${role}`}>
+                <span class="visually-hidden">{ROLES[role]}</span>
+              </span>
+              {node}
+            </span>
+          );
+        })}
+      </span>
+    </td>
+  );
+}
+
 /** The Shards screen has the same links for the keyboard. */
-function Chips({ group, shards, top }: { group: Group; shards: readonly Placed[]; top: number }) {
+function Chips(props: { group: Group; shards: readonly Placed[]; top: number; isSummed: boolean }) {
+  const { group, shards, top, isSummed } = props;
   if (group.id === 0) return <span class="muted">The map of the cluster</span>;
-  if (shards.length === 0) return <span class="muted">None</span>;
+  if (shards.length === 0) return isSummed ? null : <span class="muted">None</span>;
   const drawn =
     shards.length > CHIPS_MAX
       ? shards.toSorted((a, b) => Number(isBusy(b)) - Number(isBusy(a))).slice(0, CHIPS_MAX)

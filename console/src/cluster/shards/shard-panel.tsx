@@ -21,7 +21,7 @@ interface Chosen {
 }
 
 /** The part of all hashes that the shard has. */
-export function shareOf({ hashStart, hashEnd }: Shard): number {
+export function shareOf({ hashStart, hashEnd }: Pick<Shard, 'hashStart' | 'hashEnd'>): number {
   const end = hashEnd === '' ? HASHES : Number.parseInt(hashEnd, 16);
   return (end - Number.parseInt(hashStart, 16)) / HASHES;
 }

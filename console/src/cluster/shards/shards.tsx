@@ -1,9 +1,11 @@
 import { useState } from 'preact/hooks';
+import type { ShardRange } from '../../../../src/cluster/node/index.ts';
 import { counted, formatBytes } from '../../format.ts';
 import { href, navigate, setQuery, useRoute } from '../../router.ts';
 import { Button, Card, EmptyState, Segmented, TextField } from '../../ui/index.ts';
 import { HeatScale, heatOf, LOAD_FLOOR, topOf } from '../heat.tsx';
 import {
+  countShards,
   isBusy,
   leaderOf,
   PAGE_TABLES,
@@ -15,8 +17,18 @@ import { formatRate } from '../words.ts';
 import { ShardPanel, shareOf } from './shard-panel.tsx';
 
 const MEASURES = {
-  load: { of: ({ perSecond }: Shard) => perSecond, format: formatRate, floor: LOAD_FLOOR },
-  size: { of: ({ bytes }: Shard) => bytes, format: formatBytes, floor: 1024 },
+  load: {
+    of: ({ perSecond }: Shard | ShardRange) => perSecond,
+    maxOf: ({ maxPerSecond }: ShardRange) => maxPerSecond,
+    format: formatRate,
+    floor: LOAD_FLOOR,
+  },
+  size: {
+    of: ({ bytes }: Shard | ShardRange) => bytes,
+    maxOf: ({ maxBytes }: ShardRange) => maxBytes,
+    format: formatBytes,
+    floor: 1024,
+  },
 };
 
 type Measure = (typeof MEASURES)['load'];
@@ -28,7 +40,11 @@ const LABELED_SHARE = 1 / 17;
 /** The query for the status that has the tables of this screen. */
 export function shardsQuery(query: URLSearchParams): string {
   const [table, from, after] = ['table', 'from', 'after'].map((name) => query.get(name));
-  if (table) return new URLSearchParams({ table }).toString();
+  const bounds = ['hashStart', 'hashEnd'].flatMap((name) => {
+    const hash = query.get(name);
+    return hash ? [[name, hash]] : [];
+  });
+  if (table) return new URLSearchParams([['table', table], ...bounds]).toString();
   const first = after ?? (from ? justBefore(from) : '');
   return new URLSearchParams({ limit: String(PAGE_TABLES), after: first }).toString();
 }
@@ -45,12 +61,18 @@ export function Shards({ status, onChanged }: { status: Status; onChanged(): voi
   const measure = MEASURES[by];
   const chosen = Number(query.get('shard'));
   const top = topOf(
-    tables.flatMap(({ shards }) => shards.map(measure.of)),
+    tables.flatMap(({ shards, ranges }) => ranges?.map(measure.maxOf) ?? shards.map(measure.of)),
     measure.floor,
   );
   const isPart = ['table', 'from', 'after'].some((name) => query.has(name));
   const page = (more: Record<string, string> = {}) =>
     href(['cluster', 'shards'], { by: query.get('by') ?? undefined, ...more });
+  const bar = query.has('hashStart')
+    ? 'The bar is a range of the hashes.'
+    : 'Each bar is a table or a global index, from its first hash to its last.';
+  const summed = tables.some(({ ranges }) => ranges)
+    ? ' Hundreds of shards are drawn in ranges, each in the color of its highest shard. Choose a range to see its shards.'
+    : '';
   if (totals.tables === 0) {
     return (
       <Card flush>
@@ -71,7 +93,7 @@ export function Shards({ status, onChanged }: { status: Status; onChanged(): voi
   return (
     <Card
       title={by === 'load' ? 'Load by shard' : 'Size by shard'}
-      description="Each bar is a table or a global index, from its first hash to its last. Choose a shard to move or split it."
+      description={`${bar} Choose a shard to move or split it.${summed}`}
       actions={
         <>
           {totals.tables > PAGE_TABLES && <Jump onJump={(from) => navigate(page({ from }))} />}
@@ -162,8 +184,10 @@ function Bar(props: {
   chosen: Shard | undefined;
 }) {
   const { status, table, measure, top, chosen } = props;
-  const { name, shards } = table;
-  const sum = shards.reduce((all, shard) => all + measure.of(shard), 0);
+  const { name, shards, ranges } = table;
+  const parts: readonly (Shard | ShardRange)[] = ranges ?? shards;
+  const sum = parts.reduce((all, part) => all + measure.of(part), 0);
+  const whole = parts.reduce((all, part) => all + shareOf(part), 0);
   const step = (event: KeyboardEvent & { currentTarget: HTMLElement }) => {
     const buttons = [...event.currentTarget.querySelectorAll('button')];
     const at = buttons.indexOf(event.target as HTMLButtonElement);
@@ -177,19 +201,42 @@ function Bar(props: {
       <div class="heat-name">
         <strong>{name}</strong>
         <span class="muted">
-          {counted(shards.length, 'shard')}, {measure.format(sum)}
+          {counted(countShards(table), 'shard')}, {measure.format(sum)}
         </span>
       </div>
       <div class="heat-bar" role="toolbar" aria-label={`Shards of ${name}`} onKeyDown={step}>
-        {shards.map((shard) => {
+        {ranges?.map((range, at) => {
+          const { hashStart, hashEnd, busy, leaderless } = range;
+          const lacks = leaderless > 0 ? `, ${leaderless} without a leader` : '';
+          const text = `${counted(range.shards, 'shard')} from ${hashStart}: up to ${measure.format(measure.maxOf(range))}${lacks}`;
+          return (
+            <button
+              key={hashStart}
+              type="button"
+              class={`${heatOf(measure.maxOf(range), top)}${busy > 0 ? ' busy' : ''}${leaderless > 0 ? ' leaderless' : ''}`}
+              title={text}
+              aria-label={text}
+              tabIndex={at === 0 ? 0 : -1}
+              onClick={() =>
+                setQuery({
+                  table: name,
+                  hashStart,
+                  hashEnd: hashEnd || undefined,
+                  shard: undefined,
+                })
+              }
+            />
+          );
+        })}
+        {(ranges ? [] : shards).map((shard) => {
           const value = leaderOf(status, shard) ? measure.format(measure.of(shard)) : 'No leader';
           const text = `Shard ${shard.id} in group ${shard.group}: ${value}`;
-          const share = shareOf(shard);
+          const share = shareOf(shard) / whole;
           return (
             <button
               key={shard.id}
               type="button"
-              class={`${heatOf(measure.of(shard), top)}${isBusy(shard) ? ' busy' : ''}`}
+              class={`${heatOf(measure.of(shard), top)}${isBusy(shard) ? ' busy' : ''}${leaderOf(status, shard) ? '' : ' leaderless'}`}
               style={{ flexGrow: 1000 * share }}
               title={text}
               aria-label={text}
