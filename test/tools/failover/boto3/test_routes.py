@@ -75,3 +75,16 @@ def test_a_member_without_a_request_is_left_to_the_node():
     call = flotilla.Call("BatchWriteItem", None)
     call.plan(json.dumps({"RequestItems": {"Ships": [{}]}}), flotilla.Routes(), 0)
     assert call.header is None
+
+
+@pytest.mark.parametrize("hosts, addresses", [(4, 4 + 64), (32, 32)])
+def test_only_the_shared_ports_of_a_large_cluster_are_used(hosts, addresses):
+    def entry(name, address):
+        return {"name": name, "address": address, "ready": True}
+
+    nodes = [entry(f"h{host}", f"h{host}:8000") for host in range(hosts)]
+    processes = [entry(f"h{host}.{at}", f"h{host}:{8001 + at}") for host in range(hosts) for at in range(16)]
+    text = json.dumps({"cluster": "c", "node": "h0", "process": "p", "nodes": nodes, "processes": processes})
+    pool = flotilla.Pool(["http://h0:8000"], None)
+    pool._adopt(flotilla.NodeList(text, flotilla.Moment()))
+    assert len(pool.members) == addresses
