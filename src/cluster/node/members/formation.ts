@@ -8,6 +8,7 @@ import {
   type PeerAddress,
   type PeerRejection,
   type Progress,
+  SMALL_CLUSTER_NODES,
   type Witnessed,
 } from '../../wire/index.ts';
 import { type ClusterRecord, randomId } from '../records/identity.ts';
@@ -106,7 +107,7 @@ export class Formation {
     const isWaiting = hello.clusterId === NO_CLUSTER && hello.listHash !== '';
     if (isWaiting) this.#waiting.set(hello.name, 0);
     if (!this.#record) this.#maybeForm();
-    else if (isWaiting && this.#isFirstOf(this.#record))
+    else if (isWaiting && this.#sendsAtOnce(this.#record))
       this.#options.send(hello.name, this.#record);
   }
 
@@ -124,8 +125,9 @@ export class Formation {
     if (name !== undefined) send(name, this.#record);
   }
 
-  #isFirstOf({ nodes }: ClusterRecord): boolean {
-    return nodes[0]?.name === this.#options.self.name;
+  /** In a small cluster the copies cost nothing, and no node waits if one is lost. */
+  #sendsAtOnce({ nodes }: ClusterRecord): boolean {
+    return nodes.length <= SMALL_CLUSTER_NODES || nodes[0]?.name === this.#options.self.name;
   }
 
   /** Called when a peer has sent the record. Resolves with true once the record is durable here. */
@@ -226,7 +228,7 @@ export class Formation {
     await this.#options.persist(record);
     this.#record = record;
     this.#options.onFormed(record);
-    if (!this.#isFirstOf(record)) return;
+    if (!this.#sendsAtOnce(record)) return;
     for (const { name } of record.nodes) {
       if (name !== this.#options.self.name) this.#options.send(name, record);
     }
