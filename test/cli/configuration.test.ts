@@ -51,7 +51,7 @@ const LIMITS: Readonly<Record<keyof HttpLimits, readonly [what: string, beyond: 
   ],
   closeTimeoutMs: [
     'time that a stopping node gives to requests in flight',
-    'their connections are closed',
+    'writes that still wait are throttled after 2 s, and the rest gets an `InternalServerError` after 4 s',
   ],
 };
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { HotKeys } from '../../../src/base/monitor/index.ts';
 import { type Buggify, NEVER } from '../../../src/base/ports/index.ts';
 import {
   IndexFeeder,
@@ -106,7 +107,7 @@ async function feederOf(indexes: readonly SecondaryIndex[], buggify: Buggify = N
     led: () => [group],
     onPendingChange: () => {},
     onProposal: (listener: () => void) => proposals.push(listener),
-    monitor: { gatheredIndexSteps: 0 },
+    monitor: { gatheredIndexSteps: 0, hotKeys: new HotKeys(clock) },
   } as never as LocalNode;
   const feeder = new IndexFeeder(node, context);
 

@@ -39,7 +39,7 @@ function fitnessMetrics(node: Node, watched: Watched): readonly Metric[] {
     ),
     gauge(
       'flotilla_peer_round_trip_seconds',
-      'The slower round trips to each `peer` in the last seconds.',
+      'The slower round trips to each `peer` in the last seconds. Above twelve nodes, idle connections are left out.',
       trips,
     ),
   ];
