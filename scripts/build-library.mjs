@@ -81,14 +81,13 @@ async function bundleClient(at) {
     entryPoints: [at('tools/failover/index.js')],
     absWorkingDir: at('.'),
     plugins: [onlyUsed],
-    minifyWhitespace: true,
-    minifySyntax: true,
+    minify: true,
+    // Stack traces show the names of functions and classes.
+    keepNames: true,
     lineLimit: 160,
   };
   await bundle({ ...common, format: 'esm', outfile: at('client.mjs') });
   await bundle({ ...common, format: 'cjs', outfile: at('client.cjs') });
-  // An ES module would lose the names of its functions.
-  compact(at('client.cjs'));
   copyFileSync(at('tools/failover/index.d.ts'), at('client.d.cts'));
 }
 

@@ -342,13 +342,9 @@ test('wrong arguments are refused at once', () => {
   expect(() => withFailover(new DynamoDB(ANY), { endpoints: ['a:8000'] })).toThrow('not a:8000');
 });
 
-// The ES module is larger, since it keeps the names of its functions and variables.
-test.each([
-  ['client.cjs', 45_000],
-  ['client.mjs', 59_000],
-])('%s is small and loads no package', (file, bytesMax) => {
+test.each(['client.cjs', 'client.mjs'])('%s is small and loads no package', (file) => {
   const text = readFileSync(`dist/${file}`, 'utf8');
-  expect(text.length).toBeLessThan(bytesMax);
+  expect(text.length).toBeLessThan(45_000);
   expect(text).not.toMatch(/\b(require\(|import\(?|from)\s*"(?!node:)/);
 });
 
