@@ -89,7 +89,7 @@ function holdRounds(world: World, names: readonly string[]) {
     const { background } = nodeOf(world, name);
     const spend = background.spend.bind(background);
     background.spend = async (priority, bytes, isUrgent) => {
-      if (isHolding && bytes === READ_COST * background.sliceOf(STEP).bytes)
+      if (isHolding && priority === 'bulk' && bytes <= READ_COST * background.sliceOf(STEP).bytes)
         await new Promise<void>((go) => held.push(go));
       return spend(priority, bytes, isUrgent);
     };

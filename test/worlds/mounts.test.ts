@@ -450,7 +450,12 @@ it('shows the progress of a backup by the size of its tables', async () => {
   await one.fill('large', 200, 'x'.repeat(1_000));
   await world.settle(one.administration.run({ kind: 'create', name: 'all' }));
   store.mood = 'slow';
-  const copied = () => mapOf(world).tables.flatMap(({ copies }) => copies?.[0]?.parts ?? []);
+  const copied = () => {
+    const machine = world.leader(0)?.node?.replicas.controller?.machine;
+    return mapOf(world).tables.flatMap(
+      ({ id, copies }) => (copies?.[0] && machine?.copiedParts(id, copies[0].id)) ?? [],
+    );
+  };
   let samples = 0;
   for (; mapOf(world).backups?.jobs.length; await world.run(1_000)) {
     const share = copied().reduce((sum, { bytes }) => sum + bytes, 0) / 201_500;

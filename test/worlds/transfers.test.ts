@@ -197,7 +197,8 @@ describe('imports', () => {
     const arn = await begin('Import', importOf('in/', 'copy', INDEXED));
     store.mood = 'flaky';
     for (const items of [50, 310]) {
-      await world.until(() => (jobs()[0]?.counts.items ?? 0) >= items, 400_000);
+      // The flaky store lets one item a second through on the average, with pauses of minutes.
+      await world.until(() => (jobs()[0]?.counts.items ?? 0) >= items, 2_000_000);
       expect(mapOf(world).tables[0]?.status).toBe('CREATING');
       await killLeader();
     }

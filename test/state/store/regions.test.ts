@@ -149,6 +149,26 @@ test('[U10] the early expiry of a newer version leaves the item until its date, 
   expect([items(), group.keys]).toEqual([2, 2]);
 });
 
+test.each([
+  [8, 'old'],
+  [9, 'expired'],
+])(
+  '[U10] at level %i, a key whose expiry has overtaken its item serves the %s version until it is due',
+  async (level, value) => {
+    const group = await Group.serving();
+    group.replica.apply(0, { kind: 'raise-level', level });
+    group.receive('lease', 5, 'old');
+    group.expire('lease', 99);
+    group.receive('lease', 7, 'expired');
+    group.receive('lease', 6, 'between');
+    const held = group.replica.read(1, 1, stored('lease'))?.item;
+    expect(held && JSON.parse(utf8Text(itemJson(held))).v.S).toBe(value);
+    expect([group.versions, group.keys]).toEqual([{ lease: '- 7' }, 2]);
+    group.expire('lease', 100, DEFERRED);
+    expect([group.replica.machine.shard(1)?.items, group.keys]).toEqual([0, 1]);
+  },
+);
+
 test('[U2] [U3] a write is stamped above what it replaces and above the closed timestamp, even if it changes nothing', async () => {
   const group = await Group.serving();
   group.receive('seen', 500, 'a');

@@ -39,8 +39,8 @@ export const RECOVERED = 0;
 /** From level 6 on, this `feed` marks deferred expiries that this region tries again. No real feed has such an id. */
 export const DEFERRED = 2 ** 30;
 
-/** How a received change is handled. `cancel` drops a deferred expiry, and keeps its item. */
-type ChangeDecision = 'install' | 'defer' | 'cancel' | 'ignore';
+/** How a received change is handled. `cancel` drops a deferred expiry, and keeps its item. `serve` installs an item beside its deferred expiry. */
+type ChangeDecision = 'install' | 'defer' | 'cancel' | 'serve' | 'ignore';
 
 export const applyChanges: CommandKind<ApplyChangesCommand> = {
   kind: 'apply-changes',
@@ -91,16 +91,24 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
         verdict = retryVerdict(received, change.stored, isEarly, shard.settings, state);
       else if (isNewer(received, change.stored, threshold, state, group.layouts))
         verdict = isEarly ? 'defer' : 'install';
+      else if (
+        feed !== RECOVERED &&
+        supports(group.level, 'overtaken-items') &&
+        isOvertaken(received, change.stored, state)
+      )
+        verdict = 'serve';
       if (verdict !== 'ignore') newer.push({ received, change, shard, verdict });
     }
     // The commit of a transaction would overwrite the change with an effect that was computed before.
     const free = newer.filter(({ received }) => !ledger.holder(received.key));
     const writes: Write[] = [];
     for (const { received, change, shard, verdict } of free) {
-      if (verdict === 'install') {
+      if (verdict === 'install' || verdict === 'serve') {
+        const expiry = verdict === 'serve' ? tombstoneOf(received.key, state) : undefined;
         change.effect = received.item ? { kind: 'put', item: received.item } : { kind: 'delete' };
         if (feed !== RECOVERED) change.received = received;
         change.install(group, writes);
+        if (expiry) setTombstone(shard, received.key, expiry, group.changes, writes);
       } else {
         const tombstone = verdict === 'defer' ? { ...received, isDeferred: true } : undefined;
         setTombstone(shard, received.key, tombstone, group.changes, writes);
@@ -126,6 +134,17 @@ function isNewer(
 ): boolean {
   const held = tombstoneOf(received.key, state) ?? (value && versionOfItem(value, layouts));
   return held ? compareVersions(received, held) > 0 : received.timestamp > gcThreshold;
+}
+
+/** Whether the expiry of this item has arrived before it, and was deferred, so that an older version would be served until it is due (U10). */
+function isOvertaken(
+  { key, timestamp, item }: ReplicatedChange,
+  value: Uint8Array | undefined,
+  state: Reader,
+): boolean {
+  if (!item || !value || timestampIn(value) >= timestamp) return false;
+  const held = tombstoneOf(key, state);
+  return held?.isDeferred === true && held.timestamp === timestamp;
 }
 
 /** A table without peers has no region to agree with, and keeps the item unless a newer write had replaced it. */
