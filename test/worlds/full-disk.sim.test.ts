@@ -306,6 +306,9 @@ describe('a full disk', () => {
       fill(world, [name]);
       const others = NAMES.filter((other) => other !== name);
       for (let i = 0; i < 20; i++) {
+        // The node refuses the writes of the group that it leads, until it has handed it over.
+        if (i === 10)
+          await world.until(() => [1, 2, 3].every((id) => world.leader(id)?.name !== name));
         await world.settle(counters.addAll(1, others));
         // The last entry, and what flushes add, a few hundred bytes here.
         expect(memtableBytes(world, name)).toBeLessThan((512 + 1024 + 101 + 8) * KB);
