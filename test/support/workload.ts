@@ -141,6 +141,8 @@ export class Workload {
           }
         }
       }
+      // A real client learns at once that the process has died with its request, while this one has waited for its timeout.
+      if (world.machine(node).router !== router) continue;
       const took = world.time.now - startedAt;
       this.#slowest.set(node, Math.max(this.#slowest.get(node) ?? 0, took));
     }

@@ -137,6 +137,7 @@ describe('fail-over', () => {
       await world.run(1_000);
     });
     expect(workload.slowestOf(['n1', 'n2', 'n3'])).toBeLessThan(5_000);
+    expect(workload.longestGapMs).toBeLessThan(5_000);
   });
 
   test('[F20] leaders spread over the nodes again after a restart', async () => {
