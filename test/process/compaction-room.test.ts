@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { itemsOf } from '../fixtures/kept.ts';
 import { makeSmallFileSystem, type SmallFileSystem } from '../platform/lmdb/small-file-system.ts';
-import { compactAt, filesWithSecret, SECRET } from './compaction.ts';
+import { compactAt, filesWithSecret, SECRET, untilSpread } from './compaction.ts';
 import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
 
 const MIB = 1024 * 1024;
@@ -94,10 +94,7 @@ test('[E16] [L4] the plan leaves each process of a host its reserve', async ({ s
   const fileSystem = makeSmallFileSystem('compaction-host', 700) ?? skip();
   const more = ['--processes', '4', '--log-segment', '16'];
   const { cluster, node, put } = await withNode(fileSystem, within(fileSystem), ...more);
-  await until('all processes are members, and no group changes', async () => {
-    const { nodes, groups } = await cluster.status();
-    return nodes.length === 4 && groups.every(({ changing, leader }) => leader && !changing);
-  });
+  await untilSpread(cluster, 4);
   fileSystem.fill(305 * MIB);
   const { code, stderr } = await compactAt(node.httpPort).finished;
   expect(stderr).toMatch(/needs 320 MiB of free space/);

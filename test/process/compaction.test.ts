@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { compactAt, filesWithSecret, fillWithSecrets } from './compaction.ts';
+import { compactAt, filesWithSecret, fillWithSecrets, untilSpread } from './compaction.ts';
 import { type ClusterNode, call, FlotillaProcess, ProcessCluster, until } from './processes.ts';
 import { Writers } from './writers.ts';
 
@@ -58,10 +58,7 @@ test('[E16] a host with two processes is compacted, after a dry run, a wrong nam
     ]),
   );
   const port = first.httpPort;
-  await until('both processes are members, and no group changes', async () => {
-    const { nodes, groups } = await cluster.status();
-    return nodes.length === 2 && groups.every(({ changing, leader }) => leader && !changing);
-  });
+  await untilSpread(cluster, 2);
   const [dry, wrong] = await Promise.all([
     compactAt(port, 'n1', '--dry-run').finished,
     compactAt(port, 'n9').finished,

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { call, FlotillaProcess, type ProcessCluster } from './processes.ts';
+import { call, FlotillaProcess, type ProcessCluster, until } from './processes.ts';
 
 export const SECRET = 'a-secret-of-the-deleted-table';
 
@@ -43,5 +43,16 @@ export function filesWithSecret(directory: string): string[] {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
       throw error;
     }
+  });
+}
+
+/** A compaction is refused while members change, and that begins only a moment after the processes of a host have joined. */
+export async function untilSpread(cluster: ProcessCluster, processes: number): Promise<void> {
+  await until('each process leads a group, and no group changes', async () => {
+    const { groups } = await cluster.status();
+    const leaders = new Set(groups.map(({ leader }) => leader));
+    return (
+      leaders.size === processes && groups.every(({ changing, leader }) => leader && !changing)
+    );
   });
 }
