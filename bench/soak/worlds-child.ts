@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import type { Drawn, Outcome } from '../../src/sim/index.ts';
 import { SimRandom } from '../../src/sim/random.ts';
 import { SimBuggify } from '../../src/sim/run/buggify.ts';
+import { drawBackups } from '../../src/sim/run/drawn.ts';
 import type { ReleasedLevel } from '../../test/support/released.ts';
 import { releasedSoftware } from '../../test/support/released-software.ts';
 import { TRANSACTING } from '../../test/support/transacting.ts';
@@ -18,6 +19,7 @@ export interface WorldKind {
   readonly large: boolean;
   readonly bulk: boolean;
   readonly deletions: boolean;
+  readonly archives: boolean;
   /** The rare events that all worlds have, besides those of their seeds. */
   readonly sites: Drawn['buggify'];
   readonly midway: boolean;
@@ -70,8 +72,9 @@ process.on('SIGINT', () => {});
 process.stdout.on('error', () => process.exit(1));
 
 const { nodeHost, runWorld, runOutsideWorld, runRegionWorld, PRESENT } = await built();
+const kind = JSON.parse(process.argv[2] ?? '') as WorldKind;
 const { minutes, transactions, large, bulk, deletions, sites, midway, regions, released, build } =
-  JSON.parse(process.argv[2] ?? '') as WorldKind;
+  kind;
 const builds = {
   ...(released && { released: await releasedSoftware(released, PRESENT) }),
   ...(build && { software: await releasedSoftware(build, PRESENT) }),
@@ -92,10 +95,10 @@ for await (const line of createInterface({ input: process.stdin })) {
   }
   const options = { seed, nodes, minutes, host: nodeHost(), ...builds };
   const report = await (line.endsWith('outside')
-    ? runOutsideWorld(options)
+    ? runOutsideWorld({ ...options, sites })
     : runWorld({
         ...options,
-        drawn: sites.length > 0 ? { ...drawn, buggify: sitesOf(seed) } : drawn,
+        drawn: sites.length > 0 ? { ...drawn, ...archivesOf(seed), buggify: sitesOf(seed) } : drawn,
       }));
   const { outcome, wrong, simulatedMs, trace, occurred } = report;
   const happened = [...occurred].filter(([, count]) => count > 0);
@@ -109,6 +112,12 @@ for await (const line of createInterface({ input: process.stdin })) {
     occurred: happened,
   };
   console.log(JSON.stringify(result));
+}
+
+/** A world that has a store keeps its moods. */
+function archivesOf(seed: number): Partial<Drawn> {
+  const { storeMoods = BULK.storeMoods } = drawBackups(new SimRandom(seed, 'backups'));
+  return kind.archives ? { storeMoods, hasTransfers: true } : {};
 }
 
 function sitesOf(seed: number): Drawn['buggify'] {

@@ -7,6 +7,7 @@
  * `--transactions` most requests are transactions, from the beginning on. With `--large` all worlds have large items, not one in four.
  * With `--bulk` all worlds have imports, restores and backfills. With `--gathered` all worlds gather the changes for global indexes at any rate.
  * With `--as-if-large` all worlds take the paths of a large cluster: batches, gathered maps, tiny messages, rosters in two files and quiet links.
+ * With `--shared-archive` all worlds have archives and exports, whose work the nodes share however small it is, and some tasks are late.
  * With `--deletions` all worlds delete tables and indexes, and create them again.
  * With `--backups` the seeds of worlds without backups are skipped, and do not count. With `--outside` all worlds have wrong clocks, stores
  * and directories, which one in seven has without any of these flags. With `--regions` all worlds are three regions with a global table.
@@ -39,6 +40,10 @@ const AS_IF_LARGE = [
   'controller: small messages',
   'node: the roster counts as large',
   'link: quiet in a small cluster',
+] as const;
+const SHARED_ARCHIVE = [
+  'jobs: all work of the archive is shared',
+  'jobs: a task of the archive is late',
 ] as const;
 /** Only few worlds take these paths. In a run with many seeds, each of them should occur. */
 const RARE = [
@@ -100,6 +105,7 @@ export async function worlds(): Promise<boolean> {
       deletions: { type: 'boolean', default: false },
       gathered: { type: 'boolean', default: false },
       'as-if-large': { type: 'boolean', default: false },
+      'shared-archive': { type: 'boolean', default: false },
       midway: { type: 'boolean', default: false },
       released: { type: 'boolean', default: false },
       'never-upgraded': { type: 'boolean', default: false },
@@ -120,7 +126,12 @@ export async function worlds(): Promise<boolean> {
     large: values.large,
     bulk: values.bulk,
     deletions: values.deletions,
-    sites: [...(values.gathered ? GATHERED : []), ...(values['as-if-large'] ? AS_IF_LARGE : [])],
+    archives: values['shared-archive'],
+    sites: [
+      ...(values['shared-archive'] ? SHARED_ARCHIVE : []),
+      ...(values.gathered ? GATHERED : []),
+      ...(values['as-if-large'] ? AS_IF_LARGE : []),
+    ],
     midway: values.midway,
     regions: values.regions,
     released: values.released && !values['never-upgraded'] ? level : undefined,
@@ -137,6 +148,7 @@ export async function worlds(): Promise<boolean> {
       'deletions',
       'gathered',
       'as-if-large',
+      'shared-archive',
       'outside',
       'regions',
     ] as const

@@ -46,6 +46,8 @@ export const BUGGIFY_SITES = [
   'router: items are prepared singly',
   'group: the node is busy',
   'jobs: changes for indexes are gathered',
+  'jobs: all work of the archive is shared',
+  'jobs: a task of the archive is late',
   'controller: reports are gathered',
   'controller: maps are gathered',
   'controller: small messages',

@@ -141,7 +141,7 @@ export function runsToMerge({ bases, runs }: Pick<ArchiveIndex, 'bases' | 'runs'
   return due;
 }
 
-/** The name prefixes of all files that an index references. */
+/** The name prefixes of all files that an index references, except for the data files of joined runs. */
 export function ownersOf({ bases, runs }: ArchiveIndex): string[] {
   return [...bases, ...runs].map(({ owner }) => owner);
 }

@@ -211,6 +211,11 @@ export class DraftFolder extends Folder {
     return done;
   }
 
+  /** Takes over files that another node has written for the same work. */
+  adopt(files: readonly FileRef[]): void {
+    for (const { name } of files) this.#writes.push({ name, done: Promise.resolve() });
+  }
+
   /** Exempts the files written so far from `discard`, since other files may now reference them. */
   keep(): void {
     this.#writes = [];

@@ -162,6 +162,8 @@ export interface Run {
   readonly bytes: number;
   readonly firstStamp: number;
   readonly lastStamp: number;
+  /** Set, from level 9 on, if nodes have shared the writing. Its data files then have other owners, which only its list names. */
+  readonly isJoined?: true | undefined;
 }
 
 /** The archive of one table. */

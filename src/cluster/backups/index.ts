@@ -77,6 +77,7 @@ export {
   type Window,
 } from './format.ts';
 export { GuardedStore, STORE_ABSENT } from './guarded-store.ts';
+export { chainsOf, joinedRun, piecesOfMerge } from './joined-runs.ts';
 export { MemoryStore } from './memory-store.ts';
 export {
   filesOfSource,
@@ -100,6 +101,8 @@ export {
   filesOf,
   hashOf,
   type KeyVersion,
+  listOf,
+  type RunPiece,
   RunWriter,
   readRun,
   withoutTable,

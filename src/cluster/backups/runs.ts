@@ -33,6 +33,11 @@ export interface KeyVersion {
   readonly item: Uint8Array;
 }
 
+/** Sorted files that are in the store, and in no list yet. */
+export interface RunPiece extends Pick<Run, 'bytes' | 'firstStamp' | 'lastStamp'> {
+  readonly files: readonly DataFile[];
+}
+
 const TABLE_ID_BYTES = 4;
 const HASH_BYTES = 8;
 /** A list of more files than this is a file of its own. */
@@ -137,9 +142,15 @@ export class RunWriter {
   async files(): Promise<FileList> {
     await this.#close();
     await this.#upload;
-    return this.#files.length > INLINE_FILES_MAX
-      ? this.#folder.putDocument(this.#owner, this.#files)
-      : [...this.#files];
+    return listOf(this.#folder, this.#owner, this.#files);
+  }
+
+  /** Like {@link run}, for files that will be listed together with others. */
+  async piece(): Promise<RunPiece> {
+    await this.#close();
+    await this.#upload;
+    const { bytes, firstStamp, lastStamp } = this.totals;
+    return { files: [...this.#files], bytes, firstStamp, lastStamp };
   }
 
   async run(): Promise<Run> {
@@ -191,6 +202,14 @@ export class RunWriter {
     // The next call reports a failure. There may be none, if the work is abandoned.
     this.#upload.catch(() => {});
   }
+}
+
+export async function listOf(
+  folder: Folder,
+  owner: string,
+  files: readonly DataFile[],
+): Promise<FileList> {
+  return files.length > INLINE_FILES_MAX ? folder.putDocument(owner, files) : [...files];
 }
 
 export async function filesOf(folder: Folder, list: FileList): Promise<readonly DataFile[]> {

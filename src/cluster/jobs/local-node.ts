@@ -24,7 +24,7 @@ import type {
   Shard,
 } from '../../state/store/index.ts';
 import type { Range } from '../../storage/engine/index.ts';
-import type { BucketQuestion, BucketView } from '../node/index.ts';
+import type { ArchiveTasks, BucketQuestion, BucketView } from '../node/index.ts';
 
 /** The node that the jobs run on, as they see it. `Node` in node/ has all of this. */
 export interface LocalNode {
@@ -70,6 +70,7 @@ export interface LocalNode {
     look: (question: BucketQuestion) => Promise<BucketView>;
     ask(node: NodeName, question: BucketQuestion): Promise<BucketView>;
   };
+  readonly archiveTasks: Pick<ArchiveTasks, 'worker' | 'ask' | 'survey'>;
   /** See `Continuity` in node/. */
   readonly continuity: { isKnown: boolean; ask(nodes: readonly NodeName[]): Promise<void> };
   /**

@@ -28,6 +28,17 @@ export { quarantineAll } from './records/lost-engine.ts';
 export { readRoster } from './records/roster.ts';
 export { StartError } from './records/start-error.ts';
 export { type Consent, forgetNodes } from './repair/forget.ts';
+export {
+  type ArchiveTask,
+  type ArchiveTasks,
+  type ArchiveWorker,
+  type ReportedSegment,
+  type SurveyRequest,
+  type SurveyResponse,
+  TASK_POLL_MS,
+  type TaskRequest,
+  type TaskState,
+} from './rpc/archive-tasks.ts';
 export type { BucketQuestion, BucketView } from './rpc/bucket-views.ts';
 export type { Absence } from './status/answers.ts';
 export type { CopyProgress } from './status/copies.ts';

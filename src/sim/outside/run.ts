@@ -1,8 +1,10 @@
+import type { BuggifySite } from '../../base/ports/index.ts';
 import { definitionFor } from '../backups/ledger.ts';
 import { SimStore } from '../backups/sim-store.ts';
 import { InvariantError } from '../check/raft-invariants.ts';
 import { countIn } from '../counts.ts';
 import { SimRandom } from '../random.ts';
+import { SimBuggify } from '../run/buggify.ts';
 import { isDone, Requests } from '../run/requests.ts';
 import type { Outcome, Report, RunOptions } from '../run/run.ts';
 import { World } from '../world.ts';
@@ -16,6 +18,8 @@ export const MISHAP_KINDS = Object.keys(MISHAPS) as readonly MishapKind[];
 export interface OutsideOptions extends Omit<RunOptions, 'faults' | 'drawn' | 'released'> {
   /** The external faults that may be drawn. By default, these are all. */
   readonly mishaps?: readonly MishapKind[] | undefined;
+  /** The rare events that happen inside the cluster. By default, none does. */
+  readonly sites?: readonly BuggifySite[] | undefined;
 }
 
 export interface OutsideReport extends Omit<Report, 'drawn'> {
@@ -53,6 +57,7 @@ export async function runOutsideWorld(options: OutsideOptions): Promise<OutsideR
     software,
     store,
     thresholds: THRESHOLDS,
+    buggify: new SimBuggify(new SimRandom(seed, 'buggify'), options.sites ?? []).ask,
     isStrict: true,
     onHappening: options.onHappening,
   });

@@ -50,6 +50,8 @@ const ONCE_IN: Readonly<Record<BuggifySite, number>> = {
   'router: items are prepared singly': 10,
   'group: the node is busy': 40,
   'jobs: changes for indexes are gathered': 1,
+  'jobs: all work of the archive is shared': 1,
+  'jobs: a task of the archive is late': 40,
   'controller: reports are gathered': 1,
   'controller: maps are gathered': 2,
   'controller: small messages': 2,

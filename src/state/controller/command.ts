@@ -452,6 +452,8 @@ type BackupCommand =
       readonly from: string | undefined;
       readonly set?: Pick<TransferJob, 'checkpoint' | 'counts' | 'done' | 'problems'>;
       readonly source?: RestoreSource | undefined;
+      /** With `shared-exports`, it may come with the `source` of an export, whose shares the nodes then take. */
+      readonly listing?: ImportSharing['listing'];
       readonly end?: TransferEnd | undefined;
       readonly time: number;
     }

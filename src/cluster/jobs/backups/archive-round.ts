@@ -41,7 +41,6 @@ import {
   putBase,
   RECOVERY_DAYS_MAX,
   type Run,
-  RunWriter,
   randomHex,
   type Timeline,
   timeText,
@@ -57,12 +56,15 @@ import type { LocalNode } from '../local-node.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
 import { firstDatedAfter } from './archive-time.ts';
 import type { GroupSurvey } from './group-survey.ts';
-import { type Allowance, type Drained, drainJournals, skipJournals } from './journal-drain.ts';
+import { type Allowance, type Drained, skipJournals } from './journal-drain.ts';
 import type { SettingsChanges } from './settings-log.ts';
 import { SettingsSteps } from './settings-steps.ts';
+import type { SharedDrain } from './shared-drain.ts';
+import { allEnded } from './task-dispatcher.ts';
+import { DRAINS_MAX } from './task-worker.ts';
 
-/** The maximum number of tables that are read and uploaded concurrently. */
-const TABLES_MAX = 4;
+/** The maximum number of tables that are read and uploaded concurrently, however many nodes share the work. */
+const TABLES_MAX = 64;
 
 /** A result of the work between rounds: a merged run that replaces its inputs, or the owner of a damaged file. */
 export type Finding = { readonly archive: number } & (
@@ -86,6 +88,7 @@ export interface RoundInput {
   /** The timestamps that the cluster's time has skipped or repeated. */
   readonly gaps: readonly Window[];
   readonly allowance: Allowance;
+  readonly drain: SharedDrain;
   /** Returns a name prefix for new files. They are not garbage-collected until the round has ended. */
   readonly newOwner: (kind: string) => string;
 }
@@ -137,9 +140,9 @@ export class ArchiveRound {
   }
 
   async run(): Promise<ArchiveSnapshot & { readonly pointer: ArchivePointer }> {
-    const { before, map } = this.#input;
+    const { before, map, drain } = this.#input;
     const known = new Map(before.head?.tables.map((entry) => [entry.id, entry]));
-    const turns = new Semaphore(TABLES_MAX);
+    const turns = new Semaphore(Math.min(TABLES_MAX, Math.max(DRAINS_MAX, drain.nodes)));
     const tasks: Promise<ArchivedTable | undefined>[] = [];
     for (const table of map.tables) {
       const { archive } = table;
@@ -160,9 +163,7 @@ export class ArchiveRound {
           ),
         ),
       );
-    // No upload may outlast the round, after which its files count as garbage.
-    await Promise.allSettled(tasks);
-    const tables = (await Promise.all(tasks)).flatMap((entry) => entry ?? []);
+    const tables = (await allEnded(tasks)).flatMap((entry) => entry ?? []);
 
     const { settings, file } = await this.#settings();
     const head: Head = {
@@ -224,6 +225,7 @@ export class ArchiveRound {
       this.#steps.ofTable(archive.id, old, definition),
       resolvedTo,
       isCopiedHere ? copy.after : undefined,
+      table.shards,
     );
     const resolved = unfinished ?? survey.resolved(table, archive);
     let obstacle =
@@ -326,15 +328,14 @@ export class ArchiveRound {
     old: ArchiveIndex,
     resolvedTo: number,
     pending: number | undefined,
+    shards: Table['shards'] = [],
   ) {
-    const { survey, allowance, newOwner } = this.#input;
+    const { survey, allowance, drain, newOwner } = this.#input;
     let index = this.#withGaps(this.#withFindings(id, old, resolvedTo), groups, resolvedTo);
-    const newWriter = () =>
-      new RunWriter(this.#folder, newOwner('run'), this.#context.thresholds.backupFileBytes);
     const segments = groups.length > 0 ? survey.segmentsOf(id) : [];
     const { runs, positions, lostUpTo, silent, isCutShort } = needsChanges(index, pending)
-      ? await drainJournals(this.#context, segments, newWriter, allowance)
-      : skipJournals(segments);
+      ? await drain.drain(id, segments, shards, allowance, { folder: this.#folder, newOwner })
+      : { ...skipJournals(segments), runs: [] };
     for (const position of positions) this.positions.push(position);
     if (runs.length > 0) index = { ...index, runs: [...index.runs, ...runs] };
     if (lostUpTo > index.lostUpTo)

@@ -14,8 +14,9 @@ export class ArchiveScrubber extends JobBase {
     return this.#scrubber.isDue && this.findings.length === 0;
   }
 
-  async pass({ name, head, indexes }: ArchiveSnapshot): Promise<void> {
-    if (!head) return;
+  /** Resolves with the bytes of the data files that it has read. */
+  async pass({ name, head, indexes }: ArchiveSnapshot): Promise<number> {
+    if (!head) return 0;
     const { backups, claim } = this.context;
     const folder = new Folder(backups.catalogue.access, archiveFolder(name));
     const sets: (FileSet & { readonly archive: number })[] = [
@@ -33,6 +34,7 @@ export class ArchiveScrubber extends JobBase {
       const error = damage.get(key);
       return error ? { archive, damaged: key, problem: error.message } : [];
     });
+    return this.#scrubber.bytesRead;
   }
 
   /** Must be called with the findings that a committed round was given. */

@@ -1,8 +1,8 @@
-import type { ClusterMap } from '../../../state/controller/index.ts';
 import {
   type ArchiveIndex,
   archiveFolder,
   Folder,
+  filesOf,
   headsFolder,
   ownerOf,
   ownerOfCopy,
@@ -47,17 +47,24 @@ export class ArchiveSweeper extends JobBase {
       ...[head.settings, ...head.tables.map(({ index }) => index)].map((file) =>
         ownerOf(file.name),
       ),
-      ...[...indexes.values()].flatMap(ownersOf),
       ...map.tables.flatMap(({ copies = [] }) => copies.map(ownerOfCopy)),
       ...this.#writer.owners(),
     ]);
-    for (const owner of await ownersInUse(files, map)) used.add(owner);
+    const inUse = [...indexes.values()];
+    // Restores and exports may have begun with any earlier head.
+    for (const source of sourcesIn(map, files.path)) {
+      if (!('index' in source)) continue;
+      used.add(ownerOf(source.index.name));
+      inUse.push(await files.getDocument<ArchiveIndex>(source.index));
+    }
+    for (const owner of inUse.flatMap(ownersOf)) used.add(owner);
+    const joined = await joinedFilesOf(files, inUse);
     // A head that was never committed may sort after the committed one, and must not outlive its files.
     const unused = oldHeads
       .filter((one) => one !== pointer.head)
       .map((one) => `${heads.path}/${one}`);
     for await (const file of files.names())
-      if (!used.has(ownerOf(file))) unused.push(`${files.path}/${file}`);
+      if (!used.has(ownerOf(file)) && !joined.has(file)) unused.push(`${files.path}/${file}`);
     for (const path of this.garbage.ripe(unused)) {
       if (!this.node.leadsController) return;
       await backups.catalogue.access.store.delete(path);
@@ -65,13 +72,14 @@ export class ArchiveSweeper extends JobBase {
   }
 }
 
-/** The owners of the files that restores and exports are reading. These may have begun with any earlier head. */
-async function ownersInUse(files: Folder, map: ClusterMap): Promise<string[]> {
-  const owners: string[][] = [];
-  for (const source of sourcesIn(map, files.path)) {
-    if (!('index' in source)) continue;
-    const index = await files.getDocument<ArchiveIndex>(source.index);
-    owners.push([ownerOf(source.index.name), ...ownersOf(index)]);
-  }
-  return owners.flat();
+/** The names of the data files of joined runs. Other files of the same owners are receipts, or come from attempts that were given up (P22). */
+async function joinedFilesOf(
+  folder: Folder,
+  indexes: readonly ArchiveIndex[],
+): Promise<ReadonlySet<string>> {
+  const runs = indexes.flatMap((index) => index.runs.filter(({ isJoined }) => isJoined));
+  const names = new Set<string>();
+  for (const { files } of new Map(runs.map((run) => [run.owner, run])).values())
+    for (const { name } of await filesOf(folder, files)) names.add(name);
+  return names;
 }

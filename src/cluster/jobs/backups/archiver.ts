@@ -8,18 +8,23 @@ import {
   CONTROLLER_GROUP,
   isCopied,
 } from '../../../state/controller/index.ts';
-import type { AcknowledgedPosition, ArchiveState } from '../../../state/store/index.ts';
-import { type ArchivedTable, isDoneIn, nextSecond, randomHex } from '../../backups/index.ts';
+import type { AcknowledgedPosition } from '../../../state/store/index.ts';
+import { type ArchivedTable, nextSecond, randomHex } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
 import { ArchiveRound, isExpired } from './archive-round.ts';
 import { ArchiveScrubber } from './archive-scrubber.ts';
 import { type ArchiveSnapshot, hasResolved, loadArchive } from './archive-snapshot.ts';
 import { ArchiveSweeper } from './archive-sweeper.ts';
 import { judged, UNCERTAIN } from './archive-time.ts';
 import { ClockWatch } from './clock-watch.ts';
-import { GroupSurvey } from './group-survey.ts';
+import { type GroupSurvey, surveyGroups } from './group-survey.ts';
 import { RunMerger } from './run-merger.ts';
 import { SettingsLog } from './settings-log.ts';
+import { SharedDrain } from './shared-drain.ts';
+import { TaskDispatcher } from './task-dispatcher.ts';
+import { TaskWorker } from './task-worker.ts';
 
 /** After a round that has left a table behind, as while a shard moves, the next one comes after this fraction of the interval. */
 const RETRY_SHARE = 1 / 5;
@@ -36,10 +41,14 @@ const FAILURES_MAX = 3;
 /**
  * On the controller's leader: keeps the archives of the tables that have point-in-time recovery (P5, P6). Each round closes a timestamp in
  * the groups, moves their records to the store, writes a head, and has the controller commit it. Only then do the groups learn that they
- * may trim. Between rounds, small runs are merged, files are checked, and unused ones are deleted.
+ * may trim. Between rounds, small runs are merged, files are checked, and unused ones are deleted. All nodes share the reading and
+ * writing of records.
  */
 export class Archiver extends JobBase {
-  readonly #merger = new RunMerger(this.node, this.context);
+  readonly #worker = new TaskWorker(this.node, this.context);
+  readonly #dispatcher = new TaskDispatcher(this.node, this.context, this.#worker);
+  readonly #drain = new SharedDrain(this.context, this.#dispatcher, this.#worker);
+  readonly #merger = new RunMerger(this.node, this.context, this.#dispatcher, this.#worker);
   readonly #scrubber = new ArchiveScrubber(this.node, this.context);
   readonly #sweeper = new ArchiveSweeper(this.node, this.context, {
     committed: () => this.#committed,
@@ -61,7 +70,13 @@ export class Archiver extends JobBase {
   /** The owners of the files that the round in progress is writing. */
   #owners: string[] = [];
 
+  constructor(node: LocalNode, context: JobContext) {
+    super(node, context);
+    node.archiveTasks.worker = this.#worker;
+  }
+
   run(changed?: readonly Table[]): void {
+    if (!changed) this.#worker.expire();
     const { map, leadsController, monitor, clusterClock } = this.node;
     const hasNewSettings = this.#settings.note(map, clusterClock.now());
     if (!map.backups) return;
@@ -82,7 +97,7 @@ export class Archiver extends JobBase {
     if (this.#sweeper.garbage.isDue) runner.begin('garbage', () => this.#sweeper.sweep());
     if (this.#scrubber.isDue && committed.head.tables.length > 0)
       runner.begin('scrub', async () => {
-        await this.#scrubber.pass(committed);
+        this.#dispatcher.charge(await this.#scrubber.pass(committed));
         if (this.#scrubber.findings.length > 0) this.#expedite(QUICK_ROUNDS);
       });
   }
@@ -198,6 +213,8 @@ export class Archiver extends JobBase {
     const jumps = time === undefined ? [] : this.#clockWatch.gaps;
     const allowance = { bytes: this.#allowance };
     this.#owners = [];
+    this.#dispatcher.beginRound();
+    this.#drain.keepOnly(before.indexes);
     const newOwner = (kind: string) => {
       const owner = `${kind}-${randomHex(client.random, 8)}`;
       this.#owners.push(owner);
@@ -215,6 +232,7 @@ export class Archiver extends JobBase {
       confirmed: clusterClock.confirmed() ?? 0,
       gaps: [...jumps, ...ahead],
       allowance,
+      drain: this.#drain,
       newOwner,
     });
     const next = await round.run().catch(async (error: unknown) => {
@@ -295,8 +313,8 @@ export class Archiver extends JobBase {
   }
 
   /**
-   * Closes a timestamp in each group, and then queries the group's state. The timestamp is not below that of any group, so that a restore to
-   * the latest time misses nothing. A time that is uncertain goes into no timestamp.
+   * The timestamp that the groups close is not below that of any group, so that a restore to the latest time misses nothing. A time that is
+   * uncertain goes into no timestamp.
    */
   async #survey(map: ClusterMap, before: ArchiveSnapshot): Promise<GroupSurvey> {
     const { client } = this.context;
@@ -308,19 +326,14 @@ export class Archiver extends JobBase {
       ? Math.max(fromMs(clusterClock.now()), this.#highestTimestamp + 1)
       : 0;
     const rewinds = (mayRewind && before.head && !hasResolved(before)) || undefined;
-    const states = new Map<GroupId, ArchiveState>();
-    const ask = async (group: GroupId) => {
-      const acknowledged = this.#acknowledged.get(group) ?? [];
-      if (
-        !(await isDoneIn(client, group, { kind: 'close-timestamp', stamp, acknowledged, rewinds }))
-      )
-        return;
-      this.#acknowledged.delete(group);
-      const reply = await client.askLeader({ kind: 'archive-state', group });
-      if (reply?.kind === 'archive-state') states.set(group, reply);
-    };
-    await Promise.all(Array.from(archivingGroups(map), ask));
-    const survey = new GroupSurvey(states);
+    const groups = Array.from(archivingGroups(map), (group) => ({
+      group,
+      acknowledged: this.#acknowledged.get(group) ?? [],
+    }));
+    const inBatches = supports(map.level, 'shared-archives');
+    const survey = await surveyGroups(this.node, client, { stamp, groups }, { rewinds, inBatches });
+    for (const group of this.#acknowledged.keys())
+      if (survey.has(group)) this.#acknowledged.delete(group);
     this.#highestTimestamp = Math.max(stamp, survey.highestTimestamp);
     return stamp === 0 ? survey.withObstacle(UNCERTAIN) : survey;
   }

@@ -1,21 +1,30 @@
+import { invariant } from '../../../base/invariant/index.ts';
+import type { DataFile } from '../../../state/controller/index.ts';
 import { ALL_HASHES } from '../../../state/item/index.ts';
 import {
   archiveFolder,
+  chainsOf,
   DamagedError,
   DraftFolder,
-  merged,
+  filesOf,
+  joinedRun,
+  listOf,
+  piecesOfMerge,
   type Run,
-  RunWriter,
+  type RunPiece,
   randomHex,
-  readRun,
   runsToMerge,
 } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
 import type { Finding } from './archive-round.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
+import { allEnded, type Destination, type TaskDispatcher } from './task-dispatcher.ts';
+import { MERGES_MAX, type TaskWorker } from './task-worker.ts';
 
-/** The maximum number of concurrent merges, which is enough to keep up with the rounds. Each has one file of each of its inputs in memory. */
-const MERGES_MAX = 3;
+/** A task merges the records of at least this many data files, unless the whole merge has fewer. */
+const PIECE_FILES = 4;
 
 interface Merge {
   /** The name of the cluster's archive, and the id of the table's. */
@@ -24,26 +33,45 @@ interface Merge {
   readonly inputs: readonly Run[];
 }
 
+interface Begun extends Merge {
+  /** The owners of the files of all its attempts. */
+  readonly owners: string[];
+  result?: Finding;
+}
+
 /** Merges the small runs of archives between the rounds. Each round adds a run to every table that has changed, and commits all merges that are done. */
 export class RunMerger extends JobBase {
   #due: Merge[] = [];
-  /** The merges that have begun and are not committed yet, by the owners of their files. */
-  readonly #begun = new Map<string, Merge & { result?: Finding }>();
+  /** The merges that have begun and are not committed yet. */
+  readonly #begun = new Set<Begun>();
+  readonly #dispatcher: TaskDispatcher;
+  readonly #worker: TaskWorker;
+
+  constructor(
+    node: LocalNode,
+    context: JobContext,
+    dispatcher: TaskDispatcher,
+    worker: TaskWorker,
+  ) {
+    super(node, context);
+    this.#dispatcher = dispatcher;
+    this.#worker = worker;
+  }
 
   /** The owners whose files must not be garbage-collected. */
   get owners(): Iterable<string> {
-    return this.#begun.keys();
+    return [...this.#begun].flatMap(({ owners }) => owners);
   }
 
   get results(): Finding[] {
-    return [...this.#begun.values()].flatMap(({ result }) => result ?? []);
+    return [...this.#begun].flatMap(({ result }) => result ?? []);
   }
 
   /** Must be called with each head that is committed, and with the results that its round was given. */
   committed({ name, indexes }: ArchiveSnapshot, results: readonly Finding[]): void {
     const taken = new Set<Finding | undefined>(results);
-    for (const [owner, { result }] of this.#begun) if (taken.has(result)) this.#begun.delete(owner);
-    const busy = new Set([...this.#begun.values()].flatMap(({ inputs }) => inputs));
+    for (const merge of this.#begun) if (taken.has(merge.result)) this.#begun.delete(merge);
+    const busy = new Set([...this.#begun].flatMap(({ inputs }) => inputs));
     // The tables with the most runs are at the end, and are merged first.
     this.#due = [...indexes]
       .sort(([, a], [, b]) => a.runs.length - b.runs.length)
@@ -54,7 +82,8 @@ export class RunMerger extends JobBase {
           inputs,
         })),
       );
-    for (let i = 0; i < MERGES_MAX && this.#due.length > 0; i++)
+    const mergesMax = Math.max(MERGES_MAX, this.#dispatcher.nodes);
+    for (let i = 0; i < mergesMax && this.#due.length > 0; i++)
       this.context.runner.begin(`merges ${i}`, () => this.#work());
   }
 
@@ -65,33 +94,77 @@ export class RunMerger extends JobBase {
 
   async #merge(due: Merge): Promise<void> {
     const { name, archive, inputs } = due;
-    const { backups, client, thresholds, runner } = this.context;
+    const { backups, client } = this.context;
     const folder = new DraftFolder(backups.catalogue.access, archiveFolder(name));
-    const owner = `run-${randomHex(client.random, 8)}`;
-    const merge: Merge & { result?: Finding } = { ...due };
-    this.#begun.set(owner, merge);
+    const merge: Begun = { ...due, owners: [] };
+    const newOwner = (kind: string) => {
+      const owner = `${kind}-${randomHex(client.random, 8)}`;
+      merge.owners.push(owner);
+      return owner;
+    };
+    this.#begun.add(merge);
+    const lists: (readonly DataFile[])[] = [];
     try {
-      const writer = new RunWriter(folder, owner, thresholds.backupFileBytes);
-      for await (const records of merged(
-        inputs.map(({ files }) => readRun(folder, [files], ALL_HASHES)),
-      )) {
-        if (!this.node.leadsController) return;
-        await writer.add(records);
-        await runner.spend(
-          'bulk',
-          records.reduce((sum, { key, item }) => sum + key.length + item.length, 0),
-        );
-      }
-      merge.result = { archive, inputs, output: await writer.run() };
+      for (const { files } of inputs) lists.push(await filesOf(folder, files));
+      const bytes = inputs.reduce((sum, run) => sum + run.bytes, 0);
+      const output = await (this.#dispatcher.shares(bytes)
+        ? this.#together(lists, bytes, { folder, newOwner })
+        : this.#alone(lists, { folder, newOwner }));
+      merge.result = { archive, inputs, output };
       folder.keep();
     } catch (error) {
+      if (!this.node.leadsController) return;
+      // Only what this node has read itself counts as damaged.
       const damaged =
-        error instanceof DamagedError && inputs.find((run) => error.file.includes(run.owner));
+        error instanceof DamagedError &&
+        inputs.find(
+          ({ owner }, i) =>
+            error.file.includes(owner) || lists[i]?.some((file) => error.file.endsWith(file.name)),
+        );
       if (damaged) merge.result = { archive, damaged: damaged.owner, problem: error.message };
       throw error;
     } finally {
-      if (!merge.result) this.#begun.delete(owner);
+      if (!merge.result) this.#begun.delete(merge);
       await folder.discard();
     }
+  }
+
+  async #alone(
+    inputs: readonly (readonly DataFile[])[],
+    { folder, newOwner }: Destination,
+  ): Promise<Run> {
+    const owner = newOwner('run');
+    const task = { kind: 'merge', inputs, range: ALL_HASHES } as const;
+    const isWanted = () => this.node.leadsController;
+    const [piece] = (await this.#worker.perform(task, folder, owner, isWanted)).pieces;
+    invariant(piece !== undefined, 'a merge has no result');
+    return { owner, ...piece, files: await listOf(folder, owner, piece.files) };
+  }
+
+  /** `bytes` is the size of the records, and the lists have only that of the compressed files. */
+  async #together(
+    inputs: readonly (readonly DataFile[])[],
+    bytes: number,
+    destination: Destination,
+  ): Promise<Run> {
+    const expansion = bytes / inputs.flat().reduce((sum, file) => sum + file.bytes, 0);
+    const bytesMin = (PIECE_FILES * this.context.thresholds.backupFileBytes) / expansion;
+    const left = piecesOfMerge(inputs, bytesMin);
+    const written: RunPiece[] = [];
+    const work = async () => {
+      try {
+        for (let next = left.pop(); next; next = left.pop()) {
+          const task = { kind: 'merge', inputs: next.inputs, range: next.range } as const;
+          const assignment = { task, bytes: expansion * next.bytes };
+          written.push(...(await this.#dispatcher.run(assignment, destination)).pieces);
+        }
+      } finally {
+        left.length = 0;
+      }
+    };
+    await allEnded(Array.from({ length: Math.min(left.length, this.#dispatcher.nodes) }, work));
+    const [chain, ...others] = chainsOf(written);
+    invariant(chain !== undefined && others.length === 0, 'the pieces of a merge overlap');
+    return joinedRun(destination.folder, destination.newOwner('run'), chain);
   }
 }

@@ -38,6 +38,8 @@ interface Progress {
  * checksums of all documents and of some data files, usually those of new sets first.
  */
 export class StoreScrubber {
+  /** The size of the data files whose turn it was in the last pass. */
+  bytesRead = 0;
   readonly #context: JobContext;
   #progress = new Map<string, Progress>();
   #pass = 0;
@@ -81,6 +83,7 @@ export class StoreScrubber {
         });
       }
     } finally {
+      this.bytesRead = PASS_BYTES - left.bytes;
       const passes = Math.max(1, this.#cost / PASS_BYTES);
       this.#passAt = clock.monotonic() + passes * PASS_INTERVALS * thresholds.archiveMs;
     }

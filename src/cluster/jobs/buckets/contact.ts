@@ -1,9 +1,9 @@
-import { invariant } from '../../../base/invariant/index.ts';
-import type { ImportPlan, TransferRequest } from '../../backups/index.ts';
+import type { TransferRequest } from '../../backups/index.ts';
 import { STALLED_MS } from '../backups/store-waits.ts';
+import { findMark } from './export-writer.ts';
 import type { TransferTask } from './transfer-task.ts';
 
-/** Tests whether the backup store and the bucket of an import answer this node. A reader that gets no answers must not keep its share (P8). */
+/** Tests whether the backup store and the bucket of a job answer this node. A node that gets no answers must not keep its share (P8). */
 export class Contact {
   readonly #task: TransferTask;
   /** When the test in progress began. */
@@ -21,8 +21,8 @@ export class Contact {
     return now - (this.#askedAt ?? now) >= this.#patienceMs;
   }
 
-  /** Resolves with the plan of the import once both have answered. */
-  async test(): Promise<ImportPlan> {
+  /** Resolves with the plan of the job once both have answered. */
+  async test(): Promise<TransferRequest['plan']> {
     const { clock } = this.#task.context;
     const beganAt = clock.monotonic();
     this.#askedAt = beganAt;
@@ -35,11 +35,11 @@ export class Contact {
     }
   }
 
-  async #ask(): Promise<ImportPlan> {
+  async #ask(): Promise<TransferRequest['plan']> {
     const { folder, job } = this.#task;
     const { plan } = await folder.getDocument<TransferRequest>(job.request);
-    invariant(plan.kind === 'import', `the export ${job.id} has shares`);
-    await this.#task.bucket(plan.bucket).objects(plan.prefix, 1);
+    if (plan.kind === 'export') await findMark(this.#task, plan);
+    else await this.#task.bucket(plan.bucket).objects(plan.prefix, 1);
     return plan;
   }
 }

@@ -1,13 +1,25 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { compareBytes, utf8 } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
-import { CLOCK_ERROR_MS, fromMs, StoreError, toMs } from '../../../base/ports/index.ts';
-import type { ClusterMap, RestoreSource } from '../../../state/controller/index.ts';
+import {
+  type BucketObject,
+  CLOCK_ERROR_MS,
+  fromMs,
+  StoreError,
+  toMs,
+} from '../../../base/ports/index.ts';
+import type {
+  ClusterMap,
+  RestoreSource,
+  TransferCounts,
+  TransferJob,
+} from '../../../state/controller/index.ts';
 import {
   ALL_HASHES,
   decodeBase64,
   decodeStoredItem,
   encodeBase64,
+  type HashRange,
   shareOf,
 } from '../../../state/item/index.ts';
 import type { ExportedFile, ExportPlan, KeyVersion, NamedBucket } from '../../backups/index.ts';
@@ -21,7 +33,7 @@ import {
 } from '../../backups/index.ts';
 import type { TransferTask } from './transfer-task.ts';
 
-interface ExportState {
+export interface ExportState {
   readonly files: readonly (ExportedFile & { readonly bytes: number })[];
   /** The key of the first item that no file has, in Base64. Undefined: the files have all items. */
   readonly next: string | undefined;
@@ -30,7 +42,9 @@ interface ExportState {
 }
 
 /** The uncompressed size of a data file, as a multiple of the file size of the backup store. It is in memory until it is complete. */
-const FILES_IN_ONE = 8;
+export const FILES_IN_ONE = 8;
+const MARK = '_started';
+const DATA_FILE = /\/(\d{8}-)?\d{8}\.(json|ion)\.gz$/;
 
 /** The items of an export in the archive. Undefined: the archive has not reached its time yet. */
 export async function sourceOfExport(
@@ -61,79 +75,130 @@ export async function sourceOfExport(
   return { folder: archiveFolder(head.archive), index: table.index, stamp };
 }
 
-/**
- * Writes the files of an export that are missing, and then its manifests (P11). The name and the content of a file follow from the source
- * alone, so that a deposed leader writes the same files, and `data/` never has one that the manifest lacks.
- */
+/** The folder of an export in its bucket. */
+export interface ExportTarget {
+  readonly plan: ExportPlan;
+  readonly bucket: NamedBucket;
+  readonly folder: string;
+  /** Rejects when the bucket is no longer mounted (P21). */
+  readonly checkMount: () => Promise<void>;
+}
+
+/** The files of a range of hashes, which one node writes at a time. */
+interface Writing {
+  readonly range: HashRange;
+  /** The beginning of their names, which their numbers follow. */
+  readonly namePrefix: string;
+  /** The last checkpoint, and the counts that belong to it. */
+  readonly state: ExportState | undefined;
+  readonly counts: TransferCounts;
+  /** Resolves when every later writer will continue from this state. */
+  readonly save: (
+    state: ExportState,
+    progress: Pick<TransferJob, 'counts' | 'done'>,
+  ) => Promise<void>;
+}
+
+/** Writes an export that has no shares: the files that are missing, and then its manifests. */
 export async function writeExport(
   task: TransferTask,
   plan: ExportPlan,
   source: RestoreSource,
 ): Promise<void> {
-  const { backups, thresholds } = task.context;
-  const bucket = task.bucket(plan.bucket);
-  const folder = exportFolderOf(plan, task.job.id);
-  let state = await task.lastCheckpoint<ExportState>();
-  if (state) await bucket.checkMounted();
-  const checkMount = await task.watched(markFolder(task, bucket, `${folder}_started`));
-  const put = (key: string, bytes: Uint8Array) =>
-    task.watched(bucket.put(key, bytes).then(checkMount));
-  if (!state || state.next !== undefined) {
-    const first = decodeBase64(state?.next ?? '');
-    invariant(first.ok, 'the checkpoint of an export has no key');
-    const records = recordsFrom(task, source, first.bytes);
-    let next = await records.next();
-    do {
-      let [itemCount, bytes, length] = [0, 0, 0];
-      const items = async function* () {
-        for (
-          ;
-          !next.done && length < FILES_IN_ONE * thresholds.backupFileBytes;
-          next = await records.next()
-        ) {
-          const { item, size } = next.value;
-          itemCount++;
-          bytes += size;
-          length += item.length;
-          yield decodeStoredItem(item);
-        }
-      };
-      const { bytes: content, ...sums } = await task.formats.dataFile(items(), plan.format);
-      const files: ExportState['files'] = state?.files ?? [];
-      const name = `${String(files.length).padStart(8, '0')}.${plan.format === 'ion' ? 'ion' : 'json'}.gz`;
-      const file = {
-        itemCount,
-        ...sums,
-        dataFileS3Key: `${folder}data/${name}`,
-        bytes: content.length,
-      };
-      await put(file.dataFileS3Key, content);
-      state = {
-        files: [...files, file],
-        next: next.done ? undefined : encodeBase64(next.value.key),
-        time: backups.now(),
-      };
-      const { counts } = task.job;
-      await task.checkpoint(state, {
-        counts: { items: counts.items + itemCount, bytes: counts.bytes + bytes, errors: 0 },
-        done: shareOf([{ ...ALL_HASHES, hashEnd: next.done ? '' : hashOf(next.value) }]),
-      });
-    } while (!next.done);
-  }
+  const state = await task.lastCheckpoint<ExportState>();
+  if (state) await task.bucket(plan.bucket).checkMounted();
+  const target = await openExport(task, plan, 'mark');
+  const written = await writeFiles(task, target, source, {
+    range: ALL_HASHES,
+    namePrefix: '',
+    state,
+    counts: task.job.counts,
+    save: (next, progress) => task.checkpoint(next, progress),
+  });
+  await finishExport(task, target, written);
+}
 
-  const listed = await bucket.objects(`${folder}data/`, 2 * state.files.length);
-  await checkMount();
+export function numberText(number: number): string {
+  return String(number).padStart(8, '0');
+}
+
+/**
+ * Writes the files of a range that are missing (P11). The name and the content of a file follow from the source and the range alone, so that
+ * a node that is late writes the same files, and `data/` never has one that the manifest lacks.
+ */
+export async function writeFiles(
+  task: TransferTask,
+  target: ExportTarget,
+  source: RestoreSource,
+  { range, namePrefix, save, ...last }: Writing,
+): Promise<ExportState> {
+  const { backups, thresholds } = task.context;
+  const { format } = target.plan;
+  let { state, counts } = last;
+  if (state && state.next === undefined) return state;
+  const first = decodeBase64(state?.next ?? '');
+  invariant(first.ok, 'the checkpoint of an export has no key');
+  const records = recordsFrom(task, source, range, first.bytes);
+  let next = await records.next();
+  do {
+    let [itemCount, bytes, length] = [0, 0, 0];
+    const items = async function* () {
+      for (
+        ;
+        !next.done && length < FILES_IN_ONE * thresholds.backupFileBytes;
+        next = await records.next()
+      ) {
+        const { item, size } = next.value;
+        itemCount++;
+        bytes += size;
+        length += item.length;
+        yield decodeStoredItem(item);
+      }
+    };
+    const { bytes: content, ...sums } = await task.formats.dataFile(items(), format);
+    const files: ExportState['files'] = state?.files ?? [];
+    const name = `${namePrefix}${numberText(files.length)}.${format === 'ion' ? 'ion' : 'json'}.gz`;
+    await put(task, target, `data/${name}`, content);
+    const dataFileS3Key = `${target.folder}data/${name}`;
+    state = {
+      files: [...files, { itemCount, ...sums, dataFileS3Key, bytes: content.length }],
+      next: next.done ? undefined : encodeBase64(next.value.key),
+      time: backups.now(),
+    };
+    counts = { items: counts.items + itemCount, bytes: counts.bytes + bytes, errors: 0 };
+    const done = shareOf([next.done ? range : { ...range, hashEnd: hashOf(next.value) }]);
+    await save(state, { counts, done });
+  } while (!next.done);
+  return state;
+}
+
+/** Makes sure that the bucket has exactly these data files, writes the manifests, and ends the export. */
+export async function finishExport(
+  task: TransferTask,
+  target: ExportTarget,
+  { files, time }: Pick<ExportState, 'files' | 'time'>,
+): Promise<void> {
+  const { plan, bucket, folder } = target;
+  const listed = await bucket.objects(`${folder}data/`, 2 * files.length + 1);
+  await target.checkMount();
   const sizes = new Map(listed.map(({ key, bytes }) => [key, bytes]));
-  const lost = state.files.find(({ dataFileS3Key, bytes }) => sizes.get(dataFileS3Key) !== bytes);
+  const lost = files.find(({ dataFileS3Key, bytes }) => sizes.get(dataFileS3Key) !== bytes);
   if (lost)
     throw new TransferError(
       'S3NoSuchKey',
       `${JSON.stringify(lost.dataFileS3Key)} is missing or truncated: do all nodes have the same bucket?`,
     );
+  // A cluster that was set back to an older map may have cut the export in another way. An import of the folder would read both.
+  const own = new Set(files.map(({ dataFileS3Key }) => dataFileS3Key));
+  const other = listed.find(({ key }) => DATA_FILE.test(key) && !own.has(key));
+  if (other)
+    throw new TransferError(
+      'S3ObjectChanged',
+      `${JSON.stringify(other.key)} does not belong to the export: begin another one`,
+    );
   const { id, uuid, beganAt, counts } = task.job;
-  const { time } = state;
   const manifests = await task.formats.manifests(
-    state.files.map(({ bytes: _, ...file }) => file),
+    files.map(({ bytes: _, ...file }) => file),
     {
       exportArn: `${plan.summary.tableArn}/export/${id}`,
       tableId: uuid,
@@ -143,41 +208,61 @@ export async function writeExport(
     },
     { startTime: beganAt, endTime: time, exportTime: toMs(plan.stamp) },
   );
-  for (const [name, text] of manifests) await put(folder + name, utf8(text));
+  for (const [name, text] of manifests) await put(task, target, name, utf8(text));
   await task.advance({ end: { time, status: 'COMPLETED' } });
 }
 
+function put(task: TransferTask, target: ExportTarget, name: string, bytes: Uint8Array) {
+  return task.watched(target.bucket.put(target.folder + name, bytes).then(target.checkMount));
+}
+
 /**
- * Writes the object that marks the beginning of an export, and makes sure that the other nodes see it. Resolves with a check that rejects
- * when the bucket is no longer mounted (P21).
+ * Makes sure that this node sees the object that marks the beginning of an export, and that the other nodes see the same. Only the controller's
+ * leader may `mark` the folder, so that no other node writes to a mount point.
  */
-async function markFolder(
+export async function openExport(
   task: TransferTask,
-  bucket: NamedBucket,
-  key: string,
-): Promise<() => Promise<void>> {
-  const find = async () => (await bucket.objects(key, 1))[0];
-  const isNew = bucket.isMount ? !(await find()) : !task.job.checkpoint;
-  if (isNew) await bucket.put(key, new Uint8Array(0));
-  if (!bucket.isMount) return async () => {};
-  const unmounted = () =>
-    new StoreError(
-      `the bucket ${bucket.name} has lost the folder of the export, or is not mounted`,
-    );
-  const mark = await find();
-  if (!mark) throw unmounted();
-  await task.agreement.checkShared(bucket, mark);
-  return async () => {
-    if ((await find())?.version !== mark.version) throw unmounted();
+  plan: ExportPlan,
+  step: 'mark' | 'find',
+): Promise<ExportTarget> {
+  const bucket = task.bucket(plan.bucket);
+  const folder = exportFolderOf(plan, task.job.id);
+  const key = folder + MARK;
+  const open = async () => {
+    const isNew = async () =>
+      bucket.isMount ? (await bucket.objects(key, 1)).length === 0 : !task.job.checkpoint;
+    if (step === 'mark' && (await isNew())) await bucket.put(key, new Uint8Array(0));
+    if (!bucket.isMount) return undefined;
+    const found = await findMark(task, plan);
+    await task.agreement.checkShared(bucket, found);
+    return found;
   };
+  const mark = await task.watched(open());
+  const checkMount = async () => {
+    if (mark && (await findMark(task, plan)).version !== mark.version) throw unmounted(bucket);
+  };
+  return { plan, bucket, folder, checkMount };
+}
+
+/** Rejects with `StoreError` if this node's bucket lacks the beginning of the export. */
+export async function findMark(task: TransferTask, plan: ExportPlan): Promise<BucketObject> {
+  const bucket = task.bucket(plan.bucket);
+  const [mark] = await bucket.objects(exportFolderOf(plan, task.job.id) + MARK, 1);
+  if (!mark) throw unmounted(bucket);
+  return mark;
+}
+
+function unmounted({ name }: NamedBucket): StoreError {
+  return new StoreError(`the bucket ${name} has lost the folder of the export, or is not mounted`);
 }
 
 async function* recordsFrom(
   task: TransferTask,
   source: RestoreSource,
+  whole: HashRange,
   first: Uint8Array,
 ): AsyncGenerator<KeyVersion, void> {
-  const range = first.length > 0 ? { hashStart: hashOf({ key: first }), hashEnd: '' } : ALL_HASHES;
+  const range = first.length > 0 ? { ...whole, hashStart: hashOf({ key: first }) } : whole;
   for await (const records of itemsFrom(task.context.backups.catalogue.access, source, range)) {
     await task.pause();
     for (const record of records) {

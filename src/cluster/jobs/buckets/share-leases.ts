@@ -1,6 +1,8 @@
 import type { NodeName, TransferJob } from '../../../state/controller/index.ts';
 import { JobBase } from '../job-base.ts';
 
+/** With several shares for each node, a fast node takes more of them, and the work of a lost one is spread over the others. */
+export const SHARES_PER_NODE = 4;
 /** A node renews its lease on a share after this long without a checkpoint. */
 export const RENEWAL_MS = 5_000;
 /** A lease survives a renewal that is lost in an election. */
@@ -9,7 +11,7 @@ const LEASE_MS = 4 * RENEWAL_MS;
 export const ABSENCE_MS = 3 * LEASE_MS;
 
 /**
- * Watches the nodes that read imports. The controller's leader ends the leases of silent nodes. The other nodes only take the time, so that
+ * Watches the nodes that have shares of imports and exports. The controller's leader ends the leases of silent nodes. The other nodes only take the time, so that
  * it does not begin again with each leader.
  */
 export class ShareLeases extends JobBase {
@@ -45,16 +47,20 @@ export class ShareLeases extends JobBase {
     }
   }
 
-  /** On the controller's leader: whether no node is left that could read the import. */
+  /** On the controller's leader: whether no node is left that could do the work. */
   isAbandoned({ id }: TransferJob): boolean {
     return this.#abandoned.has(id);
   }
 
-  async #expire({ id, tableName }: TransferJob, node: NodeName, renewals: number): Promise<void> {
+  async #expire(
+    { id, kind, tableName }: TransferJob,
+    node: NodeName,
+    renewals: number,
+  ): Promise<void> {
     const { controller, events } = this.context;
     const outcome = await controller.command({ kind: 'release-share', id, node, renewals });
     if (outcome?.kind !== 'done') return;
-    const message = `${node} is silent, and another node takes its share of the import ${id} of table ${tableName}`;
-    events.record('import-reassigned', message);
+    const message = `${node} is silent, and another node takes its share of the ${kind} ${id} of table ${tableName}`;
+    events.record(`${kind}-reassigned`, message);
   }
 }

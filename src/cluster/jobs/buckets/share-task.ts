@@ -12,7 +12,7 @@ import { jobIn, Superseded, TransferTask } from './transfer-task.ts';
 
 type Advance = Command<'advance-share'>;
 
-/** One attempt of a node at a share of an import. */
+/** One attempt of a node at a share of an import or an export. */
 export class ShareTask extends TransferTask {
   readonly index: number;
   /** The number of nodes in the cluster. */
@@ -35,7 +35,7 @@ export class ShareTask extends TransferTask {
   ) {
     super(node, context, waits, job);
     const share = job.sharing?.shares[index];
-    invariant(share !== undefined, `the import ${job.id} has no share ${index}`);
+    invariant(share !== undefined, `the ${job.kind} ${job.id} has no share ${index}`);
     this.index = index;
     this.nodes = map.nodes.length;
     this.share = share;

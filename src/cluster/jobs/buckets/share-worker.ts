@@ -9,6 +9,7 @@ import type { LocalNode } from '../local-node.ts';
 import { Contact } from './contact.ts';
 import { RENEWAL_MS } from './share-leases.ts';
 import { ShareTask } from './share-task.ts';
+import { workOnExport } from './shared-export.ts';
 import { workOnShare } from './shared-import.ts';
 import { TransferFailures } from './transfer-failures.ts';
 import { jobIn, Superseded, TransferTask, waiterOf } from './transfer-task.ts';
@@ -16,8 +17,8 @@ import { jobIn, Superseded, TransferTask, waiterOf } from './transfer-task.ts';
 const PAUSE_MS = 100;
 
 /**
- * On every node: takes shares of imports and reads them, one at a time for each import. A node that cannot use the bucket or the store
- * gives its share back, and never fails the import by itself. It takes and renews a lease only while both answer.
+ * On every node: works on shares of imports and exports, one at a time for each job. A node that cannot use the bucket or the store
+ * gives its share back, and never fails the job by itself. It takes and renews a lease only while both answer.
  */
 export class ShareWorker extends JobBase {
   readonly #turns: Semaphore;
@@ -70,7 +71,7 @@ export class ShareWorker extends JobBase {
     return new ShareTask(this.node, this.context, this.#waits, map, job, index);
   }
 
-  /** Resolves with true if a share is read. Rejects if this node should try again later. */
+  /** Resolves with true if a share is done. Rejects if this node should try again later. */
   async #read(job: TransferJob): Promise<boolean> {
     const contact = new Contact(new TransferTask(this.node, this.context, this.#waits, job));
     let task: ShareTask | undefined;
@@ -79,7 +80,7 @@ export class ShareWorker extends JobBase {
       task = await this.#begin(job.id);
       if (!task) return false;
       this.#active.set(task, contact);
-      await workOnShare(task, plan);
+      await (plan.kind === 'import' ? workOnShare(task, plan) : workOnExport(task, plan));
       return true;
     } catch (error) {
       if (task) this.#active.delete(task);
@@ -109,7 +110,7 @@ export class ShareWorker extends JobBase {
   }
 
   async #decline(
-    { id, tableName }: TransferJob,
+    { id, kind, tableName }: TransferJob,
     { code, message, cause }: TransferError,
     at?: Command<'decline-import'>['at'],
   ): Promise<void> {
@@ -119,8 +120,8 @@ export class ShareWorker extends JobBase {
     const outcome = await controller.command({ kind: 'decline-import', id, node, failure, at });
     if (outcome?.kind === 'refused') return;
     events.record(
-      'import-declined',
-      `this node leaves the import ${id} of table ${tableName} to the others`,
+      `${kind}-declined`,
+      `this node leaves the ${kind} ${id} of table ${tableName} to the others`,
       {
         fields: { error: code },
         detail: cause instanceof Error ? cause.message : message,

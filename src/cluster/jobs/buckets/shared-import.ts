@@ -12,6 +12,7 @@ import {
 import type { ReaderState, Reading } from './import-reader.ts';
 import { ImportReader, NOTHING_READ, objectCostOf, sizeOfObjects } from './import-reader.ts';
 import { deleteRuns } from './import-runs.ts';
+import { SHARES_PER_NODE } from './share-leases.ts';
 import type { ShareTask } from './share-task.ts';
 import type { TransferTask } from './transfer-task.ts';
 
@@ -29,8 +30,6 @@ interface ShareState extends ReaderState {
 const FILE_DIVISOR = 4;
 /** The number of runs that all shares together leave to the loader, and so also the maximum number of shares. */
 const RUNS_MAX = FILE_DIVISOR * WHOLE_FILES_MAX;
-/** With several shares for each node, a fast node takes more of them, and the work of a lost one is spread over the others. */
-const SHARES_PER_NODE = 4;
 /** The distance between the timestamps of two shares, which no number of rows reaches. */
 const STAMPS_PER_SHARE = Math.floor(Number.MAX_SAFE_INTEGER / RUNS_MAX);
 

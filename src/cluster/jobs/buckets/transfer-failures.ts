@@ -58,7 +58,7 @@ export class TransferFailures {
     return new TransferError('S3Unavailable', message, error);
   }
 
-  /** The last error with which an import was declined, once most hosts have done so. */
+  /** The last error with which the job was declined, once most hosts have done so. */
   #failureOfMostHosts({ sharing }: TransferJob): ImportSharing['failure'] {
     const { nodes } = this.#node.map;
     const declined = nodes.filter(({ name }) => sharing?.declinedBy.includes(name));

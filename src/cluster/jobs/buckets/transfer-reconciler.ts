@@ -22,6 +22,7 @@ import { sourceOfExport, writeExport } from './export-writer.ts';
 import { readAlone } from './lone-import.ts';
 import { ShareLeases } from './share-leases.ts';
 import { ShareWorker } from './share-worker.ts';
+import { listingOfExport } from './shared-export.ts';
 import { listBadRows } from './shared-import.ts';
 import { TransferFailures } from './transfer-failures.ts';
 import { jobIn, Superseded, TransferTask, waiterOf } from './transfer-task.ts';
@@ -31,7 +32,7 @@ const ACTIVE_MAX = 2;
 const PAUSE_MS = 100;
 
 /**
- * Every node reads shares of imports. The controller's leader also writes exports, moves the records of jobs that have
+ * Every node works on shares of imports and exports. The controller's leader also writes small exports, moves the records of jobs that have
  * ended from the map to the store, and deletes what they leave there.
  */
 export class TransferReconciler extends JobBase {
@@ -71,8 +72,9 @@ export class TransferReconciler extends JobBase {
 
   #hasWork(job: TransferJob, map: ClusterMap): boolean {
     const { id, kind, end, source, sharing, table } = job;
-    if (end || source) return true;
+    if (end) return true;
     if (sharing) return this.#leases.isAbandoned(job);
+    if (source) return true;
     if (kind === 'import') return !recordWith(map.tables, table)?.restore?.source;
     return !this.#awaited.has(id) || this.#awaited.get(id) !== map.backups?.archive?.head;
   }
@@ -104,8 +106,8 @@ export class TransferReconciler extends JobBase {
     if (plan.kind === 'import') return inTurn(() => readAlone(task, plan));
     if (source) return inTurn(() => writeExport(task, plan, source));
     const found = await sourceOfExport(task, plan, map);
-    if (found) await task.advance({ source: found });
-    else this.#awaited.set(id, map.backups?.archive?.head);
+    if (!found) return void this.#awaited.set(id, map.backups?.archive?.head);
+    await task.advance({ source: found, listing: await listingOfExport(task, plan, found, map) });
   }
 
   /** Fails the job, or rethrows the error if a retry may succeed. */

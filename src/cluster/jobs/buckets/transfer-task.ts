@@ -18,7 +18,7 @@ export class Superseded extends Error {
   override readonly name = 'Superseded';
 }
 
-type Advance = Pick<Command<'advance-transfer'>, 'source' | 'end'>;
+type Advance = Pick<Command<'advance-transfer'>, 'source' | 'listing' | 'end'>;
 
 /** The work pauses after this many bytes or milliseconds. */
 const SLICE_BYTES = 128 * 1024;

@@ -5,7 +5,7 @@ import type { ImportShare, ImportSharing, TransferJob } from './backup-types.ts'
 import { headWith } from './backups.ts';
 import { transfersOf, withJob } from './transfers.ts';
 
-// The nodes take the shares of an import one after the other. Any of these commands may come twice, or an hour late (P11).
+// The nodes take the shares of an import or an export one after the other. Any of these commands may come twice, or an hour late (P11).
 
 const UNREAD: ImportShare = {
   counts: { items: 0, bytes: 0, errors: 0 },

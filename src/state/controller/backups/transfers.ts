@@ -74,7 +74,7 @@ export function beginTransfer(
 /** If two leaders work on one job, only one of them commits its checkpoint. */
 export function advanceTransfer(
   { map }: ControllerState,
-  { id, from, set, source, end }: Command<'advance-transfer'>,
+  { id, from, set, source, listing, end }: Command<'advance-transfer'>,
 ): Change {
   const transfers = transfersOf(map);
   const job = transfers.jobs.find((one) => one.id === id);
@@ -82,11 +82,15 @@ export function advanceTransfer(
   if (from !== 'any' && job.checkpoint?.name !== from) return refused('It has another checkpoint');
   const table = recordWith(map.tables, job.table);
   if (table?.restore?.source) return refused('Its files are read');
+  // The files of an export follow from its source and its shares, which therefore never change.
+  if (source && job.source && supports(map.level, 'shared-exports'))
+    return refused('It has a source');
   const { sharing: _, ...unshared } = job;
   const next = {
     ...(source ? unshared : job),
     ...set,
     ...(source && job.kind === 'export' && { source }),
+    ...(source && listing && { sharing: { ...NOTHING_SHARED, listing } }),
   };
   const advanced = withJob(transfers, next);
   const head = headWith(map, { transfers: end ? withEnd(advanced, next, end) : advanced });

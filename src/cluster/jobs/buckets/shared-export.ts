@@ -1,0 +1,79 @@
+import { hexU32 } from '../../../base/bytes/index.ts';
+import { invariant } from '../../../base/invariant/index.ts';
+import { supports } from '../../../base/levels/index.ts';
+import type { ClusterMap, ImportSharing, RestoreSource } from '../../../state/controller/index.ts';
+import type { HashRange } from '../../../state/item/index.ts';
+import { type ExportPlan, filesOfSource } from '../../backups/index.ts';
+import {
+  type ExportState,
+  FILES_IN_ONE,
+  finishExport,
+  numberText,
+  openExport,
+  writeFiles,
+} from './export-writer.ts';
+import { SHARES_PER_NODE } from './share-leases.ts';
+import type { ShareTask } from './share-task.ts';
+import type { TransferTask } from './transfer-task.ts';
+
+// An export that all nodes write (P11). Its hashes are cut into shares, each of which has checkpoints and files of its own. The name of a
+// file begins with the number of its share, so that the names have the order of the keys.
+
+/** Each share is in the map, and each of its files changes the map. */
+const SHARES_MAX = 64;
+
+/**
+ * On the controller's leader: cuts an export into shares, and marks its folder in the bucket. Resolves with undefined if it is too small
+ * for several, since each one ends with a small file, and reads a file of every run that others read too.
+ */
+export async function listingOfExport(
+  task: TransferTask,
+  plan: ExportPlan,
+  source: RestoreSource,
+  { level, nodes }: ClusterMap,
+): Promise<ImportSharing['listing']> {
+  if (!supports(level, 'shared-exports') || nodes.length === 1) return undefined;
+  const { backups, thresholds, buggify } = task.context;
+  const fileBytes = thresholds.backupFileBytes;
+  const { parts, runs } = await task.watched(filesOfSource(backups.catalogue.access, source));
+  const bytes = [...parts, ...runs].reduce((sum, one) => sum + one.bytes, 0);
+  const readByAll = runs.reduce((sum, run) => sum + Math.min(run.bytes, fileBytes), 0);
+  const worth = Math.floor(bytes / Math.max((FILES_IN_ONE / 2) * fileBytes, readByAll / 2));
+  const least = buggify('jobs: all work of the archive is shared') ? nodes.length : 0;
+  const shares = Math.min(SHARES_MAX, SHARES_PER_NODE * nodes.length, Math.max(least, worth));
+  if (shares < 2) return undefined;
+  await openExport(task, plan, 'mark');
+  const boundOf = (i: number) => `${hexU32(Math.floor((i * 2 ** 32) / shares))}00000000`;
+  const ranges = Array.from(
+    { length: shares },
+    (_, i): HashRange => ({ hashStart: boundOf(i), hashEnd: i + 1 < shares ? boundOf(i + 1) : '' }),
+  );
+  return { file: await task.folder.putDocument('ranges', ranges), shares };
+}
+
+/** Writes a share from its last checkpoint to its end. The share after the last one stands for the manifests. */
+export async function workOnExport(task: ShareTask, plan: ExportPlan): Promise<void> {
+  const { folder, index, job } = task;
+  const { source, sharing } = job;
+  invariant(!!source && !!sharing?.listing, `the export ${job.id} has shares and no source`);
+  const target = await openExport(task, plan, 'find');
+  const range = (await folder.getDocument<HashRange[]>(sharing.listing.file))[index];
+  if (!range) {
+    const states = await Promise.all(
+      sharing.shares.flatMap(({ checkpoint }) =>
+        checkpoint ? folder.getDocument<ExportState>(checkpoint) : [],
+      ),
+    );
+    const time = Math.max(...states.map((state) => state.time));
+    return finishExport(task, target, { files: states.flatMap(({ files }) => files), time });
+  }
+  const { checkpoint, counts } = task.share;
+  await writeFiles(task, target, source, {
+    range,
+    namePrefix: `${numberText(index)}-`,
+    state: checkpoint && (await folder.getDocument<ExportState>(checkpoint)),
+    counts,
+    save: (state, progress) => task.saveShare(state, progress),
+  });
+  await task.finishShare();
+}
