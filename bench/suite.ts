@@ -1,3 +1,4 @@
+import { archive } from './archive/archive.ts';
 import { bulk } from './bulk/bulk.ts';
 import { large } from './bulk/large/large.ts';
 import { disk } from './disk.ts';
@@ -32,6 +33,7 @@ export const BENCH: Suite = {
     writes,
     bulk,
     'bulk-large': large,
+    archive,
     disk,
     vectors,
     transactions,

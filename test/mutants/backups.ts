@@ -1,5 +1,7 @@
 import type { Mutant } from './mutant.ts';
 
+const SHARED_ARCHIVES = 'test/worlds/shared-archives.test.ts';
+
 /** These are looked for in worlds that have backups. The first six each leave out one rule of stamps and cuts. */
 export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
@@ -77,5 +79,93 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'state/controller/backups/import-shares.ts',
     from: 'share.isRead || share.checkpoint?.name !== from',
     to: 'from === id',
+  },
+  {
+    name: "shared archive: a quiet cluster writes files on all nodes",
+    test: { file: SHARED_ARCHIVES, name: "while it is quiet" },
+    rule: "P22",
+    file: "cluster/jobs/backups/task-dispatcher.ts",
+    from: "this.#kept + bytes > fileBytes && bytes >= SMALLEST_SHARE * fileBytes",
+    to: "fileBytes > SMALLEST_SHARE",
+  },
+  {
+    name: "shared archive: the files of a late node stay for ever",
+    test: { file: SHARED_ARCHIVES, name: "a node that is late" },
+    rule: "P22",
+    file: "cluster/jobs/backups/archive-sweeper.ts",
+    from: "!joined.has(file)",
+    to: "!(joined.size > 0 && file.startsWith('run-'))",
+  },
+  {
+    name: "shared archive: the sweep deletes the files of joined runs",
+    test: { file: SHARED_ARCHIVES, name: "keeps only the files of its head" },
+    rule: "P22",
+    file: "cluster/jobs/backups/archive-sweeper.ts",
+    from: "names.add(name);",
+    to: "void name;",
+  },
+  {
+    name: "shared archive: a node deletes files that it has reported",
+    test: { file: SHARED_ARCHIVES, name: "has reported" },
+    rule: "P22",
+    file: "cluster/jobs/backups/task-worker.ts",
+    from: "lease.isReported = true;",
+    to: "lease.isReported = false;",
+  },
+  {
+    name: "shared archive: a node without the mount fails the round",
+    test: { file: SHARED_ARCHIVES, name: "lacks the mount" },
+    rule: "P8",
+    file: "cluster/jobs/backups/task-dispatcher.ts",
+    from: "this.#rest(node, result);",
+    to: "if (result) throw new StoreError(result);",
+  },
+  {
+    name: "shared archive: a node whose store hangs keeps its task",
+    test: { file: SHARED_ARCHIVES, name: "lacks the answers" },
+    rule: "P8",
+    file: "cluster/jobs/backups/task-worker.ts",
+    from: "else if (lease.folder.isStalled)",
+    to: "else if (!lease.folder)",
+  },
+  {
+    name: "shared archive: a task counts although its receipt is in another store",
+    test: { file: SHARED_ARCHIVES, name: "a copy of the store" },
+    rule: "P21",
+    file: "cluster/jobs/backups/task-dispatcher.ts",
+    from: "      if (!isBackupFailure(error)) throw error;\n",
+    to: "      if (!isBackupFailure(error)) throw error;\n      const none = { positions: [], lostUpTo: 0, isCutShort: false, records: 0, bytes: 0 };\n      if (owner) return { pieces: [], drained: { ...none, silent: undefined } };\n",
+  },
+  {
+    name: "shared archive: each node writes a run of its own",
+    test: { file: SHARED_ARCHIVES, name: "gets one run in a round" },
+    rule: "P22",
+    file: "cluster/backups/joined-runs.ts",
+    from: "one.lastHash < firstOf(piece)",
+    to: "one.lastHash === ''",
+  },
+  {
+    name: "shared archive: pieces that overlap are joined",
+    test: { file: "test/cluster/backups/joined-runs.test.ts", name: "joins only pieces" },
+    rule: "P22",
+    file: "cluster/backups/joined-runs.ts",
+    from: "const chain = chains.find((one) => one.lastHash <",
+    to: "const chain = chains.find((one) => one.lastHash <=",
+  },
+  {
+    name: "shared archive: a piece of a merge lacks the files that begin before it",
+    test: { file: "test/cluster/backups/joined-runs.test.ts", name: "all files of its range" },
+    rule: "P5",
+    file: "cluster/backups/joined-runs.ts",
+    from: "[hashEnd, 0, [...open]]",
+    to: "[hashEnd, 0, []]",
+  },
+  {
+    name: "shared exports: the files of all shares have the same names",
+    test: { file: SHARED_ARCHIVES, name: "with all nodes" },
+    rule: "P11",
+    file: "cluster/jobs/buckets/shared-export.ts",
+    from: "numberText(index)",
+    to: "numberText(0)",
   },
 ];

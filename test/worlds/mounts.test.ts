@@ -158,8 +158,11 @@ describe('a bucket that is not mounted', () => {
     if (when === 'before') store.unmounted.buckets.add(leader());
     const TableArn = 'arn:aws:dynamodb:local:000000000000:table/orders';
     const arn = await begin('Export', { TableArn, S3Bucket: 'exchange' });
-    if (when === 'during') await world.until(() => jobs()[0]?.checkpoint !== undefined);
-    store.unmounted.buckets.add(leader());
+    if (when === 'during') {
+      await world.until(() => (jobs()[0]?.counts.items ?? 0) > 0);
+      // Otherwise the other nodes would complete the export.
+      for (const { name } of world.machines) store.unmounted.buckets.add(name);
+    }
     await world.run(20_000);
     expect(await status()).toContain(`the export of table orders waits on ${leader()}: the bucket`);
     store.unmounted.buckets.clear();

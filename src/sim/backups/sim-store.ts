@@ -53,6 +53,8 @@ export class SimStore {
   hasRefused = false;
   /** Whether a write was acknowledged and not kept, or a read was wrong. Backups may fail from then on. */
   hasLied = false;
+  /** Called with each file that a node reads or writes. `written` is the name of the latter. */
+  onFile: ((node: string, bytes: Uint8Array, written?: string) => void) | undefined;
   /** The underlying store, without faults or latency. */
   readonly plain = new MemoryStore(CODEC);
   readonly formats: ItemFormats = simFormats(CODEC);
@@ -153,11 +155,13 @@ export class SimStore {
           changing(async () => {
             const kept = lies('forgetful', 10) ? damaged(bytes) : bytes;
             if (kept) await files().put(name, kept);
+            this.onFile?.(node, bytes, name);
           }),
         ),
       get: (name) =>
         call(false, async () => {
           const bytes = await files().get(name);
+          if (bytes) this.onFile?.(node, bytes);
           if (bytes && this.lacks.get(node) === 'key') throw new MissingKeyError(name, 'simulated');
           return bytes && lies('garbling', 4) ? damaged(bytes) : bytes;
         }),
