@@ -1,4 +1,5 @@
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import { SimRandom } from '../../src/sim/random.ts';
 import { built } from '../harness/built.ts';
 import { Clients } from '../large-cluster/clients.ts';
 import { definitionOf } from '../systems/definitions.ts';
@@ -33,7 +34,7 @@ export async function addedBytes(nodes: number): Promise<number[]> {
   const clients = new Clients(world, TableName);
   const load = async (rounds: number) => {
     bytes.clear();
-    const random = new sim.SimRandom(1, 'load');
+    const random = new SimRandom(1, 'load');
     const puts: Promise<unknown>[] = [];
     for (let i = 0; i < rounds * nodes * WRITES; i++) {
       const Item = { pk: { S: `${i % (nodes * WRITES)}` }, v: { S: `${i}`.padEnd(ITEM_BYTES) } };

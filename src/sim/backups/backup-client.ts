@@ -234,7 +234,8 @@ export class BackupClient {
     const timestamps: number[] = [];
     try {
       for (const { index } of tables) {
-        for (const { files } of (await folder.getDocument<ArchiveIndex>(index)).runs) {
+        for (const { files, isJoined } of (await folder.getDocument<ArchiveIndex>(index)).runs) {
+          if (isJoined) this.#count('a run was written by shared tasks');
           for await (const records of readRun(folder, [files], ALL_HASHES))
             for (const { stamp } of records) timestamps.push(stamp);
         }
