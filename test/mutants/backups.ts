@@ -114,7 +114,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'shared archive: a node without the mount fails the round',
-    test: { file: SHARED_ARCHIVES, name: 'lacks the mount' },
+    test: { file: SHARED_ARCHIVES, name: 'is not held up by a node' },
     rule: 'P8',
     file: 'cluster/jobs/backups/task-dispatcher.ts',
     from: 'this.#rest(node, result);',
@@ -122,7 +122,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'shared archive: a node whose store hangs keeps its task',
-    test: { file: SHARED_ARCHIVES, name: 'lacks the answers' },
+    test: { file: SHARED_ARCHIVES, name: 'is not held up by a node' },
     rule: 'P8',
     file: 'cluster/jobs/backups/task-worker.ts',
     from: 'else if (lease.folder.isStalled)',
@@ -162,7 +162,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'shared exports: the files of all shares have the same names',
-    test: { file: SHARED_ARCHIVES, name: 'with all nodes' },
+    test: { file: SHARED_ARCHIVES, name: 'in the order of the keys' },
     rule: 'P11',
     file: 'cluster/jobs/buckets/shared-export.ts',
     from: 'numberText(index)',
