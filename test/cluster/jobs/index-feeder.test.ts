@@ -112,11 +112,11 @@ async function feederOf(indexes: readonly SecondaryIndex[], buggify: Buggify = N
   const feeder = new IndexFeeder(node, context);
 
   let sequence = 0;
-  const put = (pk: string, a: string, more = '') => {
+  const put = (pk: string, a: string | undefined, more = '') => {
     const S = (value: string) => ({ type: 'S', value }) as const;
     const item: Item = new Map([
       ['pk', S(pk)],
-      ['a', S(a)],
+      ...(a === undefined ? [] : [['a', S(a)] as const]),
       ['more', S(more)],
     ]);
     const operation = {
@@ -174,6 +174,25 @@ test('[D3] a reader that waits ends the pause after a refusal, and later changes
   feeder.run();
   await cluster.time.pass(5);
   expect(othersBefore).toBeLessThan(10);
+});
+
+test('[D3] a reader waits for the removal of an entry that a later write has left', async () => {
+  const { cluster, feeder, table, put } = await feederOf([indexOf(GOOD)]);
+  const { outbox } = table.machine as unknown as { outbox: IndexOutbox };
+  put('item', 'a', 'outdated');
+  feeder.run();
+  await cluster.time.runUntil(() => outbox.size.changes === 0, 1_000);
+  put('item', 'a', 'own');
+  const isDelivered = outbox.mark(1, Uint8Array.of(0), Uint8Array.of(255));
+  put('item', undefined);
+  const accept = cluster.onGroup;
+  cluster.onGroup = () => ({ kind: 'wrong-shard' });
+  feeder.run();
+  await cluster.time.pass(100);
+  // The reader's change had nothing left to send, but the index still has the outdated entry.
+  expect([outbox.size.changes, isDelivered()]).toEqual([1, false]);
+  cluster.onGroup = accept;
+  expect(await cluster.time.runUntil(isDelivered, 1_000)).toBe(true);
 });
 
 test('[E7] [S4] a step reads little of large items, however small their entries are', async () => {

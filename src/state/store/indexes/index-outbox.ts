@@ -41,6 +41,8 @@ interface ChangedItem {
   readonly name: string;
   /** Oldest first. */
   readonly changes: Change[];
+  /** The number of the change since which the item has always had one here. */
+  readonly first: number;
   owedBytes: number;
 }
 
@@ -124,18 +126,28 @@ export class IndexOutbox {
    * Returns a function that says whether all changes are gone that the table has now in this range of storage keys. Later changes do not
    * count, so that a steady stream of writes cannot starve the caller. All calls together look at each change once. The result stays false
    * if the outbox is restored before.
+   *
+   * A change is sent with the item as it is then. If a later write has taken the item out of an entry, only that write's change removes the
+   * outdated entry. So the changes that these items have when their first ones are gone count, too.
    */
   mark(table: number, from: Uint8Array, to: Uint8Array): () => boolean {
     const changes = this.#tables.get(table)?.changes ?? new Set<Change>();
     const [first, end, last] = [nameOf(from), nameOf(to), this.#noted];
     const rest = changes.values();
     let change: Change | undefined = rest.next().value;
-    return () => {
-      for (; change && change.number <= last; change = rest.next().value) {
-        const { name } = change.item;
-        if (changes.has(change) && first <= name && name < end) return false;
+    const areGone = (upTo: number) => {
+      for (; change && change.number <= upTo; change = rest.next().value) {
+        const { item } = change;
+        if (changes.has(change) && item.first <= last && first <= item.name && item.name < end)
+          return false;
       }
       return true;
+    };
+    let lastSent: number | undefined;
+    return () => {
+      if (!areGone(last)) return false;
+      lastSent ??= this.#noted;
+      return areGone(lastSent);
     };
   }
 
@@ -239,7 +251,7 @@ export class IndexOutbox {
     const name = nameOf(key);
     let item = table.items.get(name);
     if (!item) {
-      item = { name, changes: [], owedBytes: 0 };
+      item = { name, changes: [], first: this.#noted + 1, owedBytes: 0 };
       table.items.set(name, item);
       this.#count(table, 0, ITEM_OVERHEAD_BYTES + name.length, 0);
     }
