@@ -32,3 +32,30 @@ test('[C7] a node asks to be added again if the cluster has gone back to a map w
   });
   expect(map?.nodes).toContain(self);
 });
+
+test('[C7] a node that was added, and has forgotten the controller, takes its map from any peer', async () => {
+  const [first, self] = [nodeOf('n1'), nodeOf('n2')];
+  const groups = [{ id: 0, replicas: [{ node: 'n1' }], leaving: [] }];
+  const others = Array.from({ length: 500 }, (_, i) => `other ${i}`);
+  let isAdded = false;
+  let requests = 0;
+  const map = await joinCluster({
+    self,
+    addresses: [first.peer],
+    clock: waitingClock(0).clock,
+    peers: { call() {}, callOnAll() {}, follow() {}, missed: () => undefined, up: () => others },
+    ask: async (_, request) => {
+      requests++;
+      isAdded ||= request.kind === 'command';
+      if (request.kind === 'command') return { kind: 'outcome', outcome: { kind: 'done' } };
+      if (request.kind === 'map' && request.consistent) return { kind: 'not-leader', leader: '' };
+      const nodes = isAdded ? [first, self] : [first];
+      return { kind: 'map', map: { nodes, groups } as unknown as ClusterMap };
+    },
+    isStopped: () => requests > 20,
+    isPrepared: () => true,
+    refuse: (reason) => expect.unreachable(reason),
+    notice() {},
+  });
+  expect(map?.nodes).toContain(self);
+});

@@ -76,7 +76,8 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
       const request: ControllerRequest =
         map && !isAdded && tooLow === undefined
           ? { kind: 'command', command: { kind: 'add-node', node: recordAt(map.level, self) } }
-          : { kind: 'map', consistent: isAdded };
+          : // Only the controller has the newest map, and without a map the node does not know its members.
+            { kind: 'map', consistent: isAdded && map !== undefined };
       const reply = await ask(node, request, TIMEOUT_MS);
       switch (reply.kind) {
         case 'map':
