@@ -47,6 +47,7 @@ const LONG_SIMULATIONS = [
   'sim/command.sim',
   'worlds/bursts',
   'worlds/neighbours',
+  'worlds/wide-table',
 ];
 const LONG_PROCESS_TESTS = [
   'console/cluster.process',

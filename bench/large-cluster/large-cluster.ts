@@ -24,7 +24,13 @@ const IDLE_CHUNKS_GROWTH_MAX = 3;
 const MINUTES_MAX = 30;
 const MEMORY_MB_MAX = 16_000;
 /** One heap holds all nodes. */
-const HEAP_MB_PER_NODE = 26;
+const HEAP_MB_PER_NODE = 20;
+/** Otherwise V8 marks the whole heap after every 64 MiB of new buffers, which takes most of the time. Node.js 20 lacks these flags. */
+const RARE_COLLECTIONS = [
+  '--external-memory-accounted-in-global-limit',
+  '--external-memory-max-growing-factor=1.5',
+  '--no-memory-reducer',
+];
 
 const DEFAULTS = {
   only: someOf(['traffic', 'life']),
@@ -57,6 +63,9 @@ export const largeCluster: Scenario<typeof DEFAULTS> = {
 function needHeap(megabytes: number): void {
   if (getHeapStatistics().heap_size_limit >= megabytes * 2 ** 20) return;
   const flags = [`--max-old-space-size=${megabytes}`, '--max-semi-space-size=128'];
+  const rare = [...RARE_COLLECTIONS, `--initial-old-space-size=${Math.round(megabytes / 2)}`];
+  if (spawnSync(process.execPath, [...rare, '--eval', '']).status === 0) flags.push(...rare);
+  else console.log('With Node.js 26, this takes a fraction of the time.');
   const args = [...process.execArgv, ...flags, ...process.argv.slice(1)];
   process.exit(spawnSync(process.execPath, args, { stdio: 'inherit' }).status ?? 1);
 }

@@ -22,6 +22,7 @@ export class Stage {
       seed,
       host: sim.nodeHost(),
       isStrict: true,
+      sharesMaps: true,
       nodes: hosts,
       processes: new Array(hosts).fill(processes),
       zones: Array.from({ length: hosts }, (_, i) => ZONES[i % ZONES.length] as string),

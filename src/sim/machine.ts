@@ -16,12 +16,14 @@ import type { Thresholds } from '../state/controller/index.ts';
 import { CacheModel, MemoryDisk, MemoryEngine } from '../storage/engine/index.ts';
 import type { SimStore } from './backups/sim-store.ts';
 import type { SimNetwork } from './network.ts';
+import type { ParsedMessages } from './parsed-messages.ts';
 import type { SimProcess } from './process.ts';
 import { SimRandom } from './random.ts';
 import { PRESENT, type Software } from './software.ts';
 import type { VirtualTime } from './virtual-time.ts';
 
 export interface MachineOptions {
+  readonly parsed?: ParsedMessages | undefined;
   readonly name: string;
   /** The name of its place in the network. The default is the name of the machine. */
   readonly place?: string;
@@ -312,6 +314,7 @@ export class Machine {
           waitForIndexes: true,
           directoryMarks: () => this.directoryMarks,
           cores: this.cores,
+          parseOnce: this.#options.parsed?.parseOnce,
           ...tuning,
           onCreated: (created) => {
             this.created = created;

@@ -12,6 +12,7 @@ import { Checks } from './check/checks.ts';
 import { Chronicle, type Happening } from './chronicle.ts';
 import { type Backup, type Exit, Machine, type MachineOptions } from './machine.ts';
 import { SimNetwork } from './network.ts';
+import { ParsedMessages } from './parsed-messages.ts';
 import { PRESENT, type Software } from './software.ts';
 import { type Host, VirtualTime } from './virtual-time.ts';
 
@@ -54,6 +55,8 @@ export interface WorldOptions
   readonly wallErrorMs?: number;
   /** Whether a failed check ends the run with an error. By default it is only kept in `checks.violation`. */
   readonly isStrict?: boolean;
+  /** Whether nodes that get the same message with a map share its records. A world of hundreds of nodes needs that to fit into memory. */
+  readonly sharesMaps?: boolean;
   /** Called for each entry of the chronicle. */
   readonly onHappening?: ((happening: Happening) => void) | undefined;
   /** The time of the worlds of other regions, and the transport to them. By default the world is alone. */
@@ -120,6 +123,7 @@ export class World {
     const thresholds = { ...options.thresholds, ...options.resharding };
     this.thresholds = { ...THRESHOLDS, ...thresholds };
     this.#clockRates = options.clockRates ?? [];
+    const parsed = options.sharesMaps ? new ParsedMessages() : undefined;
     this.#newMachine = (own) => {
       const machine = new Machine({
         seed,
@@ -135,6 +139,7 @@ export class World {
         released: options.released,
         store: options.store,
         regions: options.region?.regions,
+        parsed,
         ...own,
       });
       machine.wallErrorMs = this.wallErrorMs;

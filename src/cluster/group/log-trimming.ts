@@ -170,10 +170,14 @@ export class LogTrimming {
     return !this.#flushing && this.#ticksToFlush === 0 && !this.#options.isStateBusy();
   }
 
-  /** After a start, clients wait for the replay of the leaders. A flush would take processor and disk from it, so only an urgent one begins. */
+  /**
+   * After a start, clients wait for the replay of the leaders. A flush would take processor and disk from it, so only an urgent one begins.
+   * The same holds when other flushes have made this tick long.
+   */
   get #givesWay(): boolean {
     const { host, state } = this.#options;
-    return host.priorities.hasReplayingLeader && state.pressure < 1 && !host.log.cannotGrow;
+    const { hasReplayingLeader, defersFlushes } = host.priorities;
+    return (hasReplayingLeader || defersFlushes) && state.pressure < 1 && !host.log.cannotGrow;
   }
 
   /** Updates of a few large items take long and fill the memtable slowly, so that its size alone does not bound a replay. */
@@ -196,7 +200,11 @@ export class LogTrimming {
     this.#replayMs = 0;
     const flushing = state
       .flush({
-        extra: () => this.caches(),
+        extra: () => {
+          const writes = this.caches();
+          host.priorities.countFlushed(writes.length);
+          return writes;
+        },
         logDurable: async () => {
           if (host.buggify('group: a late flush')) await wait(host.clock, LATE_MS);
           await this.logDurable();

@@ -11,6 +11,9 @@ const GATHERED_BYTES_MAX = 256 * 1024;
 /** A node that returns is behind in hundreds of groups. Their leaders would stall their own node if all of them read its log at once. */
 const READ_BACKS_MAX = 4;
 
+/** A flush begins by reading the records of the shards that have changed. After this many in one tick, others wait unless they are urgent (E9). */
+const FLUSHED_RECORDS_MAX = 1_000;
+
 /**
  * Tells the replicas of a node which work may wait for that of the others. Clients wait for leaders, and rarely for followers.
  *
@@ -27,6 +30,7 @@ export class Priorities {
     paced: new Semaphore(READ_BACKS_MAX),
   };
   #writers = 0;
+  #flushedRecords = 0;
 
   constructor(budget: { readonly waitingBytes: number }, buggify: Buggify) {
     this.#budget = budget;
@@ -37,6 +41,20 @@ export class Priorities {
   countTurn(writers: number): void {
     this.#writers += (Math.min(writers, WRITERS_MAX) - this.#writers) / TURNS;
     if (this.#buggify('group: the node is busy')) this.#writers = WRITERS_MAX;
+  }
+
+  /** Must be called with each tick of the node. */
+  tick(): void {
+    this.#flushedRecords = 0;
+  }
+
+  countFlushed(records: number): void {
+    this.#flushedRecords += records;
+  }
+
+  /** Whether flushes should wait for a later tick. */
+  get defersFlushes(): boolean {
+    return this.#flushedRecords >= FLUSHED_RECORDS_MAX;
   }
 
   get isBusy(): boolean {

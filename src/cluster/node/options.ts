@@ -16,6 +16,7 @@ import type { MachineLimits } from '../../state/store/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
 import type { EntryName, Replica, ReplicaLimits } from '../group/index.ts';
 import type { PeerAddress } from '../wire/index.ts';
+import type { ParseOnce } from './controller/controller-requests.ts';
 import type { Identity } from './records/identity.ts';
 
 /** Sizes that have defaults. A node in memory or a test may need smaller ones. */
@@ -106,6 +107,8 @@ export interface NodeOptions {
   readonly handsOver?: () => boolean;
   /** Makes rare paths common in a simulation. By default it does nothing. */
   readonly buggify?: Buggify;
+  /** Lets the hundreds of nodes of a simulation share the records of their maps, which would not fit into one heap otherwise. */
+  readonly parseOnce?: ParseOnce | undefined;
   /** Logs one line for the operator. */
   readonly notice: (message: string) => void;
   /** Logs a warning that the operator has to act on. The default is `notice`. */

@@ -1,5 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
+import { useNativeCrc32c } from '../../base/bytes/index.ts';
 import { setImmediate } from '../timers/index.ts';
+import { nativeChecksums } from './runtime.ts';
 
 /**
  * The hooks that a simulator needs from its environment: a call when everything else has run, and a way to run all microtasks within
@@ -11,6 +13,7 @@ export function nodeHost(): {
   soon(callback: () => void): void;
   readonly runMicrotasks: (() => void) | undefined;
 } {
+  useNativeCrc32c(nativeChecksums()?.crc32c);
   return {
     soon: (callback) => void setImmediate(callback),
     runMicrotasks: checkpoint(),

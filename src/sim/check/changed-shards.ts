@@ -9,8 +9,11 @@ export class ChangedShards {
   readonly #known = new WeakMap<DataMachine, Known[]>();
 
   of(machine: DataMachine): Readonly<Shard>[] {
-    const known = this.#known.get(machine) ?? [];
-    this.#known.set(machine, known);
+    let known = this.#known.get(machine);
+    if (!known) {
+      known = [];
+      this.#known.set(machine, known);
+    }
     const changed: Readonly<Shard>[] = [];
     let at = 0;
     for (const shard of machine.shards()) {
@@ -26,7 +29,7 @@ export class ChangedShards {
       known[at - 1] = { shard, epoch, state, settings };
       changed.push(shard);
     }
-    known.length = at;
+    if (known.length > at) known.length = at;
     return changed;
   }
 }

@@ -4,47 +4,41 @@ export const SECTOR_BYTES = 512;
 /** The content of a file, as readers see it and as it is on the medium. */
 export class Inode {
   cached = new Uint8Array(0);
-  #stable = new Uint8Array(0);
+  /** What is on the medium, if that may differ from `cached`. Most files are durable, and are in memory only once. */
+  #stable: Uint8Array<ArrayBuffer> | undefined;
   #dirty = new Set<number>();
 
   write(position: number, bytes: Uint8Array): void {
+    this.#diverge();
     this.cached = placed(this.cached, position, bytes);
     const end = Math.ceil((position + bytes.length) / SECTOR_BYTES);
     for (let s = Math.floor(position / SECTOR_BYTES); s < end; s++) this.#dirty.add(s);
   }
 
   writeDurably(position: number, bytes: Uint8Array): void {
-    if (this.#dirty.size > 0) {
-      this.write(position, bytes);
-      this.sync();
-      return;
-    }
     this.cached = placed(this.cached, position, bytes);
-    this.#grow();
-    this.#stable.set(bytes, position);
+    this.sync();
   }
 
   sync(): void {
-    this.#grow();
-    for (const sector of this.#dirty) this.#copySector(sector);
-    this.#dirty.clear();
+    this.#stable = undefined;
+    if (this.#dirty.size > 0) this.#dirty.clear();
   }
 
-  #grow(): void {
-    if (this.#stable.length !== this.cached.length) {
-      this.#stable = resized(this.#stable, this.cached.length);
-    }
+  #diverge(): Uint8Array<ArrayBuffer> {
+    this.#stable ??= this.cached.slice();
+    return this.#stable;
   }
 
   /** Returns a copy in which everything that readers see is durable. */
   copy(): Inode {
     const copy = new Inode();
     copy.cached = this.cached.slice();
-    copy.#stable = this.cached.slice();
     return copy;
   }
 
   truncate(length: number): void {
+    this.#diverge();
     this.cached = resized(this.cached, length);
   }
 
@@ -53,40 +47,38 @@ export class Inode {
     this.write(at, part);
   }
 
+  /** A crash must follow. */
   landStable(position: number, bytes: Uint8Array, sector: number): void {
     const { at, part } = sectorPart(position, bytes, sector);
-    this.#stable = placed(this.#stable, at, part);
+    this.#stable = placed(this.#diverge(), at, part);
   }
 
   crash(keep: () => boolean): void {
+    let stable = this.#stable;
+    if (!stable) return;
     for (const sector of this.#dirty) {
       if (!keep()) continue;
-      const end = Math.min((sector + 1) * SECTOR_BYTES, this.cached.length);
-      if (end > this.#stable.length) this.#stable = resized(this.#stable, end);
-      this.#copySector(sector);
+      const start = sector * SECTOR_BYTES;
+      const part = this.cached.subarray(start, start + SECTOR_BYTES);
+      if (part.length > 0) stable = placed(stable, start, part);
     }
-    this.#dirty.clear();
-    this.cached = this.#stable.slice();
+    this.cached = stable;
+    this.sync();
   }
 
   flip(offset: number, mask: number): void {
     for (const bytes of [this.cached, this.#stable]) {
-      if (offset < bytes.length) bytes[offset] = (bytes[offset] as number) ^ mask;
+      if (bytes && offset < bytes.length) bytes[offset] = (bytes[offset] as number) ^ mask;
     }
   }
 
   zero(start: number): void {
-    for (const bytes of [this.cached, this.#stable]) bytes.fill(0, start, start + SECTOR_BYTES);
+    for (const bytes of [this.cached, this.#stable]) bytes?.fill(0, start, start + SECTOR_BYTES);
   }
 
   cut(length: number): void {
     this.cached = resized(this.cached, Math.min(length, this.cached.length));
-    this.#stable = resized(this.#stable, Math.min(length, this.#stable.length));
-  }
-
-  #copySector(sector: number): void {
-    const start = sector * SECTOR_BYTES;
-    this.#stable.set(this.cached.subarray(start, start + SECTOR_BYTES), start);
+    this.#stable &&= resized(this.#stable, Math.min(length, this.#stable.length));
   }
 }
 

@@ -1,5 +1,4 @@
-import type { ByteWriter } from '../../../base/bytes/index.ts';
-import { utf8 } from '../../../base/bytes/index.ts';
+import { ByteReader, type ByteWriter, utf8 } from '../../../base/bytes/index.ts';
 import type { Buggify, Clock } from '../../../base/ports/index.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import {
@@ -40,11 +39,16 @@ const UNAVAILABLE = { kind: 'unavailable' } as const;
 /** The attempts for one message of a long delta. A single loss must not waste all messages before it. */
 const MESSAGE_ATTEMPTS = 4;
 
+/** Returns what `parse` returns for these bytes, or has returned for equal ones. Nobody may change the result. */
+export type ParseOnce = <Value>(bytes: Uint8Array, parse: (bytes: Uint8Array) => Value) => Value;
+
 export interface RequestsOptions {
   readonly rpc: Rpc;
   readonly clock: Clock;
   readonly buggify: Buggify;
   readonly map: () => ClusterMap;
+  /** See `NodeOptions`. */
+  readonly parseOnce?: ParseOnce | undefined;
 }
 
 /** Sends requests to the controller's replica on any node. A node that does not serve yet responds that it is not ready. */
@@ -154,8 +158,14 @@ export class ControllerRequests {
   ): void {
     const write = (writer: ByteWriter) => ASKED.write(writer, asked);
     this.#options.rpc.send(node, CONTROLLER, write, timeoutMs, (reply) =>
-      settle(typeof reply === 'object' ? ANSWERED.read(reply) : UNAVAILABLE),
+      settle(typeof reply === 'object' ? this.#read(reply) : UNAVAILABLE),
     );
+  }
+
+  #read(reply: ByteReader): Answered {
+    const { parseOnce } = this.#options;
+    if (!parseOnce) return ANSWERED.read(reply);
+    return parseOnce(reply.raw(reply.remaining), (bytes) => ANSWERED.read(new ByteReader(bytes)));
   }
 
   /** All nodes that watch the map ask for the same changes at once, so these are encoded only for the first one. */

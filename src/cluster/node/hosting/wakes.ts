@@ -1,5 +1,5 @@
 import type { NodeName } from '../../../state/controller/index.ts';
-import type { Replica } from '../../group/index.ts';
+import type { Priorities, Replica } from '../../group/index.ts';
 import type { Replicas } from './replicas.ts';
 
 /** A quiesced replica's memory and log are compacted at this interval in ticks, which is once a second. */
@@ -11,11 +11,13 @@ const TRIMMING_TICKS = 10;
  */
 export class Wakes {
   readonly #replicas: Replicas;
+  readonly #priorities: Priorities;
   readonly #awake = new Set<Replica>();
   #ticks = 0;
 
-  constructor(replicas: Replicas) {
+  constructor(replicas: Replicas, priorities: Priorities) {
     this.#replicas = replicas;
+    this.#priorities = priorities;
   }
 
   /** Something happened to the replica. It gets ticks until it is at rest. */
@@ -25,6 +27,7 @@ export class Wakes {
 
   tick(): void {
     this.#ticks++;
+    this.#priorities.tick();
     for (const replica of [...this.#awake]) {
       replica.tick();
       if (replica.isAtRest) this.#awake.delete(replica);
