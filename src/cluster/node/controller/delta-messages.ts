@@ -26,7 +26,7 @@ interface Kept {
   readonly delta: MapDelta;
   readonly madeAt: number;
   askedAt: number;
-  /** Its first message. All are kept only of a complete map, which hundreds of nodes may ask for after a power cut. */
+  /** Its first message. All are kept of the last complete map and of the last long change, which hundreds of nodes may ask for. */
   readonly messages: Map<string, Uint8Array>;
 }
 
@@ -38,6 +38,8 @@ export class DeltaMessages {
   readonly #long = new Map<string, Kept>();
   /** The last long delta that has a complete map. */
   #complete: Kept | undefined;
+  /** The last one that has not. */
+  #change: Kept | undefined;
 
   constructor(clock: Clock, buggify: Buggify) {
     this.#clock = clock;
@@ -79,6 +81,9 @@ export class DeltaMessages {
     if (kept.delta.from === 0) {
       this.#complete?.messages.clear();
       this.#complete = kept;
+    } else {
+      this.#change?.messages.clear();
+      this.#change = kept;
     }
     const forgetIfUnused = () => {
       const leftMs = kept.askedAt + KEPT_MS - this.#clock.monotonic();
@@ -88,6 +93,7 @@ export class DeltaMessages {
       }
       this.#long.delete(kept.name);
       if (this.#complete === kept) this.#complete = undefined;
+      if (this.#change === kept) this.#change = undefined;
     };
     forgetIfUnused();
   }
@@ -96,7 +102,7 @@ export class DeltaMessages {
     kept.askedAt = this.#clock.monotonic();
     const place = `${list} ${at}`;
     const bytes = kept.messages.get(place) ?? this.#encode(kept.name, kept.delta, list, at).bytes;
-    if (kept === this.#complete) kept.messages.set(place, bytes);
+    if (kept === this.#complete || kept === this.#change) kept.messages.set(place, bytes);
     return bytes;
   }
 

@@ -12,12 +12,17 @@ export function patchBetween(before: unknown, after: unknown): Patch | undefined
   if (before === after) return undefined;
   if (!hasMembers(before) || !hasMembers(after) || Array.isArray(before) !== Array.isArray(after))
     return { is: after };
-  const names = Array.isArray(after) ? Object.keys(after) : Object.keys({ ...before, ...after });
-  const patches = names.flatMap((name) => {
+  const patches: [string | number, Patch][] = [];
+  const compare = (name: string | number) => {
     const patch = patchBetween(before[name], after[name]);
-    return patch ? [[name, patch] as const] : [];
-  });
+    if (patch) patches.push([name, patch]);
+  };
   const length = Array.isArray(after) ? after.length : undefined;
+  if (length !== undefined) for (let at = 0; at < length; at++) compare(at);
+  else {
+    for (const name in before) compare(name);
+    for (const name in after) if (!Object.hasOwn(before, name)) compare(name);
+  }
   if (patches.length === 0 && (length === undefined || length === before['length']))
     return undefined;
   return { in: Object.fromEntries(patches), ...(length !== undefined && { length }) };

@@ -38,15 +38,18 @@ export function pageWrites({ name, before, after, changed, gone }: ChangedList):
 
 /** The first keys of the pages in which these keys are or would be. The keys are in ascending order. */
 function* pagesAt(list: readonly Piece[], keys: readonly ListKey[]): Iterable<ListKey> {
-  // The pieces before this position are in pages that have been named.
-  let searched = -1;
+  const keyAt = (at: number) => keyOfPiece(list[at] as Piece);
+  // The first key of the page after the one that was named last.
+  let next: ListKey | undefined;
   for (const key of keys) {
-    const end = firstNotBelow(list, (piece) => keyOfPiece(piece) <= key);
-    let at = end - 1;
-    while (at >= Math.max(searched, 0) && !beginsPage(keyOfPiece(list[at] as Piece))) at--;
-    if (at >= Math.max(searched, 0)) yield keyOfPiece(list[at] as Piece);
-    else if (searched < 0) yield '';
-    searched = end;
+    if (next !== undefined && key < next) continue;
+    let end = firstNotBelow(list, (piece) => keyOfPiece(piece) <= key);
+    let start = end - 1;
+    while (start >= 0 && !beginsPage(keyAt(start))) start--;
+    yield start < 0 ? '' : keyAt(start);
+    while (end < list.length && !beginsPage(keyAt(end))) end++;
+    if (end === list.length) return;
+    next = keyAt(end);
   }
 }
 

@@ -2,7 +2,6 @@ import { supports } from '../../../base/levels/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command, Reports } from '../command.ts';
 import { recordWith, withRecordChanges } from '../records.ts';
-import { withListChanges } from '../sorted-lists.ts';
 import {
   type ClusterMap,
   type GroupId,
@@ -16,6 +15,7 @@ import {
   type TableId,
 } from '../types.ts';
 import { findShard } from './catalogue.ts';
+import { segmentsOf, withSegments } from './segment-list.ts';
 import { type ShardChanges, shardsToFollow } from './shard-list.ts';
 
 // The streams of the map follow from its tables. Whichever command changes a table, the same change of the map closes the segments of
@@ -87,8 +87,8 @@ export function segmentsSettled(
     reports.flatMap(({ shards, time }) => shards.map((shard) => [nameOf(shard), time] as const)),
   );
   const ids = new Set(reports.flatMap(({ shards }) => shards.map(({ shard }) => shard)));
-  const changed = stream.segments.flatMap((segment): SegmentRecord[] => {
-    const time = ids.has(segment.shard) ? times.get(nameOf(segment)) : undefined;
+  const changed = segmentsOf(stream, ids).flatMap((segment): SegmentRecord[] => {
+    const time = times.get(nameOf(segment));
     if (time === undefined || !isUnsettled(stream, segment)) return [];
     if (isOnNow) return [{ ...segment, state: 'open' }];
     // The successors of a shard that moves or splits may have records already, and need segments of their own.
@@ -203,16 +203,21 @@ function following(
     ? changes
     : { added: table?.shards ?? [], removed: before?.shards ?? [] };
   if (isPartial && added.length + removed.length === 0) return stream;
-  const ids = new Set([...added, ...removed].map(({ id }) => id));
-  const concerned = stream.segments.filter(({ shard }) => !isPartial || ids.has(shard));
-  const shards = new Map(added.map((shard) => [idOf(shard), shard]));
+  const concerned = isPartial
+    ? segmentsOf(stream, new Set([...added, ...removed].map(({ id }) => id)))
+    : stream.segments;
+  const byId = new Map(added.map((shard) => [shard.id, shard]));
+  const shardOf = ({ shard, epoch }: SegmentRecord) => {
+    const record = byId.get(shard);
+    return record?.epoch === epoch ? record : undefined;
+  };
   const open = new Map<ShardId, SegmentRecord[]>();
   for (const segment of concerned) {
     if (segment.state !== 'closed')
       open.set(segment.shard, [...(open.get(segment.shard) ?? []), segment]);
   }
   const plans = new Map(removed.flatMap(({ id, becomes }) => (becomes ? [[id, becomes]] : [])));
-  const known = new Set(concerned.map(nameOf));
+  const known = new Set(concerned.map(shardOf));
   const born: SegmentRecord[] = [];
   let bornAt = stream.segments.at(-1)?.bornAt ?? 0;
   const now = Math.floor(time ?? Math.max(bornAt, stream.createdAt));
@@ -221,18 +226,19 @@ function following(
     bornAt = Math.max(bornAt + 1, now);
     born.push({ ...segment, bornAt });
   };
-  for (const [name, { id: shard, epoch, group, parents }] of shards) {
-    if (known.has(name)) continue;
+  for (const record of added) {
+    if (known.has(record)) continue;
+    const { id: shard, epoch, group, parents } = record;
     // The shards of a merge that was planned before the stream have had no records.
     const parent =
       open.get(shard)?.find((one) => one.epoch === epoch - 1) ??
-      open.get(parents[0] ?? 0)?.find((one) => parents.length === 1 && !shards.has(nameOf(one)));
+      open.get(parents[0] ?? 0)?.find((one) => parents.length === 1 && !shardOf(one));
     const state = parent?.state ?? (isNewTable ? 'open' : 'opening');
     if (parent || isWanted) add({ shard, epoch, group, state, parent: parent && refOf(parent) });
   }
   const segments = concerned.map((segment): SegmentRecord => {
     if (segment.state === 'closed') return segment;
-    const shard = shards.get(nameOf(segment));
+    const shard = shardOf(segment);
     if (!shard) {
       const { group, epoch, splitsInto = [] } = segment;
       const child = { group, epoch: epoch + 1, parent: refOf(segment), closedAt: now };
@@ -251,11 +257,6 @@ function following(
   return changed.length === 0 && next.status === stream.status ? stream : next;
 }
 
-function withSegments(stream: Stream, changed: readonly SegmentRecord[]): Stream {
-  const segments = withListChanges(stream.segments, { changed, gone: [] }, ({ bornAt }) => bornAt);
-  return { ...stream, segments };
-}
-
 function isDeleted(table: Table | undefined): boolean {
   return !table || table.status === 'DELETING';
 }
@@ -267,13 +268,11 @@ function takesWrites({ state, group }: ShardRecord): boolean {
 
 function withStatus(stream: Stream, table: Table | undefined): Stream {
   if (stream.status === 'ENABLED') return stream;
-  const unsettled = new Map<ShardId, number[]>();
-  for (const segment of stream.segments) {
-    if (isUnsettled(stream, segment))
-      unsettled.set(segment.shard, [...(unsettled.get(segment.shard) ?? []), segment.epoch]);
-  }
   const waits = (one: ShardRecord) =>
-    takesWrites(one) && unsettled.get(one.id)?.includes(one.epoch);
+    takesWrites(one) &&
+    segmentsOf(stream, [one.id]).some(
+      (segment) => segment.epoch === one.epoch && isUnsettled(stream, segment),
+    );
   if (table?.shards.some(waits)) return stream;
   return { ...stream, status: isOn(stream) ? 'ENABLED' : 'DISABLED' };
 }
@@ -301,8 +300,4 @@ function refOf({ shard, epoch, bornAt }: SegmentRecord): SegmentRecord['parent']
 
 function nameOf({ shard, epoch }: ShardEpoch): string {
   return `${shard} ${epoch}`;
-}
-
-function idOf({ id, epoch }: ShardRecord): string {
-  return nameOf({ shard: id, epoch });
 }
