@@ -1,6 +1,6 @@
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { ITEMS, keyOf, put, TABLE, write } from '../growth/data.ts';
+import { createTable, ITEMS, keyOf, put, TABLE, write } from '../growth/data.ts';
 import type { Build, Run } from '../harness/run.ts';
 import { each } from '../load/loops.ts';
 import { Cluster, poll } from '../systems/cluster.ts';
@@ -33,17 +33,8 @@ export class WideTable {
       nodes: [0, 1, 2].map((k) => names[(i + k) % NODES]),
     }));
     await cluster.command({ kind: 'join', groups });
-    await cluster.alter('CreateTable', TABLE, {
-      BillingMode: 'PAY_PER_REQUEST',
-      KeySchema: [
-        { AttributeName: 'pk', KeyType: 'HASH' },
-        { AttributeName: 'sk', KeyType: 'RANGE' },
-      ],
-      AttributeDefinitions: [
-        { AttributeName: 'pk', AttributeType: 'S' },
-        { AttributeName: 'sk', AttributeType: 'N' },
-      ],
-    });
+    await createTable(cluster, TABLE);
+    await cluster.rest();
     await write(cluster, ITEMS, (i) => put(keyOf(i)));
     await this.growTo(GROUPS);
     for (const [at, { id }] of (await this.shards()).entries())
