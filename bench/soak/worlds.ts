@@ -39,6 +39,7 @@ const AS_IF_LARGE = [
   'controller: maps are gathered',
   'controller: small messages',
   'node: the roster counts as large',
+  'jobs: every table counts as wide',
   'link: quiet in a small cluster',
 ] as const;
 const SHARED_ARCHIVE = [

@@ -80,4 +80,20 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
     to: 'if (!stored || stored.hasChanges) return stored;',
     test: { file, name: 'opens the new replicas' },
   },
+  {
+    name: "a large roster is not written for the node's own groups",
+    rule: 'C6',
+    file: 'cluster/node/hosting/replicas.ts',
+    from: 'areNodesSame && !changed.some(isOwn)',
+    to: 'areNodesSame',
+    test: { file, name: 'opens the new replicas' },
+  },
+  {
+    name: 'the review of a wide table ends after its first turn',
+    rule: 'C15',
+    file: 'cluster/jobs/shards/shard-reconciler.ts',
+    from: 'if (!next) {',
+    to: 'if (!next || from === FIRST_HASH) {',
+    test: { file, name: 'a change of a whole table' },
+  },
 ];

@@ -3,8 +3,8 @@ import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import type { BuggifySite } from '../../src/base/ports/index.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
 import type { ControllerCommand, Table } from '../../src/state/controller/index.ts';
-import { mapOf } from '../support/nodes.ts';
-import { formedWorld, get, nodeOf, put, routerOf, specOf } from '../support/world.ts';
+import { isSettled, mapOf } from '../support/nodes.ts';
+import { callApi, formedWorld, get, nodeOf, put, routerOf, specOf } from '../support/world.ts';
 
 /** n4 and n5 have no replica of the controller, and watch its map. */
 async function fiveNodes(sites: readonly BuggifySite[] = [], options: Partial<WorldOptions> = {}) {
@@ -50,6 +50,16 @@ test('[C15] the reports of 500 new shards make few maps, of which a watcher gets
   const maps = mapOf(world).number - before;
   expect(maps).toBeLessThan(100);
   expect(watched.size).toBeLessThan(maps / 2);
+});
+
+test('[C15] a change of a whole table reaches all 600 shards of a group in less than a round', async () => {
+  const world = await fiveNodes([], { groups: 1 });
+  const { id } = await wideTable(world, 600);
+  const TimeToLiveSpecification = { AttributeName: 'until', Enabled: true };
+  await callApi(world, 'UpdateTimeToLive', { TableName: 'wide', TimeToLiveSpecification });
+  await world.run(1_000);
+  const shards = [...(world.leader(1)?.node?.replicas.data(1)?.machine.shards(id) ?? [])];
+  expect(shards.filter(({ settings }) => settings.expiry)).toHaveLength(600);
 });
 
 describe('while maps are gathered for half a second', () => {
@@ -121,6 +131,18 @@ describe('a large roster', () => {
     await world.start('n5');
     expect(nodeOf(world, 'n5').replicas.roster).toEqual({ ...roster, number: expect.any(Number) });
     expect(nodeOf(world, 'n5').replicas.get(8)).toBeDefined();
+  });
+
+  test('[C6] [C15] is not written for a group on other nodes', async () => {
+    const world = await withChanges();
+    const stored = () =>
+      ['replicas', 'replicas.changes'].map((file) => world.machine('n5').disk.content(file));
+    await world.until(() => isSettled(world));
+    const before = stored();
+    await command(world, { kind: 'join', groups: [{ id: 9, nodes: ['n2', 'n3', 'n4'] }] });
+    await world.run(100);
+    expect(nodeOf(world, 'n5').replicas.roster.groups.at(-1)?.id).toBe(9);
+    expect(stored()).toEqual(before);
   });
 
   test('[C6] counts as lost if the file of its changes is', async () => {

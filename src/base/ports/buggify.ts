@@ -52,6 +52,7 @@ export const BUGGIFY_SITES = [
   'controller: maps are gathered',
   'controller: small messages',
   'node: the roster counts as large',
+  'jobs: every table counts as wide',
 ] as const;
 
 export type BuggifySite = (typeof BUGGIFY_SITES)[number];

@@ -19,6 +19,7 @@ import { JobBase } from './job-base.ts';
 import type { JobContext } from './job-context.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
 import { servedHere, shardsServedHere } from './served-shard.ts';
+import { TASKS_PER_TABLE } from './shards/shard-steps.ts';
 
 /** The time between two checkpoints, and the pause after a scan that could not continue, in milliseconds. */
 const CHECKPOINT_MS = 5_000;
@@ -55,20 +56,25 @@ export interface RangeScan {
     group: LedGroup,
     first: Uint8Array,
   ): Promise<{ readonly next: Uint8Array | undefined; readonly bytes: number } | undefined>;
-  /** Records durably that the work is done for all items in this part of the range. `isInterrupted`: the scan ends before its range does. */
-  checkpoint(done: HashRange, isInterrupted: boolean): Promise<unknown>;
+  /**
+   * Records durably that the work is done for all items in this part of the range. `isInterrupted`: the scan ends before its range does.
+   * The last call gets `giveWay`. Once the scan holds no items any more, it may call that to let the next one begin while it waits.
+   */
+  checkpoint(done: HashRange, isInterrupted: boolean, giveWay?: () => void): Promise<unknown>;
   close?(): Promise<unknown>;
 }
 
 /** Runs the scans of one job within the node's budget, for the shards that this node leads, also after they have split or moved. */
 export class RangeScanner extends JobBase {
   readonly #scans: Semaphore;
+  readonly #tasks: Semaphore;
   readonly #pauses = new Semaphore(SCANS_PER_CORE);
 
   /** At most `scansMax` shards are scanned at a time. */
   constructor(node: LocalNode, context: JobContext, scansMax: number) {
     super(node, context);
     this.#scans = new Semaphore(scansMax);
+    this.#tasks = new Semaphore(scansMax + TASKS_PER_TABLE);
   }
 
   /**
@@ -98,27 +104,45 @@ export class RangeScanner extends JobBase {
   async #complete(work: RangeWork, id: ShardId): Promise<void> {
     const { client, runner } = this.context;
     for (;;) {
-      const isDone = await this.#scans.run(() => this.#scanNext(work, id));
+      const isDone = await this.#inTurn((giveWay) => this.#scanNext(work, id, giveWay));
       if (isDone === undefined) return;
       // The next range is looked for in the map.
       if (!isDone || !(await client.refreshMap())) await runner.pause(PAUSE_MS);
     }
   }
 
+  /** A scan that has given way keeps only its place among the tasks. The reports of many small shards thus reach the controller together. */
+  #inTurn<Result>(scan: (giveWay: () => void) => Promise<Result>): Promise<Result> {
+    return this.#tasks.run(
+      () =>
+        new Promise((resolve, reject) => {
+          const hold = (giveWay: () => void) =>
+            void scan(giveWay).then(resolve, reject).finally(giveWay);
+          void this.#scans.run(() => new Promise<void>(hold));
+        }),
+    );
+  }
+
   /** Resolves with true at the end of a range, and with undefined if there is nothing to do here. */
-  async #scanNext(work: RangeWork, id: ShardId): Promise<boolean | undefined> {
+  async #scanNext(work: RangeWork, id: ShardId, giveWay: () => void): Promise<boolean | undefined> {
     const shard = servedHere(this.node, id)?.shard;
     const range = shard && missingOf(work, shard);
     if (!range) return undefined;
     const scan = await work.open(shard, range);
     try {
-      return scan !== undefined && (await this.#scan(work, id, range, scan));
+      return scan !== undefined && (await this.#scan(work, id, range, scan, giveWay));
     } finally {
       await scan?.close?.();
     }
   }
 
-  async #scan(work: RangeWork, id: ShardId, range: HashRange, scan: RangeScan): Promise<boolean> {
+  async #scan(
+    work: RangeWork,
+    id: ShardId,
+    range: HashRange,
+    scan: RangeScan,
+    giveWay: () => void,
+  ): Promise<boolean> {
     const { clock, runner } = this.context;
     const { hashStart } = range;
     let first = keyBoundsOf(work.table, range).from;
@@ -136,7 +160,7 @@ export class RangeScanner extends JobBase {
       const { next, bytes } = step;
       const hash = next === first ? doneBelow : next && hashToHex(storagePlace(next).hash);
       if (!next || hash === undefined || !endsAfter(range, hash)) {
-        await scan.checkpoint(range, false);
+        await scan.checkpoint(range, false, giveWay);
         return true;
       }
       invariant(

@@ -56,6 +56,7 @@ const ONCE_IN: Readonly<Record<BuggifySite, number>> = {
   'controller: maps are gathered': 2,
   'controller: small messages': 2,
   'node: the roster counts as large': 1,
+  'jobs: every table counts as wide': 1,
 };
 
 /** It slows every change of the cluster down, so that only a world which asks for it has it. */

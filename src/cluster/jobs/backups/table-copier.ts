@@ -134,7 +134,11 @@ export class TableCopier extends JobBase {
       });
       return { next, bytes: work.spent };
     };
-    const checkpoint: RangeScan['checkpoint'] = async ({ hashStart, hashEnd }, isInterrupted) => {
+    const checkpoint: RangeScan['checkpoint'] = async (
+      { hashStart, hashEnd },
+      isInterrupted,
+      giveWay,
+    ) => {
       // The files of a scan that has lost its leadership or its copy would probably be refused.
       if (isInterrupted) return;
       // The scan is in the middle of a large partition.
@@ -146,6 +150,7 @@ export class TableCopier extends JobBase {
       const part = { hashStart, hashEnd, files, items, bytes, stamp };
       this.#deadline.record({ items: 0, bytes: 0, spent: 0, ms: clock.monotonic() - beganAt });
       folder.keep();
+      giveWay?.();
       const outcome = await controller.command({
         kind: 'part-copied',
         table: table.id,

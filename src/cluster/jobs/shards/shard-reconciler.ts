@@ -1,4 +1,5 @@
 import { Semaphore } from '../../../base/budgets/index.ts';
+import { firstNotBelow } from '../../../base/collections/index.ts';
 import { InvariantError } from '../../../base/invariant/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import {
@@ -14,7 +15,7 @@ import {
   type Table,
   type TableId,
 } from '../../../state/controller/index.ts';
-import { overlaps } from '../../../state/item/index.ts';
+import { FIRST_HASH, overlaps } from '../../../state/item/index.ts';
 import {
   type Counts,
   type DataCommand,
@@ -29,10 +30,18 @@ import type { LedGroup } from '../local-node.ts';
 import { pacedQuery } from '../paced-query.ts';
 import { isServedElsewhere } from './shard-copies.ts';
 import { ShardRounds } from './shard-rounds.ts';
-import { haveSameSettings, isConfigured, isUncounted, ShardSteps } from './shard-steps.ts';
+import {
+  haveSameSettings,
+  isConfigured,
+  isUncounted,
+  ShardSteps,
+  TASKS_PER_TABLE,
+} from './shard-steps.ts';
 
-/** The shards of one table that are installed, configured or retired at a time. A node may have thousands, which must not share a turn. */
-const TASKS_PER_TABLE = 64;
+/** The shards of one table that are reviewed in one turn. */
+const SHARDS_PER_TURN = 4 * TASKS_PER_TABLE;
+
+type Led = ReadonlyMap<GroupId, LedGroup>;
 
 /**
  * Makes the groups hold the shards that the map gives them, and no others. It installs the shards
@@ -43,23 +52,30 @@ const TASKS_PER_TABLE = 64;
 export class ShardReconciler extends JobBase {
   readonly #steps = new ShardSteps(this.context);
   readonly #rounds = new ShardRounds();
+  readonly #shardsPerTurn = this.context.buggify('jobs: every table counts as wide')
+    ? 1
+    : SHARDS_PER_TURN;
   /** The deleted tables whose shards this node has retired. They leave the map without a further change that would name them. */
   readonly #retired = new Set<TableId>();
 
+  /** For the wide tables that are being reviewed, the first hash of the next shard. */
+  readonly #walks = new Map<TableId, string>();
   /** The turns of the tables that have tasks. */
   readonly #turns = new Map<TableId, { readonly slots: Semaphore; tasks: number }>();
 
   run(changed?: readonly Table[], before: readonly Table[] = []): void {
     const { number, tables } = this.node.map;
     if (number === 0) return;
-    const led = new Map<GroupId, LedGroup>();
-    for (const group of this.node.led()) led.set(group.id, group);
+    const led = this.#led();
     if (led.size === 0) return;
     for (const table of changed ?? lookupOf(tables).changing()) {
       const old = recordWith(before, table.id);
       if (old && old.status === table.status && haveSameSettings(old, table))
         this.#reviewChanges(led, old, table);
-      else this.#reviewAll(led, table);
+      else if (table.shards.length <= this.#shardsPerTurn) this.#reviewAll(led, table);
+      else if (changed || table.status !== 'ACTIVE') this.#walk(table.id, changed !== undefined);
+      // The rounds below reach its other shards.
+      else this.#keepAll(led, table, lookupOf(tables).restless(table.id));
     }
     if (changed) return;
     for (const id of this.#retired) {
@@ -75,23 +91,51 @@ export class ShardReconciler extends JobBase {
     }
   }
 
-  #reviewAll(led: ReadonlyMap<GroupId, LedGroup>, table: Table): void {
-    for (const record of table.shards) {
+  #led(): Led {
+    return new Map(Array.from(this.node.led(), (group) => [group.id, group]));
+  }
+
+  /** Reviews all shards of a wide table, in many turns. What changes behind it meanwhile is reviewed as a change. */
+  #walk(id: TableId, beginsAgain: boolean): void {
+    if (beginsAgain || !this.#walks.has(id)) this.#walks.set(id, FIRST_HASH);
+    this.context.runner.begin(`walk ${id}`, async () => {
+      for (let table = this.table(id); table; table = this.table(id)) {
+        const [led, { shards }, from] = [this.#led(), table, this.#walks.get(id) ?? FIRST_HASH];
+        const own: ShardRecord[] = [];
+        let at = firstNotBelow(shards, ({ hashStart }) => hashStart < from);
+        for (let one = shards[at]; one && own.length < this.#shardsPerTurn; one = shards[++at])
+          if (led.has(one.group)) own.push(one);
+        const next = shards[at];
+        if (!next) {
+          this.#reviewAll(led, table, own);
+          break;
+        }
+        this.#keepAll(led, table, own);
+        this.#walks.set(id, next.hashStart);
+        await this.context.runner.pause(0);
+      }
+      this.#walks.delete(id);
+    });
+  }
+
+  #keepAll(led: Led, table: Table, records: readonly ShardRecord[]): void {
+    for (const record of records) {
       const group = led.get(record.group);
       if (group) this.#keep(group, table, record);
     }
+  }
+
+  #reviewAll(led: Led, table: Table, records = table.shards): void {
+    this.#keepAll(led, table, records);
     for (const group of led.values()) {
       for (const shard of group.shards(table.id))
         if (!recordFor(group, shard, table)) this.#review(group, shard, table);
     }
   }
 
-  #reviewChanges(led: ReadonlyMap<GroupId, LedGroup>, old: Table, table: Table): void {
+  #reviewChanges(led: Led, old: Table, table: Table): void {
     const { added, removed } = shardChanges(old, table);
-    for (const record of added) {
-      const group = led.get(record.group);
-      if (group) this.#keep(group, table, record);
-    }
+    this.#keepAll(led, table, added);
     const concerned = new Set(
       removed.flatMap(({ group, movingTo }) =>
         [group, movingTo].flatMap((id) => led.get(id) ?? []),

@@ -31,6 +31,9 @@ import type { JobContext } from '../job-context.ts';
 import type { JobRunner } from '../job-runner.ts';
 import type { LedGroup } from '../local-node.ts';
 
+/** The shards of one table that are installed, configured or retired at a time. A node may have thousands, which must not share a turn. */
+export const TASKS_PER_TABLE = 64;
+
 const MIB = 1024 * 1024;
 /**
  * The amount of data that one log entry deletes, or counts for a split. Applying it takes some

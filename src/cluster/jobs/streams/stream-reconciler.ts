@@ -2,17 +2,19 @@ import { supports } from '../../../base/levels/index.ts';
 import { olderThan } from '../../../base/ports/index.ts';
 import {
   CONTROLLER_GROUP,
+  findShard,
   type GroupId,
   hasExpiredSegments,
   hasLag,
   isOn,
   isUnsettled,
   recordWith,
+  type ShardId,
   type Stream,
 } from '../../../state/controller/index.ts';
 import { JobBase } from '../job-base.ts';
 import type { LedGroup } from '../local-node.ts';
-import { ShardSteps } from '../shards/shard-steps.ts';
+import { ShardSteps, TASKS_PER_TABLE } from '../shards/shard-steps.ts';
 import { FutureDates } from './future-dates.ts';
 
 /** The number of times per retention period that the controller's leader checks for expired segments. */
@@ -31,7 +33,7 @@ export class StreamReconciler extends JobBase {
   #expiresAt = 0;
 
   run(): void {
-    const { streams } = this.node.map;
+    const { streams, tables } = this.node.map;
     if (!streams) return;
     if (streams !== this.#known) {
       this.#known = streams;
@@ -40,9 +42,9 @@ export class StreamReconciler extends JobBase {
       );
     }
     for (const stream of this.#changing) {
-      const waiting = stream.segments.filter((segment) => isUnsettled(stream, segment));
+      if (recordWith(tables, stream.table)?.status !== 'ACTIVE') continue;
       for (const { id } of this.node.led()) {
-        if (!waiting.some(({ group }) => group === id)) continue;
+        if (!unsettledOf(stream).has(id)) continue;
         this.context.runner.begin(`${stream.id} ${id} ${stream.status}`, () =>
           this.#settle(stream.id, id),
         );
@@ -64,20 +66,20 @@ export class StreamReconciler extends JobBase {
   }
 
   async #settle(id: number, groupId: GroupId): Promise<void> {
-    const { number, streams = [], tables } = this.node.map;
-    const stream = recordWith(streams, id);
-    const table = recordWith(tables, stream?.table);
+    const { map } = this.node;
+    const stream = recordWith(map.streams ?? [], id);
+    const table = recordWith(map.tables, stream?.table);
     const group = this.led(groupId);
     if (!stream || !group || table?.status !== 'ACTIVE') return;
-    const waiting = new Set(
-      stream.segments.flatMap((segment) => (isUnsettled(stream, segment) ? segment.shard : [])),
-    );
     // The successors of a shard that splits or merges are configured instead.
-    const due = table.shards
-      .filter((one) => one.group === groupId && waiting.has(one.id))
-      .filter(({ state, becomes }) => state === 'serving' && !becomes)
+    const due = [...(unsettledOf(stream).get(groupId) ?? [])]
+      .flatMap((shard) => findShard(map, shard)?.record ?? [])
+      .filter((one) => one.group === groupId && one.state === 'serving' && !one.becomes)
       .map(({ id: shard, epoch }) => ({ shard, epoch }));
-    await Promise.all(due.map((shard) => this.#steps.configure(group, table, shard, number)));
+    for (let at = 0; at < due.length; at += TASKS_PER_TABLE) {
+      const some = due.slice(at, at + TASKS_PER_TABLE);
+      await Promise.all(some.map((one) => this.#steps.configure(group, table, one, map.number)));
+    }
     const shards = due.filter(({ shard, epoch }) => isSettled(group, stream, shard, epoch));
     if (shards.length === 0) return;
     const time = this.node.clusterClock.now();
@@ -122,4 +124,19 @@ function isSettled(group: LedGroup, stream: Stream, id: number, epoch: number): 
   const shard = group.shard(id);
   if (shard?.epoch !== epoch || shard.state !== 'serving') return false;
   return (shard.settings.stream?.id === stream.id) === isOn(stream);
+}
+
+const UNSETTLED = new WeakMap<Stream, ReadonlyMap<GroupId, ReadonlySet<ShardId>>>();
+
+/** The shards for which the status of a stream waits, by their groups. */
+function unsettledOf(stream: Stream): ReadonlyMap<GroupId, ReadonlySet<ShardId>> {
+  const known = UNSETTLED.get(stream);
+  if (known) return known;
+  const groups = new Map<GroupId, Set<ShardId>>();
+  for (const segment of stream.segments) {
+    if (!isUnsettled(stream, segment)) continue;
+    groups.set(segment.group, (groups.get(segment.group) ?? new Set<ShardId>()).add(segment.shard));
+  }
+  UNSETTLED.set(stream, groups);
+  return groups;
 }

@@ -285,7 +285,8 @@ export class Replicas {
       .then(async () => {
         const roster = this.#roster;
         if (buggify('node: a map is late on the disk')) await wait(clock, LATE_MS);
-        await this.#write(roster);
+        const isOwn = (id: GroupId) => id === CONTROLLER_GROUP || this.#concerns(id, roster);
+        await this.#write(roster, areNodesSame && !changed.some(isOwn));
         for (const id of changed) {
           if (!this.#concerns(id, roster)) continue;
           // If the node is stopping, the roster may not have been written.
@@ -307,9 +308,9 @@ export class Replicas {
     return !this.#closed && (this.#file.written?.confirmed ?? 0) >= number;
   }
 
-  async #write(roster: Roster): Promise<void> {
+  async #write(roster: Roster, isForeign = false): Promise<void> {
     if (this.#file.written === roster || this.#isUncertain) return;
-    await this.#whenRoom(() => this.#file.write(roster));
+    await this.#whenRoom(() => this.#file.write(roster, isForeign));
   }
 
   /** Returns the groups that have changed. */

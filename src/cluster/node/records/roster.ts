@@ -77,7 +77,7 @@ export async function readRoster(disk: Disk): Promise<Roster | undefined> {
   return { ...base, ...patched(membersOf(base), changes.members), number: changes.number, groups };
 }
 
-/** Stores the rosters of a running node. Of a large one it usually writes only the changes, since every node does so for every change (C15). */
+/** Stores the rosters of a running node. Of a large one it usually writes only the changes (C15). */
 export class RosterFile {
   /** That of the cluster, as far as it is known. */
   level = FIRST_LEVEL;
@@ -97,11 +97,15 @@ export class RosterFile {
     return this.#written;
   }
 
-  /** Must not be called while another call is in progress. */
-  async write(roster: Roster): Promise<void> {
+  /**
+   * Must not be called while another call is in progress. A large roster is not written for changes that are `isForeign`: they concern only
+   * groups on other nodes, whose own rosters have them for `nodes forget`.
+   */
+  async write(roster: Roster, isForeign = false): Promise<void> {
     const isForced = this.#buggify('node: the roster counts as large');
     const isLarge =
       supports(this.level, 'map-pieces') && (isForced || roster.groups.length >= LARGE_GROUPS);
+    if (isLarge && isForeign) return;
     const base = isLarge && this.#base?.confirmed === roster.confirmed ? this.#base : undefined;
     const changes = base && changesSince(base, roster);
     const count = changes ? changes.groups.changed.length + changes.groups.gone.length : 0;
