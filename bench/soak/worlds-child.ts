@@ -20,6 +20,7 @@ export interface WorldKind {
   readonly bulk: boolean;
   readonly deletions: boolean;
   readonly archives: boolean;
+  readonly dividesKeys: boolean;
   /** The rare events that all worlds have, besides those of their seeds. */
   readonly sites: Drawn['buggify'];
   readonly midway: boolean;
@@ -84,6 +85,7 @@ const drawn = {
   ...(midway && UPGRADING),
   ...(bulk && BULK),
   ...(deletions && DELETIONS),
+  ...(kind.dividesKeys && { dividesKeys: true }),
   ...(large && { hasLargeItems: true }),
   ...(released && { beginsOld: true }),
 };

@@ -8,6 +8,7 @@
  * With `--bulk` all worlds have imports, restores and backfills. With `--gathered` all worlds gather the changes for global indexes at any rate.
  * With `--as-if-large` all worlds take the paths of a large cluster: batches, gathered maps, tiny messages, rosters in two files and quiet links.
  * With `--shared-archive` all worlds have archives and exports, whose work the nodes share however small it is, and some tasks are late.
+ * With `--divided-keys` all worlds split the partition keys of global indexes, and move and merge their parts.
  * With `--deletions` all worlds delete tables and indexes, and create them again.
  * With `--backups` the seeds of worlds without backups are skipped, and do not count. With `--outside` all worlds have wrong clocks, stores
  * and directories, which one in seven has without any of these flags. With `--regions` all worlds are three regions with a global table.
@@ -68,6 +69,7 @@ const RARE = [
   'a lost node was replaced',
   'nodes were forgotten',
   'a hole was reopened',
+  'a key that spans shards was read in full',
   'network: a bit was wrong',
   'network: a connection was reset',
   'network: a parcel took long',
@@ -104,6 +106,7 @@ export async function worlds(): Promise<boolean> {
       large: { type: 'boolean', default: false },
       bulk: { type: 'boolean', default: false },
       deletions: { type: 'boolean', default: false },
+      'divided-keys': { type: 'boolean', default: false },
       gathered: { type: 'boolean', default: false },
       'as-if-large': { type: 'boolean', default: false },
       'shared-archive': { type: 'boolean', default: false },
@@ -133,6 +136,7 @@ export async function worlds(): Promise<boolean> {
       ...(values.gathered ? GATHERED : []),
       ...(values['as-if-large'] ? AS_IF_LARGE : []),
     ],
+    dividesKeys: values['divided-keys'],
     midway: values.midway,
     regions: values.regions,
     released: values.released && !values['never-upgraded'] ? level : undefined,
@@ -147,6 +151,7 @@ export async function worlds(): Promise<boolean> {
       'large',
       'bulk',
       'deletions',
+      'divided-keys',
       'gathered',
       'as-if-large',
       'shared-archive',

@@ -146,6 +146,16 @@ groups:
           summary: Group {{ $labels.group }} keeps the records of streams for only {{ $value | humanizeDuration }}.
           description: Slow consumers lose records. Raise --stream-size, enlarge the disks, or choose a smaller view.
 
+      - alert: FlotillaLargePartition
+        # The window bridges the time in which a new leader has yet to find the key.
+        expr: sum by (job) (max_over_time(flotilla_indivisible_bytes[5m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A partition key has outgrown its shard, which cannot split.
+          description: One group stores all its items. flotilla doctor names the key.
+
       - alert: FlotillaCertificateExpires
         # With a lifetime of less than 120 days, the 14 days shrink in proportion.
         expr: >-

@@ -12,7 +12,10 @@ export function shardCells(shard: ShardStatus): string[] {
   const { hashStart, hashEnd, state, items, bytes, perSecond } = shard;
   const shownState = styled(state === 'serving' ? 'green' : 'red', state);
   const numbers = [`${items}`, `${bytes}`, perSecond.toFixed(0)];
-  return [hashStart, hashEnd || 'end', placeOf(shard), shownState, ...numbers];
+  // A plus marks a bound among the entries of the partition key with that hash.
+  const from = shard.startsInKey ? `${hashStart}+` : hashStart;
+  const to = shard.endsInKey ? `${hashEnd}+` : hashEnd;
+  return [from, to || 'end', placeOf(shard), shownState, ...numbers];
 }
 
 /** The group of a shard, and what is in progress with it. For a move, a bar shows how much of the shard has arrived. */

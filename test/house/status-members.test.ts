@@ -112,6 +112,8 @@ const TABLES = [
       'id',
       'hashStart',
       'hashEnd',
+      'startsInKey',
+      'endsInKey',
       'group',
       'movingTo',
       'progress',

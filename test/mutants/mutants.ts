@@ -1,5 +1,6 @@
 import { BACKUP_MUTANTS } from './backups.ts';
 import { COMPACT_MUTANTS } from './compact-items.ts';
+import { DIVIDED_KEY_MUTANTS } from './divided-keys.ts';
 import { DROP_MUTANTS } from './drops.ts';
 import { EXPIRY_MUTANTS } from './expiry.ts';
 import { FAILOVER_MUTANTS } from './failover.ts';
@@ -822,6 +823,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LATE_ATTEMPT_MUTANTS,
   ...FAILOVER_MUTANTS,
   ...QUIET_LINK_MUTANTS,
+  ...DIVIDED_KEY_MUTANTS,
   ...DROP_MUTANTS,
   ...PIECE_MUTANTS,
   ...EXPIRY_MUTANTS,

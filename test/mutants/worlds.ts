@@ -16,6 +16,7 @@ const PLAIN = {
   searchesPerSecond: 0,
   steadyWriters: 0,
   attemptDelayMs: 0,
+  dividesKeys: false,
   transactionsPerSecond: 0.2,
   bulkPerSecond: 0,
 } as const;
@@ -31,6 +32,13 @@ export const WORLDS = {
   outside: {},
   regions: {},
   plain: { ...PLAIN, operationsPerSecond: 30, bulkPerSecond: 1 },
+  dividedKeys: {
+    ...PLAIN,
+    dividesKeys: true,
+    faults: ['power', 'partition'],
+    operationsPerSecond: 5,
+    splitBytes: 300,
+  },
   elections: {
     ...PLAIN,
     faults: ['power-at-vote', 'kill-leaders', 'isolate-leader', 'cut-at-transfer', 'one-way'],

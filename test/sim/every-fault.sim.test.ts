@@ -35,6 +35,8 @@ const WITH_CONDITIONS: readonly Group[] = [
   { faults: ['remove-directory', 'kill'] },
   // A compaction is refused while another node is down.
   { faults: ['compact'] },
+  // There must be an index with entries.
+  { faults: ['split-key'] },
   // A leader reads its log only for a follower that is behind.
   {
     faults: ['misread', 'partition', 'pause'],

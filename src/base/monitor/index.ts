@@ -23,6 +23,7 @@ export { type ExpiryReport, emptyExpiryReport, expiryByTable } from './expiry.ts
 export { BUCKETS_MS, Histogram } from './histogram.ts';
 export { HISTORY_MS, type RequestKind, SAMPLE_MS, type Sample, type Totals } from './history.ts';
 export { HotKeys, type KeyRate } from './hot-keys.ts';
+export type { LargeKey } from './large-keys.ts';
 export {
   type HostVitals,
   type IndexReadCounts,

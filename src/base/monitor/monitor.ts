@@ -6,6 +6,7 @@ import { EventLog, type NodeEvent } from './event-log.ts';
 import { ExpiryMonitor, type ExpiryReport } from './expiry.ts';
 import { History, type KeyUses } from './history.ts';
 import { HotKeys, type KeyRate } from './hot-keys.ts';
+import type { LargeKey } from './large-keys.ts';
 import type { RegionReport } from './regions.ts';
 import { type SlowRequest, SlowRequests } from './slow-requests.ts';
 import { TableTraffic } from './table-traffic.ts';
@@ -106,6 +107,8 @@ export class Monitor {
   backfills: () => readonly BackfillReport[] = () => [];
   /** Set by the job that sends changes to other regions. */
   regions: () => readonly RegionReport[] = () => [];
+  /** Set by the job that splits shards. */
+  largeKeys: () => readonly LargeKey[] = () => [];
   /** Set by the job that deletes the tombstones of global tables. */
   tombstones: () => number = () => 0;
   /** The bytes that may be in flight to each region, and the searches that may run. Both are set when the node is assembled. */

@@ -44,6 +44,7 @@ export interface LocalNode {
     | 'tombstones'
     | 'gatheredIndexSteps'
     | 'hotKeys'
+    | 'largeKeys'
   >;
   /**
    * The median of the hosts' clocks, in milliseconds since the Unix epoch. Only a `confirmed` time may delete anything, and only a time that

@@ -1,6 +1,7 @@
 import { compareBytes, type Hash64, readU32 } from '../../base/bytes/index.ts';
 import type { TableId } from '../../state/controller/index.ts';
 import {
+  boundKey,
   hashBound,
   JsonList,
   type PageOperation,
@@ -68,10 +69,10 @@ export function firstPiece(
   const id = idInKeys(table, operation);
   const { reverse } = operation;
   const first = reverse ? operation.to : operation.from;
-  let at = positionIn(routes, (start) => compareBytes(hashBound(id, start), first) <= 0);
+  let at = positionIn(routes, (start) => compareBytes(boundKey(id, start), first) <= 0);
   for (let route = routes[at]; route; route = routes[reverse ? --at : ++at]) {
-    const from = later(operation.from, hashBound(id, route.start));
-    const to = earlier(operation.to, route.end ? hashBound(id, route.end) : tableEnd(id));
+    const from = later(operation.from, boundKey(id, route.start));
+    const to = earlier(operation.to, route.end ? boundKey(id, route.end) : tableEnd(id));
     if (compareBytes(from, to) < 0) return { route, from, to };
   }
   return undefined;

@@ -7,9 +7,9 @@ import {
   NO_ROUTE,
 } from '../../base/hints/index.ts';
 import type { GroupId, NodeName, TableId } from '../../state/controller/index.ts';
-import { compareHash } from '../../state/item/index.ts';
+import { hashOfBound } from '../../state/item/index.ts';
 import type { ClusterClient } from './cluster-client.ts';
-import { positionIn, type Route } from './routing-table.ts';
+import { lastPositionOf, type Route } from './routing-table.ts';
 import type { Hints, UsedKey } from './types.ts';
 
 /** The shards that are looked at for one hint. They are several times as many as fit into it, since some are left out. */
@@ -32,7 +32,7 @@ export class RouteHints implements Hints {
   hintFor(key: UsedKey, version: string): string | undefined {
     const { routing, cluster, leaders } = this.#client;
     const routes = routing.routes(key.table);
-    const position = positionIn(routes, (start) => compareHash(start, key.hash) <= 0);
+    const position = lastPositionOf(routes, key.hash);
     const group = routes[position]?.shard.group;
     if (group === undefined) return undefined;
     // Only the leader responds to a write, so that the last one to respond is up to date.
@@ -57,11 +57,13 @@ export class RouteHints implements Hints {
     const routes = new Map<GroupId, HintedRoute & { readonly ranges: HintedRange[] }>();
     let bytes = hintText({ id: table, key, routes: [] }).length;
     for (const { shard } of shards) {
-      const { group, hashStart, hashEnd } = shard;
+      const { group } = shard;
+      // Clients know only hashes, and refuse an empty range. They send a key that spans shards to the last of them.
+      const range = [hashOfBound(shard.hashStart), hashOfBound(shard.hashEnd)] as const;
+      if (range[0] === range[1]) continue;
       const known = routes.get(group);
       const route = known ?? this.#emptyRoute(table, group, leaderOf(group));
       if (!route) continue;
-      const range = [hashStart, hashEnd] as const;
       bytes += JSON.stringify(range).length + 1 + (known ? 0 : JSON.stringify(route).length);
       if (bytes > HINT_BYTES_MAX) break;
       route.ranges.push(range);

@@ -219,7 +219,7 @@ export class Router extends ClusterCatalogue implements Database {
     const { hotKeys, keyUses } = this.#monitor;
     const client = this.#client;
     hotKeys.use(id, hash);
-    const group = client.routing.route(id, hash)?.shard.group;
+    const group = client.routing.lastRoute(id, hash)?.shard.group;
     if (group === undefined) return;
     const counts = use === 'write' ? keyUses.write : keyUses.read;
     if (use === 'write' ? client.leads(group) : client.readsLocally(group)) counts.local++;

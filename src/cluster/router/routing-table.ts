@@ -12,13 +12,13 @@ import {
   type Table,
   type TableId,
 } from '../../state/controller/index.ts';
-import { compareHash, hashFromHex } from '../../state/item/index.ts';
+import { type Bound, compareHash, isBelow, parseBound } from '../../state/item/index.ts';
 
 export interface Route {
   readonly shard: ShardRecord;
-  readonly start: Hash64;
+  readonly start: Bound;
   /** Exclusive; undefined for the last shard of the table. */
-  readonly end: Hash64 | undefined;
+  readonly end: Bound | undefined;
   /** Whether the shard moves, splits or merges. Then its successors may already be served. */
   readonly changes: boolean;
 }
@@ -87,8 +87,15 @@ export class RoutingTable {
     return routes;
   }
 
-  route(table: TableId, hash: Hash64): Route | undefined {
-    return routeIn(this.routes(table), hash);
+  /** The entry of a global index needs its storage key, since a partition key may span shards there. */
+  route(table: TableId, hash: Hash64, key?: Uint8Array): Route | undefined {
+    return routeIn(this.routes(table), hash, key);
+  }
+
+  /** The last shard that has keys with this hash. It serves for estimates, and must not decide where a key is read or written. */
+  lastRoute(table: TableId, hash: Hash64): Route | undefined {
+    const routes = this.routes(table);
+    return routes[lastPositionOf(routes, hash)];
   }
 
   upcomingRoute(table: TableId, hash: Hash64): Route | undefined {
@@ -125,15 +132,17 @@ function nodesOf(group: GroupRecord): readonly NodeName[] {
   return nodes;
 }
 
-function routeIn(routes: readonly Route[], hash: Hash64): Route | undefined {
-  return routes[positionIn(routes, (start) => compareHash(start, hash) <= 0)];
+function routeIn(routes: readonly Route[], hash: Hash64, key?: Uint8Array): Route | undefined {
+  return routes[positionIn(routes, (start) => !isBelow(start, hash, key))];
+}
+
+/** The position of {@link RoutingTable.lastRoute}. */
+export function lastPositionOf(routes: readonly Route[], hash: Hash64): number {
+  return positionIn(routes, (start) => compareHash(start, hash) <= 0);
 }
 
 /** The position of the last route whose start is reached; 0 if there is none. */
-export function positionIn(
-  routes: readonly Route[],
-  isReached: (start: Hash64) => boolean,
-): number {
+export function positionIn(routes: readonly Route[], isReached: (start: Bound) => boolean): number {
   let low = 0;
   let high = routes.length - 1;
   while (low < high) {
@@ -147,8 +156,8 @@ export function positionIn(
 function routeOf(shard: ShardRecord): Route {
   return {
     shard,
-    start: hashFromHex(shard.hashStart),
-    end: shard.hashEnd === '' ? undefined : hashFromHex(shard.hashEnd),
+    start: parseBound(shard.hashStart),
+    end: shard.hashEnd === '' ? undefined : parseBound(shard.hashEnd),
     changes: shard.movingTo !== 0 || shard.becomes !== undefined,
   };
 }

@@ -1,6 +1,8 @@
+import { levelFor } from '../../base/levels/index.ts';
 import type { LargePartition } from '../../cluster/node/index.ts';
 import {
   attributeMapText,
+  BOUND_REST_BYTES_MAX,
   contains,
   encodeKeyValue,
   globalPartition,
@@ -34,7 +36,7 @@ export function findingOfPartition(partition: NamedPartition): Finding {
   const remedy =
     index === undefined
       ? 'Delete its old items, or spread them over several keys, such as by a suffix.'
-      : 'Replace the index by one whose key has more values, such as by a suffix, or that has fewer items or attributes.';
+      : `An index splits within a key only from level ${levelFor('divided-keys')} on, and where its entries differ in the first ${BOUND_REST_BYTES_MAX} bytes of their keys. Finish the upgrade, or replace the index by one with shorter keys.`;
   return warning(
     `shard ${shard} of ${owner} cannot split: its ${items} items of ${Math.ceil(bytes / MIB)} MiB all have the partition key ${which}`,
     `Group ${group} stores them all, however many nodes there are. ${remedy} See "Hot partitions" in docs/data-modelling.md.`,
@@ -67,12 +69,12 @@ export async function withKey(partition: LargePartition, scan: Scan): Promise<Na
 }
 
 function keyInShard(item: unknown, partition: LargePartition): string | undefined {
-  const { attributes, hashStart, hashEnd } = partition;
+  const { attributes, hashStart, hashEnd, endsInKey } = partition;
   const parsed = parseAttributeMap(item);
   if (!parsed.ok) return undefined;
   const values = attributes.flatMap((name) => parsed.value.get(name) ?? []);
   const hash = hashToHex(globalPartition(values.map(encodeKeyValue)).hash);
-  const isInShard = contains({ hashStart, hashEnd }, hash);
+  const isInShard = contains({ hashStart, hashEnd }, hash) || (endsInKey && hash === hashEnd);
   return isInShard ? attributeMapText(parsed.value) : undefined;
 }
 

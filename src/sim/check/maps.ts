@@ -1,4 +1,4 @@
-import { FIRST_LEVEL } from '../../base/levels/index.ts';
+import { FIRST_LEVEL, supports } from '../../base/levels/index.ts';
 import {
   type ClusterMap,
   crowding,
@@ -13,7 +13,7 @@ import {
   type ShardRecord,
   type Table,
 } from '../../state/controller/index.ts';
-import { FIRST_HASH } from '../../state/item/index.ts';
+import { FIRST_HASH, isLongBound } from '../../state/item/index.ts';
 import { InvariantError } from './raft-invariants.ts';
 
 /** In a larger cluster, only one map is compared for each multiple of this number of records. A difference remains in later maps. */
@@ -126,11 +126,8 @@ export class Maps {
 }
 
 /** `before` is a version of the table that has passed. */
-function checkShards(
-  map: ClusterMap,
-  { spec, status, shards }: Table,
-  before: Table | undefined,
-): void {
+function checkShards(map: ClusterMap, table: Table, before: Table | undefined): void {
+  const { spec, status, shards, indexOf } = table;
   if (shards === before?.shards && status === before.status) return;
   const known = new Set(map.groups.length < shards.length ? map.groups.map(({ id }) => id) : []);
   // Shards without a home have group 0.
@@ -139,6 +136,9 @@ function checkShards(
     if (isGone(group) || isGone(movingTo) || isGone(home))
       throw broken('C5', map, `shards are on groups that are gone: shard ${id} is one of them`);
   }
+  const mayBeLong = indexOf !== undefined && supports(map.level, 'divided-keys');
+  if (!mayBeLong && shards.some(({ hashStart }) => isLongBound(hashStart)))
+    throw broken('I12', map, `${spec.name} has a long bound at level ${map.level}`);
   if (status !== 'DELETING' && !covers(shards))
     throw broken('C5', map, `the shards of ${spec.name} do not cover it`);
 }

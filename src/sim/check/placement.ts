@@ -6,6 +6,7 @@ import {
   rebalancingMoves,
   type ShardId,
   type ShardWeight,
+  spreadBytes,
 } from '../../state/controller/index.ts';
 import type { World } from '../world.ts';
 import { dataReplicasOf } from './inspect.ts';
@@ -84,7 +85,10 @@ export function isEven(world: World): boolean {
     for (const { id, bytes } of machine.shards()) weights.set(id, { bytes, perSecond: 0 });
   }
   if (!map) return false;
-  const bytes = [...weights.values()].reduce((sum, weight) => sum + weight.bytes, 0);
+  const bytes = [...weights.values()].reduce(
+    (sum, weight) => sum + spreadBytes(weight.bytes, thresholds),
+    0,
+  );
   const joined = map.groups.filter((group) => group.joined).length;
   if (joined > 0 && joined < groupsNeeded(map, bytes, thresholds)) return false;
   return rebalancingMoves(map, weights, thresholds).length === 0;

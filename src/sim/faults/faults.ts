@@ -4,6 +4,7 @@ import type { World } from '../world.ts';
 import { COMPACTION } from './compaction.ts';
 import { DAMAGE, DISK_FAULTS } from './disk-faults.ts';
 import { HOST_FAULTS } from './host-faults.ts';
+import { KEY_FAULTS } from './key-faults.ts';
 import { MEMBER_FAULTS } from './member-faults.ts';
 import { NETWORK_FAULTS } from './network-faults.ts';
 import { canDoWithout, type Operator } from './operator.ts';
@@ -22,6 +23,7 @@ const TABLE = {
   ...UNEQUAL_DISKS,
   ...SLOWNESS,
   ...COMPACTION,
+  ...KEY_FAULTS,
 };
 
 /** The names of all faults, as in `--faults`. */

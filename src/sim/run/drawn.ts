@@ -28,6 +28,8 @@ export interface Drawn {
   readonly expiringPerSecond?: number;
   /** The rounds a second of the clients that change and search vector indexes. By default, one world in four has them. */
   readonly searchesPerSecond?: number;
+  /** Whether the partition keys of indexes are split all the time, while clients read them. By default, one world in four does that. */
+  readonly dividesKeys?: boolean;
   /** For how long a proxy holds back attempts of retried calls, in milliseconds. By default, one world in four has such a proxy. */
   readonly attemptDelayMs?: number;
   /** The number of clients that write without a pause. By default, one in five worlds without large items has them. */
@@ -183,6 +185,22 @@ export function withCompactions(
   return { ...drawn, faults: [...drawn.faults, 'compact'] };
 }
 
+/**
+ * Splits the keys of indexes beside clients that read them: in one world in four that may have all faults, and in those that ask for it.
+ * `random` is a stream of its own.
+ */
+export function withDividedKeys(
+  drawn: Drawn,
+  asked: readonly FaultKind[] | undefined,
+  random: SimRandom,
+): Drawn {
+  const { dividesKeys = asked ? asked.includes('split-key') : random.once(4) } = drawn;
+  if (!dividesKeys) return drawn;
+  return { ...drawn, dividesKeys, faults: [...new Set([...drawn.faults, 'split-key' as const])] };
+}
+
+const HAVE_OWN_DRAWS: readonly FaultKind[] = ['compact', 'split-key'];
+
 function isOfHosts(kind: FaultKind): boolean {
   return kind in HOST_FAULTS;
 }
@@ -199,7 +217,8 @@ export function draw(
   // Some worlds have few kinds of faults, so that each kind is also tested alone, and some have all.
   const share = random.pick([3, 2, 1]);
   const drawn = faults.filter(
-    (kind) => !isOfHosts(kind) && kind !== 'compact' && (share === 1 || random.once(share)),
+    (kind) =>
+      !isOfHosts(kind) && !HAVE_OWN_DRAWS.includes(kind) && (share === 1 || random.once(share)),
   );
   const drift = random.pick([0, 0.02, 0.1]);
   return {

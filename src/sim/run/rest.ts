@@ -1,5 +1,6 @@
 import type { FeatureLevel } from '../../base/levels/index.ts';
 import { areAtHome, areCaughtUp } from '../check/contents.ts';
+import { undivided } from '../check/divided-keys.ts';
 import { undeleted } from '../check/dropped.ts';
 import { unsettledExpiry } from '../check/expiry.ts';
 import { unsettledIndexes } from '../check/global-indexes.ts';
@@ -59,7 +60,7 @@ export async function comeToRest(
     if (isRewriting(world)) return ['items are being rewritten'];
     if (!isEven(world)) return ['shards are not spread evenly'];
     // Responses that have moved with a shard are kept for two minutes after its last move.
-    return [...restless(), ...unreleasedResponses(world)];
+    return [...restless(), ...undivided(world), ...unreleasedResponses(world)];
   }, EVEN_MS_MAX);
 }
 

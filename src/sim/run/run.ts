@@ -3,6 +3,7 @@ import { THRESHOLDS } from '../../state/controller/index.ts';
 import { SimStore } from '../backups/sim-store.ts';
 import { BUCKET } from '../backups/transfer-client.ts';
 import { differences, miscounted, misindexed, unrewritten } from '../check/contents.ts';
+import { strayEntries } from '../check/divided-keys.ts';
 import { blameExits, textOf } from '../check/exits.ts';
 import { mislisted } from '../check/expiry.ts';
 import { unlikeTheirTables } from '../check/global-indexes.ts';
@@ -29,6 +30,7 @@ import {
   drawStreams,
   drawVectorCache,
   withCompactions,
+  withDividedKeys,
   withHosts,
 } from './drawn.ts';
 import { GLOBAL_INDEX, globalIndex, INDEX, Layout, TABLE, tableSpec } from './items.ts';
@@ -123,9 +125,11 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     ...drawBackups(new SimRandom(seed, 'backups')),
   });
   const hosted = withHosts(plain, options.faults, given, new SimRandom(seed, 'nodes of hosts'));
-  const drawn = given.faults
+  const compacted = given.faults
     ? hosted
     : withCompactions(hosted, options.faults, new SimRandom(seed, 'compactions'));
+  const asked = given.faults ?? options.faults;
+  const drawn = withDividedKeys(compacted, asked, new SimRandom(seed, 'divided keys'));
   const { logSegmentBytes, memtableBytes, splitBytes, splitPerSecond } = drawn;
   const { listedMax, retryBlockBytes, sliceItems, uncommittedBytesMax, entryLifeMs } = drawn;
   const isBounded = new SimRandom(seed, 'group size').once(4);
@@ -291,7 +295,7 @@ function blameContents(
   for (const count of miscounted(world)) blame('correctness', `[C3] ${count}`);
   for (const entry of isAtRest ? mislisted(world) : []) blame('correctness', `[X3] ${entry}`);
   for (const shard of unrewritten(world)) blame('correctness', `[E4] ${shard}`);
-  const unlike = isAtRest ? unlikeTheirTables(world) : [];
+  const unlike = isAtRest ? [...unlikeTheirTables(world), ...strayEntries(world)] : [];
   for (const entry of [...misindexed(world), ...unlike]) blame('correctness', `[I7] ${entry}`);
 }
 

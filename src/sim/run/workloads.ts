@@ -6,6 +6,7 @@ import type { World } from '../world.ts';
 import { BackfillClient } from './backfill-client.ts';
 import { BulkClient } from './bulk-client.ts';
 import type { Client, PacedClient, Shared, Workload } from './client.ts';
+import { DividedKeyClient } from './divided-key-client.ts';
 import type { Drawn } from './drawn.ts';
 import { ExpiryClient } from './expiry-client.ts';
 import { IndexClient } from './index-client.ts';
@@ -105,6 +106,22 @@ export const WORKLOADS: Readonly<Record<string, WorkloadKind>> = {
         ),
       ],
     }),
+  },
+
+  'divided keys': {
+    open({ world, requests, randomOf, drawn: { dividesKeys } }) {
+      if (!dividesKeys) return undefined;
+      const client = new DividedKeyClient(world, requests, randomOf('tickets'));
+      return {
+        clients: [
+          ...several('tickets ', INDEX_READERS, 3 * INDEX_READERS, () => client),
+          ['key resharder', client.resharder, 2],
+        ],
+        heal: () => client.heal(),
+        readAtRest: () => client.readAtRest(randomOf('last status')),
+        counts: () => client.counts,
+      };
+    },
   },
 
   steady: {

@@ -229,7 +229,7 @@ type UntimedCommand =
     }
   /** The group that was fetching the shard now serves it under this epoch (C3). */
   | { readonly kind: 'shard-moved'; readonly shard: ShardId; readonly epoch: number }
-  /** Splits a shard at this hash (16 hexadecimal digits), or in the middle of its range. */
+  /** Splits a shard at this bound (item/bound.ts), or in the middle of its range. */
   | {
       readonly kind: 'split-shard';
       readonly request?: RequestToken;

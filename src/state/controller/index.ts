@@ -121,6 +121,7 @@ export {
   type ShardWeight,
   splitReasonOf,
   splitWaitMs,
+  spreadBytes,
   tablesToWeigh,
   type Weighing,
   type Weights,
@@ -187,6 +188,7 @@ export {
   GLOBAL_INDEXES_MAX,
   VECTOR_INDEXES_MAX,
 } from './tables/indexes.ts';
+export { mayCutKeys } from './tables/resharding.ts';
 export {
   CLOSED_SEGMENTS_MAX,
   hasRolloverTag,

@@ -86,9 +86,9 @@ export interface GroupRecord {
 /** A range of hashes in one table. The ranges of a table do not overlap and include every hash. */
 export interface ShardRecord {
   readonly id: ShardId;
-  /** 16 hexadecimal digits, inclusive. The first shard of a table starts at 0000000000000000. */
+  /** A bound (item/bound.ts), inclusive. The first shard of a table starts at 0000000000000000. */
   readonly hashStart: string;
-  /** 16 hexadecimal digits, exclusive. Empty for the last shard, which ends after ffffffffffffffff. */
+  /** Exclusive. Empty for the last shard, which ends after ffffffffffffffff. */
   readonly hashEnd: string;
   /** The group that serves the shard or is creating it. */
   readonly group: GroupId;

@@ -1,7 +1,11 @@
 import { firstNotBelow } from '../../base/collections/index.ts';
-import { hashBound, hashFromHex, tableEnd } from './key.ts';
+import { boundKey, hashOfBound, isLongBound, parseBound } from './bound.ts';
+import { tableEnd } from './key.ts';
 
-/** A range of the hashes of partition keys. Hashes are 16 hexadecimal digits, whose order as text is the order of the hashes. */
+/**
+ * A range of the hashes of partition keys. Hashes are 16 hexadecimal digits, whose order as text is the order of the hashes. The shards of a
+ * global index may also have long bounds (bound.ts).
+ */
 export interface HashRange {
   /** Inclusive. */
   readonly hashStart: string;
@@ -30,13 +34,30 @@ export function keyBoundsOf(
   { hashStart, hashEnd }: HashRange,
 ): { readonly from: Uint8Array; readonly to: Uint8Array } {
   return {
-    from: hashBound(table, hashFromHex(hashStart)),
-    to: hashEnd === '' ? tableEnd(table) : hashBound(table, hashFromHex(hashEnd)),
+    from: boundKey(table, parseBound(hashStart)),
+    to: hashEnd === '' ? tableEnd(table) : boundKey(table, parseBound(hashEnd)),
+  };
+}
+
+/** A range without users' data. Its bounds are hashes, which are equal if it lies within one partition key. */
+export interface ShownRange extends HashRange {
+  /** Set if the range begins, or ends, among the entries of the partition key with that hash. */
+  readonly startsInKey?: true;
+  readonly endsInKey?: true;
+}
+
+/** Everything that leaves the cluster has its ranges in this form (I12). */
+export function shownRange({ hashStart, hashEnd }: HashRange): ShownRange {
+  return {
+    hashStart: hashOfBound(hashStart),
+    hashEnd: hashOfBound(hashEnd),
+    ...(isLongBound(hashStart) && { startsInKey: true }),
+    ...(isLongBound(hashEnd) && { endsInKey: true }),
   };
 }
 
 export function rangeText({ hashStart, hashEnd }: HashRange): string {
-  return `${hashStart} to ${hashEnd || 'the end'}`;
+  return `${hashOfBound(hashStart)} to ${hashOfBound(hashEnd) || 'the end'}`;
 }
 
 /** The part of all hashes that the ranges have, from 0 to 1. */

@@ -19,6 +19,21 @@
 
 export { type Action, decodeAction, encodeAction, isBlind, runAction } from './action.ts';
 export { decodeBase64, encodeBase64 } from './base64.ts';
+export {
+  afterInseparable,
+  BOUND_REST_BYTES_MAX,
+  type Bound,
+  boundIn,
+  boundKey,
+  hashAfter,
+  hashOfBound,
+  isBelow,
+  isBound,
+  isLongBound,
+  lowestKeyFrom,
+  parseBound,
+  separatingLength,
+} from './bound.ts';
 export { readCondition, readUpdate, writeCondition, writeUpdate } from './codec-expression.ts';
 export { EarlierLayouts, readStoredItem, writeStoredItem } from './codec-item.ts';
 export {
@@ -65,7 +80,9 @@ export {
   overlapping,
   overlaps,
   rangeText,
+  type ShownRange,
   shareOf,
+  shownRange,
   united,
 } from './hash-range.ts';
 export {

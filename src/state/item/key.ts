@@ -21,9 +21,9 @@ import type { AttributeValue, KeyType } from './value.ts';
  * A range of hashes in a table is therefore one contiguous range of keys. Items with the same partition key are next to each other
  * in the order of their sort keys. A key can be decoded without the schema of the table. It has at most 14 + 2,048 + 1,024 bytes.
  */
-const HASH_OFFSET = 4;
-const LENGTH_OFFSET = 12;
-const PARTITION_OFFSET = 14;
+export const HASH_OFFSET = 4;
+export const LENGTH_OFFSET = 12;
+export const PARTITION_OFFSET = 14;
 
 const U32 = 0x1_0000_0000;
 const NOTHING = new Uint8Array(0);
@@ -36,7 +36,7 @@ export interface ItemKey {
   readonly hash: Hash64;
 }
 
-/** The position of all items with one partition key, which also determines their shard. */
+/** The position of all items with one partition key, which also determines their shard, except in a global index (bound.ts). */
 export interface StoragePlace {
   readonly table: number;
   /** The hash of the partition key. */
@@ -111,7 +111,8 @@ export function sortKeyIn(key: Uint8Array): Uint8Array {
   return end === key.length ? NOTHING : key.subarray(end);
 }
 
-function partitionEnd(key: Uint8Array): number {
+/** The length of the prefix that all storage keys with this partition key have. */
+export function partitionEnd(key: Uint8Array): number {
   const length = ((key[LENGTH_OFFSET] as number) << 8) | (key[LENGTH_OFFSET + 1] as number);
   const end = PARTITION_OFFSET + length;
   if (key.length < PARTITION_OFFSET || key.length < end) {

@@ -61,7 +61,7 @@ export type { RestOfChange } from './indexes/pending-changes.ts';
 export { BLOCK_SPAN_MS, type JournalView } from './journal/journal.ts';
 export { type JournalRecord, readRecords } from './journal/record.ts';
 export { consumerOf, feedOf, type Segment, type SegmentId } from './journal/segment.ts';
-export { isStorable, RESTORED_RANGES } from './keys.ts';
+export { isStorable, itemKey, RESTORED_RANGES } from './keys.ts';
 export {
   type GroupReply,
   type GroupRequest,
@@ -93,7 +93,6 @@ export {
 export { ITEM_SLICE } from './queries/item-slice.ts';
 export { type QueryRequest, queryKindOf } from './queries/kinds.ts';
 export { oldestRecords } from './queries/oldest-records.ts';
-export { onlyPartitionOf } from './queries/only-partition.ts';
 export { type Blocked, type Query, withAhead } from './queries/query.ts';
 export type { PartRequest } from './queries/read-part.ts';
 export { recordsAfter } from './queries/read-records.ts';
@@ -116,7 +115,7 @@ export {
   recount,
 } from './queries/shard-contents.ts';
 export { splitExcessOf } from './queries/split-excess.ts';
-export { splitPointOf } from './queries/split-point-finder.ts';
+export { type IndivisibleKey, SMALL_REST, splitPointOf } from './queries/split-point-finder.ts';
 export { type FeedRecord, readFeedRecords } from './regions/feeds.ts';
 export { collectableUpTo } from './regions/tombstones.ts';
 export { compareVersions, isExpiry, itemJson, type ReplicatedChange } from './regions/versions.ts';

@@ -26,7 +26,7 @@ test.each([
       return { outcome: middle };
     },
   };
-  const node = { map: mapOf(1, [table]), led: () => [group] } as never as LocalNode;
+  const node = { map: mapOf(1, [table]), monitor: {}, led: () => [group] } as never as LocalNode;
   const controller = { command: async () => undefined };
   const context = { clock, controller, thresholds: THRESHOLDS, runner: runnerOn(clock).runner };
   const splitter = new ShardSplitter(node, context as never as JobContext);
@@ -60,6 +60,7 @@ test('[Q3] a shard is split although another group always has a newer one that i
   };
   const node = {
     map: mapOf(1, [table]),
+    monitor: {},
     led: () => [groupOf(1, split.length + 1), groupOf(2, 10)],
   } as never as LocalNode;
   const command = async ({ shard }: { shard: number }) => {

@@ -26,6 +26,16 @@ export function shareOf({ hashStart, hashEnd }: Pick<Shard, 'hashStart' | 'hashE
   return (end - Number.parseInt(hashStart, 16)) / HASHES;
 }
 
+function isWithinKey({ hashStart, hashEnd }: Shard): boolean {
+  return hashStart === hashEnd;
+}
+
+function shareText(shard: Shard): string {
+  if (isWithinKey(shard)) return 'A part of one partition key';
+  // Numbers are too coarse for the range of a single hash.
+  return shareOf(shard) > 0 ? `1 in ${formatCount(1 / shareOf(shard))}` : 'Next to none';
+}
+
 export function ShardPanel(props: Chosen) {
   const { shard, status } = props;
   const [asked, setAsked] = useState<'move' | 'split'>();
@@ -44,7 +54,7 @@ export function ShardPanel(props: Chosen) {
           >
             Move
           </Button>
-          <Button small disabled={isFixed} onClick={() => setAsked('split')}>
+          <Button small disabled={isFixed || isWithinKey(shard)} onClick={() => setAsked('split')}>
             Split
           </Button>
         </div>
@@ -64,7 +74,7 @@ export function ShardPanel(props: Chosen) {
               {shard.hashStart}
             </span>,
           ],
-          ['Share of the hashes', `1 in ${formatCount(1 / shareOf(shard))}`],
+          ['Share of the hashes', shareText(shard)],
         ]}
       />
       {asked === 'move' && <MoveDialog {...props} onClose={close} />}

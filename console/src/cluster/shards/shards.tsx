@@ -187,7 +187,10 @@ function Bar(props: {
   const { name, shards, ranges } = table;
   const parts: readonly (Shard | ShardRange)[] = ranges ?? shards;
   const sum = parts.reduce((all, part) => all + measure.of(part), 0);
-  const whole = parts.reduce((all, part) => all + shareOf(part), 0);
+  // A shard within one partition key has no share of the hashes, and is drawn as wide as an average one.
+  const mean = (parts.reduce((all, part) => all + shareOf(part), 0) || 1) / parts.length;
+  const widthOf = (part: Shard | ShardRange) => shareOf(part) || mean;
+  const whole = parts.reduce((all, part) => all + widthOf(part), 0);
   const step = (event: KeyboardEvent & { currentTarget: HTMLElement }) => {
     const buttons = [...event.currentTarget.querySelectorAll('button')];
     const at = buttons.indexOf(event.target as HTMLButtonElement);
@@ -211,7 +214,7 @@ function Bar(props: {
           const text = `${counted(range.shards, 'shard')} from ${hashStart}: up to ${measure.format(measure.maxOf(range))}${lacks}`;
           return (
             <button
-              key={hashStart}
+              key={`${hashStart} ${at}`}
               type="button"
               class={`${heatOf(measure.maxOf(range), top)}${busy > 0 ? ' busy' : ''}${leaderless > 0 ? ' leaderless' : ''}`}
               title={text}
@@ -231,7 +234,7 @@ function Bar(props: {
         {(ranges ? [] : shards).map((shard) => {
           const value = leaderOf(status, shard) ? measure.format(measure.of(shard)) : 'No leader';
           const text = `Shard ${shard.id} in group ${shard.group}: ${value}`;
-          const share = shareOf(shard) / whole;
+          const share = widthOf(shard) / whole;
           return (
             <button
               key={shard.id}

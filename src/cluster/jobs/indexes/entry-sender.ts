@@ -116,7 +116,11 @@ export class Sending {
     const batches: Batch[] = [];
     const open = new Map<number, Batch>();
     for (const [name, entry] of newest) {
-      const shard = this.#routing.route(entry.index, storagePlace(entry.key).hash)?.shard;
+      const shard = this.#routing.route(
+        entry.index,
+        storagePlace(entry.key).hash,
+        entry.key,
+      )?.shard;
       if (!shard || this.#isDeleted(entry.index)) {
         if (this.#routing.map.number >= map) taken.add(name);
         continue;

@@ -1,10 +1,7 @@
 import { type ShardRecord, successorsIn, type Table } from '../../../state/controller/index.ts';
-import { hashFromHex, overlapping, storageKey } from '../../../state/item/index.ts';
+import { lowestKeyFrom, overlapping, parseBound } from '../../../state/item/index.ts';
 import { isIncomplete, type Shard } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../../router/index.ts';
-
-/** Any key in the range of a shard shows whether the shard is served. */
-const PROBE = Uint8Array.of(0);
 
 /**
  * Whether every hash of a copy is served by a shard of the map, so that the copy may be purged (C11). That the map does not name the copy
@@ -18,8 +15,8 @@ export async function isServedElsewhere(
 ): Promise<boolean> {
   const isServed = async ({ id: shard, epoch, group, hashStart }: ShardRecord) => {
     if (group === 0 || (epoch <= copy.epoch && !isIncomplete(copy))) return false;
-    const place = { partition: PROBE, sort: undefined, hash: hashFromHex(hashStart) };
-    const key = storageKey(table.id, place);
+    // Any key in the range of a shard shows whether the shard is served.
+    const key = lowestKeyFrom(table.id, parseBound(hashStart));
     const reply = await client.askLeader({
       kind: 'read',
       group,

@@ -1,13 +1,17 @@
+import type { LargeKey } from '../../../base/monitor/index.ts';
 import {
   canSplit,
+  findShard,
+  mayCutKeys,
   type ShardId,
   splitReasonOf,
   splitWaitMs,
   type Table,
 } from '../../../state/controller/index.ts';
-import { splitPointOf } from '../../../state/store/index.ts';
+import { type IndivisibleKey, SMALL_REST, splitPointOf } from '../../../state/store/index.ts';
 import { JobBase } from '../job-base.ts';
-import type { LedGroup } from '../local-node.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LedGroup, LocalNode } from '../local-node.ts';
 import { pacedQuery } from '../paced-query.ts';
 import { ShardRounds } from './shard-rounds.ts';
 
@@ -20,20 +24,36 @@ interface Due {
   readonly at: number;
   /** The pause if the split fails. */
   readonly againMs: number;
+  /** Set if the last search has found no bound: what it was based on, and the key that was in the way. */
+  readonly fruitless?: Basis & { readonly key: IndivisibleKey | undefined };
+}
+
+interface Basis {
+  readonly bytes: number;
+  readonly level: number;
 }
 
 /**
  * Requests splits for the shards that this node leads: those that have become large, and those that have had a high load for a
- * while. A shard is split where half of its bytes lie on either side.
+ * while. It also reports the keys that keep a shard from splitting.
  */
 export class ShardSplitter extends JobBase {
   /** For each shard that should be split, when this is due. */
   #due = new Map<ShardId, Due>();
   readonly #rounds = new ShardRounds();
+  /** The shards whose splits the controller has planned, and the map has yet to show as done. */
+  readonly #planned = new Set<ShardId>();
+
+  constructor(node: LocalNode, context: JobContext) {
+    super(node, context);
+    node.monitor.largeKeys = () => this.#largeKeys();
+  }
 
   run(changed?: readonly Table[]): void {
-    // Shards grow whether or not the map changes.
-    if (changed) return;
+    const ended = [...this.#planned].filter((id) => !findShard(this.node.map, id));
+    for (const id of ended) this.#planned.delete(id);
+    // Shards grow whether or not the map changes. But a large key loses one shard with each split, and the next one follows at once.
+    if (changed && ended.length === 0) return;
     const due = this.#findDue();
     // One at a time, because half of a shard is read to find its middle.
     if (due) this.context.runner.begin('split', () => this.#split(...due));
@@ -58,7 +78,9 @@ export class ShardSplitter extends JobBase {
         );
         if (!splitReason) continue;
         const waitMs = splitReason === 'large' ? 0 : splitWaitMs(map, id, this.context.thresholds);
-        const next = before.get(id) ?? { at: now + waitMs, againMs: AGAIN_MS };
+        let next = before.get(id) ?? { at: now + waitMs, againMs: AGAIN_MS };
+        if (next.at > now && next.fruitless && this.#isOutdated(next.fruitless, bytes))
+          next = { ...next, at: now, againMs: AGAIN_MS };
         this.#due.set(id, next);
         if (now < next.at || next.at >= dueAt || !canSplit(map, id, splitReason)) continue;
         due = [group, id];
@@ -68,15 +90,50 @@ export class ShardSplitter extends JobBase {
     return due;
   }
 
+  /** Whether another search may find a bound, because the shard has become too large, may have got neighbours, or may now be cut within a key. */
+  #isOutdated(old: Basis, bytes: number): boolean {
+    const { splitBytes } = this.context.thresholds;
+    if (bytes <= splitBytes) return false;
+    const hasChanged = Math.abs(bytes - old.bytes) >= SMALL_REST * splitBytes;
+    return hasChanged || old.bytes <= splitBytes || old.level !== this.node.map.level;
+  }
+
   async #split(group: LedGroup, shard: ShardId): Promise<void> {
-    const at = await pacedQuery(group, this.context.runner, splitPointOf(shard));
-    if (at !== undefined) {
-      const outcome = await this.context.controller.command({ kind: 'split-shard', shard, at });
-      if (outcome?.kind === 'done') return;
+    const { map } = this.node;
+    const { splitBytes } = this.context.thresholds;
+    const { table } = findShard(map, shard) ?? {};
+    const bytes = group.shard(shard)?.bytes ?? 0;
+    const rule =
+      table && bytes > splitBytes ? { splitBytes, mayCutKeys: mayCutKeys(map, table) } : undefined;
+    const found = await pacedQuery(group, this.context.runner, splitPointOf(shard, rule));
+    if (typeof found !== 'string') {
+      // The keys of a shard do not change soon.
+      const at = this.context.clock.monotonic() + AGAIN_MS_MAX;
+      const fruitless = { bytes, level: map.level, key: found };
+      this.#due.set(shard, { at, againMs: AGAIN_MS, fruitless });
+      return;
     }
-    // Without a middle, the shard has only one partition key, which does not change soon.
-    const pauseMs = at === undefined ? AGAIN_MS_MAX : (this.#due.get(shard)?.againMs ?? AGAIN_MS);
+    const command = { kind: 'split-shard', shard, at: found } as const;
+    const isPlanned = (await this.context.controller.command(command))?.kind === 'done';
+    if (isPlanned) this.#planned.add(shard);
+    // Until this node has the map with the plan, it would search again.
+    const pauseMs = this.#due.get(shard)?.againMs ?? AGAIN_MS;
     const againMs = Math.min(2 * pauseMs, AGAIN_MS_MAX);
     this.#due.set(shard, { at: this.context.clock.monotonic() + pauseMs, againMs });
+  }
+
+  #largeKeys(): LargeKey[] {
+    const found = [...this.#due].flatMap(([id, { fruitless }]) =>
+      fruitless?.key ? { id, ...fruitless.key } : [],
+    );
+    return (found.length > 0 ? [...this.node.led()] : []).flatMap((group) =>
+      found.flatMap(({ id, hash, rest }) => {
+        const shard = group.shard(id);
+        if (shard?.state !== 'serving' || shard.bytes <= this.context.thresholds.splitBytes)
+          return [];
+        const [items, bytes] = [shard.items - rest.items, shard.bytes - rest.bytes];
+        return { group: group.id, shard: id, hash, items, bytes };
+      }),
+    );
   }
 }

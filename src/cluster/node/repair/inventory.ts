@@ -1,4 +1,5 @@
 import { equalBytes } from '../../../base/bytes/index.ts';
+import type { Monitor } from '../../../base/monitor/index.ts';
 import type {
   ClusterMap,
   ControllerState,
@@ -35,7 +36,7 @@ export interface InventoryRequest {
   readonly holdings?: { readonly groups: readonly GroupId[]; readonly lastKnownTable: TableId };
   /** Asks for the shards that the groups which the node leads should have and lack. */
   readonly missing?: true;
-  /** Asks for the shards of those groups that have more bytes than this, and only one partition key. */
+  /** Asks for the shards of those groups that are too large and cannot split. Only builds before 0.7.0 use the number. */
   readonly splitBytes?: number;
 }
 
@@ -58,6 +59,7 @@ export interface ReplicaHoldings extends Holdings {
 export function inventoryHere(
   replicas: Replicas,
   map: ClusterMap,
+  monitor: Pick<Monitor, 'largeKeys'>,
   request: InventoryRequest,
 ): Inventory {
   const machine = replicas.controller?.machine;
@@ -73,7 +75,7 @@ export function inventoryHere(
       shards: missingShards(map, group, data),
     })),
     ...(splitBytes !== undefined && {
-      indivisible: led.flatMap((held) => indivisibleShards(held, splitBytes)),
+      indivisible: indivisibleShards(monitor.largeKeys()),
     }),
     holdings: groups.flatMap((group) => {
       const held = replicas.data(group);

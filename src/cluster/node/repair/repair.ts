@@ -74,7 +74,9 @@ export class Repair {
     rpc.serve(DIGESTS, (group) => this.comparison.digestsOf(group));
     rpc.serve(DIFFERENCE, (difference) => void this.faults.onDifference(difference));
     rpc.serve(RESCUE, ({ group, first }) => rescueHere(replicas, group, node.clock, first));
-    const inventories = new InventoryParts((request) => inventoryHere(replicas, map(), request));
+    const inventories = new InventoryParts((request) =>
+      inventoryHere(replicas, map(), node.monitor, request),
+    );
     rpc.serve(INVENTORY, (request, from) => inventories.answer(request, from));
     rpc.serve(SURVEY, (isBrief) => {
       const known = { supported: levels.supported[1], recorded: levels.known };

@@ -1,3 +1,4 @@
+import { hashAfter } from '../../../state/item/index.ts';
 import { sum } from './copies.ts';
 import type { ClusterStatus, ShardRange, ShardStatus, TableStatus } from './status.ts';
 
@@ -43,9 +44,10 @@ function briefTable(table: TableStatus, leaderless: ReadonlySet<number>): TableS
 function rangeOf(shards: readonly ShardStatus[], leaderless: ReadonlySet<number>): ShardRange {
   const bytes = shards.map((shard) => shard.bytes);
   const rates = shards.map((shard) => shard.perSecond);
+  const { hashEnd = '', endsInKey } = shards.at(-1) ?? {};
   return {
     hashStart: shards[0]?.hashStart ?? '',
-    hashEnd: shards.at(-1)?.hashEnd ?? '',
+    hashEnd: endsInKey ? hashAfter(hashEnd) : hashEnd,
     shards: shards.length,
     busy: shards.filter(isBusy).length,
     leaderless: shards.filter(({ group }) => leaderless.has(group)).length,

@@ -9,11 +9,11 @@ import {
   successorsIn,
   type Table,
 } from '../../../state/controller/index.ts';
-import type { HashRange } from '../../../state/item/index.ts';
+import { type ShownRange, shownRange } from '../../../state/item/index.ts';
 import type { DataMachine } from '../../../state/store/index.ts';
 
 /** A range of a table that no group serves (C10). */
-export interface Hole extends HashRange {
+export interface Hole extends ShownRange {
   readonly table: string;
   readonly shard: ShardId;
   readonly group: GroupId;
@@ -75,8 +75,8 @@ export function missingShards(
 /** The holes that the map has, and those that the leaders of the groups report. */
 export function holesIn(map: ClusterMap, missing: readonly MissingShards[]): readonly Hole[] {
   const holeOf = ({ spec }: Table, record: ShardRecord, state: Hole['state']): Hole => {
-    const { id: shard, hashStart, hashEnd, group } = record;
-    return { table: spec.name, shard, hashStart, hashEnd, group, state };
+    const { id: shard, group } = record;
+    return { table: spec.name, shard, ...shownRange(record), group, state };
   };
   const living = lookupOf(map.tables)
     .changing()

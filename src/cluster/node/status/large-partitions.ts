@@ -1,3 +1,4 @@
+import type { LargeKey } from '../../../base/monitor/index.ts';
 import {
   type ClusterMap,
   findShard,
@@ -5,12 +6,10 @@ import {
   recordWith,
   type ShardId,
 } from '../../../state/controller/index.ts';
-import { type HashRange, hashToHex } from '../../../state/item/index.ts';
-import { onlyPartitionOf } from '../../../state/store/index.ts';
-import type { DataReplica } from '../hosting/replicas.ts';
+import { hashToHex, type ShownRange, shownRange } from '../../../state/item/index.ts';
 import { segmentOf } from './vitals.ts';
 
-/** The report of a leader about a shard that is large enough to be split, but has only one partition key. */
+/** The report of a leader about a shard that is large enough to be split, but consists of one indivisible key. The sizes are those of the key. */
 export interface IndivisibleShard {
   readonly group: GroupId;
   readonly shard: ShardId;
@@ -21,7 +20,7 @@ export interface IndivisibleShard {
 }
 
 /** The range is that of the shard. */
-export interface LargePartition extends IndivisibleShard, HashRange {
+export interface LargePartition extends IndivisibleShard, ShownRange {
   readonly table: string;
   /** Set if the key is that of a global index. */
   readonly index?: string | undefined;
@@ -29,17 +28,9 @@ export interface LargePartition extends IndivisibleShard, HashRange {
   readonly attributes: readonly string[];
 }
 
-/** It goes through all shards of the group, so that it is done only on request (C9). */
-export function indivisibleShards(
-  { replica, machine }: DataReplica,
-  splitBytes: number,
-): IndivisibleShard[] {
-  return [...machine.shards()].flatMap(({ id, state, items, bytes }) => {
-    if (state !== 'serving' || bytes <= splitBytes) return [];
-    const hash = machine.query(onlyPartitionOf(id), replica.state);
-    if (!hash) return [];
-    return { group: replica.group, shard: id, items, bytes, segment: segmentOf(hashToHex(hash)) };
-  });
+/** Leaves out the hashes. */
+export function indivisibleShards(keys: readonly LargeKey[]): IndivisibleShard[] {
+  return keys.map(({ hash, ...rest }) => ({ ...rest, segment: segmentOf(hashToHex(hash)) }));
 }
 
 /** Adds details from the map, and sorts by size in descending order. */
@@ -54,8 +45,7 @@ export function largePartitionsIn(
     const index = spec?.globalIndexes?.find((one) => one.table === table.id);
     if (!spec || (table.indexOf !== undefined && !index)) return [];
     const attributes = (index?.partitionKey ?? [spec.partitionKey]).map(({ name }) => name);
-    const { hashStart, hashEnd } = record;
-    return [{ ...shard, hashStart, hashEnd, table: spec.name, index: index?.name, attributes }];
+    return [{ ...shard, ...shownRange(record), table: spec.name, index: index?.name, attributes }];
   });
   return named.sort((a, b) => b.bytes - a.bytes);
 }

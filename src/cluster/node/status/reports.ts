@@ -9,6 +9,7 @@ import {
   type ShardId,
   type ShardThresholds,
   type ShardWeight,
+  spreadBytes,
   type Table,
   THRESHOLDS,
   tablesToWeigh,
@@ -146,19 +147,26 @@ export async function collectWeights(
     const own = first.leaderOf(id)?.report.sums;
     if (own) sums.set(id, own);
   }
-  const groupBytes = Array.from(sums.values(), ({ bytes }) => bytes);
+  const excess = new Map<GroupId, number>();
+  const groupBytes = () => Array.from(sums, ([id, { bytes }]) => bytes - (excess.get(id) ?? 0));
   const tables = tablesToWeigh(map, sums, thresholds);
   const shards = new Map<ShardId, ShardWeight>();
-  if (tables?.length === 0) return { groupBytes, shards };
+  if (tables?.length === 0) return { groupBytes: groupBytes(), shards };
   const said = await ask(tables);
   for (const table of tables ?? map.tables) {
     await pacer.map(table.shards, ({ id, group }) => {
       const shard = said.shard(id, group);
-      if (shard) shards.set(id, shard);
+      if (!shard) return;
+      shards.set(id, shard);
+      const beyond = shard.bytes - spreadBytes(shard.bytes, thresholds);
+      if (beyond > 0) excess.set(group, (excess.get(group) ?? 0) + beyond);
     });
   }
+  // The shards of a group that has not answered again are unknown, and one of them may be nearly all of it.
+  for (const [id, { bytes }] of sums)
+    if (!said.leaderOf(id)) excess.set(id, bytes - spreadBytes(bytes, thresholds));
   const unmeasured = map.groups.filter(({ id }) => said.leaderOf(id)?.report.isUnmeasured);
-  return { groupBytes, shards, unmeasured: new Set(unmeasured.map(({ id }) => id)) };
+  return { groupBytes: groupBytes(), shards, unmeasured: new Set(unmeasured.map(({ id }) => id)) };
 }
 
 async function reports(

@@ -16,7 +16,7 @@ import {
   type ShardId,
   type ShardRecord,
 } from '../../../state/controller/index.ts';
-import type { HashRange } from '../../../state/item/index.ts';
+import { type HashRange, shownRange } from '../../../state/item/index.ts';
 import type { CompactionProgress } from '../compaction/progress.ts';
 import type { LockCounts } from '../data/lock-queue.ts';
 import type { NodeHealth } from '../hosting/health.ts';
@@ -30,7 +30,7 @@ import type { Pacer } from './pacer.ts';
 import { type Reports, Said } from './said.ts';
 import { type HotKey, hotKeysOf, type NodeVitals, nodeVitals, type RoundTrip } from './vitals.ts';
 
-/** The sums of neighbouring shards. */
+/** The sums of neighbouring shards, and all hashes of which they have any keys. */
 export interface ShardRange extends HashRange {
   readonly shards: number;
   /** The number of shards that are not at rest, and of those whose groups have no leader. */
@@ -165,6 +165,9 @@ export interface ClusterStatus {
       readonly id: ShardId;
       readonly hashStart: string;
       readonly hashEnd: string;
+      /** See `ShownRange`. */
+      readonly startsInKey?: true;
+      readonly endsInKey?: true;
       readonly group: GroupId;
       /** The group that the shard is moving to. 0 while it does not move. */
       readonly movingTo: GroupId;
@@ -242,8 +245,7 @@ function shardStatus(
   const come = movingTo === 0 ? undefined : (said.shard(id, movingTo) ?? EMPTY_SHARD);
   return {
     id,
-    hashStart,
-    hashEnd,
+    ...shownRange({ hashStart, hashEnd }),
     group,
     movingTo,
     state,

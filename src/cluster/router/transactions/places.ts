@@ -4,7 +4,7 @@ import {
   recordWith,
   type TableId,
 } from '../../../state/controller/index.ts';
-import { compareHash, type StoragePlace } from '../../../state/item/index.ts';
+import { isBelow, type StoragePlace } from '../../../state/item/index.ts';
 import type { GroupReply } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import { AGAIN, type RetriedRequest, type RetryDecision, STALE } from '../retried-request.ts';
@@ -15,6 +15,8 @@ import type { OnBackoff } from '../types.ts';
 /** Something that is sent to the group that owns its storage place. */
 export interface Placed {
   readonly place: StoragePlace;
+  /** Its storage key, which only the entry of a global index needs. */
+  readonly key?: Uint8Array;
   /** The work that it causes there, in bytes. */
   readonly bytes: number;
 }
@@ -89,15 +91,16 @@ type Destination = { readonly name: string | number } & (
   | { readonly kind: 'group' | 'last'; readonly group: GroupId; readonly movingTo: GroupId }
 );
 
-function destinationOf(routing: RoutingTable, { table, hash }: StoragePlace): Destination {
+function destinationOf(routing: RoutingTable, { place, key }: Placed): Destination {
+  const { table, hash } = place;
   const status = recordWith(routing.map.tables, table)?.status;
-  const route = routing.route(table, hash);
+  const route = routing.route(table, hash, key);
   if (!route) return { kind: 'unknown', name: `table ${table}`, table };
   const { id, group, movingTo } = route.shard;
   if (status === 'DELETING') {
     // Shards that are deleted leave gaps.
-    const isAfter = route.end !== undefined && compareHash(hash, route.end) >= 0;
-    if (isAfter || compareHash(hash, route.start) < 0) return { kind: 'gone', name: 'gone' };
+    const isAfter = route.end !== undefined && !isBelow(route.end, hash, key);
+    if (isAfter || isBelow(route.start, hash, key)) return { kind: 'gone', name: 'gone' };
     // A split that the map has abandoned may have been made, and the two shards are deleted at different times.
     const name = `${id} ${hash.high} ${hash.low}`;
     if (movingTo === 0) return { kind: 'last', name, group, movingTo };
@@ -109,7 +112,7 @@ function messagesOf<Item extends Placed>(routing: RoutingTable, items: readonly 
   const messages: Item[][] = [];
   const open = new Map<Destination['name'], { readonly items: Item[]; bytes: number }>();
   for (const item of items) {
-    const { name } = destinationOf(routing, item.place);
+    const { name } = destinationOf(routing, item);
     let message = open.get(name);
     if (!message || message.bytes + item.bytes > MESSAGE_BYTES) {
       message = { items: [], bytes: 0 };
@@ -143,7 +146,7 @@ class PlacesRequest<Item extends Placed> implements RetriedRequest<GroupReply, E
     const { routing } = this.#client;
     if (routing !== this.#routing && messagesOf(routing, this.#items).length > 1) return DIVIDED;
     this.#routing = routing;
-    const destination = destinationOf(routing, (this.#items[0] as Item).place);
+    const destination = destinationOf(routing, this.#items[0] as Item);
     this.#destination = destination;
     if (destination.kind === 'gone') return this.#gone();
     attempts.changes(destination.kind === 'group' && destination.movingTo !== 0);

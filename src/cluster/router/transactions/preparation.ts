@@ -19,7 +19,7 @@ import type { Failure, TransactionIdentity } from '../types.ts';
 import type { AttemptBook } from './attempt-book.ts';
 import { DONE, type Placed, type Question, SINGLY } from './places.ts';
 
-export interface TransactionItem extends PreparedItem, Placed {}
+export interface TransactionItem extends PreparedItem, Omit<Placed, 'key'> {}
 
 /** Collects the votes for one attempt (T1). After a timeout, a lock or a moved shard it retries under the same id (T6). */
 export class Preparation implements Question<TransactionItem> {

@@ -62,7 +62,7 @@ export class VectorSearches {
   #queueOf({ index, operation }: Omit<SearchTask, 'deadline'>, isLarge: boolean): SearchQueue {
     const { client } = this.#memory;
     const hash = onlyHash(operation.from, operation.to);
-    const key = `${index.id} ${hash && client.routing.route(index.id, hash)?.shard.group} ${isLarge}`;
+    const key = `${index.id} ${hash && client.routing.lastRoute(index.id, hash)?.shard.group} ${isLarge}`;
     const queue = this.#queues.get(key) ?? new SearchQueue(client, () => this.#queues.delete(key));
     this.#queues.set(key, queue);
     return queue;

@@ -39,6 +39,11 @@ export function jobMetrics({ monitor, background, replicas }: Node): readonly Me
       'Shards on this node whose items are still being rewritten in the compact form after an upgrade.',
       unrewritten,
     ),
+    gauge(
+      'flotilla_indivisible_bytes',
+      'Size of the partition keys that keep shards from splitting, in the groups that this node leads.',
+      monitor.largeKeys().reduce((sum, { bytes }) => sum + bytes, 0),
+    ),
     counter(
       'flotilla_background_bytes_total',
       'Size of the background work that was done, by `priority`.',

@@ -21,7 +21,7 @@ export type Weights = ReadonlyMap<ShardId, ShardWeight>;
 
 /** The reports of the groups' leaders, for the balance. */
 export interface Weighing {
-  /** The size of the items in each group whose leader answered. The journal does not count, since no new group could take any of it. */
+  /** The size of the items in each group whose leader answered. The journal does not count, since no new group could take any of it, and a shard counts only with its {@link spreadBytes}. */
   readonly groupBytes: readonly number[];
   /** Only the weights that may lead to a move or a merge. */
   readonly shards: Weights;
@@ -61,6 +61,14 @@ export function groupsNeeded(
 ): number {
   if (!supports(level, 'bounded-groups')) return 0;
   return Math.min(Math.ceil(bytes / (FULL * groupBytes)), lookupOf(tables).shards);
+}
+
+/**
+ * The part of a shard's size that calls for groups. A shard is in one group, however large it is. If it can be split, the rest counts
+ * once it has been.
+ */
+export function spreadBytes(bytes: number, { groupBytes }: ShardThresholds): number {
+  return Math.min(bytes, FULL * groupBytes);
 }
 
 const NOTHING: ShardWeight = { bytes: 0, perSecond: 0 };
@@ -110,7 +118,8 @@ export function isAtRest({ groups, tables }: ClusterMap): boolean {
 
 /**
  * The tables whose shards must be weighed for {@link rebalancingMoves} and {@link coldPairs}; undefined: all of them. `sums` has the weights of
- * whole groups. While these are about the same, only tables matter whose shards might be merged.
+ * whole groups. While these are about the same, only tables matter whose shards might be merged. A group that
+ * exceeds its bound may have a shard that counts with less than its size.
  */
 export function tablesToWeigh(
   map: ClusterMap,
@@ -121,6 +130,7 @@ export function tablesToWeigh(
   const lookup = lookupOf(tables);
   const joined = groups.filter((group) => group.joined);
   const mergeable = lookup.largerThan(shardsOfNewTable(map));
+  if ([...sums.values()].some(({ bytes }) => bytes > thresholds.groupBytes)) return undefined;
   // The level 1 build reports no sums. Otherwise a group has no leader, and nothing moves without its weights.
   if (joined.some(({ id }) => !sums.has(id)))
     return supports(level, 'partial-merges') ? mergeable : undefined;
@@ -160,14 +170,16 @@ export function rebalancingMoves(
     return { id, table: table.id, group, weight, isPinned: !isShardAtRest(shard) };
   });
   const mean = shards.reduce((sum, { weight }) => sum + weight, 0) / steady.length;
+  // An indivisible shard must not raise the tolerance for all other groups.
+  const spread = movable.reduce((sum, { shard }) => {
+    const { bytes, perSecond } = weights.get(shard.id) ?? NOTHING;
+    return sum + LEAST + shareOf({ bytes: spreadBytes(bytes, thresholds), perSecond }, thresholds);
+  }, 0);
+  const leastGap = Math.max((TOLERANCE * spread) / steady.length, LEAST_GAP);
   const targets = living.flatMap(({ shard }) => (shard.home === shard.group ? [] : shard.home));
   const movesMax = Math.max(MOVES_MAX, nodes.length >> 1);
   const moves: Command<'move-shard'>[] = [];
-  for (const { shard, to } of stepsToBalance(
-    shards,
-    steady,
-    Math.max(TOLERANCE, LEAST_GAP / mean),
-  )) {
+  for (const { shard, to } of stepsToBalance(shards, steady, leastGap / mean)) {
     const isBusy =
       targets.length >= movesMax || targets.filter((id) => id === to).length >= MOVES_PER_GROUP;
     if (isBusy || moves.some((move) => move.shard === shard)) break;

@@ -1,4 +1,4 @@
-import { rangeText } from '../../item/index.ts';
+import { isLongBound, rangeText } from '../../item/index.ts';
 import type { ControllerState } from '../change.ts';
 import { recordWith } from '../records.ts';
 import { withIndexes } from '../tables/indexes.ts';
@@ -134,6 +134,11 @@ class Rebuilder {
     return [...this.#copies].flatMap(([id, copies]) => {
       if (id <= lastKnownTable || indexes.has(id) || !copies.some(isLive)) return [];
       if (this.#dropped.has(id)) return [];
+      // Only an index has long bounds. As a table, its items could not be found by their hashes.
+      if (copies.some(({ hashStart, hashEnd }) => isLongBound(hashStart) || isLongBound(hashEnd))) {
+        this.#findings.push(`global index ${id}, whose table is lost, is dropped`);
+        return [];
+      }
       if (!copies.some(isWanted)) {
         this.#findings.push(
           `table ${id}, whose name is lost, is dropped: the shards that are left of it are empty`,

@@ -1,8 +1,16 @@
-import { endsAfter, HASH_TEXT } from '../../item/index.ts';
+import { supports } from '../../../base/levels/index.ts';
+import {
+  endsAfter,
+  hashAfter,
+  hashOfBound,
+  isBound,
+  isLongBound,
+  rangeText,
+} from '../../item/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { compareKeys } from '../sorted-lists.ts';
-import type { ShardRecord, Table } from '../types.ts';
+import type { ClusterMap, ShardRecord, Table } from '../types.ts';
 import { findShard, reportedShards, startMove, successors } from './catalogue.ts';
 import { withShards } from './shard-list.ts';
 import { hasStream } from './streams.ts';
@@ -19,16 +27,24 @@ export function splitShard(state: ControllerState, command: Command<'split-shard
   if (reason !== undefined) return refused(reason);
   const { hashStart: start, hashEnd: end } = record;
   const middle = at ?? middleOf(start, end);
-  const isInside = HASH_TEXT.test(middle) && middle > start && endsAfter(record, middle);
-  if (!isInside) {
-    return refused(
-      `shard ${shard} covers ${start} to ${end || 'the end'}: ${middle} divides nothing`,
-    );
+  if (!isBound(middle) || middle <= start || !endsAfter(record, middle)) {
+    const problem =
+      hashOfBound(start) === hashOfBound(end)
+        ? 'it lies within one partition key, where it splits only by its size'
+        : `${hashOfBound(middle)} divides nothing`;
+    return refused(`shard ${shard} covers ${rangeText(record)}: ${problem}`);
   }
+  if (isLongBound(middle) && !mayCutKeys(state.map, table))
+    return refused(`the partition keys of ${table.spec.name} cannot span shards`);
   const { nextShard } = state;
   const into = [nextShard, nextShard + 1] as const;
   const next: ShardRecord = { ...record, becomes: { kind: 'split', at: middle, into } };
   return planned(table, [next], nextShard + into.length);
+}
+
+/** Whether the table may have long bounds. Transactions, retry tokens and backups know only the hash of an item, and an index has none of them. */
+export function mayCutKeys({ level }: Pick<ClusterMap, 'level'>, { indexOf }: Table): boolean {
+  return indexOf !== undefined && supports(level, 'divided-keys');
 }
 
 export function mergeShards(state: ControllerState, command: Command<'merge-shards'>): Change {
@@ -98,6 +114,10 @@ function busyWith({ status, spec }: Table, record: ShardRecord): string | undefi
 }
 
 function middleOf(start: string, end: string): string {
-  const [from, to] = [BigInt(`0x${start}`), end === '' ? HASHES : BigInt(`0x${end}`)];
+  const after = isLongBound(end) ? hashAfter(end) : end;
+  const [from, to] = [
+    BigInt(`0x${hashOfBound(start)}`),
+    after === '' ? HASHES : BigInt(`0x${after}`),
+  ];
   return ((from + to) / 2n).toString(16).padStart(16, '0');
 }

@@ -1,5 +1,5 @@
 import { levelFor } from '../../../base/levels/index.ts';
-import { hashBound, hashFromHex } from '../../item/index.ts';
+import { boundKey, parseBound } from '../../item/index.ts';
 import {
   differenceOf,
   isCounted,
@@ -17,14 +17,14 @@ import {
 } from '../indexes/index-sizes.ts';
 import type { Counts } from '../shards/shards.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
-import { readHash } from './new-shard.ts';
+import { readBound } from './new-shard.ts';
 import { follows } from './planned.ts';
 import { isDividing, type SplitShardCommand, split, splittable } from './split-shard.ts';
 
 /**
- * Splits a shard at a hash in two entries, neither of which reads an item.
+ * Splits a shard at a bound in two entries, neither of which reads an item.
  *
- * With the first, `Shard.lower` begins as a copy of the shard's counts, and follows every change below the hash. It then exceeds the true
+ * With the first, `Shard.lower` begins as a copy of the shard's counts, and follows every change below the bound. It then exceeds the true
  * counts of the lower part by a constant: what the upper part had at that entry. The leader finds this `excess` by counting the lower part
  * at its own pace (queries/split-excess.ts), and proposes it with the second entry.
  */
@@ -52,7 +52,7 @@ export const divideShard: CommandKind<DivideShardCommand> = {
     kind: 'divide-shard',
     shard: reader.varint(),
     epoch: reader.varint(),
-    at: readHash(reader),
+    at: readBound(reader),
     into: [reader.varint(), reader.varint()],
     config: reader.varint(),
     excess: reader.boolean()
@@ -68,7 +68,7 @@ export const divideShard: CommandKind<DivideShardCommand> = {
     if (!shard) return refused(group);
     if (!shard.lower || !isDividing(shard, at)) {
       if (excess) return refused(group);
-      const next = hashBound(shard.table, hashFromHex(at));
+      const next = boundKey(shard.table, parseBound(at));
       const indexSizes = combinedSizes(shard.indexSizes, 1, noEntries(shard.settings.localIndexes));
       shard.lower = { at, next, ...sumOf(shard, noContents()), indexSizes };
       return done(group);

@@ -1,5 +1,5 @@
 import { type ByteReader, type ByteWriter, MalformedError } from '../../../base/bytes/index.ts';
-import { HASH_TEXT } from '../../item/index.ts';
+import { isBound } from '../../item/index.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ShardState } from '../shards/shards.ts';
 import { type Applied, done, refused } from './command-kind.ts';
@@ -11,7 +11,7 @@ export interface NewShard {
   readonly shard: number;
   readonly table: number;
   readonly epoch: number;
-  /** 16 hex digits. `hashEnd` is exclusive, and empty for the last shard. */
+  /** Bounds (item/bound.ts). `hashEnd` is exclusive, and empty for the last shard. */
   readonly hashStart: string;
   readonly hashEnd: string;
   /** See `planned.ts`. */
@@ -33,16 +33,17 @@ export function readNewShard(reader: ByteReader): NewShard {
     shard: reader.varint(),
     table: reader.varint(),
     epoch: reader.varint(),
-    hashStart: readHash(reader),
-    hashEnd: readHash(reader, ''),
+    hashStart: readBound(reader),
+    hashEnd: readBound(reader, ''),
     config: reader.varint(),
   };
 }
 
-/** Reads 16 hex digits, or the text that stands for no hash. */
-export function readHash(reader: ByteReader, none?: string): string {
+/** Reads a bound, or the text that stands for none. */
+export function readBound(reader: ByteReader, none?: string): string {
   const text = reader.text();
-  if (text !== none && !HASH_TEXT.test(text)) throw new MalformedError(`hash ${text}`);
+  if (text !== none && !isBound(text))
+    throw new MalformedError(`a bound of ${text.length} characters`);
   return text;
 }
 

@@ -1,7 +1,7 @@
 import { afterKey, equalBytes } from '../../../base/bytes/index.ts';
 import { FIRST_LEVEL } from '../../../base/levels/index.ts';
 import type { Range, Reader } from '../../../storage/engine/index.ts';
-import { hashBound, hashFromHex } from '../../item/index.ts';
+import { boundKey, endsAfter, parseBound } from '../../item/index.ts';
 import { countIn, differenceOf, itemHashIn, noContents } from '../contents.ts';
 import type { GroupState } from '../group-state.ts';
 import { combinedSizes, completeSizes, countEntries, noEntries } from '../indexes/index-sizes.ts';
@@ -10,7 +10,7 @@ import { itemKey, shardKey, storageKeyOf } from '../keys.ts';
 import type { Counts, LowerPart, Shard, Shards } from '../shards/shards.ts';
 import { type Layouts, weightOf } from '../stored-value.ts';
 import { type Applied, type CommandKind, done, refused } from './command-kind.ts';
-import { readHash } from './new-shard.ts';
+import { readBound } from './new-shard.ts';
 import { follows, type Planned } from './planned.ts';
 import { splitStepBytes } from './rules.ts';
 
@@ -23,7 +23,7 @@ export interface SplitShardCommand extends Planned {
   readonly kind: 'split-shard';
   readonly shard: number;
   readonly epoch: number;
-  /** 16 hex digits. */
+  /** A bound (item/bound.ts). */
   readonly at: string;
   readonly into: readonly [number, number];
   readonly keys: number;
@@ -45,7 +45,7 @@ export const splitShard: CommandKind<SplitShardCommand> = {
     kind: 'split-shard',
     shard: reader.varint(),
     epoch: reader.varint(),
-    at: readHash(reader),
+    at: readBound(reader),
     into: [reader.varint(), reader.varint()],
     keys: reader.varint(),
     config: reader.varint(),
@@ -73,19 +73,18 @@ export const splitShard: CommandKind<SplitShardCommand> = {
 
 type Split = Pick<SplitShardCommand, 'shard' | 'epoch' | 'at' | 'into'>;
 
-/** The shard, if it is served under this epoch and has hashes on both sides. */
+/** The shard, if it is served under this epoch and has keys on both sides. */
 export function splittable(
   { shard: id, epoch, at }: Omit<Split, 'into'>,
   shards: Shards,
 ): Shard | undefined {
   const shard = shards.idle(id, epoch);
-  if (!shard || at <= shard.hashStart) return undefined;
-  return shards.covers(shard, { table: shard.table, hash: hashFromHex(at) }) ? shard : undefined;
+  return shard && at > shard.hashStart && endsAfter(shard, at) ? shard : undefined;
 }
 
-/** Whether `divide-shard` has begun at this hash. Counting item by item never sets `next` to the bound of a hash. */
+/** Whether `divide-shard` has begun at this bound. Counting item by item never sets `next` to the bound of a hash. */
 export function isDividing({ table, lower }: Readonly<Shard>, at: string): boolean {
-  return lower?.at === at && equalBytes(lower.next, hashBound(table, hashFromHex(at)));
+  return lower?.at === at && equalBytes(lower.next, boundKey(table, parseBound(at)));
 }
 
 export function uncountedPart(shard: Shard, at: string, shards: Shards): LowerPart {
@@ -94,7 +93,7 @@ export function uncountedPart(shard: Shard, at: string, shards: Shards): LowerPa
   return { at, next, ...noContents(), indexSizes };
 }
 
-/** Replaces the shard by two. `counted` is what it has below the hash. */
+/** Replaces the shard by two. `counted` is what it has below the bound. */
 export function split(
   shard: Shard,
   counted: Counts,
@@ -114,7 +113,7 @@ export function split(
 }
 
 function uncounted({ at, next }: Pick<LowerPart, 'at' | 'next'>, table: number): Range {
-  return { from: itemKey(next), to: itemKey(hashBound(table, hashFromHex(at))) };
+  return { from: itemKey(next), to: itemKey(boundKey(table, parseBound(at))) };
 }
 
 /** Counts up to `keys` more items, of about `bytesMax` bytes at most. Returns true if all items are counted. */

@@ -82,7 +82,7 @@ export const updateEntries: CommandKind<UpdateEntriesCommand> = {
     if (removed.isExpired(readAfter, sessions.time)) return refused(group, 'expired');
     const shard = shards.get(id);
     const isServed = shard?.epoch === epoch && shard.state === 'serving';
-    if (!isServed || !entries.every(({ key }) => shards.covers(shard, storagePlace(key)))) {
+    if (!isServed || !entries.every(({ key }) => shards.covers(shard, storagePlace(key), key))) {
       return refused(group);
     }
     const writes: Write[] = [];

@@ -26,7 +26,7 @@ export function itemAt(
   key: Uint8Array,
 ): Query<ItemReply | typeof WRONG_SHARD> {
   return ({ shards, layouts }, state) => {
-    if (!shards.serving(shard, epoch, storagePlace(key))) return WRONG_SHARD;
+    if (!shards.serving(shard, epoch, storagePlace(key), key)) return WRONG_SHARD;
     const value = state.get(itemKey(key));
     return { kind: 'item', item: value && decodeStoredValue(value, layouts) };
   };

@@ -1,16 +1,11 @@
-import {
-  ByteReader,
-  ByteWriter,
-  compareBytes,
-  equalBytes,
-  type Hash64,
-} from '../../../base/bytes/index.ts';
+import { ByteReader, ByteWriter, compareBytes, equalBytes } from '../../../base/bytes/index.ts';
 import type { Range, Reader, Write } from '../../../storage/engine/index.ts';
 import {
-  compareHash,
-  hashBound,
-  hashFromHex,
+  type Bound,
+  boundKey,
+  isBelow,
   overlaps,
+  parseBound,
   type StoragePlace,
   tableEnd,
 } from '../../item/index.ts';
@@ -36,7 +31,7 @@ export interface Shard extends Contents {
   readonly id: number;
   readonly table: number;
   readonly epoch: number;
-  /** 16 hex digits; `hashEnd` is exclusive and empty for the last shard. */
+  /** Bounds (item/bound.ts); `hashEnd` is exclusive and empty for the last shard. */
   readonly hashStart: string;
   readonly hashEnd: string;
   state: ShardState;
@@ -67,9 +62,8 @@ export interface Counts extends Contents {
   readonly indexSizes: IndexSizes | undefined;
 }
 
-/** The part of a shard below a hash. It is counted step by step while the shard is served, so that the split itself takes one entry. */
+/** The part of a shard below a bound. It is counted step by step while the shard is served, so that the split itself takes one entry. */
 export interface LowerPart extends Contents {
-  /** 16 hex digits. */
   readonly at: string;
   /** A storage key. The items below it are counted, and so is every later change to them. */
   next: Uint8Array;
@@ -101,8 +95,8 @@ export type ShardRange = Pick<Shard, 'id' | 'table' | 'epoch' | 'hashStart' | 'h
 const FIRST = new Uint8Array(0);
 
 interface Bounds {
-  readonly start: Hash64;
-  readonly end: Hash64 | undefined;
+  readonly start: Bound;
+  readonly end: Bound | undefined;
 }
 
 /** The shards of one group, with their counters. They are in memory, and are written to the engine with each flush. */
@@ -231,11 +225,11 @@ export class Shards {
     if (others?.size === 0) this.#ofTable.delete(shard.table);
   }
 
-  /** The shard, if the group serves it under this epoch (S2) and the shard covers the hash. */
-  serving(id: number, epoch: number, place: StoragePlace): Shard | undefined {
+  /** The shard, if the group serves it under this epoch (S2) and the shard covers the place. For `key`, see {@link covers}. */
+  serving(id: number, epoch: number, place: StoragePlace, key?: Uint8Array): Shard | undefined {
     const shard = this.#shards.get(id);
     if (!shard || shard.epoch !== epoch || shard.state !== 'serving') return undefined;
-    return this.covers(shard, place) ? shard : undefined;
+    return this.covers(shard, place, key) ? shard : undefined;
   }
 
   /** The shard, if the group serves it under this epoch and it does not move. */
@@ -245,10 +239,10 @@ export class Shards {
     return isIdle && shard.epoch === epoch ? shard : undefined;
   }
 
-  /** The shard to which items in this place belong, unless it is being deleted. */
-  at(place: StoragePlace): Shard | undefined {
+  /** The shard to which items in this place belong, unless it is being deleted. For `key`, see {@link covers}. */
+  at(place: StoragePlace, key?: Uint8Array): Shard | undefined {
     for (const shard of this.#ofTable.get(place.table) ?? []) {
-      if (shard.state !== 'purging' && this.covers(shard, place)) return shard;
+      if (shard.state !== 'purging' && this.covers(shard, place, key)) return shard;
     }
     return undefined;
   }
@@ -259,11 +253,11 @@ export class Shards {
     return shard?.state === 'serving' || shard?.state === 'closing' ? shard : undefined;
   }
 
-  covers({ id, table }: Shard, place: StoragePlace): boolean {
+  /** The entry of a global index needs its storage key, since a partition key may span shards there. */
+  covers({ id, table }: Shard, place: StoragePlace, key?: Uint8Array): boolean {
     if (table !== place.table) return false;
     const { start, end } = this.#bounds.get(id) as Bounds;
-    if (compareHash(place.hash, start) < 0) return false;
-    return !end || compareHash(place.hash, end) < 0;
+    return !isBelow(start, place.hash, key) && (!end || isBelow(end, place.hash, key));
   }
 
   /** The other shards of the group that have hashes in common with this range. No shard is received or installed over them (K6). */
@@ -295,10 +289,10 @@ export class Shards {
   /** The range of the engine's keys of the shard's items, from the storage key `first` on. `table` may be one of the indexes. */
   range({ id, ...shard }: Shard, first: Uint8Array = FIRST, table = shard.table): Range {
     const { start, end } = this.#bounds.get(id) as Bounds;
-    const bound = hashBound(table, start);
+    const bound = boundKey(table, start);
     return {
       from: itemKey(compareBytes(first, bound) < 0 ? bound : first),
-      to: itemKey(end ? hashBound(table, end) : tableEnd(table)),
+      to: itemKey(end ? boundKey(table, end) : tableEnd(table)),
     };
   }
 
@@ -336,8 +330,8 @@ export class Shards {
     const others = this.#ofTable.get(shard.table) ?? new Set();
     this.#ofTable.set(shard.table, others.add(shard));
     this.#bounds.set(shard.id, {
-      start: hashFromHex(shard.hashStart),
-      end: shard.hashEnd === '' ? undefined : hashFromHex(shard.hashEnd),
+      start: parseBound(shard.hashStart),
+      end: shard.hashEnd === '' ? undefined : parseBound(shard.hashEnd),
     });
   }
 }

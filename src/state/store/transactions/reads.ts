@@ -43,7 +43,7 @@ export function readVersions(
   let bytes = 0;
   for (const key of keys) {
     const place = storagePlace(key);
-    if (shards.at(place)?.state !== 'serving') return undefined;
+    if (shards.at(place, key)?.state !== 'serving') return undefined;
     const value = state.get(itemKey(key));
     bytes += value ? countedBytes(sizeIn(value), weightOf(value)) : 0;
     const isWanted = value && withItems && bytes <= TRANSACTION_BYTES_MAX;
@@ -72,7 +72,9 @@ export function locksOn(
   { shards, ledger }: GroupState,
 ): readonly PreparedRecord[] | undefined {
   if ('keys' in wanted) {
-    const isServed = wanted.keys.every((key) => shards.at(storagePlace(key))?.state === 'serving');
+    const isServed = wanted.keys.every(
+      (key) => shards.at(storagePlace(key), key)?.state === 'serving',
+    );
     return isServed ? locksOnKeys(ledger, wanted.keys) : undefined;
   }
   const shard = shards.get(wanted.shard);
