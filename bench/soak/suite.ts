@@ -5,6 +5,7 @@ import { bursts } from './bursts.ts';
 import { catchUp } from './catch-up.ts';
 import { endurance } from './endurance/endurance.ts';
 import { expiry } from './expiry.ts';
+import { fewKeys } from './few-keys.ts';
 import { grow } from './grow.ts';
 import { hosts } from './hosts.ts';
 import { idle } from './idle.ts';
@@ -33,6 +34,7 @@ export const SOAK: Suite = {
     grow,
     hosts,
     'shard-move': shardMove,
+    'few-keys': fewKeys,
     upgrade,
     'upgrade-replica': upgradeReplica,
     regions,

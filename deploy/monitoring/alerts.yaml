@@ -148,8 +148,8 @@ groups:
 
       - alert: FlotillaLargePartition
         # The window bridges the time in which a new leader has yet to find the key.
-        expr: sum by (job) (max_over_time(flotilla_indivisible_bytes[5m])) > 0
-        for: 15m
+        expr: sum by (job) (max_over_time(flotilla_indivisible_bytes[2m])) > 0
+        for: 5m
         labels:
           severity: warning
         annotations:

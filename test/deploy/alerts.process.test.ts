@@ -146,6 +146,17 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
     recording.expectAlerts('StreamRetention');
   });
 
+  test('name a partition key that has outgrown its shard', async () => {
+    const { world, recording, pass } = await watchedWorld({ thresholds: { splitBytes: 10_000 } });
+    const api = new StreamApi(world);
+    await api.create('large');
+    await api.put('large', 'a', 'x'.repeat(20_000));
+    await pass(1);
+    recording.expectAlerts();
+    await pass(5);
+    recording.expectAlerts('LargePartition');
+  });
+
   test('count the elections when leaders lose their network again and again', async () => {
     const { world, recording, pass } = await watchedWorld();
     for (let i = 0; i < 10; i++) {

@@ -27,6 +27,10 @@ export const EXCEPTIONS = {
     'the names of attributes and the keys of maps of single deleted items, which the items of a table may share',
     'They stay until the table is deleted',
   ],
+  bounds: [
+    'up to 256 bytes of the keys of an index entry at which a shard was split',
+    'They stay until the index is deleted, or the two shards are [merged](#place-groups-and-shards-by-hand). `shards list` marks such bounds with `+`',
+  ],
 } as const;
 
 /**
@@ -51,7 +55,11 @@ export const RECORD_KINDS: Readonly<
     leaves: ['tombstones', 'images'],
   },
   LAYOUT: { holds: 'names', leaves: ['names'] },
-  SHARD: { holds: 'the keys that its move, purge, split, backfill and rewrite have reached' },
+  SHARD: {
+    holds:
+      'its bounds, and the keys that its move, purge, split, backfill and rewrite have reached',
+    leaves: ['bounds'],
+  },
   CHANGE: { holds: 'the keys that have changed during a move' },
   PENDING: { holds: 'the keys of items and of their old entries' },
   REMOVED: { holds: 'the keys of removed entries' },

@@ -29,7 +29,8 @@ test('the doctor names the partition keys of a table and an index whose shards c
   for (let i = 0; i < 30; i++) {
     const item = {
       pk: i < 10 ? 'large' : `small ${i}`,
-      sk: `${i}`,
+      // An index would be cut between shorter sort keys.
+      sk: `${'s'.repeat(300)}${i}`,
       status: 'open',
       v: 'x'.repeat(1_000),
     };

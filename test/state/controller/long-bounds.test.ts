@@ -1,0 +1,117 @@
+import { expect, test } from 'vitest';
+import { levelFor } from '../../../src/base/levels/index.ts';
+import { globalIndex } from '../../../src/sim/run/items.ts';
+import {
+  ControllerMachine,
+  EMPTY_MAP,
+  rebalancingMoves,
+  THRESHOLDS,
+  withDelta,
+} from '../../../src/state/controller/index.ts';
+import { rebuildTables } from '../../../src/state/controller/rebuild/rebuild-tables.ts';
+import { NO_SETTINGS } from '../../../src/state/store/index.ts';
+import { specOf } from '../../support/world.ts';
+import { formed, type TestController } from './support.ts';
+
+const INDEX = 'orders/by-n';
+
+/** Bounds of the greatest length, within one key of the first shard. */
+const boundAt = (i: number) =>
+  `0000000000000001000161${'62'.repeat(251)}${i.toString(16).padStart(4, '0')}`;
+
+async function withIndex(level: number): Promise<TestController> {
+  const controller = await formed();
+  const incarnations = controller.machine.map.nodes.map(({ incarnation }) => incarnation);
+  controller.apply({ kind: 'raise-level', level, incarnations });
+  const spec = specOf('orders', { globalIndexes: [globalIndex('by-n')] });
+  controller.apply({ kind: 'create-table', spec, uuid: 'u', createdAt: 1 });
+  for (const name of ['orders', INDEX]) controller.serve(name);
+  return controller;
+}
+
+function split(controller: TestController, position: number, at?: string) {
+  const { id: shard = 0, epoch = 0 } = controller.table(INDEX).shards[position] ?? {};
+  const outcome = controller.apply({ kind: 'split-shard', shard, ...(at && { at }) });
+  controller.apply({ kind: 'shard-reshaped', shard, epoch });
+  return outcome;
+}
+
+test('[I12] [V3] a long bound is refused below its level, without being shown', async () => {
+  const controller = await withIndex(levelFor('divided-keys') - 1);
+  expect(split(controller, 0, boundAt(0))).toEqual({
+    kind: 'refused',
+    reason: `the partition keys of ${INDEX} cannot span shards`,
+  });
+  expect(JSON.stringify(split(controller, 1, boundAt(0)))).not.toMatch(/\w{17}/);
+});
+
+test('[I12] [C15] long bounds survive pages, deltas, a recovery and merges', async () => {
+  const controller = await withIndex(levelFor('divided-keys'));
+  const { machine } = controller;
+  const first = machine.map;
+  for (let i = 0; i < 150; i++) expect(split(controller, i, boundAt(i)).kind).toBe('done');
+  expect(split(controller, 150).kind).toBe('done');
+  expect(split(controller, 0).kind).toBe('done');
+  expect(controller.table(INDEX).shards[1]?.hashStart).toBe('0000000000000001');
+  const [lower, upper] = controller.table(INDEX).shards.slice(70);
+  if (!lower || !upper) throw new Error('too few shards');
+  controller.apply({ kind: 'merge-shards', shard: lower.id, next: upper.id });
+  controller.apply({ kind: 'shard-reshaped', shard: lower.id, epoch: lower.epoch });
+  const { map } = machine;
+  expect(controller.table(INDEX).shards[70]).toMatchObject({
+    hashStart: boundAt(68),
+    hashEnd: boundAt(70),
+  });
+
+  const restarted = new ControllerMachine();
+  restarted.restore(controller.state);
+  expect(restarted.map).toEqual(map);
+  for (const known of [EMPTY_MAP, first])
+    expect(withDelta(known, machine.recent.deltaSince(known, map))).toEqual(map);
+
+  const ids = map.groups.slice(1).map(({ id }) => id);
+  const heldBy = (tables: typeof map.tables) =>
+    ids.map((group) => ({
+      group,
+      config: map.number,
+      shards: tables.flatMap(({ id: table, shards }) =>
+        shards
+          .filter((one) => one.group === group)
+          .map((one) => ({
+            ...one,
+            table,
+            state: 'serving' as const,
+            isMoving: false,
+            items: 1,
+            settings: NO_SETTINGS,
+          })),
+      ),
+    }));
+  const groups = { left: new Set(ids), rescued: new Set<number>(), lasting: ids };
+  const survey = { groups, lastKnownTable: 0, isOutdated: false, now: 1 };
+  expect(rebuildTables(machine.state, { ...survey, holdings: heldBy(map.tables) })).toMatchObject({
+    tables: map.tables,
+    findings: [],
+  });
+  // Without its table, an index would be taken for one.
+  const index = controller.table(INDEX);
+  const older = { ...machine.state, map: { ...first, tables: [] } };
+  expect(rebuildTables(older, { ...survey, holdings: heldBy([index]) })).toMatchObject({
+    tables: [],
+    findings: [`global index ${index.id}, whose table is lost, is dropped`],
+  });
+});
+
+test('[C13] a huge shard stays, and does not keep the other groups from being balanced', async () => {
+  const controller = await withIndex(levelFor('divided-keys'));
+  const { shards } = controller;
+  const huge = shards.find(({ group }) => group === 1);
+  const bytesOf = ({ id, group }: (typeof shards)[number]) =>
+    (id === huge?.id ? 1_000 : Number(group === 2)) * THRESHOLDS.splitBytes;
+  const weights = new Map(shards.map((one) => [one.id, { bytes: bytesOf(one), perSecond: 0 }]));
+  const moved = rebalancingMoves(controller.machine.map, weights, THRESHOLDS).map(({ shard }) =>
+    controller.shard(shard),
+  );
+  expect(moved.map(({ group }) => group)).toContain(2);
+  expect(moved).not.toContain(huge);
+});
