@@ -377,7 +377,9 @@ export class BackupClient {
           .then(
             ({ id }) => void this.#taken.push({ id, from, to: time.now }),
             (error: unknown) => {
-              if (!(error instanceof BackupRefusal || error instanceof StoreError)) throw error;
+              // A backup that has ended at once has its manifest read, which the store may have truncated.
+              if (!(error instanceof BackupRefusal || error instanceof StoreError))
+                this.#damaged(error);
             },
           )
           .then(resolve, reject);
