@@ -73,12 +73,16 @@ async function play({ options, directory, checks, targets }: RunOf<typeof DEFAUL
   const shards = tables.find(({ name }) => name === `${TableName}/${IndexName}`)?.shards ?? [];
   const indexMib = shards.reduce((sum, { bytes }) => sum + bytes, 0) / MIB;
   const holders = new Set(shards.flatMap(({ group, bytes }) => (bytes > 0 ? group : [])));
-  const disks = cluster.nodes.map((node) => bytesIn(node.directory) / MIB);
   console.log(
     `the index has ${indexMib.toFixed(0)} MiB in ${shards.length} shards, on ${holders.size} of ${groups.length - 1} groups`,
   );
   console.log(`the largest group had ${(sizes.largest / MIB).toFixed(1)} MiB`);
-  console.log(`data directories in MiB: ${disks.map((mib) => mib.toFixed(0)).join(', ')}`);
+  for (const [what, part] of Object.entries({ 'data directory': '.', engine: 'engine' })) {
+    const disks = cluster.nodes.map((node) => bytesIn(join(node.directory, part)) / MIB);
+    console.log(`MiB of each ${what}: ${disks.map((mib) => mib.toFixed(0)).join(', ')}`);
+    const ratio = Math.max(...disks) / Math.min(...disks);
+    targets.atMost(`largest ÷ smallest ${what}`, ratio, DISK_RATIO_MAX, '', 2);
+  }
   console.log(`${orders.queries} whole keys were read beside ${orders.changes} changes of keys`);
   checks.equal('queries with a missing, repeated or misplaced entry', orders.wrong, 0);
   checks.equal('keys that span shards', sizes.dividedKeys, PHASES.length);
@@ -87,11 +91,6 @@ async function play({ options, directory, checks, targets }: RunOf<typeof DEFAUL
     sizes.excessSeconds,
     EXCESS_SECONDS_MAX,
     's',
-  );
-  targets.atMost(
-    'largest ÷ smallest disk',
-    Math.max(...disks) / Math.min(...disks),
-    DISK_RATIO_MAX,
   );
 }
 

@@ -34,6 +34,7 @@ export class ShardBalancer extends JobBase {
   #pollAt = 0;
   /** Moves for the balance get a turn after each merge. Between the two steps of a merge, they could separate its shards again. */
   #hasMerged = false;
+  #hasAdded = false;
 
   run(): void {
     const now = this.context.clock.monotonic();
@@ -55,8 +56,18 @@ export class ShardBalancer extends JobBase {
     if (groupBytes.some((bytes) => bytes > this.context.thresholds.groupBytes)) {
       this.#pollAt = Math.min(this.#pollAt, now + FAST_POLL_MS);
     }
-    if (this.#isRepairing() || (await this.#addGroups(groupBytes))) return;
+    if (this.#isRepairing()) return;
     const { map } = node;
+    const hadAdded = this.#hasAdded;
+    this.#hasAdded = await this.#addGroups(groupBytes);
+    if (this.#hasAdded) {
+      // Moves wait one pass for the new groups. But if the data grows so fast that each pass adds some, they must not starve (Q3).
+      const due = hadAdded
+        ? rebalancingMoves(map, shards, this.context.thresholds, unmeasured)
+        : [];
+      for (const move of due) await this.context.controller.command(move);
+      return;
+    }
     const groups = map.groups.filter(({ id }) => !this.#changingSince.has(id));
     const merging = isAtRest({ ...map, groups }) ? this.#merging(map, shards, now) : undefined;
     const moves =
