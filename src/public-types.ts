@@ -11,6 +11,8 @@ declare global {
 export interface ClusterOptions {
   /** The number of nodes, 1 to 9. The default is 3. */
   readonly nodes?: number;
+  /** The number of replicas of each group in a new cluster. With five, any two nodes may be down. The default is 3. */
+  readonly replicas?: 3 | 5;
   /**
    * The port of the first node's API. The other nodes take the next ones. The default is any free
    * ports.

@@ -21,6 +21,7 @@ export interface WorldKind {
   readonly deletions: boolean;
   readonly archives: boolean;
   readonly dividesKeys: boolean;
+  readonly five: boolean;
   /** The rare events that all worlds have, besides those of their seeds. */
   readonly sites: Drawn['buggify'];
   readonly midway: boolean;
@@ -86,6 +87,7 @@ const drawn = {
   ...(bulk && BULK),
   ...(deletions && DELETIONS),
   ...(kind.dividesKeys && { dividesKeys: true }),
+  ...(kind.five && { changesReplicas: true }),
   ...(large && { hasLargeItems: true }),
   ...(released && { beginsOld: true }),
 };

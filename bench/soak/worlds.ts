@@ -9,6 +9,7 @@
  * With `--as-if-large` all worlds take the paths of a large cluster: batches, gathered maps, tiny messages, rosters in two files and quiet links.
  * With `--shared-archive` all worlds have archives and exports, whose work the nodes share however small it is, and some tasks are late.
  * With `--divided-keys` all worlds split the partition keys of global indexes, and move and merge their parts.
+ * With `--five` all worlds have five or six hosts, and change between three and five replicas.
  * With `--deletions` all worlds delete tables and indexes, and create them again.
  * With `--backups` the seeds of worlds without backups are skipped, and do not count. With `--outside` all worlds have wrong clocks, stores
  * and directories, which one in seven has without any of these flags. With `--regions` all worlds are three regions with a global table.
@@ -107,6 +108,7 @@ export async function worlds(): Promise<boolean> {
       bulk: { type: 'boolean', default: false },
       deletions: { type: 'boolean', default: false },
       'divided-keys': { type: 'boolean', default: false },
+      five: { type: 'boolean', default: false },
       gathered: { type: 'boolean', default: false },
       'as-if-large': { type: 'boolean', default: false },
       'shared-archive': { type: 'boolean', default: false },
@@ -130,6 +132,7 @@ export async function worlds(): Promise<boolean> {
     large: values.large,
     bulk: values.bulk,
     deletions: values.deletions,
+    five: values.five,
     archives: values['shared-archive'],
     sites: [
       ...(values['shared-archive'] ? SHARED_ARCHIVE : []),
@@ -152,6 +155,7 @@ export async function worlds(): Promise<boolean> {
       'bulk',
       'deletions',
       'divided-keys',
+      'five',
       'gathered',
       'as-if-large',
       'shared-archive',
@@ -211,7 +215,8 @@ export async function worlds(): Promise<boolean> {
         if (values.backups && !drawBackups(new SimRandom(seed, 'backups')).storeMoods) continue;
         begun++;
         // There are three worlds with three nodes for each one with five, because a majority is lost most easily with three.
-        const nodes = seed % 4 === 0 ? 5 : 3;
+        const [usual, more] = values.five ? [5, 6] : [3, 5];
+        const nodes = seed % 4 === 0 ? more : usual;
         const result = await runner.run(seed, nodes, isOutside(seed));
         // The signal may have ended the child, too.
         if (!result && isStopped) break;

@@ -11,7 +11,17 @@ groups:
           severity: warning
         annotations:
           summary: No other node reaches {{ $labels.peer }}.
-          description: Start it, mend the network, or replace the node. Stop no other node meanwhile.
+          description: Start it, mend the network, or replace the node. `flotilla doctor` says whether another one may stop.
+
+      - alert: FlotillaNoHostToSpare
+        # With three replicas, the rule above says the same.
+        expr: max by (job) (flotilla_hosts_to_spare) == 0 and max by (job) (flotilla_replication_factor) > 3
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.job }} has five replicas, and yet the loss of one more host would stop a group.'
+          description: Stop no node, and bring back those that `flotilla doctor` names.
 
       - alert: FlotillaNoMajority
         expr: >-

@@ -6,6 +6,7 @@ import { PLACE_FORMS, type Place } from '../api/policy/index.ts';
 import { MEMORY_LIMIT_MIN } from '../base/budgets/index.ts';
 import type { EntryName } from '../cluster/group/index.ts';
 import { splitAddress } from '../platform/system/index.ts';
+import { REPLICATION_FACTORS, type ReplicationFactor } from '../state/controller/index.ts';
 import { HASH_TEXT } from '../state/item/index.ts';
 import { DEFAULT_ENDPOINT } from './endpoint.ts';
 import { setSender } from './send.ts';
@@ -235,4 +236,10 @@ export function memorySize(text: string): number {
   const bytes = Math.floor(Number(number) * 1024 ** (2 + 'MGT'.indexOf(unit?.toUpperCase() ?? '')));
   if (bytes >= MEMORY_LIMIT_MIN) return bytes;
   throw new InvalidArgumentError('It must be a size of at least 512MiB, such as 768MiB or 4GiB.');
+}
+
+export function replicationFactor(text: string): ReplicationFactor {
+  const factor = REPLICATION_FACTORS.find((one) => `${one}` === text);
+  if (!factor) throw new InvalidArgumentError(`It must be ${REPLICATION_FACTORS.join(' or ')}.`);
+  return factor;
 }

@@ -1,10 +1,18 @@
+import { levelFor, supports } from '../base/levels/index.ts';
 import type { ClusterStatus, CopyProgress } from '../cluster/node/index.ts';
 import { groupsByNode } from '../cluster/node/portable.ts';
-import { type HostName, type NodeName, nodesNamed } from '../state/controller/index.ts';
+import {
+  countHosts,
+  type HostName,
+  type NodeName,
+  nodesNamed,
+  REPLICAS,
+  type ReplicationFactor,
+} from '../state/controller/index.ts';
 import { type Asked, command, fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { hostColumn } from './host-column.ts';
-import { progressText } from './progress.ts';
+import { counted, progressText, resizingText } from './progress.ts';
 import { styled } from './style.ts';
 import { table } from './table.ts';
 
@@ -81,6 +89,40 @@ export async function preferZone(name: string, { endpoint }: Asked): Promise<voi
   const done =
     zone === null ? 'leaders are spread over all nodes' : `leaders move to the zone ${zone}`;
   await command(endpoint, { kind: 'prefer-zone', zone }, done);
+}
+
+/** `flotilla nodes replicas` */
+export async function replicasOfNodes(
+  wanted: ReplicationFactor | undefined,
+  { endpoint, json }: Asked & { readonly json?: true },
+): Promise<void> {
+  const status = await fetchStatus(endpoint, { limit: 0 });
+  if (status.configNumber === 0) fail('the node has no map of a cluster yet');
+  const hosts = countHosts(status.nodes.filter(({ drain }) => !drain));
+  const replicas = wanted ?? status.replicas ?? REPLICAS;
+  const shortage =
+    hosts < replicas ? `; with only ${counted(hosts, 'host')}, each group has ${hosts}` : '';
+  if (wanted === undefined) {
+    const { resizing } = status;
+    const lines = [
+      `${replicas} replicas${shortage}`,
+      ...(resizing ? [resizingText(resizing)] : []),
+    ];
+    console.log(json ? JSON.stringify({ replicas, hosts, resizing }) : lines.join('\n'));
+    return;
+  }
+  if (!supports(status.level, 'five-replicas')) {
+    fail(
+      `refused: the number of replicas can be set from level ${levelFor('five-replicas')} on, and the cluster has level ${status.level}: ` +
+        'run version 0.7.0 or later on all nodes, without a lower --max-level',
+    );
+  }
+  const done = `groups change to ${replicas} replicas${shortage}: flotilla status shows the progress`;
+  await command(
+    endpoint,
+    { kind: 'set-replicas', replicas },
+    json ? JSON.stringify({ replicas, hosts }) : done,
+  );
 }
 
 /** `flotilla nodes undrain` */

@@ -25,6 +25,7 @@ import {
   peerAddresses,
   port,
   processCount,
+  replicationFactor,
   rootStatus,
   webSites,
   wholeNumber,
@@ -44,6 +45,7 @@ import {
   listNodes,
   preferZone,
   removeNode,
+  replicasOfNodes,
   undrainNode,
 } from './nodes.ts';
 import { ConfigurableCommand } from './settings.ts';
@@ -107,6 +109,11 @@ program
   .example('flotilla dev --memory --nodes 1 --tables template.yaml')
   .optionsGroup('Cluster:')
   .option('--nodes <n>', 'number of nodes, 1 to 9', wholeNumber(1, 9), 3)
+  .option(
+    '--replicas <n>',
+    'replicas of each group in a new cluster, 3 or 5 (default: 3)',
+    replicationFactor,
+  )
   .option(
     '--port <port>',
     'API port of the first node; the other nodes take the next ports',
@@ -256,6 +263,11 @@ const start = program
     '--initial-groups <n>',
     'number of data groups of a new cluster, given to the first node of the list (default: one for each process)',
     wholeNumber(1, 100_000),
+  )
+  .option(
+    '--replicas <n>',
+    'replicas of each group in a new cluster, 3 or 5; the same on each node of the list (default: 3)',
+    replicationFactor,
   )
   .option(
     '--join <list>',
@@ -431,6 +443,14 @@ asking(nodesCommand.command('prefer'))
   .example('flotilla nodes prefer east')
   .argument('<zone>', 'the zone, or none')
   .action(preferZone);
+asking(nodesCommand.command('replicas'))
+  .description(
+    'show or set the number of replicas of each group; five survive the loss of two hosts',
+  )
+  .example('flotilla nodes replicas 5')
+  .argument('[n]', '3 or 5', replicationFactor)
+  .option('--json', 'print JSON')
+  .action(replicasOfNodes);
 asking(nodesCommand.command('undrain'))
   .description('end the draining of a node, which gets its share of the replicas again')
   .example('flotilla nodes undrain c')

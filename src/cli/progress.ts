@@ -18,15 +18,16 @@ export function timeText(seconds: number): string {
 }
 
 /** For example "3 replicas and 1.2 GiB left, 48.0 MiB/s, about 26 s". */
-export function progressText({
-  groups,
-  bytesLeft,
-  bytesPerSecond,
-  secondsLeft,
-  withoutRoom,
-}: CopyProgress): string {
-  const left = `${counted(groups, 'replica')} and ${sizeText(bytesLeft)} left`;
+export function progressText(
+  { groups, bytesLeft, bytesPerSecond, secondsLeft, withoutRoom }: CopyProgress,
+  noun = 'replica',
+): string {
+  const left = `${counted(groups, noun)} and ${sizeText(bytesLeft)} left`;
   if (withoutRoom) return `${left}, but the disk has no room for group ${withoutRoom.join(', ')}`;
   if (secondsLeft === null) return left;
   return `${left}, ${sizeText(bytesPerSecond)}/s, about ${timeText(secondsLeft)}`;
+}
+
+export function resizingText(progress: CopyProgress): string {
+  return `the number of replicas is changing: ${progressText(progress, 'group')}`;
 }

@@ -1,10 +1,11 @@
 import { type Place, placeOf } from '../api/policy/index.ts';
 import { isLoopback } from '../base/addresses/index.ts';
+import { levelFor, NEWEST_LEVEL, supports } from '../base/levels/index.ts';
 import type { EntryName } from '../cluster/group/index.ts';
 import { splitAddress } from '../platform/system/index.ts';
 import { CONSOLE_PATH } from '../server/http/index.ts';
 import { advertisedOf, type ServerOptions } from '../server/startup/index.ts';
-import { withGroupBytes } from '../state/controller/index.ts';
+import { REPLICAS, type ReplicationFactor, withGroupBytes } from '../state/controller/index.ts';
 import type { Advertised } from './arguments.ts';
 import { type AuditFlags, auditOf } from './audit.ts';
 import { fail } from './fail.ts';
@@ -40,6 +41,7 @@ export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags, Partial<
   readonly peer: string;
   readonly initialCluster?: readonly { readonly name: string; readonly address: string }[];
   readonly initialGroups?: number;
+  readonly replicas?: ReplicationFactor;
   readonly join?: readonly string[];
   readonly zone: string;
   readonly admin?: string;
@@ -70,7 +72,11 @@ const MIB = 1024 * 1024;
 
 /** Exits with a one-line error if flags conflict. */
 export function settingsOf(options: StartOptions): NodeSettings {
-  const { http, processPorts } = options;
+  const { http, processPorts, replicas = REPLICAS, maxLevel = NEWEST_LEVEL } = options;
+  if (replicas !== REPLICAS && !supports(maxLevel, 'five-replicas'))
+    fail(
+      `--replicas ${replicas} needs level ${levelFor('five-replicas')}, which --max-level ${maxLevel} excludes`,
+    );
   const processHttp = processPorts === undefined ? undefined : withPort(http, processPorts);
   return {
     name: options.node,
@@ -105,6 +111,7 @@ export function settingsOf(options: StartOptions): NodeSettings {
     buckets: bucketsOf(options),
     stopDelayMs: options.stopDelay,
     initialGroups: options.initialGroups,
+    initialReplicas: options.replicas,
     admin: options.admin,
     tls: tlsOf(options),
     audit: auditOf(options),

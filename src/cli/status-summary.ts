@@ -16,7 +16,14 @@ const LINES_SHOWN = 12;
 
 /** The doctor's findings about nodes, groups and disks, the problems first. */
 export function whatIsWrong(cluster: ClusterStatus): string {
-  const findings = checkStatus(cluster, ['nodes', 'groups', 'disks', 'levels', 'size']);
+  const findings = checkStatus(cluster, [
+    'nodes',
+    'groups',
+    'redundancy',
+    'disks',
+    'levels',
+    'size',
+  ]);
   const lines = (['problem', 'warning'] as const).flatMap((wanted) =>
     findings
       .filter(({ state }) => state === wanted)

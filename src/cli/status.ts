@@ -1,10 +1,11 @@
 import { regionsIn } from '../base/monitor/index.ts';
 import type { ClusterStatus, NodeVitals } from '../cluster/node/index.ts';
 import { isLarge } from '../cluster/node/portable.ts';
+import { REPLICAS } from '../state/controller/index.ts';
 import { backfillLines, backupLines } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
 import { hostColumn } from './host-column.ts';
-import { counted, progressText, sizeText } from './progress.ts';
+import { counted, progressText, resizingText, sizeText } from './progress.ts';
 import { SHARD_HEAD, shardCells } from './shard-cells.ts';
 import { hotKeys, slowRequests } from './status-load.ts';
 import { firstLines, groupCounts, places, tableSums, whatIsWrong } from './status-summary.ts';
@@ -96,7 +97,7 @@ function background(cluster: ClusterStatus): string[] {
 }
 
 function backgroundLines(cluster: ClusterStatus) {
-  const { nodes, backgroundLimit, leaderZone } = cluster;
+  const { nodes, backgroundLimit, leaderZone, resizing } = cluster;
   const ofNodes = nodes.flatMap(({ name, receiving, drain, recordsToDelete, vitals }) => [
     ...(recordsToDelete
       ? [
@@ -123,6 +124,7 @@ function backgroundLines(cluster: ClusterStatus) {
     const lag = `the region ${region} lags by ${(lagMs / 1000).toFixed(1)} s`;
     lines.push(trouble === undefined ? lag : styled('yellow', `${lag}: ${trouble}`));
   }
+  if (resizing) lines.push(resizingText(resizing));
   if (backgroundLimit)
     lines.push(`background work is limited to ${sizeText(backgroundLimit)}/s on each node`);
   if (leaderZone !== undefined) lines.push(`leaders are preferred in the zone ${leaderZone}`);
@@ -161,8 +163,9 @@ function sizesOf(engine: NodeVitals['engine']): string[] {
   return engine ? [engine.usedBytes, engine.reusableBytes].map(sizeText) : ['', ''];
 }
 
-function title({ cluster, configNumber, level }: ClusterStatus): string {
-  return `${styled('bold', 'cluster')} ${cluster}, configuration ${configNumber}, level ${level}`;
+function title({ cluster, configNumber, level, replicas = REPLICAS }: ClusterStatus): string {
+  const chosen = replicas === REPLICAS ? '' : `, ${replicas} replicas`;
+  return `${styled('bold', 'cluster')} ${cluster}, configuration ${configNumber}, level ${level}${chosen}`;
 }
 
 const ALL_ADVICE = 'add --all for every node, group and shard';

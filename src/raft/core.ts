@@ -117,8 +117,8 @@ export class Core {
   #impostor = false;
   #agreed: Index = 0;
   #agreedTerm: Term = 0;
-  /** Set for one election timeout after the leader was reported as gone. `turn` is this replica's place among the candidates, from 0. */
-  failover: { ticks: number; readonly turn: number } | undefined;
+  /** Set for one election timeout after the leader was reported as gone. `ahead` has the replicas that campaign before this one. */
+  failover: { ticks: number; ahead: readonly ReplicaId[] } | undefined;
 
   constructor(options: RaftOptions) {
     checkOptions(options);

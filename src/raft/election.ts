@@ -104,7 +104,8 @@ function recordVote(core: Core, from: ReplicaId, granted: boolean): void {
       break;
     case 'pending':
       // The vote is split, and the replica that could decide it is gone.
-      if (!granted && core.failover) campaignIn(core, 1 + turnTicks(core) * core.failover.turn);
+      if (!granted && core.failover)
+        campaignIn(core, 1 + turnTicks(core) * core.failover.ahead.length);
       break;
   }
 }
@@ -198,10 +199,18 @@ export function tickElection(core: Core): void {
  * next tick, so that they do not split the vote.
  */
 export function forgetLeader(core: Core, role: FollowerRole): void {
-  const turn = turnAfter(core, role.leader);
-  core.failover = { ticks: core.options.electionTicks, turn };
-  campaignIn(core, 1 + turnTicks(core) * turn);
+  const ahead = candidatesAhead(core, role.leader);
+  core.failover = { ticks: core.options.electionTicks, ahead };
+  campaignIn(core, 1 + turnTicks(core) * ahead.length);
   role.leader = 0;
+}
+
+/** Another follower is gone, too, so that a failover does not wait for its turn. */
+export function skipTurnOf(core: Core, id: ReplicaId): void {
+  const { failover } = core;
+  if (!failover?.ahead.includes(id)) return;
+  failover.ahead = failover.ahead.filter((other) => other !== id);
+  if (core.role.name === 'follower') core.electionTimeout -= turnTicks(core);
 }
 
 /** A follower that is waiting for its turn gives a candidate time to win, or campaigns at once if the candidate's log is too short. */
@@ -221,10 +230,11 @@ function turnTicks({ options }: Core): number {
 }
 
 // The first replica to campaign differs from group to group, so that one node does not become the leader of all of them.
-function turnAfter({ id: self, config }: Core, leader: ReplicaId): number {
+function candidatesAhead({ id: self, config }: Core, leader: ReplicaId): readonly ReplicaId[] {
   const others = voters(config).filter(({ id }) => id !== leader);
   const place = others.findIndex(({ id }) => id === self);
   const first = others[0];
-  if (first === undefined || place < 0) return 0;
-  return (place + first.id) % others.length;
+  if (first === undefined || place < 0) return [];
+  const turnAt = (at: number) => (at + first.id) % others.length;
+  return others.filter((_, at) => turnAt(at) < turnAt(place)).map(({ id }) => id);
 }

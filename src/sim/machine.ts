@@ -252,7 +252,12 @@ export class Machine {
     {
       join = [],
       initialGroups,
-    }: { join?: readonly string[]; initialGroups?: number | undefined } = {},
+      initialReplicas,
+    }: {
+      join?: readonly string[];
+      initialGroups?: number | undefined;
+      initialReplicas?: 3 | 5 | undefined;
+    } = {},
   ): Promise<void> {
     if (this.isRunning) throw new Error(`${this.name} runs already`);
     if (this.#isRemoved) this.wipe();
@@ -306,6 +311,7 @@ export class Machine {
           processOf,
           initialCluster,
           initialGroups,
+          initialReplicas,
           maxLevel,
           skippedEntries: this.skippedEntries,
           join,

@@ -35,6 +35,8 @@ export interface WorldOptions
   readonly buggify?: Buggify;
   /** The number of data groups in the new cluster. The default is one for each node. */
   readonly groups?: number;
+  /** The number of replicas of each group in the new cluster. The default is 3. */
+  readonly replicas?: 3 | 5 | undefined;
   /** The rate of each machine's clock. By default, all are correct. */
   readonly clockRates?: readonly number[];
   /** The number of machines that form the cluster. The others join it when they are started. By default, all form it. */
@@ -42,7 +44,7 @@ export interface WorldOptions
   /** The number of nodes on the host of each machine, by default 1. The further ones are named n1.2, n1.3 and so on, and join the cluster. */
   readonly processes?: readonly number[] | undefined;
   /** The zone of each machine. */
-  readonly zones?: readonly string[];
+  readonly zones?: readonly string[] | undefined;
   /** The least latency between machines of different zones, in milliseconds each way. The default is 0. */
   readonly zoneLatencyMs?: number;
   /** The build of all machines, by default the present one. With an older build, the world shows how that one behaves. */
@@ -84,6 +86,7 @@ export class World {
   /** The level that the cluster reaches when no machine is old. */
   readonly newestLevel: FeatureLevel;
   readonly #groups: number | undefined;
+  readonly #replicas: WorldOptions['replicas'];
   readonly #newMachine: (
     options: Pick<MachineOptions, 'name' | 'place' | 'clockRate' | 'zone' | 'processOf'>,
   ) => Machine;
@@ -149,6 +152,7 @@ export class World {
       this.add(options.zones?.[i]).isOld = options.beginsOld ?? false;
     }
     this.#groups = options.groups;
+    this.#replicas = options.replicas;
     this.list = this.machines.slice(0, firstNodes).map(({ peer }) => peer);
     const further = this.machines.flatMap(({ name: processOf }, i) =>
       Array.from({ length: (options.processes?.[i] ?? 1) - 1 }, (_, k) =>
@@ -260,7 +264,10 @@ export class World {
         if (!isFirst) return this.#join(machine);
         // The list names the nodes that were started first, with their present addresses.
         const list = this.list.map((entry) => this.machine(entry.name).peer);
-        return machine.start(list, { initialGroups: this.#groups });
+        return machine.start(list, {
+          initialGroups: this.#groups,
+          initialReplicas: this.#replicas,
+        });
       });
     return Promise.all(starts);
   }

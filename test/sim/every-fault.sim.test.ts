@@ -46,7 +46,7 @@ const WITH_CONDITIONS: readonly Group[] = [
   // Only two of five nodes can be drained, so that each of these faults may prevent the others.
   { faults: ['drain-at-change', 'slow-link'], nodes: 5 },
   { faults: ['drain-node', 'slow-processor'], nodes: 5 },
-  { faults: ['undrain-node', 'lose-node'], nodes: 5 },
+  { faults: ['undrain-node', 'lose-node', 'change-replicas'], nodes: 5 },
   {
     faults: ['split-shard', 'merge-shards', 'move-shard', 'leave-and-join', 'small-disk'],
     // An operator splits nothing if the shards that split by themselves are many already.

@@ -1,5 +1,5 @@
 import { grouped } from '../../../src/base/collections/index.ts';
-import { hasMajority, missingVoters } from '../../../src/cluster/node/portable.ts';
+import { hasMajority, missingVoters, toleranceOf } from '../../../src/cluster/node/portable.ts';
 import { counted } from '../format.ts';
 import { Badge, Notice, type Tone } from '../ui/index.ts';
 import { hostsOf } from './hosts.ts';
@@ -71,9 +71,11 @@ export function Outage({ status }: { status: Status }) {
     );
   }
   if (down.length === 0) return null;
+  const { hosts } = toleranceOf(status);
   return (
     <Notice tone="warning" title={silence}>
-      Every group still has a majority, so the cluster serves all data. Stop no further node now.
+      Every group still has a majority, so the cluster serves all data.{' '}
+      {hosts > 0 ? `It can lose ${counted(hosts, 'further host')}.` : 'Stop no further node now.'}
     </Notice>
   );
 }

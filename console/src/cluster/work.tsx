@@ -26,6 +26,7 @@ export function workOf({ status, changing }: Snapshot): readonly Work[] {
     ...backfills.map(({ table, index }) => `${table}/${index}`),
   ]);
   return [
+    ...copyWork(`Changing to ${status.replicas} replicas`, status.resizing, 'group'),
     ...status.nodes.flatMap(copiesOf),
     ...backups.map(({ id, name, done, pace }) => ({
       title: `Taking the backup ${name}`,
@@ -53,21 +54,22 @@ export function workOf({ status, changing }: Snapshot): readonly Work[] {
 }
 
 function copiesOf({ name, drain, receiving }: NodeStatus): readonly Work[] {
-  const copies = [
-    [`Draining ${name}`, drain],
-    [`Copying replicas to ${name}`, receiving],
-  ] as const;
-  return copies.flatMap(([title, copy]) => {
-    if (!copy || copy.groups === 0) return [];
-    const { groups, bytesLeft, bytesPerSecond, secondsLeft, withoutRoom } = copy;
-    const pace =
-      secondsLeft === null || bytesLeft === 0
-        ? ''
-        : `, about ${formatSeconds(secondsLeft)} at ${formatBytes(bytesPerSecond)}/s`;
-    const obstacle = withoutRoom ? ' A disk has no room for some of them.' : '';
-    const left = `${counted(groups, 'replica')} with ${formatBytes(bytesLeft)} left`;
-    return { title, detail: `${left}${pace}.${obstacle}` };
-  });
+  return [
+    ...copyWork(`Draining ${name}`, drain, 'replica'),
+    ...copyWork(`Copying replicas to ${name}`, receiving, 'replica'),
+  ];
+}
+
+function copyWork(title: string, copy: NodeStatus['drain'], noun: string): readonly Work[] {
+  if (!copy || copy.groups === 0) return [];
+  const { groups, bytesLeft, bytesPerSecond, secondsLeft, withoutRoom } = copy;
+  const pace =
+    secondsLeft === null || bytesLeft === 0
+      ? ''
+      : `, about ${formatSeconds(secondsLeft)} at ${formatBytes(bytesPerSecond)}/s`;
+  const obstacle = withoutRoom ? ' A disk has no room for some of them.' : '';
+  const left = `${counted(groups, noun)} with ${formatBytes(bytesLeft)} left`;
+  return [{ title, detail: `${left}${pace}.${obstacle}` }];
 }
 
 function changesOf(table: TableStatus): readonly Work[] {

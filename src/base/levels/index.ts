@@ -159,6 +159,7 @@ export const FEATURES = {
   'overtaken-items': [9, 'a region serves an item that arrives after its deferred expiry'],
   'shared-archives': [9, 'all nodes write and merge the files of the archive'],
   'shared-exports': [9, 'all nodes write the files of an export'],
+  'five-replicas': [9, '`nodes replicas` and `--replicas 5`'],
   'brief-reports': [9, 'nodes leave out of their reports what the asking node does not need'],
   'quiet-links': [9, 'idle connections between the nodes of a large cluster are quiet'],
   'command-batches': [9, 'the controller applies many reports of shards and groups as one change'],

@@ -18,6 +18,7 @@ import { TestedProcesses } from './tested-processes.ts';
 
 export interface DevSupervisorOptions extends Place {
   readonly data: string;
+  readonly replicas?: 3 | 5;
   readonly corsOrigins?: readonly string[];
   readonly consoleHosts?: readonly string[];
   readonly enforceThroughput?: boolean;
@@ -147,6 +148,7 @@ export class DevSupervisor implements DevNodes {
       zone: 'default',
       admin: undefined,
       initialCluster: this.all.map((one) => ({ name: one.name, address: one.peer })),
+      initialReplicas: this.#options.replicas,
       backupStore: { location: localStoreIn(data) },
       thresholds: { archiveMs: LOCAL_ARCHIVE_MS },
       corsOrigins,

@@ -9,6 +9,7 @@ import {
   localClient,
   readSeedItems,
 } from '../../tools/tables/index.ts';
+import { fetchStatus } from '../endpoint.ts';
 import { fail } from '../fail.ts';
 import { styled } from '../style.ts';
 import { lineOf } from '../test-commands.ts';
@@ -81,6 +82,7 @@ export async function dev(
     await stack?.start(endpoints[0] as string, options.data);
     await supervisor.tests.controls.begin(options.strict, logOf(options), ownerOf(stack));
     await supervisor.release();
+    await checkReplicas(options, endpoints[0] as string);
     welcome(endpoints, await serveConsole(supervisor, options), stack);
   } catch (error) {
     if (supervisor.isStopping) return;
@@ -124,10 +126,21 @@ async function devInOneProcess(options: DevOptions, stack: Stack | undefined): P
     ?.open(cluster.faults().find(({ rule }) => rule.fault === 'strict')?.rule.seed)
     .catch(giveUp);
   pending = undefined;
+  await checkReplicas(options, cluster.clientConfig.endpoint);
   for (const name of regions ?? [])
     say(`${name} is on ${cluster.regions[name]?.endpoints.join(', ')}`);
   const nodes = nodesInMemory(cluster, (error) => say(reasonOf(error)));
   welcome(cluster.endpoints, await serveConsole(nodes, options, keys).catch(giveUp), stack);
+}
+
+/** The data of an earlier start keeps its number of replicas. */
+async function checkReplicas({ replicas, memory }: DevOptions, endpoint: string): Promise<void> {
+  if (replicas === undefined || memory) return;
+  const status = await fetchStatus(endpoint, { limit: 0 });
+  if (status.replicas !== replicas)
+    say(
+      `this cluster keeps its ${status.replicas} replicas: run flotilla nodes replicas ${replicas}`,
+    );
 }
 
 async function separateKeysOf(options: DevOptions): Promise<SeparateKeys | undefined> {

@@ -3,10 +3,12 @@ import {
   type Member,
   type Membership,
   type Message,
+  majority,
   type ReplicaId,
   type Term,
   voters as votersOf,
 } from '../../raft/index.ts';
+import { REDUNDANT_VOTERS } from './retention.ts';
 
 /** The voters that a group is to have according to the newest plan of the controller that this node knows. */
 export interface MemberPlan {
@@ -21,10 +23,12 @@ export interface MemberPlan {
  * Returns undefined if the group must wait or is done. Raft refuses the step if the group follows a newer plan already.
  */
 export function nextMembership(
-  { incoming, outgoing, learners, plan }: Config,
-  { number, voters }: MemberPlan,
+  config: Config,
+  wanted: MemberPlan,
   canVote: (id: ReplicaId) => boolean,
 ): Membership | undefined {
+  const { incoming, outgoing, learners, plan } = config;
+  const { number, voters } = wanted;
   if (outgoing.length > 0) return undefined;
   const missing = voters.filter((member) => !has(incoming, member) && !has(learners, member));
   const staying = learners.filter((member) => has(voters, member));
@@ -32,8 +36,17 @@ export function nextMembership(
     return { voters: incoming, learners: [...staying, ...missing], plan: number };
   }
   if (!staying.every(({ id }) => canVote(id))) return undefined;
+  // Three of five voters may work while most of those that are to stay do not. The joint configuration would stop the group.
+  if (isResize(config, wanted) && voters.filter(({ id }) => canVote(id)).length < majority(voters))
+    return undefined;
   const isDone = incoming.length === voters.length && incoming.every((one) => has(voters, one));
   return isDone ? undefined : { voters, learners: [], plan: number };
+}
+
+/** Whether the plan changes the number of voters from or to more than three. */
+export function isResize({ incoming }: Config, { voters }: MemberPlan): boolean {
+  const [from, to] = [incoming.length, voters.length];
+  return from !== to && Math.max(from, to) > REDUNDANT_VOTERS;
 }
 
 /** Returns messages of the term's leader that make the other voters elect a new leader at once. */

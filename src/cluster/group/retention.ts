@@ -17,7 +17,7 @@ const FOLLOWERS_SEGMENTS_MAX = 16;
 const LOG_PER_SNAPSHOT = 8;
 
 /** A group with fewer voters does not survive the loss of one. */
-const REDUNDANT_VOTERS = 3;
+export const REDUNDANT_VOTERS = 3;
 
 /** The inputs that decide how much of the log is kept (L3). */
 export interface Retention {

@@ -11,7 +11,12 @@ import type {
   Watchdog,
 } from '../../base/ports/index.ts';
 import type { Message } from '../../raft/index.ts';
-import type { GroupId, HostName, Thresholds } from '../../state/controller/index.ts';
+import type {
+  GroupId,
+  HostName,
+  ReplicationFactor,
+  Thresholds,
+} from '../../state/controller/index.ts';
 import type { MachineLimits } from '../../state/store/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
 import type { EntryName, Replica, ReplicaLimits } from '../group/index.ts';
@@ -86,6 +91,8 @@ export interface NodeOptions {
   readonly replaceAfterMs?: number;
   /** How many data groups a new cluster begins with. The value of the first node counts. The default is one for each node. */
   readonly initialGroups?: number | undefined;
+  /** How many replicas the groups of a new cluster have. All first nodes must have the same value. The default is three. */
+  readonly initialReplicas?: ReplicationFactor | undefined;
   /** The highest level that the node takes part in. The default is the newest that it knows. */
   readonly maxLevel?: FeatureLevel | undefined;
   readonly clock: Clock;

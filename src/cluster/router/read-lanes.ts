@@ -4,11 +4,11 @@ import {
   CONTROLLER_GROUP,
   type GroupId,
   type NodeName,
+  REPLICAS,
+  replicasWanted,
 } from '../../state/controller/index.ts';
 import type { Cluster } from './cluster.ts';
 
-/** One lane for each replica of a group. */
-const LANES = [0, 1, 2];
 /** How often each node chooses its lane. More passes hardly improve the result. */
 const PASSES = 4;
 /** A router is busy if it sends this many reads to other nodes within the window. A single client cannot do that. */
@@ -21,7 +21,7 @@ const AVOID_MS = 5_000;
  * Chooses the replica for the reads of a group that has none on this node: the one in the node's zone, or in a busy router's lane.
  *
  * If each read went to its group's leader, every node would exchange a few messages with every other one, and frames would cost more than
- * the reads in them. So the nodes are divided into three lanes, such that nearly every group has a replica in each, and a node reads within
+ * the reads in them. So with three replicas the nodes are divided into three lanes, such that nearly every group has a replica in each, and a node reads within
  * its lane. It then has a third of the peers, its requests share frames with its responses, and each replica gets a third of the reads.
  */
 export class ReadLanes {
@@ -107,13 +107,14 @@ function replicasInZone({ nodes, groups }: ClusterMap, self: NodeName): Map<Grou
  * that their loads stay equal. Groups that change their members are left out, since a new replica may be empty.
  */
 export function replicasInLane(map: ClusterMap, self: NodeName): Map<GroupId, NodeName> {
-  const lanes = lanesOf(map);
+  const all = Array.from({ length: Math.max(REPLICAS, replicasWanted(map)) }, (_, lane) => lane);
+  const lanes = lanesOf(map, all.length);
   const own = lanes.get(self) ?? 0;
   const chosen = new Map<GroupId, NodeName>();
   for (const { id, replicas, changing } of map.groups) {
     if (changing) continue;
     const nodes = replicas.map(({ node }) => node);
-    const seats = LANES.map((lane) => nodes.find((node) => lanes.get(node) === lane));
+    const seats = all.map((lane) => nodes.find((node) => lanes.get(node) === lane));
     const spare = nodes.filter((node) => !seats.includes(node));
     const node = seats.map((seat) => seat ?? spare.shift())[own];
     if (node !== undefined) chosen.set(id, node);
@@ -122,12 +123,12 @@ export function replicasInLane(map: ClusterMap, self: NodeName): Map<GroupId, No
 }
 
 /**
- * Three zones are the lanes, so that reads stay in their zone. Otherwise, each node in turn takes the lane that is least used by the
+ * There is a lane for each replica of a group. As many zones are the lanes, so that reads stay in their zone. Otherwise, each node in turn takes the lane that is least used by the
  * nodes with which it shares groups, and the smallest lane in a tie. All nodes compute the same from the same map.
  */
-function lanesOf({ nodes, groups }: ClusterMap): Map<NodeName, number> {
+function lanesOf({ nodes, groups }: ClusterMap, count: number): Map<NodeName, number> {
   const zones = [...new Set(nodes.map(({ zone }) => zone))];
-  if (zones.length === LANES.length) {
+  if (zones.length === count) {
     return new Map(nodes.map(({ name, zone }) => [name, zones.indexOf(zone)]));
   }
   const partners = new Map<NodeName, NodeName[]>();
@@ -141,7 +142,7 @@ function lanesOf({ nodes, groups }: ClusterMap): Map<NodeName, number> {
     }
   }
   const lanes = new Map<NodeName, number>();
-  const sizes = LANES.map(() => 0);
+  const sizes = Array.from({ length: count }, () => 0);
   for (let pass = 0; pass < PASSES; pass++) {
     for (const [name, others] of partners) {
       const before = lanes.get(name);

@@ -14,6 +14,7 @@ import {
   checkVectorCaches,
 } from './machine-checks.ts';
 import { findingOfPartition } from './partition-checks.ts';
+import { checkRedundancy } from './redundancy-checks.ts';
 import { checkRegions } from './region-checks.ts';
 import { checkSize } from './size-checks.ts';
 import { summarized } from './summary.ts';
@@ -28,6 +29,7 @@ const OF_STATUS = {
     ...checkVectorCaches(status),
   ],
   groups: checkGroups,
+  redundancy: checkRedundancy,
   shards: (status: ClusterStatus) => [
     ...checkShards(status),
     ...(status.largePartitions ?? []).map(findingOfPartition),

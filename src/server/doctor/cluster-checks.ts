@@ -1,7 +1,7 @@
 import { grouped } from '../../base/collections/index.ts';
 import type { ClusterStatus, Hole } from '../../cluster/node/index.ts';
-import { hasMajority, isLarge, missingVoters } from '../../cluster/node/portable.ts';
-import { hostOf, nameAlone } from '../../state/controller/index.ts';
+import { hasMajority, isLarge, missingVoters, spareVoters } from '../../cluster/node/portable.ts';
+import { hostOf, nameAlone, REPLICAS } from '../../state/controller/index.ts';
 import { rangeText } from '../../state/item/index.ts';
 import { type Finding, ok, orOk, problem, skipped, warning } from './finding.ts';
 
@@ -11,8 +11,8 @@ type Unreached = ReadonlyMap<string, { readonly at: number; readonly others: Rea
 
 /** Nodes report at different moments, so that a replica under load always seems to lack some entries. */
 const LAG_MAX = 5_000;
-const VOTERS_WANTED = 3;
 const WAIT = 'Stop no node until this has passed.';
+const SPARE = 'The finding on redundancy says whether a further node may stop meanwhile.';
 const REMEDIES = {
   slow: 'Check its network, and whether it gets enough processor time.',
   distant: 'Check its network. If it is at another site, give it its own --zone.',
@@ -86,7 +86,11 @@ function unfitness({ name, unfit }: ClusterStatus['nodes'][number]): Finding[] {
 }
 
 /** Groups with the same problem are named together, since one node takes part in many. */
-export function checkGroups({ groups, nodes }: ClusterStatus): readonly Finding[] {
+export function checkGroups({
+  groups,
+  nodes,
+  replicas = REPLICAS,
+}: ClusterStatus): readonly Finding[] {
   const unit = unitOf(nodes);
   const unreached: Unreached = new Map(
     nodes.map((node, at) => [node.name, { at, others: new Set(node.unreached) }]),
@@ -97,7 +101,7 @@ export function checkGroups({ groups, nodes }: ClusterStatus): readonly Finding[
     ? [...groups.filter((group) => !hasMajority(group)), ...groups.filter(hasMajority)]
     : groups;
   for (const group of ordered) {
-    const finding = troubleOf(group, unreached, unit);
+    const finding = troubleOf(group, unreached, unit, replicas);
     if (!finding) continue;
     const ids = alike.get(finding.message)?.ids ?? [];
     ids.push(group.id);
@@ -107,7 +111,8 @@ export function checkGroups({ groups, nodes }: ClusterStatus): readonly Finding[
     ...finding,
     message: `group${ids.length > 1 ? 's' : ''} ${ids.join(', ')}: ${finding.message}`,
   }));
-  return orOk(findings, `all ${groups.length} have a leader and can lose any one ${unit}`);
+  const spared = replicas > REPLICAS ? `two ${unit}s` : `one ${unit}`;
+  return orOk(findings, `all ${groups.length} have a leader and can lose any ${spared}`);
 }
 
 /** The largest unit that a single failure takes down. */
@@ -116,7 +121,12 @@ function unitOf(nodes: ClusterStatus['nodes']): string {
 }
 
 /** The worst problem of a group. The level 1 build reports neither `changing` nor `behindSeconds`. */
-function troubleOf(group: Group, unreached: Unreached, unit: string): Finding | undefined {
+function troubleOf(
+  group: Group,
+  unreached: Unreached,
+  unit: string,
+  wanted: number,
+): Finding | undefined {
   const { voters, learners, lag, stopped, behindSeconds = {} } = group;
   const [broken] = Object.entries(stopped);
   if (broken) {
@@ -138,7 +148,10 @@ function troubleOf(group: Group, unreached: Unreached, unit: string): Finding | 
       'An election takes seconds. If it lasts, check the disks and the network between the nodes.',
     );
   }
-  if (missing.length > 0) return problem(`no working replica on ${missing.join(', ')}`, WAIT);
+  if (missing.length > 0) {
+    const advice = spareVoters(voters, (node) => !missing.includes(node)) > 0 ? SPARE : WAIT;
+    return problem(`no working replica on ${missing.join(', ')}`, advice);
+  }
   const positionOf = (node: string) => unreached.get(node)?.at ?? 0;
   const inOrder = voters.toSorted((a, b) => positionOf(a) - positionOf(b));
   for (const name of inOrder) {
@@ -156,10 +169,12 @@ function troubleOf(group: Group, unreached: Unreached, unit: string): Finding | 
     (node) => Object.hasOwn(behindSeconds, node) || (lag[node] ?? 0) > LAG_MAX,
   );
   if (behind.length > 0) return problem(`behind on ${behind.toSorted().join(', ')}`, WAIT);
-  if (voters.length >= VOTERS_WANTED) return undefined;
+  if (voters.length >= wanted) return undefined;
   return warning(
-    `only ${voters.length} of ${VOTERS_WANTED} replicas`,
-    `Start further ${unit}s with --join and empty directories. Until then, the loss of one ${unit} stops the group.`,
+    `only ${voters.length} of ${wanted} replicas`,
+    voters.length < REPLICAS
+      ? `Start further ${unit}s with --join and empty directories. Until then, the loss of one ${unit} stops the group.`
+      : `They get more as soon as enough ${unit}s are up. Until then, the loss of two ${unit}s stops the group.`,
   );
 }
 

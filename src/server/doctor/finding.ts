@@ -1,6 +1,7 @@
 export const CHECKS = [
   'nodes',
   'groups',
+  'redundancy',
   'shards',
   'levels',
   'clocks',

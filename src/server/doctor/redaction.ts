@@ -7,7 +7,7 @@ export const LEFT_OUT = '(left out)';
  * of its parent if its name alone does not tell. All other strings are left out, so that a new member cannot leak (O6).
  */
 const HARMLESS: ReadonlySet<string> = new Set(
-  `cluster leaderZone masterKeys next name id http peer zone host state status kind phase unreached leader voters learners table index
+  `cluster leaderZone masterKeys next name id http peer zone host state status kind phase unreached leader voters nextVoters learners table index
   attributes becomes operation outcome sees region lost lostTables draining creating attribute withoutRoom unfit.reason
   lookups.reason  mistakes.message mistakes.advice processHttp waiting.message lostDirectory`.split(
     /\s+/,

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { placeOf } from '../../api/policy/index.ts';
 import type { Cluster } from '../../public-types.ts';
+import { REPLICATION_FACTORS } from '../../state/controller/index.ts';
 import { declareTables } from '../../tools/tables/index.ts';
 import { StartError } from '../startup/index.ts';
 import type { LocalOptions } from './local-cluster.ts';
@@ -15,6 +16,8 @@ export async function startLocalCluster(options: LocalOptions, host?: string): P
   if (!Number.isInteger(count) || count < 1 || count > 9) {
     throw new RangeError(`nodes must be 1 to 9, not ${count}`);
   }
+  if (options.replicas !== undefined && !REPLICATION_FACTORS.includes(options.replicas))
+    throw new RangeError(`replicas must be 3 or 5, not ${inspect(options.replicas)}`);
   if (![undefined, 200, 400].includes(options.rootStatus))
     throw new RangeError(
       `rootStatus must be 200 or 400, not ${JSON.stringify(options.rootStatus)}`,

@@ -1,6 +1,7 @@
 import type { Place } from '../../api/policy/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
 import { NO_TEST } from '../../base/ports/index.ts';
+import { spareVoters } from '../../cluster/node/portable.ts';
 import type {
   ClientConfig,
   ClusterNode,
@@ -69,6 +70,7 @@ export class LocalCluster {
     tables: readonly DeclaredTable[],
     place: Place,
     {
+      replicas,
       corsOrigins,
       consoleHosts,
       enforceThroughput,
@@ -111,6 +113,7 @@ export class LocalCluster {
     const shared = {
       tests,
       initialCluster: layout.map(({ name, peer }) => ({ name, address: peer })),
+      initialReplicas: replicas,
       corsOrigins,
       consoleHosts,
       enforceThroughput,
@@ -263,16 +266,16 @@ export class LocalCluster {
   }
 
   async #whenServing(member: Member): Promise<void> {
-    if (!member.isConnected || !this.#hasMajorities(this.#connected())) return;
+    if (!member.isConnected || !this.#hasMajorities(member)) return;
     await member.whenReady();
     // This read is linearizable. The node may still have cached the leaders from before its isolation.
     await localClient(member.send).call('ListTables', { Limit: 1 });
   }
 
-  /** A group has at most three replicas, on any of the nodes. If two nodes are down, it may therefore have lost its majority. */
-  #hasMajorities(connected: number): boolean {
-    const { length } = this.#members;
-    return connected >= (length < 3 ? length : length - 1);
+  /** A group may have its replicas on any of the nodes, and so on all that are down. */
+  #hasMajorities({ fewestReplicas = 1 }: Member): boolean {
+    const down = this.#members.length - this.#connected();
+    return spareVoters([...Array(fewestReplicas).keys()], (voter) => voter >= down) >= 0;
   }
 
   #apis(): ApiClient[] {

@@ -2,6 +2,7 @@ import { eventText, isOfTopology } from '../../base/monitor/index.ts';
 import { wait } from '../../base/ports/index.ts';
 import type { JobProgress } from '../../cluster/jobs/index.ts';
 import { isError, nodeClock } from '../../platform/system/index.ts';
+import { REPLICAS } from '../../state/controller/index.ts';
 import type { Send } from '../../tools/client/index.ts';
 import { MemoryStorage, type Server, type ServerOptions, startServer } from '../startup/index.ts';
 import { Isolation } from './isolation.ts';
@@ -16,6 +17,7 @@ const RELEASE = { bytesMin: 4 * 1024 * 1024, msMax: 10_000, pollMs: 5 };
 export type SharedOptions = Pick<
   ServerOptions,
   | 'initialCluster'
+  | 'initialReplicas'
   | 'corsOrigins'
   | 'consoleHosts'
   | 'enforceThroughput'
@@ -139,6 +141,16 @@ export class Member {
   get isEmpty(): boolean {
     const { tables, streams, backups } = this.#running().server.node.map;
     return tables.length === 0 && !streams && !backups;
+  }
+
+  /** The number of replicas of the smallest group that the node knows. Undefined unless it runs and knows one. */
+  get fewestReplicas(): number | undefined {
+    const { groups = [] } = this.#run?.server.node.replicas.roster ?? {};
+    // A group that is changing may not have its new replicas yet.
+    const sizes = groups.map(({ replicas: { length }, changing }) =>
+      changing ? Math.min(length, REPLICAS) : length,
+    );
+    return sizes.length > 0 ? Math.min(...sizes) : undefined;
   }
 
   /** See `CatchUp`. Undefined unless the node is connected. */

@@ -16,6 +16,7 @@ const PLAIN = [
   'processOf',
   'initialCluster',
   'initialGroups',
+  'initialReplicas',
   'join',
   'place',
   'auth',

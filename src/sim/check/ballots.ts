@@ -1,4 +1,4 @@
-import { type Config, majority, type ReplicaId, type Term } from '../../raft/index.ts';
+import type { Config, ReplicaId, Term } from '../../raft/index.ts';
 
 /** The votes that were granted, by term and candidate. */
 export class Ballots {
@@ -19,7 +19,7 @@ export class Ballots {
     const granted = new Set(this.#voters.get(term)?.get(candidate)).add(candidate);
     for (const voters of [incoming, outgoing]) {
       const count = voters.filter(({ id }) => granted.has(id)).length;
-      if (voters.length === 0 || count >= majority(voters)) continue;
+      if (voters.length === 0 || 2 * count > voters.length) continue;
       return `${[...granted]} of ${voters.map(({ id }) => id)}`;
     }
     return undefined;

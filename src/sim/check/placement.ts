@@ -1,4 +1,6 @@
 import {
+  type ClusterMap,
+  countHosts,
   type GroupRecord,
   groupsNeeded,
   holdersOf,
@@ -29,6 +31,7 @@ export function misplaced(world: World): string[] {
     wrong.push(`there is a step to take: ${JSON.stringify(step)}`);
   }
   for (const group of map.groups) wrong.push(...misplacedOf(world, group));
+  wrong.push(...missized(map));
   for (const { name, node } of machines) {
     if (node && node.map.number !== map.number) wrong.push(`${name} has an old map`);
     for (const { id, group } of node?.replicas.all() ?? []) {
@@ -37,6 +40,27 @@ export function misplaced(world: World): string[] {
     }
   }
   return wrong;
+}
+
+/** Returns the groups that lack the chosen number of replicas, or have too many of them in one zone, in words (C16). */
+function missized({ nodes, groups, replicationFactor }: ClusterMap): string[] {
+  if (replicationFactor === undefined) return [];
+  const takers = nodes.filter(({ draining }) => !draining);
+  const wanted = Math.min(replicationFactor, countHosts(takers));
+  const zones = [...new Set(takers.map(({ zone }) => zone))].map((zone) =>
+    takers.filter((node) => node.zone === zone),
+  );
+  return groups.flatMap(({ id, replicas }) => {
+    if (replicas.length !== wanted)
+      return `group ${id} has ${replicas.length} of ${wanted} replicas`;
+    const counts = zones.map((inZone) => ({
+      held: inZone.filter(({ name }) => replicas.some(({ node }) => node === name)).length,
+      hosts: countHosts(inZone),
+    }));
+    const most = Math.max(...counts.map(({ held }) => held));
+    const isUneven = counts.some(({ held, hosts }) => held < hosts && held + 1 < most);
+    return isUneven ? `group ${id} has ${most} replicas in one zone` : [];
+  });
 }
 
 /** Returns the replicas that are still in quarantine, in words. They must be replaced by new members in time (L2). */

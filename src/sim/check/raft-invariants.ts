@@ -1,12 +1,5 @@
 import { hash32, utf8Text } from '../../base/bytes/index.ts';
-import {
-  type Config,
-  type Entry,
-  type Message,
-  majority,
-  type RaftView,
-  type Role,
-} from '../../raft/index.ts';
+import type { Config, Entry, Message, RaftView, Role } from '../../raft/index.ts';
 import { Ballots } from './ballots.ts';
 
 /** A broken promise of Raft: the rule, the replica, and the values. */
@@ -359,7 +352,7 @@ export class RaftInvariants {
         if (view.durableIndex < index) return false;
         return index <= view.storedIndex || view.termAt(index) === term;
       });
-      return having.length >= majority(voters);
+      return 2 * having.length > voters.length;
     });
   }
 

@@ -126,11 +126,13 @@ export class Disaster {
     const controllers = groups.filter(({ id }) => id === CONTROLLER_GROUP).flatMap(holdersOf);
     const keeper = controllers.includes(away) ? away : random.pick(controllers);
     const mayGo = (name: string) => name !== away && name !== keeper;
-    const hit = groups
-      .map((group) => holdersOf(group).filter(mayGo))
-      .filter(({ length }) => length > 1);
+    const hit = groups.flatMap((group) => {
+      const needed = Math.max(2, Math.ceil(group.replicas.length / 2));
+      const some = holdersOf(group).filter(mayGo).slice(0, needed);
+      return some.length === needed ? [some] : [];
+    });
     const all = [...new Set(groups.flatMap(holdersOf))].filter(mayGo);
-    const most = hit.length > 0 ? random.pick(hit).slice(0, 2) : all;
+    const most = hit.length > 0 ? random.pick(hit) : all;
     return [...new Set([...most, ...(all.length > 0 && random.once(4) ? [random.pick(all)] : [])])];
   }
 

@@ -124,6 +124,15 @@ export const MEMBER_FAULTS = {
     operator.leave(machine, ids);
     return true;
   },
+  /** The groups get five replicas in place of three, or the reverse. Five stay longer, so that other faults meet them. */
+  'change-replicas': ({ world, machine, random, operator }) => {
+    const { map } = world;
+    if (!map || !supports(map.level, 'five-replicas')) return false;
+    const hasFive = map.replicationFactor === 5;
+    if (hasFive && !random.once(2)) return false;
+    void operator.request(machine, { kind: 'set-replicas', replicas: hasFive ? 3 : 5 });
+    return true;
+  },
   /** A new machine joins. */
   'join-node': ({ operator }) => operator.bring(),
   /** A node is drained and removed. */

@@ -24,7 +24,13 @@ export class LocalFaults {
     const random = new SimRandom(seed, `faults of ${region}`);
     const isAlone = world.machines.length === 1;
     // A single node has no peers that could refuse its clone. Other regions notice nothing of a compaction.
-    const excluded = [...CLOCK_FAULTS, 'compact', 'split-key', ...(isAlone ? ['double'] : [])];
+    const excluded = [
+      ...CLOCK_FAULTS,
+      'compact',
+      'split-key',
+      'change-replicas',
+      ...(isAlone ? ['double'] : []),
+    ];
     const onceIn = random.pick([16, 4, 1]);
     const kinds = FAULTS.filter(
       (kind) => CRASHES.includes(kind) || (!excluded.includes(kind) && random.once(onceIn)),

@@ -12,6 +12,11 @@ export interface Drawn {
   readonly nodes: number;
   /** See `WorldOptions`. Undefined in worlds with one node on each host. */
   readonly processes?: readonly number[] | undefined;
+  /** See `WorldOptions`. Both are only drawn for worlds with `changesReplicas`. */
+  readonly replicas?: 3 | 5 | undefined;
+  readonly zones?: readonly string[] | undefined;
+  /** Whether the operator changes between three and five replicas. */
+  readonly changesReplicas?: boolean;
   readonly clients: number;
   readonly operationsPerSecond: number;
   /** The rate of another client that sends scans, queries and batches. */
@@ -199,7 +204,35 @@ export function withDividedKeys(
   return { ...drawn, dividesKeys, faults: [...new Set([...drawn.faults, 'split-key' as const])] };
 }
 
-const HAVE_OWN_DRAWS: readonly FaultKind[] = ['compact', 'split-key'];
+const HAVE_OWN_DRAWS: readonly FaultKind[] = ['compact', 'split-key', 'change-replicas'];
+
+/** The changes of the number of replicas for each other fault. With an equal share, most worlds would end without one. */
+const REPLICA_CHANGES_WEIGHT = 1 / 8;
+
+/**
+ * Lets the operator change the number of replicas: in half of the worlds with five hosts that may have all faults, in one in eight with fewer, and in
+ * those that ask for it. Half of them begin with five replicas, and half have three zones. `random` is a stream of its own.
+ */
+export function withFiveReplicas(
+  drawn: Drawn,
+  asked: readonly FaultKind[] | undefined,
+  given: Partial<Drawn>,
+  random: SimRandom,
+): Drawn {
+  const isDrawn = random.once(drawn.nodes >= 5 ? 2 : 8) && !given.faults;
+  if (!(given.changesReplicas ?? (asked ? asked.includes('change-replicas') : isDrawn)))
+    return drawn;
+  const beginsWithFive = random.once(2) && !drawn.beginsOld;
+  const zones = Array.from({ length: drawn.nodes }, (_, i) => `z${i % 3}`);
+  const length = Math.ceil(REPLICA_CHANGES_WEIGHT * drawn.faults.length) || 1;
+  return {
+    replicas: beginsWithFive ? 5 : undefined,
+    zones: random.once(2) ? zones : undefined,
+    ...drawn,
+    changesReplicas: true,
+    faults: [...drawn.faults, ...Array.from({ length }, () => 'change-replicas' as const)],
+  };
+}
 
 function isOfHosts(kind: FaultKind): boolean {
   return kind in HOST_FAULTS;

@@ -1,4 +1,4 @@
-import { FIRST_LEVEL, supports } from '../../base/levels/index.ts';
+import { FIRST_LEVEL, NEWEST_LEVEL, supports } from '../../base/levels/index.ts';
 import { THRESHOLDS } from '../../state/controller/index.ts';
 import { SimStore } from '../backups/sim-store.ts';
 import { BUCKET } from '../backups/transfer-client.ts';
@@ -31,6 +31,7 @@ import {
   drawVectorCache,
   withCompactions,
   withDividedKeys,
+  withFiveReplicas,
   withHosts,
 } from './drawn.ts';
 import { GLOBAL_INDEX, globalIndex, INDEX, Layout, TABLE, tableSpec } from './items.ts';
@@ -129,7 +130,10 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     ? hosted
     : withCompactions(hosted, options.faults, new SimRandom(seed, 'compactions'));
   const asked = given.faults ?? options.faults;
-  const drawn = withDividedKeys(compacted, asked, new SimRandom(seed, 'divided keys'));
+  const divided = withDividedKeys(compacted, asked, new SimRandom(seed, 'divided keys'));
+  const drawn = supports(options.software?.level ?? NEWEST_LEVEL, 'five-replicas')
+    ? withFiveReplicas(divided, options.faults, given, new SimRandom(seed, 'replicas'))
+    : divided;
   const { logSegmentBytes, memtableBytes, splitBytes, splitPerSecond } = drawn;
   const { listedMax, retryBlockBytes, sliceItems, uncommittedBytesMax, entryLifeMs } = drawn;
   const isBounded = new SimRandom(seed, 'group size').once(4);

@@ -25,6 +25,7 @@ import {
   preferZone,
   raiseLevel,
   removeNode,
+  setReplicas,
   undrainNode,
 } from './placement/nodes.ts';
 import { addGroup, place } from './placement/steps.ts';
@@ -144,6 +145,7 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'add-group': { decide: addGroup, feature: 'bounded-groups' },
   'limit-background': { decide: limitBackground, feature: 'background-limit' },
   'prefer-zone': { decide: preferZone, feature: 'leader-zone' },
+  'set-replicas': { decide: setReplicas, feature: 'five-replicas' },
   'raise-level': { decide: raiseLevel },
   'finish-call': { decide: () => DONE, feature: 'late-attempts' },
   'forget-calls': { decide: () => DONE, feature: 'local-receipts' },

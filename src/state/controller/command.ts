@@ -27,6 +27,7 @@ import type {
   KeySettings,
   NodeName,
   NodeRecord,
+  ReplicationFactor,
   ShardEpoch,
   ShardId,
   Table,
@@ -92,6 +93,8 @@ type UntimedCommand =
       readonly nodes: readonly NodeRecord[];
       /** The number of data groups. The default is one for each node. */
       readonly groups?: number;
+      /** Only set if each node records level 9 before it takes part. The cluster then begins at that level. */
+      readonly replicas?: ReplicationFactor;
     }
   | {
       readonly kind: 'create-table';
@@ -348,6 +351,11 @@ type UntimedCommand =
   | { readonly kind: 'record-clock-lag'; readonly lag: ClockLag }
   /** Names the zone whose replicas should lead their groups; null: none. */
   | { readonly kind: 'prefer-zone'; readonly request?: RequestToken; readonly zone: string | null }
+  | {
+      readonly kind: 'set-replicas';
+      readonly request?: RequestToken;
+      readonly replicas: ReplicationFactor;
+    }
   /**
    * Raises the level of the cluster (V4). `incarnations` lists the nodes that know the level and have written this to their disks.
    * This is refused if the map has other nodes by then.
@@ -521,6 +529,7 @@ export const OPERATOR_KINDS = [
   'remove-node',
   'limit-background',
   'prefer-zone',
+  'set-replicas',
   'abandon-replica',
   'remove-replica',
 ] as const satisfies readonly ControllerCommand['kind'][];

@@ -107,6 +107,8 @@ export {
   holdersOf,
   newGroup,
   REPLICAS,
+  REPLICATION_FACTORS,
+  replicasWanted,
   shardsOfNewTable,
 } from './placement/placement.ts';
 export { awaitsCopy, changesIndexes, isShardAtRest } from './placement/rest.ts';
@@ -235,6 +237,7 @@ export {
   policyRevision,
   type RemovedNode,
   type ReplicaRecord,
+  type ReplicationFactor,
   type SegmentRecord,
   type ShardEpoch,
   type ShardId,

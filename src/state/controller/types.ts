@@ -24,6 +24,9 @@ export const CONTROLLER_GROUP: GroupId = 0;
 /** The value for a node that has no group of its own, or whose group was removed. */
 export const NO_GROUP: GroupId = -1;
 
+/** The number of replicas of each group, if there are that many hosts. */
+export type ReplicationFactor = 3 | 5;
+
 export interface NodeRecord {
   readonly name: NodeName;
   /** The identity of the node's data directory (R7). Another directory with the same name is another node. */
@@ -75,7 +78,7 @@ export interface GroupRecord {
   readonly plan: number;
   /** True until the group has reported that `replicas` are its voters. It changes only one thing at a time. */
   readonly changing: boolean;
-  /** Set until then if a replica that was to be removed stays after all, or if a recovery adds several. Only set from level 4 on. */
+  /** Set until then if a replica that was to be removed stays after all, or if several are added or removed. Only set from level 4 on. */
   readonly isRedirected?: true;
   /** Whether the group takes part in the distribution of shards. The shards of a group that has left move to others. */
   readonly joined: boolean;
@@ -505,6 +508,8 @@ export interface ClusterMap {
   readonly backgroundLimit?: number | undefined;
   /** The zone whose replicas should lead their groups. Undefined if there is none, as always below level 5. */
   readonly leaderZone?: string | undefined;
+  /** Undefined until an operator chooses it, as always below level 9. Groups then get three replicas, and keep any that they have beyond. */
+  readonly replicationFactor?: ReplicationFactor | undefined;
   /** Oldest first. Undefined if there were none while the cluster had streams, as always below level 6. */
   readonly clockLags?: readonly ClockLag[] | undefined;
   /** Undefined until a backup, an archive or a restore is first asked for, as always below level 4. */

@@ -8,8 +8,6 @@ export interface NodeCommand {
   readonly node: string;
 }
 
-const REPLICAS_WANTED = 3;
-
 export function NodeDialog(props: {
   command: NodeCommand;
   status: Status;
@@ -52,7 +50,8 @@ export function NodeDialog(props: {
   }
   const others = status.nodes.filter(({ name, drain }) => name !== node && !drain);
   const copies = new Set(others.map(({ name, host }) => host ?? name)).size;
-  const isFragile = copies < REPLICAS_WANTED;
+  const { replicas = 3 } = status;
+  const isFragile = copies < replicas;
   return (
     <ConfirmDialog
       {...shared('Drain', 'is being drained')}
@@ -71,8 +70,8 @@ export function NodeDialog(props: {
           tone="warning"
           title={`Only ${counted(copies, 'copy', 'copies')} of each item will be left`}
         >
-          The failure of one more node would then stop the cluster. Add a node first to keep three
-          copies.
+          The failure of {copies < 3 ? 'one more node' : 'two more nodes'} would then stop the
+          cluster. Add a node first to keep {replicas > 3 ? 'five' : 'three'} copies.
         </Notice>
       )}
     </ConfirmDialog>

@@ -1,9 +1,8 @@
 import { supports } from '../../../base/levels/index.ts';
-import { PROBATION_MS } from '../../../base/timing/index.ts';
 import type { NodeName } from '../../../state/controller/index.ts';
 import type { EngineUsage } from '../../../storage/engine/index.ts';
 import type { ClusterStatus } from '../status/status.ts';
-import { missingVoters } from '../status/voters.ts';
+import { spareWithout, unreliableIn } from '../status/tolerance.ts';
 import { isRunning } from './progress.ts';
 import { fits, needOf, type Room } from './room.ts';
 
@@ -45,9 +44,12 @@ export function planOf(self: NodeName, room: Room, isDeleting: boolean): Compact
 export function clusterRefusal(self: NodeName, status: ClusterStatus): string | undefined {
   const busy = status.nodes.find(({ compaction }) => isRunning(compaction));
   if (busy) return `node ${busy.name} is being compacted: wait for it, or stop it with --cancel`;
-  const full = status.nodes.filter(({ diskFull }) => diskFull).map(({ name }) => name);
+  const unreliable = unreliableIn(status);
   const own = status.groups.filter(({ lag }) => self in lag);
-  return levelRefusal(status) ?? own.flatMap((group) => groupRefusal(self, group, full) ?? [])[0];
+  return (
+    levelRefusal(status) ??
+    own.flatMap((group) => groupRefusal(self, group, unreliable(group)) ?? [])[0]
+  );
 }
 
 export function levelRefusal({ level, nodes }: ClusterStatus): string | undefined {
@@ -64,17 +66,14 @@ export function levelRefusal({ level, nodes }: ClusterStatus): string | undefine
 function groupRefusal(
   self: NodeName,
   group: ClusterStatus['groups'][number],
-  full: readonly NodeName[],
+  unreliable: readonly NodeName[],
 ): string | undefined {
-  const { id, voters, leader, changing, stopped, quarantined, behindSeconds } = group;
+  const { id, leader, changing, stopped, quarantined } = group;
   const broken = stopped[self] ?? quarantined[self];
   if (broken !== undefined) return `the replica of group ${id} on ${self} does not work: ${broken}`;
   const refusal = (reason: string) => `group ${id} could not lose node ${self}: ${reason}`;
-  const isBehind = (node: NodeName) => 1000 * (behindSeconds[node] ?? 0) >= PROBATION_MS;
-  const unable = [...missingVoters(group), ...full, ...voters.filter(isBehind)];
-  const missing = voters.filter((node) => node !== self && unable.includes(node));
-  const others = voters.filter((node) => node !== self && !missing.includes(node));
-  if (missing.length > 0 && 2 * others.length <= voters.length)
+  const missing = unreliable.filter((node) => node !== self);
+  if (missing.length > 0 && spareWithout(group, [self, ...missing]) < 0)
     return refusal(`its replica on ${missing.join(', ')} is down, far behind or without room`);
   if (leader === '') return refusal('it has no leader');
   return changing ? refusal('its members are changing') : undefined;

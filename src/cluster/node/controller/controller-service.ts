@@ -214,12 +214,13 @@ export class ControllerService {
     this.#watchers.expire({ kind: isLed ? 'unchanged' : 'unavailable' });
     if (!held?.replica.isCurrent || held.machine.map.number > 0 || this.#forming) return;
     this.#forming = true;
-    const { clusterId, nodes, groups } = cluster;
+    const { clusterId, nodes, groups, replicas } = cluster;
     const command = {
       kind: 'form',
       clusterId,
       nodes,
       ...(groups !== undefined && { groups }),
+      ...(replicas && { replicas }),
     } as const;
     held.replica.propose(encodeControllerCommand(command), () => {
       this.#forming = false;

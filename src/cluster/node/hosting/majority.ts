@@ -1,21 +1,66 @@
+import { PROBATION_MS } from '../../../base/timing/index.ts';
 import { type GroupRecord, holdersOf, type NodeName } from '../../../state/controller/index.ts';
+import { spareVoters } from '../status/tolerance.ts';
 import type { Replicas } from './replicas.ts';
+
+interface Viewer {
+  readonly self: NodeName;
+  readonly replicas: Replicas;
+}
+
+type Reaches = (node: NodeName) => boolean;
 
 /**
  * Whether the node `self` reaches a majority of the group's voters. Only a replica knows the voters. For other nodes the result is
  * false if they reach none of the replicas, and otherwise undefined.
  */
 export function reachesMajority(
-  { self, replicas }: { readonly self: NodeName; readonly replicas: Replicas },
+  { self, replicas }: Viewer,
   group: GroupRecord,
-  reaches: (node: NodeName) => boolean,
+  reaches: Reaches,
 ): boolean | undefined {
-  const config = replicas.get(group.id)?.raft.config;
-  if (!config || config.incoming.length === 0) {
-    return holdersOf(group).some((name) => name !== self && reaches(name)) ? undefined : false;
+  const spare = spareInConfig(replicas, group, reaches);
+  if (spare !== undefined) return spare >= 0;
+  return holdersOf(group).some((name) => name !== self && reaches(name)) ? undefined : false;
+}
+
+/**
+ * How many further hosts these groups can lose, as far as the node `self` knows without asking others (O8). Only a leader knows which
+ * replicas are in quarantine or far behind.
+ */
+export function hostsToSpare(
+  { self, replicas }: Viewer,
+  groups: readonly GroupRecord[],
+  reaches: Reaches,
+): number {
+  let hosts = Number.POSITIVE_INFINITY;
+  for (const group of groups) {
+    const replica = replicas.get(group.id);
+    const unable = replica?.isLeader
+      ? [
+          ...replica.status.followers.filter(({ quarantine }) => quarantine > 0),
+          ...replica.behind.filter(({ ms }) => ms >= PROBATION_MS),
+        ].map(({ id }) => replicas.nodeOf(group.id, id))
+      : [];
+    if (replica && replica.raft.quarantine > 0) unable.push(self);
+    const works = (node: NodeName) => reaches(node) && !unable.includes(node);
+    const planned = spareVoters(group.replicas, ({ node }) => works(node));
+    hosts = Math.min(hosts, planned, spareInConfig(replicas, group, works) ?? planned);
   }
-  return [config.incoming, config.outgoing].every((voters) => {
-    const nodes = voters.flatMap(({ id }) => replicas.nodeOf(group.id, id) ?? []);
-    return voters.length === 0 || 2 * nodes.filter(reaches).length > voters.length;
-  });
+  return Math.max(0, hosts);
+}
+
+/** Undefined if the node has no replica that knows the voters. */
+function spareInConfig(replicas: Replicas, group: GroupRecord, works: Reaches): number | undefined {
+  const config = replicas.get(group.id)?.raft.config;
+  if (!config || config.incoming.length === 0) return undefined;
+  const spares = [config.incoming, config.outgoing]
+    .filter(({ length }) => length > 0)
+    .map((voters) =>
+      spareVoters(voters, ({ id }) => {
+        const node = replicas.nodeOf(group.id, id);
+        return node !== undefined && works(node);
+      }),
+    );
+  return Math.min(...spares);
 }

@@ -1,4 +1,4 @@
-import type { NodeName } from '../../../state/controller/index.ts';
+import { type NodeName, REPLICAS } from '../../../state/controller/index.ts';
 import type { Priorities, Replica } from '../../group/index.ts';
 import type { Replicas } from './replicas.ts';
 
@@ -12,10 +12,12 @@ const TRIMMING_TICKS = 10;
 export class Wakes {
   readonly #replicas: Replicas;
   readonly #priorities: Priorities;
+  readonly #isGone: (node: NodeName) => boolean;
   readonly #awake = new Set<Replica>();
   #ticks = 0;
 
-  constructor(replicas: Replicas, priorities: Priorities) {
+  constructor(replicas: Replicas, priorities: Priorities, isGone: (node: NodeName) => boolean) {
+    this.#isGone = isGone;
     this.#replicas = replicas;
     this.#priorities = priorities;
   }
@@ -41,6 +43,7 @@ export class Wakes {
   /** The connection to a node is lost, or could not be made. `refused` means that the node's process is gone (R10). */
   onDown(node: NodeName, refused: boolean): void {
     this.#eachBetween(node, (replica, there) => replica.reportUnreachable(there, refused));
+    this.#skipTurns();
   }
 
   /** The link to a node has become suspect, so that its followers here begin an election (R11). */
@@ -48,11 +51,24 @@ export class Wakes {
     this.#eachBetween(node, (replica) =>
       replica.isLeader ? replica.wake() : replica.forgetLeader(),
     );
+    this.#skipTurns();
   }
 
   /** A node has become silent, or is connected again and may have forgotten everything. */
   onChange(node: NodeName): void {
     this.#eachBetween(node, (replica) => replica.wake());
+  }
+
+  /** A group of five can elect a leader although a follower is gone, too. The others must not wait for that one to campaign. */
+  #skipTurns(): void {
+    for (const replica of this.#replicas.all()) {
+      const { incoming } = replica.raft.config;
+      if (replica.leader !== 0 || replica.isClosed || incoming.length <= REPLICAS) continue;
+      for (const { id } of incoming) {
+        const node = this.#replicas.nodeOf(replica.group, id);
+        if (node === undefined || this.#isGone(node)) replica.skipTurnOf(id);
+      }
+    }
   }
 
   /**

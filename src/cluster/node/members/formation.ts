@@ -1,7 +1,11 @@
 import { hash64, hexU32, utf8 } from '../../../base/bytes/index.ts';
 import type { FeatureLevel } from '../../../base/levels/index.ts';
 import type { Random } from '../../../base/ports/index.ts';
-import { type NodeRecord, nameAlone } from '../../../state/controller/index.ts';
+import {
+  type NodeRecord,
+  nameAlone,
+  type ReplicationFactor,
+} from '../../../state/controller/index.ts';
 import {
   type Hello,
   NO_CLUSTER,
@@ -20,6 +24,8 @@ export interface FormationOptions {
   readonly list: readonly PeerAddress[];
   /** See `ClusterRecord`. The value of the first node in the list counts. */
   readonly groups?: number | undefined;
+  /** See `ClusterRecord`. It is part of the list's hash, so that nodes which disagree, or do not know it, form no cluster. */
+  readonly replicas?: ReplicationFactor | undefined;
   readonly random: Random;
   /** See `Hello`. */
   readonly levels: readonly [FeatureLevel, FeatureLevel];
@@ -69,7 +75,7 @@ export class Formation {
     this.#options = options;
     this.#record = record;
     this.run = randomId(options.random);
-    this.#listHash = hashOfList(options.list);
+    this.#listHash = hashOfList(options);
   }
 
   get record(): ClusterRecord | undefined {
@@ -194,7 +200,7 @@ export class Formation {
     }
     if (hello.clusterId !== NO_CLUSTER) return undefined; // it will send the record, or refuse us
     if (hello.listHash !== this.#listHash) {
-      const reason = `--initial-cluster differs between ${hello.name} and ${this.#options.self.name} in names, addresses or their order`;
+      const reason = `--initial-cluster differs between ${hello.name} and ${this.#options.self.name} in names, addresses or their order, or --replicas does`;
       refuse(reason);
       return no(reason);
     }
@@ -203,7 +209,7 @@ export class Formation {
   }
 
   #maybeForm(): void {
-    const { list, self, random, groups } = this.#options;
+    const { list, self, random, groups, replicas } = this.#options;
     if (this.#record || this.#persisting || list[0]?.name !== self.name) return;
     if (this.#hellos.size < list.length - 1) return;
     const records: NodeRecord[] = [];
@@ -214,7 +220,12 @@ export class Formation {
       records.push({ name, incarnation, http, peer: address, zone });
     }
     const clusterId = randomId(random);
-    const record = { clusterId, nodes: records, ...(groups !== undefined && { groups }) };
+    const record = {
+      clusterId,
+      nodes: records,
+      ...(groups !== undefined && { groups }),
+      ...(replicas && { replicas }),
+    };
     this.#adopt(record).catch(this.#options.fatal);
   }
 
@@ -235,11 +246,10 @@ export class Formation {
   }
 }
 
-function hashOfList(list: readonly PeerAddress[]): string {
+function hashOfList({ list, replicas }: FormationOptions): string {
   if (list.length === 0) return '';
-  const { high, low } = hash64(
-    utf8(list.map(({ name, address }) => `${name}=${address}`).join(',')),
-  );
+  const entries = list.map(({ name, address }) => `${name}=${address}`);
+  const { high, low } = hash64(utf8([...entries, ...(replicas ? [replicas] : [])].join(',')));
   return hexU32(high) + hexU32(low);
 }
 

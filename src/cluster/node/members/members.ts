@@ -1,11 +1,13 @@
-import type { ClusterMap } from '../../../state/controller/index.ts';
+import { levelFor } from '../../../base/levels/index.ts';
+import { type ClusterMap, REPLICAS } from '../../../state/controller/index.ts';
 import type { Progress } from '../../wire/index.ts';
 import { giveUp } from '../give-up.ts';
 import type { OpenedDirectory } from '../opening.ts';
 import type { NodeOptions } from '../options.ts';
 import { recordOf } from '../own-record.ts';
-import type { ClusterRecord } from '../records/identity.ts';
+import { type ClusterRecord, whereThereIsRoom } from '../records/identity.ts';
 import { persistCluster } from '../records/roster.ts';
+import { StartError } from '../records/start-error.ts';
 import { BOOLEAN, json } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
 import { Formation } from './formation.ts';
@@ -46,12 +48,16 @@ export function assembleMembers(
       self,
       list: cluster ? [] : node.initialCluster,
       groups: node.initialGroups,
+      replicas: node.initialReplicas === REPLICAS ? undefined : node.initialReplicas,
       levels: levels.supported,
       progress,
       witnessed: () => rollbacks.nextWitnessed(),
       random: node.random,
       roster: () => replicas.roster,
-      persist: (record) => persistCluster(node.disk, replicas.roster, record),
+      persist: (record) => {
+        const persist = () => persistCluster(node.disk, replicas.roster, record);
+        return record.replicas ? recordLevelOfFive(levels).then(persist) : persist();
+      },
       onFormed,
       fatal: (error) => giveUp(node, error),
       send: (name, record) => void rpc.ask(name, FORM, record),
@@ -72,4 +78,11 @@ export function assembleMembers(
     membership: new Membership({ node, self, peers, askController, formation, replicas, log }),
     placer: new Placer({ node, replicas, peers, isHeard: (name) => rpc.isHeard(name) }),
   };
+}
+
+/** An older build would plan for three replicas, so that it must never open the directory of a cluster that begins with five (V4). */
+async function recordLevelOfFive(levels: Levels): Promise<void> {
+  const level = levelFor('five-replicas');
+  if (!(await whereThereIsRoom(() => levels.prepare(level))))
+    throw new StartError(`--replicas 5 needs level ${level}, which --max-level excludes`);
 }

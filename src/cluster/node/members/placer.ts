@@ -88,7 +88,16 @@ export class Placer {
     this.#replaced = this.#replaced.filter((name) => dead.includes(name));
     // Only a retiring group waits for the shards.
     const tables = map.groups.some(({ retiring }) => retiring) && map.tables;
-    const facts = [map.nodes, map.groups, map.level, map.leaderZone, tables, `${down} / ${dead}`];
+    const { nodes, groups, level, leaderZone, replicationFactor } = map;
+    const facts = [
+      nodes,
+      groups,
+      level,
+      leaderZone,
+      replicationFactor,
+      tables,
+      `${down} / ${dead}`,
+    ];
     if (this.#isBusy || facts.every((fact, at) => fact === this.#even[at])) return;
     if (nextSteps(map, { down, dead }).length === 0) {
       this.#even = facts;

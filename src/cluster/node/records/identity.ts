@@ -1,7 +1,7 @@
 import { toHex } from '../../../base/bytes/index.ts';
 import { type FeatureLevel, FIRST_LEVEL, NEWEST_LEVEL } from '../../../base/levels/index.ts';
 import { type Disk, DiskError, type Random } from '../../../base/ports/index.ts';
-import type { NodeRecord } from '../../../state/controller/index.ts';
+import type { NodeRecord, ReplicationFactor } from '../../../state/controller/index.ts';
 import { foreignNames } from './fresh-volume.ts';
 import {
   hasCopy,
@@ -49,6 +49,8 @@ export interface ClusterRecord {
   readonly nodes: readonly NodeRecord[];
   /** How many data groups the controller creates at first. The default is one for each node. */
   readonly groups?: number;
+  /** The number of replicas with which the cluster was formed, unless it is the default. */
+  readonly replicas?: ReplicationFactor;
 }
 
 /** Runs a step that writes the first files of a node. If the disk is full, it rejects with a {@link StartError} of one line (L4). */

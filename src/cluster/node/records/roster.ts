@@ -49,11 +49,11 @@ export function rosterOf({ number, nodes, removed, groups }: ClusterMap): Roster
 }
 
 /** The roster of a new cluster, in which the first nodes have the replicas of the controller. */
-export function firstRoster({ nodes }: ClusterRecord): Roster {
+export function firstRoster({ nodes, replicas }: ClusterRecord): Roster {
   return {
     ...EMPTY_ROSTER,
     nodes: nodes.map((node) => ({ ...node, draining: false, group: 0 })),
-    groups: [controllerGroup(nodes)],
+    groups: [controllerGroup(nodes, replicas)],
   };
 }
 

@@ -6,6 +6,7 @@ import {
   type GroupId,
   holdersOf,
   type NodeName,
+  replicasWanted,
 } from '../../../state/controller/index.ts';
 
 /** A node's report on the snapshots that it is receiving. */
@@ -41,11 +42,12 @@ const ITEM_BYTES = 80;
 
 /** Finds out what is left to copy, for the nodes that get replicas and for those that are drained. */
 export function copiesIn(
-  { nodes, groups }: ClusterMap,
+  map: ClusterMap,
   reportOf: (group: GroupId) => LedReport | undefined,
   arrivalsAt: (node: NodeName) => Arrivals | undefined,
   appliedAt: (node: NodeName, group: GroupId) => number,
 ) {
+  const { nodes, groups, replicationFactor } = map;
   const sizes = new Map<GroupId, number>();
   for (const { id } of groups) {
     const sums = reportOf(id)?.sums;
@@ -106,6 +108,24 @@ export function copiesIn(
       const own = byReceiver.get(node);
       if (!own) return undefined;
       return progressOf(own.length, sum(own.map(({ bytesLeft }) => bytesLeft)), own);
+    },
+    /** The groups that have yet to get the chosen number of replicas. Undefined if there are none. */
+    resizing(): CopyProgress | undefined {
+      if (replicationFactor === undefined) return undefined;
+      const wanted = replicasWanted(map);
+      const isOff = (count: number) => count < wanted || count > replicationFactor;
+      // While a replica only moves, the voters of both halves of a joint configuration are one too many.
+      const left = groups.filter(({ id, replicas, isRedirected, retiring }) => {
+        const voters = (isRedirected && reportOf(id)?.voters) || replicas;
+        return !retiring && (isOff(replicas.length) || isOff(voters.length));
+      });
+      if (left.length === 0) return undefined;
+      const begun = left.flatMap(({ id }) => byGroup.get(id) ?? []);
+      const bytes = [
+        ...begun.map(({ bytesLeft }) => bytesLeft),
+        ...left.map(({ id, replicas }) => sizeOf(id) * Math.max(0, wanted - replicas.length)),
+      ];
+      return progressOf(left.length, sum(bytes), begun);
     },
     /** The data that must still be copied elsewhere from a node that is being drained. */
     from(node: NodeName): CopyProgress {

@@ -12,6 +12,8 @@ import {
   lookupOf,
   mastersInUse,
   type NodeName,
+  REPLICAS,
+  type ReplicationFactor,
   rollingShards,
   type ShardId,
   type ShardRecord,
@@ -56,6 +58,10 @@ export interface ClusterStatus {
   readonly backgroundLimit?: number | undefined;
   /** The zone that the operator prefers for leaders. Undefined if there is none. */
   readonly leaderZone?: string | undefined;
+  /** The number of replicas that each group has if there are enough hosts. Builds before 0.7.0 do not report it, and have three. */
+  readonly replicas?: ReplicationFactor;
+  /** Set while groups have yet to get the number of replicas that the operator has chosen. */
+  readonly resizing?: CopyProgress | undefined;
   /** Set once the cluster has used a backup store. */
   readonly backups?: BackupProgress | undefined;
   /** The global indexes that are being filled. Undefined if there are none. */
@@ -121,6 +127,8 @@ export interface ClusterStatus {
     readonly applied: number;
     readonly voters: readonly NodeName[];
     readonly learners: readonly NodeName[];
+    /** The voters after the change that is in progress. Undefined if the map has none. */
+    readonly nextVoters?: readonly NodeName[];
     /**
      * Whether the members are being changed. Until that is committed, the group also needs a majority of its former voters, of which one
      * may be lost: it may not survive a failure that `voters` would allow.
@@ -217,6 +225,7 @@ function groupStatus(
     applied: report?.applied ?? 0,
     voters: report?.voters ?? nodes,
     learners: report?.learners ?? [],
+    ...(record.changing && { nextVoters: record.replicas.map(({ node }) => node) }),
     // Any node may be the first to have a new map.
     changing: record.changing || nodes.some((node) => said.of(node, id)?.changing),
     lag,
@@ -291,6 +300,8 @@ export async function clusterStatus(
     level: map.level,
     backgroundLimit: map.backgroundLimit,
     leaderZone: map.leaderZone,
+    replicas: map.replicationFactor ?? REPLICAS,
+    resizing: copies.resizing(),
     backups: map.backups && backupProgressOf(map, now),
     ...(backfills.length > 0 && { backfills }),
     masterKeys: map.keys && mastersInUse(map.keys, now),

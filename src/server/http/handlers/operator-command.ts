@@ -17,6 +17,8 @@ import {
   type NodeName,
   OPERATOR_KINDS,
   type OperatorRequest,
+  REPLICATION_FACTORS,
+  type ReplicationFactor,
 } from '../../../state/controller/index.ts';
 import { HASH_TEXT } from '../../../state/item/index.ts';
 
@@ -97,6 +99,11 @@ function commandOf(body: unknown): OperatorCommand {
     }
     case 'prefer-zone':
       return { kind, ...needs({ zone: nullable(string) }, 'its name, or null') };
+    case 'set-replicas': {
+      const replicas = REPLICATION_FACTORS.find((factor) => factor === given['replicas']);
+      const message = `set-replicas needs replicas: ${REPLICATION_FACTORS.join(' or ')}`;
+      return { kind, replicas: checked(replicas, integer(1), message) as ReplicationFactor };
+    }
     case 'abandon-replica':
       return { kind, ...needs({ table: string }, 'its name') };
     case 'remove-replica':

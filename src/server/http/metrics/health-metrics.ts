@@ -1,5 +1,5 @@
-import { type Node, reachesMajority } from '../../../cluster/node/index.ts';
-import { countHosts, hostsIn, type NodeName } from '../../../state/controller/index.ts';
+import { hostsToSpare, type Node, reachesMajority } from '../../../cluster/node/index.ts';
+import { countHosts, hostsIn, type NodeName, REPLICAS } from '../../../state/controller/index.ts';
 import { expiryMetrics } from './expiry-metrics.ts';
 import { jobMetrics } from './job-metrics.ts';
 import { gauge, histogram, type Metric } from './metric.ts';
@@ -61,6 +61,8 @@ function clusterMetrics(node: Node, watched: Watched): readonly Metric[] {
     labels: { group: `${group}` },
     value: term,
   }));
+  const seesAll =
+    watched.groups.length > 0 && watched.groups.length === replicas.roster.groups.length;
   return [
     gauge(
       'flotilla_peer_up',
@@ -71,6 +73,16 @@ function clusterMetrics(node: Node, watched: Watched): readonly Metric[] {
       'flotilla_group_majority_up',
       'For each `group` with a replica here: 1 if this node reaches a majority of its voters. It is also there, as 0, for a group of which the node reaches no replica.',
       majorities,
+    ),
+    gauge(
+      'flotilla_replication_factor',
+      'The number that `nodes replicas` shows.',
+      map.replicationFactor ?? REPLICAS,
+    ),
+    gauge(
+      'flotilla_hosts_to_spare',
+      'How many further hosts the cluster can lose, as this node sees it. Among more than 64 nodes, only those of the controller report it.',
+      seesAll ? hostsToSpare(node, watched.groups, (name) => reaches(node, name)) : [],
     ),
     gauge(
       'flotilla_group_term',

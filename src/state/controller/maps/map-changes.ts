@@ -42,6 +42,8 @@ export interface MapChanges extends MapVersion {
   /** The value in the new map, whether or not it has changed. */
   readonly leaderZone?: string | undefined;
   /** Likewise. */
+  readonly replicationFactor?: ClusterMap['replicationFactor'];
+  /** Likewise. */
   readonly clockLags?: ClusterMap['clockLags'];
   /** Likewise. */
   readonly backups?: BackupState | undefined;
@@ -123,12 +125,17 @@ export function withChanges(known: ClusterMap, changes: MapChanges): ClusterMap 
 export function optionalsOf({
   backgroundLimit,
   leaderZone,
+  replicationFactor,
   clockLags,
   backups,
-}: Pick<ClusterMap, 'backgroundLimit' | 'leaderZone' | 'clockLags' | 'backups'>) {
+}: Pick<
+  ClusterMap,
+  'backgroundLimit' | 'leaderZone' | 'replicationFactor' | 'clockLags' | 'backups'
+>) {
   return {
     ...(backgroundLimit !== undefined && { backgroundLimit }),
     ...(leaderZone !== undefined && { leaderZone }),
+    ...(replicationFactor && { replicationFactor }),
     ...(clockLags && { clockLags }),
     ...(backups && { backups }),
   };

@@ -10,7 +10,7 @@ import {
   type ReplicaRecord,
 } from '../types.ts';
 import { countHosts, hostsIn } from './hosts.ts';
-import { REPLICAS } from './placement.ts';
+import { REPLICAS, replicasWanted } from './placement.ts';
 
 /** The nodes that the controller's leader cannot reach. */
 export interface Troubles {
@@ -41,6 +41,13 @@ export type Step =
     }
   | { readonly kind: 'add'; readonly group: GroupId; readonly to: NodeName }
   | { readonly kind: 'take-away'; readonly group: GroupId; readonly from: NodeName }
+  /** Adds or removes several replicas in one change, so that a group never has four on its way between three and five. */
+  | {
+      readonly kind: 'resize';
+      readonly group: GroupId;
+      readonly added: readonly NodeName[];
+      readonly removed: readonly NodeName[];
+    }
   /** Makes the replica on this node the preferred leader. */
   | { readonly kind: 'prefer'; readonly group: GroupId; readonly node: NodeName }
   /** Creates a group for the first of these nodes. */
@@ -66,6 +73,8 @@ export interface Seats {
   /** The nodes whose replicas may not be members of the group yet. */
   readonly arriving: readonly NodeName[];
   changing: boolean;
+  /** The replicas before the plan. */
+  readonly replicas: readonly ReplicaRecord[];
 }
 
 /** The placement of all groups while the next steps are planned. */
@@ -79,6 +88,10 @@ export class Board {
   readonly followsData: boolean;
   /** The number of hosts of the takers, each of which can have one replica of a group. */
   readonly hosts: number;
+  /** The number of replicas that a group has if there are enough hosts. */
+  readonly factor: number;
+  /** Whether an operator has chosen it. Otherwise the plan must be that of builds before level 9. */
+  readonly hasChosenFactor: boolean;
   /** The number of replicas that a group has while all nodes are up. */
   readonly replicasWanted: number;
   readonly hasSharedHosts: boolean;
@@ -99,7 +112,10 @@ export class Board {
   readonly #leads = new Map<NodeName, number>();
   readonly #arrivals = new Map<NodeName, number>();
 
-  constructor({ nodes, groups, level, leaderZone }: ClusterMap, { down, dead }: Troubles) {
+  constructor(map: ClusterMap, { down, dead }: Troubles) {
+    const { nodes, groups, level, leaderZone, replicationFactor } = map;
+    this.factor = replicationFactor ?? REPLICAS;
+    this.hasChosenFactor = replicationFactor !== undefined;
     this.leaderZone = leaderZone;
     this.#stepsMax = supports(level, 'bounded-plans') ? STEPS_MAX : Number.POSITIVE_INFINITY;
     this.followsData = supports(level, 'bounded-groups');
@@ -109,7 +125,7 @@ export class Board {
     this.#zones = new Map(nodes.map(({ name, zone }) => [name, zone]));
     this.takers = nodes.filter(({ name, draining }) => !draining && !this.#dead.has(name));
     this.hosts = countHosts(this.takers);
-    this.replicasWanted = Math.min(REPLICAS, countHosts(nodes.filter(({ draining }) => !draining)));
+    this.replicasWanted = replicasWanted(map);
     this.hasSharedHosts = nodes.some(({ host }) => host !== undefined);
     this.host = hostsIn(nodes);
     this.groups = groups.filter(({ retiring }) => !retiring).map(seatsOf);
@@ -179,10 +195,21 @@ export class Board {
     return this.#zones.get(name) ?? '';
   }
 
-  zones(names: readonly NodeName[]): number {
-    const zones: string[] = [];
-    for (const name of names) if (!zones.includes(this.zone(name))) zones.push(this.zone(name));
-    return zones.length;
+  /** The cost of a replica in a zone that has this many others of its group. The lowest sum puts five into three zones as 2, 2 and 1. */
+  costBeside(others: number): number {
+    return this.hasChosenFactor ? others : Math.min(1, others);
+  }
+
+  /** The cost of a replica in this zone beside those on `nodes`, of which `without` does not count. */
+  zoneCost(zone: string, nodes: readonly NodeName[], without?: NodeName): number {
+    let others = 0;
+    for (const name of nodes) if (name !== without && this.zone(name) === zone) others++;
+    return this.costBeside(others);
+  }
+
+  /** By how much the cost of a group rises if its replica on `from` moves to the zone of `to`. */
+  zoneCostOfMove(nodes: readonly NodeName[], from: NodeName, to: NodeName): number {
+    return this.zoneCost(this.zone(to), nodes, from) - this.zoneCost(this.zone(from), nodes, from);
   }
 
   /** The number of replicas that a node has when all changes in progress are complete. */
@@ -195,10 +222,11 @@ export class Board {
     return this.#leads.get(name) ?? 0;
   }
 
-  /** Returns a node for another replica beside those on `others`. It is on another host, and best in another zone and with few replicas. */
+  /** Returns a node for another replica beside those on `others`. It is on another host, and best in a zone with few of them and with few replicas. */
   target(others: readonly NodeName[], leaving: readonly NodeName[] = []): NodeName | undefined {
-    const zones = new Set(others.map((name) => this.zone(name)));
-    const rank = ({ name, zone }: MemberRecord) => (zones.has(zone) ? 1e6 : 0) + this.load(name);
+    const zones = others.map((name) => this.zone(name));
+    const costs = new Map(zones.map((zone) => [zone, 1e6 * this.zoneCost(zone, others)]));
+    const rank = ({ name, zone }: MemberRecord) => (costs.get(zone) ?? 0) + this.load(name);
     let [best, bestRank] = [undefined as NodeName | undefined, Number.POSITIVE_INFINITY];
     for (const node of this.takers) {
       const { name } = node;
@@ -211,7 +239,8 @@ export class Board {
   take(step: Step): void {
     this.steps.push(step);
     if (step.kind === 'new-group') {
-      const group = { id: -1, nodes: step.nodes, leaving: [], changing: false, arriving: [] };
+      const none = { leaving: [], arriving: [], replicas: [] };
+      const group = { id: -1, nodes: step.nodes, changing: false, ...none };
       this.groups.push(group);
       this.#count(group, 1);
       return;
@@ -223,6 +252,7 @@ export class Board {
     this.#count(group, 1);
     if (step.kind !== 'prefer') group.changing = true;
     if ('to' in step) this.#arrives(step.to);
+    if (step.kind === 'resize') for (const name of step.added) this.#arrives(name);
   }
 
   #count(group: Seats, by: 1 | -1): void {
@@ -265,6 +295,7 @@ function seatsOf(group: GroupRecord): Seats {
     leaving: leaving.map(({ node }) => node),
     arriving: arrivingOf(group).map(({ node }) => node),
     changing,
+    replicas,
   };
 }
 
@@ -277,6 +308,8 @@ function nodesAfter(nodes: readonly NodeName[], step: Step): readonly NodeName[]
       return [...nodes, step.to];
     case 'take-away':
       return nodes.filter((node) => node !== step.from);
+    case 'resize':
+      return [...nodes.filter((node) => !step.removed.includes(node)), ...step.added];
     case 'prefer':
       return [step.node, ...nodes.filter((node) => node !== step.node)];
     default:

@@ -1,3 +1,4 @@
+import { levelFor } from '../../../base/levels/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith, withRecordChanges } from '../records.ts';
@@ -9,9 +10,9 @@ import { replaced, stateAfter } from './steps.ts';
 
 export function form({ map }: ControllerState, command: Command<'form'>): Change {
   if (map.number > 0) return DONE;
-  const { clusterId } = command;
-  const controller = controllerGroup(command.nodes);
-  const data = initialGroups(command.nodes, controller.replicas.length + 1, command.groups);
+  const { clusterId, replicas: factor } = command;
+  const controller = controllerGroup(command.nodes, factor);
+  const data = initialGroups(command.nodes, controller.replicas.length + 1, command.groups, factor);
   const groups = [controller, ...data];
   const replicas = groups.reduce((sum, group) => sum + group.replicas.length, 0);
   const nodes = command.nodes.map((node, i) => ({
@@ -19,10 +20,11 @@ export function form({ map }: ControllerState, command: Command<'form'>): Change
     draining: false,
     group: groups[i + 1] ? i + 1 : NO_GROUP,
   }));
+  const chosen = factor && { replicationFactor: factor, level: levelFor('five-replicas') };
   return {
     ...DONE,
     head: {
-      map: { ...map, clusterId, nodes, groups },
+      map: { ...map, clusterId, nodes, groups, ...chosen },
       nextReplica: 1 + replicas,
       nextGroup: groups.length,
     },

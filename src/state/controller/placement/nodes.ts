@@ -83,6 +83,11 @@ export function preferZone({ map }: ControllerState, { zone }: Command<'prefer-z
   return { ...DONE, head: { map: { ...map, leaderZone } } };
 }
 
+export function setReplicas({ map }: ControllerState, command: Command<'set-replicas'>): Change {
+  if (command.replicas === map.replicationFactor) return DONE;
+  return { ...DONE, head: { map: { ...map, replicationFactor: command.replicas } } };
+}
+
 export function drainNode(state: ControllerState, { node: name }: Command<'drain-node'>): Change {
   const { map } = state;
   const named = meant(map, map.nodes, name);

@@ -8,13 +8,16 @@ import {
   type NodeName,
   type NodeRecord,
   type ReplicaRecord,
+  type ReplicationFactor,
   type ShardId,
   type ShardRecord,
   type Table,
 } from '../types.ts';
+import { countHosts } from './hosts.ts';
 
-/** The number of replicas of a group, if there are that many nodes. */
+/** The default number of replicas of a group. */
 export const REPLICAS = 3;
+export const REPLICATION_FACTORS: readonly ReplicationFactor[] = [REPLICAS, 5];
 /** A new table has this many shards if there are enough groups. It has more only in a larger cluster that has few shards. */
 const NARROW_TABLE_SHARDS = 8;
 /**
@@ -24,9 +27,20 @@ const FEW_SHARDS_PER_NODE = 32;
 
 type Layout = Pick<ClusterMap, 'nodes' | 'groups' | 'tables' | 'level'>;
 
+/** The number of replicas that a group has while all nodes are up. */
+export function replicasWanted({
+  nodes,
+  replicationFactor = REPLICAS,
+}: Pick<ClusterMap, 'nodes' | 'replicationFactor'>): number {
+  return Math.min(replicationFactor, countHosts(nodes.filter(({ draining }) => !draining)));
+}
+
 /** Returns the controller's own group. It is on the first nodes of the list, and has the first replica ids of the cluster. */
-export function controllerGroup(nodes: readonly NodeRecord[]): GroupRecord {
-  const replicas = nodes.slice(0, REPLICAS).map((node, i) => replicaOn(node, i + 1));
+export function controllerGroup(
+  nodes: readonly NodeRecord[],
+  factor: ReplicationFactor = REPLICAS,
+): GroupRecord {
+  const replicas = nodes.slice(0, factor).map((node, i) => replicaOn(node, i + 1));
   return { ...newGroup(CONTROLLER_GROUP, replicas), joined: false };
 }
 
@@ -39,8 +53,9 @@ export function initialGroups(
   nodes: readonly NodeRecord[],
   firstReplica: number,
   groups = nodes.length,
+  factor: ReplicationFactor = REPLICAS,
 ): GroupRecord[] {
-  const count = Math.min(REPLICAS, nodes.length);
+  const count = Math.min(factor, nodes.length);
   return Array.from({ length: groups }, (_, g) =>
     newGroup(
       g + 1,

@@ -1,10 +1,12 @@
+import { grouped } from '../../../base/collections/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import { groupsInUse } from '../tables/catalogue.ts';
 import { type ClusterMap, CONTROLLER_GROUP, type NodeName } from '../types.ts';
 import { Board, type Seats, type Step, type Troubles } from './board.ts';
-import { secondOnHost } from './hosts.ts';
+import { countHosts, secondOnHost } from './hosts.ts';
 import { leaderChain } from './leader-chain.ts';
 import { REPLICAS } from './placement.ts';
+import { cancelledGrowth, resizeGroups, shrinkage } from './resize.ts';
 
 /** From level 9 on, a plan has at most this many chains of hand-overs, since the search for each goes through all groups. */
 const CHAINS_MAX = 8;
@@ -12,7 +14,8 @@ const CHAINS_MAX = 8;
 /**
  * Returns the next steps towards a placement with these properties (C5):
  *
- * - The replicas of a group are on different hosts (C14), and in different zones if possible.
+ * - Each group has the number of replicas that the operator has chosen, if there are enough hosts (C16).
+ * - The replicas of a group are on different hosts (C14), and spread evenly over the zones.
  * - No replica is on a node that is dead or being drained.
  * - The numbers of replicas on the nodes differ by at most one, if the hosts and zones allow it.
  * - Every node has a group that it should lead. If a zone is preferred, the groups that have a replica there should be led there instead.
@@ -33,9 +36,10 @@ export function nextSteps(map: ClusterMap, troubles: Troubles): readonly Step[] 
   if (!board.followsData) addGroupsToLead(board);
   // This copies nothing, and is needed most while a site is down.
   for (const step of stepsToLeaderZone(board)) if (board.hasRoom) board.take(step);
+  const isResizing = resizeGroups(board);
   // The placement is improved only if all nodes are up. Otherwise, there is more urgent work, and the missing nodes may return
-  // soon.
-  if (board.takers.every(({ name }) => board.isUp(name))) {
+  // soon. While groups wait to be resized, the numbers of replicas on the nodes say nothing.
+  if (!isResizing && board.takers.every(({ name }) => board.isUp(name))) {
     spreadOverZones(board);
     for (const find of [evenStep, preferStep]) {
       for (let step = board.hasRoom && find(board); step; step = board.hasRoom && find(board))
@@ -94,7 +98,7 @@ function leadStep(board: Board): Step | undefined {
         board.load(name) < board.load(from) &&
         board.isApart(name, others) &&
         !leaving.includes(name) &&
-        board.zones([name, ...others]) >= board.zones(nodes),
+        board.zoneCostOfMove(nodes, from, name) <= 0,
     );
     if (to) return { kind: 'replace', group: id, from, to: to.name };
   }
@@ -143,6 +147,8 @@ function neededStep(board: Board, group: Seats): Step | undefined {
   };
   const quorum = (nodes.length >> 1) + 1;
   if (changing) {
+    const cancelled = cancelledGrowth(board, group);
+    if (cancelled) return cancelled;
     // The new replica is on a node that is dead or being drained. In the first case, the change would never end. In the second
     // case, the replica may never have been added.
     const lost = arriving.find((name) => !board.isTaker(name));
@@ -151,11 +157,20 @@ function neededStep(board: Board, group: Seats): Step | undefined {
     const step = others.filter(lives).length >= quorum ? replace(lost) : undefined;
     // If no node can replace the replica, it is dropped, provided that the others can continue without it.
     const canGoOn = nodes.every((name) => name === lost || board.isUp(name));
-    return step ?? (board.followsData && canGoOn ? takeAway(lost) : undefined);
+    return (
+      step ??
+      (board.followsData && canGoOn ? takeAway(lost) : undefined) ??
+      withoutDead(board, group)
+    );
   }
   // Without a majority that is alive, the group cannot change its members.
   if (nodes.filter(lives).length < quorum) return undefined;
-  const lost = nodes.find((name) => !lives(name)) ?? nodes.find((name) => board.isDraining(name));
+  const dead = nodes.filter((name) => !lives(name));
+  const drained = (dead.length > 0 ? dead : nodes).find((name) => board.isDraining(name));
+  // Of two dead replicas, the operator may have drained only one.
+  const lost = board.hasChosenFactor ? (drained ?? dead[0]) : (dead[0] ?? drained);
+  if (lost !== undefined && board.hasChosenFactor && nodes.length > board.factor)
+    return shrinkage(board, group);
   if (lost !== undefined) return replace(lost) ?? takeAway(lost);
   // Only `nodes forget` can leave this behind, if it keeps a replica that was being removed.
   const second = board.hasSharedHosts ? secondOnHost(nodes, board.host) : undefined;
@@ -164,6 +179,16 @@ function neededStep(board: Board, group: Seats): Step | undefined {
   if (nodes.length >= Math.min(REPLICAS, board.hosts)) return undefined;
   const to = board.target(nodes, leaving);
   return to === undefined ? undefined : { kind: 'add', group: id, to };
+}
+
+/** A change of a large group would never end with a new replica on a dead node. Without the dead ones it survives as many failures. */
+function withoutDead(board: Board, { id, nodes, arriving }: Seats): Step | undefined {
+  const removed = arriving.filter((name) => board.isDead(name));
+  const kept = nodes.filter((name) => !removed.includes(name));
+  const canGoOn = kept.length >= REPLICAS && kept.every((name) => board.isUp(name));
+  return board.hasChosenFactor && removed.length > 0 && canGoOn
+    ? { kind: 'resize', group: id, added: [], removed }
+    : undefined;
 }
 
 /**
@@ -184,7 +209,7 @@ function redirectStep(board: Board, { id, nodes, leaving, arriving }: Seats): St
 /** The nodes of a new group, beginning with this one. */
 function nodesBeside(board: Board, name: NodeName): readonly NodeName[] {
   const nodes = [name];
-  while (nodes.length < REPLICAS) {
+  while (nodes.length < board.factor) {
     const next = board.target(nodes);
     if (next === undefined) break;
     nodes.push(next);
@@ -192,22 +217,27 @@ function nodesBeside(board: Board, name: NodeName): readonly NodeName[] {
   return nodes;
 }
 
-/** Takes a step for each group that has two replicas in one zone while another zone has none. */
+/** Takes a step for each group that has two replicas more in one zone than in another one with a free host. */
 function spreadOverZones(board: Board): void {
-  const zones = board.zones(board.takers.map(({ name }) => name));
+  // The costs of all places that a group can have, the cheapest first. They spare the search for groups that cannot be spread better.
+  const places = [...grouped(board.takers.map((node) => [node.zone, node] as const)).values()]
+    .flatMap((inZone) => Array.from({ length: countHosts(inZone) }, (_, i) => board.costBeside(i)))
+    .sort((a, b) => a - b);
   for (const group of board.groups) {
     const { id, nodes, leaving } = group;
     if (!board.hasRoom) return;
-    if (!board.isWhole(group) || board.zones(nodes) >= Math.min(nodes.length, zones)) continue;
-    const isTwice = (name: NodeName) =>
-      nodes.some((other) => other !== name && board.zone(other) === board.zone(name));
-    const candidates = nodes.filter(isTwice);
-    candidates.sort((a, b) => board.load(b) - board.load(a));
-    const [from] = candidates;
+    const excess = nodes.reduce(
+      (sum, name, i) =>
+        sum + board.zoneCost(board.zone(name), nodes.slice(0, i)) - (places[i] ?? 0),
+      0,
+    );
+    if (excess <= 0 || !board.isWhole(group)) continue;
+    const costOf = (name: NodeName) => board.zoneCost(board.zone(name), nodes, name);
+    const [from] = nodes.toSorted((a, b) => costOf(b) - costOf(a) || board.load(b) - board.load(a));
     if (from === undefined) continue;
     const others = nodes.filter((name) => name !== from);
     const to = board.target(others, [...leaving, from]);
-    if (to === undefined || others.some((name) => board.zone(name) === board.zone(to))) continue;
+    if (to === undefined || board.zoneCostOfMove(nodes, from, to) >= 0) continue;
     board.take({ kind: 'replace', group: id, from, to });
   }
 }
@@ -236,12 +266,11 @@ function evenStep(board: Board): Step | undefined {
   return undefined;
 }
 
-/** The groups that would be in no fewer zones if their replica on `from` moved to the zone of `to`. */
+/** The groups that would be spread as well over the zones if their replica on `from` moved to the zone of `to`. */
 function movableToZoneOf(board: Board, from: NodeName, to: NodeName): readonly Seats[] {
-  return [...board.groupsOn(from)].filter((group) => {
-    const after = group.nodes.map((name) => (name === from ? to : name));
-    return board.isWhole(group) && board.zones(after) >= board.zones(group.nodes);
-  });
+  return [...board.groupsOn(from)].filter(
+    (group) => board.zoneCostOfMove(group.nodes, from, to) <= 0 && board.isWhole(group),
+  );
 }
 
 function evenStepBetween(

@@ -91,7 +91,7 @@ export function withMovesCancelled(
   for (const group of state.map.groups) {
     const staying = group.leaving.find(({ node }) => from.includes(node));
     if (!staying || group.retiring) continue;
-    const isFull = group.replicas.length >= REPLICAS;
+    const isFull = group.replicas.length >= (state.map.replicationFactor ?? REPLICAS);
     const successor = isFull ? newestOf(group) : undefined;
     // It is the newest replica that leaves, so nothing is being copied in its place.
     if (isFull && !successor) continue;
@@ -130,6 +130,8 @@ function taken(state: ControllerState, step: Step): Change {
       return replaced(state, group, undefined, step.to);
     case 'take-away':
       return replaced(state, group, step.from, undefined);
+    case 'resize':
+      return resized(state, group, step);
     case 'prefer': {
       const isFirst = ({ node }: { readonly node: NodeName }) => node === step.node;
       const others = group.replicas.filter((replica) => !isFirst(replica));
@@ -150,6 +152,25 @@ function taken(state: ControllerState, step: Step): Change {
       return { ...DONE, head: { map: { ...map, nodes, groups } } };
     }
   }
+}
+
+function resized(
+  state: ControllerState,
+  group: GroupRecord,
+  { added, removed }: Step & { readonly kind: 'resize' },
+): Change {
+  const { map, nextReplica } = state;
+  const made = added.map((name, i) => replicaOn(nodeOf(map, name), nextReplica + i));
+  const next: GroupRecord = {
+    ...group,
+    replicas: [...group.replicas.filter(({ node }) => !removed.includes(node)), ...made],
+    leaving: [...group.leaving, ...group.replicas.filter(({ node }) => removed.includes(node))],
+    plan: group.plan + 1,
+    changing: true,
+    // The change may have to wait for any of the replicas, so that each must be replaceable meanwhile.
+    isRedirected: true,
+  };
+  return { ...DONE, head: { map: withGroup(map, next), nextReplica: nextReplica + made.length } };
 }
 
 function withNewGroup(state: ControllerState, names: readonly NodeName[]): Change {

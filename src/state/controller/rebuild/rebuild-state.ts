@@ -24,7 +24,7 @@ import { withRenewedStreams } from './renew-streams.ts';
 /** The most ids that one map can use: for a table with 5 local and 20 global indexes, each with 8 shards. */
 const TABLES_OF_A_MAP = 26;
 const SHARDS_OF_A_MAP = 21 * 8;
-/** A map gives each group at most one new replica, and three to each new group. */
+/** A map gives each group at most two new replicas, and five to each new group. */
 const NEW_REPLICAS_OF_A_MAP = 16;
 
 /** Everything that the surviving nodes know about the cluster. */
@@ -210,7 +210,7 @@ function freshIds(
       SHARDS_OF_A_MAP,
       held.map(({ id }) => id),
     ),
-    nextReplica: after(controller.nextReplica, groups.length + NEW_REPLICAS_OF_A_MAP, [
+    nextReplica: after(controller.nextReplica, 2 * groups.length + NEW_REPLICAS_OF_A_MAP, [
       lastReplica,
       ...replicas.map(({ replica }) => replica),
     ]),
