@@ -12,6 +12,7 @@ import { indexes } from './indexes.ts';
 import { largeCluster } from './large-cluster/large-cluster.ts';
 import { protection } from './protection.ts';
 import { reads } from './reads.ts';
+import { replicas } from './replicas.ts';
 import { report } from './report/command.ts';
 import { requests } from './requests.ts';
 import { scaleOut } from './scale-out.ts';
@@ -41,6 +42,7 @@ export const BENCH: Suite = {
     'index-waits': indexWaits,
     streams,
     protection,
+    replicas,
     'scale-out': scaleOut,
     extremes,
     growth,

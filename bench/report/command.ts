@@ -6,7 +6,7 @@ import { TREE } from '../harness/run.ts';
 import type { Scenario } from '../harness/scenario.ts';
 import { publish } from './publish.ts';
 
-/** The run that measures each part of docs/benchmarks.json. The last four make the table of features. */
+/** The run that measures each part of docs/benchmarks.json. The last five make the table of features. */
 export const PARTS = {
   requests: 'bench requests --vs etcd --seconds 2',
   ycsb: 'bench requests --ycsb --keys 50000 --seconds 2',
@@ -20,6 +20,7 @@ export const PARTS = {
   indexes: 'bench indexes --rows count --seconds 2',
   transactions: 'bench transactions --seconds 1 --keys 30000 --connections 64 --warm-up 4',
   protection: 'bench protection --rows get,get-any --seconds 4 --rounds 3 --warm-up 8',
+  replicas: 'bench replicas --warm-up 15',
 };
 
 const DEFAULTS = { parts: someOf(namesOf(PARTS)), rewrite: false };

@@ -1,10 +1,16 @@
-/** The table of what features cost, from the parts `writes`, `indexes`, `transactions` and `protection`. */
+/** The table of what features cost, from the parts `writes`, `indexes`, `transactions`, `protection` and `replicas`. */
 import { median } from '../harness/ratios.ts';
 import { table } from '../harness/tables.ts';
 import { withOrigin } from './parts.ts';
 import { ALL_FEATURES, RATE, RELATIVE, type Report, roundsOf } from './report.ts';
 
-export function featuresOf({ writes, indexes, transactions, protection }: Report): string {
+export function featuresOf({
+  writes,
+  indexes,
+  transactions,
+  protection,
+  replicas,
+}: Report): string {
   const rateOfOrders = (title: string) => median(roundsOf(writes, title, RATE));
   const ofOrders = (title: string) =>
     ['puts of orders', rateOfOrders(title) / rateOfOrders('PutItem, bare table')] as const;
@@ -16,6 +22,8 @@ export function featuresOf({ writes, indexes, transactions, protection }: Report
       'consistent reads',
       median(roundsOf(protection, `consistent reads, ${title}`, RELATIVE)),
     ] as const;
+  const rateWith = (count: number) =>
+    median(roundsOf(replicas, 'PutItem', RATE, `${count} replicas`));
   const features = {
     'point-in-time recovery': ofOrders('PutItem with recovery'),
     'a stream with both images': ofOrders('PutItem with a stream'),
@@ -27,6 +35,10 @@ export function featuresOf({ writes, indexes, transactions, protection }: Report
     'a transaction of 2 items across groups': ofTransactions('2 items across groups'),
     'a transaction of 25 items in one shard': ofTransactions('25 items in one shard'),
     'a transaction of 25 items across groups': ofTransactions('25 items across groups'),
+    'five replicas instead of three, on five nodes': [
+      'puts of orders',
+      rateWith(5) / rateWith(3),
+    ] as const,
     authentication: ofReads('authentication'),
     TLS: ofReads('TLS'),
     'authentication and TLS': ofReads('both'),
@@ -34,6 +46,6 @@ export function featuresOf({ writes, indexes, transactions, protection }: Report
   const rows = Object.entries(features)
     .filter(([, [, ratio]]) => Number.isFinite(ratio))
     .map(([feature, [requests, ratio]]) => [feature, requests, ratio.toFixed(2)]);
-  const runs = [writes, indexes, transactions, protection].flatMap((run) => run ?? []);
+  const runs = [writes, indexes, transactions, protection, replicas].flatMap((run) => run ?? []);
   return withOrigin(table(['feature', 'requests'], ['rate ÷ without the feature'], rows), runs);
 }

@@ -18,6 +18,7 @@ import { upgradeReplica } from './regions/upgrade-replica.ts';
 import { rolling } from './rolling.ts';
 import { shardMove } from './shard-move.ts';
 import { sickNode } from './sick-node/sick-node.ts';
+import { twoDown } from './sick-node/two-down.ts';
 import { steady } from './steady.ts';
 import { transactions } from './transactions/faults.ts';
 import { hotItem } from './transactions/hot-item.ts';
@@ -31,6 +32,7 @@ export const SOAK: Suite = {
     rolling,
     reconnect,
     'sick-node': sickNode,
+    'two-down': twoDown,
     grow,
     hosts,
     'shard-move': shardMove,

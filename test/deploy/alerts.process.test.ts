@@ -114,6 +114,16 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
     recording.expectAlerts('MemberDown n3', 'MemberDown n2', 'NoMajority', 'NoLeader n1');
   });
 
+  test('say when five replicas have no host to spare', async () => {
+    const { world, recording, pass } = await watchedWorld({ nodes: 5, replicas: 5 });
+    world.powerOff('n5');
+    await pass(2);
+    recording.expectAlerts('MemberDown n5');
+    world.powerOff('n4');
+    await pass(2);
+    recording.expectAlerts('MemberDown n5', 'MemberDown n4', 'NoHostToSpare');
+  });
+
   test('blame only the node that is cut off, and notice when all nodes are gone', async () => {
     const { world, recording, pass } = await watchedWorld();
     world.isolate('n2');

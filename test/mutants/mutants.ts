@@ -4,6 +4,7 @@ import { DIVIDED_KEY_MUTANTS } from './divided-keys.ts';
 import { DROP_MUTANTS } from './drops.ts';
 import { EXPIRY_MUTANTS } from './expiry.ts';
 import { FAILOVER_MUTANTS } from './failover.ts';
+import { FIVE_REPLICA_MUTANTS } from './five-replicas.ts';
 import { LATE_ATTEMPT_MUTANTS } from './late-attempts.ts';
 import type { Mutant } from './mutant.ts';
 import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
@@ -824,6 +825,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FAILOVER_MUTANTS,
   ...QUIET_LINK_MUTANTS,
   ...DIVIDED_KEY_MUTANTS,
+  ...FIVE_REPLICA_MUTANTS,
   ...DROP_MUTANTS,
   ...PIECE_MUTANTS,
   ...EXPIRY_MUTANTS,

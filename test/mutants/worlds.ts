@@ -49,6 +49,12 @@ export const WORLDS = {
     ],
     operationsPerSecond: 20,
   },
+  five: {
+    ...PLAIN,
+    replicas: 5,
+    faults: ['partition', 'kill-leaders', 'power'],
+    operationsPerSecond: 30,
+  },
   quiet: {
     ...PLAIN,
     faults: ['isolate-leader', 'partition', 'power'],

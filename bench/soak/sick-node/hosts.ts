@@ -54,6 +54,11 @@ export class Host {
     if (this.#server) await stop(this.#server, 'SIGKILL');
   }
 
+  /** Stops the server in good order. */
+  async stop(): Promise<void> {
+    if (this.#server) await stop(this.#server, 'SIGTERM');
+  }
+
   freeze(): Heal {
     const server = this.#server;
     server?.kill('SIGSTOP');

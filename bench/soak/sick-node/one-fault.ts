@@ -15,7 +15,7 @@ import { Paced } from './paced.ts';
 import { callEtcd, startEtcd, startFlotilla } from './subjects.ts';
 
 const WARM_UP_MS = 500;
-const USUAL_MS = 2_000;
+export const USUAL_MS = 2_000;
 /** A slow node must have lost its groups after this long. */
 const SETTLED_MS = 5_000;
 const FLAP = { times: 3, downMs: 1_500, upMs: 3_000 };
@@ -60,7 +60,7 @@ interface Route {
   readonly limit?: number;
 }
 
-const ROUTES: Readonly<Record<'direct' | 'client' | 'haproxy', Route>> = {
+export const ROUTES: Readonly<Record<'direct' | 'client' | 'haproxy', Route>> = {
   direct: { start: async (hosts, sick) => direct(hosts.filter((host) => host !== sick)) },
   client: { start: (_, sick) => withClient(sick), limit: 1_000 },
   haproxy: { start: (hosts, _, directory) => behindProxy(hosts, directory), limit: 5_000 },

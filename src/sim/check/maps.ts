@@ -23,7 +23,7 @@ const RECORDS_PER_INTERVAL = 1_000;
  * Checks the maps of the controller:
  *
  * - All its replicas have the same map under the same number (S3), and so do the nodes that get it in pieces (C15).
- * - Groups change one replica at a time (G15), on nodes that exist (C5), and replica ids are never used twice (C6).
+ * - Groups change one replica at a time (G15), or grow by two towards five (C16), on nodes that exist (C5), and replica ids are never used twice (C6).
  * - No host is to have two replicas of a group (C14).
  * - The shards of a table include every hash exactly once, and are on groups that exist (C5).
  */
@@ -104,7 +104,15 @@ export class Maps {
     if (group.plan < before.plan || (isOther && group.plan === before.plan)) {
       throw broken('C4', map, `group ${group.id} has other replicas by the same plan`);
     }
-    if (added.length > map.number - (this.#last?.number ?? 0)) {
+    const maps = map.number - (this.#last?.number ?? 0);
+    // Maps that were skipped may have had five replicas and three again.
+    const mayGrow =
+      maps > 1
+        ? map.replicationFactor !== undefined
+        : map.replicationFactor === 5 &&
+          before.replicas.length === 3 &&
+          group.replicas.length === 5;
+    if (added.length > (mayGrow ? 2 : 1) * maps) {
       throw broken('G15', map, `group ${group.id} gets ${added.length} replicas at once`);
     }
   }
