@@ -61,7 +61,7 @@ async function answerTo(request: PlainRequest, node: Administration) {
 }
 
 const KINDS =
-  'kind must be join, leave, move-shard, split-shard, merge-shards, reopen-shard, drain-node, undrain-node, remove-node, limit-background, prefer-zone, abandon-replica, remove-replica or forget-nodes';
+  'kind must be join, leave, move-shard, split-shard, merge-shards, reopen-shard, drain-node, undrain-node, remove-node, limit-background, prefer-zone, set-replicas, abandon-replica, remove-replica or forget-nodes';
 const HASH = 'split-shard takes at: a hash, 16 hex digits in lower case';
 const LEAVE = '{"kind":"leave","groups":[1,2]}';
 
@@ -69,6 +69,7 @@ describe('commands of operators', () => {
   test.each([
     [LEAVE, { kind: 'leave', groups: [1, 2] }],
     ['{"kind":"prefer-zone","zone":"west"}', { kind: 'prefer-zone', zone: 'west' }],
+    ['{"kind":"set-replicas","replicas":5}', { kind: 'set-replicas', replicas: 5 }],
     ['{"kind":"prefer-zone","zone":null}', { kind: 'prefer-zone', zone: null }],
     [
       '{"kind":"join","groups":[{"id":4,"nodes":["a","b.c-d"]},{"id":5}]}',
@@ -138,6 +139,7 @@ describe('commands of operators', () => {
     ['{"kind":"split-shard","shard":1,"at":"8"}', HASH],
     ['{"kind":"split-shard","shard":1,"at":9}', HASH],
     ['{"kind":"forget-nodes","nodes":"b"}', 'forget-nodes needs nodes: a list of their names'],
+    ['{"kind":"set-replicas","replicas":4}', 'set-replicas needs replicas: 3 or 5'],
     ['{"kind":"merge-shards","shard":1}', 'merge-shards needs shard and next: two numbers'],
   ])('[B4] [J1] %s is refused as malformed', async (body, reason) => {
     const node = new FakeNode({ kind: 'done' });
