@@ -60,13 +60,14 @@ export function toleranceOf(status: Status): Tolerance {
   let hosts = Number.POSITIVE_INFINITY;
   for (const group of status.groups) {
     const gone = unreliable(group);
-    hosts = Math.min(hosts, spareWithout(group, gone));
-    const members = [...group.voters, ...(group.nextVoters ?? [])];
-    for (const member of members) {
-      const zone = zones.get(member);
-      if (zone === undefined || vital.has(zone)) continue;
-      const inZone = members.filter((node) => zones.get(node) === zone);
-      if (spareWithout(group, [...gone, ...inZone]) < 0) vital.add(zone);
+    const spare = spareWithout(group, gone);
+    hosts = Math.min(hosts, spare);
+    const members = group.voters.concat(group.nextVoters ?? []);
+    const own = members.map((node) => zones.get(node));
+    for (const [at, zone] of own.entries()) {
+      if (zone === undefined || own.indexOf(zone) < at || vital.has(zone)) continue;
+      const inZone = members.filter((_, i) => own[i] === zone);
+      if (inZone.length > spare && spareWithout(group, [...gone, ...inZone]) < 0) vital.add(zone);
     }
   }
   return { hosts: Number.isFinite(hosts) ? hosts : -1, vitalZones: [...vital].sort() };
