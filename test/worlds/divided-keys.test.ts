@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes/index.ts';
 import { NO_ROUTE, type parseHint } from '../../src/base/hints/index.ts';
+import { firstPiece } from '../../src/cluster/router/page-parts.ts';
+import { RoutingTable } from '../../src/cluster/router/routing-table.ts';
 import { nodeHost } from '../../src/platform/system/index.ts';
 import { areAtHome } from '../../src/sim/check/contents.ts';
 import { checkShown, strayEntries, undivided } from '../../src/sim/check/divided-keys.ts';
@@ -8,7 +10,12 @@ import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
 import { indexDefinition, tableDefinition } from '../../src/sim/definitions.ts';
 import { runWorld, type World, type WorldOptions } from '../../src/sim/index.ts';
 import { lookupOf, type Table } from '../../src/state/controller/index.ts';
-import { isLongBound, makeItemKey } from '../../src/state/item/index.ts';
+import {
+  isLongBound,
+  makeItemKey,
+  partitionPrefix,
+  successor,
+} from '../../src/state/item/index.ts';
 import type { TableRoutes } from '../../src/tools/client/routes/route-cache.ts';
 import { WORLDS } from '../mutants/worlds.ts';
 import { ask, mapOf } from '../support/nodes.ts';
@@ -98,6 +105,13 @@ describe('a large key of a global index', () => {
     }
     expect((await callApi(world, 'Scan', { TableName, IndexName })).Count).toBe(102);
     expect(await read(world, 'rare')).toEqual(numbers(2));
+    // A small key still takes one request to one shard.
+    const from = partitionPrefix(index.id, makeItemKey(utf8('rare')));
+    const routes = new RoutingTable(mapOf(world)).routes(index.id);
+    for (const reverse of [false, true]) {
+      const range = { from, to: successor(from) };
+      expect(firstPiece(routes, index.id, { ...range, reverse })).toMatchObject(range);
+    }
 
     const status = await world.settle(nodeOf(world, 'n2').status({ holes: true }));
     checkShown(status);
