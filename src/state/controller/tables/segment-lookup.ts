@@ -1,6 +1,6 @@
 import { recordWith } from '../records.ts';
-import { elementWith, listChanges } from '../sorted-lists.ts';
-import type { SegmentRecord, ShardEpoch, Stream } from '../types.ts';
+import { elementWith, listChanges, withListChanges } from '../sorted-lists.ts';
+import type { SegmentRecord, ShardEpoch, ShardId, Stream } from '../types.ts';
 
 /** An index over the segments of streams. Its results depend only on the stream that is given, and a new version of it costs only the changes. */
 export class SegmentLookup {
@@ -37,6 +37,25 @@ export class SegmentLookup {
   }
 }
 
+/** The controller's functions have no state. There, lists that were made from one another share an index. */
+const INDEXES = new WeakMap<Stream['segments'], StreamIndex>();
+
+/** Returns the stream with these segments in the place of those that were born when they were. */
+export function withSegments(stream: Stream, changed: readonly SegmentRecord[]): Stream {
+  const segments = withListChanges(stream.segments, { changed, gone: [] }, birthOf);
+  const index = INDEXES.get(stream.segments);
+  if (index) INDEXES.set(segments, index);
+  return { ...stream, segments };
+}
+
+/** The segments of these shards, in the order of the stream. */
+export function segmentsOf({ segments }: Stream, shards: Iterable<ShardId>): SegmentRecord[] {
+  const index = INDEXES.get(segments) ?? new StreamIndex();
+  INDEXES.set(segments, index);
+  index.turnTo(segments);
+  return [...shards].flatMap((id) => index.byShard.get(id) ?? []).sort(byBirth);
+}
+
 class StreamIndex {
   readonly byShard = new Map<number, readonly SegmentRecord[]>();
   readonly byParent = new Map<number, readonly SegmentRecord[]>();
@@ -51,7 +70,7 @@ class StreamIndex {
       if (old) this.#edit(old, (list) => list.filter((one) => one.bornAt !== bornAt));
     }
     for (const segment of changed)
-      this.#edit(segment, (list) => [...list, segment].sort((a, b) => a.bornAt - b.bornAt));
+      this.#edit(segment, (list) => [...list, segment].sort(byBirth));
     this.#segments = segments;
   }
 
@@ -72,4 +91,8 @@ class StreamIndex {
 
 function birthOf({ bornAt }: SegmentRecord): number {
   return bornAt;
+}
+
+function byBirth(a: SegmentRecord, b: SegmentRecord): number {
+  return a.bornAt - b.bornAt;
 }

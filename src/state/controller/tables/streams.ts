@@ -15,7 +15,7 @@ import {
   type TableId,
 } from '../types.ts';
 import { findShard } from './catalogue.ts';
-import { segmentsOf, withSegments } from './segment-list.ts';
+import { segmentsOf, withSegments } from './segment-lookup.ts';
 import { type ShardChanges, shardsToFollow } from './shard-list.ts';
 
 // The streams of the map follow from its tables. Whichever command changes a table, the same change of the map closes the segments of
