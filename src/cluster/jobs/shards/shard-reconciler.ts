@@ -40,6 +40,8 @@ import {
 
 /** The shards of one table that are reviewed in one turn. */
 const SHARDS_PER_TURN = 4 * TASKS_PER_TABLE;
+/** A task takes about as much processor time as other background work does for this many bytes. */
+const TASK_BYTES = 16 * 1024;
 
 type Led = ReadonlyMap<GroupId, LedGroup>;
 
@@ -189,6 +191,8 @@ export class ShardReconciler extends JobBase {
     turns.tasks++;
     try {
       await turns.slots.run(async () => {
+        // The tasks of a wide table would keep all replicas and the controller busy for many seconds (Q2).
+        if (turns.tasks > SHARDS_PER_TURN) await this.context.runner.spend('bulk', TASK_BYTES);
         const { table, record } = findShard(this.node.map, shard) ?? {};
         if (table && record?.group === group.id && !this.node.isStopped)
           await this.#shortTask(group, table, record)?.();

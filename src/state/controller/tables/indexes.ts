@@ -118,7 +118,10 @@ export function deleteIndex(
 export function deleted(table: Table, deletion: string, keepsMoves = false): Table {
   const shards = table.shards.map((shard) => {
     const movingTo = keepsMoves ? shard.movingTo : 0;
-    return { ...shard, movingTo, home: movingTo || shard.group, becomes: undefined };
+    const home = movingTo || shard.group;
+    // A record that stays the same object is neither stored nor sent again (C15).
+    const stays = movingTo === shard.movingTo && home === shard.home && !shard.becomes;
+    return stays ? shard : { ...shard, movingTo, home, becomes: undefined };
   });
   const { restore: _, ...bare } = table;
   return { ...bare, status: 'DELETING', deletion, shards };
