@@ -13,6 +13,8 @@ export class EventQueue {
   /** The buckets by number. Bucket n has the events from n times BUCKET_MS on. All numbers are at least `#next`. */
   readonly #far = new Map<number, SimEvent[]>();
   #next = 0;
+  /** Whether a process has ended, whose timers would keep it in memory. */
+  hasOrphans = false;
 
   get first(): SimEvent | undefined {
     while (this.#near.first === undefined && this.#far.size > 0) this.#advance();
@@ -38,6 +40,11 @@ export class EventQueue {
   }
 
   #advance(): void {
+    if (this.hasOrphans) {
+      this.hasOrphans = false;
+      for (const bucket of this.#far.values())
+        for (const event of bucket) if (event.owner?.isAlive === false) event.release();
+    }
     const number = this.#next++;
     const bucket = this.#far.get(number);
     if (!bucket) return;

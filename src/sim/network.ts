@@ -228,7 +228,11 @@ export class SimNetwork {
     for (const [address, bound] of this.#bound) {
       if (bound.process === process) this.#bound.delete(address);
     }
-    for (const endpoint of this.#endpointsOf.get(process) ?? []) end(endpoint);
+    for (const endpoint of this.#endpointsOf.get(process) ?? []) {
+      end(endpoint);
+      // The other end would keep the whole node in memory.
+      endpoint.handler = undefined;
+    }
   }
 
   #listen(process: SimProcess, address: string, accept: Bound['accept']): Promise<Listener> {

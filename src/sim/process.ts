@@ -3,6 +3,8 @@ import type { Clock, Timer } from '../base/ports/index.ts';
 /** The kind of an event. After a pause, timers run first, and then the sockets are read (libuv). */
 export type EventKind = 'timer' | 'io' | 'turn';
 
+const NOTHING = () => {};
+
 /** An event in the future. If it is a timer, it can be cancelled. */
 export class SimEvent implements Timer {
   /** The time of the event, in milliseconds of virtual time. */
@@ -12,7 +14,7 @@ export class SimEvent implements Timer {
   readonly kind: EventKind;
   /** The process that handles the event; undefined for an event of the world itself. */
   readonly owner: SimProcess | undefined;
-  readonly run: () => void;
+  #run: () => void;
   isCancelled = false;
   /** For a timer: how long the clock of its process had been paused when it was set, in milliseconds. */
   suspendedMs = 0;
@@ -28,11 +30,21 @@ export class SimEvent implements Timer {
     this.sequence = sequence;
     this.kind = kind;
     this.owner = owner;
-    this.run = run;
+    this.#run = run;
   }
 
   cancel(): void {
     this.isCancelled = true;
+    this.release();
+  }
+
+  /** Lets go of the callback, which will never run, and would keep a whole node in memory until its time. */
+  release(): void {
+    this.#run = NOTHING;
+  }
+
+  get run(): () => void {
+    return this.#run;
   }
 }
 
@@ -46,6 +58,8 @@ export interface Timeline {
   again(event: SimEvent, delayMs: number): void;
   /** Runs the callback when everything that is due at this moment was handled. */
   endOfTurn(process: SimProcess, run: () => void): void;
+  /** A process has ended. */
+  onExit(): void;
   /** Notes that the present event of the world is one of this process, too. */
   happensTo(process: SimProcess, kind: EventKind): void;
 }
@@ -207,6 +221,7 @@ export class SimProcess {
   kill(): void {
     this.#state = 'dead';
     this.#held = [];
+    this.#time.onExit();
   }
 
   /** Handles an event of this process that is due. Called by VirtualTime. */

@@ -110,6 +110,10 @@ export class VirtualTime implements Timeline {
     this.#turns.push({ process, run });
   }
 
+  onExit(): void {
+    this.#queue.hasOrphans = true;
+  }
+
   happensTo(process: SimProcess, kind: EventKind): void {
     this.#actor = process;
     this.#untold = kind;

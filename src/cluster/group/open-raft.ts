@@ -28,6 +28,8 @@ export function openRaft(options: ReplicaOptions, limits: ReplicaLimits): Raft {
   if (reset) host.log.append(id, { reset, hardState }, () => {});
   const kept = state.get(CONFIG_KEY);
   const config = kept ? (JSON.parse(utf8Text(kept)) as Config) : options.initialConfig;
+  // The simulator's checks keep the core of a node that has exited, which must not keep that whole node in memory.
+  const { random, priorities } = host;
   return new Raft({
     id,
     incarnation,
@@ -46,10 +48,10 @@ export function openRaft(options: ReplicaOptions, limits: ReplicaLimits): Raft {
     appendBytesMax: Math.min(APPEND_BYTES_MAX, inflightBytesMax / 2),
     inflightBytesMax,
     uncommittedBytesMax: limits.uncommittedBytesMax,
-    randomBelow: (n) => host.random.uint32() % n,
+    randomBelow: (n) => random.uint32() % n,
     canVote: config.incoming.length > 0,
     quarantine: options.quarantine,
     contacts: options.contacts,
-    isBusy: options.isUrgent ? undefined : () => host.priorities.isBusy,
+    isBusy: options.isUrgent ? undefined : () => priorities.isBusy,
   });
 }
