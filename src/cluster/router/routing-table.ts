@@ -117,7 +117,7 @@ function routesOf(shards: Table['shards'], older: readonly Route[]): readonly Ro
       if (old.shard === shard) return older[at++] as Route;
       if (old.shard.hashStart >= shard.hashStart) break;
     }
-    return routeOf(shard);
+    return new LazyRoute(shard);
   });
 }
 
@@ -153,11 +153,28 @@ export function positionIn(routes: readonly Route[], isReached: (start: Bound) =
   return low;
 }
 
-function routeOf(shard: ShardRecord): Route {
-  return {
-    shard,
-    start: parseBound(shard.hashStart),
-    end: shard.hashEnd === '' ? undefined : parseBound(shard.hashEnd),
-    changes: shard.movingTo !== 0 || shard.becomes !== undefined,
-  };
+/** A node may use only few of the routes of a wide table, so that their bounds are parsed on demand. */
+class LazyRoute implements Route {
+  readonly shard: ShardRecord;
+  #start: Bound | undefined;
+  #end: Bound | undefined;
+
+  constructor(shard: ShardRecord) {
+    this.shard = shard;
+  }
+
+  get start(): Bound {
+    this.#start ??= parseBound(this.shard.hashStart);
+    return this.#start;
+  }
+
+  get end(): Bound | undefined {
+    const { hashEnd } = this.shard;
+    if (hashEnd !== '') this.#end ??= parseBound(hashEnd);
+    return this.#end;
+  }
+
+  get changes(): boolean {
+    return this.shard.movingTo !== 0 || this.shard.becomes !== undefined;
+  }
 }

@@ -70,7 +70,8 @@ class StreamIndex {
       if (old) this.#edit(old, (list) => list.filter((one) => one.bornAt !== bornAt));
     }
     for (const segment of changed)
-      this.#edit(segment, (list) => [...list, segment].sort(byBirth));
+      // A spread would reserve room for 16 further elements in each of these lists.
+      this.#edit(segment, (list) => list.concat(segment).sort(byBirth));
     this.#segments = segments;
   }
 
