@@ -69,8 +69,8 @@ class StreamIndex {
       const old = elementWith(before, bornAt, birthOf);
       if (old) this.#edit(old, (list) => list.filter((one) => one.bornAt !== bornAt));
     }
+    // A spread would reserve room for 16 further elements in each of these lists.
     for (const segment of changed)
-      // A spread would reserve room for 16 further elements in each of these lists.
       this.#edit(segment, (list) => list.concat(segment).sort(byBirth));
     this.#segments = segments;
   }
