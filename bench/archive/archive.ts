@@ -1,5 +1,6 @@
-import { mkdirSync, readdirSync, statSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { type Head, numberOfName } from '../../src/cluster/backups/index.ts';
 import { LAST_RELEASED, RELEASED, releasedTree } from '../../test/support/released.ts';
 import { Orders } from '../bulk/large/orders.ts';
 import { Operator } from '../bulk/operator.ts';
@@ -24,10 +25,11 @@ const QUIET_GROWTH_MAX = 1.1;
 
 const DEFAULTS = {
   only: someOf(['busy', 'bytes', 'quiet']),
-  /** The orders that are written in a second, and the number of their keys. */
+  /** The orders that the busy cluster gets in a second, its rounds, and the seconds between them. */
   rate: 2_000,
-  items: 100_000,
-  /** The duration of a load with recovery. The first merge follows eight rounds. */
+  turns: 8,
+  interval: 10,
+  /** The duration of the quiet load. The first merge follows eight rounds. */
   seconds: 90,
   simulated: 48,
   rounds: 9,
@@ -41,7 +43,7 @@ export const archive: Scenario<typeof DEFAULTS> = {
   about:
     'How evenly nodes share point-in-time recovery and an export: the processor time of six real nodes, and the bytes of many simulated ones. It also compares the archive of three quiet nodes with that of the last release.',
   defaults: DEFAULTS,
-  tiny: ['--rate 200 --items 500 --seconds 3 --simulated 4 --rounds 1'],
+  tiny: ['--rate 200 --turns 1 --interval 3 --seconds 3 --simulated 4 --rounds 1'],
   async play(run) {
     if (run.options.only.includes('busy')) await playBusy(run);
     if (run.options.only.includes('bytes')) {
@@ -61,16 +63,18 @@ function judgeSpread(run: ArchiveRun, what: string, added: readonly number[], bo
   const [most, middle] = [Math.max(...added), median(added)];
   const sample = { 'busiest node': most, 'median node': middle, 'idlest node': Math.min(...added) };
   run.record(what, [{ name: 'Flotilla' }], [[sample]]);
-  run.targets.atMost(`${what}, busiest ÷ median node`, most / middle, bound, '×', 2);
+  // If noise exceeds what was added, there is no ratio.
+  const ratio = middle > 0 ? most / middle : Number.POSITIVE_INFINITY;
+  run.targets.atMost(`${what}, busiest ÷ median node`, ratio, bound, '×', 2);
 }
 
 /** A cluster with an empty table, a store and a bucket. */
-async function started(run: ArchiveRun, build: Build, nodes: number) {
+async function started(run: ArchiveRun, build: Build, nodes: number, more: readonly string[] = []) {
   const [store = '', bucket = ''] = ['store', 'bucket'].map((name) =>
     join(run.directory, `${name}-${build.firstPort}`),
   );
   for (const directory of [store, bucket]) mkdirSync(directory);
-  const flags = ['--backup-store', store, '--buckets', `${EXPORTS}=${bucket}`];
+  const flags = ['--backup-store', store, '--buckets', `${EXPORTS}=${bucket}`, ...more];
   const cluster = await new Cluster(build, run.directory, nodes, flags).start();
   const operator = new Operator(cluster, 0);
   await operator.createTable(TableName);
@@ -95,36 +99,52 @@ async function msOfEachNode({ name, pids }: Cluster, work: () => Promise<unknown
   return spent().map((ms, i) => ms - (before[i] ?? 0));
 }
 
+/** The time of the newest head in the store, which is when its round has surveyed the groups. */
+function lastRoundIn(store: string): number {
+  const [name = ''] = readdirSync(join(store, 'archives'));
+  const folder = join(store, 'archives', name, 'heads');
+  const heads = readdirSync(folder).filter((one) => numberOfName(one) !== undefined);
+  const [, body = ''] = readFileSync(join(folder, heads.sort().at(-1) ?? ''), 'utf8').split('\n');
+  return (JSON.parse(body) as Head).time;
+}
+
+/**
+ * The processor time of writes varies by more than recovery adds to it. The load therefore pauses for each round, and only the rounds and their
+ * merges are measured. That leaves out the journal, which costs all replicas the same, and would bring the ratio nearer to 1.
+ */
 async function playBusy(run: ArchiveRun): Promise<void> {
-  const { rate, items, seconds } = run.options;
-  const subject = await started(run, run.build(), BUSY_NODES);
-  const { cluster } = subject;
-  const orders = new Orders(items);
-  let next = 0;
-  /** The microseconds of each node for an order. */
-  const load = async (duration: number) => {
-    const batches = Math.ceil((duration * rate) / BATCH);
-    const batch = () => Array.from({ length: BATCH }, () => orders.at(next++ % items).json);
-    const spent = await msOfEachNode(cluster, () =>
-      paced(batches, rate / BATCH, () => cluster.client.writeBatch(TableName, batch())),
-    );
-    return spent.map((ms) => (1000 * ms) / batches / BATCH);
+  const { rate, turns, interval } = run.options;
+  const intervalMs = 1000 * interval;
+  const flags = ['--archive-interval', `${interval}s`];
+  const subject = await started(run, run.build(), BUSY_NODES, flags);
+  const { cluster, store } = subject;
+  const orders = new Orders(Math.ceil((turns * intervalMs * rate) / 1000));
+  let written = 0;
+  const batch = () => Array.from({ length: BATCH }, () => orders.at(written++).json);
+  const nextRound = async () => {
+    const last = lastRoundIn(store);
+    await poll('a round ends', async () => lastRoundIn(store) > last, 20);
+    await quiet(cluster.pids);
   };
-  await cluster.client.fill(TableName, items, 4, (i) => orders.at(i).json);
-  await load(seconds / 6);
-  const before = await load(seconds / 4);
   await subject.archive();
-  // This also puts a round's worth of changes ahead of the measurement, as many as it leaves behind.
-  await load(seconds / 9);
-  const during = await load(seconds);
-  await cluster.drain();
-  await quiet(cluster.pids);
+  await nextRound();
+  const idle = await msOfEachNode(cluster, () => sleep(intervalMs / 10));
+  let spent = idle.map(() => 0);
+  for (let turn = 0; turn < turns; turn++) {
+    const dueAt = lastRoundIn(store) + intervalMs;
+    const batches = ((dueAt - intervalMs / 5 - Date.now()) * rate) / 1000 / BATCH;
+    await paced(Math.floor(batches), rate / BATCH, () => cluster.client.writeBatch(TableName, batch()));
+    await sleep(dueAt - intervalMs / 50 - Date.now());
+    const began = Date.now();
+    const all = await msOfEachNode(cluster, nextRound);
+    const own = all.map((ms, i) => ms - ((idle[i] ?? 0) * (Date.now() - began)) / (intervalMs / 10));
+    const late = began > dueAt ? ', of which the beginning was missed' : '';
+    console.log(`ms of each node for a round${late}: ${own.map((ms) => ms.toFixed(0)).join(', ')}`);
+    spent = spent.map((ms, i) => ms + (own[i] ?? 0));
+  }
+  const added = spent.map((ms) => (1000 * ms) / written);
+  judgeSpread(run, 'µs of rounds and merges for an order', added, BUSIEST_MAX.processor);
   const exported = await msOfEachNode(cluster, () => subject.export());
-  const after = await load(seconds / 4);
-  const added = during.map((us, i) => us - ((before[i] ?? 0) + (after[i] ?? 0)) / 2);
-  for (const [what, all] of Object.entries({ before, during, after, exported }))
-    console.log(`${what}: ${all.map((one) => one.toFixed(1)).join(', ')}`);
-  judgeSpread(run, 'µs that recovery adds to an order', added, BUSIEST_MAX.processor);
   const share = Math.max(...exported) / exported.reduce((a, b) => a + b);
   run.targets.atMost("the largest node's share of an export", share, EXPORT_SHARE_MAX, '', 2);
   await cluster.remove();
