@@ -50,7 +50,7 @@ export const archive: Scenario<typeof DEFAULTS> = {
       const added = await addedBytes(run.options.simulated);
       judgeSpread(
         run,
-        'MB that recovery adds',
+        'MB that recovery adds to a round',
         added.map((bytes) => bytes / 1e6),
         BUSIEST_MAX.bytes,
       );

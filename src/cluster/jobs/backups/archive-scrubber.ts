@@ -1,8 +1,11 @@
 import { archiveFolder, Folder, ownerOf } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
 import type { Finding } from './archive-round.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
 import { type FileSet, StoreScrubber } from './store-scrubber.ts';
+import type { TaskDispatcher } from './task-dispatcher.ts';
 
 /** Checks the files of the committed head between the rounds. The next round drops what is damaged, or writes it again (P20). */
 export class ArchiveScrubber extends JobBase {
@@ -10,13 +13,17 @@ export class ArchiveScrubber extends JobBase {
   findings: readonly Finding[] = [];
   readonly #scrubber = new StoreScrubber(this.context);
 
+  constructor(node: LocalNode, context: JobContext, dispatcher: TaskDispatcher) {
+    super(node, context);
+    this.#scrubber.checkElsewhere = (folder, file) => dispatcher.check(folder, file);
+  }
+
   get isDue(): boolean {
     return this.#scrubber.isDue && this.findings.length === 0;
   }
 
-  /** Resolves with the bytes of the data files that it has read. */
-  async pass({ name, head, indexes }: ArchiveSnapshot): Promise<number> {
-    if (!head) return 0;
+  async pass({ name, head, indexes }: ArchiveSnapshot): Promise<void> {
+    if (!head) return;
     const { backups, claim } = this.context;
     const folder = new Folder(backups.catalogue.access, archiveFolder(name));
     const sets: (FileSet & { readonly archive: number })[] = [
@@ -34,7 +41,6 @@ export class ArchiveScrubber extends JobBase {
       const error = damage.get(key);
       return error ? { archive, damaged: key, problem: error.message } : [];
     });
-    return this.#scrubber.bytesRead;
   }
 
   /** Must be called with the findings that a committed round was given. */

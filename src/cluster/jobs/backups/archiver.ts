@@ -49,7 +49,7 @@ export class Archiver extends JobBase {
   readonly #dispatcher = new TaskDispatcher(this.node, this.context, this.#worker);
   readonly #drain = new SharedDrain(this.context, this.#dispatcher, this.#worker);
   readonly #merger = new RunMerger(this.node, this.context, this.#dispatcher, this.#worker);
-  readonly #scrubber = new ArchiveScrubber(this.node, this.context);
+  readonly #scrubber = new ArchiveScrubber(this.node, this.context, this.#dispatcher);
   readonly #sweeper = new ArchiveSweeper(this.node, this.context, {
     committed: () => this.#committed,
     owners: () => [...this.#owners, ...this.#merger.owners],
@@ -97,7 +97,7 @@ export class Archiver extends JobBase {
     if (this.#sweeper.garbage.isDue) runner.begin('garbage', () => this.#sweeper.sweep());
     if (this.#scrubber.isDue && committed.head.tables.length > 0)
       runner.begin('scrub', async () => {
-        this.#dispatcher.charge(await this.#scrubber.pass(committed));
+        await this.#scrubber.pass(committed);
         if (this.#scrubber.findings.length > 0) this.#expedite(QUICK_ROUNDS);
       });
   }

@@ -23,9 +23,6 @@ import type { ArchiveSnapshot } from './archive-snapshot.ts';
 import { allEnded, type Destination, type TaskDispatcher } from './task-dispatcher.ts';
 import { MERGES_MAX, type TaskWorker } from './task-worker.ts';
 
-/** A task merges the records of at least this many data files, unless the whole merge has fewer. */
-const PIECE_FILES = 4;
-
 interface Merge {
   /** The name of the cluster's archive, and the id of the table's. */
   readonly name: string;
@@ -148,14 +145,14 @@ export class RunMerger extends JobBase {
     destination: Destination,
   ): Promise<Run> {
     const expansion = bytes / inputs.flat().reduce((sum, file) => sum + file.bytes, 0);
-    const bytesMin = (PIECE_FILES * this.context.thresholds.backupFileBytes) / expansion;
-    const left = piecesOfMerge(inputs, bytesMin);
+    const left = piecesOfMerge(inputs, this.context.thresholds.backupFileBytes / expansion);
     const written: RunPiece[] = [];
     const work = async () => {
       try {
         for (let next = left.pop(); next; next = left.pop()) {
           const task = { kind: 'merge', inputs: next.inputs, range: next.range } as const;
-          const assignment = { task, bytes: expansion * next.bytes };
+          // It reads and writes each record.
+          const assignment = { task, bytes: 2 * expansion * next.bytes };
           written.push(...(await this.#dispatcher.run(assignment, destination)).pieces);
         }
       } finally {

@@ -38,8 +38,8 @@ interface Progress {
  * checksums of all documents and of some data files, usually those of new sets first.
  */
 export class StoreScrubber {
-  /** The size of the data files whose turn it was in the last pass. */
-  bytesRead = 0;
+  /** Resolves with true if another node has found the data file intact. */
+  checkElsewhere: ((folder: Folder, file: FileRef) => Promise<boolean>) | undefined;
   readonly #context: JobContext;
   #progress = new Map<string, Progress>();
   #pass = 0;
@@ -83,7 +83,6 @@ export class StoreScrubber {
         });
       }
     } finally {
-      this.bytesRead = PASS_BYTES - left.bytes;
       const passes = Math.max(1, this.#cost / PASS_BYTES);
       this.#passAt = clock.monotonic() + passes * PASS_INTERVALS * thresholds.archiveMs;
     }
@@ -108,7 +107,8 @@ export class StoreScrubber {
     for await (const file of this.#dataFilesOf(set)) {
       const isNext = place++ === progress.next && left.files > 0 && left.bytes > 0;
       // A listing may be incomplete, so that only a read proves a loss.
-      if (isNext || file.name === suspect || !listed.has(file.name)) {
+      const isInDoubt = file.name === suspect || !listed.has(file.name);
+      if (isInDoubt || (isNext && !(await this.checkElsewhere?.(folder, file)))) {
         await folder.get(file);
         await this.#context.runner.spend('bulk', file.bytes);
       }

@@ -1,19 +1,21 @@
 import { backoffMs } from '../../../base/budgets/index.ts';
+import { invariant } from '../../../base/invariant/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import { StoreError } from '../../../base/ports/index.ts';
-import type { NodeName } from '../../../state/controller/index.ts';
-import { type DraftFolder, isBackupFailure } from '../../backups/index.ts';
-import type { ArchiveTask } from '../../node/index.ts';
+import type { FileRef, NodeName } from '../../../state/controller/index.ts';
+import { type DraftFolder, type Folder, isBackupFailure, randomHex } from '../../backups/index.ts';
+import type { ArchiveTask, TaskRequest } from '../../node/index.ts';
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
+import { STALLED_MS } from './store-waits.ts';
 import type { Receipt, TaskWorker } from './task-worker.ts';
 
 /** The controller's leader does a task itself when this many other nodes have failed at it. */
 const ATTEMPTS_MAX = 2;
 /** A node that has failed gets no task for this many intervals of the archive. The time doubles with each failure in a row. */
 const REST_INTERVALS = { min: 6, max: 60 };
-/** Work below this share of a data file is never worth the further file of its receipt. */
+/** Work below this share of a data file is never worth a task. */
 const SMALLEST_SHARE = 1 / 32;
 
 export interface Assignment {
@@ -71,12 +73,11 @@ export class TaskDispatcher extends JobBase {
     const isWorth = this.#kept + bytes > fileBytes && bytes >= SMALLEST_SHARE * fileBytes;
     if (isWorth || buggify('jobs: all work of the archive is shared')) return true;
     this.#kept += bytes;
-    this.charge(bytes);
+    this.#charge(bytes);
     return false;
   }
 
-  /** Counts other work of this node, for which it gets fewer tasks. */
-  charge(bytes: number, node = this.node.record.name): void {
+  #charge(bytes: number, node = this.node.record.name): void {
     this.#given.set(node, this.#givenTo(node) + bytes);
   }
 
@@ -102,23 +103,51 @@ export class TaskDispatcher extends JobBase {
     }
   }
 
-  /** Resolves with the receipt, or with the reason why there is none. */
-  async #delegate(
+  /** Resolves with true if another node has found the file intact. Otherwise this one has to read it, and only its own finding counts. */
+  async check(folder: Folder, file: FileRef): Promise<boolean> {
+    const { thresholds, client } = this.context;
+    const isWorth = this.nodes > 1 && file.bytes >= SMALLEST_SHARE * thresholds.backupFileBytes;
+    if (!isWorth) {
+      this.#charge(file.bytes);
+      return false;
+    }
+    const node = this.#choose({ bytes: file.bytes });
+    if (node === this.node.record.name) return false;
+    const owner = `check-${randomHex(client.random, 8)}`;
+    const order = { folder: folder.path, task: { kind: 'check', file } as const };
+    const result = await this.#follow(node, { owner, order }, 2 * STALLED_MS);
+    if (typeof result === 'string') this.#rest(node, result);
+    return typeof result === 'object';
+  }
+
+  /** Begins a task on a node, and resolves with its last state, or with the reason why it has failed. */
+  async #follow(
     node: NodeName,
-    { task, patienceMs = Number.POSITIVE_INFINITY }: Assignment,
-    { folder, newOwner }: Destination,
-  ): Promise<Receipt | string> {
+    request: TaskRequest,
+    patienceMs = Number.POSITIVE_INFINITY,
+  ): Promise<{ readonly receipt?: FileRef } | string> {
     const { clock } = this.context;
     const { archiveTasks } = this.node;
-    const owner = newOwner('run');
     const until = clock.monotonic() + patienceMs;
-    let state = await archiveTasks.ask(node, { owner, order: { folder: folder.path, task } });
+    let state = await archiveTasks.ask(node, request);
     while (state === 'running' && this.node.leadsController && clock.monotonic() < until)
-      state = await archiveTasks.ask(node, { owner });
+      state = await archiveTasks.ask(node, { owner: request.owner });
     if (!this.node.leadsController) throw new StoreError('another node leads the controller now');
     if (state === undefined) return 'it does not answer';
     if (state === 'running') return 'it is too slow';
-    if ('failure' in state) return state.failure;
+    return 'failure' in state ? state.failure : state;
+  }
+
+  /** Resolves with the receipt, or with the reason why there is none. */
+  async #delegate(
+    node: NodeName,
+    { task, patienceMs }: Assignment,
+    { folder, newOwner }: Destination,
+  ): Promise<Receipt | string> {
+    const request = { owner: newOwner('run'), order: { folder: folder.path, task } };
+    const state = await this.#follow(node, request, patienceMs);
+    if (typeof state === 'string') return state;
+    invariant(state.receipt !== undefined, `the ${task.kind} on ${node} has no receipt`);
     try {
       // The receipt was written last. If this node finds it, both have the same store (P21).
       const receipt = await folder.getDocument<Receipt>(state.receipt);
@@ -131,7 +160,7 @@ export class TaskDispatcher extends JobBase {
     }
   }
 
-  #choose({ bytes, preferred }: Assignment): NodeName {
+  #choose({ bytes, preferred }: Omit<Assignment, 'task'>): NodeName {
     const { map, record } = this.node;
     const isAble = (name: NodeName) =>
       name === record.name ||
@@ -145,7 +174,7 @@ export class TaskDispatcher extends JobBase {
       isAble(preferred) &&
       this.#givenTo(preferred) <= this.#floor + bytes;
     const node = isPreferred ? preferred : least;
-    this.charge(bytes, node);
+    this.#charge(bytes, node);
     return node;
   }
 

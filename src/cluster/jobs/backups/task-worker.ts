@@ -142,8 +142,14 @@ export class TaskWorker extends JobBase implements ArchiveWorker {
       try {
         if (buggify('jobs: a task of the archive is late'))
           await folder.watched(runner.pause(2 * STALLED_MS));
-        const receipt = await this.perform(task, folder, owner, isWanted);
-        lease.state = { receipt: await folder.putDocument(owner, receipt) };
+        if (task.kind === 'check') {
+          await runner.spend('bulk', task.file.bytes);
+          await folder.get(task.file);
+          lease.state = {};
+        } else {
+          const receipt = await this.perform(task, folder, owner, isWanted);
+          lease.state = { receipt: await folder.putDocument(owner, receipt) };
+        }
       } catch (error) {
         lease.state = { failure: error instanceof Error ? error.message : String(error) };
         // The controller's leader logs it, and has the task done elsewhere.

@@ -34,11 +34,17 @@ export type ArchiveTask =
 export interface TaskRequest {
   /** The name prefix of its files, which is never used for another attempt. */
   readonly owner: string;
-  readonly order?: { readonly folder: string; readonly task: ArchiveTask } | undefined;
+  readonly order?: { readonly folder: string; readonly task: ArchiveTask | FileCheck } | undefined;
+}
+
+/** The task of verifying the checksum of a file. It writes nothing, and so has no receipt. */
+interface FileCheck {
+  readonly kind: 'check';
+  readonly file: FileRef;
 }
 
 /** The `receipt` is a document in the archive's folder with the result of the task. */
-export type TaskState = 'running' | { readonly receipt: FileRef } | { readonly failure: string };
+export type TaskState = 'running' | { readonly receipt?: FileRef } | { readonly failure: string };
 
 /** Asks a node to close a timestamp in those of the groups that it leads, and to report their states. */
 export interface SurveyRequest {
