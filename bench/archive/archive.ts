@@ -133,11 +133,15 @@ async function playBusy(run: ArchiveRun): Promise<void> {
   for (let turn = 0; turn < turns; turn++) {
     const dueAt = lastRoundIn(store) + intervalMs;
     const batches = ((dueAt - intervalMs / 5 - Date.now()) * rate) / 1000 / BATCH;
-    await paced(Math.floor(batches), rate / BATCH, () => cluster.client.writeBatch(TableName, batch()));
+    await paced(Math.floor(batches), rate / BATCH, () =>
+      cluster.client.writeBatch(TableName, batch()),
+    );
     await sleep(dueAt - intervalMs / 50 - Date.now());
     const began = Date.now();
     const all = await msOfEachNode(cluster, nextRound);
-    const own = all.map((ms, i) => ms - ((idle[i] ?? 0) * (Date.now() - began)) / (intervalMs / 10));
+    const own = all.map(
+      (ms, i) => ms - ((idle[i] ?? 0) * (Date.now() - began)) / (intervalMs / 10),
+    );
     const late = began > dueAt ? ', of which the beginning was missed' : '';
     console.log(`ms of each node for a round${late}: ${own.map((ms) => ms.toFixed(0)).join(', ')}`);
     spent = spent.map((ms, i) => ms + (own[i] ?? 0));

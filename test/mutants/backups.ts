@@ -117,7 +117,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     test: { file: SHARED_ARCHIVES, name: 'is not held up by a node' },
     rule: 'P8',
     file: 'cluster/jobs/backups/task-dispatcher.ts',
-    from: 'this.#rest(node, result);',
+    from: 'failed.push(node);',
     to: 'if (result) throw new StoreError(result);',
   },
   {
