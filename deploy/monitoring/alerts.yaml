@@ -11,7 +11,8 @@ groups:
           severity: warning
         annotations:
           summary: No other node reaches {{ $labels.peer }}.
-          description: Start it, mend the network, or replace the node. `flotilla doctor` says whether another one may stop.
+          description: >-
+            Start it, mend the network, or replace the node. `flotilla doctor` says whether another one may stop.
 
       - alert: FlotillaNoHostToSpare
         # With three replicas, the rule above says the same.
@@ -170,7 +171,8 @@ groups:
         # With a lifetime of less than 120 days, the 14 days shrink in proportion.
         expr: >-
           flotilla_certificate_expiry_timestamp_seconds - time() < 14 * 86400
-          unless flotilla_certificate_expiry_timestamp_seconds - time() > flotilla_certificate_lifetime_seconds * 14 / 120
+          unless flotilla_certificate_expiry_timestamp_seconds - time()
+          > flotilla_certificate_lifetime_seconds * 14 / 120
         labels:
           severity: warning
         annotations:
