@@ -208,6 +208,7 @@ test('status shows a cluster as a table and as the document that scripts rely on
       'cluster',
       'configNumber',
       'level',
+      'replicas',
       'nodes',
       'groups',
       'hotKeys',
