@@ -49,7 +49,7 @@ test('[Q1] [D1] [S1] [I7] [E9] a world with large items serves a quiet table, an
     nodes: 3,
     minutes: 0.2,
     host: nodeHost(),
-    drawn: { hasLargeItems: true, beginsOld: false, endsInDisaster: false },
+    drawn: { hasLargeItems: true, beginsOld: false, endsInDisaster: false, changesReplicas: false },
   });
   expect(wrong).toEqual([]);
   expect(occurred.get('a noisy table was throttled')).toBeGreaterThan(0);
