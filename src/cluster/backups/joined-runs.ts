@@ -9,6 +9,9 @@ import { listOf, type RunPiece } from './runs.ts';
 
 /** A merge is cut only where the files that both sides have to read are at most this share of the piece that ends there. */
 const READ_TWICE_MAX = 1 / 4;
+/** A piece that would be too much for one node is divided further, as long as its parts together read at most this multiple of its files. */
+const READS_MAX = 2;
+const HASH_DIGITS = 16;
 
 /** Arranges the pieces in as few sequences as possible, in each of which no two have a hash in common. */
 export function chainsOf(pieces: readonly RunPiece[]): RunPiece[][] {
@@ -45,18 +48,70 @@ export async function joinedRun(
   };
 }
 
-/** The part of a merge in one range of hashes. `bytes` is the size of the files that begin in it. */
+/** The part of a merge in one range of hashes. `bytes` is about the size of its result. */
 export interface MergePiece {
   readonly range: HashRange;
   readonly inputs: readonly (readonly DataFile[])[];
   readonly bytes: number;
 }
 
-/** Cuts the merge of these runs into ranges that together have every hash once. Each but the last has files of at least `bytesMin`. */
+/**
+ * Cuts the merge of these runs into ranges that together have every hash once. Each but the last has about `bytesMin` or more. `nodes` is the
+ * number of nodes that would be idle without a piece.
+ */
 export function piecesOfMerge(
-  inputs: readonly (readonly DataFile[])[],
+  inputs: MergePiece['inputs'],
   bytesMin: number,
+  nodes: number,
 ): MergePiece[] {
+  const bytesOfNode = Math.max(bytesMin, bytesOf(inputs) / nodes);
+  return cutBetweenFiles(inputs, bytesMin).flatMap((piece) => {
+    const readsMax = READS_MAX * bytesOf(piece.inputs);
+    for (let count = Math.round(piece.bytes / bytesOfNode); count > 1; ) {
+      const parts = partsOf(piece, count);
+      const reads = bytesOf(parts.flatMap((part) => part.inputs));
+      if (reads <= readsMax)
+        return parts.map((part) => ({
+          ...part,
+          bytes: (piece.bytes * bytesOf(part.inputs)) / reads,
+        }));
+      count = Math.floor((3 * count) / 4);
+    }
+    return piece;
+  });
+}
+
+/** Divides the hashes that the files of a piece have in its range into at most `count` equal parts. */
+function partsOf({ range, inputs }: MergePiece, count: number): Omit<MergePiece, 'bytes'>[] {
+  const hashes = inputs
+    .flat()
+    .flatMap(({ firstHash, lastHash }) => [firstHash, lastHash])
+    .filter((hash) => hash >= range.hashStart && endsAfter(range, hash))
+    .sort();
+  const [first = 0n, last = 0n] = [hashes[0], hashes.at(-1)].map((hash) =>
+    BigInt(`0x${hash ?? 0}`),
+  );
+  const cuts = Array.from(
+    { length: count },
+    (_, i) => first + ((last - first) * BigInt(i)) / BigInt(count),
+  );
+  const bounds = [...new Set(cuts)]
+    .slice(1)
+    .map((cut) => cut.toString(16).padStart(HASH_DIGITS, '0'));
+  return [range.hashStart, ...bounds].map((hashStart, i) => {
+    const part = { hashStart, hashEnd: bounds[i] ?? range.hashEnd };
+    const reaches = (file: DataFile) =>
+      file.lastHash >= hashStart && endsAfter(part, file.firstHash);
+    return { range: part, inputs: inputs.map((files) => files.filter(reaches)) };
+  });
+}
+
+function bytesOf(inputs: MergePiece['inputs']): number {
+  return inputs.flat().reduce((sum, file) => sum + file.bytes, 0);
+}
+
+/** Cuts only where a file begins. Each piece but the last has files of at least `bytesMin`. */
+function cutBetweenFiles(inputs: MergePiece['inputs'], bytesMin: number): MergePiece[] {
   const sorted = inputs
     .flatMap((files, input) => files.map((file) => ({ file, input })))
     .sort((a, b) => compareHashes(a.file.firstHash, b.file.firstHash));

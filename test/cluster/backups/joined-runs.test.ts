@@ -29,6 +29,20 @@ describe('runs that several nodes write', () => {
     ]);
   });
 
+  it.each([0, 10])(
+    'cuts a merge for many nodes, if the files of its runs are %i hashes apart',
+    (apart) => {
+      const inputs = Array.from({ length: 8 }, (_, run) =>
+        Array.from({ length: 18 }, (_, i) => file(80 * i + apart * run, 80 * i + apart * run + 79)),
+      );
+      const pieces = piecesOfMerge(inputs, 400, 48);
+      expect(pieces.length).toBeGreaterThanOrEqual(24);
+      expect(hasEveryHashOnce(pieces.map(({ range }) => range))).toBe(true);
+      const reads = pieces.flatMap((piece) => piece.inputs.flat()).length;
+      expect(reads).toBeLessThanOrEqual(2.5 * inputs.flat().length);
+    },
+  );
+
   it.each(seeds(6))(
     '[P5] gives each piece of a merge all files of its range, with seed %i',
     (seed) => {
@@ -39,10 +53,13 @@ describe('runs that several nodes write', () => {
         const step = () => (at += random.pick([0, 0, 1, 20]));
         return Array.from({ length: 60 }, () => file(step(), step()));
       });
-      const pieces = piecesOfMerge(inputs, 400);
+      const pieces = piecesOfMerge(inputs, 400, 1);
       expect(pieces.length).toBeGreaterThan(4);
-      expect(hasEveryHashOnce(pieces.map(({ range }) => range))).toBe(true);
-      for (const { range, inputs: own } of pieces) {
+      const spread = piecesOfMerge(inputs, 400, 500);
+      expect(spread.length).toBeGreaterThan(pieces.length);
+      for (const all of [pieces, spread])
+        expect(hasEveryHashOnce(all.map(({ range }) => range))).toBe(true);
+      for (const { range, inputs: own } of [...pieces, ...spread]) {
         const reaches = (one: DataFile) =>
           one.lastHash >= range.hashStart && endsAfter(range, one.firstHash);
         expect(own).toEqual(inputs.map((files) => files.filter(reaches)));

@@ -333,8 +333,9 @@ export class ArchiveRound {
     const { survey, allowance, drain, newOwner } = this.#input;
     let index = this.#withGaps(this.#withFindings(id, old, resolvedTo), groups, resolvedTo);
     const segments = groups.length > 0 ? survey.segmentsOf(id) : [];
+    const table = { shards, base: index.bases.at(-1) };
     const { runs, positions, lostUpTo, silent, isCutShort } = needsChanges(index, pending)
-      ? await drain.drain(id, segments, shards, allowance, { folder: this.#folder, newOwner })
+      ? await drain.drain(id, segments, table, allowance, { folder: this.#folder, newOwner })
       : { ...skipJournals(segments), runs: [] };
     for (const position of positions) this.positions.push(position);
     if (runs.length > 0) index = { ...index, runs: [...index.runs, ...runs] };

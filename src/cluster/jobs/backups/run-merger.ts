@@ -145,7 +145,8 @@ export class RunMerger extends JobBase {
     destination: Destination,
   ): Promise<Run> {
     const expansion = bytes / inputs.flat().reduce((sum, file) => sum + file.bytes, 0);
-    const left = piecesOfMerge(inputs, this.context.thresholds.backupFileBytes / expansion);
+    const nodes = this.#dispatcher.nodes / (this.#begun.size + this.#due.length);
+    const left = piecesOfMerge(inputs, this.context.thresholds.backupFileBytes / expansion, nodes);
     const written: RunPiece[] = [];
     const work = async () => {
       try {

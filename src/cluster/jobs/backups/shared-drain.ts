@@ -2,7 +2,14 @@ import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
-import { chainsOf, joinedRun, type KeyVersion, type Run, RunWriter } from '../../backups/index.ts';
+import {
+  type Base,
+  chainsOf,
+  joinedRun,
+  type KeyVersion,
+  type Run,
+  RunWriter,
+} from '../../backups/index.ts';
 import type { ReportedSegment } from '../../node/index.ts';
 import type { JobContext } from '../job-context.ts';
 import {
@@ -18,7 +25,7 @@ import type { TaskWorker } from './task-worker.ts';
 
 /** The records of a table are cut into pieces of at least this share of a data file. */
 const PIECE_SHARE = 1 / 4;
-/** The size of a record until a round has read some of the table. */
+/** Until a round has read some records of a table, they count as large as the items of its base, and at least as this. */
 const RECORD_BYTES = 1024;
 /** The cost of the request for a segment. */
 const SEGMENT_BYTES = 10 * ITEM_COST_BYTES;
@@ -57,11 +64,12 @@ export class SharedDrain {
   async drain(
     archive: number,
     segments: readonly ReportedSegment[],
-    shards: Table['shards'],
+    { shards, base }: { readonly shards: Table['shards']; readonly base: Base | undefined },
     allowance: Allowance,
     destination: Destination,
   ): Promise<DrainedRuns> {
-    const recordBytes = this.#recordBytes.get(archive) ?? RECORD_BYTES;
+    const itemBytes = base?.items ? base.bytes / base.items : 0;
+    const recordBytes = this.#recordBytes.get(archive) ?? Math.max(RECORD_BYTES, itemBytes);
     const sizeOf = (one: ReportedSegment) => SEGMENT_BYTES + recordBytes * unreadOf(one);
     const total = segments.reduce((sum, one) => sum + sizeOf(one), 0);
     const bytes = Math.max(0, Math.min(total, allowance.bytes));
