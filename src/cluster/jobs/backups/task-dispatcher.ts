@@ -8,7 +8,6 @@ import type { ArchiveTask, TaskRequest } from '../../node/index.ts';
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
-import { STALLED_MS } from './store-waits.ts';
 import type { Receipt, TaskWorker } from './task-worker.ts';
 
 /** The controller's leader does a task itself when this many other nodes have failed at it. */
@@ -115,7 +114,8 @@ export class TaskDispatcher extends JobBase {
     if (node === this.node.record.name) return false;
     const owner = `check-${randomHex(client.random, 8)}`;
     const order = { folder: folder.path, task: { kind: 'check', file } as const };
-    const result = await this.#follow(node, { owner, order }, 2 * STALLED_MS);
+    // Like a merge, it waits for the node's budget for background work, however long that takes.
+    const result = await this.#follow(node, { owner, order });
     if (typeof result === 'string') this.#rest(node, result);
     return typeof result === 'object';
   }
