@@ -165,7 +165,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     test: { file: SHARED_ARCHIVES, name: 'in the order of the keys' },
     rule: 'P11',
     file: 'cluster/jobs/buckets/shared-export.ts',
-    from: 'numberText(index)',
-    to: 'numberText(0)',
+    from: 'String(index)',
+    to: 'String(0)',
   },
 ];

@@ -5,7 +5,7 @@ import type { ArchiveIndex } from '../../src/cluster/backups/index.ts';
 import { archiveFolder, Folder, filesOf, itemsFrom } from '../../src/cluster/backups/index.ts';
 import { SimStore, type WorldOptions } from '../../src/sim/index.ts';
 import { ALL_HASHES } from '../../src/state/item/index.ts';
-import { mapOf } from '../support/nodes.ts';
+import { ask, mapOf } from '../support/nodes.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 import { started } from '../support/transfers.ts';
 
@@ -111,6 +111,19 @@ describe('an archive that the nodes share', () => {
     expect([...writers.keys()]).toEqual(await dataFiles());
   });
 
+  it('shares the first round of a table with large items', async () => {
+    const store = new SimStore(12);
+    const thresholds = { backupFileBytes: 100_000 };
+    const { one, world, archived } = await started(12, { nodes: 3, store, thresholds });
+    await archived(ITEMS, 'x'.repeat(10_000));
+    await world.until(() => mapOf(world).tables[0]?.archive?.isRestorable === true);
+    const writers = new Set<string>();
+    store.onFile = (node, _, written) => void (written?.includes('/run-') && writers.add(node));
+    await one.fill('orders', ITEMS, 'y'.repeat(10_000));
+    await world.run(2_000);
+    expect(writers.size).toBeGreaterThan(1);
+  });
+
   it.each(['mount', 'answers', 'writes'] as const)(
     '[P8, P21] is not held up by a node that lacks the %s of the store',
     async (lack) => {
@@ -165,6 +178,16 @@ describe('an archive that the nodes share', () => {
     await write(1);
     await world.run(22_000);
     await expectRestorable();
+  });
+
+  it('keeps all nodes at work while the checks of its files wait for a low limit', async () => {
+    const { one, world } = await archiving(11, { thresholds: { backupFileBytes: 100_000 } });
+    await one.fill('orders', ITEMS, 'x'.repeat(10_000));
+    await world.run(1_000);
+    await ask(world, { kind: 'limit-background', bytesPerSecond: 5_000 });
+    await one.fill('orders', ITEMS, 'y'.repeat(10_000));
+    await world.run(45_000);
+    expect(one.notices).not.toContain('other nodes do the work');
   });
 
   it('[P20] gives up the times of a joined run whose file a merge finds damaged', async () => {
@@ -225,6 +248,9 @@ describe('an export that the nodes share', () => {
       expect(exporters.size).toBe(kind.includes('bucket') ? 3 : 4);
       expect([...store.mountPointOf(other).files.keys()]).toEqual([]);
       const names = [...store.plain.files.keys()].filter((key) => key.includes(dataOf(arn))).sort();
+      // Programs may rely on the form that the names have had in released builds.
+      expect(names[0]).toMatch(/\/00000000\.json\.gz$/);
+      for (const name of names) expect(name).toMatch(/\/\d{8}\.json\.gz$/);
       const manifest = textUnder(`buckets/exchange/AWSDynamoDB/${arn.slice(-23)}/manifest-files`);
       expect(manifest.match(/AWSDynamoDB[^"]+/g)?.map((key) => `buckets/exchange/${key}`)).toEqual(
         names,
@@ -234,13 +260,16 @@ describe('an export that the nodes share', () => {
     },
   );
 
-  it('[P11] fails if its folder has a data file that is not its own', async () => {
+  it.each([
+    ['63000000.json.gz', { FailureCode: 'S3ObjectChanged' }],
+    ['copies/00000000.json.gz', { ExportStatus: 'COMPLETED' }],
+  ])('[P11] fails only if a foreign file could be one of its own: %s', async (name, end) => {
     const { write, begin, ended, put, dataOf, store } = await archiving(9);
     await write(1);
     store.mood = 'slow';
     const arn = await begin('Export', EXPORT);
-    await put(`${dataOf(arn)}00000063-00000000.json.gz`, 'from another cut');
+    await put(dataOf(arn) + name, 'from another writer');
     store.mood = 'well';
-    expect(await ended(arn)).toMatchObject({ FailureCode: 'S3ObjectChanged' });
+    expect(await ended(arn)).toMatchObject(end);
   });
 });

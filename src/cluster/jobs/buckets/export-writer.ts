@@ -44,7 +44,8 @@ export interface ExportState {
 /** The uncompressed size of a data file, as a multiple of the file size of the backup store. It is in memory until it is complete. */
 export const FILES_IN_ONE = 8;
 const MARK = '_started';
-const DATA_FILE = /\/(\d{8}-)?\d{8}\.(json|ion)\.gz$/;
+const NAME_DIGITS = 8;
+const DATA_FILE = /^\d{8}\.(json|ion)\.gz$/;
 
 /** The items of an export in the archive. Undefined: the archive has not reached its time yet. */
 export async function sourceOfExport(
@@ -87,7 +88,7 @@ export interface ExportTarget {
 /** The files of a range of hashes, which one node writes at a time. */
 interface Writing {
   readonly range: HashRange;
-  /** The beginning of their names, which their numbers follow. */
+  /** The first digits of their names. The other digits count the files. */
   readonly namePrefix: string;
   /** The last checkpoint, and the counts that belong to it. */
   readonly state: ExportState | undefined;
@@ -116,10 +117,6 @@ export async function writeExport(
     save: (next, progress) => task.checkpoint(next, progress),
   });
   await finishExport(task, target, written);
-}
-
-export function numberText(number: number): string {
-  return String(number).padStart(8, '0');
 }
 
 /**
@@ -157,7 +154,8 @@ export async function writeFiles(
     };
     const { bytes: content, ...sums } = await task.formats.dataFile(items(), format);
     const files: ExportState['files'] = state?.files ?? [];
-    const name = `${namePrefix}${numberText(files.length)}.${format === 'ion' ? 'ion' : 'json'}.gz`;
+    const number = String(files.length).padStart(NAME_DIGITS - namePrefix.length, '0');
+    const name = `${namePrefix}${number}.${format === 'ion' ? 'ion' : 'json'}.gz`;
     await put(task, target, `data/${name}`, content);
     const dataFileS3Key = `${target.folder}data/${name}`;
     state = {
@@ -179,7 +177,8 @@ export async function finishExport(
   { files, time }: Pick<ExportState, 'files' | 'time'>,
 ): Promise<void> {
   const { plan, bucket, folder } = target;
-  const listed = await bucket.objects(`${folder}data/`, 2 * files.length + 1);
+  const data = `${folder}data/`;
+  const listed = await bucket.objects(data, 2 * files.length + 1);
   await target.checkMount();
   const sizes = new Map(listed.map(({ key, bytes }) => [key, bytes]));
   const lost = files.find(({ dataFileS3Key, bytes }) => sizes.get(dataFileS3Key) !== bytes);
@@ -190,7 +189,7 @@ export async function finishExport(
     );
   // A cluster that was set back to an older map may have cut the export in another way. An import of the folder would read both.
   const own = new Set(files.map(({ dataFileS3Key }) => dataFileS3Key));
-  const other = listed.find(({ key }) => DATA_FILE.test(key) && !own.has(key));
+  const other = listed.find(({ key }) => DATA_FILE.test(key.slice(data.length)) && !own.has(key));
   if (other)
     throw new TransferError(
       'S3ObjectChanged',

@@ -8,7 +8,6 @@ import {
   type ExportState,
   FILES_IN_ONE,
   finishExport,
-  numberText,
   openExport,
   writeFiles,
 } from './export-writer.ts';
@@ -17,10 +16,11 @@ import type { ShareTask } from './share-task.ts';
 import type { TransferTask } from './transfer-task.ts';
 
 // An export that all nodes write (P11). Its hashes are cut into shares, each of which has checkpoints and files of its own. The name of a
-// file begins with the number of its share, so that the names have the order of the keys.
+// file is a number whose first digits are those of its share, so that the names have the order of the keys.
 
 /** Each share is in the map, and each of its files changes the map. */
 const SHARES_MAX = 64;
+const SHARE_DIGITS = String(SHARES_MAX - 1).length;
 
 /**
  * On the controller's leader: cuts an export into shares, and marks its folder in the bucket. Resolves with undefined if it is too small
@@ -70,7 +70,7 @@ export async function workOnExport(task: ShareTask, plan: ExportPlan): Promise<v
   const { checkpoint, counts } = task.share;
   await writeFiles(task, target, source, {
     range,
-    namePrefix: `${numberText(index)}-`,
+    namePrefix: String(index).padStart(SHARE_DIGITS, '0'),
     state: checkpoint && (await folder.getDocument<ExportState>(checkpoint)),
     counts,
     save: (state, progress) => task.saveShare(state, progress),
