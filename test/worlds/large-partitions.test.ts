@@ -1,6 +1,16 @@
 import { expect, test } from 'vitest';
 import { checkStatus, type Scan, withKey } from '../../src/server/doctor/index.ts';
-import { callApi, formedWorld, nodeOf } from '../support/world.ts';
+import { contains, hashToHex } from '../../src/state/item/index.ts';
+import { mapOf } from '../support/nodes.ts';
+import {
+  callApi,
+  createTable,
+  formedWorld,
+  keyOf,
+  nodeOf,
+  put,
+  routerOf,
+} from '../support/world.ts';
 
 test('the doctor names the partition keys of a table and an index whose shards cannot split', async () => {
   const thresholds = { splitBytes: 5_000, splitPerSecond: 1e12, mergeAfterMs: 1e12 };
@@ -66,4 +76,24 @@ test('the doctor names the partition keys of a table and an index whose shards c
   expect((await findings(async () => undefined)).at(-1)).toMatch(
     /key pk that is in the Scan segment \d+ of 1000000$/,
   );
+});
+
+test('a small neighbour stays with a large key until the shard is busy', async () => {
+  const thresholds = { splitBytes: 5_000, splitPerSecond: 5, mergeAfterMs: 1e12 };
+  const world = await formedWorld(1, { thresholds });
+  const table = await createTable(world, 'tab');
+  const shardOf = (name: string) =>
+    mapOf(world).tables[0]?.shards.find((one) => contains(one, hashToHex(keyOf(name).hash)));
+  const names = ['a', 'b', 'c', 'd', 'e', 'f'].filter((name) => shardOf(name) === shardOf('a'));
+  const [large = '', small = ''] = names.sort((a, b) => keyOf(a).hash.high - keyOf(b).hash.high);
+  const router = routerOf(world, 'n1');
+  await world.settle(put(router, table, small, 'v'));
+  await world.settle(put(router, table, large, 'x'.repeat(6_000)));
+  await world.run(10_000);
+  expect(shardOf(small)).toBe(shardOf(large));
+  for (let i = 0; i < 200; i++) {
+    await world.settle(put(router, table, small, `${i}`));
+    await world.run(50);
+  }
+  expect(shardOf(small)).not.toBe(shardOf(large));
 });

@@ -25,12 +25,13 @@ interface Due {
   /** The pause if the split fails. */
   readonly againMs: number;
   /** Set if the last search has found no bound: what it was based on, and the key that was in the way. */
-  readonly fruitless?: Basis & { readonly key: IndivisibleKey | undefined };
+  readonly fruitless?: Fruitless;
 }
 
-interface Basis {
+interface Fruitless {
   readonly bytes: number;
   readonly level: number;
+  readonly key: IndivisibleKey | undefined;
 }
 
 /**
@@ -79,7 +80,7 @@ export class ShardSplitter extends JobBase {
         if (!splitReason) continue;
         const waitMs = splitReason === 'large' ? 0 : splitWaitMs(map, id, this.context.thresholds);
         let next = before.get(id) ?? { at: now + waitMs, againMs: AGAIN_MS };
-        if (next.at > now && next.fruitless && this.#isOutdated(next.fruitless, bytes))
+        if (next.at > now && next.fruitless && this.#isOutdated(next.fruitless, group, id))
           next = { ...next, at: now, againMs: AGAIN_MS };
         this.#due.set(id, next);
         if (now < next.at || next.at >= dueAt || !canSplit(map, id, splitReason)) continue;
@@ -90,12 +91,24 @@ export class ShardSplitter extends JobBase {
     return due;
   }
 
-  /** Whether another search may find a bound, because the shard has become too large, may have got neighbours, or may now be cut within a key. */
-  #isOutdated(old: Basis, bytes: number): boolean {
+  /**
+   * Whether another search may find a bound, because the shard has become too large, may have got neighbours, has become too busy for those
+   * that it has, or may now be cut within a key.
+   */
+  #isOutdated(old: Fruitless, group: LedGroup, shard: ShardId): boolean {
     const { splitBytes } = this.context.thresholds;
+    const bytes = group.shard(shard)?.bytes ?? 0;
     if (bytes <= splitBytes) return false;
+    if (old.key && old.key.rest.items > 0 && this.#isBusy(group, shard)) return true;
     const hasChanged = Math.abs(bytes - old.bytes) >= SMALL_REST * splitBytes;
     return hasChanged || old.bytes <= splitBytes || old.level !== this.node.map.level;
+  }
+
+  /** Whether the shard could be split for its load, whatever its size. */
+  #isBusy(group: LedGroup, shard: ShardId): boolean {
+    const load = { bytes: 0, perSecond: group.perSecond(shard) };
+    const splitReason = splitReasonOf(load, this.context.thresholds);
+    return splitReason !== undefined && canSplit(this.node.map, shard, splitReason);
   }
 
   async #split(group: LedGroup, shard: ShardId): Promise<void> {
@@ -104,7 +117,9 @@ export class ShardSplitter extends JobBase {
     const { table } = findShard(map, shard) ?? {};
     const bytes = group.shard(shard)?.bytes ?? 0;
     const rule =
-      table && bytes > splitBytes ? { splitBytes, mayCutKeys: mayCutKeys(map, table) } : undefined;
+      table && bytes > splitBytes
+        ? { splitBytes, mayCutKeys: mayCutKeys(map, table), isBusy: this.#isBusy(group, shard) }
+        : undefined;
     const found = await pacedQuery(group, this.context.runner, splitPointOf(shard, rule));
     if (typeof found !== 'string') {
       // The keys of a shard do not change soon.

@@ -31,6 +31,8 @@ export interface SizeRule {
   readonly splitBytes: number;
   /** Whether the shard may be cut within a partition key, as those of global indexes may. */
   readonly mayCutKeys: boolean;
+  /** Whether it should be split for its load, too. Even a small rest is then cut off, since it may be the part that is busy. */
+  readonly isBusy?: boolean;
 }
 
 /** The items at the beginning of a shard that no bound can separate, and that are too large for a shard by themselves. */
@@ -161,7 +163,8 @@ class RestPass implements Pass {
     }
     this.#rest.items++;
     this.#rest.bytes += bytes;
-    return this.#rest.bytes < SMALL_REST * this.#rule.splitBytes ? 'more' : undefined;
+    const { splitBytes, isBusy } = this.#rule;
+    return !isBusy && this.#rest.bytes < SMALL_REST * splitBytes ? 'more' : undefined;
   }
 
   end(): IndivisibleKey | undefined {
