@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { levelFor } from '../../../src/base/levels/index.ts';
+import { hotKeysOf } from '../../../src/cluster/node/status/vitals.ts';
 import { globalIndex } from '../../../src/sim/run/items.ts';
 import {
   ControllerMachine,
@@ -114,4 +115,28 @@ test('[C13] a huge shard stays, and does not keep the other groups from being ba
   );
   expect(moved.map(({ group }) => group)).toContain(2);
   expect(moved).not.toContain(huge);
+});
+
+test('[C13] a key that is being divided stays while smaller shards can move, but not beside another one', async () => {
+  const controller = await withIndex(levelFor('divided-keys'));
+  for (const i of [1, 2, 3, 4]) split(controller, i - 1, boundAt(i));
+  const ids = controller.table(INDEX).shards.map(({ id }) => id);
+  const moved = (sizes: readonly number[]) => {
+    const weights = controller.shards.map(({ id }) => {
+      const bytes = (sizes[ids.indexOf(id)] ?? 0) * THRESHOLDS.splitBytes;
+      return [id, { bytes, perSecond: 0 }] as const;
+    });
+    const moves = rebalancingMoves(controller.machine.map, new Map(weights), THRESHOLDS);
+    return moves.map(({ shard }) => sizes[ids.indexOf(shard)] ?? 0);
+  };
+  expect(moved([0.75, 0.75, 0.75, 0.75, 10]).filter(Boolean)).toEqual([0.75, 0.75, 0.75, 0.75]);
+  expect(moved([10, 10, 10, 10, 10])).toContain(10);
+});
+
+test('a hot key that spans shards is shown with the last of them', async () => {
+  const controller = await withIndex(levelFor('divided-keys'));
+  for (const i of [1, 2]) split(controller, i - 1, boundAt(i));
+  const { id: table, shards } = controller.table(INDEX);
+  const rate = { table, hash: { high: 0, low: 1 }, perSecond: 10_000 };
+  expect(hotKeysOf(controller.machine.map, [rate])).toMatchObject([{ shard: shards[2]?.id }]);
 });

@@ -1,7 +1,12 @@
 import { firstNotBelow } from '../../../base/collections/index.ts';
 import type { KeyRate, Vitals } from '../../../base/monitor/index.ts';
-import { type ClusterMap, recordWith, type ShardId } from '../../../state/controller/index.ts';
-import { hashToHex } from '../../../state/item/index.ts';
+import {
+  type ClusterMap,
+  recordWith,
+  type ShardId,
+  type ShardRecord,
+} from '../../../state/controller/index.ts';
+import { hashOfBound, hashToHex } from '../../../state/item/index.ts';
 
 // The part of the status that comes from the monitors of the nodes.
 
@@ -53,8 +58,9 @@ export function hotKeysOf({ tables }: ClusterMap, rates: readonly KeyRate[]): re
   for (const rate of rates) {
     const hash = hashToHex(rate.hash);
     const table = recordWith(tables, rate.table);
-    const shard =
-      table?.shards[firstNotBelow(table.shards, ({ hashStart }) => hashStart <= hash) - 1];
+    // If the key spans shards, this is the last of them, which takes the writes of ascending sort keys.
+    const isReached = ({ hashStart }: ShardRecord) => hashOfBound(hashStart) <= hash;
+    const shard = table?.shards[firstNotBelow(table.shards, isReached) - 1];
     if (!table || !shard) continue;
     const name = `${table.id} ${hash}`;
     const perSecond = Math.round(rate.perSecond) + (keys.get(name)?.perSecond ?? 0);

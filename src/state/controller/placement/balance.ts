@@ -10,6 +10,8 @@ export interface WeighedShard {
   readonly weight: number;
   /** Whether the shard counts for its group, but cannot move now. */
   readonly isPinned?: boolean;
+  /** Whether it moves only if no other shard of its group can. */
+  readonly isLastResort?: boolean;
 }
 
 export interface ShardMove {
@@ -118,14 +120,19 @@ function* heaviestFirst(loads: readonly Load[]): Iterable<Load> {
   yield* loads.toSorted((a, b) => b.weight - a.weight || a.group - b.group).slice(1);
 }
 
-/** Returns the shard that leaves the smallest difference. Ties go to the first of the shards that spread their tables best. */
 function bestShard(from: Load, to: Load): WeighedShard | undefined {
+  return bestAmong(from, to, false) ?? bestAmong(from, to, true);
+}
+
+/** Returns the shard that leaves the smallest difference. Ties go to the first of the shards that spread their tables best. */
+function bestAmong(from: Load, to: Load, takesLastResorts: boolean): WeighedShard | undefined {
   const gap = from.weight - to.weight;
   let best: WeighedShard | undefined;
   let bestRest = gap;
   let bestSpread = 0;
   for (const shard of from.shards) {
     if (shard.isPinned || shard.weight * (1 + WORTH) > gap) continue;
+    if (shard.isLastResort && !takesLastResorts) continue;
     const rest = Math.abs(gap - 2 * shard.weight);
     const spread = countOf(from, shard.table) - countOf(to, shard.table);
     if (rest > bestRest) continue;

@@ -1,6 +1,7 @@
 import { supports } from '../../../base/levels/index.ts';
 import type { Command } from '../command.ts';
 import { findShard } from '../tables/catalogue.ts';
+import { mayCutKeys } from '../tables/resharding.ts';
 import { hasStream } from '../tables/streams.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { ShardThresholds } from '../thresholds.ts';
@@ -147,7 +148,7 @@ export function tablesToWeigh(
  * same or if a weight is not known. Groups that change their members or are `unmeasured` neither give nor take.
  */
 export function rebalancingMoves(
-  { nodes, groups, tables }: ClusterMap,
+  { nodes, groups, tables, level }: ClusterMap,
   weights: Weights,
   thresholds: ShardThresholds,
   unmeasured?: Weighing['unmeasured'],
@@ -166,8 +167,11 @@ export function rebalancingMoves(
   const movable = living.filter(({ shard }) => steadyHomes.has(shard.home));
   const shards = movable.map(({ table, shard }) => {
     const { id, home: group } = shard;
-    const weight = LEAST + shareOf(weights.get(id) ?? NOTHING, thresholds);
-    return { id, table: table.id, group, weight, isPinned: !isShardAtRest(shard) };
+    const measured = weights.get(id) ?? NOTHING;
+    const weight = LEAST + shareOf(measured, thresholds);
+    // A large key loses one shard after the other, and cannot do so while it moves. It would be copied again and again.
+    const isLastResort = measured.bytes > thresholds.splitBytes && mayCutKeys({ level }, table);
+    return { id, table: table.id, group, weight, isPinned: !isShardAtRest(shard), isLastResort };
   });
   const mean = shards.reduce((sum, { weight }) => sum + weight, 0) / steady.length;
   // An indivisible shard must not raise the tolerance for all other groups.
