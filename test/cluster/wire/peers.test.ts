@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { ByteReader } from '../../../src/base/bytes/index.ts';
 import { NEVER, type Network } from '../../../src/base/ports/index.ts';
+import { TICK_MS } from '../../../src/base/timing/index.ts';
 import type { Hello, Stream } from '../../../src/cluster/wire/hello.ts';
 import { Peers } from '../../../src/cluster/wire/peers.ts';
 import { nodeHost } from '../../../src/platform/system/index.ts';
@@ -24,6 +25,8 @@ class Side {
   readonly peers: Peers;
   /** The connections that others have opened. */
   readonly taken: Endpoint[] = [];
+  /** The peers at whose addresses no process has listened. */
+  readonly exited = new Set<string>();
 
   constructor(
     time: VirtualTime,
@@ -63,7 +66,10 @@ class Side {
           if (text !== 'silence') respond((writer) => writer.text(`re ${text}`));
         },
         onSilent: (peer) => this.events.push(`silent ${peer}`),
-        onDown: (peer) => this.events.push(`down ${peer}`),
+        onDown: (peer, refused) => {
+          this.events.push(`down ${peer}`);
+          if (refused) this.exited.add(peer);
+        },
       },
       hello: () => helloOf(name, place, clusterId),
       onQueued: () => clock.endOfTurn(() => this.peers.flush()),
@@ -202,6 +208,23 @@ test('[F16] a node of another cluster, at the place of one that is gone, is not 
   const answers = [a.ask('one', 'main', 'b'), a.ask('two', 'bulk', 'b')];
   await time.pass(100);
   expect(answers).toEqual([['re one'], ['re two']]);
+});
+
+test('[R10] a node that does not dial notices the exit of a process whose listener outlasts its connections', async () => {
+  const { time, network, a, b } = await pair();
+  a.process.kill();
+  network.onKilled(a.process);
+  const dying = network.on('a', time.process('a'));
+  let isKnockedAt = false;
+  const listening = dying.listen('a:7000', () => {
+    isKnockedAt = true;
+    return { onOpen: () => {}, onData: () => {}, onClose: () => {} };
+  });
+  const listener = await time.settle(listening, 1_000);
+  await time.runUntil(() => isKnockedAt, 1_000);
+  await time.settle(listener.close(), 1_000);
+  await time.pass(2 * TICK_MS);
+  expect([...b.exited]).toEqual(['a']);
 });
 
 test('[C7] a node of another build is named once, not at each try', async () => {
