@@ -174,6 +174,62 @@ test('[C16] going back to three ends a growth that has not been completed, and c
   ).toEqual(before);
 });
 
+test('[C16] going back to three also ends a growth in which a new replica was given up', () => {
+  const cluster = new Cluster('aaaaa', { groups: 1 });
+  cluster.set(5).plan();
+  const [, , , waiting, drained] = cluster.map.groups[0]?.replicas ?? [];
+  cluster.apply({ kind: 'drain-node', node: drained?.node ?? '' });
+  cluster.plan();
+  cluster.set(3).plan();
+  expect(cluster.map.groups[0]?.leaving).toEqual([drained, waiting]);
+});
+
+test.each(['replaced', 'drained'])(
+  '[C16] a drain that waits for two nodes which never return ends when these are %s',
+  (remedy) => {
+    const cluster = new Cluster('aaaaa', { groups: 1, replicas: 5 });
+    const dead = ['n1', 'n2'];
+    cluster.apply({ kind: 'drain-node', node: 'n3' });
+    // The groups do not take this step, since only two of their next four voters work.
+    cluster.plan({ down: dead, dead: [] });
+    expect(cluster.sizes).toEqual([4]);
+    for (const [i, node] of dead.entries()) {
+      if (remedy === 'drained') cluster.apply({ kind: 'drain-node', node });
+      else cluster.apply({ kind: 'add-node', node: nodeOf(6 + i, 'a') });
+      cluster.plan({ down: dead, dead });
+    }
+    const nodes = cluster.map.groups[0]?.replicas.map(({ node }) => node).sort();
+    expect(nodes).toEqual(remedy === 'drained' ? ['n4', 'n5'] : ['n4', 'n5', 'n6', 'n7']);
+  },
+);
+
+test('[C16] a group that waits for dead replicas replaces them before a second drained one', () => {
+  const cluster = new Cluster('aaaaa', { groups: 1, replicas: 5 });
+  const dead = ['n3', 'n4'];
+  for (const node of ['n1', 'n2']) cluster.apply({ kind: 'drain-node', node });
+  cluster.plan({ down: dead, dead: [] });
+  cluster.apply({ kind: 'add-node', node: nodeOf(6, 'a') });
+  expect(cluster.plan({ down: dead, dead })[0]).toMatchObject({ from: 'n3', to: 'n6' });
+});
+
+test('[C16] a growth goes on with other nodes when an old replica and both new ones are dead', () => {
+  const cluster = new Cluster('aaaaaaaa', { groups: 1 });
+  cluster.set(5).plan();
+  const nodesOf = () => cluster.map.groups[0]?.replicas.map(({ node }) => node) ?? [];
+  const dead = nodesOf().slice(2);
+  for (const _ of dead) cluster.plan({ down: dead, dead });
+  expect(nodesOf().filter((node) => !dead.includes(node))).toHaveLength(5);
+});
+
+test('[C16] a move to a node that has died ends although another replica is dead, too', () => {
+  const cluster = new Cluster('aaaaaa', { groups: 1, replicas: 5 });
+  cluster.apply({ kind: 'drain-node', node: 'n1' });
+  cluster.plan();
+  const dead = ['n2', 'n6'];
+  cluster.plan({ down: dead, dead });
+  expect(cluster.map.groups[0]?.replicas.map(({ node }) => node)).toEqual(['n3', 'n4', 'n5']);
+});
+
 test('[C16] a group that shrinks keeps the replicas that are up', () => {
   const cluster = new Cluster('aabbc', { replicas: 5 }).set(3);
   expect(cluster.plan({ down: ['n1', 'n3', 'n5'], dead: [] })).toEqual([]);

@@ -72,9 +72,10 @@ export function shrinkage(board: Board, { id, nodes }: Seats): Step | undefined 
 }
 
 /** Ends a growth that is no longer wanted, and that may be waiting for a node which is down or has no room. The newest replicas leave. */
-export function cancelledGrowth(board: Board, { id, replicas, leaving }: Seats): Step | undefined {
-  if (!board.hasChosenFactor || replicas.length <= board.factor || leaving.length > 0)
-    return undefined;
+export function cancelledGrowth(board: Board, group: Seats): Step | undefined {
+  const { id, replicas, leaving, arriving } = group;
+  const isMove = leaving.length > 0 && arriving.length < replicas.length;
+  if (!board.hasChosenFactor || replicas.length <= board.factor || isMove) return undefined;
   const nodes = replicas.toSorted((a, b) => a.replica - b.replica).map(({ node }) => node);
   const removed = nodes.splice(board.factor);
   return hasMajorityUp(board, nodes)

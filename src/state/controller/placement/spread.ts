@@ -151,10 +151,13 @@ function neededStep(board: Board, group: Seats): Step | undefined {
     if (cancelled) return cancelled;
     // The new replica is on a node that is dead or being drained. In the first case, the change would never end. In the second
     // case, the replica may never have been added.
-    const lost = arriving.find((name) => !board.isTaker(name));
+    const dead = board.hasChosenFactor ? arriving.find((name) => !lives(name)) : undefined;
+    const lost = dead ?? arriving.find((name) => !board.isTaker(name));
     if (lost === undefined) return redirectStep(board, group);
     const others = [...nodes.filter((name) => name !== lost), ...leaving];
-    const step = others.filter(lives).length >= quorum ? replace(lost) : undefined;
+    // A group that grows may still have only three voters, of which two are enough.
+    const needed = board.hasChosenFactor && arriving.length > 1 ? Math.min(quorum, 2) : quorum;
+    const step = others.filter(lives).length >= needed ? replace(lost) : undefined;
     // If no node can replace the replica, it is dropped, provided that the others can continue without it.
     const canGoOn = nodes.every((name) => name === lost || board.isUp(name));
     return (
@@ -181,14 +184,18 @@ function neededStep(board: Board, group: Seats): Step | undefined {
   return to === undefined ? undefined : { kind: 'add', group: id, to };
 }
 
-/** A change of a large group would never end with a new replica on a dead node. Without the dead ones it survives as many failures. */
+/**
+ * A change of a large group would never end with a new replica on a dead node. Without the dead ones it survives as many failures. It goes
+ * below three replicas only if the operator has drained them, and there are no hosts for more.
+ */
 function withoutDead(board: Board, { id, nodes, arriving }: Seats): Step | undefined {
-  const removed = arriving.filter((name) => board.isDead(name));
+  if (!board.hasChosenFactor || !arriving.some((name) => board.isDead(name))) return undefined;
+  const removed = nodes.filter((name) => board.isDead(name));
   const kept = nodes.filter((name) => !removed.includes(name));
-  const canGoOn = kept.length >= REPLICAS && kept.every((name) => board.isUp(name));
-  return board.hasChosenFactor && removed.length > 0 && canGoOn
-    ? { kind: 'resize', group: id, added: [], removed }
-    : undefined;
+  const areDrained = removed.every((name) => board.isDraining(name));
+  const fewest = areDrained ? Math.max(1, Math.min(REPLICAS, board.hosts)) : REPLICAS;
+  const canGoOn = kept.length >= fewest && kept.every((name) => board.isUp(name));
+  return canGoOn ? { kind: 'resize', group: id, added: [], removed } : undefined;
 }
 
 /**

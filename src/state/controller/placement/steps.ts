@@ -129,7 +129,10 @@ function taken(state: ControllerState, step: Step): Change {
     case 'add':
       return replaced(state, group, undefined, step.to);
     case 'take-away':
-      return replaced(state, group, step.from, undefined);
+      // Like any group that shrinks, a large one waits until most of those that stay work.
+      return map.replicationFactor !== undefined && group.replicas.length > REPLICAS
+        ? resized(state, group, { added: [], removed: [step.from] })
+        : replaced(state, group, step.from, undefined);
     case 'resize':
       return resized(state, group, step);
     case 'prefer': {
@@ -157,7 +160,7 @@ function taken(state: ControllerState, step: Step): Change {
 function resized(
   state: ControllerState,
   group: GroupRecord,
-  { added, removed }: Step & { readonly kind: 'resize' },
+  { added, removed }: Pick<Step & { readonly kind: 'resize' }, 'added' | 'removed'>,
 ): Change {
   const { map, nextReplica } = state;
   const made = added.map((name, i) => replicaOn(nodeOf(map, name), nextReplica + i));
