@@ -37,6 +37,7 @@ export function watchMap(
   connected: () => readonly NodeName[],
 ): void {
   let turn = 0;
+  let emptySince: number | undefined;
   const ask = async () => {
     if (stopped()) return;
     const { replicas } = node;
@@ -48,7 +49,11 @@ export function watchMap(
     const at = isForAll ? Math.floor(turn / ASKS_OF_A_ROUND) : turn;
     const other = others[at % others.length];
     const isLed = controller && replicas.nodeOf(CONTROLLER_GROUP, controller.replica.leader);
-    if (!isLed && other !== undefined) {
+    // A new replica usually gets its snapshot at once, but it may have to wait for those of large groups.
+    const isEmpty = controller?.replica.raft.config.incoming.length === 0;
+    emptySince = isEmpty ? (emptySince ?? clock.monotonic()) : undefined;
+    const isWaiting = emptySince !== undefined && clock.monotonic() - emptySince >= TIMEOUT_MS;
+    if ((!isLed || isWaiting) && other !== undefined) {
       const request = { kind: 'watch', after: node.map.number } as const;
       const reply = await node.askController(other, request, TIMEOUT_MS);
       if (reply.kind === 'map') {
