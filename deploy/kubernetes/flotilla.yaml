@@ -61,7 +61,7 @@ metadata:
   name: flotilla
   namespace: flotilla
 spec:
-  # A group has three replicas, however many nodes there are.
+  # A group has three replicas, however many nodes there are. With five, the second loss is kept for a failure.
   maxUnavailable: 1
   selector:
     matchLabels:

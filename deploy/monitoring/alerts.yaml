@@ -15,8 +15,12 @@ groups:
             Start it, mend the network, or replace the node. `flotilla doctor` says whether another one may stop.
 
       - alert: FlotillaNoHostToSpare
-        # With three replicas, the rule above says the same.
-        expr: max by (job) (flotilla_hosts_to_spare) == 0 and max by (job) (flotilla_replication_factor) > 3
+        # With three replicas, the rule above says the same. Only leaders know who is behind, and a node that is cut
+        # off knows nothing.
+        expr: >-
+          min by (job) (
+            flotilla_hosts_to_spare and on (job, instance) min by (job, instance) (flotilla_group_majority_up) == 1
+          ) == 0 and max by (job) (flotilla_replication_factor) > 3
         for: 1m
         labels:
           severity: critical

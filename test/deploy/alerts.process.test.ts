@@ -116,12 +116,14 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
 
   test('say when five replicas have no host to spare', async () => {
     const { world, recording, pass } = await watchedWorld({ nodes: 5, replicas: 5 });
-    world.powerOff('n5');
+    // This node sees no host to spare, since it reaches none.
+    world.isolate('n5');
     await pass(2);
-    recording.expectAlerts('MemberDown n5');
+    recording.expectAlerts('MemberDown n5', 'NoLeader n5');
     world.powerOff('n4');
     await pass(2);
-    recording.expectAlerts('MemberDown n5', 'MemberDown n4', 'NoHostToSpare');
+    const ofFirst = ['MemberDown n5', 'NoLeader n5', 'NodeUnfit n5'];
+    recording.expectAlerts(...ofFirst, 'MemberDown n4', 'NoHostToSpare');
   });
 
   test('blame only the node that is cut off, and notice when all nodes are gone', async () => {

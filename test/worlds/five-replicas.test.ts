@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { PROBATION_MS } from '../../src/base/timing/index.ts';
 import { clusterRefusal } from '../../src/cluster/node/compaction/plan.ts';
+import { toleranceOf } from '../../src/cluster/node/portable.ts';
 import { replicasInLane } from '../../src/cluster/router/read-lanes.ts';
 import { checkStatus } from '../../src/server/doctor/index.ts';
 import { nodeMetrics } from '../../src/server/http/index.ts';
@@ -102,6 +104,32 @@ test('[O8] the doctor, the metric and a compaction agree on what else may stop',
   await expectSpare(0, 'no further host');
 });
 
+test('[O8] the metric counts a full disk, but no new replica that is far behind', async () => {
+  const limits = { memtableBytes: 64 * 1024, diskReserveBytes: 256 * 1024 };
+  const { world, table } = await fiveHosts(8, { replicas: 3, groups: 1, limits });
+  const expectSpare = async (hosts: number, ms: number) => {
+    await writeAll(world, table, 'n1', 'v');
+    await world.run(ms);
+    expect(toleranceOf(await statusOf(world, 'n1')).hosts).toBe(hosts);
+    const views = await Promise.all(NAMES.map((name) => hostsToSpare(world, name)));
+    expect(Math.min(...views)).toBe(hosts);
+  };
+  const large = 'x'.repeat(20_000);
+  await writeAll(world, table, 'n1', large);
+  await ask(world, { kind: 'limit-background', bytesPerSecond: 1 });
+  await ask(world, { kind: 'set-replicas', replicas: 5 });
+  await expectSpare(1, PROBATION_MS + 5_000);
+  expect(mapOf(world).groups.some(({ changing }) => changing)).toBe(true);
+  // The nodes that wait for their replicas of the controller must hear of this, too.
+  await ask(world, { kind: 'limit-background', bytesPerSecond: null });
+  await untilPlaced(world);
+  await expectSpare(2, 3_000);
+  const { engine } = world.machine('n5');
+  engine.capacityBytes = engine.bytes;
+  await writeAll(world, table, 'n1', large);
+  await expectSpare(1, 3_000);
+});
+
 test('[C10] without three of five hosts writes fail, and the cluster goes on after nodes forget', async () => {
   const { world, table } = await fiveHosts(3);
   await writeAll(world, table, 'n1', 'kept');
@@ -151,27 +179,36 @@ test('[C16] distant zones change to five and back under writes that never pause,
   expect(world.failures).toEqual([]);
 });
 
-test('[C16] a group does not shrink while two of the three that are to stay are cut off', async () => {
-  const { world, table } = await fiveHosts(5, { groups: 5, replaceAfterMs: 4_000 });
-  await ask(world, { kind: 'set-replicas', replicas: 3 });
-  await world.until(() => mapOf(world).groups.some(({ changing }) => changing));
-  const controller = world.leader(0)?.name as string;
-  const { replicas = [] } =
-    mapOf(world).groups.find(
-      ({ id, replicas: own }) => id > 0 && !own.slice(1).some(({ node }) => node === controller),
-    ) ?? {};
-  const gone = replicas.slice(1).map(({ node }) => node);
-  expect(gone).toHaveLength(2);
-  for (const name of gone) world.isolate(name);
-  await world.run(2_000);
-  await writeAll(world, table, controller, 'served');
-  await world.until(() =>
-    mapOf(world).groups.every(
-      (group) => !group.changing && group.replicas.every(({ node }) => !gone.includes(node)),
-    ),
-  );
-  await expectAll(world, table, controller, 'served');
-});
+// With 70 ms each way, the entry that has the plan takes more than a tick to be committed.
+test.each([0, 70])(
+  '[C16] a group does not shrink while two of the three that are to stay are cut off, with %i ms between zones',
+  async (zoneLatencyMs) => {
+    const { world, table } = await fiveHosts(5, {
+      groups: 5,
+      replaceAfterMs: 4_000,
+      zones: NAMES,
+      zoneLatencyMs,
+    });
+    await ask(world, { kind: 'set-replicas', replicas: 3 });
+    await world.until(() => mapOf(world).groups.some(({ changing }) => changing));
+    const controller = world.leader(0)?.name as string;
+    const { replicas = [] } =
+      mapOf(world).groups.find(
+        ({ id, replicas: own }) => id > 0 && !own.slice(1).some(({ node }) => node === controller),
+      ) ?? {};
+    const gone = replicas.slice(1).map(({ node }) => node);
+    expect(gone).toHaveLength(2);
+    for (const name of gone) world.isolate(name);
+    await world.run(2_000);
+    await writeAll(world, table, controller, 'served');
+    await world.until(() =>
+      mapOf(world).groups.every(
+        (group) => !group.changing && group.replicas.every(({ node }) => !gone.includes(node)),
+      ),
+    );
+    await expectAll(world, table, controller, 'served');
+  },
+);
 
 test('[C16] each of five replicas serves one lane', async () => {
   const { world } = await fiveHosts(6, { nodes: 7, groups: 7 });

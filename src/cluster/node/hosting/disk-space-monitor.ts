@@ -68,6 +68,12 @@ export class DiskSpaceMonitor {
     return this.#options.states.isDiskFull || this.#options.log.isFull;
   }
 
+  /** Whether the disk of this node or of a peer is full. */
+  isFullOn(name: NodeName): boolean {
+    const { node, peers } = this.#options;
+    return name === node.identity.name ? this.isFull : peers.diskState(name) === 'full';
+  }
+
   /** The free space that writes may still use, in bytes. */
   get spareBytes(): number {
     return this.#options.states.reserve.spareBytes;
@@ -166,8 +172,7 @@ export class DiskSpaceMonitor {
     const { node, replicas, peers } = this.#options;
     const self = node.identity.name;
     const nodes = replicas.members(group).flatMap((id) => replicas.nodeOf(group, id) ?? []);
-    const isFull = (name: NodeName) =>
-      name === self ? this.isFull : peers.diskState(name) === 'full';
+    const isFull = (name: NodeName) => this.isFullOn(name);
     const withRoom = nodes.filter((name) => !isFull(name) && (name === self || peers.isUp(name)));
     return 2 * withRoom.length > nodes.length ? undefined : nodes.find(isFull);
   }

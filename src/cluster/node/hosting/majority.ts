@@ -1,11 +1,19 @@
 import { PROBATION_MS } from '../../../base/timing/index.ts';
+import { findVoter, type ReplicaId } from '../../../raft/index.ts';
 import { type GroupRecord, holdersOf, type NodeName } from '../../../state/controller/index.ts';
+import type { Replica } from '../../group/index.ts';
 import { spareVoters } from '../status/tolerance.ts';
+import type { DiskSpaceMonitor } from './disk-space-monitor.ts';
 import type { Replicas } from './replicas.ts';
 
 interface Viewer {
   readonly self: NodeName;
   readonly replicas: Replicas;
+}
+
+interface Witness extends Viewer {
+  readonly diskSpace: Pick<DiskSpaceMonitor, 'isFullOn'>;
+  readonly lostDirectory: string | undefined;
 }
 
 type Reaches = (node: NodeName) => boolean;
@@ -25,29 +33,39 @@ export function reachesMajority(
 }
 
 /**
- * How many further hosts these groups can lose, as far as the node `self` knows without asking others (O8). Only a leader knows which
- * replicas are in quarantine or far behind.
+ * How many further hosts these groups can lose, as far as the node `self` knows without asking others. Only a leader knows which voters
+ * are in quarantine or far behind, so that the doctor's number is the lowest one of all nodes (O8).
  */
 export function hostsToSpare(
-  { self, replicas }: Viewer,
+  { self, replicas, diskSpace, lostDirectory }: Witness,
   groups: readonly GroupRecord[],
   reaches: Reaches,
 ): number {
+  const stopped = new Set(replicas.broken.map(({ replica }) => replica.group));
   let hosts = Number.POSITIVE_INFINITY;
   for (const group of groups) {
     const replica = replicas.get(group.id);
-    const unable = replica?.isLeader
-      ? [
-          ...replica.status.followers.filter(({ quarantine }) => quarantine > 0),
-          ...replica.behind.filter(({ ms }) => ms >= PROBATION_MS),
-        ].map(({ id }) => replicas.nodeOf(group.id, id))
-      : [];
-    if (replica && replica.raft.quarantine > 0) unable.push(self);
-    const works = (node: NodeName) => reaches(node) && !unable.includes(node);
+    const unable = (replica ? unableVoters(replica) : []).map((id) =>
+      replicas.nodeOf(group.id, id),
+    );
+    if (lostDirectory !== undefined || stopped.has(group.id)) unable.push(self);
+    const works = (node: NodeName) =>
+      reaches(node) && !diskSpace.isFullOn(node) && !unable.includes(node);
     const planned = spareVoters(group.replicas, ({ node }) => works(node));
     hosts = Math.min(hosts, planned, spareInConfig(replicas, group, works) ?? planned);
   }
   return Math.max(0, hosts);
+}
+
+/** The voters that the replica knows to be in quarantine or far behind. A learner is behind for as long as it gets its copy. */
+function unableVoters(replica: Replica): readonly ReplicaId[] {
+  const { quarantine, config } = replica.raft;
+  const behind = replica.isLeader ? replica.behind.filter(({ ms }) => ms >= PROBATION_MS) : [];
+  return [
+    ...(quarantine > 0 ? [replica.id] : []),
+    ...replica.quarantined,
+    ...behind.map(({ id }) => id),
+  ].filter((id) => findVoter(config, id));
 }
 
 /** Undefined if the node has no replica that knows the voters. */

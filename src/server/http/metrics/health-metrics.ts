@@ -61,8 +61,6 @@ function clusterMetrics(node: Node, watched: Watched): readonly Metric[] {
     labels: { group: `${group}` },
     value: term,
   }));
-  const seesAll =
-    watched.groups.length > 0 && watched.groups.length === replicas.roster.groups.length;
   return [
     gauge(
       'flotilla_peer_up',
@@ -81,8 +79,10 @@ function clusterMetrics(node: Node, watched: Watched): readonly Metric[] {
     ),
     gauge(
       'flotilla_hosts_to_spare',
-      'How many further hosts the cluster can lose, as this node sees it. Among more than 64 nodes, only those of the controller report it.',
-      seesAll ? hostsToSpare(node, watched.groups, (name) => reaches(node, name)) : [],
+      'How many further hosts the cluster can lose, as this node sees it. The minimum over the nodes that are not cut off is what the doctor says.',
+      watched.groups.length > 0
+        ? hostsToSpare(node, watched.groups, (name) => reaches(node, name))
+        : [],
     ),
     gauge(
       'flotilla_group_term',
