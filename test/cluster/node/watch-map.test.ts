@@ -5,7 +5,11 @@ import { nodes } from '../../state/controller/support.ts';
 import { mapOf } from '../router/fake-cluster.ts';
 
 /** Whom a node asks whose replica of the controller is led by replica `leader`, of which it knows the node or not. */
-async function asked(leader: number, leaderNode: string | undefined): Promise<string[]> {
+async function asked(
+  leader: number,
+  leaderNode: string | undefined,
+  incoming = [{ id: leader }],
+): Promise<string[]> {
   const names: string[] = [];
   let waits: (() => void) | undefined;
   const first = nodes(3);
@@ -21,7 +25,7 @@ async function asked(leader: number, leaderNode: string | undefined): Promise<st
     map: mapOf(1, []),
     replicas: {
       roster,
-      controller: { replica: { leader } },
+      controller: { replica: { leader, raft: { config: { incoming } } } },
       nodeOf: () => leaderNode,
     },
     learnMap: () => {},
@@ -30,7 +34,9 @@ async function asked(leader: number, leaderNode: string | undefined): Promise<st
       return Promise.resolve({ kind: 'unavailable' });
     },
   };
+  let now = 0;
   const clock = {
+    monotonic: () => now,
     after: (_: number, run: () => void) => {
       waits = run;
     },
@@ -43,8 +49,10 @@ async function asked(leader: number, leaderNode: string | undefined): Promise<st
   );
   for (let i = 0; i < 10; i++) {
     await Promise.resolve();
-    waits?.();
+    now += 1_000;
+    const run = waits;
     waits = undefined;
+    run?.();
   }
   return names;
 }
@@ -55,4 +63,8 @@ test('[C6] [G13] a node asks others for the map unless it is led by a leader tha
   expect(await asked(7, 'n2')).toEqual([]);
   expect(await asked(0, undefined)).toEqual(['n2', 'n3']);
   expect(await asked(7, undefined)).toEqual(['n2', 'n3']);
+});
+
+test('[C6] a node asks others for the map while its new replica of the controller waits for a snapshot', async () => {
+  expect(await asked(7, 'n2', [])).toEqual(['n2', 'n3']);
 });
