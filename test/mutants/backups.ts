@@ -134,7 +134,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     rule: 'P21',
     file: 'cluster/jobs/backups/task-dispatcher.ts',
     from: '      if (!isBackupFailure(error)) throw error;\n',
-    to: '      if (!isBackupFailure(error)) throw error;\n      const none = { positions: [], lostUpTo: 0, isCutShort: false, records: 0, bytes: 0 };\n      if (owner) return { pieces: [], drained: { ...none, silent: undefined } };\n',
+    to: '      if (!isBackupFailure(error)) throw error;\n      const none = { positions: [], lostUpTo: 0, isCutShort: false, records: 0, bytes: 0 };\n      if (node) return { pieces: [], drained: { ...none, silent: undefined } };\n',
   },
   {
     name: 'shared archive: each node writes a run of its own',

@@ -127,13 +127,15 @@ describe('an archive that the nodes share', () => {
   it.each(['mount', 'answers', 'writes'] as const)(
     '[P8, P21] is not held up by a node that lacks the %s of the store',
     async (lack) => {
-      const { one, world, store, write, other, lagMs, expectRestorable } = await archiving(3);
+      const steps = await archiving(3);
+      const { one, world, store, write, other, lagMs, expectRestorable } = steps;
       if (lack === 'mount') store.unmounted.store.add(other);
       else store.lacks.set(other, lack);
       await write(3);
       await world.run(6_000);
       expect(await lagMs()).toBeLessThan(2_000);
       expect(one.notices).toContain(`other nodes do the work of ${other} for the archive`);
+      expect(world.machine(steps.leader).notices.join('\n')).not.toContain('has failed');
       store.unmounted.store.clear();
       store.lacks.clear();
       await expectRestorable();
