@@ -207,10 +207,21 @@ export function forgetLeader(core: Core, role: FollowerRole): void {
 
 /** Another follower is gone, too, so that a failover does not wait for its turn. */
 export function skipTurnOf(core: Core, id: ReplicaId): void {
+  if (core.role.name === 'follower' && core.leader === 0 && core.vote === id)
+    loseCandidate(core, id);
   const { failover } = core;
   if (!failover?.ahead.includes(id)) return;
   failover.ahead = failover.ahead.filter((other) => other !== id);
   if (core.role.name === 'follower') core.electionTimeout -= turnTicks(core);
+}
+
+/** The candidate that has this replica's vote is gone, like a leader. Further reports never put the campaign off. */
+function loseCandidate(core: Core, id: ReplicaId): void {
+  const ahead = candidatesAhead(core, id);
+  const ticks = 1 + turnTicks(core) * ahead.length;
+  if (ticks >= core.electionTimeout - core.electionElapsed) return;
+  core.failover = { ticks: core.options.electionTicks, ahead };
+  campaignIn(core, ticks);
 }
 
 /** A follower that is waiting for its turn gives a candidate time to win, or campaigns at once if the candidate's log is too short. */

@@ -379,6 +379,23 @@ describe('thesis §9.6 and §4.2.3: pre-votes and stickiness', () => {
     },
   );
 
+  test('[R10] three of five do not wait for a candidate that has their votes and is gone', () => {
+    const cluster = new Cluster({ ...services, config: configOf([1, 2, 3, 4, 5]) });
+    cluster.lead(1).raft.transferLeader(2);
+    const rest = [3, 4, 5].map((id) => cluster.replica(id).raft);
+    for (let step = 0; step < 10 && rest.some(({ term }) => term < 2); step++) {
+      for (const id of [1, 2]) cluster.replica(id).settle((other) => cluster.replica(other));
+      cluster.deliver();
+    }
+    for (const id of [1, 2]) cluster.replica(id).crash();
+    expect(rest.map(({ term, leader }) => [term, leader])).toEqual(rest.map(() => [2, 0]));
+    for (let tick = 0; tick < 5; tick++) {
+      for (const raft of rest) for (const id of [2, 1]) raft.reportUnreachable(id, true);
+      cluster.pass(1);
+    }
+    expect(rest.filter(({ role }) => role === 'leader')).toHaveLength(1);
+  });
+
   test('[R7] a message under another incarnation, or the answer of a stranger, is dropped', () => {
     const replica = single(services);
     replica.raft.step({ ...heartbeat(2, 7), incarnation: 'another' });
