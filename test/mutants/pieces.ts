@@ -10,7 +10,7 @@ const file = 'test/worlds/map-pieces.test.ts';
 export const PIECE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a delta leaves out the pieces that are gone',
-    rule: 'C15',
+    rule: 'C17',
     file: 'state/controller/maps/recent-maps.ts',
     from: 'lists.push([name, [...changed.map(keyOfPiece), ...gone]]);',
     to: 'lists.push([name, [...changed.map(keyOfPiece), ...gone.slice(0, 0)]]);',
@@ -18,7 +18,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a page stays when the piece that began it is gone',
-    rule: 'C15',
+    rule: 'C17',
     file: 'state/controller/maps/stored-pages.ts',
     from: '[...pagesAt(before, keys), ...pagesAt(after, keys)]',
     to: '[...pagesAt(before, []), ...pagesAt(after, keys)]',
@@ -26,7 +26,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a record that was stored whole loses its unchanged pieces when it is converted',
-    rule: 'C15',
+    rule: 'C17',
     file: 'state/controller/maps/stored-map.ts',
     from: 'whole.delete(id) ? undefined : recordWith(old, id);',
     to: 'recordWith(old, id);',
@@ -34,7 +34,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a copy that an older level has begun loses its parts',
-    rule: 'C15',
+    rule: 'C17',
     file: 'state/controller/backups/copied-parts.ts',
     from: '?? []) : copy.parts;',
     to: '?? []) : [];',
@@ -50,7 +50,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a revoked key waits for a gathered map',
-    rule: 'C15',
+    rule: 'C17',
     file: 'cluster/node/controller/map-watchers.ts',
     from: 'before.keys !== after.keys ||',
     to: '',
@@ -58,7 +58,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the last map of a burst is never sent',
-    rule: 'C15',
+    rule: 'C17',
     file: 'cluster/node/controller/map-watchers.ts',
     from: 'else if (!this.#isScheduled) {',
     to: 'else if (this.#isScheduled) {',
@@ -66,7 +66,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a long delta is forgotten when its request has timed out',
-    rule: 'C15',
+    rule: 'C17',
     file: 'cluster/node/controller/controller-requests.ts',
     from: 'const known = this.#fetched ?? map();',
     to: 'const known = map();',
@@ -90,7 +90,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the review of a wide table ends after its first turn',
-    rule: 'C15',
+    rule: 'C17',
     file: 'cluster/jobs/shards/shard-reconciler.ts',
     from: 'if (!next) {',
     to: 'if (!next || from === FIRST_HASH) {',

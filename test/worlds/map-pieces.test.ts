@@ -40,7 +40,7 @@ async function wideTable(world: World, shards: number): Promise<Table> {
   return tableOn(world, 'n5', 'wide') as Table;
 }
 
-test('[C15] the reports of 500 new shards make few maps, of which a watcher gets fewer still', async () => {
+test('[C17] the reports of 500 new shards make few maps, of which a watcher gets fewer still', async () => {
   const world = await fiveNodes();
   const before = mapOf(world).number;
   const watched = new Set<number>();
@@ -52,7 +52,7 @@ test('[C15] the reports of 500 new shards make few maps, of which a watcher gets
   expect(watched.size).toBeLessThan(maps / 2);
 });
 
-test('[C15] a change of a whole table reaches all 600 shards of a group in less than a round', async () => {
+test('[C17] a change of a whole table reaches all 600 shards of a group in less than a round', async () => {
   const world = await fiveNodes([], { groups: 1 });
   const { id } = await wideTable(world, 600);
   const TimeToLiveSpecification = { AttributeName: 'until', Enabled: true };
@@ -66,7 +66,7 @@ describe('while maps are gathered for half a second', () => {
   const SOON_MS = 50;
   const key = { name: 'k', policy: '{}', rate: undefined, secrets: [], rotatedAt: 1 };
 
-  test('[C15] a lone change, a new table and a revoked key reach a watcher at once', async () => {
+  test('[C17] a lone change, a new table and a revoked key reach a watcher at once', async () => {
     const world = await fiveNodes(['controller: maps are gathered']);
     const { shards } = await wideTable(world, 4);
     const watched = () => nodeOf(world, 'n5').map;
@@ -92,7 +92,7 @@ describe('while maps are gathered for half a second', () => {
   });
 });
 
-test('[C15] a node fetches a map whose messages take longer than any request may, while the map changes', async () => {
+test('[C17] a node fetches a map whose messages take longer than any request may, while the map changes', async () => {
   const world = await fiveNodes(['controller: small messages']);
   const table = await wideTable(world, 300);
   await world.settle(put(routerOf(world, 'n1'), table, 'k', 'v'));
@@ -122,7 +122,7 @@ describe('a large roster', () => {
     return world;
   }
 
-  test('[C6] [C15] is written as its changes, and opens the new replicas without the controller', async () => {
+  test('[C6] [C17] is written as its changes, and opens the new replicas without the controller', async () => {
     const world = await withChanges();
     const { disk } = world.machine('n5');
     expect(Buffer.from(disk.content('replicas')).toString()).not.toContain('"id":8');
@@ -133,7 +133,7 @@ describe('a large roster', () => {
     expect(nodeOf(world, 'n5').replicas.get(8)).toBeDefined();
   });
 
-  test('[C6] [C15] is not written for a group on other nodes', async () => {
+  test('[C6] [C17] is not written for a group on other nodes', async () => {
     const world = await withChanges();
     const stored = () =>
       ['replicas', 'replicas.changes'].map((file) => world.machine('n5').disk.content(file));

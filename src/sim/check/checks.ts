@@ -43,7 +43,7 @@ export interface CheckOptions {
  *
  * - After each event: Raft's promises in every group (R1, R2, G2), and the limits for uncommitted entries (R5) and for a turn (E9).
  * - Every second: replicas that have applied the same entries have the same state (S3), sleeping replicas wake up (G19),
- *   deposed leaders step down (G8), no host has two voters of a group (C14), and nodes have the maps that the controller made (C15).
+ *   deposed leaders step down (G8), no host has two voters of a group (C14), and nodes have the maps that the controller made (C17).
  * - When entries are applied: each shard belongs to one group (C2) and knows its indexes (K4), and the controller's maps
  *   are valid (C5, C6, G15).
  */

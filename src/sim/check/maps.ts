@@ -22,7 +22,7 @@ const RECORDS_PER_INTERVAL = 1_000;
 /**
  * Checks the maps of the controller:
  *
- * - All its replicas have the same map under the same number (S3), and so do the nodes that get it in pieces (C15).
+ * - All its replicas have the same map under the same number (S3), and so do the nodes that get it in pieces (C17).
  * - Groups change one replica at a time (G15), or grow by two towards five (C16), on nodes that exist (C5), and replica ids are never used twice (C6).
  * - No host is to have two replicas of a group (C14).
  * - The shards of a table include every hash exactly once, and are on groups that exist (C5).

@@ -17,7 +17,7 @@ import { lookupOf } from './tables/table-lookup.ts';
 import type { ClusterMap, ShardId, Table, TableId } from './types.ts';
 
 // Every shard, group or node sends certain commands, so that thousands may arrive at once. These are **reports**. The controller's leader
-// gathers those of one kind into a batch, which costs about as much as one of them, and makes one map (C15).
+// gathers those of one kind into a batch, which costs about as much as one of them, and makes one map (C17).
 
 interface ReportKind<Of extends ControllerCommand['kind']> {
   /** The reports of a batch that have the same subject are decided together. Without this, each is decided alone. */

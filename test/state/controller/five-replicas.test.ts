@@ -256,7 +256,7 @@ test('[C16] a group that was given more replicas by hand keeps them until a numb
   expect(cluster.sizes).toEqual([3]);
 });
 
-test('[C15] a plan searches for no more targets than it has steps, however many groups wait', () => {
+test('[C17] a plan searches for no more targets than it has steps, however many groups wait', () => {
   const target = vi.spyOn(Board.prototype, 'target');
   try {
     const cluster = new Cluster('abc'.repeat(100), { groups: 3_000 }).set(5);

@@ -46,7 +46,7 @@ test('[I12] [V3] a long bound is refused below its level, without being shown', 
   expect(JSON.stringify(split(controller, 1, boundAt(0)))).not.toMatch(/\w{17}/);
 });
 
-test('[I12] [C15] long bounds survive pages, deltas, a recovery and merges', async () => {
+test('[I12] [C17] long bounds survive pages, deltas, a recovery and merges', async () => {
   const controller = await withIndex(levelFor('divided-keys'));
   const { machine } = controller;
   const first = machine.map;

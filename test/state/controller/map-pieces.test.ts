@@ -72,7 +72,7 @@ function keysIn({ state }: TestController, space: number): string[] {
 }
 
 test.each(seeds(8))(
-  '[C15] batches, pages and deltas give the maps of single commands and whole records, seed %i',
+  '[C17] batches, pages and deltas give the maps of single commands and whole records, seed %i',
   async (seed) => {
     const random = new SimRandom(seed, 'pieces');
     const [reference, controller] = [await formed(4), await formed(4)];
@@ -170,7 +170,7 @@ describe('a table with a stream and an archive', () => {
     return bytes;
   }
 
-  test('[C15] costs about as many bytes for a split with 16 384 shards as with 256', async () => {
+  test('[C17] costs about as many bytes for a split with 16 384 shards as with 256', async () => {
     const [narrow, wide] = [await bytesOfSplits(256), await bytesOfSplits(16_384)];
     expect(wide.sent).toBeLessThan(1.1 * narrow.sent);
     expect(wide.stored).toBeLessThan(2 * narrow.stored);

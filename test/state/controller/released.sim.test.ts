@@ -14,7 +14,7 @@ import { nodes } from './support.ts';
 import { nextCommands } from './wide-history.ts';
 
 test.each(seeds(8))(
-  '[V3] [C15] the controller of the last release and the present one store and return the same at its level, seed %i',
+  '[V3] [C17] the controller of the last release and the present one store and return the same at its level, seed %i',
   async (seed) => {
     const entry = join(releasedTree(RELEASED[LAST_RELEASED]), 'dist/state/controller/index.js');
     const released: { ControllerMachine: typeof ControllerMachine } = await import(

@@ -22,7 +22,7 @@ interface Watcher {
 
 /**
  * The nodes that wait for a newer map. A lone change reaches them at once. While maps follow each other quickly, they get only some of
- * them, and all get the same ones, so that each delta is encoded once (C15).
+ * them, and all get the same ones, so that each delta is encoded once (C17).
  */
 export class MapWatchers {
   readonly #clock: Clock;

@@ -33,7 +33,7 @@ export interface BatchOptions {
 
 /**
  * Proposes the reports of shards, groups and nodes on the controller's leader. A lone report is proposed at once. Those that have to wait
- * are proposed together, the oldest first, so that a thousand reports make a few maps and no long turn (C15).
+ * are proposed together, the oldest first, so that a thousand reports make a few maps and no long turn (C17).
  */
 export class ReportBatches {
   readonly #options: BatchOptions;

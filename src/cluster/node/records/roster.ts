@@ -77,7 +77,7 @@ export async function readRoster(disk: Disk): Promise<Roster | undefined> {
   return { ...base, ...patched(membersOf(base), changes.members), number: changes.number, groups };
 }
 
-/** Stores the rosters of a running node. Of a large one it usually writes only the changes (C15). */
+/** Stores the rosters of a running node. Of a large one it usually writes only the changes (C17). */
 export class RosterFile {
   /** That of the cluster, as far as it is known. */
   level = FIRST_LEVEL;

@@ -4,7 +4,7 @@ import { type ListChanges, type ListKey, listChanges } from '../sorted-lists.ts'
 import type { ClusterMap, GroupId, SegmentRecord, Stream, Table } from '../types.ts';
 
 // Some lists in a table or a stream grow with the number of its shards. Their elements are its **pieces**, and the record with these lists
-// left empty is its **head**. Pieces are stored and sent apart from the head, so that the work of a change grows only with the change (C15).
+// left empty is its **head**. Pieces are stored and sent apart from the head, so that the work of a change grows only with the change (C17).
 
 /** A shard, a range of hashes for which a job is done, a segment, or a group that has records for an archive. */
 export type Piece = HashRange | SegmentRecord | GroupId;

@@ -119,7 +119,7 @@ export function deleted(table: Table, deletion: string, keepsMoves = false): Tab
   const shards = table.shards.map((shard) => {
     const movingTo = keepsMoves ? shard.movingTo : 0;
     const home = movingTo || shard.group;
-    // A record that stays the same object is neither stored nor sent again (C15).
+    // A record that stays the same object is neither stored nor sent again (C17).
     const stays = movingTo === shard.movingTo && home === shard.home && !shard.becomes;
     return stays ? shard : { ...shard, movingTo, home, becomes: undefined };
   });
