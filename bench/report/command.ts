@@ -20,7 +20,7 @@ export const PARTS = {
   indexes: 'bench indexes --rows count --seconds 2',
   transactions: 'bench transactions --seconds 1 --keys 30000 --connections 64 --warm-up 4',
   protection: 'bench protection --rows get,get-any --seconds 4 --rounds 3 --warm-up 8',
-  replicas: 'bench replicas --warm-up 30',
+  replicas: 'bench replicas --warm-up 30 --rounds 5 --seconds 5',
 };
 
 const DEFAULTS = { parts: someOf(namesOf(PARTS)), rewrite: false };
