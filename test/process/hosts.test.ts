@@ -128,12 +128,18 @@ async function beginCommand(host: ClusterNode, name: string) {
   }
 }
 
+async function caughtUp(host: ClusterNode, running: FlotillaProcess): Promise<FlotillaProcess> {
+  const isCaughtUp = async () => (await get(host.httpPort, '/readyz?caught-up')).status === 200;
+  await until('the host has caught up', isCaughtUp, TIMEOUT_MS);
+  return running;
+}
+
 function pidOf({ stderr }: FlotillaProcess, name: string): number {
   const line = stderr.split('\n').findLast((one) => one.includes(`process ${name} starts`));
   return (JSON.parse(line ?? '') as { pid: number }).pid;
 }
 
-test('[C14] [O3] of three hosts with two processes, one is killed just after the formation and one for longer than --replace-after', async () => {
+test('[C14] [O3] [O9] of three hosts with two processes, one is killed just after the formation and one for longer than --replace-after', async () => {
   const { cluster, hosts, start } = await hostsOf(3);
   const [a, b, c] = hosts as [ClusterNode, ClusterNode, ClusterNode];
   const flags = ['--processes', '2', '--replace-after', '1s'];
@@ -157,7 +163,8 @@ test('[C14] [O3] of three hosts with two processes, one is killed just after the
       const isLed = groups.every(({ leader }) => leader !== '');
       return isLed && performance.now() > killedAt + awayMs;
     });
-    start(victim, flags);
+    const { stderr } = await caughtUp(victim, start(victim, flags));
+    expect(stderr.match(/the replicas of this node have caught up/g)).toHaveLength(2);
     await untilStatus(b, (status) => isWhole(status) && holdAll(status, 6));
   }
   const { acknowledged } = await writers.stop();

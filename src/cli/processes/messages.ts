@@ -54,6 +54,8 @@ export type ToProcess =
   /** The response to `drained`: the node may stop. */
   | { readonly kind: 'released' }
   | { readonly kind: 'reload-tls' }
+  /** See `SharedHost.lag`. */
+  | { readonly kind: 'lag'; readonly lag: string | undefined }
   /** The responses are `state` and `measured`. */
   | { readonly kind: 'measure'; readonly id: number }
   | { readonly kind: 'gathered'; readonly id: number; readonly reports: readonly ProcessReport[] };

@@ -63,6 +63,7 @@ export class Supervised {
   #gatherings = 0;
   #running: { readonly server: Server; readonly log: NodeLog; readonly role: Role } | undefined;
   #notReady: string | undefined;
+  #hostLag: string | undefined = 'the processes of the host are starting';
   #isStopping = false;
   #onReleased: () => void = () => {};
 
@@ -95,6 +96,9 @@ export class Supervised {
         break;
       case 'reload-tls':
         void server?.reloadTls();
+        break;
+      case 'lag':
+        this.#hostLag = message.lag;
         break;
       case 'measure':
         if (server) tell({ kind: 'state', state: server.state() });
@@ -155,7 +159,8 @@ export class Supervised {
 
   #host(processes: number) {
     const reports = () => this.#gather();
-    return { ...this.#ports, processes, reports, drained: () => this.#drained() };
+    const lag = () => this.#hostLag;
+    return { ...this.#ports, processes, reports, lag, drained: () => this.#drained() };
   }
 
   #gather(): Promise<readonly ProcessReport[]> {

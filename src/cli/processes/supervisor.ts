@@ -64,6 +64,7 @@ class Supervisor {
   readonly #log: NodeLog;
   readonly #slots: readonly Slot[];
   readonly #ports: Readonly<Record<PortName, Distributor>>;
+  #hasCaughtUp = false;
   #isListening = false;
   #isStopping = false;
   #hasFailed = false;
@@ -163,6 +164,7 @@ class Supervisor {
         slot.isMember ||= message.state.hasMap;
         if (!this.#isListening && !this.#isStopping) void this.#listen();
         if (message.state.hasMap) this.#launchNew();
+        child.send({ kind: 'lag', lag: this.#lag() });
         for (const port of Object.values(this.#ports)) port.distribute();
         break;
       case 'taken':
@@ -189,6 +191,17 @@ class Supervisor {
       case 'tables-noted':
         break;
     }
+  }
+
+  /** Once all processes have caught up, the restart of one does not take the clients away from the others (O9). */
+  #lag(): string | undefined {
+    if (this.#hasCaughtUp) return undefined;
+    for (const { name, child, isRemoved } of this.#slots) {
+      const lag = child?.state ? child.state.lag : 'it does not run yet';
+      if (lag !== undefined && !isRemoved) return `process ${name}: ${lag}`;
+    }
+    this.#hasCaughtUp = true;
+    return undefined;
   }
 
   /** Like a node alone, the host refuses connections until it can answer them. */

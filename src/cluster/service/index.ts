@@ -7,6 +7,7 @@
  * Promised: the server and the simulator run the same parts, because both get them from here.
  */
 export { Administration } from './administration.ts';
+export { CatchUpCheck } from './catch-up-check.ts';
 export { forgetPast } from './forget-past.ts';
 export {
   type Differences,

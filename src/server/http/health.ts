@@ -7,14 +7,21 @@ const BALANCER_MS = 60_000;
 export class Health {
   readonly #canServe: () => boolean;
   readonly #trouble: (() => string | undefined) | undefined;
+  /** Says what keeps the replicas of the host from having caught up (O9). Undefined once they have. */
+  readonly lag: () => string | undefined;
   #isLeaving = false;
   #askedAt = Number.NEGATIVE_INFINITY;
 
   /**
-   * `canServe` reports whether reads and writes would succeed through this node now, and `trouble` names any other obstacle. Both
+   * `canServe` reports whether reads and writes would succeed through this node now, and `trouble` names any other obstacle. All
    * must return immediately.
    */
-  constructor(canServe: () => boolean, trouble?: () => string | undefined) {
+  constructor(
+    canServe: () => boolean,
+    trouble?: () => string | undefined,
+    lag: () => string | undefined = () => undefined,
+  ) {
+    this.lag = lag;
     this.#trouble = trouble;
     this.#canServe = canServe;
   }

@@ -105,6 +105,8 @@ export interface SharedHost {
   readonly admin: SharedPort;
   /** The metrics of all of them. */
   reports(): Promise<readonly ProcessReport[]>;
+  /** Says which of them has not caught up since the host started, and why. */
+  lag(): string | undefined;
   /** Signals that this node has completed its last request. Resolves when the others do not need it for theirs. */
   drained(): Promise<void>;
 }

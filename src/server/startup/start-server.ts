@@ -5,7 +5,13 @@ import { PUBLISHED_TABLES } from '../../base/monitor/index.ts';
 import { type Regions, wait } from '../../base/ports/index.ts';
 import { BackupAdministration, type Backups } from '../../cluster/backups/index.ts';
 import type { Node } from '../../cluster/node/index.ts';
-import { forgetPast, IndexCheck, openService, type Service } from '../../cluster/service/index.ts';
+import {
+  CatchUpCheck,
+  forgetPast,
+  IndexCheck,
+  openService,
+  type Service,
+} from '../../cluster/service/index.ts';
 import {
   availableResources,
   nodeClock,
@@ -45,6 +51,8 @@ export interface ServerState {
   readonly isReady: boolean;
   /** Whether a load balancer has lately asked for its health. */
   readonly isWatched: boolean;
+  /** On a host with several processes: what keeps its replicas from having caught up (O9). */
+  readonly lag: string | undefined;
 }
 
 export interface Server {
@@ -112,7 +120,9 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       (await import('./authentication.ts')).authenticationOf(masterKey, service.client, options);
     const trouble = () =>
       node.lostDirectory ?? options.notReady?.() ?? authentication?.trouble() ?? node.sickness;
-    const health = new Health(() => node.isReady, trouble);
+    const catchUpCheck = new CatchUpCheck(node, service.client, options.notice);
+    const lag = () => catchUpCheck.obstacle();
+    const health = new Health(() => node.isReady, trouble, shared?.lag ?? lag);
     const administration = {
       ...administrationOf(service, tls, audit),
       keys: authentication?.keys,
@@ -161,6 +171,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
         hasMap: node.map.number > 0,
         isReady: health.obstacle() === undefined,
         isWatched: health.isWatched,
+        lag: shared && lag(),
       }),
       metrics: () => ownMetrics({ administration, counters }),
       reloadTls: async () => {

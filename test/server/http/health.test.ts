@@ -56,6 +56,23 @@ describe('[O1] a load balancer', () => {
     expect(await ask('GET /readyz')).toBe('503 Service Unavailable not ready: the node stops');
   });
 
+  test('[O9] can also wait until the replicas have caught up', async () => {
+    let lag: string | undefined = 'group 1 is behind';
+    const health = new Health(
+      () => true,
+      undefined,
+      () => lag,
+    );
+    server = await startTestServer({ health });
+    expect(await ask('GET /readyz')).toBe('200 OK ready');
+    expect(await ask('GET /readyz?caught-up')).toMatch(/^503 .* not ready: group 1 is behind$/);
+    lag = undefined;
+    expect(await ask('GET /readyz?caught-up')).toBe('200 OK ready');
+    health.leave();
+    expect(await ask('GET /readyz?caught-up')).toMatch(/^503 /);
+    expect(await ask('GET /readyz?caught-up&stopping=404')).toMatch(/^404 /);
+  });
+
   test('a wrong method is answered with those that are right', async () => {
     server = await startTestServer();
     const client = connectClient().send(

@@ -20,10 +20,15 @@ export function root({ method }: HttpRequest, { address, health, rootStatus }: S
     : textReply(200, `healthy: ${address} `);
 }
 
-/** `GET /readyz`: whether the node should get requests. HAProxy lets requests in flight finish only after a 404, for which it can ask. */
+/**
+ * `GET /readyz`: whether the node should get requests. HAProxy lets requests in flight finish only after a 404, for which it can ask. An
+ * orchestrator that stops the next node when this one is ready asks for `caught-up`.
+ */
 export function ready({ query }: HttpRequest, { health }: Service): HttpReply {
-  const reason = health.ask();
-  if (health.isLeaving && query === 'stopping=404') return textReply(404, `not ready: ${reason}`);
+  const asked = new URLSearchParams(query);
+  const reason = health.ask() ?? (asked.has('caught-up') ? health.lag() : undefined);
+  if (health.isLeaving && asked.get('stopping') === '404')
+    return textReply(404, `not ready: ${reason}`);
   return reason ? notReady(reason) : textReply(200, 'ready');
 }
 
