@@ -117,8 +117,10 @@ export class Core {
   #impostor = false;
   #agreed: Index = 0;
   #agreedTerm: Term = 0;
-  /** Set for one election timeout after the leader was reported as gone. `ahead` has the replicas that campaign before this one. */
+  /** Set for one election timeout after the leader or a candidate was reported as gone. `ahead` has the replicas that campaign before this one. */
   failover: { ticks: number; ahead: readonly ReplicaId[] } | undefined;
+  /** The term in which the last failover began. */
+  failoverTerm: Term = 0;
 
   constructor(options: RaftOptions) {
     checkOptions(options);

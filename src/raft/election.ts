@@ -199,29 +199,28 @@ export function tickElection(core: Core): void {
  * next tick, so that they do not split the vote.
  */
 export function forgetLeader(core: Core, role: FollowerRole): void {
-  const ahead = candidatesAhead(core, role.leader);
-  core.failover = { ticks: core.options.electionTicks, ahead };
-  campaignIn(core, 1 + turnTicks(core) * ahead.length);
+  beginFailover(core, role.leader);
   role.leader = 0;
 }
 
-/** Another follower is gone, too, so that a failover does not wait for its turn. */
+/**
+ * A replica other than the leader is gone, so that a failover does not wait for its turn. If it is the candidate that has this replica's
+ * vote, it is treated like a leader. That happens once in a term, since further reports would cut short the time of a live candidate.
+ */
 export function skipTurnOf(core: Core, id: ReplicaId): void {
-  if (core.role.name === 'follower' && core.leader === 0 && core.vote === id)
-    loseCandidate(core, id);
+  const isWaiting = core.role.name === 'follower' && core.leader === 0;
+  if (isWaiting && core.vote === id && core.failoverTerm < core.term) beginFailover(core, id);
   const { failover } = core;
   if (!failover?.ahead.includes(id)) return;
   failover.ahead = failover.ahead.filter((other) => other !== id);
   if (core.role.name === 'follower') core.electionTimeout -= turnTicks(core);
 }
 
-/** The candidate that has this replica's vote is gone, like a leader. Further reports never put the campaign off. */
-function loseCandidate(core: Core, id: ReplicaId): void {
-  const ahead = candidatesAhead(core, id);
-  const ticks = 1 + turnTicks(core) * ahead.length;
-  if (ticks >= core.electionTimeout - core.electionElapsed) return;
+function beginFailover(core: Core, gone: ReplicaId): void {
+  const ahead = candidatesAhead(core, gone);
   core.failover = { ticks: core.options.electionTicks, ahead };
-  campaignIn(core, ticks);
+  core.failoverTerm = core.term;
+  campaignIn(core, 1 + turnTicks(core) * ahead.length);
 }
 
 /** A follower that is waiting for its turn gives a candidate time to win, or campaigns at once if the candidate's log is too short. */

@@ -396,6 +396,21 @@ describe('thesis §9.6 and §4.2.3: pre-votes and stickiness', () => {
     expect(rest.filter(({ role }) => role === 'leader')).toHaveLength(1);
   });
 
+  test('[R10] further reports of a dead leader do not shorten the time that a live candidate was given', () => {
+    const cluster = new Cluster({ ...services, config: configOf([1, 2, 3, 4, 5]) });
+    cluster.lead(1).crash();
+    const [candidate, voter] = [cluster.replica(4), cluster.replica(2).raft];
+    for (const raft of [candidate.raft, voter]) raft.reportUnreachable(1, true);
+    while (candidate.raft.role === 'follower') candidate.raft.tick();
+    candidate.settle((other) => cluster.replica(other));
+    cluster.deliver();
+    for (let tick = 0; tick < 9; tick++) {
+      voter.reportUnreachable(1, true);
+      voter.tick();
+    }
+    expect([voter.role, voter.term]).toEqual(['follower', 1]);
+  });
+
   test('[R7] a message under another incarnation, or the answer of a stranger, is dropped', () => {
     const replica = single(services);
     replica.raft.step({ ...heartbeat(2, 7), incarnation: 'another' });
