@@ -8,6 +8,8 @@ import { readText } from './user-files.ts';
 
 /** How long a command waits for a response, in milliseconds. The node that was asked gives up much earlier. */
 const ANSWER_MS_MAX = 30_000;
+/** `nodes forget` has many steps with a limit each, and some of them grow with the nodes and shards. */
+const FORGET_MS_MAX = 20 * ANSWER_MS_MAX;
 const REDIRECTS_MAX = 20;
 const REDIRECTS_WITH_BODY = [307, 308];
 const REDIRECTS = [301, 302, 303, ...REDIRECTS_WITH_BODY];
@@ -51,7 +53,8 @@ export function setSender(options: Sender): void {
 export async function send(named: URL, document?: object, operation?: string): Promise<Answer> {
   trust ??= trustOf(sender);
   let { credentials, ca } = await trust;
-  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+  const isForget = document !== undefined && 'kind' in document && document.kind === 'forget-nodes';
+  const signal = AbortSignal.timeout(isForget ? FORGET_MS_MAX : ANSWER_MS_MAX);
   let url = named;
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
     const sendAt = (time: number) =>
