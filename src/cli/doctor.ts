@@ -50,7 +50,7 @@ export function addDoctor(program: CommandWithExample, version: string): void {
     .example('flotilla doctor --checks groups,disks')
     .option('--json', 'print JSON')
     .option('--checks <list>', `only some of ${CHECKS.join(',')}`, checkNames)
-    .option('--all', 'in a large cluster, list every finding instead of summaries')
+    .option('--all', 'list every finding instead of summaries, as --json does')
     .option('--table <name>', 'compare only the indexes of this table')
     .option('--all-items', `compare whole indexes, and not only ${ITEMS_COMPARED} items of each`)
     .option('--bundle <file>', 'also write what a bug report needs, without secrets or items')
@@ -77,7 +77,8 @@ async function* examine(options: DoctorOptions): AsyncIterable<CheckFinding> {
   const holes = checks.includes('shards') || undefined;
   const status = await fetchStatus(options.endpoint, { limit: 0, holes });
   if (status.configNumber === 0) return yield noMapFinding(status);
-  yield* checkStatus(await withKeys(status, options.endpoint), checks, options);
+  const all = options.all === true || options.json === true;
+  yield* checkStatus(await withKeys(status, options.endpoint), checks, { all });
   if (!checks.includes('indexes')) return;
   for await (const finding of checkIndexes(status, options)) yield { check: 'indexes', ...finding };
 }

@@ -49,7 +49,7 @@ import {
   undrainNode,
 } from './nodes.ts';
 import { ConfigurableCommand } from './settings.ts';
-import { listShards, mergeShards, moveShard, reopenShard, splitShard } from './shards.ts';
+import { listShards, mergeShards, moveShard, reopenShards, splitShard } from './shards.ts';
 import { status } from './status.ts';
 import { addStoreFlags, bucketsOption } from './store-flags.ts';
 import { addStreamsCommands } from './streams-commands.ts';
@@ -522,8 +522,9 @@ asking(shards.command('merge'))
 asking(shards.command('reopen'))
   .description('serve a shard again that `nodes forget` has left as a hole, without its lost items')
   .example('flotilla shards reopen 17')
-  .argument('<shard>', 'number of the shard', wholeNumber(1, ID_MAX))
-  .action(reopenShard);
+  .argument('[shard]', 'number of the shard', wholeNumber(1, ID_MAX))
+  .option('--table <name>', 'reopen all holes of this table instead')
+  .action(reopenShards);
 
 const regions = program.command('regions').description('global tables');
 asking(regions.command('compare'))

@@ -12,15 +12,16 @@ type ListedShard = ClusterStatus['tables'][number]['shards'][number] & { readonl
 export async function listShards(
   options: Asked & { readonly table?: string; readonly json?: boolean },
 ): Promise<void> {
-  const { tables } = await fetchStatus(options.endpoint, { table: options.table });
-  const chosen = tables.filter(({ name }) => name === (options.table ?? name));
-  if (options.table !== undefined && chosen.length === 0) {
-    fail(`there is no table ${options.table}`);
-  }
-  const shards = chosen.flatMap(({ name, shards: list }) =>
-    list.map((shard): ListedShard => ({ table: name, ...shard })),
-  );
+  const shards = await fetchShards(options.endpoint, options.table);
   console.log(options.json ? JSON.stringify(shards) : render(shards));
+}
+
+/** The shards of one table, or of all. */
+async function fetchShards(endpoint: string, wanted: string | undefined): Promise<ListedShard[]> {
+  const { tables } = await fetchStatus(endpoint, { table: wanted });
+  const chosen = tables.filter(({ name }) => name === (wanted ?? name));
+  if (wanted !== undefined && chosen.length === 0) fail(`there is no table ${wanted}`);
+  return chosen.flatMap(({ name, shards }) => shards.map((shard) => ({ table: name, ...shard })));
 }
 
 /** `flotilla shards move` */
@@ -48,9 +49,20 @@ export async function mergeShards(shard: ShardId, next: ShardId, { endpoint }: A
 }
 
 /** `flotilla shards reopen` */
-export async function reopenShard(shard: ShardId, { endpoint }: Asked): Promise<void> {
-  const done = `shard ${shard} is to be served again, without the items that were lost`;
-  await command(endpoint, { kind: 'reopen-shard', shard }, done);
+export async function reopenShards(
+  named: ShardId | undefined,
+  { endpoint, table: name }: Asked & { readonly table?: string },
+): Promise<void> {
+  if ((named === undefined) === (name === undefined)) fail('name either a shard or a --table');
+  const holes =
+    named === undefined
+      ? (await fetchShards(endpoint, name)).filter(({ state }) => state === 'lost')
+      : [{ id: named }];
+  if (holes.length === 0) fail(`table ${name} has no hole`);
+  for (const { id: shard } of holes) {
+    const done = `shard ${shard} is to be served again, without the items that were lost`;
+    await command(endpoint, { kind: 'reopen-shard', shard }, done);
+  }
 }
 
 function render(shards: readonly ListedShard[]): string {

@@ -63,6 +63,18 @@ function damage({ nodes, groups }: ClusterStatus): string[] {
   return lines.length > 0 ? [lines.join('\n')] : [];
 }
 
+/** Names what `nodes forget` has left for the operator. The sums of a wide table do not show it. */
+function losses({ lostShards = [], recovering }: ClusterStatus): string[] {
+  const lines = [
+    ...(recovering ? ['`nodes forget` has not ended, and the map cannot change'] : []),
+    ...lostShards.map(
+      ({ table: name, shards }) =>
+        `table ${name} has ${counted(shards, 'hole')}, where requests fail: flotilla doctor says what to do`,
+    ),
+  ];
+  return lines.length > 0 ? [firstLines(lines.map((line) => styled('red', line)).join('\n'))] : [];
+}
+
 /** Names full disks, unfit nodes, replicas that are behind and groups that change. The level 1 build reports none of them. */
 function troubles({ nodes, groups }: ClusterStatus): string[] {
   const full = nodes
@@ -98,7 +110,7 @@ function background(cluster: ClusterStatus): string[] {
 
 function backgroundLines(cluster: ClusterStatus) {
   const { nodes, backgroundLimit, leaderZone, resizing } = cluster;
-  const ofNodes = nodes.flatMap(({ name, receiving, drain, recordsToDelete, vitals }) => [
+  const progress = nodes.flatMap(({ name, receiving, drain, recordsToDelete }) => [
     ...(recordsToDelete
       ? [
           `${name} frees the space of deleted tables: about ${counted(recordsToDelete, 'record')} left`,
@@ -110,7 +122,9 @@ function backgroundLines(cluster: ClusterStatus) {
           `${name} is ${drain.groups === 0 ? 'empty and can be removed' : `drained: ${progressText(drain)}`}`,
         ]
       : []),
-    ...(vitals?.jobs ?? []).flatMap(({ name: job, lastError }) =>
+  ]);
+  const failures = nodes.flatMap(({ name, vitals }) =>
+    (vitals?.jobs ?? []).flatMap(({ name: job, lastError }) =>
       lastError && Date.now() - lastError.time < RECENT_MS
         ? styled(
             'yellow',
@@ -118,7 +132,7 @@ function backgroundLines(cluster: ClusterStatus) {
           )
         : [],
     ),
-  ]);
+  );
   const lines = [...backupLines(cluster), ...backfillLines(cluster.backfills)];
   for (const { region, lagMs, trouble } of regionsIn(nodes)) {
     const lag = `the region ${region} lags by ${(lagMs / 1000).toFixed(1)} s`;
@@ -128,7 +142,8 @@ function backgroundLines(cluster: ClusterStatus) {
   if (backgroundLimit)
     lines.push(`background work is limited to ${sizeText(backgroundLimit)}/s on each node`);
   if (leaderZone !== undefined) lines.push(`leaders are preferred in the zone ${leaderZone}`);
-  return { ofNodes, ofCluster: lines };
+  // A summary keeps only the first lines.
+  return { ofNodes: [...failures, ...progress], ofCluster: lines };
 }
 
 /** Reports how often requests have met transactions. The level 1 build has none. */
@@ -178,6 +193,7 @@ function renderLarge(cluster: ClusterStatus): string {
   );
   return [
     title(cluster),
+    ...losses(cluster),
     whatIsWrong(cluster),
     ...damage(cluster).map(firstLines),
     groupCounts(cluster),
@@ -245,6 +261,7 @@ function render(cluster: ClusterStatus): string {
   );
   return [
     title(cluster),
+    ...losses(cluster),
     ...oldNodes(cluster),
     nodes,
     groups,

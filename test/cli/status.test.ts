@@ -86,3 +86,24 @@ test('the status of 512 nodes begins with what is wrong, and sums up the rest un
   const all = await printed(await nodes.status(), true);
   expect(all.split('\n').length).toBeGreaterThan(512 + 5_000 + 5_000);
 });
+
+test.each([4, 300])(
+  '[C10] the sums of a wide table in %i groups do not hide its holes',
+  async (groups) => {
+    const nodes = new MadeUpNodes(await largeMap({ hosts: 3, groups, shards: 1_200, lost: 2 }));
+    const { nodes: all, ...rest } = await nodes.status({ brief: true });
+    const text = stripVTControlCharacters(await printed({ ...rest, nodes: all.slice(0, 4) }));
+    expect(text.split('\n')[2]).toMatch(
+      `table orders has ${1_200 / groups} holes, where requests fail`,
+    );
+  },
+);
+
+test('failed jobs come before the progress of hundreds of nodes', async () => {
+  const cluster = await new MadeUpNodes(await largeMap({ groups: 9, shards: 9 })).status();
+  const jobs = [{ name: 'moves', lastError: { time: Date.now(), message: 'no way' } }];
+  const nodes = cluster.nodes.map((node, at) =>
+    at === 100 ? { ...node, vitals: { ...node.vitals, jobs } } : { ...node, recordsToDelete: 7 },
+  );
+  expect(await printed({ ...cluster, nodes })).toContain('the job moves has failed');
+});

@@ -29,6 +29,7 @@ const TABLES = [
       'nodes',
       'groups',
       'tables',
+      'lostShards',
       'holes',
       'largePartitions',
       'backups',

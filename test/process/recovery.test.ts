@@ -67,8 +67,12 @@ test('[C10] [C11] nodes forget keeps the items of a split that the controller ha
   expect(await cluster.lost(n1, 'ships', ITEMS)).toEqual([]);
 
   const [, lost = ''] = /flotilla shards reopen (\d+)/.exec((await doctor()).stdout) ?? [];
-  expect((await flotilla(n5, 'shards', 'reopen', lost)).code).toBe(0);
+  expect(await flotilla(n5, 'shards', 'reopen', '--table', 'later')).toMatchObject({
+    code: 0,
+    stdout: `shard ${lost} is to be served again, without the items that were lost\n`,
+  });
   await expect.poll(doctor, { timeout: TIMEOUT_MS }).toMatchObject({ code: 0 });
+  expect((await flotilla(n5, 'shards', 'reopen', lost)).stderr).toContain(`${lost} is not lost`);
   // The hole was one of five shards.
   const gone = await cluster.lost(n1, 'later', ITEMS);
   expect(gone.length).toBeGreaterThan(0);

@@ -28,6 +28,8 @@ export async function largeMap({
   hosts = 32,
   groups = 5_000,
   shards = 20_000,
+  /** The group whose shards are holes. */
+  lost = 0,
 } = {}): Promise<ClusterMap> {
   const controller = await formed();
   controller.create('orders');
@@ -61,7 +63,7 @@ export async function largeMap({
     hashEnd: hashAt(i + 1),
     group: 1 + (i % groups),
     home: 1 + (i % groups),
-    state: 'serving',
+    state: 1 + (i % groups) === lost ? 'lost' : 'serving',
   });
   return {
     ...controller.machine.map,

@@ -18,10 +18,11 @@ export function HealthBadge({ status, error }: { status: Status; error: unknown 
   );
 }
 
-function healthOf({ configNumber, nodes, groups }: Status): readonly [Tone, string] {
+function healthOf({ configNumber, nodes, groups, lostShards }: Status): readonly [Tone, string] {
   const down = nodes.filter(({ state }) => state === 'down').length;
   if (configNumber === 0) return ['warning', 'Starting'];
   if (!groups.every(hasMajority)) return ['bad', 'No majority'];
+  if (lostShards) return ['bad', 'Tables have holes'];
   if (down > 0) return ['warning', `${counted(down, 'node')} down`];
   if (groups.some(({ leader }) => leader === '')) return ['warning', 'Electing a leader'];
   if (nodes.some(({ diskFull }) => diskFull)) return ['bad', 'Disk full'];

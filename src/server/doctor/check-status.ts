@@ -58,7 +58,7 @@ export function noMapFinding({ waiting }: ClusterStatus): CheckFinding {
   };
 }
 
-/** Runs those of the checks that need nothing but the status. The check of shards needs one with `holes`. In a large cluster, findings of one kind are summarized unless `all` is set. */
+/** Runs those of the checks that need nothing but the status. The check of shards needs one with `holes`. Many findings of one kind are summarized unless `all` is set. */
 export function checkStatus(
   status: ClusterStatus,
   checks: readonly CheckName[],

@@ -181,7 +181,8 @@ function troubleOf(
 export function checkShards(status: ClusterStatus): readonly Finding[] {
   const { holes, recovering, groups, rolloversDelayed } = status;
   if (!holes) return [skipped('the node that was asked has an older build')];
-  const findings = holes.map(findingOf);
+  const lost = new Map(status.lostShards?.map(({ table, shards }) => [table, shards]));
+  const findings = holes.map((hole) => findingOf(hole, lost.get(hole.table) ?? 1));
   if (recovering) {
     findings.unshift(
       problem(
@@ -204,14 +205,17 @@ export function checkShards(status: ClusterStatus): readonly Finding[] {
   return orOk(findings, 'every range of every table is served');
 }
 
-function findingOf(hole: Hole): Finding {
+/** `lost` is the number of lost shards in the table of the hole. */
+function findingOf(hole: Hole, lost: number): Finding {
   const { table, shard, group, state } = hole;
   const range = `the hashes ${rangeText(hole)} (shard ${shard})`;
+  const others =
+    lost > 1 ? ` With \`--table ${table}\` instead, it reopens all ${lost} holes.` : '';
   switch (state) {
     case 'lost':
       return problem(
         `table ${table} has a hole: ${range} are lost`,
-        `Run \`flotilla shards reopen ${shard}\` to serve them without the lost items.`,
+        `Run \`flotilla shards reopen ${shard}\` to serve them without the lost items.${others}`,
       );
     case 'recovering':
       return problem(`table ${table}: ${range} are being recovered`, 'This ends by itself.');

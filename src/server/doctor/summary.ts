@@ -13,24 +13,28 @@ const EXAMPLES = 3;
 
 /** A word, a number or a name, without the punctuation after it. */
 const WORD = /[\w-]+(?:\.[\w-]+)*/g;
+/** A word with a digit, or a hash, which may have only letters. */
+const NUMBER = /\d|^[a-f]{16}$/;
+/** The beginning of a finding about a table. */
+const TABLE = /^table [^\s:]+/;
 
 /**
- * Replaces most findings of a frequent kind by one that counts them and names their hosts. Findings are of one kind if they differ only in
- * numbers and in the names of nodes. Those of a small cluster stay as they are.
+ * Replaces most findings of a frequent kind by one that counts them and names their tables and hosts. Findings are of one kind if they differ
+ * only in numbers and in the names of these. Those of a small cluster stay as they are, unless it has many holes.
  */
 export function summarized<Of extends Finding>(
   findings: readonly Of[],
   status: ClusterStatus,
 ): readonly Of[] {
-  if (!isLarge(status)) return findings;
+  if (!isLarge(status) && (status.holes?.length ?? 0) <= LISTED_MAX) return findings;
   const hosts = new Map(
     status.nodes.flatMap((node) =>
       [node.name, hostOf(node)].map((name) => [name, hostOf(node)] as const),
     ),
   );
   const kindOf = ({ state, message }: Finding) =>
-    `${state} ${message}`
-      .replace(WORD, (word) => (hosts.has(word) || /\d/.test(word) ? '#' : word))
+    `${state} ${message.replace(TABLE, 'table')}`
+      .replace(WORD, (word) => (hosts.has(word) || NUMBER.test(word) ? '#' : word))
       .replace(/\bgroups? #/g, '#')
       .replace(/#(, #)+/g, '#');
   const kinds = grouped(findings.map((one) => [kindOf(one), one] as const));
@@ -38,8 +42,10 @@ export function summarized<Of extends Finding>(
     if (alike.length <= LISTED_MAX) return alike;
     const rest = alike.slice(EXAMPLES);
     const named = new Set<string>();
-    for (const { message } of rest)
+    for (const { message } of rest) {
+      named.add(TABLE.exec(message)?.[0] ?? '');
       for (const word of message.match(WORD) ?? []) named.add(hosts.get(word) ?? '');
+    }
     named.delete('');
     const where = named.size > 0 ? `, which concern ${[...named].join(', ')}` : '';
     const message = `and ${rest.length} more findings like these${where}`;

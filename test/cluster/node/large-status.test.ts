@@ -1,6 +1,7 @@
 import { beforeAll, expect, test } from 'vitest';
 import { utf8Text } from '../../../src/base/bytes/index.ts';
 import { HISTORY_MS } from '../../../src/base/monitor/index.ts';
+import { withFewRanges } from '../../../src/cluster/node/repair/forget.ts';
 import type { Rpc } from '../../../src/cluster/node/rpc/rpc.ts';
 import { collectEvents, type EventFilter } from '../../../src/cluster/node/status/events.ts';
 import { collectHistory } from '../../../src/cluster/node/status/history.ts';
@@ -79,6 +80,22 @@ test('the doctor sums up the loss of a zone and a host, and lists everything on 
   const all = checkStatus(status, ['groups'], { all: true });
   const named = all.flatMap(({ message }) => message.split(':')[0]?.match(/\d+/g) ?? []);
   expect(new Set(named).size).toBe(5_001);
+});
+
+test('[C10] the doctor and `nodes forget` sum up the holes of a wide table, even in a small cluster', async () => {
+  const holed = await largeMap({ hosts: 3, groups: 4, shards: 400, lost: 2 });
+  const whole = await new MadeUpNodes(holed).status({ limit: 0, holes: true });
+  const status = { ...whole, nodes: whole.nodes.slice(0, 4) };
+  const findings = checkStatus(status, ['shards']);
+  expect(findings).toHaveLength(4);
+  expect(findings[0]?.advice).toContain('`--table orders` instead, it reopens all 100 holes');
+  expect(findings[3]?.message).toBe('and 97 more findings like these, which concern table orders');
+  const all = checkStatus(status, ['shards'], { all: true }).map(({ message }) => message);
+  expect(all).toHaveLength(100);
+  expect(withFewRanges([...all, 'another finding']).slice(8)).toEqual([
+    'and so on: 100 such ranges in all',
+    'another finding',
+  ]);
 });
 
 test('the doctor warns of each number beyond the tested ones', async () => {

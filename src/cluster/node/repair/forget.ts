@@ -1,3 +1,4 @@
+import { grouped } from '../../../base/collections/index.ts';
 import { type FeatureLevel, FIRST_LEVEL, levelFor, supports } from '../../../base/levels/index.ts';
 import { wait } from '../../../base/ports/index.ts';
 import {
@@ -42,6 +43,8 @@ const CHARACTER_BYTES = 6;
 const RESCUE_ROUNDS = 32;
 /** The warning names this many of the groups. */
 const STEPS_NAMED = 32;
+/** It names this many of a table's holes, and of its ranges that go back to older copies. */
+const RANGES_NAMED = 8;
 
 export interface RescueHost extends InventoryHost {
   readonly roster: Roster;
@@ -228,8 +231,17 @@ function warningOf(
   return [
     warning,
     ...unusedLogs(surveys, plan),
-    ...(older.length > 0 ? [unchecked] : findings),
+    ...(older.length > 0 ? [unchecked] : withFewRanges(findings)),
   ].join('; ');
+}
+
+/** A wide table may have thousands of holes, among which the operator would overlook the other findings. */
+export function withFewRanges(findings: readonly string[]): string[] {
+  const alike = grouped(findings.map((one) => [one.split(' the hashes ')[0], one] as const));
+  return [...alike.values()].flatMap((all) => {
+    const more = all.splice(RANGES_NAMED).length;
+    return more > 0 ? [...all, `and so on: ${RANGES_NAMED + more} such ranges in all`] : all;
+  });
 }
 
 /** Returns the reason in one line if a group was not rescued. The controller's own group comes first. */

@@ -25,6 +25,20 @@ export interface Hole extends ShownRange {
   readonly state: 'lost' | 'recovering' | 'missing';
 }
 
+/** The number of a table's shards that wait for `shards reopen`. */
+export interface LostShards {
+  readonly table: string;
+  readonly shards: number;
+}
+
+export function lostShardsIn({ tables }: ClusterMap): readonly LostShards[] {
+  const lookup = lookupOf(tables);
+  return lookup.changing().flatMap(({ id, spec, status }) => {
+    const { length } = lookup.restless(id, ({ state }) => state === 'lost');
+    return length > 0 && status !== 'DELETING' ? { table: spec.name, shards: length } : [];
+  });
+}
+
 export interface MissingShards {
   readonly group: GroupId;
   readonly shards: readonly ShardId[];

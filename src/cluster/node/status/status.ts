@@ -25,7 +25,7 @@ import type { NodeHealth } from '../hosting/health.ts';
 import type { OptionMistake } from '../members/option-mistakes.ts';
 import { type BackfillProgress, backfillsOf } from './backfills.ts';
 import { type CopyProgress, copiesIn, sum } from './copies.ts';
-import type { Hole } from './holes.ts';
+import { type Hole, type LostShards, lostShardsIn } from './holes.ts';
 import type { LargePartition } from './large-partitions.ts';
 import type { NodeStatus } from './node-status.ts';
 import type { Pacer } from './pacer.ts';
@@ -147,6 +147,8 @@ export interface ClusterStatus {
   }[];
   /** The ranges that no group serves, in all tables. Only on request, and not from builds before level 4. */
   readonly holes?: readonly Hole[];
+  /** The tables in which `nodes forget` has left holes, whether or not they are listed. Undefined if there are none. */
+  readonly lostShards?: readonly LostShards[];
   /** The partition keys whose shards are too large and cannot split. Only with `holes`, and if there are any. */
   readonly largePartitions?: readonly LargePartition[];
   /** Set if `nodes forget` has begun and not ended. The map does not change until it is repeated. */
@@ -294,6 +296,7 @@ export async function clusterStatus(
     map,
     [...reports.values()].flatMap((report) => report?.vitals?.backfills ?? []),
   );
+  const lostShards = lostShardsIn(map);
   return {
     cluster: map.clusterId,
     configNumber: map.number,
@@ -332,6 +335,7 @@ export async function clusterStatus(
       vitals: nodeVitals(reports.get(name)?.vitals, trips.get(name)),
     })),
     groups,
+    ...(lostShards.length > 0 && { lostShards }),
     ...([...reports.values()].some((report) => report?.recovering) && { recovering: true }),
     hotKeys: hotKeysOf(
       map,
