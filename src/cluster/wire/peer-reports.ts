@@ -102,6 +102,11 @@ export class PeerReports {
       this.#send(JOURNAL_ROOM, (writer) => writer.varint(bytes));
   }
 
+  /** A quiet link carries no changes of the room for journals. An old value would have records trimmed when the peer joins a group. */
+  onQuiet(): void {
+    this.#journalRoom = undefined;
+  }
+
   /** Resends the reports of faults. A peer that missed the end of a full disk would refuse writes forever. */
   tick(): void {
     if (this.#sentSickness !== undefined) this.sendSickness(this.#sentSickness);

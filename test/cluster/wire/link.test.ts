@@ -361,6 +361,17 @@ describe('a link that neither side needs', () => {
     expect(a.link.isAtRest).toBe(true);
   });
 
+  test('[R13] [Y5] forgets the room for journals, whose changes it does not carry', async () => {
+    const { a, b, exchange, idle } = await idlePair();
+    b.link.need();
+    b.link.reports.sendJournalRoom(0);
+    exchange();
+    expect(a.link.reports.journalRoom).toBe(0);
+    await idle(4);
+    a.link.need();
+    expect(a.link.reports.journalRoom).toBeUndefined();
+  });
+
   test('[R13] [V2] keeps its keep-alives if one build is older', async () => {
     const { a, b, idle } = await idlePair(LEVEL - 1);
     await idle(100);
