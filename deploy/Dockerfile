@@ -25,6 +25,8 @@ ENV NODE_OPTIONS=--disable-proto=delete
 # The node writes only to this volume, so that the root file system can be read-only.
 ENV FLOTILLA_DATA=/var/lib/flotilla
 VOLUME /var/lib/flotilla
+# `dev` keeps its data below the working directory.
+WORKDIR /var/lib/flotilla
 # Kubernetes can check `runAsNonRoot` only for a number.
 USER 10001:10001
 EXPOSE 7000 8000

@@ -38,6 +38,7 @@ import { addDoctor } from './doctor.ts';
 import { events } from './events.ts';
 import { joinGroup, leaveGroups, listGroups } from './groups.ts';
 import { addKeysCommands } from './keys-commands.ts';
+import { addKubernetesCommands } from './kubernetes/command.ts';
 import {
   drainNode,
   forgetNodes,
@@ -562,6 +563,8 @@ asking(regions.command('abandon'))
   .example('flotilla regions abandon orders')
   .argument('<table>', 'name of the table')
   .action(lazily(async () => (await import('./regions.ts')).abandon));
+
+addKubernetesCommands(program);
 
 program.commandsGroup('Security:');
 addKeysCommands(program);

@@ -2,7 +2,6 @@ import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkServerIdentity } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { clustersOf } from '../../src/platform/system/index.ts';
 import { blockWith } from '../support/manual.ts';
@@ -13,19 +12,6 @@ function emptyDirectory(): string {
   onTestFinished(() => rmSync(directory, { recursive: true }));
   return directory;
 }
-
-test('the certificate for Kubernetes has the names of the service and of every pod', () => {
-  const directory = emptyDirectory();
-  runFlotillaLines(blockWith('installing.md', 'kubectl create namespace'), directory);
-  const certificate = new X509Certificate(readFileSync(join(directory, 'secrets/tls.crt')));
-  const domains = ['.flotilla', '.flotilla.svc', '.flotilla.svc.cluster.local'];
-  const hosts = ['flotilla', 'flotilla-0.flotilla-peers', 'flotilla-11.flotilla-peers'];
-  const names = ['flotilla', ...hosts.flatMap((host) => domains.map((domain) => host + domain))];
-  // OpenSSL and Node.js each have their own rules for wildcards.
-  const isValidFor = (name: string) =>
-    certificate.checkHost(name) && !checkServerIdentity(name, certificate.toLegacyObject());
-  expect(names.filter((name) => !isValidFor(name))).toEqual([]);
-});
 
 test('[Z4] the commands of security.md and then tls.md, in one folder, keep the cluster name', () => {
   const directory = emptyDirectory();

@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest';
 import { isInstalled, run } from './programs.ts';
 
-const YAML_RULES = '{extends: default, rules: {line-length: {max: 120}}}';
+/** Templates are no YAML. The manifest has the chart's lists of addresses. */
+const YAML_RULES = JSON.stringify({
+  extends: 'default',
+  ignore: 'templates/',
+  rules: { 'line-length': { max: 120, ignore: 'kubernetes/' } },
+});
 
 test.skipIf(!isInstalled('systemd-analyze'))('systemd finds no fault in the unit', () => {
   const unit = 'deploy/systemd/flotilla.service';

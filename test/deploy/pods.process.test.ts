@@ -1,48 +1,57 @@
-import { spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { checkServerIdentity } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { FlotillaProcess, freePorts, PROGRAM, until } from '../process/processes.ts';
-import { inContainer, mountedBuild } from './container.ts';
+import { MockKubernetes } from '../cli/mock-kubernetes.ts';
+import { FlotillaProcess, freePorts, until } from '../process/processes.ts';
+import { type Container, objectOf, objectsIn, podOf } from './chart.ts';
+import { canContain, inContainer, mountedBuild } from './container.ts';
 import { auditDirectory } from './manual.ts';
 import { run } from './programs.ts';
 
 const PODS = ['flotilla-0', 'flotilla-1', 'flotilla-2'];
-const PYTHON = '/usr/bin/python3';
-const canRun = spawnSync('unshare', ['--mount', PYTHON, '-c', 'import yaml']).status === 0;
+const DOMAIN = 'flotilla-peers.flotilla.svc.cluster.local';
 
-interface Container {
-  readonly args: readonly string[];
-  /** A variable without a value is the name of the pod. */
-  readonly env: readonly { readonly name: string; readonly value?: string }[];
-  readonly volumeMounts: readonly { name: string; mountPath: string; readOnly?: boolean }[];
-  readonly securityContext: object;
+const manifest = objectsIn(readFileSync('deploy/kubernetes/flotilla.yaml', 'utf8'));
+
+/** Runs the job of the manifest, and returns the API server that then has the secrets. */
+async function withSecrets(): Promise<MockKubernetes> {
+  const kubernetes = await MockKubernetes.start();
+  const [job] = podOf(objectOf(manifest, 'Job')).containers;
+  expect(await kubernetes.run(...job.args)).toMatchObject({ code: 0 });
+  return kubernetes;
 }
 
-function readManifests() {
-  const script =
-    'import json, sys, yaml; print(json.dumps({d["kind"]: d for d in yaml.safe_load_all(open(sys.argv[1]))}))';
-  const { ConfigMap, StatefulSet } = JSON.parse(
-    run(PYTHON, '-c', script, 'deploy/kubernetes/flotilla.yaml'),
-  );
-  const { containers, securityContext } = StatefulSet.spec.template.spec;
-  return {
-    toml: ConfigMap.data['flotilla.toml'] as string,
-    container: containers[0] as Container,
-    user: `${securityContext.runAsUser}:${securityContext.runAsGroup}`,
-    domain: `${StatefulSet.spec.serviceName}.${StatefulSet.metadata.namespace}.svc.cluster.local`,
-  };
-}
+test('the certificate for Kubernetes has the names of the service and of every pod', async () => {
+  const { 'tls.crt': text = '' } = (await withSecrets()).filesOf('flotilla-tls');
+  const certificate = new X509Certificate(text);
+  const domains = ['.flotilla', '.flotilla.svc', '.flotilla.svc.cluster.local'];
+  const hosts = ['flotilla', 'flotilla-0.flotilla-peers', 'flotilla-11.flotilla-peers'];
+  const names = ['flotilla', ...hosts.flatMap((host) => domains.map((domain) => host + domain))];
+  // OpenSSL and Node.js each have their own rules for wildcards.
+  const isValidFor = (name: string) =>
+    certificate.checkHost(name) && !checkServerIdentity(name, certificate.toLegacyObject());
+  expect(names.filter((name) => !isValidFor(name))).toEqual([]);
+});
 
-test.skipIf(!canRun)(
+test.runIf(canContain)(
   '[SEC-P2] the pods form a cluster without root and on a read-only root file system',
   async () => {
-    const { toml, container, user, domain } = readManifests();
+    const {
+      containers,
+      initContainers = [],
+      securityContext,
+    } = podOf(objectOf(manifest, 'StatefulSet'));
+    const [container] = containers;
+    const { data: settings = {} } = objectOf(manifest, 'ConfigMap');
+    const user = `${securityContext.runAsUser}:${securityContext.runAsGroup}`;
     const dockerfile = readFileSync('deploy/Dockerfile', 'utf8');
     expect(dockerfile).toContain(`\nUSER ${user}\n`);
     expect(container.securityContext).toMatchObject({ readOnlyRootFilesystem: true });
 
+    const kubernetes = await withSecrets();
     const work = mkdtempSync(join(tmpdir(), 'flotilla-pods-'));
     const pods: FlotillaProcess[] = [];
     onTestFinished(async () => {
@@ -54,45 +63,72 @@ test.skipIf(!canRun)(
     const host = (pod: string) => `127.0.0.${1 + PODS.indexOf(pod)}`;
     const withPorts = (text: string) =>
       text.replaceAll(':8000', `:${http}`).replaceAll(':7000', `:${peer}`);
-    const writable = container.volumeMounts.filter(({ readOnly }) => !readOnly);
-    const volumes = PODS.flatMap((pod) => writable.map(({ name }) => `${pod}-${name}`));
-    for (const name of ['config', 'master-key', ...volumes]) mkdirSync(join(work, name));
-    const audited = toml.replace('# audit-log = ', 'audit-log = ');
-    writeFileSync(join(work, 'config/flotilla.toml'), withPorts(audited));
+    const volumes = {
+      config: { 'flotilla.toml': withPorts(`${settings['flotilla.toml']}`) },
+      'master-key': kubernetes.filesOf('flotilla-master-key'),
+      tls: kubernetes.filesOf('flotilla-tls'),
+      token: kubernetes.account,
+    };
+    for (const [volume, files] of Object.entries(volumes)) {
+      mkdirSync(join(work, volume));
+      for (const [name, text] of Object.entries(files))
+        writeFileSync(join(work, volume, name), text);
+    }
+    for (const pod of PODS) {
+      for (const volume of ['data', 'shm', 'audit']) mkdirSync(join(work, `${pod}-${volume}`));
+      const labels = { 'topology.kubernetes.io/zone': `zone-of-${pod}` };
+      kubernetes.put('nodes', { metadata: { name: `machine-of-${pod}`, labels } });
+    }
     writeFileSync(
       join(work, 'hosts'),
-      PODS.map((pod) => `${host(pod)} ${pod}.${domain}\n`).join(''),
+      PODS.map((pod) => `${host(pod)} ${pod}.${DOMAIN}\n`).join(''),
     );
     const build = mountedBuild(work);
     writeFileSync(join(work, 'nsswitch.conf'), 'hosts: files\n');
-    run(process.execPath, PROGRAM, 'keys', 'master', join(work, 'master-key/master.key'));
-    run(process.execPath, PROGRAM, 'certs', 'create', '--dir', join(work, 'tls'), 'tls');
     // This is what `fsGroup` does to volumes.
     run('chgrp', '-R', user.replace(/.*:/, ''), work);
     run('chmod', '-R', 'g+rwX', work);
 
-    const inPod = (pod: string, args: readonly string[]) => {
+    const inPod = (
+      pod: string,
+      args: readonly string[],
+      { env, volumeMounts }: Container = container,
+    ) => {
       const mounts = [
         ...build.mounts,
         ...['hosts', 'nsswitch.conf'].map((name) => `${work}/${name}:/etc/${name}:ro`),
-        ...container.volumeMounts.map(({ name, mountPath, readOnly }) =>
+        `${work}/${pod}-shm:/dev/shm:rw`,
+        `${work}/${pod}-audit:${auditDirectory()}:rw`,
+        ...volumeMounts.map(({ name, mountPath, readOnly }) =>
           readOnly ? `${work}/${name}:${mountPath}:ro` : `${work}/${pod}-${name}:${mountPath}:rw`,
         ),
       ];
+      const sources = { ...settings, 'metadata.name': pod, 'spec.nodeName': `machine-of-${pod}` };
+      const values = new Map<string, string>();
+      const expanded = (text: string) =>
+        withPorts(text).replace(/\$\((\w+)\)/g, (all, name) => values.get(name) ?? all);
+      for (const { name, value, valueFrom: from } of env) {
+        const source = from?.fieldRef?.fieldPath ?? from?.configMapKeyRef?.key;
+        values.set(name, expanded(value ?? Reflect.get(sources, `${source}`)));
+      }
       const variables = [
         ...(dockerfile.match(/(?<=^ENV ).*/gm) ?? []),
-        ...container.env.map(
-          ({ name, value = pod }) => `${name}=${withPorts(value).replace('$(FLOTILLA_NODE)', pod)}`,
-        ),
+        ...kubernetes.variables,
+        ...Array.from(values, (pair) => pair.join('=')),
         `FLOTILLA_HTTP=${host(pod)}:${http}`,
+        `FLOTILLA_AUDIT_LOG=${auditDirectory()}`,
       ];
       const root = join(work, 'root');
       return new FlotillaProcess(
-        args,
+        args.map(expanded),
         inContainer({ root, user, mounts, variables }, build.command),
       );
     };
-    pods.push(...PODS.map((pod) => inPod(pod, container.args)));
+    for (const pod of PODS) {
+      for (const init of initContainers)
+        expect(await inPod(pod, init.args, init).finished).toMatchObject({ code: 0 });
+      pods.push(inPod(pod, container.args));
+    }
     const isHealthy = async () => {
       for (const pod of pods) expect(pod.isRunning, pod.stderr).toBe(true);
       const { code, stdout } = await inPod('flotilla-0', [
@@ -110,6 +146,10 @@ test.skipIf(!canRun)(
     expect((await inPod('flotilla-0', ['keys', 'master', '/file']).finished).stderr).toContain(
       'EROFS',
     );
+    const listed = await inPod('flotilla-0', ['nodes', 'list']).finished;
+    expect(listed.stdout.match(/zone-of-\S+/g)).toEqual(PODS.map((pod) => `zone-of-${pod}`));
+    const bundle = ['doctor', '--checks', 'levels', '--bundle', `${container.workingDir}/bundle`];
+    expect(await inPod('flotilla-0', bundle).finished).toMatchObject({ code: 0 });
     for (const { child } of pods) {
       expect(readFileSync(`/proc/${child.pid}/status`, 'utf8')).toMatch(
         /^Uid:\t10001\t.*^CapEff:\t0+$/ms,

@@ -3,6 +3,7 @@ import { InvalidArgumentError } from 'commander';
 import { nodeName, wholeNumber } from '../arguments.ts';
 import type { CommandWithExample } from '../help.ts';
 import type { CertifiedNode, CreateOptions } from './create.ts';
+import { CERTIFICATE_DAYS } from './defaults.ts';
 
 const HOST_NAME = /^(\*\.)?[\w-]+(\.[\w-]+)*$/;
 /** Clients take such a name for an IPv4 address, and so it is a mistyped one. */
@@ -22,7 +23,12 @@ export function addCertsCommand(program: CommandWithExample): void {
       'name of the cluster in the certificates (default: that of the existing ones, or a random one)',
       nodeName,
     )
-    .option('--days <n>', 'how long the certificates of nodes are valid', wholeNumber(1, 3650), 365)
+    .option(
+      '--days <n>',
+      'how long the certificates of nodes are valid',
+      wholeNumber(1, 3650),
+      CERTIFICATE_DAYS,
+    )
     .action(create);
 }
 

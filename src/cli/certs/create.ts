@@ -8,6 +8,7 @@ import {
   readTextFileSync,
 } from '../../platform/system/index.ts';
 import { clustersIn, usualCluster } from './cluster-names.ts';
+import { LOOPBACK } from './defaults.ts';
 import { hostsOf, issueAuthority, issueNode, type Pair } from './issue.ts';
 
 export interface CertifiedNode {
@@ -22,7 +23,6 @@ export interface CreateOptions {
   readonly days: number;
 }
 
-const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
 const SECRET = 0o600;
 const PUBLIC = 0o644;
 

@@ -1,0 +1,32 @@
+// Writes the files of deploy/ that derive from others. With --check, it only names those that are outdated, and exits with 1. Needs helm.
+
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+
+process.chdir(new URL('..', import.meta.url).pathname);
+
+const CHART = 'deploy/helm/flotilla';
+const ALERTS = 'deploy/monitoring/alerts.yaml';
+
+function generate(file, source, text) {
+  const whole = `# Generated from ${source} by scripts/generate-deploy.mjs.\n${text}`;
+  if (!process.argv.includes('--check')) writeFileSync(file, whole);
+  else if (!existsSync(file) || readFileSync(file, 'utf8') !== whole) {
+    console.error(`${file} is outdated: run node scripts/generate-deploy.mjs`);
+    process.exitCode = 1;
+  }
+}
+
+// A chart reads only its own files, and npm packs no symbolic links.
+generate(`${CHART}/alerts.yaml`, ALERTS, readFileSync(ALERTS, 'utf8'));
+
+const rendered = execFileSync(
+  'helm',
+  ['template', 'flotilla', CHART, '--namespace', 'flotilla', '--set', 'hooks=false'],
+  { encoding: 'utf8' },
+);
+const advice = `# Three pods in the namespace flotilla, which must exist.
+# Never apply this file to a larger cluster: it would stop the further pods at once. Use the chart (docs/installing.md).
+`;
+const objects = rendered.replace(/^(# Source: .*)?\n/gm, '');
+generate('deploy/kubernetes/flotilla.yaml', CHART, advice + objects);

@@ -1,0 +1,132 @@
+// The secrets of a cluster. They are made in the cluster and not by a template, so that no upgrade, rollback or uninstall can replace or
+// delete them, and no release of Helm has a copy.
+
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { clustersOf, nodeRandom } from '../../platform/system/index.ts';
+import { newMasterKey } from '../../server/auth/index.ts';
+import { CERTIFICATE_DAYS, LOOPBACK } from '../certs/defaults.ts';
+import { hostsOf, issueAuthority, issueNode, type Pair } from '../certs/issue.ts';
+import type { Kubernetes, Resource } from './api.ts';
+
+/** A certificate is renewed when less than this part of its lifetime is left, which is before the doctor warns of it. */
+const RENEWAL_SHARE = 1 / 3;
+
+export interface SecretsOptions {
+  /** The names of secrets. One that is not named is left alone. */
+  readonly masterKeySecret?: string;
+  readonly tlsSecret?: string;
+  readonly caSecret?: string;
+  readonly hosts?: readonly string[];
+  /** The cluster's name in a new CA. */
+  readonly cluster: string;
+}
+
+interface Secret extends Resource {
+  readonly type?: string;
+  readonly data?: Readonly<Record<string, string>>;
+}
+
+/** Makes the secrets that are missing, and renews the certificate if that is due. It never replaces a master key or a CA. */
+export async function ensureSecrets(api: Kubernetes, options: SecretsOptions): Promise<void> {
+  const { masterKeySecret, tlsSecret, caSecret } = options;
+  if ((tlsSecret === undefined) !== (caSecret === undefined))
+    throw new Error('--tls-secret and --ca-secret need each other');
+  if (masterKeySecret !== undefined && !(await api.get('secrets', masterKeySecret)))
+    await create(api, masterKeySecret, 'Opaque', { 'master.key': newMasterKey(nodeRandom) });
+  if (tlsSecret !== undefined && caSecret !== undefined)
+    await ensureCertificate(api, tlsSecret, caSecret, options);
+}
+
+async function ensureCertificate(
+  api: Kubernetes,
+  name: string,
+  caName: string,
+  { hosts = [], cluster }: SecretsOptions,
+): Promise<void> {
+  const present = await api.get<Secret>('secrets', name);
+  if (!present && !(await api.get('secrets', caName))) {
+    const { cert, key } = await issueAuthority(cluster);
+    await create(api, caName, 'kubernetes.io/tls', { 'tls.crt': cert, 'tls.key': key });
+  }
+  // Another job may have been faster, so only the stored CA counts.
+  const authority = authorityIn(await api.get<Secret>('secrets', caName));
+  const wanted = [...hosts, ...LOOPBACK];
+  if (present) return renew(api, present, authority, wanted);
+  if (!authority) throw new Error(`the secret ${caName} has no CA in tls.crt and tls.key`);
+  const [named = cluster] = clustersOf(new X509Certificate(authority.cert));
+  const files = await issue(authority, named, wanted);
+  await create(api, name, 'kubernetes.io/tls', { 'ca.crt': authority.cert, ...files });
+}
+
+async function renew(
+  api: Kubernetes,
+  secret: Secret,
+  authority: Pair | undefined,
+  wanted: readonly string[],
+): Promise<void> {
+  const { name, resourceVersion } = secret.metadata;
+  const certificate = certificateIn(secret);
+  const [cluster] = certificate ? clustersOf(certificate) : [];
+  const issuer = authority && new X509Certificate(authority.cert).publicKey;
+  if (!authority || !issuer || cluster === undefined || !certificate?.verify(issuer)) {
+    console.log(`the secret ${name} is not renewed here, since the key of its CA is elsewhere`);
+    return;
+  }
+  const [from, to] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
+  const hosts = hostsOf(certificate);
+  const isDue = to - Date.now() < RENEWAL_SHARE * (to - from);
+  if (!isDue && wanted.every((host) => hosts.includes(host))) {
+    console.log(`the certificate in ${name} is valid until ${certificate.validTo}`);
+    return;
+  }
+  const files = await issue(authority, cluster, [...hosts, ...wanted]);
+  await api.patch('secrets', name, { metadata: { resourceVersion }, data: encoded(files) });
+  console.log(`the certificate in ${name} is renewed`);
+}
+
+async function issue(authority: Pair, cluster: string, all: readonly string[]) {
+  const subject = { name: 'tls', cluster, hosts: [...new Set(all)], days: CERTIFICATE_DAYS };
+  const { cert, key } = await issueNode(authority, subject);
+  return { 'tls.crt': cert, 'tls.key': key };
+}
+
+function authorityIn(secret: Secret | undefined): Pair | undefined {
+  const certificate = secret && certificateIn(secret);
+  if (!secret || !certificate?.ca) return undefined;
+  const key = fileIn(secret, 'tls.key');
+  try {
+    return certificate.checkPrivateKey(createPrivateKey(key))
+      ? { cert: certificate.toString(), key }
+      : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function certificateIn(secret: Secret): X509Certificate | undefined {
+  try {
+    return new X509Certificate(fileIn(secret, 'tls.crt'));
+  } catch {
+    return undefined;
+  }
+}
+
+function fileIn({ data }: Secret, name: string): string {
+  return Buffer.from(data?.[name] ?? '', 'base64').toString();
+}
+
+function encoded(files: Readonly<Record<string, string>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(files).map(([name, text]) => [name, Buffer.from(text).toString('base64')]),
+  );
+}
+
+async function create(
+  api: Kubernetes,
+  name: string,
+  type: string,
+  files: Readonly<Record<string, string>>,
+): Promise<void> {
+  await api.create<Secret>('secrets', { metadata: { name }, type, data: encoded(files) });
+  console.log(`the secret ${name} is created`);
+}

@@ -1,0 +1,21 @@
+const POLL_MS = 500;
+
+export function pause(): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, POLL_MS));
+}
+
+/**
+ * Polls until `obstacle` finds none, and prints each new one. Resolves with the last obstacle if it is still there at the deadline, which is a
+ * time of `performance.now()`.
+ */
+export async function waitOut(
+  deadline: number,
+  obstacle: () => Promise<string | undefined>,
+): Promise<string | undefined> {
+  for (let shown: string | undefined; ; await pause()) {
+    const found = await obstacle();
+    if (found === undefined || performance.now() >= deadline) return found;
+    if (found !== shown) console.log(found);
+    shown = found;
+  }
+}
