@@ -22,6 +22,7 @@ export interface WorldKind {
   readonly archives: boolean;
   readonly dividesKeys: boolean;
   readonly five: boolean;
+  readonly emptied: boolean;
   /** The rare events that all worlds have, besides those of their seeds. */
   readonly sites: Drawn['buggify'];
   readonly midway: boolean;
@@ -88,6 +89,7 @@ const drawn = {
   ...(deletions && DELETIONS),
   ...(kind.dividesKeys && { dividesKeys: true }),
   ...(kind.five && { changesReplicas: true }),
+  ...(kind.emptied && { replacesSelf: true }),
   ...(large && { hasLargeItems: true }),
   ...(released && { beginsOld: true }),
 };

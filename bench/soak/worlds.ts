@@ -10,6 +10,7 @@
  * With `--shared-archive` all worlds have archives and exports, whose work the nodes share however small it is, and some tasks are late.
  * With `--divided-keys` all worlds split the partition keys of global indexes, and move and merge their parts.
  * With `--five` all worlds have five or six hosts, and change between three and five replicas.
+ * With `--emptied` all nodes have `--join` and `--replace-self`, and any hosts but one start with empty volumes now and then.
  * With `--deletions` all worlds delete tables and indexes, and create them again.
  * With `--backups` the seeds of worlds without backups are skipped, and do not count. With `--outside` all worlds have wrong clocks, stores
  * and directories, which one in seven has without any of these flags. With `--regions` all worlds are three regions with a global table.
@@ -109,6 +110,7 @@ export async function worlds(): Promise<boolean> {
       deletions: { type: 'boolean', default: false },
       'divided-keys': { type: 'boolean', default: false },
       five: { type: 'boolean', default: false },
+      emptied: { type: 'boolean', default: false },
       gathered: { type: 'boolean', default: false },
       'as-if-large': { type: 'boolean', default: false },
       'shared-archive': { type: 'boolean', default: false },
@@ -133,6 +135,7 @@ export async function worlds(): Promise<boolean> {
     bulk: values.bulk,
     deletions: values.deletions,
     five: values.five,
+    emptied: values.emptied,
     archives: values['shared-archive'],
     sites: [
       ...(values['shared-archive'] ? SHARED_ARCHIVE : []),
@@ -156,6 +159,7 @@ export async function worlds(): Promise<boolean> {
       'deletions',
       'divided-keys',
       'five',
+      'emptied',
       'gathered',
       'as-if-large',
       'shared-archive',

@@ -275,6 +275,7 @@ const start = program
     'nodes of a running cluster, which this node joins with an empty directory: HOST:PORT,…',
     peerAddresses,
   )
+  .option('--replace-self', 'with an empty directory, take the place of the member of this name')
   .option(
     '--zone <zone>',
     'failure domain: replicas of a group are placed in different zones where possible',

@@ -43,6 +43,7 @@ export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags, Partial<
   readonly initialGroups?: number;
   readonly replicas?: ReplicationFactor;
   readonly join?: readonly string[];
+  readonly replaceSelf?: boolean;
   readonly zone: string;
   readonly admin?: string;
   readonly connectionsPerAddress?: number;
@@ -100,6 +101,7 @@ export function settingsOf(options: StartOptions): NodeSettings {
     zone: options.zone,
     initialCluster: options.initialCluster ?? [],
     join: options.join ?? [],
+    replaceSelf: options.replaceSelf,
     replaceAfterMs: options.replaceAfter,
     thresholds: {
       ...withGroupBytes(options.groupSize * 1024 * 1024),

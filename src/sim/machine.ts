@@ -251,10 +251,14 @@ export class Machine {
     initialCluster: readonly PeerAddress[],
     {
       join = [],
+      replaceSelf,
+      processes,
       initialGroups,
       initialReplicas,
     }: {
       join?: readonly string[];
+      replaceSelf?: boolean;
+      processes?: number;
       initialGroups?: number | undefined;
       initialReplicas?: 3 | 5 | undefined;
     } = {},
@@ -315,6 +319,8 @@ export class Machine {
           maxLevel,
           skippedEntries: this.skippedEntries,
           join,
+          replaceSelf,
+          processes,
           ...(replaceAfterMs !== undefined && { replaceAfterMs }),
           limits,
           waitForIndexes: true,
@@ -386,6 +392,15 @@ export class Machine {
     this.#isRemoved = false;
     this.#disk = this.#newDisk();
     this.#engine = this.#newEngine();
+  }
+
+  /** Exchanges the volume, by default for an empty one, and returns the former one as it is. The process must not run. */
+  mount(volume?: Backup): Backup {
+    const former = { disk: this.#disk, engine: this.#engine };
+    this.wipe();
+    this.#disk = volume?.disk ?? this.#disk;
+    this.#engine = volume?.engine ?? this.#engine;
+    return former;
   }
 
   /** Deletes the data directory under the running process, which keeps its open files. The next process finds an empty directory. */

@@ -41,6 +41,8 @@ export interface WorldOptions
   readonly clockRates?: readonly number[];
   /** The number of machines that form the cluster. The others join it when they are started. By default, all form it. */
   readonly firstNodes?: number;
+  /** Whether all machines start at once, and for life have the list of the first nodes, the addresses of all hosts, and `--replace-self`. */
+  readonly replacesSelf?: boolean | undefined;
   /** The number of nodes on the host of each machine, by default 1. The further ones are named n1.2, n1.3 and so on, and join the cluster. */
   readonly processes?: readonly number[] | undefined;
   /** The zone of each machine. */
@@ -86,9 +88,12 @@ export class World {
   /** The level that the cluster reaches when no machine is old. */
   readonly newestLevel: FeatureLevel;
   readonly #groups: number | undefined;
+  readonly #replacesSelf: boolean;
   readonly #replicas: WorldOptions['replicas'];
   readonly #newMachine: (
-    options: Pick<MachineOptions, 'name' | 'place' | 'clockRate' | 'zone' | 'processOf'>,
+    options: Pick<MachineOptions, 'name' | 'place' | 'clockRate' | 'zone' | 'processOf'> & {
+      seed?: number;
+    },
   ) => Machine;
   readonly #clockRates: readonly number[];
   #machines: readonly Machine[] = [];
@@ -152,6 +157,7 @@ export class World {
       this.add(options.zones?.[i]).isOld = options.beginsOld ?? false;
     }
     this.#groups = options.groups;
+    this.#replacesSelf = options.replacesSelf ?? false;
     this.#replicas = options.replicas;
     this.list = this.machines.slice(0, firstNodes).map(({ peer }) => peer);
     const further = this.machines.flatMap(({ name: processOf }, i) =>
@@ -210,6 +216,15 @@ export class World {
     return twin;
   }
 
+  /** Returns another machine with an empty disk and another address, for a second process of this name. It is not part of the world. */
+  strayOf(name: string): Machine {
+    // With the seed of the world, it would draw the incarnation of the member.
+    const stray = this.#newMachine({ name, place: `${name} astray`, seed: this.time.events });
+    stray.host = `stray-${name}`;
+    this.network.hosts.set(stray.host, `${name} astray`);
+    return stray;
+  }
+
   /** Removes a machine permanently, with its disk. */
   takeAway(name: string): void {
     const machine = this.machine(name);
@@ -255,18 +270,25 @@ export class World {
     const further = this.machines.filter(
       (one) => one.first !== one.name && first.includes(one.first),
     );
-    const all = [...first, ...further.map(({ name }) => name)];
+    const all = this.#replacesSelf
+      ? this.machines.map(({ name }) => name)
+      : [...first, ...further.map(({ name }) => name)];
     const chosen = (names.length > 0 ? names : all).map((name) => this.machine(name));
     const starts = chosen
       .filter(({ isRunning }) => !isRunning)
       .map((machine) => {
         const isFirst = first.includes(machine.name);
-        if (!isFirst) return this.#join(machine);
+        if (!isFirst && !this.#replacesSelf) return this.#join(machine);
         // The list names the nodes that were started first, with their present addresses.
         const list = this.list.map((entry) => this.machine(entry.name).peer);
         return machine.start(list, {
           initialGroups: this.#groups,
           initialReplicas: this.#replicas,
+          ...(this.#replacesSelf && {
+            join: this.machines.flatMap((one) => (one.first === one.name ? one.peer.address : [])),
+            replaceSelf: true,
+            processes: this.hostMates(machine.name).length,
+          }),
         });
       });
     return Promise.all(starts);

@@ -13,6 +13,7 @@ import { PIECE_MUTANTS } from './pieces.ts';
 import { PROGRESS_MUTANTS } from './progress.ts';
 import { QUIET_LINK_MUTANTS } from './quiet-links.ts';
 import { REGION_MUTANTS } from './regions.ts';
+import { REPLACEMENT_MUTANTS } from './replacement.ts';
 import { STREAM_LOSS_MUTANTS, STREAM_MUTANTS } from './streams.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
 import { VECTOR_MUTANTS } from './vectors.ts';
@@ -826,6 +827,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...QUIET_LINK_MUTANTS,
   ...DIVIDED_KEY_MUTANTS,
   ...FIVE_REPLICA_MUTANTS,
+  ...REPLACEMENT_MUTANTS,
   ...DROP_MUTANTS,
   ...PIECE_MUTANTS,
   ...EXPIRY_MUTANTS,

@@ -101,7 +101,7 @@ test('[C5] [C6] [C7] [F26] two join, one is drained and removed, one is killed a
   expect(acknowledged.size).toBeGreaterThan(100);
 });
 
-test('[C7] a directory that is empty needs a list or somebody to join, and not both', async () => {
+test('[C7] a directory that is empty needs a list or somebody to join', async () => {
   cluster = await ProcessCluster.create(1);
   const [node] = cluster.nodes as [ClusterNode];
   const neither = await cluster.startNode(node, '').finished;
@@ -111,9 +111,6 @@ test('[C7] a directory that is empty needs a list or somebody to join, and not b
       /^flotilla: .* needs --initial-cluster, to form one, or --join\n$/,
     ),
   });
-  cluster.nodeArguments = ['--join', '127.0.0.1:1'];
-  const both = await cluster.startNode(node).finished;
-  expect(both).toMatchObject({ code: 1, stderr: expect.stringMatching(/give one of them\n$/) });
 });
 
 test('[C13] after a large delete, a node that is replaced as in the manual gives the space back, and no write is lost', async () => {

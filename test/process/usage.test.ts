@@ -68,7 +68,6 @@ test.each([
   ['--http', '127.0.0.1', /HOST:PORT/],
   ['--initial-cluster', 'b=127.0.0.1:7000', /does not name this node/],
   ['--initial-cluster', 'a=127.0.0.1:7000', /and --peer is/],
-  ['--join', '127.0.0.1:7000', /give one of them/],
 ])('start with %s %s is refused in one line and touches nothing', async (flag, value, why) => {
   const directory = join(root, `untouched-${flag}-${value.replaceAll(/\W/g, '-')}`);
   const { code, stderr } = await run(...(await startArguments(directory, { [flag]: value })));

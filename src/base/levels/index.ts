@@ -167,6 +167,7 @@ export const FEATURES = {
     9,
     'the placement is planned in short steps, and a new index of a wide table is wide from its beginning',
   ],
+  replacements: [9, '`--replace-self`'],
   'divided-keys': [9, 'the entries of one partition key of a global index may span shards'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 

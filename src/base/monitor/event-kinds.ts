@@ -25,6 +25,7 @@ const OF_TOPOLOGY = {
   'member-draining': 'info',
   'member-undrained': 'info',
   'member-removed': 'info',
+  'member-replaced': 'warning',
   'member-dead': 'warning',
   'group-created': 'info',
   'replica-moving': 'info',

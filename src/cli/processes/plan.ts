@@ -38,8 +38,10 @@ export function planProcesses(
     wanted === 'auto' ? Math.max(1, Math.min(cores, fitting, PROCESSES_MAX), ...members) : wanted;
   const abandoned = members.filter((number) => number > count);
   if (abandoned.length > 0) throw new StartError(abandonedText(settings, count, abandoned));
+  // A member ignores the list.
+  const checked = members.length > 0 ? { ...settings, initialCluster: [] } : settings;
   const obstacle =
-    portObstacle(settings, count) ?? (count > 1 ? obstacleTo(count, settings) : undefined);
+    portObstacle(settings, count) ?? (count > 1 ? obstacleTo(count, checked) : undefined);
   if (obstacle !== undefined) throw new StartError(obstacle);
   const share = Math.max(MEMORY_LIMIT_MIN, Math.floor(total / count));
   const isGiven = settings.memoryLimit !== undefined;

@@ -80,13 +80,14 @@ export interface NodeOptions {
   readonly zone: string;
   /** Set for the further nodes of a machine that runs several. Such a node can only join a cluster. */
   readonly processOf?: HostName | undefined;
-  /** The first nodes in the order given, this one included. Not used once the node belongs to a cluster. */
+  /** The number of nodes that the host runs. The default is 1. */
+  readonly processes?: number | undefined;
+  /** The first nodes in the order given. A member uses only their addresses, to find nodes that have moved. */
   readonly initialCluster: readonly PeerAddress[];
-  /**
-   * The addresses of some nodes of a running cluster, as `host:port`. A node with an empty directory has either this or a list of first
-   * nodes.
-   */
+  /** The addresses of nodes, as `host:port`. An empty node joins their cluster, and forms none unless all of them are empty, too. */
   readonly join?: readonly string[];
+  /** Whether the node, if it is empty, may take the place of the member of its name (C18). */
+  readonly replaceSelf?: boolean | undefined;
   /** How long a node may be unreachable before its replicas are given to others, in milliseconds. The default is five minutes. */
   readonly replaceAfterMs?: number;
   /** How many data groups a new cluster begins with. The value of the first node counts. The default is one for each node. */

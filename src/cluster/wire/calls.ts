@@ -16,15 +16,27 @@ export function callsOfRound(addresses: readonly string[], round: number): reado
  */
 export class Calls {
   readonly #addresses: readonly string[];
-  readonly #answered = new Map<string, string>();
+  readonly #answered = new Map<string, Pick<Hello, 'name' | 'run'>>();
   #rounds = 0;
 
   constructor(addresses: readonly string[]) {
     this.#addresses = addresses;
   }
 
-  onAnswer(address: string, { name }: Hello): void {
-    this.#answered.set(address, name);
+  onAnswer(address: string, { name, run }: Hello): void {
+    this.#answered.set(address, { name, ...(run !== undefined && { run }) });
+  }
+
+  /** For each address, the one of these processes that is known to be there. */
+  found(processes: readonly Hello[]): ReadonlyMap<string, Hello | undefined> {
+    const byName = new Map(processes.map((one) => [one.name, one]));
+    const byPlace = new Map(processes.map((one) => [one.peer, one]));
+    const behind = (address: string) => {
+      const answer = this.#answered.get(address);
+      const named = answer && byName.get(answer.name);
+      return byPlace.get(address) ?? (named?.run === answer?.run ? named : undefined);
+    };
+    return new Map(this.#addresses.map((address) => [address, behind(address)]));
   }
 
   /** The next addresses behind which there may be a node that is not connected. */
@@ -34,7 +46,7 @@ export class Calls {
     const names = new Set(connected.length > 0 ? known.map(({ name }) => name) : []);
     const places = new Set(known.map(({ peer }) => peer));
     const unreached = this.#addresses.filter((address) => {
-      const name = this.#answered.get(address);
+      const name = this.#answered.get(address)?.name;
       return !places.has(address) && (name === undefined || !names.has(name));
     });
     return callsOfRound(unreached, this.#rounds++);

@@ -25,6 +25,29 @@ export interface Witnessed extends Progress {
   readonly run: string;
 }
 
+/** Shows the controller's leader that a hello is recent. It has the leader's term, and the time by its monotonic clock. */
+export interface Ticket {
+  readonly term: number;
+  readonly at: number;
+}
+
+/** The request of an empty node to take the place of the member of its name (C18). */
+export interface Claim {
+  /** See `NodeRecord`. */
+  readonly host?: string | undefined;
+  /** The number of processes that its host runs. */
+  readonly processes: number;
+  readonly ticket?: Ticket | undefined;
+}
+
+/** The response to a {@link Claim}. */
+export interface Referral {
+  /** The addresses of the controller's nodes. */
+  readonly controllers: readonly string[];
+  /** Only the leader issues one. */
+  readonly ticket?: Ticket;
+}
+
 /** The first message of each side. */
 export interface Hello {
   readonly stream: Stream;
@@ -53,6 +76,8 @@ export interface Hello {
   readonly witnessed?: readonly Witnessed[];
   /** The cluster's time of day as the node knows it, from which a receiver learns that it was frozen (S9). Builds below level 6 do not send it. */
   readonly time?: number | undefined;
+  /** Builds before 0.7.0 neither send it nor look at it. */
+  readonly claim?: Claim | undefined;
 }
 
 /** The highest level of a node. The level 1 build does not send its levels. */
@@ -69,6 +94,7 @@ export interface PeerRejection {
   readonly isMisdialed?: true;
   /** Defined if the other node's directory is an older copy of itself. It is the progress that the node had reached before (F28). */
   readonly forgot?: Progress;
+  readonly referral?: Referral;
 }
 
 /** Builds before 0.3.0 report a misdial only through this wording, and also match on it, so `peers.ts` must keep it. */
@@ -85,7 +111,7 @@ function parseJson(bytes: Uint8Array): unknown {
 /** Decodes a refusal. Throws {@link MalformedError}. */
 export function readRefusal(bytes: Uint8Array): PeerRejection {
   const content = parseJson(bytes);
-  const { reason, isFinal, isMisdialed, forgot } = (content ?? {}) as Partial<
+  const { reason, isFinal, isMisdialed, forgot, referral } = (content ?? {}) as Partial<
     Record<keyof PeerRejection, unknown>
   >;
   const text = typeof reason === 'string' ? reason : 'no reason given';
@@ -94,7 +120,26 @@ export function readRefusal(bytes: Uint8Array): PeerRejection {
     isFinal: isFinal === true,
     ...((isMisdialed === true || MISDIALED.test(text)) && { isMisdialed: true }),
     ...(isProgress(forgot) && { forgot }),
+    ...(isReferral(referral) && { referral }),
   };
+}
+
+function isReferral(value: unknown): value is Referral {
+  const { controllers, ticket } = (value ?? {}) as Partial<Referral>;
+  const areAddresses =
+    Array.isArray(controllers) && controllers.every((one) => typeof one === 'string');
+  return areAddresses && (ticket === undefined || isTicket(ticket));
+}
+
+function isClaim(value: unknown): value is Claim {
+  const { host = '', processes = 0, ticket } = (value ?? {}) as Partial<Claim>;
+  const isCount = Number.isInteger(processes) && processes > 0;
+  return typeof host === 'string' && isCount && (ticket === undefined || isTicket(ticket));
+}
+
+function isTicket(value: unknown): value is Ticket {
+  const { term, at } = (value ?? {}) as Partial<Ticket>;
+  return Number.isFinite(term) && Number.isFinite(at);
 }
 
 function isWitnessed(value: unknown): value is Witnessed {
@@ -132,6 +177,8 @@ export function readHello(bytes: Uint8Array): Hello {
     throw new MalformedError('hello without progress');
   if (record['time'] !== undefined && !Number.isFinite(record['time']))
     throw new MalformedError('hello with a time that is no number');
+  if (record['claim'] !== undefined && !isClaim(record['claim']))
+    throw new MalformedError('hello with another claim');
   const { witnessed = [] } = record;
   if (!Array.isArray(witnessed) || !witnessed.every(isWitnessed)) {
     throw new MalformedError('hello with other memories');

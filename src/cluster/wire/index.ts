@@ -13,10 +13,12 @@ export type { PeerAddress } from './address-book.ts';
 export { callsOfRound } from './calls.ts';
 export { NO_CLUSTER, PROTOCOL_VERSION } from './frame.ts';
 export {
+  type Claim,
   type Hello,
   newestLevelOf,
   type PeerRejection,
   type Progress,
+  type Ticket,
   type Witnessed,
 } from './hello.ts';
 export type { Responder } from './link.ts';

@@ -25,13 +25,13 @@ const FILES_RESERVED = 256;
 const FILES_LEAST = 512;
 
 /**
- * Checks that the options say how the node gets into a cluster, and that a list of the first nodes
- * has this node at its address. `isOfMember` says that another process of the host is in a cluster.
+ * Checks that the options say how an empty node gets into a cluster. A member needs none of them.
+ * `isOfMember` says that another process of the host is in a cluster.
  */
 export async function checkClusterOptions(
   options: Pick<
     ServerOptions,
-    'name' | 'peer' | 'directory' | 'initialCluster' | 'join' | 'advertised'
+    'name' | 'peer' | 'directory' | 'initialCluster' | 'join' | 'replaceSelf' | 'advertised'
   >,
   isOfMember = false,
 ): Promise<void> {
@@ -42,27 +42,24 @@ export async function checkClusterOptions(
       `other nodes cannot reach this one at ${peer}: give --peer an address of this machine, or add --advertise-peer`,
     );
   }
-  const isNew = !isOfMember && (directory === undefined || !(await isOfCluster(directory)));
-  if (isNew && initialCluster.length === 0 && join.length === 0) {
+  if (isOfMember || (directory !== undefined && (await isOfCluster(directory)))) return;
+  if (initialCluster.length === 0 && join.length === 0) {
     throw new StartError(
       'a node that belongs to no cluster yet needs --initial-cluster, to form one, or --join',
     );
   }
-  if (isNew && initialCluster.length > 0 && join.length > 0) {
-    throw new StartError(
-      '--initial-cluster forms a cluster and --join enters one: give one of them',
-    );
-  }
-  if (
-    isNew &&
-    join.length > 0 &&
-    join.every((address) => address === peer || address === options.peer)
-  ) {
+  if (initialCluster.length === 0) {
+    if (join.some((address) => address !== peer && address !== options.peer)) return;
     throw new StartError(`--join has only the address of this node, ${peer}: name other nodes`);
   }
-  if (initialCluster.length === 0) return;
+  // With these options, a node that the list does not have at its address can still join.
+  if (join.length > 0 || options.replaceSelf) return;
   const self = initialCluster.find((entry) => entry.name === name);
-  if (!self) throw new StartError(`--initial-cluster does not name this node, ${name}`);
+  if (!self) {
+    throw new StartError(
+      `--initial-cluster does not name this node, ${name}: to enter a running cluster, add --join`,
+    );
+  }
   if (self.address !== peer) {
     const flag = peer === options.peer ? '--peer' : '--advertise-peer';
     throw new StartError(

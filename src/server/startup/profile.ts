@@ -18,6 +18,7 @@ const PLAIN = [
   'initialGroups',
   'initialReplicas',
   'join',
+  'replaceSelf',
   'place',
   'auth',
   'authRegion',

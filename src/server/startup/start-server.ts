@@ -119,7 +119,11 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       masterKey &&
       (await import('./authentication.ts')).authenticationOf(masterKey, service.client, options);
     const trouble = () =>
-      node.lostDirectory ?? options.notReady?.() ?? authentication?.trouble() ?? node.sickness;
+      node.lostDirectory ??
+      node.waiting ??
+      options.notReady?.() ??
+      authentication?.trouble() ??
+      node.sickness;
     const catchUpCheck = new CatchUpCheck(node, service.client, options.notice);
     const lag = () => catchUpCheck.obstacle();
     const health = new Health(() => node.isReady, trouble, shared?.lag ?? lag);
@@ -219,6 +223,7 @@ async function openOn(
     processHttp: options.processHttp && advertisedOf(options, options.processHttp),
     boundLoopback: await boundLoopback(options),
     isSameAddress,
+    processes: options.shared?.processes,
     engineFile: storage.engineFile,
     directoryMarks: storage.directoryMarks,
     cores: availableResources().cores,

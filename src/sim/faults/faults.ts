@@ -12,6 +12,7 @@ import { PROCESS_FAULTS } from './process-faults.ts';
 import { type Fault, HOLD_MS, type Scene, type Way } from './scene.ts';
 import { SLOWNESS } from './slowness.ts';
 import { UNEQUAL_DISKS } from './unequal-disks.ts';
+import { REPLACED, VOLUME_FAULTS } from './volume-faults.ts';
 
 const TABLE = {
   ...PROCESS_FAULTS,
@@ -24,12 +25,16 @@ const TABLE = {
   ...SLOWNESS,
   ...COMPACTION,
   ...KEY_FAULTS,
+  ...VOLUME_FAULTS,
 };
 
 /** The names of all faults, as in `--faults`. */
 export type FaultKind = keyof typeof TABLE;
 
-export const FAULTS = Object.keys(TABLE) as readonly FaultKind[];
+/** The faults that any world may have. */
+export const FAULTS = Object.keys(TABLE).filter(
+  (kind) => !(kind in VOLUME_FAULTS),
+) as readonly FaultKind[];
 
 const RESTART_MS = [50, 4_000] as const;
 const BETWEEN_MS = [50, 2_500] as const;
@@ -133,9 +138,10 @@ export class Faults {
     world.time.after(this.#random.between(...SUPERVISOR_MS), () => {
       for (const { name, isRunning, exits } of world.machines) {
         // A node with an empty directory in the place of an old one is refused, and its operator is notified. If the disk had no
-        // free space, it is started again, since there may be room later.
+        // free space, it is started again, since there may be room later. So is one whose volume is exchanged.
         const last = exits.at(-1);
-        if (last?.kind === 'refused' && !NO_ROOM.test(last.reason)) continue;
+        if (last?.kind === 'refused' && !NO_ROOM.test(last.reason) && !REPLACED.test(last.reason))
+          continue;
         if (!isRunning && (this.#over || !this.#down.has(name))) world.launch(name);
       }
       this.#supervise();

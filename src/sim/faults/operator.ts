@@ -36,7 +36,9 @@ const MISTAKE_MS = [0, 1_500] as const;
 export type OperatorAction =
   | 'a node joined'
   | 'a drained node was removed'
-  | 'a lost node was replaced';
+  | 'a lost node was replaced'
+  | 'a node replaced itself'
+  | 'a volume was back in time';
 
 /**
  * An operator who adds machines to a cluster and removes them, one at a time. Each request is repeated until it is done, whatever
@@ -133,6 +135,11 @@ export class Operator {
     if (!this.isIdle || this.#newMachines < 1 || !canDoWithout(this.#world, name)) return false;
     this.#replace(name);
     return true;
+  }
+
+  /** Runs a task, during which no machine is added or removed, and counts its result. */
+  undertake(task: () => Promise<OperatorAction>): void {
+    this.#begin(async () => countIn(this.counts, await task()));
   }
 
   /** Lets groups leave for a while. The request may get lost. */

@@ -2,6 +2,7 @@ import type { BuggifySite } from '../../base/ports/index.ts';
 import type { NodeLimits } from '../../cluster/node/index.ts';
 import { REPLICAS, THRESHOLDS } from '../../state/controller/index.ts';
 import type { StoreMood } from '../backups/sim-store.ts';
+import { DAMAGE } from '../faults/disk-faults.ts';
 import { FAULTS, type FaultKind } from '../faults/faults.ts';
 import { HOST_FAULTS } from '../faults/host-faults.ts';
 import type { SimRandom } from '../random.ts';
@@ -89,6 +90,8 @@ export interface Drawn {
   readonly beginsOld: boolean;
   /** Whether they all are upgraded in the middle of the run, so that the level rises while clients and faults continue. */
   readonly isUpgradedMidway?: boolean;
+  /** See `WorldOptions`. Volumes of such a world are emptied. */
+  readonly replacesSelf?: boolean;
   /** Whether a majority is lost and forgotten when everything else has been checked. */
   readonly endsInDisaster: boolean;
 }
@@ -177,6 +180,15 @@ export function withHosts(
     beginsOld: false,
     ...given,
   };
+}
+
+/** Empties volumes in the worlds that ask for it. No disk loses data otherwise, since that may be the last copy while a volume is missing. */
+export function withEmptiedVolumes(drawn: Drawn): Drawn & { readonly firstNodes?: number } {
+  if (!drawn.replacesSelf) return drawn;
+  const others = drawn.faults.filter((kind) => !(kind in DAMAGE) && kind !== 'lose-node');
+  const emptied = Array.from({ length: 1 + (others.length >> 1) }, () => 'empty-volumes' as const);
+  const firstNodes = Math.min(drawn.nodes, drawn.replicas ?? REPLICAS);
+  return { ...drawn, beginsOld: false, firstNodes, faults: [...others, ...emptied] };
 }
 
 /** Lets an operator compact nodes: in one world in four that may have all faults, and in those that ask for it. `random` is a stream of its own. */

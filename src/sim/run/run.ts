@@ -31,6 +31,7 @@ import {
   drawVectorCache,
   withCompactions,
   withDividedKeys,
+  withEmptiedVolumes,
   withFiveReplicas,
   withHosts,
 } from './drawn.ts';
@@ -131,9 +132,10 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     : withCompactions(hosted, options.faults, new SimRandom(seed, 'compactions'));
   const asked = given.faults ?? options.faults;
   const divided = withDividedKeys(compacted, asked, new SimRandom(seed, 'divided keys'));
-  const drawn = supports(options.software?.level ?? NEWEST_LEVEL, 'five-replicas')
+  const replicated = supports(options.software?.level ?? NEWEST_LEVEL, 'five-replicas')
     ? withFiveReplicas(divided, options.faults, given, new SimRandom(seed, 'replicas'))
     : divided;
+  const drawn = withEmptiedVolumes(replicated);
   const { logSegmentBytes, memtableBytes, splitBytes, splitPerSecond } = drawn;
   const { listedMax, retryBlockBytes, sliceItems, uncommittedBytesMax, entryLifeMs } = drawn;
   const isBounded = new SimRandom(seed, 'group size').once(4);

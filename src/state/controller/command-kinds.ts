@@ -28,6 +28,7 @@ import {
   setReplicas,
   undrainNode,
 } from './placement/nodes.ts';
+import { replaceNode } from './placement/replacement.ts';
 import { addGroup, place } from './placement/steps.ts';
 import { abandonReplica, deleteOrDrain, replicaDrained } from './regions/deletion.ts';
 import {
@@ -136,6 +137,7 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'renew-replicas': { decide: renewReplicas },
   'members-settled': { decide: decideReport },
   'add-node': { decide: decideReport },
+  'replace-node': { decide: replaceNode, feature: 'replacements' },
   'drain-node': { decide: drainNode },
   'undrain-node': { decide: undrainNode, feature: 'undrain' },
   'remove-node': { decide: removeNode },

@@ -274,6 +274,17 @@ type UntimedCommand =
    * incarnation of its data directory decides whether it may use the name (R7).
    */
   | { readonly kind: 'add-node'; readonly node: NodeRecord }
+  /** Puts a node with an empty directory in the place of its former self, which is removed. Only the controller's leader proposes it (C18). */
+  | {
+      readonly kind: 'replace-node';
+      readonly node: NodeRecord;
+      /** The incarnations of `formerSelves`. */
+      readonly former: readonly string[];
+      /** The nodes that cannot be reached. */
+      readonly down: readonly NodeName[];
+      /** The groups whose leaders have confirmed a majority without the former selves. */
+      readonly confirmed: readonly (readonly [group: GroupId, plan: number])[];
+    }
   /**
    * Drains a node: its replicas move to other nodes. Below level 4, the group that was created for it is dissolved as well. In this command
    * and the next two, `node` may also name all nodes of a host (`nodesNamed`).

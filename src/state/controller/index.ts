@@ -111,6 +111,7 @@ export {
   replicasWanted,
   shardsOfNewTable,
 } from './placement/placement.ts';
+export { formerSelves, replacementObstacle } from './placement/replacement.ts';
 export { awaitsCopy, changesIndexes, isShardAtRest } from './placement/rest.ts';
 export { nextSteps } from './placement/spread.ts';
 export {

@@ -63,7 +63,12 @@ function* memberChanges(before: ClusterMap, after: ClusterMap): Iterable<Change>
   for (const { name, incarnation, draining } of after.nodes) {
     const old = left.get(name);
     left.delete(name);
-    if (old?.incarnation !== incarnation) yield ['member-joined', `${name} has joined the cluster`];
+    if (!old) yield ['member-joined', `${name} has joined the cluster`];
+    else if (old.incarnation !== incarnation)
+      yield [
+        'member-replaced',
+        `${name} has taken the place of its former self, with an empty data directory`,
+      ];
     else if (draining && !old.draining) yield ['member-draining', `${name} is being drained`];
     else if (!draining && old.draining)
       yield ['member-undrained', `${name} is no longer being drained`];

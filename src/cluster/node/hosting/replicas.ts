@@ -339,6 +339,12 @@ export class Replicas {
     }
   }
 
+  get #isRemoved(): boolean {
+    return this.#roster.removed.some(
+      ({ incarnation }) => incarnation === this.#options.incarnation,
+    );
+  }
+
   #leave(group: GroupId): void {
     if (group === CONTROLLER_GROUP) this.#controller = undefined;
     else this.#data.delete(group);
@@ -358,6 +364,8 @@ export class Replicas {
     const held = this.get(id) ?? this.#broken.get(id)?.replica;
     const group = recordWith(groups, id);
     const own = group && recordOn(group, this.#options.self);
+    // The node was replaced and is about to exit. Its data stays as it is.
+    if (own && own.incarnation !== this.#options.incarnation && this.#isRemoved) return;
     if (held && own?.replica !== held.id && !this.#isUncertain) {
       this.#leave(id);
       this.#broken.delete(id);
@@ -422,6 +430,7 @@ export class Replicas {
     const mine = recordOn(group, self);
     if (!mine || (this.#isUncertain && !recovered.has(mine.replica))) return;
     if (mine.incarnation !== incarnation) {
+      if (this.#isRemoved) return;
       throw new InvariantError(
         `replica ${mine.replica} belongs to another data directory of ${self}`,
       );

@@ -7,6 +7,7 @@ import {
   type ReplicationFactor,
 } from '../../../state/controller/index.ts';
 import {
+  type Claim,
   type Hello,
   NO_CLUSTER,
   type PeerAddress,
@@ -17,6 +18,7 @@ import {
 } from '../../wire/index.ts';
 import { type ClusterRecord, randomId } from '../records/identity.ts';
 import type { Roster } from '../records/roster.ts';
+import type { Newcomer } from './newcomer.ts';
 
 export interface FormationOptions {
   readonly self: Pick<NodeRecord, 'name' | 'incarnation' | 'http' | 'peer' | 'zone'>;
@@ -26,6 +28,10 @@ export interface FormationOptions {
   readonly groups?: number | undefined;
   /** See `ClusterRecord`. It is part of the list's hash, so that nodes which disagree, or do not know it, form no cluster. */
   readonly replicas?: ReplicationFactor | undefined;
+  /** Set for an empty node whose options leave it open whether there is a cluster. */
+  readonly newcomer?: Newcomer | undefined;
+  /** Answers an empty node that wants to take the place of the member of its name. */
+  readonly onClaim: (hello: Hello, claim: Claim) => PeerRejection;
   readonly random: Random;
   /** See `Hello`. */
   readonly levels: readonly [FeatureLevel, FeatureLevel];
@@ -53,10 +59,11 @@ export interface FormationOptions {
  *
  * The first node of the list waits for the hellos of all others. All of them must be empty and started with the same list. Then it writes a
  * record with a random cluster id and the incarnations of all nodes. It sends the record to each of them. In case it fails, every node that
- * has the record passes it on to one that still lacks it, about once a second.
+ * has the record passes it on to one that still lacks it, about once a second. A {@link Newcomer} forms a cluster only if the nodes of
+ * `--join` are empty, too.
  *
  * Afterwards the controller's map says which nodes belong to the cluster. A data directory with another incarnation under the name of one
- * of them was emptied, or is another one. All nodes refuse it, so that it never takes part.
+ * of them was emptied, or is another one. All nodes refuse it, so that it takes no part unless the controller replaces that node by it.
  */
 export class Formation {
   readonly #options: FormationOptions;
@@ -70,6 +77,7 @@ export class Formation {
   readonly #waiting = new Map<string, number>();
   #record: ClusterRecord | undefined;
   #persisting = false;
+  #isAsking = false;
 
   constructor(options: FormationOptions, record: ClusterRecord | undefined) {
     this.#options = options;
@@ -82,21 +90,38 @@ export class Formation {
     return this.#record;
   }
 
+  /** Whether the node has a record, or is writing one. */
+  get isDecided(): boolean {
+    return this.#record !== undefined || this.#persisting;
+  }
+
+  /** Undefined once the node belongs to a cluster. */
+  get newcomer(): Newcomer | undefined {
+    return this.#record ? undefined : this.#options.newcomer;
+  }
+
   hello(): Hello {
     const { name, incarnation, http, peer, zone } = this.#options.self;
     const clusterId = this.#record?.clusterId ?? NO_CLUSTER;
-    const listHash = this.#record ? '' : this.#listHash;
+    const listHash = this.#record || this.newcomer?.isTurnedAway ? '' : this.#listHash;
     const { levels } = this.#options;
     const self = { name, incarnation, http, peer, zone };
     const { run } = this;
     const progress = this.#options.progress();
     const witnessed = this.#options.witnessed();
-    return { stream: 'main', ...self, clusterId, listHash, levels, run, progress, witnessed };
+    const claim = this.newcomer?.claim;
+    const state = { clusterId, listHash, levels, run, progress, witnessed };
+    return { stream: 'main', ...self, ...state, ...(claim && { claim }) };
+  }
+
+  /** Whether the node still waits for others in order to form a cluster. */
+  get isForming(): boolean {
+    return this.newcomer?.mayForm ?? this.waitingFor().length > 0;
   }
 
   /** The names that this node still waits for; empty once it is formed. */
   waitingFor(): string[] {
-    if (this.#record) return [];
+    if (this.#record || this.newcomer?.mayForm === false) return [];
     const { list, self } = this.#options;
     const missing = list.filter(({ name }) => name !== self.name && !this.#hellos.has(name));
     if (missing.length > 0) return missing.map(({ name }) => name);
@@ -119,6 +144,10 @@ export class Formation {
 
   /** Must be called about once a second. */
   tick(): void {
+    if (this.newcomer) {
+      this.newcomer.tick();
+      this.#maybeForm();
+    }
     if (!this.#record) return;
     const { lacksRecord, random, send } = this.#options;
     const overdue: string[] = [];
@@ -143,15 +172,22 @@ export class Formation {
     const mine = record.nodes.find(({ name }) => name === self.name);
     const sameList = record.nodes.map(({ name }) => name).join() === list.map((p) => p.name).join();
     if (mine?.incarnation !== self.incarnation || !sameList || this.#persisting) return false;
+    // A node that has joined has a record of the map's members, from which the first replicas of the controller must not be made again.
+    if ('draining' in mine || this.newcomer?.isTurnedAway) return false;
     await this.#adopt(record);
     return true;
   }
 
-  onRefusal(name: string, { reason, isFinal, isMisdialed }: PeerRejection): void {
+  onRefusal(name: string, refusal: PeerRejection): void {
+    const { reason, isFinal, isMisdialed } = refusal;
+    const { newcomer } = this;
     // The peer expected another node at this address, which may have been there before. This says nothing about a node that wants to join.
     if (isMisdialed && this.#options.list.length === 0) return;
     const text = `${name} refuses this node: ${reason}`;
-    if (isFinal || !this.#record) this.#options.refuse(text, isFinal);
+    if (newcomer && !isFinal) {
+      if (isMisdialed) newcomer.note(text);
+      else if (!this.#persisting) newcomer.onRefusal(name, refusal);
+    } else if (isFinal || !this.#record) this.#options.refuse(text, isFinal);
     else if (!this.#refusedBy.has(name)) {
       // The node keeps reconnecting. A message is logged once for each peer.
       this.#refusedBy.add(name);
@@ -159,8 +195,10 @@ export class Formation {
     }
   }
 
-  /** Records that the cluster has added this node. */
-  async join(record: ClusterRecord): Promise<void> {
+  /** Records that the cluster has added this node, after `prepare` has written what must be there before. */
+  async join(record: ClusterRecord, prepare: () => Promise<void>): Promise<void> {
+    this.#persisting = true;
+    await prepare();
     await this.#options.persist(record);
     this.#record = record;
     this.#options.onFormed(record);
@@ -174,14 +212,15 @@ export class Formation {
     }
     const { nodes, removed } = this.#options.roster();
     if (removed.some((gone) => gone.incarnation === incarnation)) {
-      return { reason: removedText(name, clusterId), isFinal: true };
+      return { reason: removedText(hello, clusterId, nodes), isFinal: true };
     }
     const known = nodes.find((node) => node.name === name);
     if (known && known.incarnation !== incarnation) {
+      if (isNew && hello.claim) return this.#options.onClaim(hello, hello.claim);
       return no(
         `cluster ${clusterId} is formed already, and node ${name} of it had another data ` +
-          'directory: one that was emptied or replaced can not take its place. When that node was ' +
-          `removed (flotilla nodes remove ${nameAlone(nodes, name)}), it may join (--join)`,
+          'directory: one that was emptied or replaced can not take its place. Check the mount. If the data is lost, ' +
+          `start it with --replace-self, or remove that node (flotilla nodes remove ${nameAlone(nodes, name)}) and let it join (--join)`,
       );
     }
     // The node may have joined so recently that this one does not know it yet, or it may want to join. The controller decides that.
@@ -193,15 +232,18 @@ export class Formation {
 
   #meet(hello: Hello): PeerRejection | undefined {
     const { list, refuse } = this.#options;
+    const { newcomer } = this;
+    if (hello.clusterId === NO_CLUSTER && hello.listHash === '') this.#hellos.delete(hello.name);
     // The peer or this node wants to join a cluster. This node can judge it only when it belongs to one.
-    if (list.length === 0 || hello.listHash === '') return undefined;
+    if (list.length === 0 || hello.listHash === '' || newcomer?.mayForm === false) return undefined;
     if (!list.some(({ name }) => name === hello.name)) {
       return no(`node ${hello.name} is not in the --initial-cluster of ${this.#options.self.name}`);
     }
     if (hello.clusterId !== NO_CLUSTER) return undefined; // it will send the record, or refuse us
     if (hello.listHash !== this.#listHash) {
       const reason = `--initial-cluster differs between ${hello.name} and ${this.#options.self.name} in names, addresses or their order, or --replicas does`;
-      refuse(reason);
+      if (newcomer) newcomer.note(reason);
+      else refuse(reason);
       return no(reason);
     }
     this.#hellos.set(hello.name, hello);
@@ -209,9 +251,25 @@ export class Formation {
   }
 
   #maybeForm(): void {
-    const { list, self, random, groups, replicas } = this.#options;
-    if (this.#record || this.#persisting || list[0]?.name !== self.name) return;
+    const { list, self, newcomer, fatal } = this.#options;
+    if (this.isDecided || this.#isAsking || list[0]?.name !== self.name) return;
     if (this.#hellos.size < list.length - 1) return;
+    if (!newcomer) {
+      this.#form();
+      return;
+    }
+    this.#isAsking = true;
+    newcomer
+      .areAllEmpty()
+      .then((areEmpty) => {
+        this.#isAsking = false;
+        if (areEmpty && !this.isDecided) this.#form();
+      })
+      .catch(fatal);
+  }
+
+  #form(): void {
+    const { list, self, random, groups, replicas } = this.#options;
     const records: NodeRecord[] = [];
     for (const { name, address } of list) {
       const from = name === self.name ? self : this.#hellos.get(name);
@@ -229,8 +287,9 @@ export class Formation {
     this.#adopt(record).catch(this.#options.fatal);
   }
 
-  /** Forms the cluster if the list has only this node. */
-  formAlone(): void {
+  /** Begins to look for the others, or forms the cluster if the list has only this node. */
+  begin(): void {
+    this.newcomer?.tick();
     if (this.#options.list.length === 1) this.#maybeForm();
   }
 
@@ -254,8 +313,18 @@ function hashOfList({ list, replicas }: FormationOptions): string {
 }
 
 /** The message to a node that was removed, which it also shows to its operator. */
-export function removedText(name: string, clusterId: string): string {
-  return `node ${name} was removed from cluster ${clusterId}: only an empty data directory may join it`;
+export function removedText(
+  { name, incarnation }: Pick<NodeRecord, 'name' | 'incarnation'>,
+  clusterId: string,
+  nodes: readonly NodeRecord[],
+): string {
+  const removed = `node ${name} was removed from cluster ${clusterId}`;
+  if (!nodes.some((node) => node.name === name && node.incarnation !== incarnation))
+    return `${removed}: only an empty data directory may join it`;
+  return (
+    `${removed}, and another data directory has taken its place. This one is outdated for good: ` +
+    'start the node with the newer directory, or empty this one and start it with --replace-self'
+  );
 }
 
 function no(reason: string): PeerRejection {

@@ -10,6 +10,7 @@ import {
 } from '../../../state/controller/index.ts';
 import { callsOfRound, type Peers } from '../../wire/index.ts';
 import type { ControllerRequests } from '../controller/controller-requests.ts';
+import type { Newcomer } from './newcomer.ts';
 import { addressesIn } from './node-lists.ts';
 
 const TIMEOUT_MS = 4_000;
@@ -36,6 +37,8 @@ export interface JoiningOptions {
   readonly isPrepared: () => boolean;
   /** Called if the cluster does not accept this node, with the reason in one line. */
   readonly refuse: (reason: string, isRemoved?: boolean) => void;
+  /** Set for a node that waits if it is not accepted. */
+  readonly newcomer?: Pick<Newcomer, 'note' | 'obstacle'> | undefined;
   readonly notice: (message: string) => void;
   /** The default is `notice`. */
   readonly warn?: ((message: string) => void) | undefined;
@@ -48,6 +51,7 @@ export interface JoiningOptions {
  */
 export async function joinCluster(options: JoiningOptions): Promise<ClusterMap | undefined> {
   const { self, clock, peers, ask, isStopped, isPrepared, refuse, notice, warn = notice } = options;
+  const { newcomer } = options;
   const addresses = options.addresses.filter((address) => address !== self.peer);
   let map: ClusterMap | undefined;
   let leader: NodeName | undefined;
@@ -66,7 +70,10 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
       });
       for (const address of callsOfRound(addresses, turn / TURNS_OF_A_ROUND)) peers.call(address);
       map = undefined;
-      if (turn > 0 && tooLow === undefined) notice(`waits for ${missed.join(', ')} to be let in`);
+      const { obstacle } = newcomer ?? {};
+      if (obstacle !== undefined) notice(`waits to be let in: ${obstacle}`);
+      else if (turn > 0 && tooLow === undefined)
+        notice(`waits for ${missed.join(', ')} to be let in`);
       else if (turn % TURNS_OF_A_WARNING === TURNS_OF_A_ROUND && tooLow) warn(tooLow);
     }
     const candidates = map ? controllersOf(map) : peers.up();
@@ -79,6 +86,7 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
           : // Only the controller has the newest map, and without a map the node does not know its members.
             { kind: 'map', consistent: isAdded && map !== undefined };
       const reply = await ask(node, request, TIMEOUT_MS);
+      if (isStopped()) break;
       switch (reply.kind) {
         case 'map':
           map = reply.map;
@@ -93,6 +101,13 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
         case 'outcome':
           if (reply.outcome.kind === 'refused') {
             const isRemoved = map?.removed.some((gone) => gone.incarnation === self.incarnation);
+            if (newcomer && !isRemoved) {
+              newcomer.note(reply.outcome.reason, 1);
+              // Each attempt is an entry in the controller's log.
+              await wait(clock, TIMEOUT_MS);
+              map = undefined;
+              break;
+            }
             refuse(reply.outcome.reason, isRemoved);
             return undefined;
           }

@@ -13,8 +13,10 @@ import type { PeerService, Rpc } from '../rpc/rpc.ts';
 import { Formation } from './formation.ts';
 import { Levels, PREPARE_LEVEL } from './levels.ts';
 import { Membership, type MembershipOptions } from './membership.ts';
+import { isSelfReliant, listToForm, Newcomer } from './newcomer.ts';
 import { optionMistakes } from './option-mistakes.ts';
 import { Placer } from './placer.ts';
+import { Replacer } from './replacer.ts';
 import { connectedClock } from './wall-time.ts';
 
 /** The response is ignored, because a peer gets the record again as long as it lacks it. */
@@ -43,10 +45,21 @@ export function assembleMembers(
 ) {
   const self = recordOf(node);
   const levels = new Levels(node, (judge) => peers.dropRefused(judge));
+  const placer = new Placer({ node, replicas, peers, isHeard: (name) => rpc.isHeard(name) });
+  const replacer = new Replacer({ node, rpc, peers, replicas, placer });
+  const list = cluster ? [] : listToForm(node, self.name);
+  const join = (): void => void membership.join().catch((error) => giveUp(node, error));
+  const others = list.filter(({ name }) => name !== self.name);
+  const listed = list.length > 0 ? others : undefined;
+  const responds = (name: string) => rpc.responds(name);
   const formation = new Formation(
     {
       self,
-      list: cluster ? [] : node.initialCluster,
+      list,
+      newcomer: isSelfReliant(node)
+        ? new Newcomer({ node, listed, peers, responds, join })
+        : undefined,
+      onClaim: (hello, claim) => replacer.onClaim(hello, claim),
       groups: node.initialGroups,
       replicas: node.initialReplicas === REPLICAS ? undefined : node.initialReplicas,
       levels: levels.supported,
@@ -67,6 +80,7 @@ export function assembleMembers(
     },
     cluster,
   );
+  const membership = new Membership({ node, self, peers, askController, formation, replicas, log });
   rpc.serve(FORM, (record) => formation.onRecord(record));
   // If the disk has no free space, the peer asks again.
   rpc.serve(PREPARE_LEVEL, (level) => levels.prepare(level).catch(() => false));
@@ -75,8 +89,14 @@ export function assembleMembers(
     formation,
     mistakes: () => optionMistakes(node, formation.record, replicas.roster),
     clusterClock: connectedClock(rpc, peers, node.clock, map),
-    membership: new Membership({ node, self, peers, askController, formation, replicas, log }),
-    placer: new Placer({ node, replicas, peers, isHeard: (name) => rpc.isHeard(name) }),
+    membership,
+    placer,
+    /** Begins to form or join a cluster. Must be called once for an empty node. */
+    enter: () => {
+      if (list.length === 0) return join();
+      peers.follow(list);
+      formation.begin();
+    },
   };
 }
 

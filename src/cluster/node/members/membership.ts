@@ -10,10 +10,14 @@ import { type Roster, rosterOf, writeRoster } from '../records/roster.ts';
 import { type Formation, removedText } from './formation.ts';
 import { Holdings } from './holdings.ts';
 import { joinCluster } from './joining.ts';
-import { addressesIn } from './node-lists.ts';
+import { addressesToJoin } from './newcomer.ts';
+import { addressesIn, nodesByName } from './node-lists.ts';
 
 export interface MembershipOptions {
-  readonly node: Pick<NodeOptions, 'join' | 'clock' | 'disk' | 'refuse' | 'notice' | 'warn'>;
+  readonly node: Pick<
+    NodeOptions,
+    'initialCluster' | 'join' | 'peer' | 'clock' | 'disk' | 'refuse' | 'notice' | 'warn'
+  >;
   readonly self: NodeRecord;
   readonly peers: Peers;
   readonly askController: ControllerRequests['ask'];
@@ -27,6 +31,8 @@ export class Membership {
   readonly #holdings: Holdings;
   readonly #options: MembershipOptions;
   #stopped = false;
+  /** The members by which the connections were last checked. */
+  #nodes: Roster['nodes'] | undefined;
 
   constructor(options: MembershipOptions) {
     this.#options = options;
@@ -44,9 +50,18 @@ export class Membership {
     const { self, peers, formation, node, replicas } = this.#options;
     const { nodes, removed, groups } = replicas.roster;
     if (removed.some(({ incarnation }) => incarnation === self.incarnation)) {
-      node.refuse(removedText(self.name, formation.record?.clusterId ?? NO_CLUSTER), true);
+      node.refuse(removedText(self, formation.record?.clusterId ?? NO_CLUSTER, nodes), true);
     }
     peers.follow(addressesIn(nodes));
+    if (nodes !== this.#nodes) {
+      this.#nodes = nodes;
+      // The peer was accepted before it was replaced, or while this node was empty and could not judge it.
+      peers.dropRefused(({ name, incarnation }) =>
+        (nodesByName(nodes).get(name)?.incarnation ?? incarnation) === incarnation
+          ? undefined
+          : { reason: `node ${name} has another data directory`, isFinal: false },
+      );
+    }
     if (this.#holdings.follow(groups)) peers.keep(this.#holdings.interests);
   }
 
@@ -55,23 +70,26 @@ export class Membership {
     const { self, peers, askController, formation, node, log } = this.#options;
     const map = await joinCluster({
       self,
-      addresses: node.join ?? [],
+      addresses: addressesToJoin(node),
+      newcomer: formation.newcomer,
       clock: node.clock,
       peers,
       ask: askController,
-      isStopped: () => this.#stopped,
+      // One of the first nodes may get the record of the cluster meanwhile.
+      isStopped: () => this.#stopped || formation.isDecided,
       isPrepared: () => log.isPrepared,
       refuse: node.refuse,
       notice: node.notice,
       warn: node.warn,
     });
-    if (!map || this.#stopped) return;
+    if (!map || this.#stopped || formation.isDecided) return;
     const isAdded = map.nodes.some(({ incarnation }) => incarnation === self.incarnation);
     invariant(isAdded, '[C7] a node joins by a map that does not have it');
     // The roster is written first, because the record of the cluster does not say which nodes have the controller.
-    await whereThereIsRoom(() => writeRoster(node.disk, rosterOf(map)));
-    this.know(rosterOf(map));
-    await formation.join({ clusterId: map.clusterId, nodes: map.nodes });
+    await formation.join({ clusterId: map.clusterId, nodes: map.nodes }, async () => {
+      await whereThereIsRoom(() => writeRoster(node.disk, rosterOf(map)));
+      this.know(rosterOf(map));
+    });
   }
 
   stop(): void {

@@ -53,6 +53,21 @@ export class Placer {
     this.#options = options;
   }
 
+  get replaceAfterMs(): number {
+    return this.#options.node.replaceAfterMs ?? REPLACE_AFTER_MS;
+  }
+
+  /** For how long this leader has not heard a node, as of its last poll. */
+  awayMs(name: NodeName): number {
+    if (this.#term !== this.#options.replicas.controller?.replica.term) return 0;
+    return this.#polledAt - (this.#heardAt.get(name) ?? this.#polledAt);
+  }
+
+  /** Another node reaches this one. */
+  onHeard(name: NodeName): void {
+    this.#heardAt.set(name, this.#options.node.clock.monotonic());
+  }
+
   /** Must be called with each tick of the node. */
   tick(): void {
     const now = this.#options.node.clock.monotonic();
@@ -75,7 +90,8 @@ export class Placer {
 
   #poll({ replica, machine }: ControllerReplica, now: number): void {
     const { map } = machine;
-    const { identity, fatal, replaceAfterMs = REPLACE_AFTER_MS } = this.#options.node;
+    const { identity, fatal } = this.#options.node;
+    const { replaceAfterMs } = this;
     const isUp = (name: NodeName) => name === identity.name || this.#options.peers.isUp(name);
     const names = map.nodes.map(({ name }) => name);
     const members = new Set(names);

@@ -36,7 +36,7 @@ export function lossText(node: NodeName, loss: string): string {
 }
 
 export interface LostDirectoryOptions {
-  readonly node: Pick<NodeOptions, 'clock' | 'monitor' | 'refuse' | 'initialCluster'>;
+  readonly node: Pick<NodeOptions, 'clock' | 'monitor' | 'refuse' | 'initialCluster' | 'join'>;
   readonly self: NodeName;
   readonly replicas: Pick<Replicas, 'all' | 'broken'>;
   readonly status: () => Promise<ClusterStatus>;
@@ -90,12 +90,12 @@ function isHeldByOthers(id: GroupId, groups: ClusterStatus['groups']): boolean {
   return isLeaderIntact && hasMajority(group);
 }
 
-/** Whether a supervisor that restarts this node could form a new cluster. One intact node of the list is enough to prevent that. */
+/** Whether a supervisor that restarts this node could form a new cluster. One intact node of the list or of `--join` is enough to prevent that. */
 function wouldFormCluster(
-  { node: { initialCluster } }: LostDirectoryOptions,
+  { node: { initialCluster, join = [] }, self }: LostDirectoryOptions,
   nodes: ClusterStatus['nodes'],
 ): boolean {
-  const isIntact = (name: NodeName) =>
-    nodes.some((one) => one.name === name && one.state !== 'down' && !one.lostDirectory);
-  return initialCluster.length > 0 && !initialCluster.some(({ name }) => isIntact(name));
+  const isListed = (name: NodeName) => initialCluster.some((one) => one.name === name);
+  const intact = nodes.filter(({ state, lostDirectory }) => state !== 'down' && !lostDirectory);
+  return isListed(self) && !intact.some(({ name, peer }) => isListed(name) || join.includes(peer));
 }

@@ -14,7 +14,7 @@ import type { Codec } from './codecs.ts';
 
 /** The address of an RPC service. */
 export interface Endpoint {
-  /** Its number on the wire. The numbers 1 to 25 are taken, and none is ever used for another service. */
+  /** Its number on the wire. The numbers 1 to 26 are taken, and none is ever used for another service. */
   readonly number: number;
   /** `relayed` goes through a third node if necessary (F11), and `direct` never does. `bulk` takes the connection for large messages. */
   readonly route: 'relayed' | 'direct' | 'bulk';
@@ -118,6 +118,14 @@ export class Rpc {
   receive({ number }: Endpoint, receiver: Receiver): void {
     invariant(!this.#receivers[number], `two services have the number ${number}`);
     this.#receivers[number] = receiver;
+  }
+
+  /** Whether a peer responds on its own connection. */
+  responds(node: NodeName): Promise<boolean> {
+    return new Promise((resolve) => {
+      const settle = (reply: PeerReply) => resolve(typeof reply === 'object');
+      this.send(node, PRESENCE, () => {}, PRESENCE_TIMEOUT_MS, settle);
+    });
   }
 
   /** Whether this node, or any node that it reaches, can reach the node. */

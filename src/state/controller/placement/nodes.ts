@@ -196,7 +196,7 @@ export function recordAt(level: FeatureLevel, node: NodeRecord): NodeRecord {
 }
 
 /** Removes nodes permanently. If a data directory of such a node returns, it is refused with this reason. */
-function without(state: ControllerState, gone: readonly MemberRecord[]): Change {
+export function without(state: ControllerState, gone: readonly MemberRecord[]): Change {
   const { map } = state;
   const nodes = map.nodes.filter((node) => !gone.includes(node));
   const removed = [...map.removed, ...gone.map(({ name, incarnation }) => ({ name, incarnation }))];
@@ -213,7 +213,7 @@ function withoutGroupsOf(state: ControllerState, gone: readonly MemberRecord[]):
   return assigned(state, groups, {});
 }
 
-function namesOf(groups: readonly GroupId[]): string {
+export function namesOf(groups: readonly GroupId[]): string {
   return `${groups.length > 1 ? 'groups' : 'group'} ${groups.join(', ')}`;
 }
 
