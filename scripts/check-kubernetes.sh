@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Gives the manifest and the chart to a Kubernetes API server of its own on loopback, which refuses unknown fields, invalid values and pods
 # below the security standard "restricted". No pod runs. Instead, this script runs the command of the chart's job, with the job's own rights.
-# Needs a build, the history of the repository, etcd, kube-apiserver, kubectl, helm and openssl, and four ports from $PORT on.
+# Needs a build, the history of the repository, etcd, kube-apiserver, kubectl, helm and openssl, and five ports from $PORT on.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 hash etcd kube-apiserver kubectl helm openssl
@@ -28,6 +28,11 @@ kube-apiserver --etcd-servers "$store" --bind-address 127.0.0.1 --secure-port "$
   --token-auth-file "$work/tokens" --authorization-mode RBAC --service-account-issuer check \
   --service-account-key-file "$work/key" --service-account-signing-key-file "$work/key" >>"$work/log" 2>&1 &
 
+# The job asks this node. Its cluster has none of the last pods, which therefore need no drain.
+node dist/cli/main.js keys master "$work/master.key" >/dev/null
+node dist/cli/main.js start --node flotilla-0 --data "$work/data" --http "127.0.0.1:$((port + 3))" --peer "127.0.0.1:$((port + 4))" \
+  --initial-cluster "flotilla-0=127.0.0.1:$((port + 4))" 2>>"$work/log" &
+
 until kubectl get --raw /readyz >/dev/null 2>&1; do
   if ((SECONDS > 120)); then
     tail "$work/log"
@@ -46,7 +51,7 @@ run_job() {
   condition() { echo "{\"type\": \"$1\", \"status\": \"True\"}"; }
   outcome="\"completionTime\": $now, \"conditions\": [$(condition SuccessCriteriaMet), $(condition Complete)]"
   KUBERNETES_SERVICE_HOST=127.0.0.1 KUBERNETES_SERVICE_PORT=$port node dist/cli/main.js "${args[@]}" \
-    --service-account "$work/account" --endpoint "https://127.0.0.1:$((port + 3))" ||
+    --service-account "$work/account" --endpoint "http://127.0.0.1:$((port + 3))" --master-key "$work/master.key" --tls-ca "$work/apiserver.crt" ||
     outcome="\"conditions\": [$(condition FailureTarget), $(condition Failed)]"
   kubectl patch job "$1" --subresource status --type merge --patch "{\"status\": {\"startTime\": $now, $outcome}}" >/dev/null
 }
@@ -77,6 +82,14 @@ refused() {
 field() { kubectl get statefulset flotilla --output "jsonpath={$1}"; }
 secrets() { kubectl get secret flotilla-master-key flotilla-ca flotilla-tls --output 'jsonpath={..data}' | sha256sum; }
 apply() { kubectl apply --validate=strict --warnings-as-errors --filename "$1" >/dev/null; }
+# claim NUMBER [MARK]
+claim() {
+  apply - <<END
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}},
+ metadata: {name: data-flotilla-$1, labels: {app.kubernetes.io/name: flotilla}, annotations: {${2:+flotilla/leaving: $2}}}}
+END
+}
 released() { git show b6578436:deploy/kubernetes/flotilla.yaml; }
 
 kubectl create namespace flotilla
@@ -91,6 +104,9 @@ released | sed 's/^  replicas: 3/  replicas: 4/; s/# processes = 4/processes = 4
 kubectl scale statefulset flotilla --replicas 5
 kubectl set env statefulset/flotilla EDITED=1
 refused 'has `processes = 4`' upgrade --take-ownership
+claim 0
+refused 'restore the secret' upgrade --take-ownership --set processes=4
+kubectl create secret generic flotilla-master-key --from-file "$work/master.key"
 upgrade --take-ownership --set processes=4
 expect 'a takeover keeps the size' 5 "$(field .spec.replicas)"
 expect 'and nothing else of the manifest' '' "$(field ..emptyDir)$(field '..env[?(@.name=="EDITED")]')"
@@ -98,9 +114,13 @@ expect 'and nothing else of the manifest' '' "$(field ..emptyDir)$(field '..env[
 made=$(secrets) pods=$(field .spec.template)
 upgrade --reuse-values --set size=7
 expect 'a new size changes no pod' "7 $pods" "$(field .spec.replicas) $(field .spec.template)"
+claim 7 empty
+with_job flotilla rollback flotilla 2
+expect 'a rollback lowers the size' 5 "$(field .spec.replicas)"
+expect 'the job may delete a claim' data-flotilla-7 "$(kubectl get pvc --output 'jsonpath={.items[?(@.metadata.deletionTimestamp)].metadata.name}')"
 kubectl scale statefulset flotilla --replicas 3
-with_job flotilla rollback flotilla 1
-expect 'a rollback works after kubectl scale' 5 "$(field .spec.replicas)"
+upgrade --reuse-values --set size=6
+expect 'Helm sets the size after the job and kubectl have scaled' 6 "$(field .spec.replicas)"
 refused 'cannot change to' upgrade --set storage.size=30Gi
 helm uninstall flotilla
 upgrade

@@ -42,6 +42,8 @@ test.runIf(canContain && imageNode)(
         blockWith('installing.md', 'docker run').replaceAll('\\\n', ''),
       ) ?? [];
     expect(image.volumes).toEqual([data]);
+    // `dev` writes below the working directory.
+    expect(image.workdir).toBe(data);
     // An engine gives a new volume the owner and the mode of the image's directory.
     const { uid, gid, mode } = statSync(image.files + data);
     chownSync(volume.directory, uid, gid);

@@ -1,9 +1,10 @@
 ---
-# The number of pods: 1, or at least `replicas`. If it is not set, a cluster keeps its size, and a new one gets `replicas` pods.
+# The number of pods: 1, or at least `replicas`. Without it, a cluster keeps its size, and a new one gets `replicas`.
 # A lower size first drains the last pods. Then it stops them, removes their nodes, and deletes their emptied claims.
+# Always set it for `helm template` and Argo CD, which cannot look up the present size.
 size: null
-# How long these drains may take. Give Helm a --timeout that is a minute longer, since the job outlives Helm.
-drainTimeout: 4m
+# How long these drains may take together. Helm's --timeout, by default five minutes, must be longer.
+drainSeconds: 240
 # The replicas of each group, 3 or 5. A change also applies to a running cluster, which must be available for it.
 replicas: 3
 # The nodes in each pod (docs/processes.md). Drain and remove the last ones yourself before you lower it.
@@ -21,7 +22,7 @@ image:
 # `--cascade=orphan`, which keeps its pods, and enlarge the existing claims yourself.
 storage:
   size: 20Gi
-  # The default is the default class of the cluster.
+  # If it is empty, Kubernetes uses its default class.
   className: ''
 
 # The default is one core and 2Gi for each process. A limit of processor time would cause elections.
@@ -60,7 +61,7 @@ tls:
   extraHosts: []
   # The cluster's name in new certificates (docs/tls.md). The default is NAME.NAMESPACE.
   clusterName: ''
-  # A secret with tls.crt, tls.key and ca.crt. The certificate needs the names of the service and the pods, and 127.0.0.1.
+  # A secret with tls.crt, tls.key and ca.crt. The certificate must name the service, the pods and 127.0.0.1.
   existingSecret: ''
   certManager:
     # An issuer of cert-manager that allows URIs and fills in ca.crt, such as `{name: company, kind: ClusterIssuer}`.
@@ -120,5 +121,5 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
-# Turn this off only to render files for `kubectl apply`. An ordinary job then makes the secrets, and nothing drains a pod.
+# Turn this off only to render files for `kubectl apply`. A plain job then makes the secrets, and nothing drains a pod.
 hooks: true

@@ -58,6 +58,8 @@ metadata:
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 0
+  # A job whose image was missing must not shrink the cluster long after its upgrade has failed.
+  activeDeadlineSeconds: {{ add .Values.drainSeconds 300 }}
   template:
     metadata:
       labels:
@@ -79,7 +81,7 @@ spec:
             - --assumed
             {{- end }}
             - --replicas={{ .Values.replicas }}
-            - --timeout={{ .Values.drainTimeout }}
+            - --timeout={{ int .Values.drainSeconds }}s
             - --endpoint=https://{{ include "flotilla.serviceHost" . }}:8000
             - --master-key=/etc/flotilla/master/master.key
             - --tls-ca=/etc/flotilla/tls/ca.crt
