@@ -2,6 +2,7 @@
 # The number of pods: 1, or at least `replicas`. Without it, a cluster keeps its size, and a new one gets `replicas`.
 # A lower size first drains the last pods. Then it stops them, removes their nodes, and deletes their emptied claims.
 # Always set it for `helm template` and Argo CD, which cannot look up the present size.
+# A new cluster forms when all its pods run. If they never can, uninstall it and delete its claims.
 size: null
 # How long these drains may take together. Helm's --timeout, by default five minutes, must be longer.
 drainSeconds: 240
