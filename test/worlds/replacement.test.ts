@@ -205,6 +205,8 @@ describe('a node replaces itself', () => {
     await world.settle(stray.start([], { join: [`${third}:7000`], replaceSelf: true }));
     await world.run(25_000);
     expect(stray.node?.waiting).toContain(`the former ${name} still runs`);
+    // A group that it leads would not be confirmed anyway.
+    await world.settle(nodeOf(world, name).handOver());
     world.network.cut(leader, name);
     world.network.cut(name, leader);
     await world.run(50_000);

@@ -83,7 +83,7 @@ export class Replacer {
     });
     if (!controller?.replica.isCurrent || controller.machine.isRebuilding) {
       return refusal(
-        `the leader of the controller decides that, and there is none unless a majority of ${names.join(', ')} run with their data (docs/repair.md)`,
+        `it needs an answer from the leader of the controller. There is none unless a majority of ${names.join(', ')} run with their data (docs/repair.md)`,
       );
     }
     const ticket = { term: controller.replica.term, at: node.clock.monotonic() };
