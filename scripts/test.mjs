@@ -49,7 +49,11 @@ const foreground = [
   })),
 ];
 const clients = { name: 'real clients', args: ['--import', 'tsx', 'test/clients/main.ts'] };
-if (TIER === 'release') foreground.push(clients);
+const containers = {
+  name: 'real engines and kubelets',
+  args: ['--import', 'tsx', 'test/containers/main.ts'],
+};
+if (TIER === 'release') foreground.push(clients, containers);
 // The newer versions also run the quick tier, and the handlers of templates, whose loading differs between versions.
 for (const node of TIER === 'release' ? OTHER_NODES.slice(1) : []) {
   const on = `on Node.js ${versionOf(node)}`;

@@ -1,0 +1,25 @@
+/** Plays all scenarios, or those that are named, inside the namespaces of `lab/lab.sh`. */
+import { chart } from './chart.ts';
+import { compose, container } from './docker.ts';
+import { describe } from './kubernetes.ts';
+import { manifest, takeover } from './upgrades.ts';
+
+const SCENARIOS = { container, compose, chart, manifest, takeover };
+
+const wanted = process.argv.slice(2);
+const unknown = wanted.filter((name) => !(name in SCENARIOS));
+if (unknown.length > 0)
+  throw new Error(`there is no scenario ${unknown}, but ${Object.keys(SCENARIOS).join(', ')}`);
+
+let failed = 0;
+for (const [name, play] of Object.entries(SCENARIOS)) {
+  if (wanted.length > 0 && !wanted.includes(name)) continue;
+  try {
+    await play();
+    console.log(`passed  ${name}`);
+  } catch (error) {
+    failed++;
+    console.log(`failed  ${name}:`, error, `\n${await describe()}`);
+  }
+}
+process.exit(failed > 0 ? 1 : 0);
