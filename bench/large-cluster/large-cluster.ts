@@ -32,6 +32,9 @@ const RARE_COLLECTIONS = [
   '--no-memory-reducer',
 ];
 
+/** With a fixed threshold, glibc returns large buffers to the system. Otherwise its heap keeps gigabytes of holes. */
+const ALLOCATOR = { MALLOC_MMAP_THRESHOLD_: `${128 * 1024}` };
+
 const DEFAULTS = {
   only: someOf(['traffic', 'life']),
   /** The nodes of the cluster whose traffic is counted. */
@@ -67,7 +70,8 @@ function needHeap(megabytes: number): void {
   if (spawnSync(process.execPath, [...rare, '--eval', '']).status === 0) flags.push(...rare);
   else console.log('With Node.js 26, this takes a fraction of the time.');
   const args = [...process.execArgv, ...flags, ...process.argv.slice(1)];
-  process.exit(spawnSync(process.execPath, args, { stdio: 'inherit' }).status ?? 1);
+  const env = { ...ALLOCATOR, ...process.env };
+  process.exit(spawnSync(process.execPath, args, { stdio: 'inherit', env }).status ?? 1);
 }
 
 function record(run: LargeRun, title: string, usage: Usage): Usage {
