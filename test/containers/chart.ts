@@ -19,7 +19,7 @@ import { inWork } from './places.ts';
 import { task } from './scene.ts';
 import { attempt, sh, until, untilSuccess } from './shell.ts';
 
-const UPGRADE = 'helm upgrade flotilla deploy/helm/flotilla --namespace flotilla --reuse-values';
+const UPGRADE = 'helm upgrade flotilla deploy/helm/flotilla --namespace flotilla --reset-then-reuse-values';
 const MISSED_BYTES = 200e6;
 
 /** The life of a cluster that the chart has installed. */
@@ -133,16 +133,15 @@ async function drain(): Promise<void> {
 
 async function loseVolume(): Promise<void> {
   await offerVolumes();
-  const [pod, folder] = [(await podOf('flotilla-0')) as Pod, await folderOf('flotilla-0')];
-  await k('delete pvc data-flotilla-0 --wait=false');
-  await k('delete pod flotilla-0');
+  const [pod, folder] = [(await podOf('flotilla-2')) as Pod, await folderOf('flotilla-2')];
+  await sh(blockWith('installing.md', 'delete pvc'));
   await untilHeldBack(pod);
   await untilReady(3);
   // Kubernetes may stop the next pod now.
   for (const { id, voters, changing } of (await statusVia('flotilla-1')).groups)
     assert(voters.length === 3 && !changing, `group ${id} has ${voters}, but all pods are ready`);
   await untilWhole(3);
-  assert.notEqual(await folderOf('flotilla-0'), folder);
+  assert.notEqual(await folderOf('flotilla-2'), folder);
   await assertZones();
 }
 
