@@ -5,7 +5,7 @@ import { type Finding, orOk, warning } from './finding.ts';
  * The largest numbers with which a cluster was tested (docs/sizing.md). The controller's group does not count, and a global index counts as a
  * table.
  */
-export const TESTED_SIZES = { nodes: 128, groups: 1_250, shards: 16_384, tables: 10_000 } as const;
+export const TESTED_SIZES = { nodes: 512, groups: 5_000, shards: 16_384, tables: 10_000 } as const;
 
 /** A node of the level 1 build reports no totals. */
 export function checkSize({ nodes, groups, totals }: ClusterStatus): readonly Finding[] {
