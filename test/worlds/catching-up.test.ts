@@ -57,7 +57,7 @@ test('[O9] a node catches up while another one is down', async () => {
 });
 
 test('[O9] a group without a majority keeps its last node waiting only for a while', async () => {
-  const world = await formedWorld(5, { nodes: 7 });
+  const world = await formedWorld(5, { nodes: 7, groups: 14 });
   const { groups } = nodeOf(world, 'n1').map;
   const controllers = holdersOf(groups[0] as (typeof groups)[0]);
   const others = (names: readonly string[]) => names.filter((name) => !controllers.includes(name));
