@@ -131,6 +131,9 @@ async function beginCommand(host: ClusterNode, name: string) {
 async function caughtUp(host: ClusterNode, running: FlotillaProcess): Promise<FlotillaProcess> {
   const isCaughtUp = async () => (await get(host.httpPort, '/readyz?caught-up')).status === 200;
   await until('the host has caught up', isCaughtUp, TIMEOUT_MS);
+  // The processes take turns to answer.
+  for (let asked = 0; asked < 4; asked++)
+    expect((await get(host.httpPort, '/readyz?caught-up')).text).not.toContain('process');
   return running;
 }
 

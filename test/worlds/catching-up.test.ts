@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
 import { PROBATION_MS } from '../../src/base/timing/index.ts';
+import { quarantineAll } from '../../src/cluster/node/index.ts';
 import { CatchUpCheck } from '../../src/cluster/service/index.ts';
 import type { World } from '../../src/sim/index.ts';
-import { holdersOf } from '../../src/state/controller/index.ts';
+import { type GroupRecord, holdersOf } from '../../src/state/controller/index.ts';
 import { SMALL } from '../support/scenario.ts';
 import { Workload } from '../support/workload.ts';
-import { createTable, formedWorld, nodeOf } from '../support/world.ts';
+import { createTable, formedWorld, makeWorld, nodeOf } from '../support/world.ts';
 
 function checkOf(world: World, name: string): CatchUpCheck {
   const { backups, notices } = world.machine(name);
@@ -71,5 +72,73 @@ test('[O9] a group without a majority keeps its last node waiting only for a whi
   await world.run(PROBATION_MS - 1_000);
   expect(check.obstacle()).toMatch(new RegExp(`replicas of .*\\b${group.id}\\b`));
   await world.until(() => check.obstacle() === undefined, PROBATION_MS);
-  expect(world.machine(last).notices.at(-1)).toMatch(/caught up, except in .* without a majority/);
+  expect(world.machine(last).notices.at(-1)).toMatch(/caught up, except in .* without a leader/);
+});
+
+test('[O9] a node catches up although the controller has no majority', async () => {
+  const world = await formedWorld(6, { nodes: 7 });
+  const controllers = nodeOf(world, 'n1').map.groups.slice(0, 1).flatMap(holdersOf);
+  const name = world.machines.find((one) => !controllers.includes(one.name))?.name ?? '';
+  for (const one of [...controllers.slice(0, 2), name]) world.kill(one);
+  await world.start(name);
+  const check = checkOf(world, name);
+  await world.until(() => check.obstacle() === undefined, 3 * PROBATION_MS);
+  expect(world.machine(name).notices.at(-1)).toMatch(/caught up, except in .*\b0\b/);
+});
+
+test('[O9] a group whose other replicas are damaged keeps its last node waiting only for a while', async () => {
+  const world = await formedWorld(5, { nodes: 7, groups: 14 });
+  const [controllers = [], ...data] = nodeOf(world, 'n1').map.groups.map(holdersOf);
+  const others = (names: readonly string[]) => names.filter((name) => !controllers.includes(name));
+  const holders = data.find((names) => others(names).length >= 2) ?? [];
+  const damaged = others(holders).slice(0, 2);
+  const last = holders.find((name) => !damaged.includes(name)) ?? '';
+  for (const name of damaged)
+    await world.settle(quarantineAll(world.machine(name).disk.process(), name, 'it is damaged'));
+  world.powerOff(...holders);
+  for (const name of damaged) world.machine(name).loseEngine();
+  await world.start(...holders);
+  const check = checkOf(world, last);
+  await world.until(() => check.obstacle() === undefined, 2 * PROBATION_MS);
+  expect(world.machine(last).notices.join()).toMatch(/caught up, except in .* without a leader/);
+});
+
+/** The groups that would stop with n1 or n2. */
+function groupsOfTwo(world: World): number[] {
+  const { map, replicas } = nodeOf(world, 'n1');
+  const isWhole = (id: number) => {
+    const voters = replicas.get(id)?.raft.config.incoming ?? [];
+    const isMember = (one: string) => map.nodes.some(({ incarnation }) => incarnation === one);
+    return voters.filter(({ incarnation }) => isMember(incarnation)).length >= 3;
+  };
+  return map.groups.map(({ id }) => id).filter((id) => !isWhole(id));
+}
+
+test('[O9] a new node waits for the groups that have too few replicas without it', async () => {
+  const world = await formedWorld(7, { nodes: 3, firstNodes: 2 });
+  await world.start('n3');
+  const check = checkOf(world, 'n3');
+  await world.until(() => check.obstacle() === undefined);
+  expect(groupsOfTwo(world)).toEqual([]);
+});
+
+test('[O9] an emptied host waits for the replicas that its first process has taken from the second', async () => {
+  const options = { replacesSelf: true, processes: [1, 1, 2], replaceAfterMs: 20_000 };
+  const world = makeWorld(8, { ...options, groups: 6 });
+  await world.start();
+  await world.run(10_000);
+  const host = ['n3', 'n3.2'];
+  world.powerOff(...host);
+  for (const name of host) world.machine(name).mount();
+  await world.start('n3');
+  const first = checkOf(world, 'n3');
+  await world.until(() => first.obstacle() === undefined);
+  await world.run(3_000);
+  world.machine('n3').diskLatencyMs = [300, 400];
+  const isTaken = ({ leaving }: GroupRecord) => leaving.some(({ node }) => node === 'n3.2');
+  await world.until(() => nodeOf(world, 'n1').map.groups.some(isTaken));
+  await world.start('n3.2');
+  const second = checkOf(world, 'n3.2');
+  await world.until(() => second.obstacle() === undefined);
+  expect(groupsOfTwo(world)).toEqual([]);
 });

@@ -164,7 +164,7 @@ class Supervisor {
         slot.isMember ||= message.state.hasMap;
         if (!this.#isListening && !this.#isStopping) void this.#listen();
         if (message.state.hasMap) this.#launchNew();
-        child.send({ kind: 'lag', lag: this.#lag() });
+        this.#tellLag(child);
         for (const port of Object.values(this.#ports)) port.distribute();
         break;
       case 'taken':
@@ -191,6 +191,14 @@ class Supervisor {
       case 'tables-noted':
         break;
     }
+  }
+
+  /** All processes learn at once that the host has caught up, since any of them may answer the next probe. */
+  #tellLag(reporter: Child): void {
+    const hadCaughtUp = this.#hasCaughtUp;
+    const lag = this.#lag();
+    const told = this.#hasCaughtUp === hadCaughtUp ? [reporter] : this.#children;
+    for (const child of told) child.send({ kind: 'lag', lag });
   }
 
   /** Once all processes have caught up, the restart of one does not take the clients away from the others (O9). */

@@ -2,10 +2,15 @@ import { wait } from '../../base/ports/index.ts';
 import { KEEP_ALIVE_MS, PROBATION_MS } from '../../base/timing/index.ts';
 import {
   type ClusterMap,
+  CONTROLLER_GROUP,
   type GroupId,
   type GroupRecord,
   holdersOf,
+  hostsIn,
+  REPLICAS,
+  type ReplicaRecord,
   recordWith,
+  replicasWanted,
 } from '../../state/controller/index.ts';
 import type { Node } from '../node/index.ts';
 import type { ClusterClient } from '../router/index.ts';
@@ -16,18 +21,20 @@ const NAMED_GROUPS_MAX = 5;
  * Finds out whether the groups of a node that has started can count on it again, so that the next node may stop (O9). The check begins with
  * the first question, and its result never changes once it is positive.
  *
- * It waits only for the groups that had a replica under this node's name when it began. Otherwise, replicas that keep arriving for the
- * balance could prolong it without end.
+ * It waits for the groups that had a replica under this node's name when it began, and for those that lack a voter without its host. Other
+ * replicas may keep arriving for the balance, and could prolong it without end.
  */
 export class CatchUpCheck {
   readonly #node: Node;
   readonly #client: Pick<ClusterClient, 'clock' | 'refreshMap'>;
   readonly #notice: (message: string) => void;
   #hasBegun = false;
-  /** Undefined until the controller has confirmed a map. */
-  #awaited: Set<GroupId> | undefined;
-  /** Since when each group has had neither a leader nor a majority that this node reaches. */
-  readonly #stoppedAt = new Map<GroupId, number>();
+  /** Undefined until the controller has confirmed a map, or has turned out to have stopped. */
+  #awaited: readonly GroupId[] | undefined;
+  /** Since when this node has known of no leader of each group. */
+  readonly #leaderlessAt = new Map<GroupId, number>();
+  /** The groups that were left out. */
+  readonly #stopped = new Set<GroupId>();
 
   constructor(
     node: Node,
@@ -43,8 +50,8 @@ export class CatchUpCheck {
   obstacle(): string | undefined {
     if (!this.#hasBegun) void this.#run();
     if (!this.#awaited) return 'the node has yet to learn its replicas from the controller';
-    if (this.#awaited.size === 0) return undefined;
-    return `the replicas of ${groupsText([...this.#awaited])} have not caught up`;
+    if (this.#awaited.length === 0) return undefined;
+    return `the replicas of ${groupsText(this.#awaited)} have not caught up`;
   }
 
   async #run(): Promise<void> {
@@ -57,28 +64,48 @@ export class CatchUpCheck {
       if (node.isStopped) return;
       if (node.isReady) map ??= await this.#client.refreshMap();
       if (map && node.replicas.roster.number >= map.number) break;
+      if (!map && node.isReady) await this.#leaveOut([CONTROLLER_GROUP]);
+      if (this.#stopped.has(CONTROLLER_GROUP)) break;
       await pause();
     }
-    const own = map.groups.filter((group) => holdersOf(group).includes(node.self));
-    const awaited = new Set(own.map(({ id }) => id));
-    this.#awaited = awaited;
-    while (awaited.size > 0 && !node.isStopped) {
-      await Promise.all([...awaited].map((id) => this.#examine(id, awaited)));
-      if (awaited.size > 0) await pause();
+    const { groups } = map ?? node.replicas.roster;
+    const own = groups.filter((group) => holdersOf(group).includes(node.self));
+    const behind = new Set(own.map(({ id }) => id));
+    const awaited = () =>
+      [...new Set([...behind, ...this.#shortGroups()])].filter((id) => !this.#stopped.has(id));
+    for (this.#awaited = awaited(); this.#awaited.length > 0; this.#awaited = awaited()) {
+      if (node.isStopped) return;
+      const examined = this.#awaited.filter((id) => behind.has(id));
+      await Promise.all(examined.map((id) => this.#examine(id, behind)));
+      await this.#leaveOut(awaited());
+      if (awaited().length > 0) await pause();
     }
-    if (awaited.size > 0) return;
-    const stopped = [...this.#stoppedAt.keys()];
-    const but = stopped.length > 0 ? `, except in ${groupsText(stopped)} without a majority` : '';
+    const stopped = [...this.#stopped];
+    const but = stopped.length > 0 ? `, except in ${groupsText(stopped)} without a leader` : '';
     this.#notice(`the replicas of this node have caught up${but}`);
   }
 
-  async #examine(id: GroupId, awaited: Set<GroupId>): Promise<void> {
+  /** The groups that need this host to survive the loss of another one: they have yet to get a replica here, or it has no predecessor. */
+  #shortGroups(): readonly GroupId[] {
+    // Without the controller, no group gets a replica or reports that it has one.
+    if (this.#stopped.has(CONTROLLER_GROUP)) return [];
+    const { map, self } = this.#node;
+    const hostOf = hostsIn(map.nodes);
+    const isHere = ({ node }: ReplicaRecord) => hostOf(node) === hostOf(self);
+    const isTaker = map.nodes.some(({ name, draining }) => name === self && !draining);
+    const wanted = isTaker ? Math.min(REPLICAS, replicasWanted(map)) : 0;
+    const isShort = ({ replicas, leaving, changing, retiring }: GroupRecord) => {
+      const here = replicas.find(isHere);
+      if (!here) return replicas.length < wanted && !retiring;
+      const isNewest = replicas.every(({ replica }) => replica <= here.replica);
+      return changing && leaving.length === 0 && isNewest;
+    };
+    return map.groups.filter(isShort).map(({ id }) => id);
+  }
+
+  async #examine(id: GroupId, behind: Set<GroupId>): Promise<void> {
     const group = recordWith(this.#node.replicas.roster.groups, id);
-    if (group && this.#hasStopped(group)) awaited.delete(id);
-    else if (!group || (await this.#hasCaughtUp(group))) {
-      awaited.delete(id);
-      this.#stoppedAt.delete(id);
-    }
+    if (!group || (await this.#hasCaughtUp(group))) behind.delete(id);
   }
 
   /** A confirmed read proves that the replica has applied everything that was committed when the read began (R6). */
@@ -96,18 +123,24 @@ export class CatchUpCheck {
     return isVoter && config.outgoing.length === 0 && configIndex <= commit;
   }
 
-  /** Such a group fails through every node alike. If it kept its nodes from being ready, the other groups would lose their clients. */
-  #hasStopped({ id, replicas }: GroupRecord): boolean {
-    const node = this.#node;
-    const reached = replicas.filter((one) => one.node === node.self || node.isFit(one.node));
-    if (node.leaderOf(id) !== undefined || 2 * reached.length > replicas.length) {
-      this.#stoppedAt.delete(id);
-      return false;
-    }
+  /**
+   * Leaves out the groups that have stopped, because their replicas are down, damaged or broken. Such a group fails through every node
+   * alike. If it kept its nodes from being ready, the other groups would lose their clients.
+   */
+  async #leaveOut(ids: readonly GroupId[]): Promise<void> {
     const now = this.#client.clock.monotonic();
-    const since = this.#stoppedAt.get(id) ?? now;
-    this.#stoppedAt.set(id, since);
-    return now - since >= PROBATION_MS;
+    const overdue = new Set<GroupId>();
+    for (const id of ids) {
+      const since = this.#leaderlessAt.get(id) ?? now;
+      if (this.#node.leaderOf(id) !== undefined) this.#leaderlessAt.delete(id);
+      else if (now - since < PROBATION_MS) this.#leaderlessAt.set(id, since);
+      else overdue.add(id);
+    }
+    if (overdue.size === 0) return;
+    for (const id of overdue) this.#leaderlessAt.delete(id);
+    // A group may have a leader that the replica here does not hear.
+    const { groups } = await this.#node.status({ limit: 1 });
+    for (const { id, leader } of groups) if (overdue.has(id) && !leader) this.#stopped.add(id);
   }
 }
 
