@@ -19,7 +19,8 @@ import { inWork } from './places.ts';
 import { task } from './scene.ts';
 import { attempt, sh, until, untilSuccess } from './shell.ts';
 
-const UPGRADE = 'helm upgrade flotilla deploy/helm/flotilla --namespace flotilla --reset-then-reuse-values';
+const UPGRADE =
+  'helm upgrade flotilla deploy/helm/flotilla --namespace flotilla --reset-then-reuse-values';
 const MISSED_BYTES = 200e6;
 
 /** The life of a cluster that the chart has installed. */
