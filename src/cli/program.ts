@@ -565,7 +565,7 @@ asking(regions.command('abandon'))
   .argument('<table>', 'name of the table')
   .action(lazily(async () => (await import('./regions.ts')).abandon));
 
-addKubernetesCommands(program);
+addKubernetesCommands(program, start);
 
 program.commandsGroup('Security:');
 addKeysCommands(program);

@@ -41,6 +41,11 @@ export class ConfigurableCommand extends CommandWithExample {
     return parsed;
   }
 
+  /** Ends the process as the command itself would if its file had this text. `name` stands for that file in the message. */
+  checkSettings(name: string, text: string): void {
+    this.#setFromFile(name, () => text);
+  }
+
   /** A command that asks a cluster has only its connection options as settings. No variable may set `--lose-data`. */
   #settings(): readonly Option[] {
     const names = this.options.map((option) => option.name());
@@ -51,8 +56,8 @@ export class ConfigurableCommand extends CommandWithExample {
     return this.options.filter((option) => shared.includes(option.name()));
   }
 
-  #setFromFile(file: string): void {
-    for (const [key, value] of Object.entries(this.#read(file))) {
+  #setFromFile(file: string, textOf: (file: string) => string = readTextFileSync): void {
+    for (const [key, value] of Object.entries(this.#read(file, textOf))) {
       const option = this.options.find((one) => one.name() === key && key !== CONFIG);
       if (!option) {
         this.error(
@@ -74,9 +79,9 @@ export class ConfigurableCommand extends CommandWithExample {
     }
   }
 
-  #read(file: string): Record<string, unknown> {
+  #read(file: string, textOf: (file: string) => string): Record<string, unknown> {
     try {
-      return parse(readTextFileSync(file));
+      return parse(textOf(file));
     } catch (error) {
       // The further lines quote the file, which may be one with secrets that was named by mistake.
       const [reason] = (error as Error).message.split('\n');

@@ -3,7 +3,7 @@
 size: 7
 replicas: 5
 processes: 2
-image: {repository: registry.example/flotilla, tag: 1, pullSecrets: [registry]}
+image: {repository: registry.example/flotilla, tag: 20270104, pullSecrets: [registry]}
 storage: {size: 100Gi, className: fast}
 zones: {label: example.com/rack, required: true}
 options: {replace-after: 10m, process-ports: 8001, group-size: 1000000, cors-origins: ['https://app.example']}

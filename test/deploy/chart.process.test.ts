@@ -3,6 +3,7 @@ import { parse as parseToml } from 'smol-toml';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { program } from '../../src/cli/program.ts';
+import { MockKubernetes } from '../cli/mock-kubernetes.ts';
 import { CHART, objectOf, podOf, render } from './chart.ts';
 import { isInstalled, run } from './programs.ts';
 
@@ -71,6 +72,25 @@ describe.runIf(isInstalled('helm'))('with helm', () => {
       'encrypt-backups': true,
       'audit-log': '/var/log/flotilla-audit',
     });
+  });
+
+  test('a number is a tag like any other', () => {
+    const [{ image }] = podOf(objectOf(render('flotilla', ...ALL_VALUES), 'Job')).containers;
+    expect(image).toBe('registry.example/flotilla:20270104');
+  });
+
+  test('an option that the pods would refuse fails the job before it changes anything', async () => {
+    const kubernetes = await MockKubernetes.start();
+    const job = (...values: string[]) => {
+      const [{ args }] = podOf(objectOf(render('flotilla', ...values), 'Job')).containers;
+      return kubernetes.run(...args.filter((one) => !/^--(master-key|tls-ca)=/.test(one)));
+    };
+    expect(await job('--set', 'options.replace-after=soon')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("'replace-after' in the values of the chart is invalid"),
+    });
+    expect(kubernetes.all('secrets')).toEqual([]);
+    expect(await job(...ALL_VALUES)).toMatchObject({ code: 0 });
   });
 
   test('two releases share no object, and none renders a secret', () => {

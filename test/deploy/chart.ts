@@ -4,6 +4,7 @@ import { parseAllDocuments } from 'yaml';
 export const CHART = 'deploy/helm/flotilla';
 
 export interface Container {
+  readonly image: string;
   readonly args: readonly string[];
   readonly workingDir?: string;
   readonly env: readonly {

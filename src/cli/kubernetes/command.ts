@@ -10,7 +10,7 @@ import {
   wholeNumber,
 } from '../arguments.ts';
 import { fail } from '../fail.ts';
-import type { CommandWithExample } from '../help.ts';
+import type { ConfigurableCommand } from '../settings.ts';
 import type { SecretsOptions } from './secrets.ts';
 
 const SERVICE_ACCOUNT = [
@@ -20,7 +20,10 @@ const SERVICE_ACCOUNT = [
 ] as const;
 
 /** The commands that the pods and jobs of deploy/helm run. */
-export function addKubernetesCommands(program: CommandWithExample): void {
+export function addKubernetesCommands(
+  program: ConfigurableCommand,
+  start: ConfigurableCommand,
+): void {
   const kubernetes = program
     .command('kubernetes')
     .description('what the Helm chart runs in its pods and jobs');
@@ -41,6 +44,11 @@ export function addKubernetesCommands(program: CommandWithExample): void {
     )
     .option('--replicas <n>', 'replicas of each group, 3 or 5', replicationFactor, REPLICAS)
     .addOption(timeout('how long the drains may take', '4m'))
+    .option('--settings <toml>', 'the configuration that the pods are about to get')
+    // A pod that refuses its configuration would stay down until the next upgrade.
+    .hook('preAction', (command) =>
+      start.checkSettings('the values of the chart', command.getOptionValue('settings') ?? ''),
+    )
     .action(failing(async () => (await import('./prepare.ts')).prepare));
   withSecrets(kubernetes.command('secrets'))
     .description('make the secrets that are missing, and renew the certificate when that is due')

@@ -18,7 +18,9 @@ labels:
 {{- end }}
 
 {{- define "flotilla.image" -}}
-image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion | toString) }}
+{{- /* Helm reads a tag such as 20270104 as a float, which would be printed with an exponent. */ -}}
+{{- $tag := .Values.image.tag | default .Chart.AppVersion -}}
+image: {{ printf "%s:%v" .Values.image.repository (kindIs "string" $tag | ternary $tag (int64 $tag)) }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{- end }}
 

@@ -82,6 +82,7 @@ spec:
             {{- end }}
             - --replicas={{ .Values.replicas }}
             - --timeout={{ int .Values.drainSeconds }}s
+            - {{ include "flotilla.toml" . | printf "--settings=%s" | quote }}
             - --endpoint=https://{{ include "flotilla.serviceHost" . }}:8000
             - --master-key=/etc/flotilla/master/master.key
             - --tls-ca=/etc/flotilla/tls/ca.crt
