@@ -132,6 +132,8 @@ test('a job finishes the removal that another one has begun, and deletes no othe
   expect(set.claims()).toEqual(['data-db-0', 'data-db-1', 'data-db-2', 'data-db-3']);
   expect(await prepare(5, '--replicas=5')).toMatchObject({ code: 0 });
   await until('five replicas are chosen', async () => (await set.cluster.status()).replicas === 5);
+  // Helm has not applied that upgrade, and the operator goes back to the former values.
+  expect((await prepare(5, '--replicas=3')).stdout).toContain('groups change to 3 replicas');
 }, 300_000);
 
 test('a stopping pod waits for another one, and a member keeps its zone without an answer', async () => {

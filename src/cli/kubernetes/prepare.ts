@@ -7,7 +7,7 @@ import { type Claim, Pods, type StatefulSet } from './pods.ts';
 import { checkShrink, shrink, tidyUp } from './resize.ts';
 import { ensureSecrets, type SecretsOptions } from './secrets.ts';
 
-/** The annotation in which the chart records its value `replicas`. */
+/** The annotation with the value `replicas` that the cluster was given last. */
 const CHOSEN_REPLICAS = 'flotilla/replicas';
 const HELM_RELEASE = 'meta.helm.sh/release-name';
 
@@ -49,6 +49,9 @@ export async function prepare(name: string, options: PrepareOptions): Promise<vo
   if (isLower) await checkShrink(resizing, replicas);
   if (replicas !== undefined) {
     await order(endpoint, { kind: 'set-replicas', replicas });
+    // If the upgrade fails from here on, the next one must see that the former value is a change.
+    const metadata = { annotations: { [CHOSEN_REPLICAS]: `${replicas}` } };
+    await api.patch('statefulsets', name, { metadata });
     console.log(`groups change to ${replicas} replicas`);
   }
   if (isLower) await shrink(resizing);
