@@ -44,7 +44,7 @@ done
 # run_job NAME: does what a kubelet and the controller of jobs would do.
 run_job() {
   local args now outcome
-  mapfile -t args < <(kubectl get job "$1" --output go-template='{{range (index .spec.template.spec.containers 0).args}}{{println .}}{{end}}')
+  mapfile -d '' args < <(kubectl get job "$1" --output go-template='{{range (index .spec.template.spec.containers 0).args}}{{.}}{{"\x00"}}{{end}}')
   mkdir -p "$work/account" && cp "$work/apiserver.crt" "$work/account/ca.crt" && echo flotilla >"$work/account/namespace"
   kubectl create token "$1" >"$work/account/token"
   now=\"$(date -u +%FT%TZ)\"
@@ -122,6 +122,7 @@ kubectl scale statefulset flotilla --replicas 3
 upgrade --reuse-values --set size=6
 expect 'Helm sets the size after the job and kubectl have scaled' 6 "$(field .spec.replicas)"
 refused 'cannot change to' upgrade --set storage.size=30Gi
+refused 'in ascending order' upgrade --set audit.enabled=true
 helm uninstall flotilla
 upgrade
 expect 'the secrets outlive upgrades, a rollback and an uninstall' "$made" "$(secrets)"

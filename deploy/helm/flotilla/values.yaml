@@ -83,7 +83,8 @@ audit:
   # Writes the audit log (docs/audit.md) to /var/log/flotilla-audit.
   enabled: false
   size: 2Gi
-  # Each pod gets a second claim, which can be added later only as `storage` describes. Otherwise the log is in an
+  # Each pod gets a second claim. It stays when the size is lowered, and must be deleted, too, if its machine is lost.
+  # To add it to running pods takes steps by hand, which the upgrade explains. Without the claim, the log is in an
   # emptyDir, which is deleted with its pod, and for which `kubectl drain` needs --delete-emptydir-data.
   persistent: true
 

@@ -19,7 +19,12 @@
 {{- $wanted = append $wanted (printf "audit %s %s" $.Values.audit.size $.Values.storage.className | trim) }}
 {{- end }}
 {{- if ne (join ", " $present) (join ", " $wanted) }}
-{{- fail (printf "the pods have the claims (%s), which cannot change to (%s): set the values storage and audit to match, or first run `kubectl --namespace %s delete statefulset %s --cascade=orphan`, which keeps the pods" (join ", " $present) (join ", " $wanted) $.Release.Namespace $name) }}
+{{- $way := printf "run `kubectl --namespace %s delete statefulset %s --cascade=orphan`, which keeps the pods, and repeat the upgrade with size=%d" $.Release.Namespace $name (int .spec.replicas) }}
+{{- /* Kubernetes tries to add the claim to the first running pod that lacks it, fails, and never gets to the further pods. */}}
+{{- if gt (len $wanted) (len $present) }}
+{{- $way = printf "%s. Right afterwards, delete the pods in ascending order, beginning with %s-0, each when the previous one is ready again. Until then, Kubernetes neither updates nor replaces the pods. audit.persistent=false needs none of this" $way $name }}
+{{- end }}
+{{- fail (printf "the pods have the claims (%s), which cannot change to (%s). Set the values storage and audit to match. Or %s" (join ", " $present) (join ", " $wanted) $way) }}
 {{- end }}
 {{- end }}
 
