@@ -394,9 +394,12 @@ export class Machine {
     this.#engine = this.#newEngine();
   }
 
-  /** Exchanges the volume, by default for an empty one, and returns the former one as it is. The process must not run. */
+  /** Exchanges the volume, by default for an empty one, and returns the former one with its data. The process must not run. */
   mount(volume?: Backup): Backup {
     const former = { disk: this.#disk, engine: this.#engine };
+    // A fault ends only on the volume that is mounted at that time.
+    for (const part of Object.values(former)) part.capacityBytes = Number.POSITIVE_INFINITY;
+    former.engine.cache = undefined;
     this.wipe();
     this.#disk = volume?.disk ?? this.#disk;
     this.#engine = volume?.engine ?? this.#engine;
