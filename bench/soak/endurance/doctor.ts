@@ -7,13 +7,14 @@ import type { Region } from './region.ts';
 const POLL_MS = 4_000;
 /** The doctor judges a disk by its last two minutes. */
 const NAMING_SECONDS = 150;
+/** The warnings that every region of one node gets. */
+const OF_ONE_NODE = /only 1 of 3 replicas$|^the cluster can lose no further host$/;
 
-/** Returns the warnings and problems that `flotilla doctor` reports, apart from the warning that every region of one node gets. */
+/** Returns the warnings and problems that `flotilla doctor` reports, apart from those that one node cannot avoid. */
 export async function complaintsOf(region: Region, ...args: readonly string[]): Promise<string[]> {
   const text = await region.command(['doctor', '--json', ...args], [0, 1]);
   if (text === '') return ['the doctor got no status'];
-  const isExpected = (message: string) =>
-    region.members.length === 1 && message.endsWith('only 1 of 3 replicas');
+  const isExpected = (message: string) => region.members.length === 1 && OF_ONE_NODE.test(message);
   return (JSON.parse(text).findings as CheckFinding[])
     .filter(
       ({ state, message }) => state === 'problem' || (state === 'warning' && !isExpected(message)),
