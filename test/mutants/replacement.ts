@@ -28,4 +28,12 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     to: '',
     test: { file, name: 'evicts no member' },
   },
+  {
+    name: 'a claim counts however late it arrives',
+    rule: 'C18',
+    file: 'cluster/node/members/replacer.ts',
+    from: ' && ageMs < TICKET_MS',
+    to: '',
+    test: { file, name: 'after its process has ended' },
+  },
 ];

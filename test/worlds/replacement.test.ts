@@ -221,6 +221,46 @@ describe('a node replaces itself', () => {
     await world.until(() => (stray.node?.map.number ?? 0) > 0);
   });
 
+  test('[C18] a claim that arrives after its process has ended replaces nobody', async () => {
+    const { world, table } = await filled(11);
+    const leader = world.leader(0)?.name ?? 'n1';
+    const [name = ''] = world.others(leader);
+    const claims: Uint8Array[] = [];
+    const hasTicket = (bytes: Uint8Array) => Buffer.from(bytes).includes('"ticket"');
+    // The node starts once without its mount, and then with it.
+    const [volume] = empty(world, name);
+    world.network.onArrival = ({ from, to, bytes }) => {
+      if (from === name && to === leader) claims.push(bytes.slice());
+    };
+    await world.start(name);
+    await world.until(() => claims.some(hasTicket));
+    world.network.onArrival = undefined;
+    empty(world, name);
+    world.machine(name).mount(volume);
+    await world.start(name);
+    await world.run(10_000);
+
+    world.kill(name);
+    await world.run(10_000);
+    let responses = '';
+    const proxy = world.network.on('proxy', world.time.process('proxy'));
+    for (const claim of claims) {
+      const connection = proxy.connect(`${leader}:7000`, {
+        onOpen: () => connection.send([claim]),
+        onData: (chunk) => {
+          responses += Buffer.from(chunk).toString();
+        },
+        onClose: () => {},
+      });
+    }
+    await world.run(10_000);
+    expect(responses).toContain('the controller examines');
+    expect(mapOf(world).removed).toEqual([]);
+    await world.start(name);
+    await world.until(() => isWhole(world));
+    await expectItems(world, table, name);
+  });
+
   test('[C18] a host returns with fewer processes', async () => {
     const { world, table } = await filled(10, { processes: [3, 1, 1] });
     empty(world, 'n1', 'n1.2');
