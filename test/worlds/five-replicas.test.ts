@@ -9,7 +9,7 @@ import { exposition } from '../../src/server/http/metrics/metric.ts';
 import { misplaced } from '../../src/sim/check/placement.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
 import type { Table } from '../../src/state/controller/index.ts';
-import { ask, exitsOf, forget, mapOf } from '../support/nodes.ts';
+import { ask, exitsOf, forget, holds, mapOf } from '../support/nodes.ts';
 import { SMALL } from '../support/scenario.ts';
 import {
   add,
@@ -209,6 +209,20 @@ test.each([0, 70])(
     await expectAll(world, table, controller, 'served');
   },
 );
+
+test('[C16] a lost one of four hosts keeps its replicas until it is drained', async () => {
+  const { world, table } = await fiveHosts(9, { nodes: 4, replaceAfterMs: 2_000 });
+  await writeAll(world, table, 'n1', 'before');
+  world.takeAway('n4');
+  await world.run(10_000);
+  expect(await redundancy(world, 'n1')).toContain('the cluster can lose no further host');
+  expect(holds(world, 'n4')).toBe(true);
+  await ask(world, { kind: 'drain-node', node: 'n4' });
+  await world.until(() => !holds(world, 'n4'));
+  await ask(world, { kind: 'remove-node', node: 'n4' });
+  world.kill('n3');
+  await expectAll(world, table, 'n1', 'before');
+});
 
 test('[C16] each of five replicas serves one lane', async () => {
   const { world } = await fiveHosts(6, { nodes: 7, groups: 7 });

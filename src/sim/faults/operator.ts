@@ -259,8 +259,8 @@ export class Operator {
     this.#world.chronicle.tell(`${lost} is lost for good`);
     this.#begin(async () => {
       await wait(this.#world.time, this.#random.between(0, 2 * this.#replaceAfterMs));
-      this.#newMachine();
-      await this.#remove(lost);
+      const successor = this.#newMachine();
+      await this.#remove(lost, () => this.#isMember(successor) && this.#lacksHosts(lost));
       this.#isReplacing = false;
       countIn(this.counts, 'a lost node was replaced');
     });
@@ -274,10 +274,21 @@ export class Operator {
     return name;
   }
 
-  /** Removes a node. This is refused, and therefore repeated, while the node has a replica. */
-  async #remove(name: NodeName): Promise<void> {
-    await this.#retryUntilDone(() => ({ kind: 'remove-node', node: this.#alone(name) }));
+  /** Removes a node. This is refused, and therefore repeated, while the node has a replica. It is drained meanwhile if that becomes necessary. */
+  async #remove(name: NodeName, needsDrain = () => false): Promise<void> {
+    await this.#retryUntilDone(() => {
+      const node = this.#alone(name);
+      if (needsDrain())
+        void this.request(this.#random.pick(this.#world.machines), { kind: 'drain-node', node });
+      return { kind: 'remove-node', node };
+    });
     this.#world.chronicle.tell(`${name} is removed`);
+  }
+
+  /** Whether a group with five chosen replicas may already be on all other hosts, so that none can take over from this node. */
+  #lacksHosts(lost: NodeName): boolean {
+    const { nodes = [], replicationFactor } = this.#world.map ?? {};
+    return replicationFactor === 5 && countHosts(nodes.filter(({ name }) => name !== lost)) < 5;
   }
 
   /** Sends the request that `command` returns to one node after the other until it is done. */
