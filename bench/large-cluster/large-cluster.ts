@@ -25,10 +25,14 @@ const MINUTES_MAX = 30;
 const MEMORY_MB_MAX = 16_000;
 /** One heap holds all nodes. */
 const HEAP_MB_PER_NODE = 20;
-/** Otherwise V8 marks the whole heap after every 64 MiB of new buffers, which takes most of the time. Node.js 20 lacks these flags. */
+/**
+ * V8 collects when the heap or the buffers have grown by a quarter. Otherwise it marks the whole heap after every 64 MiB of new buffers, which
+ * takes most of the time. Letting both grow further saves a quarter of the time, and costs a tenth more memory. Node.js 20 lacks these flags.
+ */
 const RARE_COLLECTIONS = [
   '--external-memory-accounted-in-global-limit',
-  '--external-memory-max-growing-factor=1.5',
+  '--external-memory-max-growing-factor=1.25',
+  '--heap-growing-percent=25',
   '--no-memory-reducer',
 ];
 
