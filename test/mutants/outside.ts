@@ -55,4 +55,12 @@ export const OUTSIDE_MUTANTS: readonly Mutant[] = [
     from: 'index.bases.filter((base) => base.owner !== owner);',
     to: 'index.bases;',
   },
+  {
+    name: 'outside: a base begins before changes whose successors were skipped',
+    rule: 'P5',
+    file: 'cluster/backups/archive-index.ts',
+    from: 'lastStamp <= after);',
+    to: 'lastStamp > 0);',
+    test: { file: 'test/worlds/wrong-stores.test.ts', name: 'beside open transactions' },
+  },
 ];

@@ -98,6 +98,28 @@ describe('a store that is wrong', () => {
     },
   );
 
+  it('[P5] [P20] restores the last writes after a base was lost beside open transactions', async () => {
+    let isLost = false;
+    const { one, world, files, named } = await archived(3, {
+      buggify: (site) => site === 'router: a transaction is left unsettled' && !isLost,
+    });
+    const put = (pk: string, v: number) => ({
+      TableName: 'orders',
+      Item: { pk: { S: pk }, v: { N: `${v}` } },
+    });
+    // The locks hold the resolved timestamp back, so that runs have changes beyond it.
+    for (let turn = 0; !isLost; turn++) {
+      if (turn === 100) for (const name of named('/base-')) files.delete(name);
+      const TransactItems = [...'abcd'].map((key) => ({ Put: put(`${key}${turn}`, turn) }));
+      if (turn % 10 === 0) await one.ok('TransactWriteItems', { TransactItems });
+      await one.ok('PutItem', put(`k${turn % 21}`, turn));
+      await world.run(50);
+      isLost = one.notices.includes('has lost the times');
+    }
+    await world.run(20_000);
+    expect(await one.restored(LATEST)).toEqual(await one.scan('orders'));
+  });
+
   it('[P20] has a damaged backup reported by every leader, and not counted by the retention', async () => {
     const one = await BackupWorld.start(4, { nodes: 1 });
     const { world } = one;

@@ -54,6 +54,17 @@ export function needsChanges({ bases }: ArchiveIndex, pending: number | undefine
   return pending !== undefined || bases.some(({ until }) => until === undefined);
 }
 
+/**
+ * Whether a base can have `after`. The changes that no base needed were skipped, so that an older change of the same key in a run would
+ * override the item of the base (P5). Therefore it must begin after all of those runs. `isComplete` says that the round has seen all
+ * changes of earlier shards, since none of them may be read later.
+ */
+export function mayBeginBase(index: ArchiveIndex, after: number, isComplete: boolean): boolean {
+  if (after === 0 || after < index.lostUpTo) return false;
+  if (needsChanges(index, undefined)) return true;
+  return isComplete && index.runs.every(({ lastStamp }) => lastStamp <= after);
+}
+
 /** Drops a base or a run whose files are damaged, and with it the timestamps that need it (P20). */
 export function withoutDamaged(index: ArchiveIndex, owner: string, resolved: number): ArchiveIndex {
   const run = index.runs.find((one) => one.owner === owner);

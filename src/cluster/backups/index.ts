@@ -14,6 +14,7 @@
 export type { BackupAnswers, BackupListing, BackupRequest } from './administration.ts';
 export { BackupAdministration } from './administration.ts';
 export {
+  mayBeginBase,
   needsBase,
   needsChanges,
   ownersOf,

@@ -33,6 +33,7 @@ import {
   type HeadSettings,
   headsFolder,
   isRestorableTo,
+  mayBeginBase,
   needsBase,
   needsChanges,
   numberedName,
@@ -247,8 +248,7 @@ export class ArchiveRound {
       if (!isUseless && parts) index = await this.#withBase(index, copy, parts);
     } else if (
       table.status === 'ACTIVE' &&
-      resolvedTo > 0 &&
-      resolvedTo >= index.lostUpTo &&
+      mayBeginBase(index, resolvedTo, typeof resolved !== 'string') &&
       needsBase(index, resolvedTo, this.#context.thresholds)
     ) {
       this.begun.push({ archive: archive.id, folder: this.#folder.path, after: resolvedTo });
