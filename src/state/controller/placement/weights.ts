@@ -135,10 +135,14 @@ export function tablesToWeigh(
   // The level 1 build reports no sums. Otherwise a group has no leader, and nothing moves without its weights.
   if (joined.some(({ id }) => !sums.has(id)))
     return supports(level, 'partial-merges') ? mergeable : undefined;
-  const loads = joined.map(
-    ({ id }) => LEAST * lookup.shardsAt(id) + shareOf(sums.get(id) ?? NOTHING, thresholds),
-  );
-  const mean = loads.reduce((sum, load) => sum + load, 0) / loads.length;
+  const loadOf = (id: GroupId, counted: (bytes: number) => number) => {
+    const { bytes, perSecond } = sums.get(id) ?? NOTHING;
+    return LEAST * lookup.shardsAt(id) + shareOf({ bytes: counted(bytes), perSecond }, thresholds);
+  };
+  const loads = joined.map(({ id }) => loadOf(id, (bytes) => bytes));
+  // The tolerance must not exceed that of the moves, for which a group may be a single shard that counts with less than its size.
+  const spread = joined.map(({ id }) => loadOf(id, (bytes) => spreadBytes(bytes, thresholds)));
+  const mean = spread.reduce((sum, load) => sum + load, 0) / spread.length;
   const isUneven = Math.max(...loads) - Math.min(...loads) > Math.max(TOLERANCE * mean, LEAST_GAP);
   return isUneven ? undefined : mergeable;
 }
