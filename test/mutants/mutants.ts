@@ -103,11 +103,11 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a leader takes any number of proposals that it cannot commit',
-    worlds: 'backlogs',
     rule: 'G17',
     file: 'raft/leader.ts',
     from: 'if ((waits && bytes > uncommittedBytesMax) ||',
     to: 'if ((waits && bytes > 1e9) ||',
+    test: { file: 'test/raft/paper-replication.test.ts', name: 'once the bound is reached' },
   },
   {
     name: 'one acknowledgement is enough to commit',

@@ -100,15 +100,6 @@ export const WORLDS = {
     keys: 3,
     uncommittedBytesMax: 8 * 1024,
   },
-  backlogs: {
-    ...PLAIN,
-    faults: ['isolate-leader'],
-    clients: 100,
-    operationsPerSecond: 100,
-    // With few keys, the histories of so many clients would have too many states to check.
-    keys: 64,
-    uncommittedBytesMax: 1024,
-  },
   'slow-disks': {
     ...PLAIN,
     faults: ['isolate-leader', 'partition', 'flap', 'slow-disk', 'stall-disk'],
