@@ -291,6 +291,15 @@ test('the keys stay in view while the other columns scroll, if there is room', a
   await site.table('broad', keyed('TENANT#3f2a9c1e#USER#0001', many));
   await open('#/tables/broad');
   const key = button(page, 'TENANT#3f2a9c1e#USER#0001');
+  // Nothing has scrolled yet, so only the new width can make the table render again.
+  const wide = page.viewportSize() ?? expect.unreachable();
+  const stickyKey = page.locator('td.sticky', { has: key });
+  await stickyKey.waitFor();
+  await page.setViewportSize({ width: 360, height: wide.height });
+  await stickyKey.waitFor({ state: 'detached' });
+  await page.setViewportSize(wide);
+  await stickyKey.waitFor();
+
   const boxOf = async (what: Locator) => (await what.boundingBox()) ?? expect.unreachable();
   const before = await boxOf(key);
   await button(page, 'Sort by a29').focus();

@@ -41,6 +41,13 @@ export function VirtualTable<Row>(props: {
   const { columns, rows, onOpen, onRange } = props;
   const scroller = useRef<HTMLDivElement>(null);
   const [, setRenders] = useState(0);
+  const render = () => setRenders((count) => count + 1);
+  // The virtualizer reports only other rows, but the columns depend on the width.
+  const observeSize: typeof observeElementRect = (instance, onRect) =>
+    observeElementRect(instance, (rect) => {
+      onRect(rect);
+      render();
+    });
   const options = {
     count: rows.length,
     overscan: OVERSCAN_ROWS,
@@ -48,9 +55,9 @@ export function VirtualTable<Row>(props: {
     estimateSize: () => ROW_HEIGHT,
     getScrollElement: () => scroller.current,
     scrollToFn: elementScroll,
-    observeElementRect,
+    observeElementRect: observeSize,
     observeElementOffset,
-    onChange: () => setRenders((count) => count + 1),
+    onChange: render,
   };
   const [virtualizer] = useState(() => new Virtualizer<HTMLDivElement, Element>(options));
   virtualizer.setOptions(options);
