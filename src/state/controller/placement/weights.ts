@@ -139,9 +139,11 @@ export function tablesToWeigh(
     const { bytes, perSecond } = sums.get(id) ?? NOTHING;
     return LEAST * lookup.shardsAt(id) + shareOf({ bytes: counted(bytes), perSecond }, thresholds);
   };
-  const loads = joined.map(({ id }) => loadOf(id, (bytes) => bytes));
+  const steady = joined.filter(({ changing }) => !changing);
+  if (steady.length === 0) return mergeable;
+  const loads = steady.map(({ id }) => loadOf(id, (bytes) => bytes));
   // The tolerance must not exceed that of the moves, for which a group may be a single shard that counts with less than its size.
-  const spread = joined.map(({ id }) => loadOf(id, (bytes) => spreadBytes(bytes, thresholds)));
+  const spread = steady.map(({ id }) => loadOf(id, (bytes) => spreadBytes(bytes, thresholds)));
   const mean = spread.reduce((sum, load) => sum + load, 0) / spread.length;
   const isUneven = Math.max(...loads) - Math.min(...loads) > Math.max(TOLERANCE * mean, LEAST_GAP);
   return isUneven ? undefined : mergeable;
