@@ -63,4 +63,12 @@ export const OUTSIDE_MUTANTS: readonly Mutant[] = [
     to: 'lastStamp > 0);',
     test: { file: 'test/worlds/wrong-stores.test.ts', name: 'beside open transactions' },
   },
+  {
+    name: 'outside: a base begins before the groups know which records were skipped',
+    rule: 'P5',
+    file: 'cluster/jobs/backups/archive-round.ts',
+    from: 'before.skipped?.has(archive.id) === true',
+    to: 'isSkipped',
+    test: { file: 'test/worlds/skipped-records.test.ts', name: 'after a crash' },
+  },
 ];

@@ -56,13 +56,13 @@ export function needsChanges({ bases }: ArchiveIndex, pending: number | undefine
 
 /**
  * Whether a base can have `after`. The changes that no base needed were skipped, so that an older change of the same key in a run would
- * override the item of the base (P5). Therefore it must begin after all of those runs. `isComplete` says that the round has seen all
- * changes of earlier shards, since none of them may be read later.
+ * override the item of the base (P5). Therefore it must begin after all of those runs. `isSkipDurable` says that no change that is older
+ * than a skipped one can be read later.
  */
-export function mayBeginBase(index: ArchiveIndex, after: number, isComplete: boolean): boolean {
+export function mayBeginBase(index: ArchiveIndex, after: number, isSkipDurable: boolean): boolean {
   if (after === 0 || after < index.lostUpTo) return false;
   if (needsChanges(index, undefined)) return true;
-  return isComplete && index.runs.every(({ lastStamp }) => lastStamp <= after);
+  return isSkipDurable && index.runs.every(({ lastStamp }) => lastStamp <= after);
 }
 
 /** Drops a base or a run whose files are damaged, and with it the timestamps that need it (P20). */

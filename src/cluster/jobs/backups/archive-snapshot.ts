@@ -19,6 +19,8 @@ export interface ArchiveSnapshot {
   readonly settings: HeadSettings | undefined;
   /** Keyed by the ids of the tables' archives. */
   readonly indexes: ReadonlyMap<number, ArchiveIndex>;
+  /** The archives whose records the round of the head has skipped in all groups. Only the process that has committed the head knows them. */
+  readonly skipped?: ReadonlySet<number>;
   /** The fields that the first head inherits from earlier archives. */
   readonly inherited?: Pick<Head, 'after' | 'passed'> | undefined;
 }

@@ -1,0 +1,130 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ClusterClient } from '../../src/cluster/router/index.ts';
+import type { GroupId } from '../../src/state/controller/index.ts';
+import { decodeCommand } from '../../src/state/store/index.ts';
+import { BackupWorld, findingsOf, ON } from '../support/backups.ts';
+import { ask, mapOf } from '../support/nodes.ts';
+import { tableNamed, untilAtRest } from '../support/streams.ts';
+
+const LATEST = { SourceTableName: 'orders', UseLatestRestorableTime: true };
+const UNSETTLED = 'router: a transaction is left unsettled';
+
+async function archived(options: Parameters<typeof BackupWorld.start>[1]): Promise<BackupWorld> {
+  const one = await BackupWorld.start(1, options);
+  await one.create('orders', 1);
+  await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
+  await one.world.run(3_000);
+  return one;
+}
+
+/** Kills all nodes, and starts them with this error of their clocks. */
+async function restart({ world }: BackupWorld, errorMs = 0): Promise<void> {
+  for (const machine of world.machines) {
+    machine.kill();
+    machine.wallErrorMs = errorMs;
+  }
+  await world.run(1_000);
+  await world.start();
+}
+
+function loseBases({ store }: BackupWorld): void {
+  const { files } = store.plain;
+  for (const name of [...files.keys()]) if (name.includes('/base-')) files.delete(name);
+}
+
+const isCopying = ({ world }: BackupWorld) => Boolean(tableNamed(world, 'orders').copies?.length);
+
+/** The groups in the returned set do not hear from the rounds of the archive. */
+function silentGroups(): Set<GroupId> {
+  const silent = new Set<GroupId>();
+  const { askLeader } = ClusterClient.prototype;
+  const spy = vi.spyOn(ClusterClient.prototype, 'askLeader');
+  spy.mockImplementation(async function (this: ClusterClient, request) {
+    const isLost =
+      request.kind === 'propose' &&
+      silent.has(request.group) &&
+      decodeCommand(request.command).command.kind === 'close-timestamp';
+    return isLost ? undefined : askLeader.call(this, request);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return silent;
+}
+
+describe('the records that were skipped before a base', () => {
+  it('[P5] [P17] stay out of the archive after a crash, if a clock that was ahead has dated them', async () => {
+    const one = await archived({ nodes: 1 });
+    const { world } = one;
+    await restart(one, 100_000);
+    await world.run(5_000);
+    const first = mapOf(world).backups?.archive?.name;
+    await restart(one);
+    await world.until(() => world.isReady && mapOf(world).backups?.archive?.name !== first);
+    await one.fill('orders', 1, 'misdated');
+    await world.until(() => isCopying(one));
+    await restart(one);
+    await world.run(5_000);
+    await one.fill('orders', 1, 'last');
+    await world.run(110_000);
+    expect(await one.restored(LATEST)).toEqual(await one.scan('orders'));
+  });
+
+  it('[P5] [P20] stay out of the archive after a crash, if only the next group of their shard knows of it', async () => {
+    let isLocking = true;
+    const silent = silentGroups();
+    const one = await archived({ buggify: (site) => site === UNSETTLED && isLocking });
+    const { world } = one;
+    const { shards } = tableNamed(world, 'orders');
+    const replicas = [...(world.machine('n1').node?.replicas.allData() ?? [])];
+    const { id, group } =
+      shards.find((shard) =>
+        replicas.some(({ machine }) =>
+          [...machine.shards()].some((held) => held.id === shard.id && held.items > 0),
+        ),
+      ) ?? expect.unreachable();
+    silent.add(group);
+    loseBases(one);
+    await world.until(() => one.notices.includes('has lost the times'));
+    // The locks keep the beginning of the next base before both writes.
+    const TransactItems = [...'abcdef'].map((S) => ({
+      Put: { TableName: 'orders', Item: { pk: { S } } },
+    }));
+    await one.ok('TransactWriteItems', { TransactItems });
+    await one.fill('orders', 1, 'older');
+    await ask(world, { kind: 'move-shard', shard: id, to: (group % 3) + 1 });
+    await untilAtRest(world, 'orders');
+    await one.fill('orders', 1, 'last');
+    await world.run(3_000);
+    silent.clear();
+    await world.until(() => isCopying(one));
+    silent.add(group);
+    await world.run(3_000);
+    await restart(one);
+    await world.run(5_000);
+    silent.clear();
+    isLocking = false;
+    await world.run(30_000);
+    expect(await one.restored(LATEST)).toEqual(await one.scan('orders'));
+  });
+
+  it('[P6] delay the next base only while a group is silent, which the doctor names', async () => {
+    const silent = silentGroups();
+    const one = await archived({});
+    const { world } = one;
+    const writeFor = async (turns: number) => {
+      for (let turn = 0; turn < turns; turn++) {
+        await one.fill('orders', 3, `${turn}`);
+        await world.run(100);
+      }
+    };
+    silent.add(1);
+    await writeFor(20);
+    loseBases(one);
+    await writeFor(80);
+    expect(await findingsOf(one)).toContainEqual(
+      'problem: table orders cannot be restored to the present: group 1 does not answer',
+    );
+    silent.clear();
+    await writeFor(50);
+    expect(await findingsOf(one)).not.toContainEqual(expect.stringContaining('to the present'));
+  });
+});
