@@ -6,6 +6,9 @@ import { BackupWorld, findingsOf, ON } from '../support/backups.ts';
 import { ask, mapOf } from '../support/nodes.ts';
 import { tableNamed, untilAtRest } from '../support/streams.ts';
 
+type Request = Parameters<ClusterClient['askLeader']>[0];
+type Reply = Awaited<ReturnType<ClusterClient['askLeader']>>;
+
 const LATEST = { SourceTableName: 'orders', UseLatestRestorableTime: true };
 const UNSETTLED = 'router: a transaction is left unsettled';
 
@@ -49,6 +52,19 @@ function silentGroups(): Set<GroupId> {
   onTestFinished(() => spy.mockRestore());
   return silent;
 }
+
+/** Passes each request to a group through `around`, which may delay or lose it. */
+function intercept(around: (request: Request, send: () => Promise<Reply>) => Promise<Reply>): void {
+  const { askLeader } = ClusterClient.prototype;
+  const spy = vi.spyOn(ClusterClient.prototype, 'askLeader');
+  spy.mockImplementation(function (this: ClusterClient, request) {
+    return around(request, () => askLeader.call(this, request));
+  });
+  onTestFinished(() => spy.mockRestore());
+}
+
+const isClosing = (request: Request) =>
+  request.kind === 'propose' && decodeCommand(request.command).command.kind === 'close-timestamp';
 
 describe('the records that were skipped before a base', () => {
   it('[P5] [P17] stay out of the archive after a crash, if a clock that was ahead has dated them', async () => {
@@ -126,5 +142,85 @@ describe('the records that were skipped before a base', () => {
     silent.clear();
     await writeFor(50);
     expect(await findingsOf(one)).not.toContainEqual(expect.stringContaining('to the present'));
+  });
+
+  it.each(['before', 'during'])(
+    '[P5] [P20] have no older record left over, if their shard moves %s the survey that skips them',
+    async (when) => {
+      let isLocking = true;
+      let silent: GroupId | undefined;
+      let slow: GroupId | undefined;
+      let release: (() => void) | undefined;
+      intercept(async (request, send) => {
+        if (!isClosing(request)) return send();
+        if (request.group === silent) return undefined;
+        if (request.group === slow) {
+          slow = undefined;
+          await new Promise<void>((resolve) => {
+            release = resolve;
+          });
+        }
+        return send();
+      });
+      const one = await archived({ buggify: (site) => site === UNSETTLED && isLocking });
+      const { world } = one;
+      const { shards } = tableNamed(world, 'orders');
+      const replicas = [...(world.machine('n1').node?.replicas.allData() ?? [])];
+      const { id, group } =
+        shards.find((shard) =>
+          replicas.some(({ machine }) =>
+            [...machine.shards()].some((held) => held.id === shard.id && held.items > 0),
+          ),
+        ) ?? expect.unreachable();
+      const to = (group % 3) + 1;
+      // The silent group only keeps the next base from beginning before the locks are taken.
+      silent = to;
+      loseBases(one);
+      await world.until(() => one.notices.includes('has lost the times'));
+      const TransactItems = [...'abcdef'].map((S) => ({
+        Put: { TableName: 'orders', Item: { pk: { S } } },
+      }));
+      await one.ok('TransactWriteItems', { TransactItems });
+      const writeAndMove = async () => {
+        await one.fill('orders', 1, 'older');
+        await ask(world, { kind: 'move-shard', shard: id, to });
+        await untilAtRest(world, 'orders');
+        await one.fill('orders', 1, 'last');
+      };
+      if (when === 'before') await writeAndMove();
+      [silent, slow] = [undefined, to];
+      await world.until(() => release !== undefined);
+      await world.run(100);
+      if (when === 'during') await writeAndMove();
+      release?.();
+      await world.until(() => isCopying(one));
+      isLocking = false;
+      await world.run(30_000);
+      expect(await one.restored(LATEST)).toEqual(await one.scan('orders'));
+    },
+  );
+
+  it('[P6] let the next base begin under load, if a group misses every second round', async () => {
+    let [isFlaky, rounds] = [false, 0];
+    intercept(async (request, send) => {
+      if (!isFlaky || !isClosing(request) || request.group !== 1) return send();
+      return rounds++ % 2 === 0 ? undefined : send();
+    });
+    const one = await archived({});
+    const { world } = one;
+    let isWriting = true;
+    const writing = (async () => {
+      for (let i = 0; isWriting; i++)
+        await one.ask('PutItem', { TableName: 'orders', Item: { pk: { S: `k${i}` } } });
+    })();
+    isFlaky = true;
+    loseBases(one);
+    await world.until(() => one.notices.includes('has lost the times'));
+    const before = rounds;
+    await world.until(() => isCopying(one) || rounds > before + 30);
+    const hasBegun = isCopying(one);
+    isWriting = false;
+    await world.settle(writing);
+    expect(hasBegun).toBe(true);
   });
 });
