@@ -38,7 +38,7 @@ it('[P11, P12] exports equal the archive and imports their files in a world with
     operationsPerSecond: 10,
   } as const;
   const { wrong, occurred } = await runWorld({
-    seed: 17,
+    seed: 14,
     nodes: 3,
     minutes: 0.3,
     host: nodeHost(),

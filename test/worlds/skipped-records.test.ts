@@ -37,21 +37,8 @@ function loseBases({ store }: BackupWorld): void {
 
 const isCopying = ({ world }: BackupWorld) => Boolean(tableNamed(world, 'orders').copies?.length);
 
-/** The groups in the returned set do not hear from the rounds of the archive. */
-function silentGroups(): Set<GroupId> {
-  const silent = new Set<GroupId>();
-  const { askLeader } = ClusterClient.prototype;
-  const spy = vi.spyOn(ClusterClient.prototype, 'askLeader');
-  spy.mockImplementation(async function (this: ClusterClient, request) {
-    const isLost =
-      request.kind === 'propose' &&
-      silent.has(request.group) &&
-      decodeCommand(request.command).command.kind === 'close-timestamp';
-    return isLost ? undefined : askLeader.call(this, request);
-  });
-  onTestFinished(() => spy.mockRestore());
-  return silent;
-}
+/** Returns as soon as a base begins. One that rightly waits for locks does not. */
+const giveTimeForBase = (one: BackupWorld) => one.world.time.runUntil(() => isCopying(one), 10_000);
 
 /** Passes each request to a group through `around`, which may delay or lose it. */
 function intercept(around: (request: Request, send: () => Promise<Reply>) => Promise<Reply>): void {
@@ -65,6 +52,26 @@ function intercept(around: (request: Request, send: () => Promise<Reply>) => Pro
 
 const isClosing = (request: Request) =>
   request.kind === 'propose' && decodeCommand(request.command).command.kind === 'close-timestamp';
+
+/** The groups in the returned set do not hear from the rounds of the archive. */
+function silentGroups(): Set<GroupId> {
+  const silent = new Set<GroupId>();
+  intercept(async (request, send) =>
+    isClosing(request) && silent.has(request.group) ? undefined : send(),
+  );
+  return silent;
+}
+
+/** The shard that has the table's only item. */
+function shardOfItem({ world }: BackupWorld) {
+  const replicas = [...(world.machine('n1').node?.replicas.allData() ?? [])];
+  const held = replicas.flatMap(({ machine }) => [...machine.shards()]);
+  const { shards } = tableNamed(world, 'orders');
+  return (
+    shards.find(({ id }) => held.some((one) => one.id === id && one.items > 0)) ??
+    expect.unreachable()
+  );
+}
 
 describe('the records that were skipped before a base', () => {
   it('[P5] [P17] stay out of the archive after a crash, if a clock that was ahead has dated them', async () => {
@@ -89,14 +96,7 @@ describe('the records that were skipped before a base', () => {
     const silent = silentGroups();
     const one = await archived({ buggify: (site) => site === UNSETTLED && isLocking });
     const { world } = one;
-    const { shards } = tableNamed(world, 'orders');
-    const replicas = [...(world.machine('n1').node?.replicas.allData() ?? [])];
-    const { id, group } =
-      shards.find((shard) =>
-        replicas.some(({ machine }) =>
-          [...machine.shards()].some((held) => held.id === shard.id && held.items > 0),
-        ),
-      ) ?? expect.unreachable();
+    const { id, group } = shardOfItem(one);
     silent.add(group);
     loseBases(one);
     await world.until(() => one.notices.includes('has lost the times'));
@@ -111,7 +111,7 @@ describe('the records that were skipped before a base', () => {
     await one.fill('orders', 1, 'last');
     await world.run(3_000);
     silent.clear();
-    await world.until(() => isCopying(one));
+    await giveTimeForBase(one);
     silent.add(group);
     await world.run(3_000);
     await restart(one);
@@ -164,14 +164,7 @@ describe('the records that were skipped before a base', () => {
       });
       const one = await archived({ buggify: (site) => site === UNSETTLED && isLocking });
       const { world } = one;
-      const { shards } = tableNamed(world, 'orders');
-      const replicas = [...(world.machine('n1').node?.replicas.allData() ?? [])];
-      const { id, group } =
-        shards.find((shard) =>
-          replicas.some(({ machine }) =>
-            [...machine.shards()].some((held) => held.id === shard.id && held.items > 0),
-          ),
-        ) ?? expect.unreachable();
+      const { id, group } = shardOfItem(one);
       const to = (group % 3) + 1;
       // The silent group only keeps the next base from beginning before the locks are taken.
       silent = to;
@@ -193,7 +186,7 @@ describe('the records that were skipped before a base', () => {
       await world.run(100);
       if (when === 'during') await writeAndMove();
       release?.();
-      await world.until(() => isCopying(one));
+      await giveTimeForBase(one);
       isLocking = false;
       await world.run(30_000);
       expect(await one.restored(LATEST)).toEqual(await one.scan('orders'));

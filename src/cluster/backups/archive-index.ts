@@ -55,14 +55,17 @@ export function needsChanges({ bases }: ArchiveIndex, pending: number | undefine
 }
 
 /**
- * Whether a base can have `after`. The changes that no base needed were skipped, so that an older change of the same key in a run would
- * override the item of the base (P5). Therefore it must begin after all of those runs. `isSkipDurable` says that no change that is older
- * than a skipped one can be read later.
+ * Whether a base can have `after`. The changes that no base needed were skipped, and an older change of the same key in a run would
+ * override the item of the base (P5). Therefore it must begin after all skipped changes. `skippedTo` bounds their timestamps, if the
+ * groups are known to have dropped them.
  */
-export function mayBeginBase(index: ArchiveIndex, after: number, isSkipDurable: boolean): boolean {
+export function mayBeginBase(
+  index: ArchiveIndex,
+  after: number,
+  skippedTo: number | undefined,
+): boolean {
   if (after === 0 || after < index.lostUpTo) return false;
-  if (needsChanges(index, undefined)) return true;
-  return isSkipDurable && index.runs.every(({ lastStamp }) => lastStamp <= after);
+  return needsChanges(index, undefined) || (skippedTo !== undefined && skippedTo <= after);
 }
 
 /** Drops a base or a run whose files are damaged, and with it the timestamps that need it (P20). */

@@ -118,7 +118,7 @@ export class ArchiveRound {
   /** The time by which old changes are dropped. */
   readonly #agedTo: number;
   readonly #indexes = new Map<number, ArchiveIndex>();
-  readonly #skipped = new Set<number>();
+  readonly #skippedTo = new Map<number, number>();
   #listed: Promise<ReadonlySet<string>> | undefined;
 
   constructor(context: JobContext, input: RoundInput) {
@@ -184,8 +184,8 @@ export class ArchiveRound {
     const suffix = randomHex(this.#context.client.random, 4);
     const pointer = { name: before.name, head: numberedName(head.number, suffix) };
     await this.#heads.putRoot(pointer.head, head);
-    const [indexes, skipped] = [this.#indexes, this.#skipped];
-    return { name: before.name, pointer, head, settings, indexes, skipped };
+    const [indexes, skippedTo] = [this.#indexes, this.#skippedTo];
+    return { name: before.name, pointer, head, settings, indexes, skippedTo };
   }
 
   /** The keys and the schedule with their history. They are uploaded if they have changed, or their file is damaged. */
@@ -223,11 +223,12 @@ export class ArchiveRound {
     let resolvedTo = entry?.sealed ?? 0;
     const copy = table.copies?.find((one) => one.kind === 'base');
     const isCopiedHere = copy?.kind === 'base' && copy.folder === this.#folder.path;
-    let { index, unfinished, positions, isSkipped } = await this.#withChanges(
+    const skippedTo = before.skippedTo?.get(archive.id);
+    let { index, unfinished } = await this.#withChanges(
       archive,
       this.#steps.ofTable(archive.id, old, definition),
       resolvedTo,
-      isCopiedHere ? copy.after : undefined,
+      isCopiedHere ? copy.after : skippedTo,
       table.shards,
     );
     const resolved = unfinished ?? survey.resolved(table, archive);
@@ -241,11 +242,6 @@ export class ArchiveRound {
     if (index.ambiguous?.some(([from, until]) => from < resolvedTo && resolvedTo < until))
       obstacle ??= "the cluster's time has jumped";
 
-    // A skip is durable once the groups have its acknowledgement, which the survey of the next round carries. Until then, another leader
-    // could read some of those records, such as the ones of a shard's former group, or the ones from before a rewind.
-    const isComplete = typeof resolved !== 'string';
-    const isSkipDurable =
-      isComplete && (positions.length === 0 || before.skipped?.has(archive.id) === true);
     let pending = resolvedTo;
     if (copy?.kind === 'base') {
       const isUseless = !isCopiedHere || copy.after < index.lostUpTo;
@@ -255,15 +251,18 @@ export class ArchiveRound {
       if (!isUseless && parts) index = await this.#withBase(index, copy, parts);
     } else if (
       table.status === 'ACTIVE' &&
-      mayBeginBase(index, resolvedTo, isSkipDurable) &&
       needsBase(index, resolvedTo, this.#context.thresholds)
     ) {
-      this.begun.push({ archive: archive.id, folder: this.#folder.path, after: resolvedTo });
-      // The next round reads the new records instead.
-      if (isSkipped) [positions, isSkipped] = [[], false];
+      // A complete survey has brought the last skip to every group, so that no record from before a rewind can be read any more.
+      // With a resolved timestamp, the groups are not rewound again.
+      const isComplete = typeof resolved !== 'string' && resolvedTo > 0;
+      const bound = skippedTo ?? survey.highestTimestamp;
+      // This round has skipped nothing if it has read its records, or has found none.
+      const isSkipDurable = skippedTo !== undefined || survey.segmentsOf(archive.id).length === 0;
+      if (mayBeginBase(index, resolvedTo, isComplete && isSkipDurable ? bound : undefined))
+        this.begun.push({ archive: archive.id, folder: this.#folder.path, after: resolvedTo });
+      else if (isComplete || skippedTo !== undefined) this.#skippedTo.set(archive.id, bound);
     }
-    if (isSkipped && isComplete) this.#skipped.add(archive.id);
-    for (const position of positions) this.positions.push(position);
 
     const { uuid, createdAt, spec } = table;
     const names = { id: archive.id, name: spec.name, uuid, createdAt };
@@ -302,13 +301,12 @@ export class ArchiveRound {
       return undefined;
     const time = deletion?.time ?? entry.deletedAt ?? 0;
     const old = this.#steps.ofTable(entry.id, known, undefined);
-    const { index, unfinished, positions } = await this.#withChanges(
+    const { index, unfinished } = await this.#withChanges(
       deletion ?? { id: entry.id, groups: [] },
       old,
       entry.sealed,
       undefined,
     );
-    for (const position of positions) this.positions.push(position);
     const isFinal = !deletion || (unfinished ?? survey.obstacleFor(deletion.groups)) === undefined;
     // Nothing changes any more, so that the archive is complete up to any timestamp.
     const timestamps = [
@@ -332,8 +330,8 @@ export class ArchiveRound {
   }
 
   /**
-   * The index with the findings and with the records of the journals. `pending` is the `after` of a base that is being copied. `unfinished`
-   * says why records are left.
+   * The index with the findings and with the records of the journals. `pending` is the lowest `after` of a base that is being copied or is about to
+   * begin. `unfinished` says why records are left.
    */
   async #withChanges(
     { id, groups }: { readonly id: number; readonly groups: readonly GroupId[] },
@@ -346,10 +344,10 @@ export class ArchiveRound {
     let index = this.#withGaps(this.#withFindings(id, old, resolvedTo), groups, resolvedTo);
     const segments = groups.length > 0 ? survey.segmentsOf(id) : [];
     const table = { shards, base: index.bases.at(-1) };
-    const isSkipped = !needsChanges(index, pending);
-    const { runs, positions, lostUpTo, silent, isCutShort } = isSkipped
-      ? { ...skipJournals(segments), runs: [] }
-      : await drain.drain(id, segments, table, allowance, { folder: this.#folder, newOwner });
+    const { runs, positions, lostUpTo, silent, isCutShort } = needsChanges(index, pending)
+      ? await drain.drain(id, segments, table, allowance, { folder: this.#folder, newOwner })
+      : { ...skipJournals(segments), runs: [] };
+    for (const position of positions) this.positions.push(position);
     if (runs.length > 0) index = { ...index, runs: [...index.runs, ...runs] };
     if (lostUpTo > index.lostUpTo)
       this.losses.push(
@@ -358,8 +356,7 @@ export class ArchiveRound {
     if (lostUpTo > 0) index = withLoss(index, resolvedTo, lostUpTo);
     this.isCutShort ||= isCutShort;
     const unread = isCutShort ? 'the store has failed, and is given small rounds' : undefined;
-    const unfinished = silent === undefined ? unread : `group ${silent} does not answer`;
-    return { index, unfinished, positions, isSkipped };
+    return { index, unfinished: silent === undefined ? unread : `group ${silent} does not answer` };
   }
 
   #withFindings(archive: number, old: ArchiveIndex, resolvedTo: number): ArchiveIndex {

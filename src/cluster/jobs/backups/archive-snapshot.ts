@@ -19,8 +19,11 @@ export interface ArchiveSnapshot {
   readonly settings: HeadSettings | undefined;
   /** Keyed by the ids of the tables' archives. */
   readonly indexes: ReadonlyMap<number, ArchiveIndex>;
-  /** The archives whose records the round of the head has skipped in all groups. Only the process that has committed the head knows them. */
-  readonly skipped?: ReadonlySet<number>;
+  /**
+   * For each archive that waits to begin a base, a bound on the timestamps of the records that were skipped. Later records are read. It is
+   * not stored, since the groups learn of a skip only from the process that has committed it. Another process must skip again.
+   */
+  readonly skippedTo?: ReadonlyMap<number, number>;
   /** The fields that the first head inherits from earlier archives. */
   readonly inherited?: Pick<Head, 'after' | 'passed'> | undefined;
 }
