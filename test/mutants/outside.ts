@@ -61,7 +61,7 @@ export const OUTSIDE_MUTANTS: readonly Mutant[] = [
     file: 'cluster/backups/archive-index.ts',
     from: 'skippedTo <= after);',
     to: 'skippedTo > 0);',
-    test: { file: 'test/worlds/skipped-records.test.ts', name: 'during the survey' },
+    test: { file: 'test/worlds/skipped-records.test.ts', name: 'no older record left over' },
   },
   {
     name: 'outside: a base begins before the groups know which records were skipped',
