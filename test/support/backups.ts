@@ -59,6 +59,19 @@ export class BackupWorld {
     return new BackupWorld(world, store);
   }
 
+  /** A world whose table `orders` has this many items, and can be restored to a point in time. */
+  static async archived(
+    seed: number,
+    items: number,
+    options?: Partial<WorldOptions>,
+  ): Promise<BackupWorld> {
+    const one = await BackupWorld.start(seed, options);
+    await one.create('orders', items);
+    await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
+    await one.world.run(3_000);
+    return one;
+  }
+
   get backups(): Backups {
     return this.world.machine('n1').backups as Backups;
   }
@@ -112,6 +125,16 @@ export class BackupWorld {
     const { BackupDetails } = await this.ok('CreateBackup', { TableName, BackupName });
     await this.untilIdle();
     return BackupDetails.BackupArn;
+  }
+
+  /** Restarts all nodes with this error of their clocks. */
+  async restartWith(errorMs: number, stopMs = 1_000): Promise<void> {
+    for (const machine of this.world.machines) {
+      machine.kill();
+      machine.wallErrorMs = errorMs;
+    }
+    await this.world.run(stopMs);
+    await this.world.start();
   }
 
   untilIdle(): Promise<void> {

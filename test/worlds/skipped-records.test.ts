@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ClusterClient } from '../../src/cluster/router/index.ts';
 import type { GroupId } from '../../src/state/controller/index.ts';
 import { decodeCommand } from '../../src/state/store/index.ts';
-import { BackupWorld, findingsOf, ON } from '../support/backups.ts';
+import { BackupWorld, findingsOf } from '../support/backups.ts';
 import { ask, mapOf } from '../support/nodes.ts';
 import { tableNamed, untilAtRest } from '../support/streams.ts';
 
@@ -11,24 +11,6 @@ type Reply = Awaited<ReturnType<ClusterClient['askLeader']>>;
 
 const LATEST = { SourceTableName: 'orders', UseLatestRestorableTime: true };
 const UNSETTLED = 'router: a transaction is left unsettled';
-
-async function archived(options: Parameters<typeof BackupWorld.start>[1]): Promise<BackupWorld> {
-  const one = await BackupWorld.start(1, options);
-  await one.create('orders', 1);
-  await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
-  await one.world.run(3_000);
-  return one;
-}
-
-/** Kills all nodes, and starts them with this error of their clocks. */
-async function restart({ world }: BackupWorld, errorMs = 0): Promise<void> {
-  for (const machine of world.machines) {
-    machine.kill();
-    machine.wallErrorMs = errorMs;
-  }
-  await world.run(1_000);
-  await world.start();
-}
 
 function loseBases({ store }: BackupWorld): void {
   const { files } = store.plain;
@@ -75,16 +57,16 @@ function shardOfItem({ world }: BackupWorld) {
 
 describe('the records that were skipped before a base', () => {
   it('[P5] [P17] stay out of the archive after a crash, if a clock that was ahead has dated them', async () => {
-    const one = await archived({ nodes: 1 });
+    const one = await BackupWorld.archived(1, 1, { nodes: 1 });
     const { world } = one;
-    await restart(one, 100_000);
+    await one.restartWith(100_000);
     await world.run(5_000);
     const first = mapOf(world).backups?.archive?.name;
-    await restart(one);
+    await one.restartWith(0);
     await world.until(() => world.isReady && mapOf(world).backups?.archive?.name !== first);
     await one.fill('orders', 1, 'misdated');
     await world.until(() => isCopying(one));
-    await restart(one);
+    await one.restartWith(0);
     await world.run(5_000);
     await one.fill('orders', 1, 'last');
     await world.run(110_000);
@@ -94,7 +76,9 @@ describe('the records that were skipped before a base', () => {
   it('[P5] [P20] stay out of the archive after a crash, if only the next group of their shard knows of it', async () => {
     let isLocking = true;
     const silent = silentGroups();
-    const one = await archived({ buggify: (site) => site === UNSETTLED && isLocking });
+    const one = await BackupWorld.archived(1, 1, {
+      buggify: (site) => site === UNSETTLED && isLocking,
+    });
     const { world } = one;
     const { id, group } = shardOfItem(one);
     silent.add(group);
@@ -114,7 +98,7 @@ describe('the records that were skipped before a base', () => {
     await giveTimeForBase(one);
     silent.add(group);
     await world.run(3_000);
-    await restart(one);
+    await one.restartWith(0);
     await world.run(5_000);
     silent.clear();
     isLocking = false;
@@ -124,7 +108,7 @@ describe('the records that were skipped before a base', () => {
 
   it('[P6] delay the next base only while a group is silent, which the doctor names', async () => {
     const silent = silentGroups();
-    const one = await archived({});
+    const one = await BackupWorld.archived(1, 1, {});
     const { world } = one;
     const writeFor = async (turns: number) => {
       for (let turn = 0; turn < turns; turn++) {
@@ -162,7 +146,9 @@ describe('the records that were skipped before a base', () => {
         }
         return send();
       });
-      const one = await archived({ buggify: (site) => site === UNSETTLED && isLocking });
+      const one = await BackupWorld.archived(1, 1, {
+        buggify: (site) => site === UNSETTLED && isLocking,
+      });
       const { world } = one;
       const { id, group } = shardOfItem(one);
       const to = (group % 3) + 1;
@@ -199,7 +185,7 @@ describe('the records that were skipped before a base', () => {
       if (!isFlaky || !isClosing(request) || request.group !== 1) return send();
       return rounds++ % 2 === 0 ? undefined : send();
     });
-    const one = await archived({});
+    const one = await BackupWorld.archived(1, 1, {});
     const { world } = one;
     let isWriting = true;
     const writing = (async () => {

@@ -3,7 +3,7 @@ import { utf8Text } from '../../src/base/bytes/index.ts';
 import type { RestorePlan } from '../../src/cluster/backups/index.ts';
 import { archiveFolder, DAY_MS, itemsFrom } from '../../src/cluster/backups/index.ts';
 import { ALL_HASHES } from '../../src/state/item/index.ts';
-import { BackupWorld, findingsOf, ON } from '../support/backups.ts';
+import { BackupWorld, findingsOf } from '../support/backups.ts';
 import { mapOf } from '../support/nodes.ts';
 
 const HOUR_MS = 3_600_000;
@@ -11,10 +11,7 @@ const YEAR_MS = 365 * DAY_MS;
 const item = (v: string) => [`[["pk",{"S":"k0"}],["v",{"S":"${v}"}]]`];
 
 async function archived(seed: number, options: Parameters<typeof BackupWorld.start>[1]) {
-  const one = await BackupWorld.start(seed, options);
-  await one.create('orders', 1);
-  await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
-  await one.world.run(3_000);
+  const one = await BackupWorld.archived(seed, 1, options);
   const trueTime = async () => {
     await one.world.run(1_100);
     const time = one.world.time.wall;
@@ -36,14 +33,10 @@ async function archived(seed: number, options: Parameters<typeof BackupWorld.sta
   return { one, world: one.world, trueTime, restoredTo, refusalOf, plan };
 }
 
-/** Restarts all nodes with this error of their clocks. */
-async function restartWith({ world }: BackupWorld, errorMs: number, stopMs = 1_000): Promise<void> {
-  for (const machine of world.machines) {
-    machine.kill();
-    machine.wallErrorMs = errorMs;
-  }
-  await world.run(stopMs);
-  await world.start();
+/** Restarts all nodes with this error of their clocks, and lets the archive have some rounds. */
+async function restartWith(one: BackupWorld, errorMs: number, stopMs?: number): Promise<void> {
+  const { world } = one;
+  await one.restartWith(errorMs, stopMs);
   await world.until(() => world.isReady);
   await world.run(3_000);
 }

@@ -4,7 +4,7 @@ import type { RestorePlan } from '../../src/cluster/backups/index.ts';
 import { planDrill } from '../../src/cluster/backups/index.ts';
 import { type Backup, SimStore } from '../../src/sim/index.ts';
 import { storeIdOf } from '../../src/state/controller/index.ts';
-import { BackupWorld, findingsOf, ON } from '../support/backups.ts';
+import { BackupWorld, findingsOf } from '../support/backups.ts';
 import { mapOf } from '../support/nodes.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 import { tableNamed } from '../support/streams.ts';
@@ -15,10 +15,7 @@ async function archived(
   seed: number,
   options: Parameters<typeof BackupWorld.start>[1] = { nodes: 1 },
 ) {
-  const one = await BackupWorld.start(seed, options);
-  await one.create('orders', 21);
-  await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
-  await one.world.run(3_000);
+  const one = await BackupWorld.archived(seed, 21, options);
   const { files } = one.store.plain;
   const named = (part: string) => [...files.keys()].filter((name) => name.includes(part));
   return {
