@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ClusterClient } from '../../src/cluster/router/index.ts';
 import type { GroupId } from '../../src/state/controller/index.ts';
 import { decodeCommand } from '../../src/state/store/index.ts';
-import { BackupWorld, findingsOf } from '../support/backups.ts';
+import { BackupWorld, findingsOf, ON } from '../support/backups.ts';
 import { ask, mapOf } from '../support/nodes.ts';
 import { tableNamed, untilAtRest } from '../support/streams.ts';
 
@@ -201,5 +201,25 @@ describe('the records that were skipped before a base', () => {
     isWriting = false;
     await world.settle(writing);
     expect(hasBegun).toBe(true);
+  });
+
+  it('[P6] let the first base begin under leaders that each last for half an interval', async () => {
+    const archiveMs = 60_000;
+    const one = await BackupWorld.start(1, { thresholds: { archiveMs } });
+    const { world } = one;
+    const isRestorable = () => tableNamed(world, 'orders').archive?.isRestorable;
+    await one.create('orders', 1);
+    let isSilent = true;
+    intercept(async (request, send) => (isSilent && isClosing(request) ? undefined : send()));
+    await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
+    await world.run(5_000);
+    await one.fill('orders', 3, 'unread');
+    isSilent = false;
+    expect(isRestorable()).toBe(false);
+    for (let turn = 0; turn < 10 && !isRestorable(); turn++) {
+      await one.restartWith(0);
+      await world.run(archiveMs / 2);
+    }
+    expect(isRestorable()).toBe(true);
   });
 });

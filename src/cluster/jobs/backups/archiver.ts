@@ -299,7 +299,9 @@ export class Archiver extends JobBase {
     this.node.monitor.backups.gaps += losses.length;
     for (const loss of losses)
       events.record('archive-gap', 'point-in-time recovery has a gap', { detail: loss });
-    if (losses.length > 0 || !before.head) this.#expedite(QUICK_ROUNDS);
+    // A base can begin only in a round after its skip, and the next leader would have to skip again.
+    const hasNewSkip = [...(next.skippedTo?.keys() ?? [])].some((id) => !before.skippedTo?.has(id));
+    if (losses.length > 0 || !before.head || hasNewSkip) this.#expedite(QUICK_ROUNDS);
     return true;
   }
 
