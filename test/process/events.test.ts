@@ -103,15 +103,18 @@ test('[O6] a bundle has all nodes, and none of the secrets and keys that the doc
     await sdk.putItem({ TableName, Item });
   }
   sdk.destroy();
-  // A node of a busy machine may be too slow for one attempt.
+  // A node of a busy machine may be too slow for one attempt. The doctor's own output is from a later status than its bundle.
+  const isComplete = ({ bundle, stdout }: Awaited<ReturnType<typeof bundleVia>>) =>
+    bundle.missing.length === 0 &&
+    bundle.findings?.some(({ message }) => message.includes('of orders cannot split')) &&
+    stdout.includes('canary-key');
   let written = await bundleVia(n1);
-  await until('nothing is missing, and the doctor itself names the key', async () => {
-    if (written.bundle.missing.length === 0 && written.stdout.includes('canary-key')) return true;
+  await until('a whole bundle has the large partition, and the doctor names its key', async () => {
+    if (isComplete(written)) return true;
     written = await bundleVia(n1);
     return false;
   });
   const { bundle } = written;
-  expect(bundle.findings?.map(({ message }) => message).join()).toContain('of orders cannot split');
   expect(bundle.nodes).toMatchObject(
     cluster.nodes.map(({ name }) => ({
       name,
