@@ -32,6 +32,7 @@ const TABLES = [
       'lostShards',
       'holes',
       'largePartitions',
+      'uncheckedGroups',
       'backups',
       'backfills',
       'recovering',

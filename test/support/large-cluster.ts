@@ -99,7 +99,7 @@ export class MadeUpNodes implements Pick<Rpc, 'ask'> {
     if (this.#down.has(node)) return undefined;
     const isStatus = service.number === STATUS.number;
     const text = JSON.stringify(
-      isStatus ? this.#report(node, request as BriefRequest) : { missing: [] },
+      isStatus ? this.#report(node, request as BriefRequest) : this.#inventory(node),
     );
     this.bytes += text.length;
     return JSON.parse(text);
@@ -107,6 +107,11 @@ export class MadeUpNodes implements Pick<Rpc, 'ask'> {
 
   status(page: StatusPage = {}, { clock } = waitingClock(0)) {
     return collectStatus(this.#map, this, page, clock);
+  }
+
+  #inventory(node: string) {
+    const { groups } = this.#report(node, { tables: [], onlyLed: true });
+    return { missing: groups.flatMap(({ id }) => (id > 0 ? { group: id, shards: [] } : [])) };
   }
 
   #report(node: string, { tables, onlyLed, nodes }: BriefRequest): NodeStatus {

@@ -179,7 +179,7 @@ function troubleOf(
 }
 
 export function checkShards(status: ClusterStatus): readonly Finding[] {
-  const { holes, recovering, groups, rolloversDelayed } = status;
+  const { holes, recovering, groups, rolloversDelayed, uncheckedGroups } = status;
   if (!holes) return [skipped('the node that was asked has an older build')];
   const lost = new Map(status.lostShards?.map(({ table, shards }) => [table, shards]));
   const findings = holes.map((hole) => findingOf(hole, lost.get(hole.table) ?? 1));
@@ -188,6 +188,14 @@ export function checkShards(status: ClusterStatus): readonly Finding[] {
       problem(
         '`nodes forget` has not ended, and the map cannot change',
         'If it is not running, repeat it.',
+      ),
+    );
+  }
+  if (uncheckedGroups) {
+    findings.push(
+      problem(
+        `${uncheckedGroups.length > 1 ? 'groups' : 'group'} ${uncheckedGroups.join(', ')}: the shards were not checked, since no leader has reported them`,
+        'Try again, since a leader may just have changed. If this stays, check the nodes that lead them.',
       ),
     );
   }

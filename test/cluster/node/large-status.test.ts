@@ -2,11 +2,12 @@ import { beforeAll, expect, test } from 'vitest';
 import { utf8Text } from '../../../src/base/bytes/index.ts';
 import { HISTORY_MS } from '../../../src/base/monitor/index.ts';
 import { withFewRanges } from '../../../src/cluster/node/repair/forget.ts';
+import { INVENTORY } from '../../../src/cluster/node/repair/inventory-parts.ts';
 import type { Rpc } from '../../../src/cluster/node/rpc/rpc.ts';
 import { collectEvents, type EventFilter } from '../../../src/cluster/node/status/events.ts';
 import { collectHistory } from '../../../src/cluster/node/status/history.ts';
 import { STEPS_PER_TURN } from '../../../src/cluster/node/status/pacer.ts';
-import { collectWeights } from '../../../src/cluster/node/status/reports.ts';
+import { collectStatus, collectWeights } from '../../../src/cluster/node/status/reports.ts';
 import { CHECKS, checkStatus } from '../../../src/server/doctor/index.ts';
 import { TESTED_SIZES } from '../../../src/server/doctor/size-checks.ts';
 import { longJsonReply } from '../../../src/server/http/long-json.ts';
@@ -97,6 +98,33 @@ test('[C10] the doctor and `nodes forget` sum up the holes of a wide table, even
     'another finding',
   ]);
 });
+
+test.each([
+  ['responds', [1], [], 'ok: every range'],
+  ['does not respond', undefined, [], 'problem: group 1: the shards were not checked'],
+  ['does not respond, and another node believes that it leads', undefined, [1], 'problem: group 1'],
+  ['has no successor yet', [], [], 'problem: group 1: the shards were not checked'],
+  ['has a successor', [], [1], 'ok: every range'],
+])(
+  '[C10] the doctor says whether it has checked the shards of a leader that %s',
+  async (_, ofLeader, ofOther, expected) => {
+    const small = await largeMap({ hosts: 3, groups: 1, shards: 4 });
+    const nodes = new MadeUpNodes(small);
+    const { leader, voters = [] } = (await nodes.status()).groups.find(({ id }) => id === 1) ?? {};
+    const other = voters.find((name) => name !== leader);
+    const ask = async (...[node, service, request]: Parameters<Rpc['ask']>) => {
+      if (service.number !== INVENTORY.number) return nodes.ask(node, service, request);
+      const led = node === leader ? ofLeader : node === other ? ofOther : [];
+      return led && { missing: led.map((group) => ({ group, shards: [] })) };
+    };
+    const rpc = { ask } as Pick<Rpc, 'ask'>;
+    const status = await collectStatus(small, rpc, { holes: true }, waitingClock(0).clock);
+    const findings = checkStatus(status, ['shards']);
+    expect(findings.map(({ state, message }) => `${state}: ${message}`)).toEqual([
+      expect.stringContaining(expected),
+    ]);
+  },
+);
 
 test('the doctor warns of each number beyond the tested ones', async () => {
   const status = await new MadeUpNodes(map).status({ limit: 0 });

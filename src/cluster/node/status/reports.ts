@@ -84,30 +84,37 @@ async function shardFindings(
   said: Reports,
   rpc: Pick<Rpc, 'ask'>,
   splitBytes: number,
-): Promise<Pick<ClusterStatus, 'holes' | 'largePartitions'>> {
+): Promise<Pick<ClusterStatus, 'holes' | 'largePartitions' | 'uncheckedGroups'>> {
+  const request = { missing: true, splitBytes } as const;
   const asked = [...said]
     .filter(([, report]) => report?.recovering !== undefined)
     .map(async ([name]) => {
-      const inventory = await fetchInventory((part) => rpc.ask(name, INVENTORY, part), {
-        missing: true,
-        splitBytes,
-      });
-      const { missing = [], indivisible = [] } = inventory ?? {};
-      const isLed = ({ group }: { readonly group: GroupId }) =>
-        recordWith(groups, group)?.leader === name;
-      return { missing: missing.filter(isLed), indivisible: indivisible.filter(isLed) };
+      const inventory = await fetchInventory((part) => rpc.ask(name, INVENTORY, part), request);
+      return [name, inventory] as const;
     });
-  const found = await Promise.all(asked);
+  const inventories = new Map(await Promise.all(asked));
+  /** A deposed leader may have an old state, so another node counts only if the leader of the status says that it leads no more. */
+  const countsFrom =
+    (name: NodeName) =>
+    ({ group }: { readonly group: GroupId }) => {
+      const leader = recordWith(groups, group)?.leader ?? '';
+      const led = inventories.get(leader)?.missing;
+      return name === leader || led?.every((one) => one.group !== group);
+    };
+  const found = [...inventories];
+  const missing = found.flatMap(([name, one]) => one?.missing.filter(countsFrom(name)) ?? []);
   const largePartitions = largePartitionsIn(
     map,
-    found.flatMap(({ indivisible }) => indivisible),
+    found.flatMap(([name, one]) => one?.indivisible?.filter(countsFrom(name)) ?? []),
   );
+  const checked = new Set(missing.map(({ group }) => group));
+  const uncheckedGroups = groups
+    .filter(({ id, leader }) => id > 0 && inventories.has(leader) && !checked.has(id))
+    .map(({ id }) => id);
   return {
-    holes: holesIn(
-      map,
-      found.flatMap(({ missing }) => missing),
-    ),
+    holes: holesIn(map, missing),
     ...(largePartitions.length > 0 && { largePartitions }),
+    ...(uncheckedGroups.length > 0 && { uncheckedGroups }),
   };
 }
 
