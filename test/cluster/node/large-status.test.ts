@@ -99,23 +99,55 @@ test('[C10] the doctor and `nodes forget` sum up the holes of a wide table, even
   ]);
 });
 
-test.each([
-  ['responds', [1], [], 'ok: every range'],
-  ['does not respond', undefined, [], 'problem: group 1: the shards were not checked'],
-  ['does not respond, and another node believes that it leads', undefined, [1], 'problem: group 1'],
-  ['has no successor yet', [], [], 'problem: group 1: the shards were not checked'],
-  ['has a successor', [], [1], 'ok: every range'],
+/** What a node says when it is asked for the shards of group 1. `not-current` leaves the group out. */
+type Says = 'whole' | 'lacking' | 'not-current' | 'nothing';
+
+interface Inventories {
+  /** The responses of the leader and of another replica, in their order. The last one is repeated. */
+  readonly leader: readonly Says[];
+  readonly other?: readonly Says[];
+  /** Whether the other replica wins an election when the leader is first asked. */
+  readonly isSucceeded?: true;
+}
+
+const SERVED = 'ok: every range';
+const UNCHECKED = 'problem: group 1: the shards were not checked';
+const HOLE = 'has a hole: group 1 does not have';
+
+test.each<[string, Inventories, string]>([
+  ['responds', { leader: ['whole'] }, SERVED],
+  ['does not respond', { leader: ['nothing'] }, UNCHECKED],
+  ['responds only to the second request', { leader: ['nothing', 'lacking'] }, HOLE],
+  ['has just been elected', { leader: ['not-current', 'whole'] }, SERVED],
+  ['does not catch up', { leader: ['not-current'] }, UNCHECKED],
+  ['is silent beside a deposed one', { leader: ['nothing'], other: ['whole'] }, UNCHECKED],
+  ['is behind a deposed one', { leader: ['not-current'], other: ['whole'] }, UNCHECKED],
+  ['has deposed an outdated one', { leader: ['not-current', 'whole'], other: ['lacking'] }, SERVED],
+  ['has a successor', { leader: ['not-current'], other: ['whole'], isSucceeded: true }, SERVED],
+  [
+    'has a successor with a hole',
+    { leader: ['nothing'], other: ['lacking'], isSucceeded: true },
+    HOLE,
+  ],
 ])(
   '[C10] the doctor says whether it has checked the shards of a leader that %s',
-  async (_, ofLeader, ofOther, expected) => {
+  async (_, inventories, expected) => {
     const small = await largeMap({ hosts: 3, groups: 1, shards: 4 });
-    const nodes = new MadeUpNodes(small);
+    const shard = small.tables[0]?.shards[0]?.id;
+    let nodes = new MadeUpNodes(small);
     const { leader, voters = [] } = (await nodes.status()).groups.find(({ id }) => id === 1) ?? {};
-    const other = voters.find((name) => name !== leader);
+    const left = new Map([
+      [leader, [...inventories.leader]],
+      [voters.find((name) => name !== leader), [...(inventories.other ?? [])]],
+    ]);
     const ask = async (...[node, service, request]: Parameters<Rpc['ask']>) => {
       if (service.number !== INVENTORY.number) return nodes.ask(node, service, request);
-      const led = node === leader ? ofLeader : node === other ? ofOther : [];
-      return led && { missing: led.map((group) => ({ group, shards: [] })) };
+      if (inventories.isSucceeded) nodes = new MadeUpNodes(small, ({ name }) => name === leader);
+      const responses = left.get(node) ?? [];
+      const says = (responses.length > 1 ? responses.shift() : responses[0]) ?? 'not-current';
+      if (says === 'nothing') return undefined;
+      const shards = says === 'lacking' ? [shard] : [];
+      return { missing: says === 'not-current' ? [] : [{ group: 1, shards }] };
     };
     const rpc = { ask } as Pick<Rpc, 'ask'>;
     const status = await collectStatus(small, rpc, { holes: true }, waitingClock(0).clock);

@@ -1,11 +1,11 @@
+import { grouped } from '../../../base/collections/index.ts';
 import { supports } from '../../../base/levels/index.ts';
-import type { Clock } from '../../../base/ports/index.ts';
+import { type Clock, wait } from '../../../base/ports/index.ts';
 import {
   type ClusterMap,
   type GroupId,
   lookupOf,
   type NodeName,
-  recordWith,
   type ShardId,
   type ShardThresholds,
   type ShardWeight,
@@ -19,8 +19,8 @@ import { FIRST_HASH, overlapping } from '../../../state/item/index.ts';
 import { fetchInventory, INVENTORY } from '../repair/inventory-parts.ts';
 import type { Rpc } from '../rpc/rpc.ts';
 import { briefStatus } from './brief.ts';
-import { holesIn } from './holes.ts';
-import { largePartitionsIn } from './large-partitions.ts';
+import { holesIn, type MissingShards } from './holes.ts';
+import { type IndivisibleShard, largePartitionsIn } from './large-partitions.ts';
 import { type BriefRequest, type NodeStatus, namesOf, STATUS, withSeen } from './node-status.ts';
 import { Pacer } from './pacer.ts';
 import { type Reports, Said } from './said.ts';
@@ -28,6 +28,11 @@ import { type ClusterStatus, clusterStatus } from './status.ts';
 import type { RoundTrip } from './vitals.ts';
 
 // These functions collect the reports of all nodes, each with the shards of only those tables that are needed.
+
+/** A new leader reports its shards only once it has applied an entry of its own term. A handover and that entry take less time than this. */
+const HANDOVER_MS = 300;
+
+type Led = Pick<ClusterStatus['groups'][number], 'id' | 'leader'>;
 
 /** Which tables a status lists. Without any member, these are all in the order of their creation. */
 export interface StatusPage {
@@ -70,7 +75,7 @@ export async function collectStatus(
     within(listed ?? map.tables, page),
   );
   const status = page.brief ? briefStatus(whole) : whole;
-  const findings = page.holes && (await shardFindings(map, status, said, rpc, splitBytes));
+  const findings = page.holes && (await shardFindings(map, status, said, rpc, clock, splitBytes));
   return { ...status, ...findings, ...(next !== undefined && { next }) };
 }
 
@@ -83,38 +88,44 @@ async function shardFindings(
   { groups }: ClusterStatus,
   said: Reports,
   rpc: Pick<Rpc, 'ask'>,
+  clock: Clock,
   splitBytes: number,
 ): Promise<Pick<ClusterStatus, 'holes' | 'largePartitions' | 'uncheckedGroups'>> {
   const request = { missing: true, splitBytes } as const;
-  const asked = [...said]
-    .filter(([, report]) => report?.recovering !== undefined)
-    .map(async ([name]) => {
+  const canAnswer = ({ leader }: Led) => said.get(leader)?.recovering !== undefined;
+  const missing: MissingShards[] = [];
+  const indivisible: IndivisibleShard[] = [];
+  /** Returns the groups that have not been reported. What another node says of a group is ignored, since a deposed leader may have an old state. */
+  const askLeaders = async (wanted: readonly Led[]) => {
+    const byLeader = grouped(
+      wanted.filter(canAnswer).map(({ id, leader }) => [leader, id] as const),
+    );
+    const asked = Array.from(byLeader, async ([name, ids]) => {
       const inventory = await fetchInventory((part) => rpc.ask(name, INVENTORY, part), request);
-      return [name, inventory] as const;
+      const own = inventory?.missing.filter(({ group }) => ids.includes(group)) ?? [];
+      const isOwn = ({ group }: IndivisibleShard) => own.some((one) => one.group === group);
+      return { own, large: inventory?.indivisible?.filter(isOwn) ?? [] };
     });
-  const inventories = new Map(await Promise.all(asked));
-  /** A deposed leader may have an old state, so another node counts only if the leader of the status says that it leads no more. */
-  const countsFrom =
-    (name: NodeName) =>
-    ({ group }: { readonly group: GroupId }) => {
-      const leader = recordWith(groups, group)?.leader ?? '';
-      const led = inventories.get(leader)?.missing;
-      return name === leader || led?.every((one) => one.group !== group);
-    };
-  const found = [...inventories];
-  const missing = found.flatMap(([name, one]) => one?.missing.filter(countsFrom(name)) ?? []);
-  const largePartitions = largePartitionsIn(
-    map,
-    found.flatMap(([name, one]) => one?.indivisible?.filter(countsFrom(name)) ?? []),
-  );
-  const checked = new Set(missing.map(({ group }) => group));
-  const uncheckedGroups = groups
-    .filter(({ id, leader }) => id > 0 && inventories.has(leader) && !checked.has(id))
-    .map(({ id }) => id);
+    for (const { own, large } of await Promise.all(asked)) {
+      missing.push(...own);
+      indivisible.push(...large);
+    }
+    const checked = new Set(missing.map(({ group }) => group));
+    return wanted.filter(({ id }) => !checked.has(id));
+  };
+  let unchecked = await askLeaders(groups.filter((group) => group.id > 0 && canAnswer(group)));
+  if (unchecked.length > 0) {
+    await wait(clock, HANDOVER_MS);
+    const now = await Said.in(await reports(map, rpc, [], { onlyLed: true }), new Pacer(clock));
+    unchecked = await askLeaders(
+      unchecked.map(({ id, leader }) => ({ id, leader: now.leaderOf(id)?.leader ?? leader })),
+    );
+  }
+  const largePartitions = largePartitionsIn(map, indivisible);
   return {
     holes: holesIn(map, missing),
     ...(largePartitions.length > 0 && { largePartitions }),
-    ...(uncheckedGroups.length > 0 && { uncheckedGroups }),
+    ...(unchecked.length > 0 && { uncheckedGroups: unchecked.map(({ id }) => id) }),
   };
 }
 
