@@ -11,6 +11,8 @@ type Unreached = ReadonlyMap<string, { readonly at: number; readonly others: Rea
 
 /** Nodes report at different moments, so that a replica under load always seems to lack some entries. */
 const LAG_MAX = 5_000;
+/** The level of 0.2.0, the first build that can be asked for its shards. */
+const INVENTORY_LEVEL = 4;
 const WAIT = 'Stop no node until this has passed.';
 const SPARE = 'The finding on redundancy says whether a further node may stop meanwhile.';
 const REMEDIES = {
@@ -109,10 +111,14 @@ export function checkGroups({
   }
   const findings = Array.from(alike.values(), ({ finding, ids }) => ({
     ...finding,
-    message: `group${ids.length > 1 ? 's' : ''} ${ids.join(', ')}: ${finding.message}`,
+    message: `${groupsText(ids)}: ${finding.message}`,
   }));
   const spared = replicas > REPLICAS ? `two ${unit}s` : `one ${unit}`;
   return orOk(findings, `all ${groups.length} have a leader and can lose any ${spared}`);
+}
+
+function groupsText(ids: readonly number[]): string {
+  return `group${ids.length > 1 ? 's' : ''} ${ids.join(', ')}`;
 }
 
 /** The largest unit that a single failure takes down. */
@@ -179,7 +185,7 @@ function troubleOf(
 }
 
 export function checkShards(status: ClusterStatus): readonly Finding[] {
-  const { holes, recovering, groups, rolloversDelayed, uncheckedGroups } = status;
+  const { holes, recovering, groups, rolloversDelayed } = status;
   if (!holes) return [skipped('the node that was asked has an older build')];
   const lost = new Map(status.lostShards?.map(({ table, shards }) => [table, shards]));
   const findings = holes.map((hole) => findingOf(hole, lost.get(hole.table) ?? 1));
@@ -191,14 +197,7 @@ export function checkShards(status: ClusterStatus): readonly Finding[] {
       ),
     );
   }
-  if (uncheckedGroups) {
-    findings.push(
-      problem(
-        `${uncheckedGroups.length > 1 ? 'groups' : 'group'} ${uncheckedGroups.join(', ')}: the shards were not checked, since no leader has reported them`,
-        'Try again, since a leader may just have changed. If this stays, check the nodes that lead them.',
-      ),
-    );
-  }
+  findings.push(...uncheckedIn(status));
   if (rolloversDelayed) {
     findings.push(
       warning(
@@ -211,6 +210,29 @@ export function checkShards(status: ClusterStatus): readonly Finding[] {
     return [skipped('they cannot be checked while a group has no leader')];
   }
   return orOk(findings, 'every range of every table is served');
+}
+
+/** A leader whose build cannot be asked is no problem. A newer build may report the same level because of `--max-level`, but has `jobs`. */
+function uncheckedIn({ uncheckedGroups, groups, nodes }: ClusterStatus): Finding[] {
+  const unchecked = new Set(uncheckedGroups);
+  const olderNodes = new Set(
+    nodes.flatMap(({ name, level, vitals }) =>
+      (level ?? 0) < INVENTORY_LEVEL && !vitals?.jobs ? name : [],
+    ),
+  );
+  const kinds = grouped(
+    groups
+      .filter(({ id }) => unchecked.has(id))
+      .map(({ id, leader }) => [olderNodes.has(leader), id] as const),
+  );
+  return Array.from(kinds, ([isOlder, ids]) =>
+    isOlder
+      ? skipped(`${groupsText(ids)}: the leader has an older build`)
+      : problem(
+          `${groupsText(ids)}: the shards were not checked, since no leader has reported them`,
+          'Try again, since a leader may just have changed. If this stays, check the nodes that lead them.',
+        ),
+  );
 }
 
 /** `lost` is the number of lost shards in the table of the hole. */

@@ -113,8 +113,8 @@ async function shardFindings(
     const checked = new Set(missing.map(({ group }) => group));
     return wanted.filter(({ id }) => !checked.has(id));
   };
-  let unchecked = await askLeaders(groups.filter((group) => group.id > 0 && canAnswer(group)));
-  if (unchecked.length > 0) {
+  let unchecked = await askLeaders(groups.filter(({ id, leader }) => id > 0 && leader !== ''));
+  if (unchecked.some(canAnswer)) {
     await wait(clock, HANDOVER_MS);
     const now = await Said.in(await reports(map, rpc, [], { onlyLed: true }), new Pacer(clock));
     unchecked = await askLeaders(
