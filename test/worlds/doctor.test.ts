@@ -118,6 +118,21 @@ test('[C10] the doctor does not vouch for the shards that 0.1.0 leads', async ()
   ]);
 });
 
+test('the doctor names a node that does not report its file system or its open files', async () => {
+  const status = await statusOf(await formedWorld(3), 'n1');
+  const nodes = status.nodes.map((node) => {
+    const isSilent = node.name === 'n2';
+    const disk = isSilent ? undefined : { freeBytes: 50, sizeBytes: 100 };
+    const files = isSilent ? undefined : { open: 30, max: 65_536 };
+    return { ...node, vitals: node.vitals && { ...node.vitals, disk, files } };
+  });
+  const findings = [checkDisks, checkFiles].flatMap((check) => check({ ...status, nodes }));
+  expect(findings.filter(({ state }) => state !== 'ok')).toEqual([
+    { state: 'skipped', message: 'n2: no file system is reported' },
+    { state: 'skipped', message: 'n2: no open files are reported' },
+  ]);
+});
+
 test('the doctor judges room, files and certificates, and allows for slow answers', async () => {
   const world = await formedWorld(3);
   await world.run(3_000);

@@ -69,7 +69,10 @@ export function checkDisks(status: ClusterStatus): readonly Finding[] {
       ...speedOf(node),
       ...scrubOf(node),
     ]);
-    return marked.length > 0 ? findings : orOk(findings, diskSummary(nodes));
+    return [
+      ...(marked.length > 0 ? findings : orOk(findings, diskSummary(nodes))),
+      ...lacking(nodes, 'disk', 'no file system is reported'),
+    ];
   });
   return [...marked, ...measured];
 }
@@ -144,7 +147,10 @@ export function checkFiles(status: ClusterStatus): readonly Finding[] {
       ...(max < FILES_WANTED ? [warning(`${name} may open only ${max} files`, advice)] : []),
     ]);
     const left = Math.min(...limited.map(({ open, max }) => max - open));
-    return orOk(findings, `each node may open at least ${left} more`);
+    return [
+      ...orOk(findings, `each node may open at least ${left} more`),
+      ...lacking(nodes, 'files', 'no open files are reported'),
+    ];
   });
 }
 
@@ -226,6 +232,13 @@ function withVitals(
     .filter(({ vitals }) => !vitals)
     .map(({ name, state }) => `${name} ${state === 'down' ? 'is down' : 'has an older build'}`);
   return [...check(measured), ...(others.length > 0 ? [skipped(others.join(', '))] : [])];
+}
+
+/** Names the nodes that lack a measurement which others have, since the other findings do not cover them. */
+function lacking(nodes: readonly Measured[], member: 'disk' | 'files', text: string): Finding[] {
+  const names = nodes.filter((node) => !node[member]).map(({ name }) => name);
+  if (names.length === 0 || names.length === nodes.length) return [];
+  return [skipped(`${names.join(', ')}: ${text}`)];
 }
 
 function judged(
