@@ -28,7 +28,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.stop());
 
-/** Any node takes any command: each call asks the next one. */
+/** Any node takes any command: each call asks the next one, whose map may not have the last change yet. */
 let turn = 0;
 async function run(...args: string[]) {
   const endpoint = endpoints[turn++ % endpoints.length] as string;
@@ -65,26 +65,29 @@ describe('groups', () => {
       [2, true],
       [3, true],
     ]);
-    for (const { leader, voters } of listed) expect(voters).toContain(leader);
+    await expect
+      .poll(async () => (await groups()).map(({ leader, voters }) => voters.includes(leader)))
+      .toEqual([true, true, true]);
   });
 
   test('join: the nodes make its replicas, and it gets its share', async () => {
     const joined = await say('groups', 'join', '7', '--nodes', 'n2,n3,n1');
     expect(joined).toBe('group 7 has joined\n');
-    await until('group 7 has a leader', async () =>
-      (await groups()).some(({ id, leader }) => id === 7 && leader !== ''),
-    );
-    const seventh = (await groups()).find(({ id }) => id === 7);
-    expect(seventh?.voters.toSorted()).toEqual(['n1', 'n2', 'n3']);
+    await expect
+      .poll(async () =>
+        (await groups()).find(({ id, leader }) => id === 7 && leader !== '')?.voters.toSorted(),
+      )
+      .toEqual(['n1', 'n2', 'n3']);
     // Six shards on four groups.
-    expect((await shards()).filter((shard) => destination(shard) === 7)).toHaveLength(1);
+    await expect
+      .poll(async () => (await shards()).filter((shard) => destination(shard) === 7))
+      .toHaveLength(1);
   });
 
   test('leave: its shards go to the others', async () => {
     expect(await say('groups', 'leave', '3')).toBe('group 3 has left\n');
-    expect((await groups()).find(({ id }) => id === 3)?.joined).toBe(false);
-    const shown = await say('groups', 'list');
-    expect(shown).toMatch(/^ *3 +left /m);
+    await expect.poll(async () => (await groups()).find(({ id }) => id === 3)?.joined).toBe(false);
+    await expect.poll(() => say('groups', 'list')).toMatch(/^ *3 +left /m);
     await until('no shard stays there', async () =>
       (await shards()).every((shard) => shard.group !== 3 || shard.movingTo !== 0),
     );
@@ -135,16 +138,13 @@ describe('shards', () => {
       ListedShard,
     ];
     const at = 'c000000000000000';
-    expect(await say('shards', 'split', `${last.id}`, '--at', at)).toBe(
-      `shard ${last.id} is to be split at ${at}\n`,
-    );
-    await until('there are four', async () => (await ofShips()).length === 4);
-    expect(await ofShips()).toEqual([
-      '0000000000000000',
-      '5555555555555555',
-      'aaaaaaaaaaaaaaaa',
-      at,
-    ]);
+    // The shard may still be leaving one of the groups that have left, and is not split while it moves.
+    await expect
+      .poll(() => run('shards', 'split', `${last.id}`, '--at', at))
+      .toMatchObject({ code: 0, stdout: `shard ${last.id} is to be split at ${at}\n`, stderr: '' });
+    await expect
+      .poll(ofShips)
+      .toEqual(['0000000000000000', '5555555555555555', 'aaaaaaaaaaaaaaaa', at]);
     const { code, stderr } = await run('shards', 'split', `${last.id}`);
     expect([code, stderr]).toEqual([1, `flotilla: refused: there is no shard ${last.id}\n`]);
   });
