@@ -11,6 +11,16 @@ async function shardsOf(cluster: ProcessCluster) {
   return (await cluster.status(undefined, '?table=busy')).tables[0]?.shards ?? [];
 }
 
+/** A status counts no items in a group whose leader has not reported. */
+async function shardWithItems(cluster: ProcessCluster) {
+  let shards: Awaited<ReturnType<typeof shardsOf>> = [];
+  await until('a shard has items', async () => {
+    shards = (await shardsOf(cluster)).filter(({ items }) => items > 0);
+    return shards.length > 0;
+  });
+  return shards[0] ?? expect.unreachable();
+}
+
 const LOADS = cases<[string, number]>(
   [['one item of 150 KB', 1]],
   [['a hundred items of 150 KB', 100]],
@@ -35,8 +45,7 @@ test.each(LOADS)(
         async () => (await call(httpPort, 'PutItem', put)).status === 200,
       );
     }
-    const shard = (await shardsOf(cluster)).find((one) => one.items > 0);
-    if (!shard) throw new Error('no shard has items');
+    const shard = await shardWithItems(cluster);
 
     let isOver = false;
     let sent = 0;

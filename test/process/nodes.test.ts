@@ -74,8 +74,10 @@ test('[C5] [C6] [C7] [F26] two join, one is drained and removed, one is killed a
     async () => replicas(await cluster.status(n2))['n1'] === 0,
     TIMEOUT_MS,
   );
-  const listed = await ask(['nodes', 'list'], n4);
-  expect(listed.stdout).toMatch(/^n1 +draining/m);
+  // A node that reports too late for one status is listed as down.
+  await expect
+    .poll(async () => (await ask(['nodes', 'list'], n4)).stdout)
+    .toMatch(/^n1 +draining/m);
   expect((await ask(['nodes', 'remove', 'n1'], n4)).code).toBe(0);
   const gone = await cluster.process(n1).finished;
   expect(gone.code).toBe(1);

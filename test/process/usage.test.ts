@@ -196,13 +196,23 @@ test('status shows a cluster as a table and as the document that scripts rely on
   try {
     await cluster.createTable('ships');
     const endpoint = `http://127.0.0.1:${cluster.nodes[1]?.httpPort}`;
-    const shown = await run('status', '--endpoint', endpoint);
-    expect(shown.code).toBe(0);
-    for (const word of ['n1', 'n2', 'n3', 'controller', 'ships', 'ACTIVE', 'serving']) {
-      expect(shown.stdout).toContain(word);
-    }
-    const { stdout } = await run('status', '--endpoint', endpoint, '--json');
-    const status = JSON.parse(stdout);
+    const shown = async (...flags: string[]) => {
+      const { code, stdout, stderr } = await run('status', '--endpoint', endpoint, ...flags);
+      expect(code, stderr).toBe(0);
+      return stdout;
+    };
+    // This node may learn of the table later than the first one, and a group may be between two leaders.
+    await until('the table has all its words', async () => {
+      const text = await shown();
+      const words = ['n1', 'n2', 'n3', 'controller', 'ships', 'ACTIVE', 'serving'];
+      return words.every((word) => text.includes(word));
+    });
+    let json = '';
+    await until('every group has a leader', async () => {
+      json = await shown('--json');
+      return JSON.parse(json).groups.every((group: { leader: string }) => group.leader !== '');
+    });
+    const status = JSON.parse(json);
     const members = [
       'cluster',
       'configNumber',
