@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { type CompactItem, encodeStoredItem, pack } from '../../src/state/item/index.ts';
 import { item } from '../state/item/build.ts';
+import { isWhole } from '../support/status.ts';
 import { type ClusterNode, ProcessCluster, until } from './processes.ts';
 import { Writers } from './writers.ts';
 
@@ -53,7 +54,7 @@ test('[F4] a flipped bit in the engine of a node is named with file and key and 
     expect(await cluster.lost(node, 'loads', all)).toEqual([]);
   }
   // Its replicas begin anew, and a later start finds nothing wrong.
-  await until('the replicas count again', () => isWhole(first));
+  await until('the replicas count again', async () => isWhole(await cluster.status(first)));
   await stopCleanly(third);
   const later = cluster.startNode(third);
   await cluster.ready([third]);
@@ -64,15 +65,6 @@ test('[F4] a flipped bit in the engine of a node is named with file and key and 
 async function stopCleanly(node: ClusterNode): Promise<void> {
   const { code, stderr } = await cluster.process(node).end('SIGTERM');
   expect(code, stderr).toBe(0);
-}
-
-/** Every replica counts, and none is on its way. */
-async function isWhole(asked: ClusterNode): Promise<boolean> {
-  const { groups } = await cluster.status(asked);
-  return groups.every(
-    ({ quarantined, voters, changing }) =>
-      Object.keys(quarantined).length === 0 && voters.length === 3 && !changing,
-  );
 }
 
 // LMDB looks at its file in memory: a look at what is not there any more is a signal that terminates the process, at every start anew.
@@ -97,7 +89,7 @@ test('[F4] [F8] [F17] an engine’s file that was cut or lost its head ends no p
     await cluster.ready([third]);
     expect(again.stderr).toMatch(words);
     expect(again.stderr).toContain('it is set aside');
-    await until('its replicas count again', () => isWhole(first));
+    await until('its replicas count again', async () => isWhole(await cluster.status(first)));
   }
   expect(await cluster.lost(third, 'loads', acknowledged)).toEqual([]);
 });

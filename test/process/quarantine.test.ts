@@ -26,8 +26,8 @@ function damageLog(node: ClusterNode): { readonly file: string; readonly offset:
 interface Said {
   /** By group; empty for a replica that counts. */
   readonly quarantined: readonly string[];
-  /** Of the node's disk. */
-  readonly damage: readonly string[];
+  /** Of the node's disk. Undefined if the node has not reported in time. */
+  readonly damage: readonly string[] | undefined;
   /** It votes in every group, and no change is in progress. */
   readonly isWhole: boolean;
 }
@@ -36,7 +36,7 @@ async function saidOf(node: ClusterNode, asked: ClusterNode): Promise<Said> {
   const { nodes, groups } = await cluster.status(asked);
   return {
     quarantined: groups.map(({ quarantined }) => quarantined[node.name] ?? ''),
-    damage: nodes.find(({ name }) => name === node.name)?.damage ?? [],
+    damage: nodes.find(({ name, state }) => name === node.name && state === 'up')?.damage,
     isWhole: groups.every(
       ({ quarantined, voters, learners }) =>
         !quarantined[node.name] && voters.includes(node.name) && learners.length === 0,
@@ -83,6 +83,7 @@ test('[L2] [F4] [R7] a flipped bit in the log is named and never served; what it
   await cluster.ready();
   await until('its replicas have begun anew', async () => {
     const { damage, isWhole } = await saidOf(third, first);
+    if (!damage) return false;
     expect(damage.join()).toContain(words);
     return isWhole;
   });

@@ -30,8 +30,11 @@ test('[C10] [C11] nodes forget keeps the items of a split that the controller ha
   await cluster.ready();
   await cluster.createTable('ships');
   await fill(n5, 'ships');
+  // The lag is null if n1 has not reported, and is measured against the followers if the leader has not.
   await until('n1 has all items', async () =>
-    (await cluster.status(n5)).groups.every(({ lag }) => (lag['n1'] ?? 0) === 0),
+    (await cluster.status(n5)).groups.every(
+      ({ leader, lag }) => !('n1' in lag) || (leader !== '' && lag['n1'] === 0),
+    ),
   );
 
   // Group 3 is on n3, n4 and n5, and keeps its majority.
@@ -60,10 +63,12 @@ test('[C10] [C11] nodes forget keeps the items of a split that the controller ha
   expect(forgotten).toMatchObject({ code: 0, stdout: expect.stringMatching(hole) });
 
   const doctor = () => flotilla(n5, 'doctor', '--checks', 'shards');
-  await expect.poll(doctor, { timeout: TIMEOUT_MS }).toMatchObject({
-    code: 1,
-    stdout: expect.stringMatching(/^problem +shards +table later has a hole[^\n]*\n[^\n]*\n$/),
-  });
+  // With its old map, n5 finds the same hole as a missing shard, which cannot be reopened.
+  const onlyHole =
+    /^problem +shards +table later has a hole[^\n]*\n[^\n]*flotilla shards reopen \d+[^\n]*\n$/;
+  await expect
+    .poll(doctor, { timeout: TIMEOUT_MS })
+    .toMatchObject({ code: 1, stdout: expect.stringMatching(onlyHole) });
   expect(await cluster.lost(n1, 'ships', ITEMS)).toEqual([]);
 
   const [, lost = ''] = /flotilla shards reopen (\d+)/.exec((await doctor()).stdout) ?? [];
