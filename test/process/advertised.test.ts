@@ -132,8 +132,10 @@ test('hosts behind forwarded ports form a cluster, and name only their advertise
     expect(await ask(asked, '/localnodes')).toEqual(['database.test']);
   }
   const endpoint = ['--endpoint', `https://127.0.0.1:${bHttp}`, '--tls-ca', certificates.caFile];
-  const doctor = await new FlotillaProcess(['doctor', '--checks', 'nodes', ...endpoint]).finished;
-  expect(doctor).toMatchObject({ code: 0, stdout: expect.not.stringContaining('loopback') });
+  // A node that is busy with the new replicas may report too late for one status.
+  await expect
+    .poll(() => new FlotillaProcess(['doctor', '--checks', 'nodes', ...endpoint]).finished)
+    .toMatchObject({ code: 0, stdout: expect.not.stringContaining('loopback') });
   const { stdout } = await new FlotillaProcess(['nodes', 'list', ...endpoint]).finished;
   for (const port of [aPeer, aPeer + 1, bPeer]) expect(stdout).toContain(`127.0.0.1:${port}`);
 });

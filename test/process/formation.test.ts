@@ -84,7 +84,8 @@ test('[C7] a node that once ran alone warns that it ignores --join, and fails th
   const [node, other] = cluster.nodes as [ClusterNode, ClusterNode];
   cluster.startNode(node, `n1=127.0.0.1:${node.peerPort}`);
   await cluster.ready([node]);
-  expect(await doctorAt(node)).toMatchObject({ code: 0 });
+  // The node is ready when the controller has a leader, which is before the other groups have theirs.
+  await expect.poll(() => doctorAt(node)).toMatchObject({ code: 0 });
   for (const option of [
     ['--join', `127.0.0.1:${other.peerPort}`],
     ['--initial-cluster', cluster.initialCluster],

@@ -88,9 +88,9 @@ test.runIf(HAS_AWS)(
     await eu.setPeer(us, atUs, eu.files.caFile);
     for (const id of ['unsent', 'newer', 'deleted', 'reviewed']) await put(europe, id, 'eu');
     await remove(europe, 'cancelled');
-    await expect(eu.shell('flotilla doctor --checks regions')).rejects.toMatchObject({
-      stdout: expect.stringContaining('messages to us-east-1 fail'),
-    });
+    await expect
+      .poll(() => eu.shell('flotilla doctor --checks regions').catch((error) => error), POLL)
+      .toMatchObject({ code: 1, stdout: expect.stringContaining('messages to us-east-1 fail') });
     client.api = america;
     await client.last;
     await eu.process?.end('SIGKILL');
