@@ -1,6 +1,12 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { compactAt, filesWithSecret, fillWithSecrets, untilSpread } from './compaction.ts';
+import {
+  compactAt,
+  compactWhenAllowed,
+  filesWithSecret,
+  fillWithSecrets,
+  untilSpread,
+} from './compaction.ts';
 import { type ClusterNode, call, FlotillaProcess, ProcessCluster, until } from './processes.ts';
 import { Writers } from './writers.ts';
 
@@ -26,7 +32,7 @@ async function expectErased(
   const writers = new Writers(nodes, 'kept', 3, 'kept');
   await writers.goOn(20);
   await call(first.httpPort, 'DeleteTable', { TableName: 'doomed' });
-  const { code, stdout, stderr } = await compactAt(first.httpPort, '--json').finished;
+  const { code, stdout, stderr } = await compactWhenAllowed(first.httpPort, '--json');
   expect(code, stderr).toBe(0);
   expect(JSON.parse(stdout)).toEqual(
     names.map((node) => ({

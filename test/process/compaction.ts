@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { call, FlotillaProcess, type ProcessCluster, until } from './processes.ts';
+import { call, type Finished, FlotillaProcess, type ProcessCluster, until } from './processes.ts';
 
 export const SECRET = 'a-secret-of-the-deleted-table';
 
@@ -13,6 +13,19 @@ export function compactAt(port: number, ...args: readonly string[]): FlotillaPro
     '--endpoint',
     `http://127.0.0.1:${port}`,
   ]);
+}
+
+/** Repeats the command while it fails before it begins, because a group is between two leaders or a node has answered too late. */
+export async function compactWhenAllowed(port: number, ...args: readonly string[]) {
+  const isPremature = ({ stdout, stderr }: Finished) =>
+    stdout === '' &&
+    /^flotilla: (refused: group \d+ could not lose|unavailable:) node /.test(stderr);
+  let finished: Finished | undefined;
+  await until('the compaction is allowed', async () => {
+    finished = await compactAt(port, ...args).finished;
+    return !isPremature(finished);
+  });
+  return finished ?? expect.unreachable();
 }
 
 /** Creates a table whose keys and values have the secret. Every fiftieth item takes several pages. */

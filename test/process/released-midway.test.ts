@@ -28,7 +28,7 @@ import {
 } from '../fixtures/midway.ts';
 import { ask, type Item } from '../fixtures/writer.ts';
 import { RELEASED_LEVELS } from '../support/released.ts';
-import { compactAt } from './compaction.ts';
+import { compactWhenAllowed } from './compaction.ts';
 import { type ClusterNode, PROGRAM, ProcessCluster, until } from './processes.ts';
 import { endpointOf, recordsOf } from './recorded.ts';
 
@@ -76,7 +76,10 @@ test.each(RELEASED_LEVELS.filter(hasMidway))(
 
     await until('the index is active', async () => (await indexOf(first)).IndexStatus === 'ACTIVE');
     expect(byKey(await itemsOf(first, CARGO))).toEqual(byKey(CARGO_ITEMS));
-    expect(byKey(await itemsOf(first, CARGO, INDEX))).toEqual(byKey(CARGO_ITEMS));
+    // An index is read from any replica, which may not have applied the end of the backfill yet.
+    await expect
+      .poll(async () => byKey(await itemsOf(first, CARGO, INDEX)))
+      .toEqual(byKey(CARGO_ITEMS));
 
     if (supports(level, 'fragments'))
       for (const node of cluster.nodes)
@@ -103,7 +106,7 @@ test.each(RELEASED_LEVELS.filter(hasMidway))(
       expect(byKey(await itemsOf(first, `${CHARTS}-back`))).toEqual(byKey(CHART_ITEMS));
     }
     if (supports(level, 'compactions')) {
-      expect(await compactAt(first.httpPort, last.name).finished).toMatchObject({ code: 0 });
+      expect(await compactWhenAllowed(first.httpPort, last.name)).toMatchObject({ code: 0 });
       expect(byKey(await itemsOf(last, CHARTS))).toEqual(byKey(CHART_ITEMS));
     }
   },
