@@ -168,9 +168,11 @@ test('[O4] [O5] a kill is in the logs and in `events --follow`, which names the 
 });
 
 test('[O6] without a majority a bundle says what is missing, and without any node, too', async () => {
+  // After a stall of the machine, the log may have an earlier loss of n2.
+  const { length: logged } = cluster.process(n1).stderr;
   cluster.process(n2).child.kill('SIGSTOP');
   await until('n1 has noticed', () =>
-    /lost the connection to n2.*\n$/s.test(cluster.process(n1).stderr),
+    /lost the connection to n2.*\n$/s.test(cluster.process(n1).stderr.slice(logged)),
   );
   const { bundle, code, stderr } = await bundleVia(n1);
   expect(code).toBe(1);
