@@ -21,7 +21,13 @@ test.each([
 ])('[C10] a moving shard is a hole only if no group has all of it: %s', (_, held, holes) => {
   const missing = [4, 5].map((group) => {
     const machine = { config: 9, shard: () => (held as Record<number, unknown>)[group] };
-    return { group, shards: missingShards(map, group, machine as unknown as DataMachine) };
+    const shards = missingShards(map, group, machine as unknown as DataMachine);
+    return { group, shards: shards ?? expect.unreachable() };
   });
   expect(holesIn(map, missing).map(({ group }) => group)).toEqual(holes);
+});
+
+test('[C10] a map that is older than the state of a group cannot tell whether shards are missing', () => {
+  const machine = { config: 10, shard: () => undefined };
+  expect(missingShards(map, 4, machine as unknown as DataMachine)).toBeUndefined();
 });

@@ -70,10 +70,10 @@ export function inventoryHere(
     map: request.map && map,
     controller: known &&
       machine && { state: machine.state, diverges: machine.recent.contradicts(known) },
-    missing: (request.missing ? led : []).map(({ replica: { group }, machine: data }) => ({
-      group,
-      shards: missingShards(map, group, data),
-    })),
+    missing: (request.missing ? led : []).flatMap(({ replica: { group }, machine: data }) => {
+      const shards = missingShards(map, group, data);
+      return shards ? { group, shards } : [];
+    }),
     ...(splitBytes !== undefined && {
       indivisible: indivisibleShards(monitor.largeKeys()),
     }),

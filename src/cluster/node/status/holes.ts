@@ -60,14 +60,15 @@ const shardsByGroup = derived((tables: readonly Table[]) => {
 
 /**
  * The shards that the map gives or moves to a group, and that its state lacks. The state must be that of a leader which has applied
- * everything. The first call for a map goes through all tables, so that it is done only on request (C9).
+ * everything. The first call for a map goes through all tables, so that it is done only on request (C9). Undefined if the group is
+ * ahead of the map, which then cannot tell.
  */
 export function missingShards(
   { number, tables }: ClusterMap,
   group: GroupId,
   machine: DataMachine,
-): readonly ShardId[] {
-  if (machine.config > number) return [];
+): readonly ShardId[] | undefined {
+  if (machine.config > number) return undefined;
   const isHeld = ({ id, epoch }: Pick<ShardRecord, 'id' | 'epoch'>) => {
     const shard = machine.shard(id);
     return shard?.epoch === epoch && (shard.state === 'serving' || shard.state === 'fenced');
