@@ -10,7 +10,7 @@ export { type DirectoryLock, lockDirectory } from './lock.ts';
 export { DirectoryLockedError } from './lock-within.ts';
 export { nodeNetwork, splitAddress } from './network.ts';
 export { openFiles, openFilesMax } from './open-files.ts';
-export { anonymousMemoryBytes, processorMs } from './process-usage.ts';
+export { anonymousMemoryBytes, processorMs, residentMemoryBytes } from './process-usage.ts';
 export { nodeRandom } from './random.ts';
 export { availableResources, type Resources } from './resources.ts';
 export { nativeChecksums, prepareRuntime, tuneRuntime } from './runtime.ts';

@@ -15,7 +15,16 @@ export function anonymousMemoryBytes(): number {
     const kibibytes = /^RssAnon:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1];
     if (kibibytes !== undefined) return 1024 * Number(kibibytes);
   } catch {
-    // The system has no such file.
+    // The system has no such file, or the process may open no further one.
   }
-  return process.memoryUsage.rss();
+  return residentMemoryBytes();
+}
+
+/** Linux tells this only in a file. A process that has no file descriptor left gets its peak instead. */
+export function residentMemoryBytes(): number {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return 1024 * process.resourceUsage().maxRSS;
+  }
 }

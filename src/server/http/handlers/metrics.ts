@@ -1,4 +1,6 @@
 import { performance } from 'node:perf_hooks';
+import { getHeapStatistics } from 'node:v8';
+import { residentMemoryBytes } from '../../../platform/system/index.ts';
 import { counter, EXPOSITION_TYPE, exposition, gauge, type Metric } from '../metrics/metric.ts';
 import { metricsOfHost } from '../metrics/process-reports.ts';
 import { textReply } from '../replies.ts';
@@ -26,7 +28,7 @@ export function ownMetrics({
  */
 function processMetrics(): readonly Metric[] {
   const { user, system } = process.cpuUsage();
-  const { rss, heapUsed } = process.memoryUsage();
+  const heapUsed = getHeapStatistics().used_heap_size;
   const { active } = performance.eventLoopUtilization();
   return [
     counter(
@@ -39,7 +41,7 @@ function processMetrics(): readonly Metric[] {
       'Processor time of all threads.',
       (user + system) / 1_000_000,
     ),
-    gauge('process_resident_memory_bytes', 'Resident memory.', rss),
+    gauge('process_resident_memory_bytes', 'Resident memory.', residentMemoryBytes()),
     gauge('process_heap_bytes', 'Memory that JavaScript objects take.', heapUsed),
     gauge(
       'process_start_time_seconds',
