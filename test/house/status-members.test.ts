@@ -84,6 +84,7 @@ const TABLES = [
       'backupStore',
       'archives',
       'damagedBackups',
+      'backupsUnchecked',
       'scheduledBackup',
       'storeWaits',
       'access',

@@ -3,7 +3,7 @@ import { StoreError } from '../../src/base/ports/index.ts';
 import type { RestorePlan } from '../../src/cluster/backups/index.ts';
 import { planDrill } from '../../src/cluster/backups/index.ts';
 import { type Backup, SimStore } from '../../src/sim/index.ts';
-import { storeIdOf } from '../../src/state/controller/index.ts';
+import { CONTROLLER_GROUP, storeIdOf } from '../../src/state/controller/index.ts';
 import { BackupWorld, findingsOf } from '../support/backups.ts';
 import { mapOf } from '../support/nodes.ts';
 import { releasedSoftware } from '../support/released-software.ts';
@@ -141,6 +141,28 @@ describe('a store that is wrong', () => {
     await world.settle(one.administration.run({ kind: 'delete', id: damaged as string }));
     await world.run(6_000);
     expect(await findingsOf(one)).toEqual([expect.stringMatching(/^ok/)]);
+  });
+
+  it('[P20] is not called intact while the leadership passes to another node and back', async () => {
+    const { one, world, files, named } = await archived(4, { nodes: 3 });
+    const id = (await one.backUp('orders')).slice(-23);
+    files.delete(named(`${id}/items`)[0] as string);
+    await world.run(10_000);
+    const damage = expect.stringMatching(`^problem: the backup ${id} cannot be restored`);
+    expect(await findingsOf(one)).toEqual([damage]);
+    const first = world.leader(CONTROLLER_GROUP) ?? expect.unreachable();
+    const second = world.machines.find((machine) => machine !== first) ?? expect.unreachable();
+    const states = new Set<string>();
+    for (const next of [second, first, second, first]) {
+      const to = next.node?.replicas.get(CONTROLLER_GROUP)?.id ?? expect.unreachable();
+      world.leader(CONTROLLER_GROUP)?.node?.replicas.get(CONTROLLER_GROUP)?.transferLeader(to);
+      await world.until(() => next.node?.leadsController === true);
+      // This is less than the time between two passes.
+      for (const end = world.time.wall + 1_000; world.time.wall < end; await world.run(10))
+        for (const finding of await findingsOf(one)) states.add(finding.split(':')[0] ?? '');
+      expect(await findingsOf(one)).toEqual([damage]);
+    }
+    expect([...states].sort()).toEqual(['problem', 'skipped']);
   });
 
   it('[P20] is reported if it loses the manifest of the newest scheduled backup, but not for that of another cluster', async () => {

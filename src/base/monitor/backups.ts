@@ -52,9 +52,11 @@ export interface BackupVitals {
   readonly scheduledBackup?: ScheduledBackupReport | undefined;
   /** Only on a node that has a backup store. */
   readonly backupStore?: StoreReport | undefined;
-  /** Only the controller's leader has these two. */
+  /** Only the controller's leader has these three. */
   readonly archives?: readonly ArchiveReport[] | undefined;
   readonly damagedBackups?: readonly DamagedBackup[] | undefined;
+  /** Set while those two lists prove nothing, because the node has not looked since it began to lead. */
+  readonly backupsUnchecked?: true | undefined;
 }
 
 /** The maximum number of archives, backups and waits that are reported to other nodes. */
@@ -70,6 +72,8 @@ export class BackupMonitor {
   gaps = 0;
   /** Empty unless the node leads the controller. */
   damaged: readonly DamagedBackup[] = [];
+  /** See {@link BackupVitals.backupsUnchecked}. */
+  isUnchecked: () => boolean = () => false;
   /** Each job that uses the store adds a function that returns its present waits. */
   readonly waitSources: (() => readonly StoreWait[])[] = [];
 
@@ -83,6 +87,7 @@ export class BackupMonitor {
       ...(waits.length > 0 && { storeWaits: waits.slice(0, REPORTS_MAX) }),
       ...(archives.length > 0 && { archives: this.worstArchives() }),
       ...(damaged.length > 0 && { damagedBackups: damaged.slice(0, REPORTS_MAX) }),
+      ...(this.isUnchecked() && { backupsUnchecked: true }),
     };
   }
 

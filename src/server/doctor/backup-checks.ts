@@ -97,6 +97,9 @@ export function checkBackups(status: ClusterStatus, now = Date.now()): readonly 
         ),
       ),
   ];
+  const newLeader = status.nodes.find(({ vitals }) => vitals?.backupsUnchecked);
+  if (findings.length === 0 && newLeader)
+    return [skipped(`${newLeader.name} has yet to check the backups and the archives: ask again`)];
   return orOk(
     findings,
     `the nodes can use the backup store ${first?.location}, and no backup or archive is behind or damaged`,

@@ -6,6 +6,8 @@ import { backupsOf, isBackupDue, storeIdOf } from '../../../state/controller/ind
 import type { Manifest } from '../../backups/index.ts';
 import { backupsFolder, DamagedError, Folder, folderOf, timeText } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
 import { StoreScrubber } from './store-scrubber.ts';
 
 /** A root in the folder of a backup that names a damaged file. The next leader then reads that one first. */
@@ -17,6 +19,21 @@ export class BackupScrubber extends JobBase {
   /** By the ids of the backups: the name of the file that is damaged, or undefined if the store has no such note. */
   #suspects = new Map<string, string | undefined>();
   #hasMarked = false;
+  /** Whether a pass has ended since the node began to lead. */
+  #hasPassed = false;
+
+  constructor(node: LocalNode, context: JobContext) {
+    super(node, context);
+    node.monitor.backups.isUnchecked = () => this.#isUnchecked();
+  }
+
+  /** The archives have no reports until their first round under this leader has ended or failed. */
+  #isUnchecked(): boolean {
+    const { map, leadsController, monitor } = this.node;
+    if (!leadsController || !map.backups || !this.context.backups.hasStore) return false;
+    if (!this.#hasPassed) return true;
+    return monitor.backups.archives.length === 0 && map.tables.some(({ archive }) => archive);
+  }
 
   run(changed?: unknown): void {
     const { map, leadsController, monitor } = this.node;
@@ -26,6 +43,9 @@ export class BackupScrubber extends JobBase {
       monitor.backups.damaged = [];
       this.#suspects.clear();
       this.#hasMarked = false;
+      this.#hasPassed = false;
+      // If it leads again, it must find the damage that it has just forgotten.
+      this.#scrubber.expedite();
       return;
     }
     if (!this.#hasMarked && supports(map.level, 'store-claims'))
@@ -63,7 +83,12 @@ export class BackupScrubber extends JobBase {
       bases: manifest.tables,
       suspect: this.#suspects.get(manifest.id),
     }));
-    const damage = await this.#scrubber.pass(sets, () => this.node.leadsController);
+    let hasLed = true;
+    const isWanted = () => {
+      hasLed &&= this.node.leadsController;
+      return hasLed;
+    };
+    const damage = await this.#scrubber.pass(sets, isWanted);
 
     // The owner of an unreadable manifest can be determined only from its folder.
     const unreadable = [...damaged, ...locked].map(({ file, message }) => ({
@@ -92,7 +117,9 @@ export class BackupScrubber extends JobBase {
         },
       );
     }
-    if (!this.node.leadsController) return;
+    // A pass that has outlasted a term as leader may have left out some backups.
+    if (!isWanted()) return this.#scrubber.expedite();
+    this.#hasPassed = true;
     for (const { id, problem } of reports)
       if (!monitor.damaged.some((one) => one.id === id))
         events.record('backup-damaged', `the backup ${id} cannot be restored`, { detail: problem });

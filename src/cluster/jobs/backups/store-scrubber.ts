@@ -54,6 +54,11 @@ export class StoreScrubber {
     return this.#context.clock.monotonic() >= this.#passAt;
   }
 
+  /** Makes the next pass due at once. */
+  expedite(): void {
+    this.#passAt = 0;
+  }
+
   /** Resolves with the first damage in each set that has some, by its key. `isWanted` may end the pass early. */
   async pass(
     sets: readonly FileSet[],
