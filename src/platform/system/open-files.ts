@@ -16,7 +16,14 @@ export function openFilesMax(): number {
   return soft > 0 ? soft : Number.POSITIVE_INFINITY;
 }
 
-/** Counts the open files and connections of this process. Resolves with undefined if the system does not report them. */
-export async function openFiles(): Promise<number | undefined> {
-  return (await readdir('/proc/self/fd').catch(() => undefined))?.length;
+/**
+ * Counts the open files and connections of this process. Resolves with undefined if the system does not report them. The count needs a
+ * file descriptor itself, so that a process which has none left gets its limit `max`.
+ */
+export async function openFiles(max: number): Promise<number | undefined> {
+  try {
+    return (await readdir('/proc/self/fd')).length;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EMFILE' ? max : undefined;
+  }
 }

@@ -21,7 +21,7 @@ export class HostWatch {
   async start(): Promise<void> {
     const max = this.#filesMax;
     const disk = this.#directory === undefined ? undefined : await fileSystemRoom(this.#directory);
-    const open = Number.isFinite(max) ? await openFiles() : undefined;
+    const open = Number.isFinite(max) ? await openFiles(max) : undefined;
     this.vitals = { disk, files: open === undefined ? undefined : { open, max } };
     if (!this.#isStopped) this.#timer = setTimeout(() => void this.start(), POLL_MS).unref();
   }
