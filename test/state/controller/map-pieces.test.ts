@@ -17,6 +17,7 @@ import {
   EMPTY_MAP,
   encodeControllerCommand,
   outcomeAt,
+  type Stream,
   successors,
   successorsIn,
   withDelta,
@@ -36,9 +37,25 @@ function raise(controller: TestController, level: number): void {
   controller.apply({ kind: 'raise-level', level, incarnations });
 }
 
+/**
+ * The splits that a deletion has cut short get their segments when their shards are gone. Which of those is born first depends on how the
+ * reports are batched, and means nothing, as long as each is born after its parent.
+ */
+function withoutOrderOfLastSplits(stream: Stream): unknown {
+  const cutShort = new Set(stream.segments.flatMap(({ splitsInto = [] }) => splitsInto));
+  const last = stream.segments.filter(({ shard }) => cutShort.has(shard));
+  for (const { bornAt, parent } of last) expect(bornAt).toBeGreaterThan(parent?.bornAt ?? 0);
+  return {
+    ...stream,
+    births: stream.segments.map(({ bornAt }) => bornAt),
+    segments: stream.segments.filter(({ shard }) => !cutShort.has(shard)),
+    last: last.map(({ bornAt, ...rest }) => rest).sort((a, b) => a.shard - b.shard),
+  };
+}
+
 /** What a map says, whichever form its level gives it. */
 function contentOf(machine: ControllerMachine): unknown {
-  const { number, digest, level, tables, ...rest } = machine.map;
+  const { number, digest, level, tables, streams, ...rest } = machine.map;
   const shown = tables.map(({ copies, ...table }) => ({
     ...table,
     copies: copies?.map((copy) => ({
@@ -48,7 +65,9 @@ function contentOf(machine: ControllerMachine): unknown {
       parts: machine.copiedParts(table.id, copy.id),
     })),
   }));
-  return JSON.parse(JSON.stringify({ ...rest, tables: shown }));
+  return JSON.parse(
+    JSON.stringify({ ...rest, tables: shown, streams: streams?.map(withoutOrderOfLastSplits) }),
+  );
 }
 
 /** The map that a node makes of the messages from the controller, which are tiny here. */

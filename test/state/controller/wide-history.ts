@@ -123,11 +123,12 @@ function settlingOf(
     }));
 }
 
-/** Some parts end within their shards, and are extended later. */
+/** Some parts end within their shards, and are extended later. Like those of a real scan, none is empty. */
 function partsOf({ id: table, copies }: Table, shards: readonly ShardRecord[], random: SimRandom) {
   const copy = copies?.[0]?.id ?? 0;
   return [...shards, ...shards.slice(0, 3)].map(({ hashStart, hashEnd }): ControllerCommand => {
-    const end = random.once(4) ? `${hashStart.slice(0, 8)}ffffffff` : hashEnd;
+    const within = `${hashStart.slice(0, 8)}ffffffff`;
+    const end = random.once(4) && within > hashStart ? within : hashEnd;
     const part = { hashStart, hashEnd: end, files: [], items: 1, bytes: random.below(9), stamp: 0 };
     return { kind: 'part-copied', table, copy, part };
   });

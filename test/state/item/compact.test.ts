@@ -243,7 +243,7 @@ test.each(KINDS)(
       const stored = encodeStoredItem(attributes);
       expect(resultOn(packed(stored), operation)).toEqual(resultOn(stored, operation));
     });
-    fc.assert(property, runs(1_500));
+    fc.assert(property, runs(3_000));
     expect(spliced).toBeGreaterThan(30);
   },
 );
