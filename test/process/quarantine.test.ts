@@ -26,7 +26,7 @@ function damageLog(node: ClusterNode): { readonly file: string; readonly offset:
 interface Said {
   /** By group; empty for a replica that counts. */
   readonly quarantined: readonly string[];
-  /** Of the node's disk. Undefined if the node has not reported in time. */
+  /** The damage on the node's disk. It is undefined if the node has not reported in time. */
   readonly damage: readonly string[] | undefined;
   /** It votes in every group, and no change is in progress. */
   readonly isWhole: boolean;

@@ -55,7 +55,7 @@ export interface BackupVitals {
   /** Only the controller's leader has these three. */
   readonly archives?: readonly ArchiveReport[] | undefined;
   readonly damagedBackups?: readonly DamagedBackup[] | undefined;
-  /** Set while those two lists prove nothing, because the node has not looked since it began to lead. */
+  /** Set until the node has checked the backups and the archives since it began to lead. Those two lists may be incomplete until then. */
   readonly backupsUnchecked?: true | undefined;
 }
 

@@ -18,7 +18,7 @@ export function openFilesMax(): number {
 
 /**
  * Counts the open files and connections of this process. Resolves with undefined if the system does not report them. The count needs a
- * file descriptor itself, so that a process which has none left gets its limit `max`.
+ * file descriptor itself, so the result is the limit `max` if none is left.
  */
 export async function openFiles(max: number): Promise<number | undefined> {
   try {

@@ -15,12 +15,12 @@ export function anonymousMemoryBytes(): number {
     const kibibytes = /^RssAnon:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1];
     if (kibibytes !== undefined) return 1024 * Number(kibibytes);
   } catch {
-    // The system has no such file, or the process may open no further one.
+    // The system has no such file, or the process has no file descriptor left.
   }
   return residentMemoryBytes();
 }
 
-/** Linux tells this only in a file. A process that has no file descriptor left gets its peak instead. */
+/** On Linux, the resident memory is read from a file. If no file descriptor is left, this returns the peak value instead. */
 export function residentMemoryBytes(): number {
   try {
     return process.memoryUsage.rss();

@@ -1,4 +1,5 @@
 import { grouped } from '../../base/collections/index.ts';
+import { supports } from '../../base/levels/index.ts';
 import type { ClusterStatus, Hole } from '../../cluster/node/index.ts';
 import { hasMajority, isLarge, missingVoters, spareVoters } from '../../cluster/node/portable.ts';
 import { hostOf, nameAlone, REPLICAS } from '../../state/controller/index.ts';
@@ -11,8 +12,6 @@ type Unreached = ReadonlyMap<string, { readonly at: number; readonly others: Rea
 
 /** Nodes report at different moments, so that a replica under load always seems to lack some entries. */
 const LAG_MAX = 5_000;
-/** The level of 0.2.0, the first build that can be asked for its shards. */
-const INVENTORY_LEVEL = 4;
 const WAIT = 'Stop no node until this has passed.';
 const SPARE = 'The finding on redundancy says whether a further node may stop meanwhile.';
 const REMEDIES = {
@@ -212,12 +211,15 @@ export function checkShards(status: ClusterStatus): readonly Finding[] {
   return orOk(findings, 'every range of every table is served');
 }
 
-/** A leader whose build cannot be asked is no problem. A newer build may report the same level because of `--max-level`, but has `jobs`. */
+/**
+ * Builds before 0.2.0 have no inventory, so the groups that they lead are skipped. A newer build may report as low a level because of
+ * `--max-level`, but its vitals have `jobs`.
+ */
 function uncheckedIn({ uncheckedGroups, groups, nodes }: ClusterStatus): Finding[] {
   const unchecked = new Set(uncheckedGroups);
   const olderNodes = new Set(
     nodes.flatMap(({ name, level, vitals }) =>
-      (level ?? 0) < INVENTORY_LEVEL && !vitals?.jobs ? name : [],
+      !supports(level ?? 0, 'rebuild') && !vitals?.jobs ? name : [],
     ),
   );
   const kinds = grouped(

@@ -99,7 +99,7 @@ test('[C10] the doctor and `nodes forget` sum up the holes of a wide table, even
   ]);
 });
 
-/** What a node says when it is asked for the shards of group 1. `not-current` leaves the group out. */
+/** A node's response to a request for the shards of group 1. With `not-current`, the response omits the group. */
 type Says = 'whole' | 'lacking' | 'not-current' | 'nothing';
 
 interface Inventories {

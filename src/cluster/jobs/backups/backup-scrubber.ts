@@ -44,7 +44,7 @@ export class BackupScrubber extends JobBase {
       this.#suspects.clear();
       this.#hasMarked = false;
       this.#hasPassed = false;
-      // If it leads again, it must find the damage that it has just forgotten.
+      // The list of damaged backups is empty now, so a pass must follow as soon as the node leads again.
       this.#scrubber.expedite();
       return;
     }

@@ -60,8 +60,8 @@ const shardsByGroup = derived((tables: readonly Table[]) => {
 
 /**
  * The shards that the map gives or moves to a group, and that its state lacks. The state must be that of a leader which has applied
- * everything. The first call for a map goes through all tables, so that it is done only on request (C9). Undefined if the group is
- * ahead of the map, which then cannot tell.
+ * everything. The first call for a map goes through all tables, so that it is done only on request (C9). Returns undefined if the
+ * group has applied a newer map than this one.
  */
 export function missingShards(
   { number, tables }: ClusterMap,

@@ -1,6 +1,7 @@
 import { grouped } from '../../../base/collections/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import { type Clock, wait } from '../../../base/ports/index.ts';
+import { TICK_MS } from '../../../base/timing/index.ts';
 import {
   type ClusterMap,
   type GroupId,
@@ -29,8 +30,8 @@ import type { RoundTrip } from './vitals.ts';
 
 // These functions collect the reports of all nodes, each with the shards of only those tables that are needed.
 
-/** A new leader reports its shards only once it has applied an entry of its own term. A handover and that entry take less time than this. */
-const HANDOVER_MS = 300;
+/** A new leader reports its shards only once it has applied an entry of its own term. A handover and that entry usually take less time than this. */
+const HANDOVER_MS = 3 * TICK_MS;
 
 type Led = Pick<ClusterStatus['groups'][number], 'id' | 'leader'>;
 

@@ -151,7 +151,7 @@ export interface ClusterStatus {
   readonly lostShards?: readonly LostShards[];
   /** The partition keys whose shards are too large and cannot split. Only with `holes`, and if there are any. */
   readonly largePartitions?: readonly LargePartition[];
-  /** The groups that have a leader, which has not reported its shards for those two lists. Only with `holes`, and if there are any. */
+  /** The groups whose leaders have not reported for `holes` and `largePartitions`. Only with `holes`, and if there are any. */
   readonly uncheckedGroups?: readonly GroupId[];
   /** Set if `nodes forget` has begun and not ended. The map does not change until it is repeated. */
   readonly recovering?: true;
