@@ -216,7 +216,7 @@ spec:
       initContainers:
         # Only this container has a token. The containers of a pod share /dev/shm, and an emptyDir would stop `kubectl drain`.
         - name: zone
-          image: flotilla:0.7.0
+          image: flotilla:0.8.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -252,7 +252,7 @@ spec:
             - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
       containers:
         - name: flotilla
-          image: flotilla:0.7.0
+          image: flotilla:0.8.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -386,7 +386,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: secrets
-          image: flotilla:0.7.0
+          image: flotilla:0.8.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -440,7 +440,7 @@ spec:
           restartPolicy: Never
           containers:
             - name: secrets
-              image: flotilla:0.7.0
+              image: flotilla:0.8.0
               imagePullPolicy: IfNotPresent
               terminationMessagePolicy: FallbackToLogsOnError
               securityContext:

@@ -14,6 +14,7 @@ const RELEASES = [
   '0.5.0',
   '0.6.0',
   '0.7.0',
+  '0.8.0',
 ];
 
 test('docs/upgrading.md has the level of each release', () => {

@@ -15,6 +15,7 @@ export const RELEASED = {
   6: '3001a672',
   7: 'ef281ec2',
   8: 'b6578436',
+  9: '8ebdaa7e',
 } as const;
 
 export type ReleasedLevel = keyof typeof RELEASED;

@@ -9,7 +9,7 @@
 export type FeatureLevel = number;
 
 export const FIRST_LEVEL: FeatureLevel = 1;
-export const NEWEST_LEVEL: FeatureLevel = 9;
+export const NEWEST_LEVEL: FeatureLevel = 10;
 
 /** Each feature has its first level and a description. */
 export const FEATURES = {
