@@ -54,6 +54,8 @@ data:
   initial-cluster: "flotilla-0=flotilla-0.flotilla-peers.flotilla.svc.cluster.local:7000,flotilla-1=flotilla-1.flotilla-peers.flotilla.svc.cluster.local:7000,flotilla-2=flotilla-2.flotilla-peers.flotilla.svc.cluster.local:7000"
   join: "flotilla-0.flotilla-peers.flotilla.svc.cluster.local:7000,flotilla-1.flotilla-peers.flotilla.svc.cluster.local:7000,flotilla-2.flotilla-peers.flotilla.svc.cluster.local:7000"
   replicas: "3"
+  # A single pod with this option would wait for others instead of forming a cluster.
+  replace-self: "true"
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -281,7 +283,8 @@ spec:
               valueFrom:
                 configMapKeyRef: {name: flotilla, key: replicas}
             - name: FLOTILLA_REPLACE_SELF
-              value: "true"
+              valueFrom:
+                configMapKeyRef: {name: flotilla, key: replace-self}
             # With these, commands under `kubectl exec` need no options.
             - name: FLOTILLA_ENDPOINT
               value: https://127.0.0.1:8000

@@ -60,6 +60,7 @@ describe.runIf(isInstalled('helm'))('with helm', () => {
     const { data = {} } = objectOf(render('flotilla', '--set', values), 'ConfigMap');
     const count = (key: string) => data[key]?.match(/:7000/g)?.length ?? 0;
     expect([count('initial-cluster'), count('join')]).toEqual([first, all]);
+    expect(data['replace-self']).toBe(`${all > 0}`);
   });
 
   test('the values reach the configuration file with their types', () => {

@@ -13,6 +13,14 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     test: { file, name: 'form no second cluster' },
   },
   {
+    name: 'a node that has asked nobody forms a cluster',
+    rule: 'C7',
+    file: 'cluster/node/members/newcomer.ts',
+    from: 'this.solitude !== undefined || ',
+    to: '',
+    test: { file, name: 'the emptied founder' },
+  },
+  {
     name: 'a replacement trusts the voters of the map',
     rule: 'C18',
     file: 'state/controller/placement/replacement.ts',

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { areCaughtUp } from '../../src/sim/check/contents.ts';
 import { misplaced } from '../../src/sim/check/placement.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
@@ -96,7 +97,47 @@ describe('one configuration for life', () => {
     expect(isMember(world, 'n1')).toBe(false);
   });
 
-  test.each([8, 9] as const)(
+  test.each([
+    ['--replace-self', { replaceSelf: true }, 'leave out --replace-self'],
+    [
+      '--replace-self and its own address',
+      { replaceSelf: true, join: ['n1:7000'] },
+      'leave out --replace-self',
+    ],
+    [
+      '--replace-self and a name of all hosts',
+      { replaceSelf: true, join: ['all:7000'] },
+      'leave out --replace-self',
+    ],
+    ['a name of all hosts', { join: ['all:7000'] }, 'all:7000 has led only to this node'],
+  ])('[C7] the emptied founder forms no second cluster with %s', async (_, options, advice) => {
+    const world = makeWorld(12, { firstNodes: 1 });
+    world.network.aliases.set('all', 'n1');
+    await world.start();
+    await world.start('n2', 'n3');
+    await world.until(
+      () =>
+        isWhole(world) &&
+        mapOf(world).nodes.length === 3 &&
+        mapOf(world).level === world.newestLevel,
+    );
+    const table = await createTable(world, 't');
+    for (const key of KEYS) await world.settle(put(routerOf(world, 'n1'), table, key, key));
+    empty(world, 'n1');
+    world.powerOff('n2', 'n3');
+    await world.settle(world.machine('n1').start(world.list, options));
+    await world.run(10_000);
+    expect(isMember(world, 'n1')).toBe(false);
+    expect(nodeOf(world, 'n1').waiting).toContain(advice);
+    await world.start('n2', 'n3');
+    if ('replaceSelf' in options) {
+      await world.until(() => isMember(world, 'n1') && isWhole(world));
+      await expectItems(world, table, 'n1');
+    } else
+      await world.until(() => /another data directory/.test(nodeOf(world, 'n1').waiting ?? ''));
+  });
+
+  test.each([8, NEWEST_LEVEL] as const)(
     '[C7] an emptied node waits for its removal from a cluster of level %i, and then joins',
     async (level) => {
       const released = level === 8 ? { released: await releasedSoftware(8), beginsOld: true } : {};

@@ -20,3 +20,5 @@ data:
   initial-cluster: {{ join "," $first | quote }}
   join: {{ gt $size 1 | ternary (join "," $all) "" | quote }}
   replicas: {{ .Values.replicas | quote }}
+  # A single pod with this option would wait for others instead of forming a cluster.
+  replace-self: {{ and (gt $size 1) .Values.replaceEmptyVolumes | quote }}

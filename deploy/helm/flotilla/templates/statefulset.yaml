@@ -99,13 +99,11 @@ spec:
             # The pod's own /etc/hosts has this name, so that the node need not wait for DNS to listen.
             - name: FLOTILLA_PEER
               value: $(FLOTILLA_NODE).{{ include "flotilla.podDomain" . }}:7000
-            {{- range list "initial-cluster" "join" "replicas" }}
+            {{- range list "initial-cluster" "join" "replicas" "replace-self" }}
             - name: FLOTILLA_{{ upper . | replace "-" "_" }}
               valueFrom:
                 configMapKeyRef: {name: {{ $name }}, key: {{ . }}}
             {{- end }}
-            - name: FLOTILLA_REPLACE_SELF
-              value: {{ quote .Values.replaceEmptyVolumes }}
             # With these, commands under `kubectl exec` need no options.
             - name: FLOTILLA_ENDPOINT
               value: https://127.0.0.1:8000

@@ -32,7 +32,10 @@ export function addressesToJoin({ initialCluster, join = [] }: Ways): readonly s
 }
 
 export interface NewcomerOptions {
-  readonly node: Pick<NodeOptions, 'clock' | 'peer' | 'replaceSelf' | 'processOf' | 'processes'>;
+  readonly node: Pick<
+    NodeOptions,
+    'clock' | 'peer' | 'replaceSelf' | 'processOf' | 'processes' | 'isSameAddress'
+  >;
   /** The other nodes of {@link listToForm}. Undefined if this node can only join. */
   readonly listed: readonly PeerAddress[] | undefined;
   readonly peers: Pick<Peers, 'call' | 'called' | 'follow' | 'hello' | 'lacksCluster'>;
@@ -85,6 +88,29 @@ export class Newcomer {
     return [...this.#options.peers.called()].flatMap(([address, hello]) => (hello ? [] : address));
   }
 
+  /**
+   * Why the node forms no cluster although it has met no member: it has nobody to ask, and yet its options say that there may be others.
+   * The hosts that have joined it are in none of them, and call it when they miss it.
+   */
+  get solitude(): string | undefined {
+    if (!this.mayForm || this.#asked().length > 0) return undefined;
+    if (this.#options.node.replaceSelf)
+      return '--replace-self says that it had a cluster. Name the other hosts in --join, or leave out --replace-self to form a new cluster';
+    const [name] = this.#ambiguous;
+    return (
+      name &&
+      `${name} has led only to this node. Name each host in --join, or leave out --join to form a new cluster`
+    );
+  }
+
+  /** The addresses of `--join` that have led to this node, and may stand for other hosts, too. */
+  get #ambiguous(): readonly string[] {
+    const { peer, isSameAddress = Object.is } = this.#options.node;
+    return [...this.#options.peers.called()].flatMap(([address, hello]) =>
+      hello === 'self' && !isSameAddress(peer, address) ? address : [],
+    );
+  }
+
   /** Must be called at the start, and then about once a second until the node belongs to a cluster. */
   tick(): void {
     const { peers, node, listed = [] } = this.#options;
@@ -93,7 +119,10 @@ export class Newcomer {
     // The listed nodes are dialed by their names, and a call that crossed such a dial would replace its connection.
     const dialed = new Set(listed.map(({ address }) => address));
     const addresses = this.mayForm
-      ? this.silent.filter((one) => !dialed.has(one))
+      ? [
+          ...this.silent.filter((one) => !dialed.has(one)),
+          ...(this.solitude ? this.#ambiguous : []),
+        ]
       : this.#controllers;
     for (const address of callsOfRound(addresses, this.#rounds++))
       if (address !== node.peer) peers.call(address);
@@ -130,7 +159,7 @@ export class Newcomer {
     const asked = this.#asked();
     const isEmpty = (one: Hello | undefined): one is Hello =>
       one !== undefined && peers.hello(one.name)?.run === one.run && peers.lacksCluster(one.name);
-    if (!asked.every(isEmpty)) return false;
+    if (this.solitude !== undefined || !asked.every(isEmpty)) return false;
     const responses = await Promise.all(asked.map(({ name }) => responds(name)));
     return !responses.includes(false) && asked.every(isEmpty) && this.mayForm;
   }

@@ -29,6 +29,8 @@ function awaited(missing: readonly string[], newcomer: Newcomer | undefined): st
   if (missing.length > 0) return `${missing.join(', ')} to form the cluster`;
   if (!newcomer) return 'a map from the controller';
   if (!newcomer.mayForm) return 'a running cluster to let it in, and forms none itself';
+  if (newcomer.solitude !== undefined)
+    return `a member of its cluster to call it, since ${newcomer.solitude}`;
   const silent = newcomer.silent.join(', ') || 'the other nodes';
   return `an answer from ${silent}, since it forms a cluster only if every node of --join is empty`;
 }
