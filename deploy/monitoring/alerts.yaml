@@ -159,7 +159,15 @@ groups:
           severity: warning
         annotations:
           summary: Group {{ $labels.group }} keeps the records of streams for only {{ $value | humanizeDuration }}.
-          description: Slow consumers lose records. Raise --stream-size, enlarge the disks, or choose a smaller view.
+          description: Slow consumers lose records. Raise or remove --stream-size, or choose a smaller view.
+
+      - alert: FlotillaStreamSpace
+        expr: flotilla_stream_space_used_ratio > 0.6
+        labels:
+          severity: warning
+        annotations:
+          summary: The stream of {{ $labels.table }} has used {{ $value | humanizePercentage }} of its space on {{ $labels.instance }}.
+          description: At 100% the table is refused writes. Enlarge the disk, add nodes, or choose a smaller view.
 
       - alert: FlotillaLargePartition
         # The window bridges the time in which a new leader has yet to find the key.

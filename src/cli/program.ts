@@ -352,10 +352,8 @@ addStoreFlags(start.optionsGroup('Backups:'))
   .addOption(
     new Option(
       '--stream-size <MiB>',
-      'size of the stream records in a group above which the oldest are deleted early; the same on each node',
-    )
-      .argParser(wholeNumber(4, 1024 * 1024))
-      .default(1024),
+      'delete the oldest stream records of a group before their 24 hours are over if they exceed this size; the same on each node',
+    ).argParser(wholeNumber(4, 1024 * 1024)),
   )
   .option(
     '--table-metrics <n>',

@@ -53,7 +53,7 @@ export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags, Partial<
   /** In MiB. */
   readonly groupSize: number;
   /** In MiB. */
-  readonly streamSize: number;
+  readonly streamSize?: number;
   readonly stopDelay: number;
   /** Bytes. */
   readonly memoryLimit?: number;
@@ -105,7 +105,7 @@ export function settingsOf(options: StartOptions): NodeSettings {
     replaceAfterMs: options.replaceAfter,
     thresholds: {
       ...withGroupBytes(options.groupSize * 1024 * 1024),
-      journalBytes: options.streamSize * 1024 * 1024,
+      ...(options.streamSize && { journalBytes: options.streamSize * 1024 * 1024 }),
       archiveMs: options.archiveInterval,
     },
     backupStore: storeOf(options),

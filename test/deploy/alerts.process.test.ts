@@ -158,6 +158,24 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
     recording.expectAlerts('StreamRetention');
   });
 
+  test('name a stream that is using up its share of the disks, before writes are refused', async () => {
+    const { world, recording, pass } = await watchedWorld({
+      groups: 1,
+      limits: { diskReserveBytes: 10_000 },
+      thresholds: { journalBytesMin: 10_000 },
+    });
+    const api = new StreamApi(world);
+    await api.create('followed');
+    for (let i = 0; i < 20; i++) await api.put('followed', 'a', `${i}`.padEnd(10_000));
+    await pass(0.5);
+    recording.expectAlerts();
+    const { engine } = world.machine('n1');
+    engine.capacityBytes = engine.bytes + 350_000;
+    await pass(0.5);
+    recording.expectAlerts('StreamSpace n1');
+    await api.put('followed', 'a');
+  });
+
   test('name a partition key that has outgrown its shard', async () => {
     const { world, recording, pass } = await watchedWorld({ thresholds: { splitBytes: 10_000 } });
     const api = new StreamApi(world);

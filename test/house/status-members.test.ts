@@ -89,6 +89,7 @@ const TABLES = [
       'storeWaits',
       'access',
       'vectorCache',
+      'streamSpace',
       'slowRequests',
     ),
   ],

@@ -189,10 +189,33 @@ const fileSystem = makeSmallFileSystem('streams', 512);
 afterAll(() => fileSystem?.destroy());
 
 test.runIf(fileSystem)(
-  '[Y5] [L4] the same on a disk that is smaller than the records',
+  '[Y5] [L4] by default a disk that is smaller than the records refuses the table, and no record is lost',
   async () => {
     vi.stubEnv('TMPDIR', fileSystem?.directory);
     cluster = await ProcessCluster.start(1).finally(() => vi.unstubAllEnvs());
-    await overflow(901, /deletes stream records early, since the disk of node \S+ is filling up/);
+    const [node] = cluster.nodes as [ClusterNode];
+    const ask = askOf(() => [node]);
+    const arn = await createStream(ask);
+    await cluster.createTable('quiet');
+    let written = 0;
+    await until('the table is refused for its stream', async () => {
+      for (let i = 0; i < 50; i++) {
+        const Item = { pk: { S: 'a' }, v: { S: `${written} `.padEnd(400 * 1024 - 10, 'x') } };
+        const { status, body } = await call(node.httpPort, 'PutItem', { TableName, Item }, agent);
+        if (status !== 200) return JSON.stringify(body).includes("The table's stream");
+        written++;
+      }
+      return false;
+    });
+    expect(await ask('PutItem', { TableName: 'quiet', Item: { pk: { S: 'a' } } })).toEqual({});
+    const used = /^flotilla_stream_space_used_ratio\{table="ships"\} (.+)$/m;
+    expect(Number(used.exec(await get(node, '/metrics'))?.[1])).toBeGreaterThan(0.6);
+    let records = 0;
+    const follower = new StreamFollower(arn, () => records++);
+    await until('all records are read', async () => {
+      for (let rounds = 0; rounds < 100; rounds++) if (await follower.round(ask)) return true;
+      return false;
+    });
+    expect([follower.hasGaps, records]).toEqual([false, written]);
   },
 );

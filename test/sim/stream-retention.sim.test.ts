@@ -105,22 +105,4 @@ describe('records are deleted', () => {
     expect(warnings(world)).toEqual([expect.stringContaining('(--stream-size)')]);
     expect(differences(world)).toEqual([]);
   });
-
-  test('[Y5] [L4] early on a small disk, so that writes and deletes of 400 KB with both images go on', async () => {
-    const { world, api } = await oneGroup({
-      limits: { ...LARGE.limits, diskReserveBytes: 2 * MIB },
-    });
-    for (const { engine } of world.machines) engine.capacityBytes = 20 * MIB;
-    for (let i = 0; i < 45; i++) {
-      if (i % 5 === 4) await api.ok('DeleteItem', { TableName, Key: { pk: { S: 'a' } } });
-      else await api.put(TableName, 'a', large(i));
-      await world.run(300);
-    }
-    expect(warnings(world)).toEqual([expect.stringContaining('is filling up')]);
-    expect(await retentionSeconds(world)).toBeLessThan(15);
-    expect(
-      world.machines.flatMap(({ notices }) => notices).filter((text) => text.includes('disk full')),
-    ).toEqual([]);
-    expect(world.failures).toEqual([]);
-  });
 });

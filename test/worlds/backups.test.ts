@@ -13,7 +13,7 @@ import type { ArchivePointer, FileRef } from '../../src/state/controller/index.t
 import { BackupWorld, ON } from '../support/backups.ts';
 import { ask, forget, mapOf } from '../support/nodes.ts';
 import { allow, callerWith } from '../support/policies.ts';
-import { tableNamed, untilAtRest } from '../support/streams.ts';
+import { StreamApi, tableNamed, untilAtRest } from '../support/streams.ts';
 import { statusOf } from '../support/world.ts';
 
 const restoreOf = (BackupArn: string, TargetTableName = 'copy') => ({ BackupArn, TargetTableName });
@@ -446,6 +446,31 @@ describe('point-in-time recovery', () => {
     ).toBe('InvalidRestoreTimeException');
     expect(await one.restored(at(early))).toEqual(items);
     expect(await one.restored(LATEST)).toEqual(await one.scan('orders'));
+  });
+
+  it("[P6] [L4] gives way to a follower's small disk while the store is away, so that writes go on and the stream keeps its records", async () => {
+    const one = await BackupWorld.start(12, {
+      groups: 1,
+      limits: { logSegmentBytes: 8 << 20, memtableBytes: 1 << 20, diskReserveBytes: 128 << 10 },
+      thresholds: { journalBytesMin: 64 << 10 },
+    });
+    const { world } = one;
+    const api = new StreamApi(world);
+    const arn = await api.create('orders', 'KEYS_ONLY');
+    await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
+    await world.run(1_500);
+    one.store.mood = 'away';
+    const [small = ''] = world.others(world.leader(1)?.name ?? '');
+    world.machine(small).engine.capacityBytes = 2 << 20;
+    for (let i = 0; i < 300; i++) {
+      await api.put('orders', 'a', `${i}`.padEnd(10_000));
+      await world.run(50);
+    }
+    expect(one.notices).toContain(
+      `deletes changes for archives or regions early, since the disk of node ${small} is filling up`,
+    );
+    expect(one.notices).not.toContain('disk full');
+    expect(await api.records(arn)).toHaveLength(300);
   });
 
   it('[P9] keeps the old archive after nodes forget, and brings back from it what the cluster has lost', async () => {

@@ -1,5 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { checkStatus } from '../../src/server/doctor/index.ts';
+import { isEven } from '../../src/sim/check/placement.ts';
 import type { World } from '../../src/sim/index.ts';
+import { type ClusterMap, isAtRest, withGroupBytes } from '../../src/state/controller/index.ts';
 import { journalBytesOn, StreamApi } from '../support/streams.ts';
 import { formedWorld, nodeOf } from '../support/world.ts';
 
@@ -7,57 +10,148 @@ const TableName = 'tab';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-async function worldWithStream(groups: number) {
+async function worldWithStream(groups: number, journalBytes = Number.POSITIVE_INFINITY) {
   const world = await formedWorld(1, {
     groups,
     limits: { logSegmentBytes: 8 * MIB, memtableBytes: MIB, diskReserveBytes: 128 * KIB },
-    thresholds: { journalBytesMin: 64 * KIB },
+    thresholds: { journalBytes, journalBytesMin: 64 * KIB },
   });
   const api = new StreamApi(world);
-  await api.create(TableName);
-  return { world, api };
+  return { world, api, arn: await api.create(TableName) };
 }
 
 function notices(world: World, part: string): string[] {
   return world.machines.flatMap(({ notices }) => notices).filter((text) => text.includes(part));
 }
 
-describe('the journal', () => {
-  test('[Y5] [L4] is bounded by the smallest disk of its group, also if that is a follower', async () => {
-    const { world, api } = await worldWithStream(1);
+/** Replaces one item until that is refused. Returns how often it was written. */
+async function writeUntilRefused(world: World, api: StreamApi, table = TableName): Promise<number> {
+  for (let i = 0; i < 1_000; i++) {
+    const Item = { pk: { S: 'a' }, v: { S: `${i}`.padEnd(10 * KIB) } };
+    const response: unknown = await api.call('PutItem', { TableName: table, Item });
+    if (response === 'ThrottlingException') return i;
+    expect(response).toEqual({});
+    await world.run(50);
+  }
+  throw new Error('no write was refused');
+}
+
+async function diskFindings(world: World) {
+  const status = await world.settle(nodeOf(world, 'n1').status());
+  return checkStatus(status, ['disks']).filter(({ message }) => message.includes('stream'));
+}
+
+function refusals(world: World, reason: string): number {
+  const counts = world.machines.map(({ node }) => node?.monitor.refusals.get(reason) ?? 0);
+  return counts.reduce((sum, count) => sum + count, 0);
+}
+
+describe('a stream', () => {
+  test("[Y5] [Q1] keeps its records on a follower's small disk, and only its own table is refused writes", async () => {
+    const { world, api, arn } = await worldWithStream(1);
+    await api.create('quiet');
+    await api.put(TableName, 'b');
     const [small = ''] = world.others(world.leader(1)?.name ?? '');
-    world.machine(small).engine.capacityBytes = 2 * MIB;
-    for (let i = 0; i < 150; i++) {
-      await api.put(TableName, 'a', `${i}`.padEnd(10 * KIB));
-      await world.run(50);
-    }
-    expect(notices(world, 'disk full')).toEqual([]);
-    expect(notices(world, 'stream records')).toEqual([
-      expect.stringContaining(`the disk of node ${small} is filling up`),
+    const { engine } = world.machine(small);
+    engine.capacityBytes = 4 * MIB;
+    const written = await writeUntilRefused(world, api);
+    expect(refusals(world, 'stream-full')).toBe(1);
+    expect(journalBytesOn(world, small)).toSatisfy((n: number) => n > 2 * MIB && n < 3.2 * MIB);
+    expect(await api.records(arn)).toHaveLength(written + 1);
+    expect(notices(world, 'stream')).toEqual([
+      `writes to tab are refused, since its stream has used up its share of the disk of node ${small}`,
     ]);
-    for (const { name } of world.machines)
-      expect(journalBytesOn(world, name)).toSatisfy(
-        (bytes: number) => bytes > 128 * KIB && bytes < MIB,
-      );
+    expect(await diskFindings(world)).toMatchObject([
+      { state: 'problem', message: expect.stringMatching(`stream of tab has .* on ${small},`) },
+    ]);
+
+    for (let i = 0; i < 20; i++) await api.put('quiet', `${i}`, ''.padEnd(KIB));
+    await api.ok('DeleteItem', { TableName, Key: { pk: { S: 'b' } } });
+    const Put = { TableName, Item: { pk: { S: 'c' } } };
+    expect(await api.call('TransactWriteItems', { TransactItems: [{ Put }] })).toBeTypeOf('string');
+    expect(notices(world, 'disk full')).toEqual([]);
+
+    engine.capacityBytes = 5.5 * MIB;
+    await world.run(2_000);
+    await api.put(TableName, 'c');
+    expect(await diskFindings(world)).toMatchObject([{ state: 'warning' }]);
+    expect(await api.records(arn)).toHaveLength(written + 3);
   });
 
-  test('[Y5] of a quiet group is kept while that of a busy one gives way to the disk', async () => {
+  test('[Y5] [L4] leaves room for other tables, however many streams have used up their shares', async () => {
     const { world, api } = await worldWithStream(3);
-    for (const { engine } of world.machines) engine.capacityBytes = 5 * MIB;
-    for (let i = 0; i < 30; i++) await api.put(TableName, `key ${i}`, ''.padEnd(8 * KIB));
-    for (let i = 0; i < 150; i++) {
-      await api.put(TableName, 'a', `${i}`.padEnd(10 * KIB));
-      await world.run(50);
+    for (const { engine } of world.machines) engine.capacityBytes = 12 * MIB;
+    await writeUntilRefused(world, api);
+    await api.create('second');
+    expect(await writeUntilRefused(world, api, 'second')).toBeGreaterThan(10);
+    await api.create('third');
+    await api.put('third', 'a');
+    expect(refusals(world, 'stream-full')).toBe(2);
+    expect(notices(world, 'disk full')).toEqual([]);
+  });
+
+  test('[Y5] no longer stops its table once it is disabled, and can still be read', async () => {
+    const { world, api, arn } = await worldWithStream(1);
+    for (const { engine } of world.machines) engine.capacityBytes = 4 * MIB;
+    const written = await writeUntilRefused(world, api);
+    await api.ok('UpdateTable', { TableName, StreamSpecification: { StreamEnabled: false } });
+    await world.run(3_000);
+    await api.put(TableName, 'a');
+    expect(await diskFindings(world)).toEqual([]);
+    expect(await api.records(arn)).toHaveLength(written);
+  });
+
+  test('[Y5] [L4] takes no deletes on a full disk, since their records would use up the reserve', async () => {
+    const { world, api } = await worldWithStream(1);
+    for (let i = 0; i < 20; i++) await api.put(TableName, `${i}`, ''.padEnd(10 * KIB));
+    for (const { engine } of world.machines) engine.capacityBytes = engine.bytes + 100 * KIB;
+    await world.run(7_000);
+    const Key = { pk: { S: '1' } };
+    expect(await api.call('DeleteItem', { TableName, Key })).toBe('ThrottlingException');
+    expect(refusals(world, 'stream-full')).toBe(1);
+  });
+
+  test('[Y5] [L4] goes on while a majority has room, and the disk of one follower is full', async () => {
+    const { world, api } = await worldWithStream(1);
+    for (let i = 0; i < 20; i++) await api.put(TableName, `${i}`, ''.padEnd(10 * KIB));
+    const [full = ''] = world.others(world.leader(1)?.name ?? '');
+    const { engine } = world.machine(full);
+    engine.capacityBytes = engine.bytes + 100 * KIB;
+    await world.run(2_000);
+    expect(notices(world, 'disk full')).toHaveLength(1);
+    await api.put(TableName, 'a');
+  });
+
+  test('[Y5] [C13] spreads over more shards and groups as its records grow, although its table is small', async () => {
+    const world = await formedWorld(1, {
+      groups: 1,
+      limits: { logSegmentBytes: 8 * MIB, memtableBytes: MIB },
+      thresholds: withGroupBytes(8 * MIB),
+    });
+    const api = new StreamApi(world);
+    const arn = await api.create(TableName);
+    for (let i = 0; i < 600; i++) {
+      await api.put(TableName, `${i % 32}`, `${i}`.padEnd(20 * KIB));
+      await world.run(300);
     }
-    const trimmed = [1, 2, 3].filter(
-      (id) => nodeOf(world, 'n1').replicas.data(id)?.machine.journal.trimmedTime,
-    );
-    expect(trimmed).toHaveLength(1);
+    await world.until(() => isEven(world) && isAtRest(world.map as ClusterMap), 120_000);
+    const groups = world.map?.groups.filter(({ joined }) => joined) ?? [];
+    const sizes = groups.map(({ id }) => {
+      return world.leader(id)?.node?.replicas.data(id)?.machine.journal.bytes ?? 0;
+    });
+    expect(sizes.reduce((sum, size) => sum + size, 0)).toBeGreaterThan(22 * MIB);
+    expect(groups.length).toBeGreaterThanOrEqual(3);
+    // The first group keeps what it has got while there were no others.
+    expect(Math.max(...sizes)).toBeLessThan(2 * world.thresholds.groupBytes);
+    // The groups that have the old records keep their part of the shards.
+    const homes = new Set(world.map?.tables[0]?.shards.map(({ group }) => group));
+    expect(homes.size).toBe(groups.length);
+    expect(await api.records(arn)).toHaveLength(600);
   });
 
   // The smaller disks count as full during a flush, and the larger ones only as crowded.
   test.each([6, 8])('[Y5] throttles no burst of writes on disks of %d MiB', async (size) => {
-    const { world, api } = await worldWithStream(1);
+    const { world, api } = await worldWithStream(1, 512 * KIB);
     for (const machine of world.machines) {
       machine.engine.capacityBytes = size * MIB;
       // Flushes are slow, so that records in memory claim the disk for long.

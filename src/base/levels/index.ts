@@ -169,6 +169,8 @@ export const FEATURES = {
   ],
   replacements: [9, '`--replace-self`'],
   'divided-keys': [9, 'the entries of one partition key of a global index may span shards'],
+
+  'full-streams': [10, 'nodes tell each other which streams have used up their share of a disk'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

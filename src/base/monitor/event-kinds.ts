@@ -70,6 +70,7 @@ export const EVENT_LEVELS = {
   'job-failed': 'warning',
   'spill-failed': 'warning',
   'stream-trimmed': 'warning',
+  'stream-full': 'warning',
   'rollovers-delayed': 'warning',
   'store-failed': 'warning',
   'store-back': 'info',

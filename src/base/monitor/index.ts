@@ -30,6 +30,7 @@ export {
   type JobReport,
   Monitor,
   type NodeProfile,
+  type StreamSpace,
   type Vitals,
 } from './monitor.ts';
 export { type RegionReport, regionsIn, worstByRegion } from './regions.ts';

@@ -51,6 +51,13 @@ export interface VectorCacheReport {
   readonly maxBytes: number;
 }
 
+/** The records of a table's stream on a node, and the size from which the table is refused writes. */
+export interface StreamSpace {
+  readonly table: string;
+  readonly bytes: number;
+  readonly bytesMax: number;
+}
+
 /** The measurements that a node reports to the others. */
 export interface Vitals extends HostVitals, BackupVitals {
   /** The time of the report, in milliseconds since 1970. */
@@ -66,6 +73,8 @@ export interface Vitals extends HostVitals, BackupVitals {
   readonly backfills?: readonly BackfillReport[];
   /** The regions in which tables have replicas. Undefined if there are none. */
   readonly regions?: readonly RegionReport[];
+  /** The largest streams that have used a quarter of their space. Undefined if there are none. */
+  readonly streamSpace?: readonly StreamSpace[];
   /** Undefined while the cache is empty. */
   readonly vectorCache?: VectorCacheReport;
 }
@@ -107,6 +116,8 @@ export class Monitor {
   backfills: () => readonly BackfillReport[] = () => [];
   /** Set by the job that sends changes to other regions. */
   regions: () => readonly RegionReport[] = () => [];
+  /** Set by the monitor of the disk. */
+  streamSpace: () => readonly StreamSpace[] = () => [];
   /** Set by the job that splits shards. */
   largeKeys: () => readonly LargeKey[] = () => [];
   /** Set by the job that deletes the tombstones of global tables. */
@@ -153,6 +164,7 @@ export class Monitor {
     const backfills = this.backfills();
     const regions = this.regions();
     const vectorCache = this.vectorCache();
+    const streamSpace = this.streamSpace();
     return {
       ...this.host(),
       time: this.#clock.wall(),
@@ -162,6 +174,7 @@ export class Monitor {
       ...this.backups.report(),
       ...(backfills.length > 0 && { backfills }),
       ...(regions.length > 0 && { regions }),
+      ...(streamSpace.length > 0 && { streamSpace }),
       ...(vectorCache && { vectorCache }),
       hotKeys: this.hotKeys.rates(),
       jobs: this.jobs

@@ -105,10 +105,10 @@ export interface LocalNode {
   /** Reports whether full disks keep some group from accepting data. */
   readonly diskSpace: {
     readonly isAnyGroupFull: boolean;
-    /** The size that the journal of a group may have, and the member whose disk allows no more. */
-    journalBound(group: GroupId): { readonly bytes: number; readonly node: NodeName };
-    /** Calls back ten times a second while the journal of a group that is led here is near that bound. */
-    onTightJournal(listener: () => void): void;
+    /** The size that a group's records for archives and regions may have, and the member whose disk allows no more. */
+    backlogBound(group: GroupId): { readonly bytes: number; readonly node: NodeName };
+    /** Calls back ten times a second while a group that is led here is near that bound. */
+    onTightBacklog(listener: () => void): void;
   };
   readonly spillSpace: SpillSpace;
   weights(thresholds: ShardThresholds): Promise<Weighing>;

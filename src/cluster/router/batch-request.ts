@@ -50,8 +50,10 @@ export class BatchRequest extends SessionWrite<BatchOutcome> {
 
   /** A group reaches a new level after the cluster, and deletes are admitted where puts are not. */
   #mayPassAlone(reply: GroupReply): boolean {
-    if (reply.kind === 'overloaded') return reply.reason === 'unknown-command';
-    if (reply.kind !== 'disk-full' && reply.kind !== 'index-behind') return false;
+    const reason = reply.kind === 'overloaded' ? reply.reason : reply.kind;
+    if (reason === 'unknown-command') return true;
+    if (reason !== 'disk-full' && reason !== 'index-behind' && reason !== 'stream-full')
+      return false;
     return this.#writes.some(({ operation }) => operation.kind === 'delete');
   }
 

@@ -12,7 +12,7 @@ export const HEALTH = 8;
 export const POSITION = 9;
 /** The state of the sender's disk. It is sent only to peers whose hello has `levels`, for the same reason. */
 export const DISK_STATE = 10;
-/** The size that the journal of a group may have on the sender's disk. It is sent only to peers that know the feature `journal-room`. */
+/** The size that a group's records for archives and regions may have on the sender's disk. It is sent only to peers that know the feature `journal-room`. */
 export const JOURNAL_ROOM = 11;
 /** See link-probe.ts. It is sent only if both sides know the feature `link-probes`. */
 export const PROBE = 12;
@@ -24,3 +24,5 @@ export const STANDING = 14;
 export const PACE = 15;
 /** The nodes from which a lookout misses keep-alives (quiet-links.ts). It is sent under the same condition. */
 export const OVERDUE = 16;
+/** The streams that have used up their share of the sender's disk. It is sent only to peers that know the feature `full-streams`. */
+export const FULL_STREAMS = 17;

@@ -1,7 +1,14 @@
 import { type ByteReader, type ByteWriter, MalformedError } from '../../base/bytes/index.ts';
 import { supports } from '../../base/levels/index.ts';
 import { type Hello, newestLevelOf } from './hello.ts';
-import { DISK_STATE, HEALTH, JOURNAL_ROOM, SICKNESS, STANDING } from './message-kinds.ts';
+import {
+  DISK_STATE,
+  FULL_STREAMS,
+  HEALTH,
+  JOURNAL_ROOM,
+  SICKNESS,
+  STANDING,
+} from './message-kinds.ts';
 
 /** In the order of their codes. Builds before level 4 know the first two. `crowded`: a burst of writes would fill the disk (Q1). */
 const DISK_STATES = ['roomy', 'full', 'crowded'] as const;
@@ -14,12 +21,21 @@ export type DiskState = (typeof DISK_STATES)[number];
 const STANDINGS = ['usual', 'recovering', 'stopping'] as const;
 export type Standing = (typeof STANDINGS)[number];
 
+/** What the disk of a node has left for journals (Y5). */
+export interface JournalRoom {
+  /** The size that the records for archives and regions may have in one group. */
+  readonly backlogBytes: number;
+  /** The ids of the streams that have used up their share. */
+  readonly fullStreams: readonly number[];
+}
+
 type ReportKind =
   | typeof STANDING
   | typeof HEALTH
   | typeof SICKNESS
   | typeof DISK_STATE
-  | typeof JOURNAL_ROOM;
+  | typeof JOURNAL_ROOM
+  | typeof FULL_STREAMS;
 type SendReport = (kind: ReportKind, write: (writer: ByteWriter) => void) => void;
 
 /**
@@ -37,9 +53,10 @@ export class PeerReports {
   /** Undefined until this node has had another standing than the usual one. */
   #sentStanding: Standing | undefined;
   #diskState: DiskState = 'roomy';
-  #journalRoom: number | undefined;
+  #journalRoom: JournalRoom | undefined;
   /** Undefined until this node has run low on disk space. */
   #sentDiskState: DiskState | undefined;
+  #hasSentFullStreams = false;
 
   constructor(peer: () => Hello | undefined, send: SendReport) {
     this.#peer = peer;
@@ -65,8 +82,8 @@ export class PeerReports {
     return this.#diskState;
   }
 
-  /** The maximum size of a group's journal on the peer's disk, in bytes (Y5). Undefined if the peer has not reported it. */
-  get journalRoom(): number | undefined {
+  /** Undefined if the peer has not reported it. */
+  get journalRoom(): JournalRoom | undefined {
     return this.#journalRoom;
   }
 
@@ -96,10 +113,17 @@ export class PeerReports {
     this.#send(DISK_STATE, (writer) => writer.u8(DISK_STATES.indexOf(isKnown ? state : 'roomy')));
   }
 
-  sendJournalRoom(bytes: number): void {
+  sendJournalRoom({ backlogBytes, fullStreams }: JournalRoom): void {
     const peer = this.#peer();
-    if (peer && supports(newestLevelOf(peer), 'journal-room'))
-      this.#send(JOURNAL_ROOM, (writer) => writer.varint(bytes));
+    if (!peer || !supports(newestLevelOf(peer), 'journal-room')) return;
+    this.#send(JOURNAL_ROOM, (writer) => writer.varint(backlogBytes));
+    if (fullStreams.length === 0 && !this.#hasSentFullStreams) return;
+    if (!supports(newestLevelOf(peer), 'full-streams')) return;
+    this.#hasSentFullStreams = true;
+    this.#send(FULL_STREAMS, (writer) => {
+      writer.varint(fullStreams.length);
+      for (const id of fullStreams) writer.varint(id);
+    });
   }
 
   /** A quiet link carries no changes of the room for journals. An old value would have records trimmed when the peer joins a group. */
@@ -114,7 +138,7 @@ export class PeerReports {
     if (this.#sentDiskState !== undefined) this.sendDiskState(this.#sentDiskState);
   }
 
-  /** Returns whether the peer's fitness, sickness or the state of its disk has changed. */
+  /** Returns whether the peer's fitness, its sickness or the state of its disk has changed, or whether it has begun or ceased to have full streams. */
   receive(kind: ReportKind, reader: ByteReader): boolean {
     const [canLead, isSick, diskState] = [this.#canLead, this.#isSick, this.#diskState];
     switch (kind) {
@@ -137,8 +161,19 @@ export class PeerReports {
         break;
       }
       case JOURNAL_ROOM:
-        this.#journalRoom = reader.varint();
+        this.#journalRoom = {
+          backlogBytes: reader.varint(),
+          fullStreams: this.#journalRoom?.fullStreams ?? [],
+        };
         break;
+      case FULL_STREAMS: {
+        const { backlogBytes = Number.POSITIVE_INFINITY, fullStreams: before = [] } =
+          this.#journalRoom ?? {};
+        const fullStreams: number[] = [];
+        for (let left = reader.varint(); left > 0; left--) fullStreams.push(reader.varint());
+        this.#journalRoom = { backlogBytes, fullStreams };
+        return before.length > 0 !== fullStreams.length > 0;
+      }
     }
     return canLead !== this.#canLead || isSick !== this.#isSick || diskState !== this.#diskState;
   }

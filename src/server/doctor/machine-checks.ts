@@ -14,6 +14,8 @@ const CLOCK_MS: Limits = [1_000, 60_000];
 const USED_SHARE: Limits = [0.8, 0.9];
 /** A compaction is advised if it halves the engine's file, and gains as much of the disk as lies between a warning and a problem. */
 const GAIN_SHARE = USED_SHARE[1] - USED_SHARE[0];
+/** The part of its share of a disk that a stream has used. */
+const STREAM_SHARE: Limits = [0.6, 0.99];
 const WRITE_MS: Limits = [25, 100];
 const PENDING_WRITE_MS: Limits = [1_000, 5_000];
 const SCRUB_MS: Limits = [30 * DAY_MS, Number.POSITIVE_INFINITY];
@@ -65,6 +67,7 @@ export function checkDisks(status: ClusterStatus): readonly Finding[] {
   const measured = withVitals(status, (nodes) => {
     const findings = nodes.flatMap((node) => [
       ...roomOf(node),
+      ...streamsOf(node),
       ...gainOf(node),
       ...speedOf(node),
       ...scrubOf(node),
@@ -84,6 +87,17 @@ function roomOf({ name, disk, engine }: Measured): readonly Finding[] {
   const used = 1 - freeBytes / disk.sizeBytes;
   const message = `the disk of ${name} is ${Math.round(100 * used)} % full, with ${gib(freeBytes)} free`;
   return judged(used, USED_SHARE, message, 'Enlarge it, or add nodes.');
+}
+
+function streamsOf({ name, streamSpace = [] }: Measured): readonly Finding[] {
+  return streamSpace.flatMap(({ table, bytes, bytesMax }) =>
+    judged(
+      bytes / bytesMax,
+      STREAM_SHARE,
+      `the stream of ${table} has ${gib(bytes)} on ${name}, and the table is refused writes from ${gib(bytesMax)} on`,
+      'Records stay for 24 hours. Enlarge the disk, add nodes, or choose a smaller view. With --stream-size, the oldest records are deleted instead.',
+    ),
+  );
 }
 
 /** A disk that is large enough needs no compaction, since new items take the free pages. */

@@ -5,6 +5,7 @@ import {
   groupsNeeded,
   holdersOf,
   nextSteps,
+  RecordWeights,
   rebalancingMoves,
   type ShardId,
   type ShardWeight,
@@ -109,6 +110,17 @@ export function isEven(world: World): boolean {
     for (const { id, bytes } of machine.shards()) weights.set(id, { bytes, perSecond: 0 });
   }
   if (!map) return false;
+  const segments = [...dataReplicasOf(world)].flatMap(({ machine }) => [
+    ...machine.journal.segments(),
+  ]);
+  const records = new RecordWeights(map, segments);
+  for (const { stream, shard } of records.writers(map)) {
+    const recordBytes = records.of(stream, { shard: shard.id, epoch: shard.epoch });
+    weights.set(shard.id, {
+      bytes: (weights.get(shard.id)?.bytes ?? 0) + recordBytes,
+      perSecond: 0,
+    });
+  }
   const bytes = [...weights.values()].reduce(
     (sum, weight) => sum + spreadBytes(weight.bytes, thresholds),
     0,

@@ -111,6 +111,11 @@ export {
   replicasWanted,
   shardsOfNewTable,
 } from './placement/placement.ts';
+export {
+  RecordWeights,
+  type SegmentSize,
+  WEIGHED_SEGMENT_BYTES,
+} from './placement/record-weights.ts';
 export { formerSelves, replacementObstacle } from './placement/replacement.ts';
 export { awaitsCopy, changesIndexes, isShardAtRest } from './placement/rest.ts';
 export { nextSteps } from './placement/spread.ts';

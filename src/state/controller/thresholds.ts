@@ -20,16 +20,17 @@ const SHARDS: ShardThresholds = {
 
 /** The retention of a group's journal, by size and by age. */
 export interface JournalThresholds {
+  /** The operator's limit for the journal of a group, beyond which even records of streams are deleted. Infinite without `--stream-size`. */
   readonly journalBytes: number;
   readonly journalMs: number;
-  /** The size that a journal retains even on a full disk, for the readers that keep up. */
+  /** The size that a stream, or a group's records for archives and regions, may have even on a nearly full disk. */
   readonly journalBytesMin: number;
   /** The age at which a segment of a stream ends, if its table asks for that. */
   readonly rolloverMs: number;
 }
 
 const JOURNALS: JournalThresholds = {
-  journalBytes: 1024 ** 3,
+  journalBytes: Number.POSITIVE_INFINITY,
   journalMs: 24 * 60 * 60_000,
   journalBytesMin: 2 * 1024 ** 2,
   rolloverMs: 4 * 60 * 60_000,

@@ -60,7 +60,7 @@ export { ENTRIES_MAX, ENTRY_LIFE_MS } from './indexes/index-tombstones.ts';
 export type { RestOfChange } from './indexes/pending-changes.ts';
 export { BLOCK_SPAN_MS, type JournalView } from './journal/journal.ts';
 export { type JournalRecord, readRecords } from './journal/record.ts';
-export { consumerOf, feedOf, type Segment, type SegmentId } from './journal/segment.ts';
+export { consumerOf, feedOf, isBacklog, type Segment, type SegmentId } from './journal/segment.ts';
 export { isStorable, itemKey, RESTORED_RANGES } from './keys.ts';
 export {
   type GroupReply,

@@ -40,6 +40,7 @@ const OVERLOAD_REASONS = [
   'disk-reads',
   'journal-flush',
   'searches',
+  'stream-full',
 ] as const;
 
 export type OverloadReason = (typeof OVERLOAD_REASONS)[number];

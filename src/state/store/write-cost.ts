@@ -24,6 +24,8 @@ export interface WrittenItem {
   readonly globalIndexes: number;
   /** Whether a stream, an archive or a feed gets a record of the change. */
   readonly isJournaled: boolean;
+  /** The id of the stream that gets one. */
+  readonly stream: number | undefined;
 }
 
 /** The work for any item, as a number of bytes that take as long. */
@@ -64,6 +66,7 @@ function writtenItem(key: Uint8Array, action: Action, shards: Pick<Shards, 'at'>
     action,
     localIndexes,
     globalIndexes,
+    stream: settings?.stream?.id,
     isJournaled:
       settings?.stream !== undefined ||
       settings?.archive !== undefined ||

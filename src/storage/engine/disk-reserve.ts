@@ -84,6 +84,11 @@ export class DiskReserve {
     this.#claimed = Math.max(0, this.#claimed - claimed);
   }
 
+  /** The free space beyond the reserve that will be left when the memtables are flushed. It does not swing with each flush as `spareBytes` does. */
+  get lastingBytes(): number {
+    return this.#room - this.#bytes - this.#memtables.liveBytes;
+  }
+
   /** The free space beyond the reserve and what the memtables need. */
   get spareBytes(): number {
     return this.#room - this.#bytes - ROOM_PER_BYTE * this.#memtables.liveBytes;

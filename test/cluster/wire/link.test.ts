@@ -327,7 +327,7 @@ describe('[N2] large messages', () => {
 });
 
 describe('a link that neither side needs', () => {
-  const LEVEL = levelFor('quiet-links');
+  const LEVEL = levelFor('full-streams');
 
   async function idlePair(levelOfB = LEVEL) {
     const time = new VirtualTime(nodeHost());
@@ -364,16 +364,16 @@ describe('a link that neither side needs', () => {
   test('[R13] [Y5] forgets the room for journals, whose changes it does not carry', async () => {
     const { a, b, exchange, idle } = await idlePair();
     b.link.need();
-    b.link.reports.sendJournalRoom(0);
+    b.link.reports.sendJournalRoom({ backlogBytes: 0, fullStreams: [7] });
     exchange();
-    expect(a.link.reports.journalRoom).toBe(0);
+    expect(a.link.reports.journalRoom).toEqual({ backlogBytes: 0, fullStreams: [7] });
     await idle(4);
     a.link.need();
     expect(a.link.reports.journalRoom).toBeUndefined();
   });
 
   test('[R13] [V2] keeps its keep-alives if one build is older', async () => {
-    const { a, b, idle } = await idlePair(LEVEL - 1);
+    const { a, b, idle } = await idlePair(levelFor('quiet-links') - 1);
     await idle(100);
     expect([a.link.isQuiet, b.link.isQuiet]).toEqual([false, false]);
     expect([...a.events, ...b.events]).toEqual(['hello b', 'hello a']);

@@ -32,6 +32,7 @@ const REASONS = new Map([
   ['provisioned', 'Provisioned throughput'],
   ['limits', 'Limit of a key or table'],
   ['table-writes', 'Too many writes to a table'],
+  ['stream-full', 'Stream has no more space'],
   ['stored-responses', 'Too many stored responses'],
   ['transactions', 'Too many large transactions'],
   ['lock-queue', 'Waiting for locked items'],

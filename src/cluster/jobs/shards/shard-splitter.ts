@@ -3,10 +3,13 @@ import {
   canSplit,
   findShard,
   mayCutKeys,
+  RecordWeights,
+  SegmentLookup,
   type ShardId,
   splitReasonOf,
   splitWaitMs,
   type Table,
+  WEIGHED_SEGMENT_BYTES,
 } from '../../../state/controller/index.ts';
 import { type IndivisibleKey, SMALL_REST, splitPointOf } from '../../../state/store/index.ts';
 import { JobBase } from '../job-base.ts';
@@ -35,12 +38,13 @@ interface Fruitless {
 }
 
 /**
- * Requests splits for the shards that this node leads: those that have become large, and those that have had a high load for a
+ * Requests splits for the shards that this node leads: those whose items and stream records have become large, and those that have had a high load for a
  * while. It also reports the keys that keep a shard from splitting.
  */
 export class ShardSplitter extends JobBase {
   /** For each shard that should be split, when this is due. */
   #due = new Map<ShardId, Due>();
+  readonly #segments = new SegmentLookup(() => this.node.map.streams ?? []);
   readonly #rounds = new ShardRounds();
   /** The shards whose splits the controller has planned, and the map has yet to show as done. */
   readonly #planned = new Set<ShardId>();
@@ -71,8 +75,10 @@ export class ShardSplitter extends JobBase {
     for (const group of this.node.led()) {
       const heavy = [...before.keys()].flatMap((id) => group.shard(id) ?? []);
       const shards = [...this.#rounds.next(group), ...group.usedShards(), ...heavy];
-      for (const { id, bytes, state } of shards) {
+      const records = this.#recordsIn(group);
+      for (const { id, epoch, bytes: itemBytes, state, settings } of shards) {
         if (state !== 'serving') continue;
+        const bytes = itemBytes + records.of(settings.stream?.id, { shard: id, epoch });
         const splitReason = splitReasonOf(
           { bytes, perSecond: group.perSecond(id) },
           this.context.thresholds,
@@ -89,6 +95,12 @@ export class ShardSplitter extends JobBase {
       }
     }
     return due;
+  }
+
+  /** The records that a shard has written in other groups are unknown here, which only delays its split. */
+  #recordsIn({ journal }: LedGroup): RecordWeights {
+    const sizes = journal.bytes < WEIGHED_SEGMENT_BYTES ? [] : journal.segments();
+    return new RecordWeights(this.node.map, sizes, this.#segments);
   }
 
   /**

@@ -6,11 +6,13 @@ import {
   type GroupId,
   recordWith,
   SegmentLookup,
+  THRESHOLDS,
 } from '../../../state/controller/index.ts';
 import {
   BLOCK_SPAN_MS,
   consumerOf,
   encodeCommand,
+  isBacklog,
   type JournalView,
   oldestRecords,
   type Segment,
@@ -31,22 +33,36 @@ const WARN_MS = 60 * 60_000;
 /** A smaller segment that still grows may have no complete block. */
 const ACKNOWLEDGED_BYTES_MIN = 64 * 1024;
 
+/** Without `--stream-size`, a backlog may be as large as a group is by default. Beyond that, a new copy of its tables is less work. */
+const BACKLOG_BYTES = THRESHOLDS.groupBytes;
+
+type JournalSizes = Pick<JournalView, 'bytes' | 'backlogBytes'>;
+
+/** A limit for a part of a group's journal. */
+interface Budget {
+  readonly bytes: number;
+  /** Whether only the records for archives and regions count, and only those are trimmed. */
+  readonly isOfBacklog: boolean;
+  /** Continues "since". */
+  readonly reason: string;
+}
+
 /**
- * Deletes the records of streams from the groups that this node leads: when they are a day old, and earlier if a journal exceeds its
- * budget or the disk is filling up (Y5). The records of archives are deleted when they are in the backup store, or for the same
- * lack of space (P6). Writes never wait for it.
+ * Deletes the records of streams from the groups that this node leads when they are a day old, and earlier only if a journal exceeds the
+ * operator's limit (Y5). The records of archives and regions are deleted when they have arrived there, and earlier if their backlog is too
+ * large or the disk is filling up (P6). Writes never wait for it.
  */
 export class JournalTrimmer extends JobBase {
-  /** The size of each journal from which its growth is counted. */
-  readonly #seenBytes = new Map<GroupId, number>();
-  readonly #warnedAt = new Map<GroupId, number>();
+  /** The sizes of each journal from which its growth is counted. */
+  readonly #seen = new Map<GroupId, JournalSizes>();
+  readonly #warnedAt = new Map<string, number>();
   readonly #ahead = new FutureDates(this.context.clock, this.context.thresholds.journalMs);
   readonly #segments = new SegmentLookup(() => this.node.map.streams ?? []);
   #archives: { readonly map: ClusterMap; readonly ids: ReadonlySet<number> } | undefined;
 
   constructor(node: LocalNode, context: JobContext) {
     super(node, context);
-    node.diskSpace.onTightJournal(() => {
+    node.diskSpace.onTightBacklog(() => {
       for (const group of node.led()) this.#watchSize(group);
     });
   }
@@ -58,7 +74,7 @@ export class JournalTrimmer extends JobBase {
     for (const group of groups) {
       const { id, journal } = group;
       const before = this.#keptFrom(journal, now);
-      if (!this.#watchSize(group)) this.#seenBytes.set(id, journal.bytes);
+      if (!this.#watchSize(group)) this.#see(group);
       const old = [...journal.segments()].filter(
         (one) =>
           consumerOf(one).kind === 'stream' &&
@@ -123,34 +139,45 @@ export class JournalTrimmer extends JobBase {
     }
   }
 
-  /** Returns false if the journal is within its budget and grows slowly. */
+  /** Returns false if the journal is within its budgets and grows slowly. */
   #watchSize(group: LedGroup): boolean {
     const { id } = group;
-    if (!this.#needsPoll(group, this.#budgetOf(id))) return false;
-    this.context.runner.begin(`${id} size`, () => this.#keepWithinBudget(id));
+    if (!this.#needsPoll(group)) return false;
+    this.context.runner.begin(`${id} size`, () => this.#keepWithinBudgets(id));
     return true;
   }
 
-  #needsPoll({ id, journal: { bytes } }: LedGroup, budget: number): boolean {
-    return bytes > budget || bytes - (this.#seenBytes.get(id) ?? 0) >= QUICK_GROWTH * budget;
+  #see({ id, journal: { bytes, backlogBytes } }: LedGroup): void {
+    this.#seen.set(id, { bytes, backlogBytes });
+  }
+
+  #needsPoll({ id, journal }: LedGroup): boolean {
+    const seen = this.#seen.get(id) ?? { bytes: 0, backlogBytes: 0 };
+    return this.#budgetsOf(id).some((budget) => {
+      const bytes = usedOf(budget, journal);
+      return bytes > budget.bytes || bytes - usedOf(budget, seen) >= QUICK_GROWTH * budget.bytes;
+    });
   }
 
   /** This is not paced, since it has to keep up with the writes. */
-  async #keepWithinBudget(id: GroupId): Promise<void> {
+  async #keepWithinBudgets(id: GroupId): Promise<void> {
     for (let group = this.led(id), quietMs = 0; group && quietMs < QUICK_MS; group = this.led(id)) {
-      const { journal } = group;
-      const budget = this.#budgetOf(id);
-      quietMs = this.#needsPoll(group, budget) ? 0 : quietMs + FAST_POLL_MS;
-      const target = journal.bytes > budget ? Math.floor(budget * (1 - SLACK)) : budget;
-      for (let excess = journal.bytes - target; excess > 0; ) {
-        const segment = oldestOfLargestStream(journal);
-        const bytes = segment ? await this.#trim(group, segment, 0, excess) : 0;
-        if (bytes === 0) break;
-        excess -= bytes;
-        this.#warn(group, budget);
-      }
-      if (quietMs === 0) this.#seenBytes.set(id, journal.bytes);
+      quietMs = this.#needsPoll(group) ? 0 : quietMs + FAST_POLL_MS;
+      for (const budget of this.#budgetsOf(id)) await this.#trimTo(budget, group);
+      if (quietMs === 0) this.#see(group);
       await this.context.runner.pause(FAST_POLL_MS);
+    }
+  }
+
+  async #trimTo(budget: Budget, group: LedGroup): Promise<void> {
+    const used = usedOf(budget, group.journal);
+    if (used <= budget.bytes) return;
+    for (let excess = used - Math.floor(budget.bytes * (1 - SLACK)); excess > 0; ) {
+      const segment = oldestOfLargestStream(group.journal, budget);
+      const bytes = segment ? await this.#trim(group, segment, 0, excess) : 0;
+      if (!segment || bytes === 0) return;
+      excess -= bytes;
+      this.#warn(group, segment, budget);
     }
   }
 
@@ -224,24 +251,30 @@ export class JournalTrimmer extends JobBase {
     return (await group.propose(command)) ? trim.bytes : 0;
   }
 
-  #budgetOf(id: GroupId): number {
+  #budgetsOf(id: GroupId): readonly Budget[] {
     const { journalBytes, journalBytesMin } = this.context.thresholds;
-    const { bytes } = this.node.diskSpace.journalBound(id);
-    return Math.min(journalBytes, Math.max(journalBytesMin, bytes));
+    const { bytes, node } = this.node.diskSpace.backlogBound(id);
+    const isChosen = Number.isFinite(journalBytes);
+    const limit = isChosen ? journalBytes : BACKLOG_BYTES;
+    const reason = `they exceed ${limit} bytes${isChosen ? ' (--stream-size)' : ''}`;
+    return [
+      {
+        bytes: Math.max(journalBytesMin, bytes),
+        isOfBacklog: true,
+        reason: `the disk of node ${node} is filling up`,
+      },
+      { bytes: limit, isOfBacklog: !isChosen, reason },
+    ];
   }
 
-  #warn({ id }: LedGroup, budget: number): void {
-    const { clock, thresholds, events } = this.context;
+  #warn({ id }: LedGroup, segment: Readonly<Segment>, { reason }: Budget): void {
+    const { clock, events } = this.context;
     const now = clock.monotonic();
-    if (now - (this.#warnedAt.get(id) ?? Number.NEGATIVE_INFINITY) < WARN_MS) return;
-    this.#warnedAt.set(id, now);
-    const reason =
-      budget < thresholds.journalBytes
-        ? `the disk of node ${this.node.diskSpace.journalBound(id).node} is filling up`
-        : `they exceed ${budget} bytes (--stream-size)`;
-    events.record('stream-trimmed', `group ${id} deletes stream records early, since ${reason}`, {
-      fields: { groups: [id] },
-    });
+    const what = isBacklog(segment) ? 'changes for archives or regions' : 'stream records';
+    const subject = `group ${id} deletes ${what} early`;
+    if (now - (this.#warnedAt.get(subject) ?? Number.NEGATIVE_INFINITY) < WARN_MS) return;
+    this.#warnedAt.set(subject, now);
+    events.record('stream-trimmed', `${subject}, since ${reason}`, { fields: { groups: [id] } });
   }
 
   /** As long as clients can name a segment, its positions tell them whether they have missed records. */
@@ -265,9 +298,18 @@ function hasOldBlock({ bytes, oldestTime, lastTime }: Readonly<Segment>, before:
   return bytes > 0 && Math.min(oldestTime + BLOCK_SPAN_MS, lastTime) < before;
 }
 
+function usedOf({ isOfBacklog }: Budget, sizes: JournalSizes): number {
+  return isOfBacklog ? sizes.backlogBytes : sizes.bytes;
+}
+
 /** The largest stream is trimmed first, so that a busy table does not shorten the retention of a quiet one. */
-function oldestOfLargestStream(journal: JournalView): Readonly<Segment> | undefined {
-  const segments = [...journal.segments()].filter(({ bytes }) => bytes > 0);
+function oldestOfLargestStream(
+  journal: JournalView,
+  { isOfBacklog }: Budget,
+): Readonly<Segment> | undefined {
+  const segments = [...journal.segments()].filter(
+    (one) => one.bytes > 0 && (!isOfBacklog || isBacklog(one)),
+  );
   const sizes = new Map<number, number>();
   for (const { stream, bytes } of segments) sizes.set(stream, (sizes.get(stream) ?? 0) + bytes);
   const sizeOf = ({ stream }: Readonly<Segment>) => sizes.get(stream) ?? 0;

@@ -48,6 +48,8 @@ export interface ProposerOptions {
   readonly waitingBytes: number;
   /** See `DiskSpaceMonitor.fullNode`. */
   readonly fullNode: (group: GroupId) => NodeName | undefined;
+  /** See `DiskSpaceMonitor.isStreamFull`. */
+  readonly isStreamFull: (group: GroupId, stream: number, isDelete: boolean) => boolean;
   /** See `DiskSpaceMonitor.isNewlyFull`. */
   readonly isNewlyFull: () => boolean;
   /** See `DiskSpaceMonitor.hasMemberLowOnSpace`. */
@@ -153,6 +155,7 @@ export class Proposer {
     if (!replica.isLeader || replica.isClosed) return notLeader(replica);
     if (this.withdrawals.has(command)) return WITHDRAWN;
     if (!timeOfDay.isCertain && items.some(isJournaled) && timeOfDay.isAwaited()) return TOO_EARLY;
+    if (this.#writesFullStream(held, command, items)) return STREAM_FULL;
     const full = fullNode(replica.group);
     if (full !== undefined && !usesReserve(command)) {
       const mayPass = isNewlyFull() && mayAwaitFlush(held, command, items);
@@ -160,6 +163,24 @@ export class Proposer {
     }
     if (isBulk(command) && replica.state.isNearlyFull) return overloaded(held, full);
     return backlogs.refusal(held, items);
+  }
+
+  #writesFullStream(
+    { replica, machine }: DataReplica,
+    command: DataCommand,
+    items: readonly WrittenItem[],
+  ): boolean {
+    const { isStreamFull } = this.#options;
+    if (command.kind === 'expire-items') {
+      const [shard] = machine.shards(command.table);
+      const stream = shard?.settings.stream?.id;
+      return stream !== undefined && isStreamFull(replica.group, stream, true);
+    }
+    for (const { stream, action } of items) {
+      if (stream === undefined || action.kind === 'check' || action.kind === 'get') continue;
+      if (isStreamFull(replica.group, stream, action.kind === 'delete')) return true;
+    }
+    return false;
   }
 
   /**
@@ -246,8 +267,8 @@ function isJournaled(item: WrittenItem): boolean {
 /** The router tries again after a short pause. */
 const TOO_EARLY: GroupReply = { kind: 'not-leader', leader: '' };
 /**
- * Records fill the memtables, and so claim the disk, even if the writes keep replacing the same items. A stream must not throttle its table
- * (Y5), so that the router sends such a write again.
+ * Records fill the memtables, and so claim the disk, even if the writes keep replacing the same items. That passes with the next flush,
+ * so that the router sends such a write again (Y5).
  */
 function mayAwaitFlush(
   { machine }: DataReplica,
@@ -260,6 +281,7 @@ function mayAwaitFlush(
 /** It needs no reason, since the router knows why. */
 const WITHDRAWN: GroupReply = { kind: 'overloaded' };
 const JOURNAL_FLUSH: GroupReply = { kind: 'overloaded', reason: 'journal-flush' };
+const STREAM_FULL: GroupReply = { kind: 'overloaded', reason: 'stream-full' };
 const TABLE_WRITES: GroupReply = { kind: 'overloaded', reason: 'table-writes' };
 const TRANSACTIONS_FULL: GroupReply = { kind: 'overloaded', reason: 'transactions' };
 const RESHARDING: GroupReply = { kind: 'overloaded', reason: 'resharding' };

@@ -1,20 +1,21 @@
 /** Once the disk has been short of space for this many ticks, which one flush does not explain, each further tick lowers the bound. */
 const SHRINK_AFTER_TICKS = 5;
 const SHRINK_SHARE = 1 / 4;
-/** The journals may grow again once the disk has had enough space for this many ticks. */
+/** The backlogs may grow again once the disk has had enough space for this many ticks. */
 const GROW_AFTER_TICKS = 300;
 
 /**
- * How large the journal of one group may be on this node's disk (Y5). All journals together take no more space than is still free, and the
- * largest ones are trimmed first. They are trimmed further while writes wait for the disk, since a stream must not throttle its table.
+ * How large the backlog of one group may be on this node's disk: its records for archives and regions (P6). All backlogs together take no more
+ * space than is still free, and the largest ones are trimmed first. They are trimmed further while writes wait for the disk, since a backlog
+ * must not throttle its table.
  */
-export class JournalRoom {
+export class BacklogRoom {
   #shrunkTo = Number.POSITIVE_INFINITY;
   #shortTicks = 0;
   #healthyTicks = 0;
 
   /**
-   * Returns the bound in bytes, and must be called once a tick. `sizes` are those of the journals in all replicas of the node. `isShort` says
+   * Returns the bound in bytes, and must be called once a tick. `sizes` are those of the backlogs in all replicas of the node. `isShort` says
    * that writes wait, or are refused, for lack of space.
    */
   look(sizes: readonly number[], spareBytes: number, isShort: boolean): number {
@@ -30,7 +31,7 @@ export class JournalRoom {
   }
 }
 
-/** The size to which the largest journals may grow, or must shrink, so that all of them have half of the space that they could have. */
+/** The size to which the largest backlogs may grow, or must shrink, so that all of them have half of the space that they could have. */
 function boundWithin(descending: readonly number[], spareBytes: number): number {
   let rest = descending.reduce((sum, size) => sum + size, 0);
   const allowed = (rest + Math.max(0, spareBytes)) / 2;

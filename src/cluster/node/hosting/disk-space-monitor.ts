@@ -1,10 +1,13 @@
+import type { StreamSpace } from '../../../base/monitor/index.ts';
 import { DiskError } from '../../../base/ports/index.ts';
 import {
   type ClusterMap,
   type GroupId,
   holdersOf,
+  isOn,
   type NodeName,
   recordWith,
+  THRESHOLDS,
 } from '../../../state/controller/index.ts';
 import type { ReplicaStates } from '../../../storage/engine/index.ts';
 import type { WriteAheadLog } from '../../../storage/log/index.ts';
@@ -12,8 +15,9 @@ import type { DiskState, Peers } from '../../wire/index.ts';
 import { namesIn, nodesByName } from '../members/node-lists.ts';
 import type { NodeOptions } from '../options.ts';
 import { replicasOn } from '../records/roster.ts';
-import { JournalRoom } from './journal-room.ts';
+import { BacklogRoom } from './backlog-room.ts';
 import type { DataReplica, Replicas } from './replicas.ts';
+import { type StreamUse, streamsUsing } from './stream-space.ts';
 
 /** A node that writes nothing asks for the free space once in this many ticks. */
 const IDLE_TICKS = 10;
@@ -23,14 +27,17 @@ const ROOM_TICKS = 50;
 /** For this many ticks, a full disk may only be waiting for a flush and for trimmed journals. */
 const NEWLY_FULL_TICKS = 50;
 
-/** The size that the journal of a group may have, and the node whose disk allows no more. */
-export interface JournalBound {
+/** The status names the largest streams that have used this fraction of their space. */
+const NOTABLE = { used: 1 / 4, streams: 10 };
+
+/** The size that a group's records for archives and regions may have, and the node whose disk allows no more. */
+export interface BacklogBound {
   readonly bytes: number;
   readonly node: NodeName;
 }
 
 export interface DiskSpaceMonitorOptions {
-  readonly node: Pick<NodeOptions, 'identity' | 'background' | 'monitor' | 'fatal'>;
+  readonly node: Pick<NodeOptions, 'identity' | 'background' | 'monitor' | 'thresholds' | 'fatal'>;
   readonly log: WriteAheadLog;
   readonly states: ReplicaStates;
   readonly replicas: Replicas;
@@ -54,13 +61,16 @@ export class DiskSpaceMonitor {
   #fullTicks = 0;
   #peersLowOnSpace: readonly NodeName[] = [];
   #followed: { readonly names: object; readonly version: number } | undefined;
-  readonly #journalRoom = new JournalRoom();
+  readonly #backlogRoom = new BacklogRoom();
+  #fullStreams: readonly number[] = [];
+  #hasPeerFullStreams = false;
   #roomBytes = Number.POSITIVE_INFINITY;
   #reportedRoomBytes = Number.POSITIVE_INFINITY;
-  #onTightJournal = () => {};
+  #onTightBacklog = () => {};
 
   constructor(options: DiskSpaceMonitorOptions) {
     this.#options = options;
+    options.node.monitor.streamSpace = () => this.#notableStreams();
   }
 
   /** Whether this node has no more than its reserve. */
@@ -109,22 +119,43 @@ export class DiskSpaceMonitor {
     );
   }
 
-  /** The smallest disk among the group's members that are connected bounds its journal, since every replica has all records (Y5). */
-  journalBound(group: GroupId): JournalBound {
+  /**
+   * Whether the group must write no more records of a stream, which has used up its share of a member's disk (Y5). Deletes go on until the
+   * group has no room for other writes either. A disk that is full counts only then, since the group does without that member anyway.
+   */
+  isStreamFull(group: GroupId, stream: number, isDelete: boolean): boolean {
+    if (this.#fullStreams.length === 0 && !this.#hasPeerFullStreams) return false;
+    const { node, replicas, peers } = this.#options;
+    const isFullOn = (name: NodeName) =>
+      (name === node.identity.name
+        ? this.#fullStreams
+        : (peers.journalRoom(name)?.fullStreams ?? [])
+      ).includes(stream);
+    const full = this.fullNode(group);
+    if (full !== undefined) return isFullOn(full);
+    const record = recordWith(replicas.roster.groups, group);
+    if (isDelete || !record) return false;
+    return holdersOf(record).some((name) => isFullOn(name) && !this.isFullOn(name));
+  }
+
+  /** The smallest disk among the group's members that are connected bounds its backlog, since every replica has all records (P6). */
+  backlogBound(group: GroupId): BacklogBound {
     const { node, replicas, peers } = this.#options;
     let bound = { bytes: this.#roomBytes, node: node.identity.name };
     const record = recordWith(replicas.roster.groups, group);
     for (const name of record ? holdersOf(record) : []) {
       // An older build reports only when its disk is full.
-      const bytes = peers.journalRoom(name) ?? (peers.diskState(name) === 'full' ? 0 : bound.bytes);
+      const bytes =
+        peers.journalRoom(name)?.backlogBytes ??
+        (peers.diskState(name) === 'full' ? 0 : bound.bytes);
       if (bytes < bound.bytes) bound = { bytes, node: name };
     }
     return bound;
   }
 
-  /** Calls back in each tick in which a journal of a group that is led here has more than half of its bound. */
-  onTightJournal(listener: () => void): void {
-    this.#onTightJournal = listener;
+  /** Calls back in each tick in which the backlog of a group that is led here has more than half of its bound. */
+  onTightBacklog(listener: () => void): void {
+    this.#onTightBacklog = listener;
   }
 
   tick(): void {
@@ -148,6 +179,7 @@ export class DiskSpaceMonitor {
     if (this.#followed?.names === names && this.#followed.version === peers.version) return;
     this.#followed = { names, version: peers.version };
     this.#isAnyPeerFull = names.some((name) => peers.diskState(name) === 'full');
+    this.#hasPeerFullStreams = names.some((name) => peers.journalRoom(name)?.fullStreams.length);
     this.#peersLowOnSpace = names.filter((name) => peers.diskState(name) === 'crowded');
   }
 
@@ -196,18 +228,59 @@ export class DiskSpaceMonitor {
 
   #boundJournals(): void {
     const { replicas, peers } = this.#options;
-    const journaled = [...replicas.allData()].filter(({ machine }) => machine.journal.bytes > 0);
-    const sizes = journaled.map(({ machine }) => machine.journal.bytes);
-    const bytes = this.#journalRoom.look(sizes, this.spareBytes, this.#announced !== 'roomy');
+    const backlogged = [...replicas.allData()].filter(
+      ({ machine }) => machine.journal.backlogBytes,
+    );
+    const sizes = backlogged.map(({ machine }) => machine.journal.backlogBytes);
+    const bytes = this.#backlogRoom.look(sizes, this.spareBytes, this.#announced !== 'roomy');
     this.#roomBytes = bytes;
+    const haveStreamsChanged = this.#findFullStreams();
     const isNews = Math.abs(bytes - this.#reportedRoomBytes) > ROOM_STEP * bytes;
-    if (isNews || this.#ticks % ROOM_TICKS === 0) {
+    if (isNews || haveStreamsChanged || this.#ticks % ROOM_TICKS === 0) {
       this.#reportedRoomBytes = bytes;
-      peers.sendJournalRoom(bytes);
+      peers.sendJournalRoom({ backlogBytes: bytes, fullStreams: this.#fullStreams });
     }
     const isTight = ({ replica, machine }: DataReplica) =>
-      replica.isLeader && 2 * machine.journal.bytes > this.journalBound(replica.group).bytes;
-    if (journaled.some(isTight)) this.#onTightJournal();
+      replica.isLeader && 2 * machine.journal.backlogBytes > this.backlogBound(replica.group).bytes;
+    if (backlogged.some(isTight)) this.#onTightBacklog();
+  }
+
+  /** Returns whether they are others than in the last tick. */
+  #findFullStreams(): boolean {
+    const before = this.#fullStreams;
+    this.#fullStreams = this.#streamsUsing(1).map(({ stream }) => stream);
+    const added = this.#fullStreams.filter((id) => !before.includes(id));
+    const { identity, monitor } = this.#options.node;
+    for (const id of added) {
+      const table = this.#tableOf(id);
+      if (table === undefined) continue;
+      const message = `writes to ${table} are refused, since its stream has used up its share of the disk of node ${identity.name}`;
+      monitor.events.record('stream-full', message, { subject: `stream ${id}`, fields: { table } });
+    }
+    return added.length > 0 || before.length !== this.#fullStreams.length;
+  }
+
+  #notableStreams(): StreamSpace[] {
+    return this.#streamsUsing(NOTABLE.used)
+      .flatMap(({ stream, bytes, bytesMax }) => {
+        const table = this.#tableOf(stream);
+        return table === undefined ? [] : { table, bytes, bytesMax };
+      })
+      .slice(0, NOTABLE.streams);
+  }
+
+  #streamsUsing(used: number): readonly StreamUse[] {
+    const { node, replicas, states } = this.#options;
+    const bytesMin = node.thresholds?.journalBytesMin ?? THRESHOLDS.journalBytesMin;
+    const journals = Array.from(replicas.allData(), ({ machine }) => machine.journal);
+    return streamsUsing(used, journals, states.reserve.lastingBytes, bytesMin);
+  }
+
+  /** The name of the table that writes to the stream. Undefined once the stream is disabled. */
+  #tableOf(id: number): string | undefined {
+    const { streams = [], tables } = this.#options.map();
+    const stream = recordWith(streams, id);
+    return stream && isOn(stream) ? recordWith(tables, stream.table)?.spec.name : undefined;
   }
 
   /** Deletes the states of replicas that were replaced or removed, and the records of dropped tables. If the disk is full, a later tick tries again. */

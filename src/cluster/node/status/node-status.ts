@@ -4,14 +4,17 @@ import type { FeatureLevel } from '../../../base/levels/index.ts';
 import type { Monitor, Vitals } from '../../../base/monitor/index.ts';
 import type { LookupTrouble } from '../../../base/ports/index.ts';
 import { voters } from '../../../raft/index.ts';
-import type {
-  ClusterMap,
-  GroupId,
-  NodeName,
-  ShardId,
-  ShardWeight,
-  TableId,
+import {
+  type ClusterMap,
+  type GroupId,
+  type NodeName,
+  type SegmentSize,
+  type ShardId,
+  type ShardWeight,
+  type TableId,
+  WEIGHED_SEGMENT_BYTES,
 } from '../../../state/controller/index.ts';
+import { isBacklog } from '../../../state/store/index.ts';
 import type { Replica } from '../../group/index.ts';
 import type { Peers } from '../../wire/index.ts';
 import type { CompactionProgress } from '../compaction/progress.ts';
@@ -70,8 +73,8 @@ export interface NodeStatus {
     readonly sums?: ShardWeight & { readonly items: number };
     /** Set by a leader of a group with items that has yet to measure its rates. */
     readonly isUnmeasured?: true;
-    /** The size of the records of streams. Only leaders that have any report it. */
-    readonly journalBytes?: number;
+    /** The segments of streams that count for the balance. Only leaders report them, and only with `onlyLed`. */
+    readonly segments?: readonly SegmentSize[];
     /** The shards of the requested tables. Only the report of the leader counts. */
     readonly shards: readonly {
       readonly id: ShardId;
@@ -161,6 +164,7 @@ export function nodeStatus(
         }),
       ),
       ...shardsIn(replicas.data(replica.group), data, tables),
+      ...(onlyLed && segmentsIn(replicas.data(replica.group))),
     };
   });
   if (onlyLed) return { groups, damage: [] };
@@ -224,7 +228,7 @@ function shardsIn(
   held: DataReplica | undefined,
   data: DataService,
   tables: readonly TableId[] | undefined,
-): Pick<GroupStatus, 'shards' | 'sums' | 'isUnmeasured' | 'journalBytes' | 'indexLagMs'> {
+): Pick<GroupStatus, 'shards' | 'sums' | 'isUnmeasured' | 'indexLagMs'> {
   if (!held?.replica.isLeader) return { shards: [] };
   const { machine, replica } = held;
   const loads = data.rates.of(replica.group);
@@ -240,9 +244,15 @@ function shardsIn(
     shards,
     sums: { items, bytes, perSecond: sum([...loads.values()]) },
     ...(items > 0 && !data.rates.isMeasured(replica.group) && { isUnmeasured: true }),
-    ...(machine.journal.bytes > 0 && { journalBytes: machine.journal.bytes }),
     indexLagMs: replica.isCurrent ? data.indexLagMs(held) : undefined,
   };
+}
+
+function segmentsIn(held: DataReplica | undefined): Pick<GroupStatus, 'segments'> {
+  const segments = [...(held?.machine.journal.segments() ?? [])]
+    .filter((one) => one.bytes >= WEIGHED_SEGMENT_BYTES && !isBacklog(one))
+    .map(({ stream, shard, epoch, bytes }) => ({ stream, shard, epoch, bytes }));
+  return segments.length > 0 ? { segments } : {};
 }
 
 function reasonOf(replicas: Replicas, replica: Replica): string {

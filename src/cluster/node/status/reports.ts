@@ -7,6 +7,7 @@ import {
   type GroupId,
   lookupOf,
   type NodeName,
+  RecordWeights,
   type ShardId,
   type ShardThresholds,
   type ShardWeight,
@@ -166,6 +167,15 @@ export async function collectWeights(
     const own = first.leaderOf(id)?.report.sums;
     if (own) sums.set(id, own);
   }
+  const segments = map.groups.flatMap(({ id }) => first.leaderOf(id)?.report.segments ?? []);
+  const records = new Map<ShardId, number>();
+  const weighed = new RecordWeights(map, segments);
+  await pacer.map(weighed.writers(map), ({ stream, shard: { id, epoch, group } }) => {
+    const bytes = weighed.of(stream, { shard: id, epoch });
+    records.set(id, bytes);
+    const sum = sums.get(group);
+    if (sum) sums.set(group, { ...sum, bytes: sum.bytes + bytes });
+  });
   const excess = new Map<GroupId, number>();
   const groupBytes = () => Array.from(sums, ([id, { bytes }]) => bytes - (excess.get(id) ?? 0));
   const tables = tablesToWeigh(map, sums, thresholds);
@@ -174,8 +184,9 @@ export async function collectWeights(
   const said = await ask(tables);
   for (const table of tables ?? map.tables) {
     await pacer.map(table.shards, ({ id, group }) => {
-      const shard = said.shard(id, group);
-      if (!shard) return;
+      const reported = said.shard(id, group);
+      if (!reported) return;
+      const shard = { ...reported, bytes: reported.bytes + (records.get(id) ?? 0) };
       shards.set(id, shard);
       const beyond = shard.bytes - spreadBytes(shard.bytes, thresholds);
       if (beyond > 0) excess.set(group, (excess.get(group) ?? 0) + beyond);

@@ -17,11 +17,18 @@ export function streamMetrics(node: Node): readonly Metric[] {
     ),
     gauge(
       'flotilla_stream_retention_seconds',
-      'For how long back each `group` with a replica here has all its stream records: 86400, unless it has deleted younger ones for lack of space.',
+      'For how long back each `group` with a replica here has all its stream records: 86400, unless `--stream-size` has made it delete younger ones.',
       journals.map(({ labels, journal }) => ({
         labels,
         value: Math.max(0, Math.min(THRESHOLDS.journalMs, now - journal.trimmedTime)) / 1000,
       })),
+    ),
+    gauge(
+      'flotilla_stream_space_used_ratio',
+      'How much of its share of this disk the stream of a `table` has used; only from 0.25 on. At 1, the table is refused writes.',
+      node.monitor
+        .streamSpace()
+        .map(({ table, bytes, bytesMax }) => ({ labels: { table }, value: bytes / bytesMax })),
     ),
   ];
 }

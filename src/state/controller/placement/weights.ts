@@ -12,7 +12,7 @@ import { isShardAtRest } from './rest.ts';
 
 /** The load that a shard puts on its group. */
 export interface ShardWeight {
-  /** The sum of the item sizes according to DynamoDB's rules. */
+  /** The sum of the item sizes according to DynamoDB's rules, and of the stream records that are due to the shard (`RecordWeights`). */
   readonly bytes: number;
   /** The number of reads and writes per second at the group's leader. */
   readonly perSecond: number;
@@ -22,7 +22,7 @@ export type Weights = ReadonlyMap<ShardId, ShardWeight>;
 
 /** The reports of the groups' leaders, for the balance. */
 export interface Weighing {
-  /** The size of the items in each group whose leader answered. The journal does not count, since no new group could take any of it, and a shard counts only with its {@link spreadBytes}. */
+  /** The size of the shards in each group whose leader answered. A shard counts only with its {@link spreadBytes}. */
   readonly groupBytes: readonly number[];
   /** Only the weights that may lead to a move or a merge. */
   readonly shards: Weights;

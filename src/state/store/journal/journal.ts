@@ -11,6 +11,7 @@ import {
   consumerOf,
   decodeSegment,
   encodeSegment,
+  isBacklog,
   newSegment,
   newTail,
   type Segment,
@@ -39,7 +40,15 @@ export interface Trim {
 
 export type JournalView = Pick<
   Journal,
-  'isEmpty' | 'bytes' | 'time' | 'stamp' | 'passed' | 'trimmedTime' | 'segments' | 'get'
+  | 'isEmpty'
+  | 'bytes'
+  | 'backlogBytes'
+  | 'time'
+  | 'stamp'
+  | 'passed'
+  | 'trimmedTime'
+  | 'segments'
+  | 'get'
 >;
 
 /**
@@ -59,6 +68,7 @@ export class Journal {
   /** The layouts in each tail. After a restart, they are read from it again. */
   readonly #layouts = new WeakMap<ByteWriter, EarlierLayouts>();
   #bytes = 0;
+  #backlogBytes = 0;
   #tailBytes = 0;
   #positions = 0;
   #trimmedTime = 0;
@@ -78,6 +88,11 @@ export class Journal {
   /** The size of all records. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** The size of the records that only archives and regions need. */
+  get backlogBytes(): number {
+    return this.#backlogBytes;
   }
 
   get time(): number {
@@ -142,7 +157,7 @@ export class Journal {
     writeRecord(tail, segment.last, time, change, isCompact ? this.#layoutsOf(tail) : undefined);
     const bytes = tail.length - before;
     segment.bytes += bytes;
-    this.#bytes += bytes;
+    this.#count(segment, bytes);
     this.#tailBytes += bytes;
     this.#positions += 1;
     this.#changed.add(segment);
@@ -167,7 +182,7 @@ export class Journal {
     segment.trimmed = through;
     segment.oldestTime = trim.nextTime;
     segment.bytes = bytes;
-    this.#bytes -= trim.bytes;
+    this.#count(segment, -trim.bytes);
     if (consumerOf(segment).kind === 'stream')
       this.#trimmedTime = Math.max(
         0,
@@ -207,7 +222,7 @@ export class Journal {
     this.#segments.clear();
     this.#changed.clear();
     this.#withTail.clear();
-    [this.#bytes, this.#tailBytes, this.#positions] = [0, 0, 0];
+    [this.#bytes, this.#backlogBytes, this.#tailBytes, this.#positions] = [0, 0, 0, 0];
     const value = state.get(JOURNAL_KEY);
     const times = value && new ByteReader(value);
     const time = times?.u64() ?? 0;
@@ -238,6 +253,11 @@ export class Journal {
     return this.#segments.get(shard)?.find((one) => one.stream === stream && one.epoch === epoch);
   }
 
+  #count(segment: SegmentId, bytes: number): void {
+    this.#bytes += bytes;
+    if (isBacklog(segment)) this.#backlogBytes += bytes;
+  }
+
   #layoutsOf(tail: ByteWriter): EarlierLayouts {
     let earlier = this.#layouts.get(tail);
     if (!earlier) {
@@ -258,7 +278,7 @@ export class Journal {
       'the positions of a segment contradict its size',
     );
     this.#segments.set(segment.shard, [segment, ...(this.#segments.get(segment.shard) ?? [])]);
-    this.#bytes += segment.bytes;
+    this.#count(segment, segment.bytes);
     this.#positions += segment.last;
     this.#tailBytes += segment.tail?.length ?? 0;
     if (segment.tail) this.#withTail.add(segment);

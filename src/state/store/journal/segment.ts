@@ -33,6 +33,11 @@ export function consumerOf({ stream }: Pick<SegmentId, 'stream'>): Consumer {
   return { kind: 'stream', id: stream };
 }
 
+/** Whether the records wait for an archive or a region. A new copy of the table can replace such records, but not those of a stream. */
+export function isBacklog({ stream }: Pick<SegmentId, 'stream'>): boolean {
+  return stream >= FIRST_ARCHIVE;
+}
+
 /** The id of the segment's feed. Undefined: its consumer is not a region. */
 export function feedOf(segment: Pick<SegmentId, 'stream'>): number | undefined {
   const { kind, id } = consumerOf(segment);
