@@ -8,15 +8,16 @@
  */
 
 import type { Cluster, ClusterOptions, Trigger, TriggerOptions } from './public-types.ts';
-import { startLocalCluster } from './server/library/index.ts';
+import { checkClusterOptions, startLocalCluster } from './server/library/index.ts';
 
 export type * from './public-types.ts';
 
 /**
  * Resolves when every node answers, and the tables and their items are there. Rejects with the
- * reason if a node could not start or a table or item was refused. Nothing is left running then.
+ * reason if an option is wrong, a node could not start, or a table or item was refused. Nothing is left running then.
  */
-export function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+  checkClusterOptions(options);
   return startLocalCluster(options);
 }
 

@@ -11,7 +11,7 @@ declare global {
 export interface ClusterOptions {
   /** The number of nodes, 1 to 9. The default is 3. */
   readonly nodes?: number;
-  /** The number of replicas of each group in a new cluster. With five, any two nodes may be down. The default is 3. */
+  /** The number of replicas of each group in a new cluster. Five need as many nodes, of which any two may then be down. The default is 3. */
   readonly replicas?: 3 | 5;
   /**
    * The port of the first node's API. The other nodes take the next ones. The default is any free
@@ -73,7 +73,7 @@ export interface ClusterOptions {
    * `FLOTILLA_SEED` or a new one, and is printed.
    */
   readonly strict?: boolean | number | undefined;
-  /** Called with each message for the operator, which has one line. */
+  /** Called with each message for the operator, which has one line. Without it, only what `tables` declares in vain goes to `console.warn`. */
   readonly notice?: (message: string) => void;
 }
 
@@ -92,6 +92,8 @@ export interface TableDefinition {
   readonly StreamSpecification?: object | undefined;
   /** As in CloudFormation: `{ AttributeName, Enabled }`. */
   readonly TimeToLiveSpecification?: object | undefined;
+  /** As in CloudFormation: `{ PointInTimeRecoveryEnabled, RecoveryPeriodInDays }`. */
+  readonly PointInTimeRecoverySpecification?: object | undefined;
   readonly SSESpecification?: object | undefined;
   readonly TableClass?: string | undefined;
   readonly DeletionProtectionEnabled?: boolean | undefined;
@@ -268,7 +270,7 @@ export interface TriggerOptions {
    * name and table, one delivers and the others stand by. Without a name, the checkpoints are in memory.
    */
   readonly name?: string | undefined;
-  /** The table for the checkpoints, which is created if it is missing. The default is `flotilla-triggers`. */
+  /** The table for the checkpoints, which is created if it is missing. The default is `flotilla-triggers`. It needs `name`. */
   readonly checkpointTable?: string | undefined;
   /** Where a trigger without checkpoints begins. The default is `oldest`. */
   readonly from?: 'oldest' | 'latest' | Date | undefined;
@@ -288,7 +290,7 @@ export interface TriggerOptions {
   readonly maxRecordAgeMs?: number | undefined;
   /** Whether a failing batch is halved until the records that fail are alone. */
   readonly bisect?: boolean | undefined;
-  /** Gets the records that are discarded. If it throws, it is called again. */
+  /** Gets the records that are discarded. If it throws, it is called again. It needs `maxRetries` or `maxRecordAgeMs`. */
   readonly onFailure?: ((failure: TriggerFailure) => unknown) | undefined;
   /** Gets one line for each failure and each loss of records. By default it goes to `console.warn`. */
   readonly notice?: ((message: string) => void) | undefined;

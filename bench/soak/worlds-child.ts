@@ -99,11 +99,13 @@ for await (const line of createInterface({ input: process.stdin })) {
     console.log(JSON.stringify(await regionWorld(seed, nodes)));
     continue;
   }
-  const options = { seed, nodes, minutes, host: nodeHost(), ...builds };
+  const { released: _, ...present } = builds;
+  const options = { seed, nodes, minutes, host: nodeHost(), ...present };
   const report = await (line.endsWith('outside')
     ? runOutsideWorld({ ...options, sites })
     : runWorld({
         ...options,
+        ...builds,
         drawn: sites.length > 0 ? { ...drawn, ...archivesOf(seed), buggify: sitesOf(seed) } : drawn,
       }));
   const { outcome, wrong, simulatedMs, trace, occurred } = report;

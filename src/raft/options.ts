@@ -1,3 +1,4 @@
+import { checkOptionNames } from '../base/options/index.ts';
 import { broken } from './invariant.ts';
 import type { StoredLog } from './raft-log.ts';
 import type {
@@ -142,8 +143,16 @@ export const OPTION_RULES: {
   quarantine: { ...COUNT, suggested: '0' },
 };
 
-/** Throws if options are missing, and names all of them. Throws for a value that would cause a broken invariant later. */
+const KNOWN: Readonly<Record<keyof RaftOptions, unknown>> = {
+  ...OPTION_RULES,
+  stored: true,
+  contacts: true,
+  isBusy: true,
+};
+
+/** Throws for an unknown option. Throws if options are missing, and names all of them. Throws for a value that would cause a broken invariant later. */
 export function checkOptions(options: RaftOptions): void {
+  checkOptionNames('Raft', options, KNOWN);
   const given = options as unknown as Readonly<Record<string, unknown>>;
   const rules = Object.entries(OPTION_RULES);
   const missing = rules.filter(([name]) => given[name] === undefined);

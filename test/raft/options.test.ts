@@ -98,3 +98,7 @@ test('what the parts of the interface are made of is exported with it', () => {
   expect(needed).toContain('CommitNotice');
   expect(needed.filter((name) => !exported.has(name as string))).toEqual([]);
 });
+
+test('an unknown option is refused', () => {
+  expect(messageOf({ ...SUGGESTED, contact: [2] })).toContain('did you mean contacts?');
+});

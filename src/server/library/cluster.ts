@@ -12,7 +12,8 @@ const STARTS_MAX = 5;
 
 /** See `startCluster`. The API listens on `host`, which is the loopback address by default. */
 export async function startLocalCluster(options: LocalOptions, host?: string): Promise<Cluster> {
-  const { nodes: count = 3, port, notice = () => {} } = options;
+  const { nodes: count = 3, port } = options;
+  const { notice = (message: string) => console.warn(`flotilla: ${message}`) } = options;
   if (!Number.isInteger(count) || count < 1 || count > 9) {
     throw new RangeError(`nodes must be 1 to 9, not ${count}`);
   }

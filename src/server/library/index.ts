@@ -13,4 +13,5 @@ export {
   layOut,
   localStoreIn,
 } from './local-layout.ts';
+export { checkClusterOptions } from './public-options.ts';
 export { SeparateKeys } from './separate-keys.ts';

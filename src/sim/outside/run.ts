@@ -1,3 +1,4 @@
+import { checkOptionNames, type OptionNames } from '../../base/options/index.ts';
 import type { BuggifySite } from '../../base/ports/index.ts';
 import { definitionFor } from '../backups/ledger.ts';
 import { SimStore } from '../backups/sim-store.ts';
@@ -6,7 +7,7 @@ import { countIn } from '../counts.ts';
 import { SimRandom } from '../random.ts';
 import { SimBuggify } from '../run/buggify.ts';
 import { isDone, Requests } from '../run/requests.ts';
-import type { Outcome, Report, RunOptions } from '../run/run.ts';
+import { type Outcome, type Report, type RunOptions, SHARED_OPTIONS } from '../run/run.ts';
 import { World } from '../world.ts';
 import { type Day, MISHAPS, type MishapKind } from './mishaps.ts';
 import { Offers, SCHEDULE } from './offers.ts';
@@ -21,6 +22,8 @@ export interface OutsideOptions extends Omit<RunOptions, 'faults' | 'drawn' | 'r
   /** The rare events that happen inside the cluster. By default, none does. */
   readonly sites?: readonly BuggifySite[] | undefined;
 }
+
+const OPTIONS: OptionNames<OutsideOptions> = { ...SHARED_OPTIONS, mishaps: true, sites: true };
 
 export interface OutsideReport extends Omit<Report, 'drawn'> {
   readonly drawn: { readonly nodes: number; readonly mishaps: readonly MishapKind[] };
@@ -43,6 +46,7 @@ const THRESHOLDS = {
  * three has a single host, which cannot outvote its clock.
  */
 export async function runOutsideWorld(options: OutsideOptions): Promise<OutsideReport> {
+  checkOptionNames('runOutsideWorld', options, OPTIONS);
   const { seed, host, software, minutes, mishaps: kinds = MISHAP_KINDS } = options;
   const random = new SimRandom(seed, 'mishaps');
   const nodes = random.once(3) ? 1 : options.nodes;

@@ -1,4 +1,5 @@
 import { FIRST_LEVEL, NEWEST_LEVEL, supports } from '../../base/levels/index.ts';
+import { checkOptionNames, type OptionNames } from '../../base/options/index.ts';
 import { THRESHOLDS } from '../../state/controller/index.ts';
 import { SimStore } from '../backups/sim-store.ts';
 import { BUCKET } from '../backups/transfer-client.ts';
@@ -64,6 +65,25 @@ export interface RunOptions {
   readonly onHappening?: (happening: Happening) => void;
 }
 
+/** The options of every kind of world. */
+export const SHARED_OPTIONS = {
+  seed: true,
+  host: true,
+  nodes: true,
+  minutes: true,
+  awaitsEachFault: true,
+  software: true,
+  onProgress: true,
+  onEvent: true,
+  onHappening: true,
+} as const;
+const OPTIONS: OptionNames<RunOptions> = {
+  ...SHARED_OPTIONS,
+  faults: true,
+  released: true,
+  drawn: true,
+};
+
 export interface SimulatedEvent {
   readonly event: number;
   readonly at: number;
@@ -115,6 +135,7 @@ const QUICK_BACKUPS = {
  * running, and the world must converge when they stop. Then the histories of the clients are checked.
  */
 export async function runWorld(options: RunOptions): Promise<Report> {
+  checkOptionNames('runWorld', options, OPTIONS);
   const { seed, minutes, onProgress } = options;
   const random = new SimRandom(seed, 'options');
   const buggify = new SimBuggify(new SimRandom(seed, 'buggify'), options.drawn?.buggify);

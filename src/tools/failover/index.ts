@@ -5,6 +5,7 @@
  * from one counter, so that a write takes effect once (S1, S8). A write whose response the cluster may have forgotten is not sent again (FO1).
  * Requests for DynamoDB itself pass unchanged (FO4).
  */
+import { checkOptionNames, type OptionNames } from '../../base/options/index.ts';
 import { BACKGROUND_TIMERS } from '../client/index.ts';
 import { addFailover } from './middleware.ts';
 import type { SdkClient } from './sdk.ts';
@@ -19,9 +20,11 @@ export interface FailoverOptions {
   readonly routeByKey?: boolean | undefined;
 }
 
+const OPTIONS: OptionNames<FailoverOptions> = { endpoints: true, zone: true, routeByKey: true };
+
 /**
  * Makes a `DynamoDBClient` send each request to a node that has its key, and avoid nodes that are down or slow. Returns the same client.
- * Throws a `TypeError` if the client is not of the SDK v3, or an option is invalid.
+ * Throws a `TypeError` if the client is not of the SDK v3, or an option is unknown or invalid.
  */
 export function withFailover<
   Client extends { readonly config: object; readonly middlewareStack: object },
@@ -29,6 +32,7 @@ export function withFailover<
   const { config, middlewareStack }: Partial<SdkClient> = Object(client);
   if (!config?.requestHandler || !middlewareStack)
     throw new TypeError('withFailover needs a client of the AWS SDK for JavaScript v3');
+  checkOptionNames('withFailover', options, OPTIONS);
   const { zone, routeByKey } = options;
   if (typeof (zone ?? '') !== 'string') throw new TypeError('zone must be a string');
   if (typeof (routeByKey ?? true) !== 'boolean')

@@ -13,6 +13,7 @@ import {
 import { CheckpointTable } from './checkpoint-table.ts';
 import { type Checkpoints, checkpointsInMemory } from './checkpoints.ts';
 import { firstStart, newestStream } from './first-start.ts';
+import { checkTriggerOptions } from './public-options.ts';
 import { type Settings, settingsOf } from './settings.ts';
 import { StreamFollower } from './stream-follower.ts';
 
@@ -29,10 +30,9 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose =
 
 /** See `startTrigger` in src/index.ts. `onLoss` is called when records may be lost. */
 export async function startTrigger(options: TriggerOptions, onLoss?: () => void): Promise<Trigger> {
+  checkTriggerOptions(options);
   const settings = settingsOf(options);
   const { endpoint, credentials, ca, region } = options;
-  if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint))
-    throw new TypeError(`endpoint must be http://HOST:PORT, not ${endpoint}`);
   const { table, name, checkpointTable } = settings;
   return started(
     new RunningTrigger(settings, (stopping) => {
