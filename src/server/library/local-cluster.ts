@@ -148,7 +148,7 @@ export class LocalCluster {
 
   async start(): Promise<void> {
     await this.#startAll();
-    await createTables(this.#apis(), this.#tables, this.#notice);
+    await this.#createTables();
     await this.#controls.begin(this.#strict, this.#logRequest, this.#owner);
     this.#hasTables = true;
   }
@@ -247,9 +247,15 @@ export class LocalCluster {
     const hasManyRecords = this.#members.some((member) => member.hasManyRecords);
     await this.#members[0]?.forgetPast(() => deleteAllTables(apis));
     if (hasManyRecords) await all(this.#members.map((member) => member.releaseRecords()));
-    const [made] = await createTables(apis, this.#tables, this.#notice);
+    const [made] = await this.#createTables();
     if (made) throw new Error(`a client has created the table ${made} during the reset`);
     await this.#controls.clear();
+  }
+
+  #createTables(): Promise<string[]> {
+    return createTables(this.#apis(), this.#tables, this.#notice, (table) =>
+      this.#members[0]?.recoveryDaysIn(table),
+    );
   }
 
   async #startAll(): Promise<void> {

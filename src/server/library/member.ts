@@ -143,6 +143,12 @@ export class Member {
     return tables.length === 0 && !streams && !backups;
   }
 
+  /** The period of a table's point-in-time recovery, if that is on. */
+  recoveryDaysIn(table: string): number | undefined {
+    return this.#running().server.node.map.tables.find(({ spec }) => spec.name === table)?.archive
+      ?.days;
+  }
+
   /** The number of replicas of the smallest group that the node knows. Undefined unless it runs and knows one. */
   get fewestReplicas(): number | undefined {
     const { groups = [] } = this.#run?.server.node.replicas.roster ?? {};

@@ -17,6 +17,8 @@ export interface DeclaredTable {
   readonly input: Members;
   /** The attribute that has the time at which an item expires. */
   readonly timeToLive: string | undefined;
+  /** The period of point-in-time recovery, if that is on. */
+  readonly recoveryDays?: number;
   /** Set if it is a global table. */
   readonly replicas?: readonly DeclaredReplica[];
   /** Typed items, in the JSON of the API. */
@@ -59,14 +61,14 @@ export function parametersOf({ parameters, region = 'local', account }: Declarat
   };
 }
 
-/** Reads what the user has declared. `notice` gets one line if there are settings that have no effect. */
+/** Reads what the user has declared. `notice` gets one line if there are settings that have no effect, and `ignored` collects them. */
 export async function declareTables(
   declaration: Declaration,
   notice: (message: string) => void,
+  ignored = new Ignored(),
 ): Promise<DeclaredTable[]> {
   const { tables = [], template, items = {}, regions } = declaration;
   const parameters = parametersOf(declaration);
-  const ignored = new Ignored();
   const inputs = new Map<string, Found>();
   for (const source of new Set([template ?? tables, tables])) {
     const isFile = typeof source === 'string';
@@ -171,7 +173,7 @@ function withItems(
       `${placeOfItems(unknown, fileOfItems)} is for a table that is not in tables, which has ${known}`,
     );
   }
-  return [...inputs].map(([name, { input, timeToLive, replicas, samples, file }]) => {
+  return [...inputs].map(([name, { input, timeToLive, recoveryDays, replicas, samples, file }]) => {
     const keyNames = objectsOf(input['KeySchema']).map((key) => String(key['AttributeName']));
     // Without a key, CreateTable will say what is wrong.
     const list = keyNames.length > 0 ? (lists.get(name) ?? samples ?? []) : [];
@@ -180,6 +182,7 @@ function withItems(
       name,
       input,
       timeToLive,
+      ...(recoveryDays !== undefined && { recoveryDays }),
       ...(replicas.length > 0 && { replicas }),
       items: typedItems(list, keyNames, name, itemsFile),
       ...(itemsFile !== undefined && { itemsFile }),

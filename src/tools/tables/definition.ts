@@ -1,4 +1,5 @@
 import { isMembers, type Members, mapMembers, membersOf, objectsOf } from '../formats/index.ts';
+import { RECOVERY, recoveryDaysOf } from './recovery.ts';
 import { type DeclaredReplica, hasMembers, replicaOf } from './replica-definitions.ts';
 
 /** The members of the input of CreateTable that are passed on. */
@@ -42,7 +43,7 @@ const REPORTED = [
 ];
 
 /** YAML and CloudFormation give numbers and Booleans as text. */
-const NUMBER_NAME = /Units(PerSecond)?$|^Dimensions$/;
+const NUMBER_NAME = /Units(PerSecond)?$|^Dimensions$|InDays$/;
 const BOOLEAN_NAME = /Enabled$/;
 const BOOLEANS = new Map([
   ['true', true],
@@ -56,6 +57,8 @@ export interface Definition {
   readonly input: Members;
   /** The attribute that has the time at which an item expires. */
   readonly timeToLive: string | undefined;
+  /** The period of point-in-time recovery, if that is on. */
+  readonly recoveryDays: number | undefined;
   /** The replicas in the regions of the cluster, in their order. None unless one of them is in another region than the first. */
   readonly replicas: readonly DeclaredReplica[];
   /** The names of the settings that have no effect. */
@@ -70,7 +73,7 @@ export function definitionOf(given: Members, regions: readonly string[] = []): D
   const replicas = regions.flatMap((name) => named.find(({ region }) => region === name) ?? []);
   const own = replicas.find(({ region }) => region === regions[0]);
   const isAlone = replicas.every((replica) => replica === own);
-  const used = [TIME_TO_LIVE, ...(regions.length > 0 ? [REPLICAS] : [])];
+  const used = [TIME_TO_LIVE, RECOVERY, ...(regions.length > 0 ? [REPLICAS] : [])];
   const ignored = Object.keys(table).filter(
     (name) =>
       !CREATE_TABLE_MEMBERS.includes(name) && !REPORTED.includes(name) && !used.includes(name),
@@ -81,6 +84,15 @@ export function definitionOf(given: Members, regions: readonly string[] = []): D
   return {
     input: { ...input, ...summarized(table), ...billingOf(table), ...own?.regional },
     timeToLive: timeToLiveOf(table[TIME_TO_LIVE]),
+    // If the first region has no replica, its table stands for those that are declared.
+    recoveryDays:
+      recoveryDaysOf(table[RECOVERY]) ??
+      (
+        own ??
+        objectsOf(table[REPLICAS])
+          .map(replicaOf)
+          .find((one) => one.recoveryDays)
+      )?.recoveryDays,
     replicas: isAlone ? [] : replicas,
     ignored: [
       ...ignored,

@@ -6,6 +6,10 @@ export class Ignored {
     this.#owners.set(what, (this.#owners.get(what) ?? new Set<string>()).add(owner));
   }
 
+  has(what: string, owner: string): boolean {
+    return this.#owners.get(what)?.has(owner) ?? false;
+  }
+
   /** One text for each kind of setting. */
   list(): string[] {
     return [...this.#owners].map(([what, owners]) => `${what} (${[...owners].join(', ')})`);

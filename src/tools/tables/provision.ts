@@ -1,4 +1,4 @@
-import { type ApiClient, type ApiRefusal, forEach, isRefusal } from '../client/index.ts';
+import { type ApiClient, type ApiRefusal, forEach, isRefusal, pause } from '../client/index.ts';
 import {
   type Members,
   membersOf,
@@ -9,6 +9,7 @@ import {
 import type { DeclaredTable } from './declare.ts';
 import { errorAt } from './error-at.ts';
 import { faultyPathIn, placeOfItems } from './items.ts';
+import { enableRecovery } from './recovery.ts';
 
 /** Why a node reports that it is not ready until {@link createTables} is done. */
 export const TABLES_PENDING = 'the tables are being created';
@@ -16,15 +17,18 @@ export const TABLES_PENDING = 'the tables are being created';
 const TABLES_IN_FLIGHT = 16;
 /** The maximum number of items in flight for each table. */
 const ITEMS_IN_FLIGHT = 64;
+const RECOVERY_POLL_MS = 2;
 
 /**
  * Creates the tables that are missing, with their items, through the first of the nodes. Resolves when all nodes serve them. `notice` is
  * called for each table that exists with other keys or indexes. Resolves with the names of the tables that existed.
+ * `recoveryDaysIn` tells the period of a table's recovery as the first node knows it, if the caller can see that.
  */
 export async function createTables(
   nodes: readonly ApiClient[],
   tables: readonly DeclaredTable[],
   notice: (message: string) => void,
+  recoveryDaysIn: (table: string) => number | undefined = () => undefined,
 ): Promise<string[]> {
   const [api, ...others] = nodes;
   const existing: string[] = [];
@@ -52,6 +56,8 @@ export async function createTables(
       throw error;
     });
   });
+  // This comes after the items, so that the earliest time that can be restored has them.
+  await forEach(tables, TABLES_IN_FLIGHT, (table) => startRecovery(api, table, recoveryDaysIn));
   await learnMap(others);
   return existing;
 }
@@ -106,6 +112,25 @@ async function enableTimeToLive(
     if ((await timeToLiveOf(api, name)) === timeToLive) return;
     throw errorAt(`the table ${name} cannot get its time to live`, error);
   }
+}
+
+/** The response waits about a second for the first time that can be restored. Each reset need only wait until recovery is on. */
+async function startRecovery(
+  api: ApiClient,
+  { name, recoveryDays }: DeclaredTable,
+  recoveryDaysIn: (table: string) => number | undefined,
+): Promise<void> {
+  if (recoveryDays === undefined) return;
+  let hasEnded = false;
+  const call = enableRecovery(api, name, recoveryDays).finally(() => {
+    hasEnded = true;
+  });
+  call.catch(() => {});
+  for (; !hasEnded; await pause(RECOVERY_POLL_MS))
+    if (recoveryDaysIn(name) === recoveryDays) return;
+  await call.catch((error: unknown) => {
+    throw errorAt(`the table ${name} cannot get point-in-time recovery`, error);
+  });
 }
 
 async function remove(api: ApiClient, TableName: string): Promise<void> {

@@ -1,4 +1,5 @@
 import { type Members, membersOf, objectsOf } from '../formats/index.ts';
+import { RECOVERY, recoveryDaysOf } from './recovery.ts';
 
 /** One replica of a global table. */
 export interface DeclaredReplica {
@@ -7,6 +8,8 @@ export interface DeclaredReplica {
   readonly overrides: Members;
   /** The members of CreateTable that hold in one region: `Tags` and `DeletionProtectionEnabled`. */
   readonly regional: Members;
+  /** The period of point-in-time recovery in this region, if that is on. */
+  readonly recoveryDays?: number | undefined;
 }
 
 /** The members of a replica that have an effect, by their names in CloudFormation and in descriptions. */
@@ -15,6 +18,7 @@ export const REPLICA_MEMBERS: readonly string[] = [
   'RegionName',
   'Tags',
   'DeletionProtectionEnabled',
+  RECOVERY,
   'TableClass',
   'ReplicaTableClassSummary',
   'ReadOnDemandThroughputSettings',
@@ -39,6 +43,7 @@ export function replicaOf(replica: Members): DeclaredReplica {
       GlobalSecondaryIndexes: indexes.length > 0 ? indexes : undefined,
     }),
     regional: defined({ Tags, DeletionProtectionEnabled }),
+    recoveryDays: recoveryDaysOf(replica[RECOVERY]),
   };
 }
 

@@ -2,6 +2,7 @@ import { type ApiClient, type ApiRefusal, forEach, isRefusal } from '../client/i
 import { membersOf, objectsOf } from '../formats/index.ts';
 import type { DeclaredTable } from './declare.ts';
 import { errorAt } from './error-at.ts';
+import { enableRecovery } from './recovery.ts';
 import { type DeclaredReplica, hasMembers } from './replica-definitions.ts';
 
 const TABLES_IN_FLIGHT = 8;
@@ -9,7 +10,7 @@ const BUSY = 'ResourceInUse';
 
 /**
  * Gives the tables of the first region the replicas that they lack, one after the other, and resolves when all are active. Existing replicas
- * keep their settings. `apis` has a client for each region.
+ * keep their settings, but get the recovery that is declared. `apis` has a client for each region.
  */
 export async function createReplicas(
   apis: ReadonlyMap<string, ApiClient>,
@@ -26,7 +27,10 @@ export async function createReplicas(
     let created = 0;
     for (const replica of others) {
       const there = apis.get(replica.region) as ApiClient;
-      if (!(await createReplica(api, name, replica).catch(failed(replica.region)))) continue;
+      const isNew = await createReplica(api, name, replica).catch(failed(replica.region));
+      if (replica.recoveryDays !== undefined)
+        await enableRecovery(there, name, replica.recoveryDays).catch(failed(replica.region));
+      if (!isNew) continue;
       await setRegional(there, name, replica).catch(failed(replica.region));
       created += 1;
     }

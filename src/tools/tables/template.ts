@@ -3,6 +3,7 @@ import { CREATE_TABLE_MEMBERS, REPLICAS, TIME_TO_LIVE } from './definition.ts';
 import { errorAt } from './error-at.ts';
 import type { Ignored } from './ignored.ts';
 import { Intrinsics, nameFor, UNRESOLVED } from './intrinsics.ts';
+import { RECOVERY } from './recovery.ts';
 import { REPLICA_MEMBERS } from './replica-definitions.ts';
 
 export interface Template {
@@ -80,7 +81,8 @@ export function tablesOfTemplate(
         ...(hasRegions ? replicasOf(replicas, intrinsics, id, ignored) : []),
         ...custom.filter((one) => one['TableName'] === TableName),
       ];
-      return [{ ...table, [REPLICAS]: named, TableName }];
+      const recovery = hasRegions ? {} : recoveryOfReplicas(replicas, intrinsics);
+      return [{ ...recovery, ...table, [REPLICAS]: named, TableName }];
     } catch (error) {
       if (!origins?.has(id)) throw errorAt(`the resource ${id}`, error);
       ignored.add('unreadable resource', errorAt(id, error).message);
@@ -108,7 +110,7 @@ function customReplicas(body: Members, intrinsics: Intrinsics, ignored: Ignored)
 function evaluated(properties: Members, intrinsics: Intrinsics, id: string, ignored: Ignored) {
   const unused: string[] = [];
   const result = mapMembers(properties, (value, name) => {
-    const isUsed = [...CREATE_TABLE_MEMBERS, TIME_TO_LIVE, 'PrimaryKey'].includes(name);
+    const isUsed = [...CREATE_TABLE_MEMBERS, TIME_TO_LIVE, RECOVERY, 'PrimaryKey'].includes(name);
     try {
       if (name === 'StreamSpecification') {
         const { StreamViewType, ResourcePolicy } = intrinsics.members(value);
@@ -133,14 +135,10 @@ function replicasOf(
   id: string,
   ignored: Ignored,
 ): Members[] {
-  const listed = (list: unknown) =>
-    objectsOf(Array.isArray(list) ? list : intrinsics.evaluate(list)).map((one) =>
-      intrinsics.members(one),
-    );
   const used = (settings: Members): Members =>
     mapMembers(settings, (value, name) => {
       try {
-        if (name === 'GlobalSecondaryIndexes') return listed(value).map(used);
+        if (name === 'GlobalSecondaryIndexes') return listed(value, intrinsics).map(used);
         if (name === 'IndexName' || REPLICA_MEMBERS.includes(name))
           return intrinsics.evaluate(value) ?? undefined;
       } catch (error) {
@@ -149,9 +147,25 @@ function replicasOf(
       ignored.add(`${name} of a replica`, id);
       return undefined;
     });
-  return listed(replicas)
+  return listed(replicas, intrinsics)
     .map(used)
     .filter(({ Region }) => Region !== undefined);
+}
+
+/** A global table has its recovery only in its replicas. Without regions, the one table stands for all of them. */
+function recoveryOfReplicas(replicas: unknown, intrinsics: Intrinsics): Members {
+  // Replicas that say nothing of recovery need not be readable.
+  if (!JSON.stringify(replicas)?.includes(RECOVERY)) return {};
+  const specification = listed(replicas, intrinsics)
+    .map((replica) => membersOf(intrinsics.evaluate(replica[RECOVERY])))
+    .find((one) => /^(true|yes)$/i.test(String(one['PointInTimeRecoveryEnabled'])));
+  return specification ? { [RECOVERY]: specification } : {};
+}
+
+function listed(list: unknown, intrinsics: Intrinsics): Members[] {
+  return objectsOf(Array.isArray(list) ? list : intrinsics.evaluate(list)).map((one) =>
+    intrinsics.members(one),
+  );
 }
 
 function ofTable(table: Members): Members {

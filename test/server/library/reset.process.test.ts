@@ -85,3 +85,24 @@ test('reset frees the memory of large stream records', async () => {
   // The records of one round have 30 MB, and their memtables as much. The code and the log take 45 to 75.
   expect(Math.max(...mebibytes), stdout).toBeLessThan(80);
 });
+
+test('a declared table has its point-in-time recovery after the start and after a reset', async () => {
+  const PointInTimeRecoverySpecification = {
+    PointInTimeRecoveryEnabled: true,
+    RecoveryPeriodInDays: 7,
+  };
+  const tables = [{ ...definitionOf(TableName), PointInTimeRecoverySpecification }];
+  const cluster = await startCluster({ nodes: 1, tables });
+  onTestFinished(cluster.stop);
+  const client = new DynamoDB(cluster.clientConfig);
+  onTestFinished(() => client.destroy());
+  const recovery = async () =>
+    (await client.describeContinuousBackups({ TableName })).ContinuousBackupsDescription
+      ?.PointInTimeRecoveryDescription;
+  const enabled = { PointInTimeRecoveryStatus: 'ENABLED', RecoveryPeriodInDays: 7 };
+  expect(await recovery()).toMatchObject(enabled);
+  for (let resets = 0; resets < 3; resets++) await cluster.reset();
+  expect(await recovery()).toMatchObject(enabled);
+  await expect.poll(recovery, POLL).toHaveProperty('LatestRestorableDateTime');
+  expect((await client.listBackups({ BackupType: 'ALL' })).BackupSummaries).toEqual([]);
+});

@@ -149,3 +149,31 @@ test.each([
   expect(error.message).toContain(file);
   expect(error.message).not.toContain('\n');
 });
+
+test('recovery is read from a table, and from the replicas of a global table', async () => {
+  const file = fileWith(`
+Parameters: {Days: {Type: Number, Default: 7}}
+Resources:
+  plain:
+    Type: AWS::DynamoDB::Table
+    Properties:
+      PointInTimeRecoverySpecification: {PointInTimeRecoveryEnabled: true, RecoveryPeriodInDays: !Ref Days}
+  simple:
+    Type: AWS::Serverless::SimpleTable
+    Properties: {PointInTimeRecoverySpecification: {PointInTimeRecoveryEnabled: false}}
+  global:
+    Type: AWS::DynamoDB::GlobalTable
+    Properties:
+      Replicas:
+        - Region: us-east-1
+        - {Region: eu-west-1, PointInTimeRecoverySpecification: {PointInTimeRecoveryEnabled: true}}
+`);
+  const daysIn = async (regions?: string[]) =>
+    (await declareTables({ tables: file, regions }, () => {})).map((table) =>
+      [table, ...(table.replicas ?? [])].map(({ recoveryDays }) => recoveryDays),
+    );
+  expect(await daysIn()).toEqual([[7], [undefined], [35]]);
+  expect((await daysIn(['us-east-1', 'eu-west-1']))[2]).toEqual([undefined, undefined, 35]);
+  const misspelled = { ...SHIPS, PointInTimeRecoverySpecification: { Enabled: true } };
+  await expect(read([misspelled])).rejects.toThrow('takes PointInTimeRecoveryEnabled');
+});
