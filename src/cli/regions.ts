@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { createReadStream, statSync } from 'node:fs';
+import type { Command } from 'commander';
 import { utf8 } from '../base/bytes/index.ts';
 import { receivedItem } from '../cluster/regions/index.ts';
 import {
@@ -37,9 +38,16 @@ interface CompareOptions extends Asked {
 }
 
 /** `flotilla regions compare` */
-export async function compare(table: string, options: CompareOptions): Promise<void> {
-  if (options.removed !== undefined)
+export async function compare(
+  table: string,
+  options: CompareOptions,
+  called: Command,
+): Promise<void> {
+  if (options.removed !== undefined) {
+    const idle = ['json', 'patience'].find((name) => called.getOptionValueSource(name) === 'cli');
+    if (idle) fail(`--${idle} has no effect with --removed`);
     return listUnsent(table, options.removed, options).catch(giveUp);
+  }
   const regions = await replicasOf(table, options).catch(giveUp);
   const { items, different, keys } = await compareReplicas(table, regions, options.patience).catch(
     giveUp,

@@ -43,10 +43,9 @@ async function atWork(): Promise<AwsUser> {
   return user;
 }
 
-it('import and export reach DynamoDB with --region, whatever the variables of a cluster say', async () => {
+it('import and export reach DynamoDB with --region, whatever the keys of a cluster in the environment are', async () => {
   const user = await atWork();
   user.set({
-    FLOTILLA_ENDPOINT: own,
     FLOTILLA_MASTER_KEY: 'missing',
     FLOTILLA_TLS_CA: 'missing',
     AWS_ACCESS_KEY_ID: 'CLUSTER',

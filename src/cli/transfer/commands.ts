@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { ColumnType } from '../../tools/formats/index.ts';
+import { SAFEGUARDS, type Safeguard } from '../../tools/transfer/portable.ts';
 import { duration, endpoint, lazily, wholeNumber } from '../arguments.ts';
 import type { CommandWithExample } from '../help.ts';
 import { askingAnywhere } from './endpoint-flags.ts';
@@ -69,6 +70,11 @@ export function addTransferCommands(program: CommandWithExample): void {
       )
       .option('--verbatim', 'keep the apostrophes before text in CSV')
       .option(
+        '--overwrite',
+        'let the table have items; a row replaces the item with its key, and other items stay',
+      )
+      .option('--allow-partial', 'import the output of a Scan even if its last page is missing')
+      .option(
         '--skip-bad-rows',
         'import the other rows; by default nothing is written if a row is bad',
       )
@@ -94,7 +100,7 @@ export function addTransferCommands(program: CommandWithExample): void {
   common(
     askingAnywhere(program.command('export'))
       .description('write the items of a table to a file')
-      .example('flotilla export ships --output ships.jsonl')
+      .example('flotilla export ships --output ships.json')
       .argument('<table>', 'name of the table')
       .option(
         '--output <file>',
@@ -103,7 +109,7 @@ export function addTransferCommands(program: CommandWithExample): void {
       .addOption(
         new Option(
           '--format <name>',
-          'format; aws is a directory with manifests (default: csv, jsonl or ion by the name of the file, or dynamodb-json)',
+          'format; aws is a directory with manifests (default: csv, jsonl or ion by the name of the file, if that keeps all types, or dynamodb-json)',
         ).choices(['dynamodb-json', 'ion', 'json', 'jsonl', 'csv', 'aws']),
       )
       .option('--columns <list>', 'attributes to write to CSV: NAME,NAME,… (default: all)', list)
@@ -152,7 +158,12 @@ export function addTransferCommands(program: CommandWithExample): void {
       .option('--overwrite', 'let tables of the target have items, which are replaced or deleted')
       .option(
         '--finish',
-        'after the writes have stopped: catch up, compare all items, switch on expiry, and exit',
+        'after the writes have stopped: catch up, compare all items, copy the last settings, and exit',
+      )
+      .option(
+        '--without <list>',
+        `with --finish: switch although the target lacks these of the source: ${SAFEGUARDS.join(', ')}`,
+        safeguards,
       )
       .option(
         '--max-read-units <n>',
@@ -196,6 +207,14 @@ function list(text: string): string[] {
   const names = text.split(',').map((name) => name.trim());
   if (!names.includes('') && new Set(names).size === names.length) return names;
   throw new InvalidArgumentError('It must be different names with commas between them.');
+}
+
+function safeguards(text: string): Safeguard[] {
+  return list(text).map((name) => {
+    const found = SAFEGUARDS.find((one) => one === name);
+    if (found) return found;
+    throw new InvalidArgumentError(`It must be a list of ${SAFEGUARDS.join(', ')}.`);
+  });
 }
 
 function types(text: string, before?: ReadonlyMap<string, ColumnType>): Map<string, ColumnType> {

@@ -37,6 +37,7 @@ export async function exportTable(table: string, flags: ExportFlags): Promise<vo
       ...flags,
       table,
       format,
+      mayLoseTypes: flags.format !== undefined,
       output,
       isCompressed: gz !== undefined || extension === 'gz',
       delimiter: flags.delimiter ?? (extension === 'tsv' ? '\t' : undefined),

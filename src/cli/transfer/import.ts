@@ -1,7 +1,7 @@
 import { appendFileSync, closeSync, openSync, statSync } from 'node:fs';
 import { reasonOf } from '../../tools/client/index.ts';
 import { FormatError } from '../../tools/formats/index.ts';
-import { declareTables } from '../../tools/tables/index.ts';
+import { declareTables, Ignored } from '../../tools/tables/index.ts';
 import { Import, type ImportOptions, type Problem } from '../../tools/transfer/index.ts';
 import { counted, sizeText, timeText } from '../progress.ts';
 import { type ClusterFlags, Session } from './session.ts';
@@ -17,6 +17,7 @@ const REMEDIES = {
   header:
     'if there is none, name the columns with --columns; if it has another delimiter, add --delimiter',
   expansion: 'if you trust the file, raise --max-expansion',
+  partial: 'scan the remaining pages, or add --allow-partial to import this part',
 };
 
 export interface KeyFlag {
@@ -34,6 +35,8 @@ interface ImportFlags
   readonly createFrom?: string;
   readonly columns?: readonly string[];
   readonly verbatim?: boolean;
+  readonly overwrite?: boolean;
+  readonly allowPartial?: boolean;
   readonly skipBadRows?: boolean;
   readonly report?: string;
   readonly dryRun?: boolean;
@@ -61,6 +64,8 @@ export async function importFiles(paths: readonly string[], flags: ImportFlags):
       header: flags.columns,
       isVerbatim: flags.verbatim,
       expansionMax: flags.maxExpansion,
+      overwrites: flags.overwrite ?? false,
+      allowsPartial: flags.allowPartial,
       skipsBadRows: flags.skipBadRows ?? false,
       isDryRun: flags.dryRun ?? false,
       badRowsMax: report === undefined ? BAD_ROWS_MAX : Number.POSITIVE_INFINITY,
@@ -131,10 +136,15 @@ async function definitionOf(
   session: Session,
 ): Promise<ImportOptions['definition']> {
   if (createFrom !== undefined) {
-    const tables = await declareTables({ tables: createFrom }, session.notice);
+    const ignored = new Ignored();
+    const tables = await declareTables({ tables: createFrom }, session.notice, ignored);
     const found = tables.length === 1 ? tables[0] : tables.find(({ name }) => name === table);
     if (!found) throw new Error(`${createFrom} has several tables, and none is ${table}`);
-    return { input: { ...found.input, TableName: table }, timeToLive: found.timeToLive };
+    if (ignored.has('ResourcePolicy', found.name))
+      throw new Error(
+        `the table would lack the ResourcePolicy that it has in ${createFrom}: create it with its policy first, and leave out --create-from`,
+      );
+    return { ...found, input: { ...found.input, TableName: table } };
   }
   if (!create) return undefined;
   const input = {

@@ -1,6 +1,9 @@
+import { dynamoDbRegionOf } from '../../platform/aws/index.ts';
 import { type ApiRefusal, type Endpoint, isRefusal, reasonOf } from '../../tools/client/index.ts';
 import { Migration, type TableStatus } from '../../tools/transfer/index.ts';
+import type { Safeguard } from '../../tools/transfer/portable.ts';
 import { credentialsIn, credentialsOf } from '../credentials.ts';
+import { fail } from '../fail.ts';
 import { counted, sizeText, timeText } from '../progress.ts';
 import { readText } from '../user-files.ts';
 import { INTERRUPTED, Session, type SessionFlags } from './session.ts';
@@ -20,9 +23,11 @@ type MigrateFlags = SessionFlags &
     readonly enableStream?: boolean;
     readonly overwrite?: boolean;
     readonly finish?: boolean;
+    readonly without?: readonly Safeguard[];
   };
 
 export async function migrate(flags: MigrateFlags): Promise<void> {
+  checkFlags(flags);
   const session = new Session(flags);
   const { finish: finishes = false } = flags;
   const explain = (error: unknown) => {
@@ -45,6 +50,7 @@ export async function migrate(flags: MigrateFlags): Promise<void> {
       enablesStream: flags.enableStream ?? false,
       overwrites: flags.overwrite ?? false,
       finishes,
+      without: flags.without,
       stop: session.stop,
       notice: session.notice,
     });
@@ -70,6 +76,21 @@ export async function migrate(flags: MigrateFlags): Promise<void> {
         'the tables differ: see that nothing writes to them, and run the command again to repair the target',
       );
   }, explain);
+}
+
+function checkFlags(flags: MigrateFlags): void {
+  if (flags.without && !flags.finish) fail('--without has no effect without --finish');
+  for (const side of ['from', 'to'] as const) {
+    const endpoints = [flags[side], side === 'from' ? flags.fromStreams : undefined];
+    if (flags[`${side}TlsCa`] !== undefined && !endpoints.some((url) => url?.startsWith('https:')))
+      fail(`--${side}-tls-ca has no effect, since --${side} does not begin with https`);
+    const [given, own] = [flags[`${side}Region`], dynamoDbRegionOf(flags[side])];
+    if (own === undefined) continue;
+    if (flags[`${side}MasterKey`] !== undefined)
+      fail(`--${side}-master-key is for a cluster, not for DynamoDB`);
+    if (given !== 'local' && given !== own)
+      fail(`--${side}-region is ${given}, but --${side} is DynamoDB in ${own}`);
+  }
 }
 
 /** The variables of the AWS SDKs are used only for DynamoDB itself, since they do not say for which side they are. */

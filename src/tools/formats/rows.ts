@@ -13,7 +13,14 @@ export type Row =
 /** The rest of a file cannot be read. The message has one line, and names the line of the file if there is one. */
 export class FormatError extends Error {
   /** The option with which the file could be read. */
-  readonly remedy: 'encoding' | 'types' | 'decimal' | 'header' | 'expansion' | undefined;
+  readonly remedy:
+    | 'encoding'
+    | 'types'
+    | 'decimal'
+    | 'header'
+    | 'expansion'
+    | 'partial'
+    | undefined;
   /** The column that needs a type, if the remedy is `types`. */
   readonly column: string | undefined;
 

@@ -35,6 +35,8 @@ const NAMES_SHOWN = 10;
 export interface ExportOptions {
   readonly table: string;
   readonly format: ExportFormat;
+  /** Whether the user has accepted that the format changes some types. Otherwise the first such attribute ends the export. */
+  readonly mayLoseTypes: boolean;
   /** Undefined: the standard output. */
   readonly output: string | undefined;
   readonly isCompressed: boolean;
@@ -97,12 +99,17 @@ export class Export {
   }
 
   #note(item: Item): void {
-    const { format, columns } = this.#options;
+    const { format, columns, mayLoseTypes } = this.#options;
     if (format !== 'csv' && format !== 'json' && format !== 'jsonl') return;
     for (const [name, value] of item) {
       if (columns && !columns.includes(name)) continue;
       const isKept = format === 'csv' ? this.#fitsColumn(name, value) : isPlain(value);
-      if (!isKept && this.#changed.size < NAMES_SHOWN) this.#changed.add(name);
+      if (isKept) continue;
+      if (!mayLoseTypes)
+        throw new Error(
+          `the format ${format} does not keep the type of ${JSON.stringify(name)}: add --format dynamodb-json to keep all types, or --format ${format} to accept the loss`,
+        );
+      if (this.#changed.size < NAMES_SHOWN) this.#changed.add(name);
     }
   }
 

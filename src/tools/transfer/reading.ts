@@ -53,6 +53,12 @@ export async function* pagesOf(
   }
 }
 
+export async function hasItems(table: Table): Promise<boolean> {
+  for await (const { items } of pagesOf(table, startOfScan(1), { Limit: 1 }))
+    if (items.length > 0) return true;
+  return false;
+}
+
 /** The members of a read that returns only keys. */
 export function onlyKeys({ keyNames }: Table): object {
   const ExpressionAttributeNames = Object.fromEntries(keyNames.map((name, i) => [`#k${i}`, name]));

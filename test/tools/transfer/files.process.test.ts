@@ -99,7 +99,9 @@ test('[M3] bad rows and duplicate keys keep everything out, unless the user deci
     ['first', '1', [3, 4, 6]],
     ['last', '5', [3, 2, 4]],
   ] as const) {
-    const done = await shell.run(`${command} --skip-bad-rows --duplicates ${kept} --report report`);
+    const done = await shell.run(
+      `${command} --skip-bad-rows --duplicates ${kept} --report report --overwrite`,
+    );
     expect(JSON.parse(done.stdout)).toMatchObject({ outcome: 'imported', imported: 2 });
     const key = { TableName: 'numbers', Key: { id: { N: '1' } } };
     expect(await client.call('GetItem', key)).toMatchObject({ Item: { n: { N: n } } });
@@ -219,7 +221,10 @@ test('a dynamodump is a part of its table only if it lacks a page', async () => 
   write('schema', { Table: { TableName: 'ships' } });
   write('data/0001', { Items: [a], Count: 1, LastEvaluatedKey: a, ResponseMetadata: {} });
   const check = () => shell.run('flotilla import dump --table dumped --create id --dry-run');
-  expect((await check()).stderr).toMatch(/0001.json: .*only a part/);
+  expect(await check()).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/0001.json: .*only a part/),
+  });
   write('data/0002', { Items: [b], Count: 1 });
   expect(await check()).toMatchObject({
     code: 0,
@@ -241,4 +246,86 @@ test('an export of Data Pipeline is imported if it has all files of its manifest
   write('two', '{"id":{"s":"b"},"n":{"n":"1"}}\n');
   expect((await run()).code).toBe(0);
   expect([...(await itemsIn(client, 'piped')).keys()].sort()).toEqual(['a', 'b']);
+});
+
+test('[M3] a table with items needs --overwrite, unless the import resumes, even after its first write', async () => {
+  let isHolding = true;
+  const at = await proxyTo(endpoint, (operation, input) => {
+    if (operation !== 'BatchWriteItem' || !isHolding) return 'pass';
+    return { input, beforeLoss: () => killed.end('SIGKILL') };
+  });
+  const shell = shellOf(at);
+  const write = (n: number) => writeFileSync(shell.path('a.jsonl'), linesOf([{ id: 'a', n }]));
+  const n = async () => (await itemsIn(client, 'filled')).get('a')?.['n'];
+  const command = 'exec flotilla import a.jsonl --table filled --create id';
+  write(1);
+  const killed = shell.start(command);
+  await killed.finished;
+  isHolding = false;
+  const progress = readFileSync(shell.path('flotilla-import-filled.json'));
+  expect(await shell.run(command)).toMatchObject({ code: 0 });
+
+  write(22);
+  const refused = { code: 1, stderr: expect.stringContaining('has items: add --overwrite') };
+  expect(await shell.run(command)).toMatchObject(refused);
+  // The progress of other files is no leave.
+  writeFileSync(shell.path('flotilla-import-filled.json'), progress);
+  expect(await shell.run(command)).toMatchObject(refused);
+  expect(await n()).toEqual({ N: '1' });
+  expect(await shell.run(`${command} --overwrite`)).toMatchObject({ code: 0 });
+  expect(await n()).toEqual({ N: '22' });
+});
+
+test('[M3] a page of a Scan that names a next one needs --allow-partial', async () => {
+  const shell = shellOf();
+  const key = { id: { S: 'a' } };
+  writeFileSync(shell.path('page.json'), JSON.stringify({ Items: [key], LastEvaluatedKey: key }));
+  const command = 'flotilla import page.json --table paged --create id';
+  expect(await shell.run(command)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('--allow-partial'),
+  });
+  expect(await client.tableNames()).not.toContain('paged');
+  expect(await shell.run(`${command} --allow-partial --decimal comma`)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('only for CSV'),
+  });
+  expect(await shell.run(`${command} --allow-partial`)).toMatchObject({ code: 0 });
+});
+
+test('[M2] an export that would lose a type needs --format', async () => {
+  const shell = shellOf();
+  writeFileSync(shell.path('in.json'), linesOf([{ id: { S: 'a' }, tags: { SS: ['x'] } }]));
+  await shell.run('flotilla import in.json --table typed --create id');
+  for (const format of ['jsonl', 'csv'])
+    expect(await shell.run(`flotilla export typed --output out.${format}`)).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(`"tags".*--format ${format}`),
+    });
+  expect(readdirSync(shell.directory)).toEqual(['in.json']);
+  await shell.run('flotilla export typed --output out.jsonl --format jsonl');
+  expect(JSON.parse(readFileSync(shell.path('out.jsonl'), 'utf8'))).toEqual({
+    id: 'a',
+    tags: ['x'],
+  });
+});
+
+test('--create-from turns on the recovery of a template, and does not drop its policy', async () => {
+  const shell = shellOf();
+  writeFileSync(shell.path('in.json'), '{"id":"a"}');
+  const run = (Properties: object) => {
+    const Resources = { guarded: { Type: 'AWS::Serverless::SimpleTable', Properties } };
+    writeFileSync(shell.path('template.json'), JSON.stringify({ Resources }));
+    return shell.run('flotilla import in.json --table guarded --create-from template.json');
+  };
+  expect(await run({ ResourcePolicy: { PolicyDocument: {} } })).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('would lack the ResourcePolicy'),
+  });
+  await run({ PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true } });
+  expect(await client.call('DescribeContinuousBackups', { TableName: 'guarded' })).toMatchObject({
+    ContinuousBackupsDescription: {
+      PointInTimeRecoveryDescription: { PointInTimeRecoveryStatus: 'ENABLED' },
+    },
+  });
 });

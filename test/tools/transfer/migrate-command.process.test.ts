@@ -370,3 +370,15 @@ test('a capacity that is not enforced sets no limit, and --max-read-units takes 
     expect([finished.code, messagesIn(finished).includes('read units')]).toEqual([0, false]);
   }
 });
+
+test.each([
+  [['migrate', '--without', 'policy'], '--without has no effect without --finish'],
+  [['migrate', '--finish', '--without', 'polcy'], 'It must be a list of policy, recovery'],
+  [['migrate', '--to-tls-ca', 'ca.crt'], '--to-tls-ca has no effect'],
+])('%j is refused', async (words, reason) => {
+  const sides = '--from http://127.0.0.1:1 --to http://127.0.0.1:1';
+  expect(await new Shell().run(`flotilla ${words.join(' ')} ${sides}`)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining(reason),
+  });
+});

@@ -6,6 +6,7 @@ import { afterAll, beforeAll } from 'vitest';
 import { type Cluster, startCluster } from '../../../src/index.ts';
 import { clientOn, connect, reasonOf } from '../../../src/tools/client/index.ts';
 import { Migration } from '../../../src/tools/transfer/index.ts';
+import type { Safeguard } from '../../../src/tools/transfer/portable.ts';
 import { AwkwardStreams, RETRIES } from '../awkward-streams.ts';
 import { definitionOf } from '../triggers/scene.ts';
 import { clientOf, itemsIn, type Typed } from './support.ts';
@@ -16,6 +17,7 @@ export type Hook = (side: 'from' | 'to', operation: string, input: Typed) => unk
 interface RunOptions {
   readonly finishes?: boolean;
   readonly readUnitsMax?: number;
+  readonly without?: readonly Safeguard[];
   readonly before?: Hook;
 }
 
@@ -97,7 +99,7 @@ export class MigrationScene {
     return this.start({ finishes: true, before }).ended;
   }
 
-  start({ finishes = false, readUnitsMax, before }: RunOptions = {}): Run {
+  start({ finishes = false, readUnitsMax, without, before }: RunOptions = {}): Run {
     const stop = new AbortController();
     setMaxListeners(0, stop.signal);
     const inFlight: Promise<unknown>[] = [];
@@ -126,6 +128,7 @@ export class MigrationScene {
       enablesStream: false,
       overwrites: false,
       finishes,
+      without,
       stop,
       notice: (message) => this.notices.push(message),
     });

@@ -195,6 +195,81 @@ describe.concurrent('the switch', () => {
   });
 });
 
+describe.concurrent('the safeguards of a table', () => {
+  type Client = MigrationScene['source'];
+  const denial = (Action: string, Resource: unknown) =>
+    JSON.stringify({ Statement: [{ Effect: 'Deny', Principal: '*', Action, Resource }] });
+  const described = async (client: Client, TableName: string) =>
+    (await client.call<{ Table: Typed }>('DescribeTable', { TableName })).Table;
+  const policyOf = async (client: Client, ResourceArn: unknown) =>
+    (await client.call('GetResourcePolicy', { ResourceArn }))['Policy'];
+  const refusal = (name: string) => ({
+    code: 1,
+    reason: expect.stringContaining(`--without ${name}`),
+  });
+
+  test('[M6] the policies, recovery and late tags are copied', async () => {
+    const TableName = 'guarded';
+    const scene = await sceneOf(TableName, OF_FLOTILLA);
+    const { source, target } = scene;
+    await scene.put('a');
+    await copy(scene);
+    const { TableArn: ResourceArn, LatestStreamArn } = await described(source, TableName);
+    const Policy = denial('dynamodb:Scan', ResourceArn);
+    await source.call('PutResourcePolicy', { ResourceArn, Policy });
+    await source.call('PutResourcePolicy', {
+      ResourceArn: LatestStreamArn,
+      Policy: denial('dynamodb:GetRecords', LatestStreamArn),
+    });
+    const Tags = [{ Key: 'class', Value: 'secret' }];
+    await source.call('TagResource', { ResourceArn, Tags });
+    await source.call('UpdateContinuousBackups', {
+      TableName,
+      PointInTimeRecoverySpecification: {
+        PointInTimeRecoveryEnabled: true,
+        RecoveryPeriodInDays: 9,
+      },
+    });
+    expect([await scene.finish(), await scene.finish()]).toEqual([{ code: 0 }, { code: 0 }]);
+    const stream = (await described(target, TableName))['LatestStreamArn'];
+    expect(await policyOf(target, ResourceArn)).toBe(Policy);
+    expect(await policyOf(target, stream)).toBe(denial('dynamodb:GetRecords', stream));
+    expect(await target.call('ListTagsOfResource', { ResourceArn })).toEqual({ Tags });
+    expect(await target.call('DescribeContinuousBackups', { TableName })).toMatchObject({
+      ContinuousBackupsDescription: {
+        PointInTimeRecoveryDescription: {
+          PointInTimeRecoveryStatus: 'ENABLED',
+          RecoveryPeriodInDays: 9,
+        },
+      },
+    });
+  });
+
+  test('[M6] the switch is refused for each one that the target lacks, until the user gives it up', async () => {
+    const TableName = 'lacking';
+    const SSESpecification = { Enabled: true };
+    const scene = await sceneOf(TableName, { ...OF_FLOTILLA, definition: { SSESpecification } });
+    const { source, target } = scene;
+    await copy(scene);
+    expect(scene.notices).toEqual([expect.stringContaining('--without encryption')]);
+    await source.call('UpdateTable', {
+      TableName,
+      VectorIndexUpdates: [{ Create: vectorIndex('late') }],
+    });
+    const ResourceArn = (await described(source, TableName))['TableArn'];
+    await source.call('PutResourcePolicy', { ResourceArn, Policy: denial('dynamodb:Scan', '*') });
+    await target.call('PutResourcePolicy', { ResourceArn, Policy: denial('dynamodb:Query', '*') });
+    const before: Hook = (_, operation) => {
+      if (operation === 'DescribeContinuousBackups') throw new Error('denied');
+    };
+    const all = ['encryption', 'recovery', 'indexes', 'policy'] as const;
+    const finish = (count: number) =>
+      scene.start({ finishes: true, without: all.slice(0, count), before }).ended;
+    for (const [count, name] of all.entries()) expect(await finish(count)).toEqual(refusal(name));
+    expect(await finish(all.length)).toEqual({ code: 0 });
+  });
+});
+
 describe.concurrent('items that no put can write', () => {
   const update = (scene: MigrationScene, id: string, expression: string, value: unknown) =>
     scene.source.call('UpdateItem', {

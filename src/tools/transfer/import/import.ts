@@ -1,8 +1,15 @@
 import { resolve } from 'node:path';
 import { attributeMapText } from '../../../state/item/index.ts';
-import { type ApiClient, BatchWriter, putOf, type RefusedWrite } from '../../client/index.ts';
+import {
+  type ApiClient,
+  BatchWriter,
+  isRefusal,
+  putOf,
+  type RefusedWrite,
+} from '../../client/index.ts';
 import { type KeyAttribute, keysOfTable, keyText } from '../../formats/index.ts';
-import type { DeclaredTable } from '../../tables/index.ts';
+import { type DeclaredTable, enableRecovery } from '../../tables/index.ts';
+import { hasItems } from '../reading.ts';
 import { Table } from '../table.ts';
 import { Duplicates, type Place, RowSet } from './duplicates.ts';
 import { Input, type InputOptions } from './input.ts';
@@ -25,7 +32,9 @@ export interface ImportOptions extends Omit<InputOptions, 'keys' | 'notice'> {
   readonly paths: readonly string[];
   readonly table: string;
   /** The table to create if there is none. */
-  readonly definition?: Pick<DeclaredTable, 'input' | 'timeToLive'> | undefined;
+  readonly definition?: Pick<DeclaredTable, 'input' | 'timeToLive' | 'recoveryDays'> | undefined;
+  /** Whether the table may have items. An import that resumes needs no such leave. */
+  readonly overwrites: boolean;
   /** Without these two, a bad row or a duplicate key keeps everything from being written. */
   readonly skipsBadRows: boolean;
   readonly duplicates?: 'first' | 'last' | undefined;
@@ -101,6 +110,9 @@ export class Import {
     const { definition, notice, skipsBadRows } = options;
     const found = await Table.find(this.#client, options.table);
     const keys = this.#keysOf(found);
+    // Only the check of the files tells whether saved progress is that of this import. Without any, the user need not wait for that.
+    const mayResume = await Progress.exists(options.progressFile);
+    if (found && !mayResume) await this.#checkEmpty(found);
     const versions = this.#versions();
     const input = new Input(this.#sources, { ...options, keys });
     this.#input = input;
@@ -119,6 +131,9 @@ export class Import {
     if (!found) notice(`created the table ${table.name}`);
     if (!found && definition?.timeToLive !== undefined)
       await table.enableTimeToLive(definition.timeToLive);
+    // A table that exists may be one that an earlier run has created before it failed here.
+    if (definition?.recoveryDays !== undefined)
+      await enableRecovery(this.#client, table.name, definition.recoveryDays);
     const { format, encoding, delimiter, header, duplicates } = options;
     const job = [
       table.identity,
@@ -133,17 +148,20 @@ export class Import {
       ...(options.isVerbatim ? ['verbatim'] : []),
     ];
     const progress = new Progress(options.progressFile, job, notice);
-    await progress.load();
+    // The check of the files may have taken an hour.
+    if (!(await progress.load()) && found) await this.#checkEmpty(found);
+    // From the first write on, the table has items, and only this file lets the same command go on.
+    await progress.save();
     const resumedAfter = progress.rows;
     await this.#write(input, new BatchWriter(table.client, table.name), skipped, progress).catch(
       async (error: unknown) => {
-        if (progress.rows > 0) await progress.save();
+        await progress.save();
         throw error;
       },
     );
     await progress.remove();
     if (this.#versions() !== versions)
-      throw new Error('a file has changed while it was imported: import it again');
+      throw new Error('a file has changed while it was imported: import it again with --overwrite');
     const bad = counts.bad + progress.refused;
     const outcome = bad > 0 && !skipsBadRows ? 'partial' : 'imported';
     return {
@@ -153,6 +171,22 @@ export class Import {
       imported: counts.rows - bad - counts.duplicates,
       resumedAfter,
     };
+  }
+
+  async #checkEmpty(table: Table): Promise<void> {
+    const { overwrites, isDryRun, notice } = this.#options;
+    if (overwrites) return;
+    const obstacle = await hasItems(table).then(
+      (isFilled) => isFilled && `the table ${table.name} has items`,
+      (error: unknown) => {
+        if (!isRefusal(error, 'AccessDenied')) throw error;
+        return `the table ${table.name} may have items, since this key may not scan it`;
+      },
+    );
+    if (!obstacle) return;
+    const message = `${obstacle}: add --overwrite to let each row replace the item with its key`;
+    if (!isDryRun) throw new Error(message);
+    notice(message);
   }
 
   #keysOf(found: Table | undefined): readonly KeyAttribute[] {

@@ -15,6 +15,8 @@ export interface InputOptions extends Omit<ReadOptions, 'format' | 'columns' | '
   /** By default, it is detected from each file's name or first bytes. */
   readonly format?: Format | undefined;
   readonly expansionMax?: number | undefined;
+  /** Whether the output of a Scan may lack its last page. */
+  readonly allowsPartial?: boolean | undefined;
   readonly stopping: AbortSignal;
 }
 
@@ -54,7 +56,9 @@ export class Input {
       options.decimal ??
       options.isVerbatim
     )
-      options.notice?.('the options for CSV have no effect, since no file is read as CSV');
+      throw new Error(
+        '--types, --delimiter, --columns, --decimal and --verbatim are only for CSV, and no file is read as CSV: leave them out, or add --format csv',
+      );
     return this.#columns;
   }
 
@@ -71,8 +75,9 @@ export class Input {
           format,
           columns: this.#columns,
           onMorePages: (message) => {
-            if (!names.has(nameOfNextPage(source)))
-              this.#options.notice?.(`${source.name}: ${message}`);
+            if (names.has(nameOfNextPage(source))) return;
+            if (!this.#options.allowsPartial) throw new FormatError(message, undefined, 'partial');
+            this.#options.notice?.(`${source.name}: ${message}`);
           },
         })) {
           count++;

@@ -31,16 +31,24 @@ export class Progress {
     this.#notice = notice;
   }
 
-  async load(): Promise<void> {
+  /** Whether some import has left its progress at this path. */
+  static async exists(path: string): Promise<boolean> {
+    return (await readSaved<Saved>(path, FORMAT)) !== undefined;
+  }
+
+  /** Resolves with whether an earlier run has begun this very import. */
+  async load(): Promise<boolean> {
     const saved = await readSaved<Saved>(this.#path, FORMAT);
     if (saved?.job === this.#job) {
       ({ rows: this.rows, refused: this.refused } = saved);
       this.#notice(`resuming after ${saved.rows} rows`);
-    } else if (saved) {
-      this.#notice(
-        `${this.#path} is for other files, options or another table, so that all rows are imported`,
-      );
+      return true;
     }
+    if (saved)
+      this.#notice(
+        `${this.#path} is for other files, options or another table, so that this import begins with the first row`,
+      );
+    return false;
   }
 
   async saveIfDue(): Promise<void> {

@@ -36,7 +36,6 @@ export class Indexes {
   async refusing(item: Members): Promise<GlobalIndex[]> {
     const { GlobalSecondaryIndexes, VectorIndexes, AttributeDefinitions } = definitionOf(
       await this.#described(),
-      () => {},
     );
     const parsed = itemOf(item);
     const ordinary = objectsOf(GlobalSecondaryIndexes).flatMap((definition) => {

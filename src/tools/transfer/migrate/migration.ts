@@ -11,8 +11,6 @@ const SAVE_MS = 1_000;
 export interface MigrationOptions extends Omit<TableOptions, 'stopping' | 'onFailure'> {
   /** By default, all tables of the source. */
   readonly tables?: readonly string[] | undefined;
-  /** Whether to compare the tables and switch over, instead of following them until the stop. */
-  readonly finishes: boolean;
   /** The clients must obey it. The first error aborts it too, with itself as the reason. */
   readonly stop: AbortController;
 }
@@ -85,6 +83,7 @@ export class Migration {
     // Until the last step, a failure leaves all tables to be compared again.
     await each((table) => table.copySettings());
     await each((table) => table.startExpiry());
+    await each((table) => table.copyPolicy());
     await each((table) => table.switchOver());
   }
 

@@ -1,9 +1,7 @@
-import { isRefusal, pause, reasonOf } from '../../client/index.ts';
+import { pause } from '../../client/index.ts';
 import { type Members, membersOf, objectsOf } from '../../formats/index.ts';
 import { Table } from '../table.ts';
 
-/** These belong to the account or the service of the source. */
-const NOT_COPIED = ['SSEDescription', 'Replicas'];
 const VECTOR_INDEX_MEMBERS = [
   'IndexName',
   'VectorAttribute',
@@ -15,10 +13,8 @@ const VECTOR_INDEX_MEMBERS = [
 /** The ARN of a table in an account of AWS. Flotilla, DynamoDB Local, dynalite and LocalStack name an account of zeros. */
 const OF_AWS = /^arn:aws[^:]*:dynamodb:[^:]*:(?!0{12})\d{12}:/;
 
-type Notice = (message: string) => void;
-
 /** The input of CreateTable for a copy. It has no stream, whose consumers would take every copied item for a change. */
-export function definitionOf({ name, description: table }: Table, notice: Notice): Members {
+export function definitionOf({ name, description: table }: Table): Members {
   const isOnDemand =
     membersOf(table['BillingModeSummary'])['BillingMode'] === 'PAY_PER_REQUEST' ||
     !membersOf(table['ProvisionedThroughput'])['WriteCapacityUnits'];
@@ -48,8 +44,6 @@ export function definitionOf({ name, description: table }: Table, notice: Notice
     ({ KeySchema, SearchSchema }: Members) =>
       objectsOf(KeySchema ?? SearchSchema).map((key) => key['AttributeName']),
   );
-  const left = NOT_COPIED.filter((member) => Object.keys(table[member] ?? {}).length > 0);
-  if (left.length > 0) notice(`these settings are not copied: ${left.join(', ')}`);
   return {
     TableName: name,
     KeySchema: table['KeySchema'],
@@ -66,7 +60,7 @@ export function definitionOf({ name, description: table }: Table, notice: Notice
 }
 
 /** Throws unless a table that exists can take the items of the source. */
-export async function checkTarget(source: Table, target: Table, notice: Notice): Promise<void> {
+export async function checkTarget(source: Table, target: Table): Promise<void> {
   if (source.is(target.identity)) throw new Error('the source and the target are the same table');
   const keyOf = ({ keys }: Table) => JSON.stringify(keys.filter((key) => !key.isOfIndex));
   if (keyOf(source) !== keyOf(target))
@@ -75,40 +69,6 @@ export async function checkTarget(source: Table, target: Table, notice: Notice):
     throw new Error(
       'switch off the time to live of the target, which could delete an item whose refresh is on its way',
     );
-  const indexesOf = ({ description }: Table) =>
-    [
-      description['GlobalSecondaryIndexes'],
-      description['LocalSecondaryIndexes'],
-      description['VectorIndexes'],
-    ]
-      .flatMap(objectsOf)
-      .map((index) => String(index['IndexName']));
-  const missing = indexesOf(source).filter((name) => !indexesOf(target).includes(name));
-  if (missing.length > 0) notice(`the table of the target lacks the indexes ${missing.join(', ')}`);
-}
-
-/** A migration continues without tags if a side does not have or allow them. */
-export async function copyTags(source: Table, target: Table, notice: Notice): Promise<void> {
-  try {
-    let NextToken: unknown;
-    do {
-      const page = await source.client.call('ListTagsOfResource', {
-        ResourceArn: source.description['TableArn'],
-        NextToken,
-      });
-      // Only AWS may set these.
-      const Tags = objectsOf(page['Tags']).filter(({ Key }) => !String(Key).startsWith('aws:'));
-      if (Tags.length > 0)
-        await target.client.call('TagResource', {
-          ResourceArn: target.description['TableArn'],
-          Tags,
-        });
-      NextToken = page['NextToken'];
-    } while (NextToken);
-  } catch (error) {
-    if (!isRefusal(error, 'AccessDenied', 'UnknownOperation', 'Validation')) throw error;
-    notice(`the tags are not copied: ${reasonOf(error)}`);
-  }
 }
 
 /** The ARN of the table's stream, if that is enabled. */

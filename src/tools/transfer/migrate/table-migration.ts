@@ -1,17 +1,18 @@
 import { performance } from '../../../platform/timers/index.ts';
 import { type ApiClient, pause, reasonOf } from '../../client/index.ts';
+import type { Safeguard } from '../portable.ts';
 import { ReadLimit } from '../read-limit.ts';
-import { type Cursor, type Page, pagesOf, startOfScan } from '../reading.ts';
+import { type Cursor, hasItems, type Page, startOfScan } from '../reading.ts';
 import { Table } from '../table.ts';
 import { Census } from './census.ts';
 import { addItems, areAlike, emptyFingerprint, type Fingerprint } from './fingerprint.ts';
 import { Follower } from './follower.ts';
 import { Indexes } from './indexes.ts';
 import { type Items, Pair } from './pair.ts';
+import { ensureSafeguards } from './safeguards.ts';
 import {
   checkTarget,
   completeSettings,
-  copyTags,
   definitionOf,
   enableStream,
   lacksSettings,
@@ -43,6 +44,10 @@ export interface TableOptions {
   readonly enablesStream: boolean;
   /** Whether the target may have items, which are then replaced or deleted. */
   readonly overwrites: boolean;
+  /** Whether to compare the tables and switch over, instead of following them until the stop. */
+  readonly finishes: boolean;
+  /** What the target need not get of the source. */
+  readonly without?: readonly Safeguard[] | undefined;
   readonly stopping: AbortSignal;
   readonly notice: (message: string) => void;
   readonly onFailure: (error: unknown) => void;
@@ -125,22 +130,30 @@ export class TableMigration {
         `${directory} is the state of other tables of this name: delete it, or name another --state`,
       );
     if (target && saved?.isSwitching) await stopExpiry(target);
-    if (target && !saved?.isSwitched) await checkTarget(source, target, notice);
+    if (target && !saved?.isSwitched) await checkTarget(source, target);
     if (!saved || !target) {
-      const hasItems = target !== undefined && !(await isEmpty(target));
-      if (hasItems && !options.overwrites)
+      const isFilled = target !== undefined && (await hasItems(target));
+      if (isFilled && !options.overwrites)
         throw new Error(
           'the table of the target has items: add --overwrite to replace and delete them',
         );
-      target ??= await Table.create(to, definitionOf(source, notice));
-      await copyTags(source, target, notice);
-      const kind = hasItems ? 'repair' : 'copy';
+      target ??= await Table.create(to, definitionOf(source));
+      const kind = isFilled ? 'repair' : 'copy';
       saved = State.fresh(source.identity, target.identity, {
         kind,
         cursors: startOfScan(segments),
         items: 0,
       });
     }
+    // What would prevent the switch is told at once: as a notice while there is time, and as an error before the long comparison.
+    // Indexes are only told, since the migration may have deleted some that it will build again.
+    if (!saved.isSwitched)
+      for (const one of wanted(['tags', 'encryption', 'replicas', 'indexes'], options))
+        await ensureSafeguards([one], source, target).catch((error: unknown) => {
+          if (options.finishes && one !== 'indexes') throw error;
+          notice(reasonOf(error));
+        });
+    if (options.finishes) await ensureSafeguards(wanted(['recovery'], options), source, target);
     if (options.enablesStream && !saved.isSwitched && streamOf(source) === undefined)
       source = await enableStream(source, 'NEW_IMAGE');
     const state = await State.open(directory, saved);
@@ -259,6 +272,7 @@ export class TableMigration {
   async copySettings(): Promise<void> {
     await this.#follower?.stop();
     await this.#pair.indexes.rebuildAll();
+    await this.#ensure('indexes');
     await completeSettings(this.#pair.source, this.#pair.target).catch(failSettings);
   }
 
@@ -267,6 +281,11 @@ export class TableMigration {
     if (!saved.isSwitched) saved.isSwitching = true;
     await this.#state.save();
     await startExpiry(this.#pair.source, this.#pair.target).catch(failSettings);
+  }
+
+  /** This is the last call of the target, since a policy may deny the migration anything. */
+  copyPolicy(): Promise<void> {
+    return this.#ensure('policy');
   }
 
   /** From now on the target is the table that counts, and no run writes items to it. */
@@ -291,6 +310,11 @@ export class TableMigration {
     } finally {
       await this.#state.spool.close();
     }
+  }
+
+  #ensure(name: Safeguard): Promise<void> {
+    const { source, target } = this.#pair;
+    return ensureSafeguards(wanted([name], this.#options), source, target).catch(failSettings);
   }
 
   /** The run that has switched may have been killed before it could say so, and the application may have gone on with the source. */
@@ -392,6 +416,10 @@ export class TableMigration {
   }
 }
 
+function wanted(names: readonly Safeguard[], { without = [] }: TableOptions): Safeguard[] {
+  return names.filter((name) => !without.includes(name));
+}
+
 function failSettings(error: unknown): never {
   throw new Error(`not switched, since the target has not got all settings: ${reasonOf(error)}`);
 }
@@ -406,10 +434,4 @@ function readLimitOf(
   if (readUnitsMax === undefined)
     notice(`using ${units} of its ${capacity} read units a second; --max-read-units changes that`);
   return new ReadLimit(units, stopping);
-}
-
-async function isEmpty(table: Table): Promise<boolean> {
-  for await (const { items } of pagesOf(table, startOfScan(1), { Limit: 1 }))
-    if (items.length > 0) return false;
-  return true;
 }
