@@ -1,24 +1,29 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { asking, duration, lazily, pause, wholeNumber } from './arguments.ts';
+import { duration, lazily, pause, wholeNumber } from './arguments.ts';
 import type { CommandWithExample } from './help.ts';
+import { askingApi } from './transfer/endpoint-flags.ts';
 
 /** Adds `flotilla streams`. */
 export function addStreamsCommands(program: CommandWithExample): void {
   const streams = program.command('streams').description('changes of tables');
-  reading(streams.command('tail'), 'latest')
+  reading(streams.command('tail'), 'latest, or oldest with --no-follow')
     .description('print the changes of a table as JSON lines, until interrupted')
-    .example('flotilla streams tail orders --from oldest --no-follow')
-    .option('--no-follow', 'exit when the changes up to now are printed')
+    .example('flotilla streams tail orders --no-follow')
+    .option('--no-follow', 'print the changes that the stream has up to now, and exit')
     .action(lazily(async () => (await import('./streams.ts')).tail));
   reading(streams.command('trigger'), 'oldest')
     .description("deliver the changes of a table to a handler, as AWS Lambda's events")
     .example('flotilla streams trigger orders --handler mail.mjs --name mail')
     .addOption(new Option('--handler <file>', 'module with the handler').conflicts('url'))
-    .option('--export <name>', 'name of the handler in the module', 'handler')
+    .addOption(
+      new Option('--export <name>', 'name of the handler in the module')
+        .default('handler')
+        .conflicts('url'),
+    )
     .option('--url <url>', 'post the events to this URL instead', webAddress)
     .option(
       '--name <name>',
-      'name of the checkpoints (default: the path of the handler, or the URL)',
+      'required: name of the checkpoints, which no other consumer of the table may have',
     )
     .option('--checkpoint-table <name>', 'table for the checkpoints', 'flotilla-triggers')
     .option('--batch-size <n>', 'most records in an event (default: 100)', wholeNumber(1, 10_000))
@@ -53,10 +58,14 @@ export function addStreamsCommands(program: CommandWithExample): void {
 }
 
 function reading<C extends Command>(command: C, from: string): C {
-  return asking(command)
+  return askingApi(command)
     .argument('<table>', 'name of the table')
     .option('--region <name>', 'with dev --separate-keys: the region of the table')
-    .option('--from <start>', 'oldest, latest, or a time such as 2026-01-31T12:00:00Z', start, from)
+    .option(
+      '--from <start>',
+      `oldest, latest, or a time such as 2026-01-31T12:00:00Z (default: ${from})`,
+      start,
+    )
     .option(
       '--filter <json>',
       "only records that match this pattern of Lambda's; may be repeated",

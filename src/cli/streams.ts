@@ -26,7 +26,7 @@ const SAME_SIGNAL_MS = 2_000;
 
 interface ReadingFlags extends Asked {
   readonly region?: string;
-  readonly from: TriggerOptions['from'];
+  readonly from?: TriggerOptions['from'];
   readonly filter?: readonly string[];
   readonly filterFile?: readonly string[];
 }
@@ -51,9 +51,13 @@ export async function tail(
   table: string,
   flags: ReadingFlags & { readonly follow: boolean },
 ): Promise<void> {
+  const { follow, from = follow ? 'latest' : 'oldest' } = flags;
+  if (!follow && from === 'latest')
+    fail('--from latest with --no-follow would print nothing: leave out one of them');
   let hasLost = false;
   const options: TriggerOptions = {
     ...(await readingOptions(table, flags)),
+    from,
     batchSize: 1_000,
     // A reader of the output, such as a pager, may wait for hours.
     timeoutMs: TIMEOUT_MS.most,
@@ -74,16 +78,17 @@ export async function tail(
 
 export async function trigger(table: string, flags: TriggerFlags): Promise<void> {
   const { url, handler: file, checkpointTable, batchSize, maxRetries, bisect } = flags;
+  if (!url && file === undefined) fail('name the handler with --handler FILE or --url URL');
+  const { name = failWithoutName(flags) } = flags;
   const reading = await readingOptions(table, flags);
   const onFailure = destinationOf(flags);
   const { timeout = TIMEOUT_MS.otherwise } = flags;
-  const { name = defaultName(flags), concurrency = url && isEmulator(url) ? 1 : undefined } = flags;
+  const { concurrency = url && isEmulator(url) ? 1 : undefined } = flags;
   const pool = file === undefined ? undefined : await startPool(file, name, flags, timeout);
   const stopped = new AbortController();
-  const handler =
-    pool?.call.bind(pool) ??
-    (url && urlHandler(url, isEmulator(url) && concurrency === 1, stopped.signal));
-  if (!handler) return fail('name the handler with --handler FILE or --url URL');
+  const handler = url
+    ? urlHandler(url, isEmulator(url) && concurrency === 1, stopped.signal)
+    : (pool as HandlerPool).call.bind(pool);
   const running = await start({
     ...reading,
     handler,
@@ -107,10 +112,18 @@ export async function trigger(table: string, flags: TriggerFlags): Promise<void>
   pool?.close();
 }
 
-/** Two handlers must not share their checkpoints, or each would get only a part of the records. The query of a URL may be a secret. */
-function defaultName({ url, handler = '', export: name }: TriggerFlags): string {
-  if (url) return `${url.origin}${url.pathname}`;
-  return `${relative('.', handler).replaceAll('\\', '/')}#${name}`;
+/**
+ * No name can be derived: two services may both have a `handler.mjs`, and each would then get only a part of the records. Up to 0.7.0, the
+ * name was the handler's path and export, or the URL without its query, which may be a secret.
+ */
+function failWithoutName({ url, handler = '', export: name }: TriggerFlags): never {
+  const earlier = url
+    ? `${url.origin}${url.pathname}`
+    : `${relative('.', handler).replaceAll('\\', '/')}#${name}`;
+  const quoted = `'${earlier.replaceAll("'", "'\\''")}'`;
+  return fail(
+    `add --name with a name that no other consumer of the table has. If this trigger has run without a name before, --name ${quoted} continues from its checkpoints`,
+  );
 }
 
 async function readingOptions(
@@ -119,7 +132,8 @@ async function readingOptions(
 ): Promise<Omit<TriggerOptions, 'handler'>> {
   const { endpoint, masterKey, tlsCa, region, from, filter = [], filterFile = [] } = flags;
   const filters = [...filter, ...filterFile.flatMap(filtersIn)];
-  const ca = tlsCa === undefined ? undefined : readText(tlsCa);
+  // The environment may name a CA for other endpoints.
+  const ca = tlsCa !== undefined && endpoint.startsWith('https:') ? readText(tlsCa) : undefined;
   return {
     endpoint,
     credentials: await credentialsOf(masterKey),
@@ -146,7 +160,7 @@ function filtersIn(file: string): (object | string)[] {
 async function startPool(
   path: string,
   triggerName: string,
-  { endpoint, region = 'local', export: name }: TriggerFlags,
+  { endpoint, tlsCa, region = 'local', export: name }: TriggerFlags,
   timeoutMs: number,
 ): Promise<HandlerPool> {
   const file = resolve(path);
@@ -156,6 +170,7 @@ async function startPool(
     AWS_REGION: region,
     AWS_ENDPOINT_URL_DYNAMODB: endpoint,
     AWS_ENDPOINT_URL_DYNAMODB_STREAMS: endpoint,
+    ...(tlsCa !== undefined && { NODE_EXTRA_CA_CERTS: resolve(tlsCa) }),
     ...variablesOf(triggerName),
     ...process.env,
   };

@@ -9,7 +9,17 @@ const own = 'http://127.0.0.1:2/';
 
 /** The module ends its process while it loads, so that the trigger never starts. */
 function load(file) {
-  const command = ['streams', 'trigger', 'orders', '--endpoint', endpoint, '--handler', file];
+  const command = [
+    'streams',
+    'trigger',
+    'orders',
+    '--name',
+    'own',
+    '--endpoint',
+    endpoint,
+    '--handler',
+    file,
+  ];
   const env = {
     AWS_ACCESS_KEY_ID: 'any',
     AWS_SECRET_ACCESS_KEY: 'any',

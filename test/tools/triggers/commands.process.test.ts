@@ -19,6 +19,7 @@ import { FlotillaProcess } from '../../process/processes.ts';
 import { numberIn, POLL, Scene } from './scene.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'flotilla-triggers-'));
+const NAMED = ['--name', 'own'];
 let cluster: Cluster;
 
 beforeAll(async () => {
@@ -139,15 +140,7 @@ test('tail prints the changes from now on, or earlier ones that match a file of 
 
   const criteria = JSON.stringify({ Filters: [{ Pattern: '{"eventName": ["MODIFY"]}' }] });
   const file = fileWith('filters.json', Buffer.from(`\ufeff${criteria}\r\n`, 'utf16le'));
-  const all = await streams(
-    'tail',
-    scene.table,
-    '--from',
-    'oldest',
-    '--no-follow',
-    '--filter-file',
-    file,
-  ).finished;
+  const all = await streams('tail', scene.table, '--no-follow', '--filter-file', file).finished;
   expect(linesOf(all.stdout).map((line) => numberIn(JSON.parse(line)))).toEqual([2, 3]);
 });
 
@@ -176,7 +169,7 @@ test('[X6] a handler that exits, spins or throws fails only its own records', as
     '--on-failure',
     failures,
   ];
-  const trigger = streams('trigger', scene.table, '--handler', handler, ...limits);
+  const trigger = streams('trigger', scene.table, '--handler', handler, ...NAMED, ...limits);
   await expect.poll(() => trigger.stdout, POLL).toContain('5 true');
   const { code, stdout } = await trigger.end('SIGTERM');
   const { endpoint } = cluster.clientConfig;
@@ -216,7 +209,7 @@ test('[X6] a slow start of a handler is no failure, and a message to a process m
     response.writeHead(reasons.length === 1 ? 503 : 204).end();
   });
   const limits = ['--batch-size', '1', '--timeout', '2s', '--max-retries', '0'];
-  streams('trigger', scene.table, '--handler', handler, ...limits, '--on-failure', url);
+  streams('trigger', scene.table, '--handler', handler, ...NAMED, ...limits, '--on-failure', url);
   const crash = 'its process exited with 3';
   await expect.poll(() => reasons, POLL).toEqual([crash, crash, 'not 2', 'not 3']);
 });
@@ -253,9 +246,9 @@ test('[X5] when a trigger is killed, the one that stands by delivers what was in
   };
   const url = `${await serve(answer)}/events?token=secret`;
   await scene.write([1, 2, 3]);
-  const first = streams('trigger', scene.table, '--url', url, '--batch-size', '1');
+  const first = streams('trigger', scene.table, '--url', url, ...NAMED, '--batch-size', '1');
   await expect.poll(() => batches.length, POLL).toBe(4);
-  const second = streams('trigger', scene.table, '--url', url);
+  const second = streams('trigger', scene.table, '--url', url, ...NAMED);
   await expect.poll(() => second.stderr, POLL).toContain('stands by');
   expect((await first.end('SIGKILL')).stderr).not.toContain('secret');
   await expect.poll(() => batches, POLL).toEqual([[1], [1], [1], [2], [2, 3]]);
@@ -320,8 +313,24 @@ test.each([
     'there is no stream of a table missing',
   ],
   [['--url', 'http://127.0.0.1:1', '--on-failure', 'x'], '--on-failure needs --max-retries'],
-  [['--filter-file', fileWith('empty.json', '{"Filters": []}')], 'has no pattern'],
+  [['--url', 'http://127.0.0.1:1', '--export', 'main'], 'cannot be used with'],
+  [
+    ['--url', 'http://127.0.0.1:1', '--filter-file', fileWith('empty.json', '{"Filters": []}')],
+    'has no pattern',
+  ],
 ])('trigger %j is refused in one line', async (flags, reason) => {
-  const { code, stderr } = await streams('trigger', 'missing', ...flags).finished;
+  const { code, stderr } = await streams('trigger', 'missing', ...NAMED, ...flags).finished;
+  expect([code, linesOf(stderr)]).toEqual([1, [expect.stringContaining(reason)]]);
+});
+
+test.each([
+  [['trigger', '--handler', './jobs/handler.mjs'], "--name 'jobs/handler.mjs#handler' continues"],
+  [
+    ['trigger', '--url', 'http://127.0.0.1:1/a?token=secret'],
+    "--name 'http://127.0.0.1:1/a' continues",
+  ],
+  [['tail', '--no-follow', '--from', 'latest'], 'would print nothing'],
+])('%j is refused with its remedy', async (words, reason) => {
+  const { code, stderr } = await streams(...words, 'missing').finished;
   expect([code, linesOf(stderr)]).toEqual([1, [expect.stringContaining(reason)]]);
 });

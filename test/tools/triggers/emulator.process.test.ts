@@ -57,7 +57,14 @@ test('[X5] the emulator gets one call at a time, also after a timeout, and loses
     return 'null';
   });
   const flags = ['--url', url.href, '--timeout', '1s', '--endpoint', cluster.clientConfig.endpoint];
-  const trigger = new FlotillaProcess(['streams', 'trigger', scene.table, ...flags]);
+  const trigger = new FlotillaProcess([
+    'streams',
+    'trigger',
+    scene.table,
+    '--name',
+    'own',
+    ...flags,
+  ]);
   onTestFinished(async () => void (await trigger.end('SIGKILL')));
   await expect.poll(() => hasCrashed() || handled.size === 12, POLL).toBe(true);
   expect(hasCrashed()).toBe(false);
