@@ -445,6 +445,54 @@ test('PartiQL warns of a scan, keeps a history, and runs no statement of a link'
   await sees(page.getByRole('alert'), 'Duplicate primary key');
 });
 
+test('one gesture runs a write once, and the page says if its outcome is unknown', async () => {
+  await site.table('once', keyed('a', { n: { N: '0' } }));
+  const statement = `UPDATE once SET n = n + 1 WHERE pk = 'a'`;
+  await open(`#/partiql?${new URLSearchParams({ statement })}`);
+  const run = button(page, 'Run');
+  const ended = () => page.locator('button[aria-busy=false]', { hasText: 'Run' }).waitFor();
+  let sent = 0;
+  let handle = (route: Route) => route.continue();
+  await page.route(API, (route) => {
+    if (!isCallOf('ExecuteStatement', route)) return route.continue();
+    sent++;
+    return handle(route);
+  });
+  // The write has ended before the second click of the double click, and before the key repeats.
+  await run.click();
+  await sees(page, 'The statement succeeded');
+  await page.mouse.down({ clickCount: 2 });
+  await page.mouse.up({ clickCount: 2 });
+  await editorOf(page).click();
+  await page.keyboard.down('ControlOrMeta');
+  for (let presses = 0; presses < 3; presses++) {
+    await page.keyboard.down('Enter');
+    await sees(page, 'The statement succeeded');
+  }
+  for (const key of ['Enter', 'ControlOrMeta']) await page.keyboard.up(key);
+  expect(await site.item('once', 'a')).toMatchObject({ n: { N: '2' } });
+
+  await ended();
+  const held = new Promise<Route>((resolve) => {
+    handle = async (route) => resolve(route);
+  });
+  await run.click();
+  const route = await held;
+  await run.click();
+  await route.fetch();
+  await route.abort();
+  await sees(page.getByRole('alert'), 'may have happened');
+  expect([sent, await site.item('once', 'a')]).toMatchObject([3, { n: { N: '3' } }]);
+
+  const json = { __type: 'InternalServerError', message: 'The group does not respond' };
+  handle = (next) => next.fulfill({ status: 500, json });
+  await run.click();
+  await sees(page.getByRole('alert'), 'The group does not respond. The change may have happened');
+  await write(page, 'SELECT * FROM once');
+  await run.click();
+  await sees(page.getByRole('alert'), /The group does not respond(?!\.)/);
+});
+
 test('the live view of a stream shows changes as they happen', async () => {
   await site.table('watched');
   await open('#/tables/watched/stream');
@@ -478,6 +526,12 @@ test('the live view of a stream shows changes as they happen', async () => {
 test('a file is previewed before it is imported, and an export keeps every type', async () => {
   await site.table('files', keyed('all', EVERY_TYPE));
   await open('#/tables/files/transfer');
+  const scanned = { Items: [keyed('a')], LastEvaluatedKey: keyed('a') };
+  await chooseFile(page, 'page.json', JSON.stringify(scanned));
+  await field(page, 'Replace items that have the same key').check();
+  expect(await button(page, 'Import 1 item').isDisabled()).toBe(true);
+  await field(page, 'Import this part of the table').check();
+  await button(page, 'Import 1 item').click({ trial: true });
   await chooseFile(page, 'results.csv', 'pk,tags\na,"[{""N"":""1700000000123456789""}]"\n');
   await button(page, 'Read them as DynamoDB JSON').click();
   await page.getByRole('row', { name: 'a [1700000000123456789]' }).waitFor();
@@ -488,6 +542,8 @@ test('a file is previewed before it is imported, and an export keeps every type'
   await isAccessible();
   expect(await button(page, 'Import 2 items').isDisabled()).toBe(true);
   await field(page, 'Skip the bad rows').check();
+  expect(await button(page, 'Import 2 items').isDisabled()).toBe(true);
+  await field(page, 'Replace items that have the same key').check();
   await button(page, 'Import 2 items').click();
   await sees(page, 'Imported 2 items');
 

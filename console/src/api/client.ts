@@ -6,8 +6,9 @@ import {
   type Send,
   Unreachable,
 } from '../../../src/tools/client/portable.ts';
+import { mayChange } from './changes.ts';
 import { chosenKey } from './chosen-key.ts';
-import { hasCode } from './errors.ts';
+import { hasCode, OutcomeUnknown } from './errors.ts';
 import { BROWSER } from './host.ts';
 import { beginSession, endSession, session } from './session.ts';
 import { type Signer, type SignIn, signedHeaders, signerOf } from './sign.ts';
@@ -37,6 +38,8 @@ export interface CallOptions {
   readonly invocationId?: string;
   /** Whether a call of the DynamoDB API is repeated while the cluster is busy or away. */
   readonly isPatient?: boolean;
+  /** Whether a POST of the administration API only reads. */
+  readonly isRead?: boolean;
 }
 
 interface Call extends CallOptions {
@@ -130,6 +133,7 @@ async function send(call: Call, signer: Signer | undefined): Promise<Reply> {
     ? signedHeaders({ ...call, url }, signer, Date.now() + clockOffsetMs)
     : call.headers;
   if (!headers) return { status: 400, text: JSON.stringify(EXPIRED) };
+  const isChange = !call.isRead && mayChange(method, call.headers['x-amz-target'], body);
   let response: Response;
   let text: string;
   try {
@@ -143,12 +147,15 @@ async function send(call: Call, signer: Signer | undefined): Promise<Reply> {
     text = await response.text();
   } catch {
     signal?.throwIfAborted();
-    throw new Unreachable(`There was no response from ${location.host}.`);
+    const error = new Unreachable(`There was no response from ${location.host}.`);
+    throw isChange ? new OutcomeUnknown(error) : error;
   }
   const offsetMs = Date.parse(response.headers.get('date') ?? '') - Date.now();
   if (!Number.isNaN(offsetMs))
     clockOffsetMs = Math.abs(offsetMs) > CLOCK_TOLERANCE_MS ? offsetMs : 0;
-  return { status: response.status, text };
+  const reply = { status: response.status, text };
+  if (isChange && reply.status >= 500) throw new OutcomeUnknown(refusalOf(call.path, reply));
+  return reply;
 }
 
 function outputOf<T>(path: string, response: Reply): T {

@@ -5,6 +5,13 @@ export function hasCode(error: unknown, ...codes: readonly string[]): error is A
   return error instanceof ApiRefusal && codes.includes(error.name);
 }
 
+/** A change has got no response, or one that leaves its outcome open. A client repeats it as it does after any lost response. */
+export class OutcomeUnknown extends Unreachable {
+  constructor(cause: ApiRefusal | Unreachable) {
+    super(cause.message, { cause });
+  }
+}
+
 const TITLES: Readonly<Record<string, string>> = {
   AccessDeniedException: 'Your access key does not allow this',
   Unreachable: 'The node does not respond',
@@ -20,6 +27,11 @@ const TITLES: Readonly<Record<string, string>> = {
 
 /** An error in words for a person. */
 export function explain(error: unknown): { title: string; detail: string } {
+  if (error instanceof OutcomeUnknown) {
+    const { title, detail } = explain(error.cause);
+    const advice = 'The change may have happened nevertheless. Check that before you try again.';
+    return { title, detail: `${detail.replace(/\.?$/, '.')} ${advice}` };
+  }
   let detail = error instanceof Error ? error.message : String(error);
   // Only the whole message has the status of a response that is not from the API.
   if (error instanceof ApiRefusal && '__type' in error.body) detail = error.reason;

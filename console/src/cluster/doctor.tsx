@@ -97,7 +97,8 @@ function Indexes() {
   useEffect(() => () => left.current.abort(), []);
   const comparison = useAction(async () => {
     const options = { signal: left.current.signal };
-    const compare: CompareSlice = (slice) => admin('POST', INDEXES_PATH, slice, options);
+    const compare: CompareSlice = (slice) =>
+      admin('POST', INDEXES_PATH, slice, { ...options, isRead: true });
     const add = (found: Finding) => setFindings((all) => [...all, { check: 'indexes', ...found }]);
     setFindings([]);
     const { indexes } = await admin<{ indexes: ListedIndex[] }>(

@@ -20,6 +20,13 @@ export async function getItem(
   return output.Item && fromWire(output.Item);
 }
 
+export async function hasItems(TableName: string, signal: AbortSignal): Promise<boolean> {
+  const input = { TableName, Limit: 1, Select: 'COUNT', ConsistentRead: true };
+  for await (const page of clientFor({ signal }).pages<{ Count: number }>('Scan', input))
+    if (page.Count > 0) return true;
+  return false;
+}
+
 export function listTables(signal: AbortSignal): Promise<string[]> {
   return clientFor({ signal }).tableNames();
 }

@@ -40,8 +40,11 @@ export function PartiqlScreen() {
   const statement = text.trim();
   const select = selectIn(statement);
   const table = useTable(select?.table, TYPING_PAUSE_MS);
+  // Another run would abandon the request of a write, and hide its outcome.
+  const [isWriting, setWriting] = useState(false);
   const run = () => {
-    if (statement === '') return;
+    if (statement === '' || isWriting) return;
+    setWriting(select === undefined);
     history.add(statement);
     setQuery({ statement });
     setRan({ count: ran.count + 1, statement });
@@ -70,7 +73,13 @@ export function PartiqlScreen() {
             </span>
             <div class="row">
               <CodeButton disabled={statement === ''} request={() => requestOf(statement)} />
-              <Button variant="primary" icon="play" disabled={statement === ''} onClick={run}>
+              <Button
+                variant="primary"
+                icon="play"
+                disabled={statement === ''}
+                busy={isWriting}
+                onClick={run}
+              >
                 Run
               </Button>
             </div>
@@ -79,7 +88,7 @@ export function PartiqlScreen() {
         <History {...history} onChoose={setText} />
         <Card flush title="Results">
           {ran.count > 0 ? (
-            <Results key={ran.count} statement={ran.statement} />
+            <Results key={ran.count} statement={ran.statement} onEnd={() => setWriting(false)} />
           ) : (
             <EmptyState
               icon="terminal"
@@ -122,12 +131,16 @@ function ScanWarning({ select, table }: { select: Select; table: TableDescriptio
   );
 }
 
-function Results({ statement }: { statement: string }) {
+function Results({ statement, onEnd }: { statement: string; onEnd(): void }) {
   const select = selectIn(statement);
   const pager = usePager(() => requestOf(statement), statement, select !== undefined);
   const table = useTable(select?.table, 0);
   const [opened, setOpened] = useState<Item>();
-  const { items, error } = pager.results.value;
+  const { items, error, next } = pager.results.value;
+  const hasEnded = next === undefined || error !== undefined;
+  useLayoutEffect(() => {
+    if (hasEnded) onEnd();
+  }, [hasEnded]);
   // A write whose response was lost may have taken effect, so only the user runs it again.
   if (!select && error !== undefined) return <ErrorState error={error} />;
   const keyNames = table ? keyNamesOf(table, select?.index) : [];

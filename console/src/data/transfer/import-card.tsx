@@ -13,7 +13,7 @@ import {
   SelectField,
   useLoad,
 } from '../../ui/index.ts';
-import { writeAll } from '../calls.ts';
+import { hasItems, writeAll } from '../calls.ts';
 import { ItemGrid } from '../items/grid.tsx';
 import { keyNamesOf, keyRulesOf, type TableProps } from '../tables/description.ts';
 import { type Checked, type Choices, checkFile, importFile } from './import.ts';
@@ -78,6 +78,13 @@ function FileImport({ table, reload, file }: TableProps & { file: File }) {
   const [choices, setChoices] = useState<Choices>({ keys: keyRulesOf(table) });
   const [rows, setRows] = useState(0);
   const [skipsBad, setSkipsBad] = useState(false);
+  const [overwrites, setOverwrites] = useState(false);
+  const [allowsPartial, setAllowsPartial] = useState(false);
+  // A table that cannot be scanned may have items.
+  const isFilled = useLoad(
+    (signal) => hasItems(table.TableName, signal).catch(() => true),
+    [],
+  ).data;
   const { encoding, decimal, types = new Map<string, ColumnType>() } = choices;
   const { data: checked, error } = useLoad(
     (signal) => checkFile(file, choices, signal, setRows),
@@ -165,6 +172,20 @@ function FileImport({ table, reload, file }: TableProps & { file: File }) {
       {checked && checked.bad > 0 && checked.good > 0 && (
         <Checkbox label="Skip the bad rows" checked={skipsBad} onChange={setSkipsBad} />
       )}
+      {checked?.isPartial && (
+        <Checkbox
+          label="Import this part of the table"
+          checked={allowsPartial}
+          onChange={setAllowsPartial}
+        />
+      )}
+      {checked && checked.good > 0 && isFilled && (
+        <Checkbox
+          label="Replace items that have the same key"
+          checked={overwrites}
+          onChange={setOverwrites}
+        />
+      )}
       <ErrorNotice error={job.error} />
       {(job.outcome === 'stopped' || job.error !== undefined) && job.count > 0 && (
         <Notice tone="warning">
@@ -178,7 +199,11 @@ function FileImport({ table, reload, file }: TableProps & { file: File }) {
           <Button
             variant="primary"
             icon="upload"
-            disabled={checked.bad > 0 && !skipsBad}
+            disabled={
+              (checked.bad > 0 && !skipsBad) ||
+              (checked.isPartial && !allowsPartial) ||
+              (isFilled !== false && !overwrites)
+            }
             busy={job.isBusy}
             onClick={job.run}
           >
@@ -188,7 +213,7 @@ function FileImport({ table, reload, file }: TableProps & { file: File }) {
           <span class="field-hint">
             {job.isBusy
               ? `${formatCount(job.count)} written. Leaving this page stops the import.`
-              : 'An item replaces the one with the same key in the table.'}
+              : isFilled && 'The table has items. Those with other keys stay as they are.'}
           </span>
         </div>
       )}

@@ -39,6 +39,8 @@ export interface Checked {
   readonly duplicates: number;
   readonly bad: number;
   readonly problems: readonly { readonly line: number; readonly problem: string }[];
+  /** Whether the file is the output of a Scan without its last page. */
+  readonly isPartial: boolean;
   readonly notices: readonly string[];
 }
 
@@ -69,7 +71,12 @@ export async function checkFile(
   const problems: { line: number; problem: string }[] = [];
   const keys = new Set<string>();
   let [good, bad, keysLength] = [0, 0, 0];
-  for await (const row of readItems(bytes(), { ...options, notice })) {
+  let isPartial = false;
+  const onMorePages = (text: string) => {
+    isPartial = true;
+    notice(text);
+  };
+  for await (const row of readItems(bytes(), { ...options, notice, onMorePages })) {
     if (!row.item) {
       if (bad++ < PROBLEMS_KEPT) problems.push(row);
       continue;
@@ -93,6 +100,7 @@ export async function checkFile(
     duplicates,
     bad,
     problems,
+    isPartial,
     notices: [...notices],
   };
 }
