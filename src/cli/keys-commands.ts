@@ -58,18 +58,25 @@ export function addKeysCommands(program: CommandWithExample): void {
     .example('flotilla keys rotate shop --grace 1h')
     .argument(...NAME)
     .addOption(
-      new Option('--grace <duration>', 'how long the old secret stays valid: 0s, 30m, 48h')
+      new Option(
+        '--grace <duration>',
+        'how long the old secret stays valid: 30m, 48h, or 0s if it has leaked',
+      )
         .argParser(pause)
-        .default(pause('24h'), '24h'),
+        .makeOptionMandatory(),
     )
     .option(...SAME_AS)
     .option(...AS_JSON)
     .action(lazily(async () => (await keys()).rotateKey));
   asking(command.command('revoke'))
-    .description('delete a key, and so end its sessions')
+    .description('delete a key and end its sessions; the exit code is 1 while a node may accept it')
     .example('flotilla keys revoke shop')
     .argument(...NAME)
     .action(lazily(async () => (await keys()).revokeKey));
+  asking(command.command('allow-unsigned'))
+    .description('let the cluster serve everybody again, once no node runs with --auth')
+    .example('flotilla keys allow-unsigned --master-key master.key')
+    .action(lazily(async () => (await keys()).allowUnsigned));
   asking(command.command('reseal'))
     .description('encrypt all secrets with the newest master key')
     .example('flotilla keys reseal --master-key master.key')

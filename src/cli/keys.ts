@@ -85,6 +85,12 @@ export async function revokeKey(name: string, options: KeyOptions): Promise<void
   console.log(`the key ${name} is revoked`);
 }
 
+/** `flotilla keys allow-unsigned` */
+export async function allowUnsigned(options: KeyOptions): Promise<void> {
+  await change({ kind: 'allow-unsigned' }, options);
+  console.log('the cluster serves everybody without a key');
+}
+
 /** `flotilla keys reseal` */
 export async function resealKeys(options: KeyOptions): Promise<void> {
   await change({ kind: 'reseal' }, options);
@@ -122,13 +128,29 @@ export async function printSession(
   print(openSession(key, { expiresAt: Date.now() + options.duration, policy }), options.json);
 }
 
+/** What a node that lacks a change may still allow, for the changes that take rights away. */
+const STILL_ACCEPTED: Partial<Record<KeyRequest['kind'], string>> = {
+  revoke: 'the key',
+  rotate: 'the old secret, beyond its grace',
+  update: 'the key with its old policy and rate',
+};
+
 async function change(request: KeyRequest, { endpoint, json }: KeyOptions): Promise<void> {
-  const { credentials, unreached = [] } = await answerTo<KeyAnswer>(endpoint, PATH, request);
+  const answer = await answerTo<KeyAnswer>(endpoint, PATH, request);
+  const { credentials, unreached = [], unrecorded } = answer;
   if (credentials) print(credentials, json);
-  if (unreached.length === 0) return;
-  console.error(
-    `flotilla: these nodes learn of the change when they are back: ${unreached.join(', ')}`,
-  );
+  const nodes = unreached.join(', ');
+  const accepted = STILL_ACCEPTED[request.kind];
+  const gaps = [
+    nodes &&
+      accepted &&
+      `until they reach the controller, these nodes may accept ${accepted}: ${nodes}`,
+    unrecorded &&
+      `a restore after a total loss could undo it until the backup store works again (${unrecorded})`,
+  ].filter(Boolean);
+  if (gaps.length > 0) fail(`the change is made, but ${gaps.join('; ')}`);
+  if (nodes)
+    console.error(`flotilla: these nodes learn of the change when they are back: ${nodes}`);
 }
 
 /** The plain form is for a shell to read. */

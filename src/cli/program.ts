@@ -49,6 +49,7 @@ import {
   replicasOfNodes,
   undrainNode,
 } from './nodes.ts';
+import { addSecurityFlags } from './security-flags.ts';
 import { ConfigurableCommand } from './settings.ts';
 import { listShards, mergeShards, moveShard, reopenShards, splitShard } from './shards.ts';
 import { status } from './status.ts';
@@ -121,7 +122,12 @@ program
     port,
     8000,
   )
-  .option('--host <host>', 'address of the API; 0.0.0.0 in a container', host, '127.0.0.1')
+  .option(
+    '--host <host>',
+    'address of the API, which needs no key; 0.0.0.0 in a container',
+    host,
+    '127.0.0.1',
+  )
   .option(
     '--console-port <port>',
     'port of the web console; if it is taken or 0, a free port is used',
@@ -191,6 +197,7 @@ const start = program
   .example(
     'flotilla start --node a --data /var/lib/flotilla',
     '--http 10.0.0.1:8000 --peer 10.0.0.1:7000',
+    '--auth --master-key master.key --tls-cert a.crt --tls-key a.key --tls-ca ca.crt',
     '--initial-cluster a=10.0.0.1:7000,b=10.0.0.2:7000,c=10.0.0.3:7000',
   )
   .optionsGroup('Node:')
@@ -299,18 +306,8 @@ const start = program
   .option(
     '--peers <file>',
     'TOML file with the clusters of other regions, for global tables (docs/global-tables.md)',
-  )
-  .optionsGroup('Security:')
-  .option('--auth', 'refuse requests that are not signed with an access key (docs/security.md)')
-  .option(
-    '--master-key <file>',
-    'key that encrypts the secrets of access keys and backups, the same on each node',
-  )
-  .option(
-    '--auth-region <name>',
-    'the region that signatures must name, besides local (default: any)',
-  )
-  .option('--public-localnodes', 'with --auth, still list the nodes at /localnodes without a key')
+  );
+addSecurityFlags(start.optionsGroup('Security:'))
   .option(...CORS_ORIGINS)
   .option(...CONSOLE_HOSTS);
 addTlsFlags(start);

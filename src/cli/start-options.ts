@@ -1,10 +1,9 @@
 import { type Place, placeOf } from '../api/policy/index.ts';
-import { isLoopback } from '../base/addresses/index.ts';
 import { levelFor, NEWEST_LEVEL, supports } from '../base/levels/index.ts';
 import type { EntryName } from '../cluster/group/index.ts';
 import { splitAddress } from '../platform/system/index.ts';
 import { CONSOLE_PATH } from '../server/http/index.ts';
-import { advertisedOf, type ServerOptions } from '../server/startup/index.ts';
+import type { ServerOptions } from '../server/startup/index.ts';
 import { REPLICAS, type ReplicationFactor, withGroupBytes } from '../state/controller/index.ts';
 import type { Advertised } from './arguments.ts';
 import { type AuditFlags, auditOf } from './audit.ts';
@@ -12,6 +11,7 @@ import { fail } from './fail.ts';
 import type { NodeLog } from './node-log.ts';
 import { readPeers } from './peers-file.ts';
 import { withPort } from './ports.ts';
+import { exposuresOfRegions, refusalOf } from './start-exposure.ts';
 import { bucketsOf, type StoreFlags, storeOf } from './store-flags.ts';
 import { type TlsFlags, tlsOf } from './tls-flags.ts';
 
@@ -33,6 +33,8 @@ export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags, Partial<
   readonly enforceThroughput?: boolean;
   readonly waitForIndexes?: boolean;
   readonly auth?: boolean;
+  readonly insecure?: boolean;
+  readonly encryptedVolumes?: boolean;
   readonly publicLocalnodes?: boolean;
   readonly masterKey?: string;
   readonly encryptBackups?: boolean;
@@ -67,6 +69,7 @@ export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags, Partial<
 export interface NodeSettings extends Omit<ServerOptions, 'notice' | 'warn' | 'refuse' | 'fatal'> {
   readonly directory: string;
   readonly peersFile?: string | undefined;
+  readonly insecure?: boolean | undefined;
 }
 
 const MIB = 1024 * 1024;
@@ -91,6 +94,8 @@ export function settingsOf(options: StartOptions): NodeSettings {
     enforceThroughput: options.enforceThroughput,
     waitForIndexes: options.waitForIndexes,
     auth: options.auth,
+    insecure: options.insecure,
+    hasPlainVolumes: !options.encryptedVolumes,
     publicLocalnodes: options.publicLocalnodes,
     masterKey: options.masterKey,
     authRegion: options.authRegion,
@@ -146,8 +151,15 @@ function advertisedIn(
 }
 
 /** Settings reach further processes as JSON, so that each process makes this function itself. */
-export function peersReaderOf({ peersFile, place }: NodeSettings): ServerOptions['readPeers'] {
-  return peersFile === undefined ? undefined : () => readPeers(peersFile, place?.region);
+export function peersReaderOf(settings: NodeSettings): ServerOptions['readPeers'] {
+  const { peersFile, place, insecure } = settings;
+  if (peersFile === undefined) return undefined;
+  return () => {
+    const peers = readPeers(peersFile, place?.region);
+    const refusal = insecure ? undefined : refusalOf(exposuresOfRegions(peers));
+    if (refusal !== undefined) throw new Error(refusal);
+    return peers;
+  };
 }
 
 function peersOf(options: StartOptions): NodeSettings['peers'] {
@@ -157,28 +169,6 @@ function peersOf(options: StartOptions): NodeSettings['peers'] {
       : readPeers(options.peers, placeOf(options).region);
   } catch (error) {
     return fail((error as Error).message);
-  }
-}
-
-export function warnOfOpenPorts(settings: NodeSettings, { warn }: NodeLog): void {
-  const { auth, tls, peers = [] } = settings;
-  // A listener on a loopback address is open, too, if a forwarder leads to it.
-  const outerOf = (address: string) =>
-    isLoopback(address) ? advertisedOf(settings, address) : address;
-  const [http, peer] = [outerOf(settings.http), outerOf(settings.peer)];
-  for (const { region, endpoints } of peers) {
-    const isPlain = (url: URL) =>
-      url.protocol === 'http:' && !isLoopback(`${url.hostname}:${url.port || 80}`);
-    if (endpoints.some((endpoint) => isPlain(new URL(endpoint))))
-      warn(`items travel to the region ${region} unencrypted, since its endpoints are not https`);
-  }
-  if (!auth && !isLoopback(http)) {
-    warn(
-      `the API on ${http} is open to everybody who reaches it: there is no authentication without --auth`,
-    );
-  }
-  if (auth && tls?.mode !== 'require' && !isLoopback(peer)) {
-    warn(`everybody who reaches ${peer} can act as a node, until TLS is required`);
   }
 }
 

@@ -1,3 +1,4 @@
+import type { Command } from 'commander';
 import { availableResources, prepareRuntime, tuneRuntime } from '../platform/system/index.ts';
 import {
   furtherProcessesIn,
@@ -10,20 +11,26 @@ import { type NodeLog, openLog } from './node-log.ts';
 import { portObstacle } from './ports.ts';
 import { planProcesses } from './processes/plan.ts';
 import { handleSignals } from './signals.ts';
+import { idleFlagOf } from './start-conflicts.ts';
+import { exposuresOf, refusalOf } from './start-exposure.ts';
 import {
   announce,
   type NodeSettings,
   peersReaderOf,
   type StartOptions,
   settingsOf,
-  warnOfOpenPorts,
 } from './start-options.ts';
 
 /** `flotilla start`: runs a node, or one for each of `--processes`, until a signal comes or they cannot continue. */
-export async function start(options: StartOptions): Promise<void> {
+export async function start(options: StartOptions, command: Command): Promise<void> {
   const log = openLog({ node: options.node });
   const settings = settingsOf(options);
-  warnOfOpenPorts(settings, log);
+  const exposures = exposuresOf(settings);
+  const refusal =
+    idleFlagOf(options, (name) => command.getOptionValueSource(name) !== 'default') ??
+    (options.insecure ? undefined : refusalOf(exposures));
+  if (refusal !== undefined) fail(refusal);
+  for (const { risk } of exposures) log.warn(`with --insecure, ${risk}`);
   try {
     const isAlone = options.processes === 1 && furtherProcessesIn(options.data).length === 0;
     await (isAlone ? runNode(settings, log) : runProcesses(options.processes, settings, log));

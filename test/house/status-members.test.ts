@@ -24,6 +24,7 @@ const TABLES = [
       'replicas',
       'resizing',
       'masterKeys',
+      'requiresKeys',
       'tablesWithSse',
       'rolloversDelayed',
       'nodes',

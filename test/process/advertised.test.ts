@@ -82,7 +82,7 @@ test('hosts behind forwarded ports form a cluster, and name only their advertise
   const first = cluster.startWith(a, [
     ...cluster.argumentsOf(a, `n1=127.0.0.1:${aPeer}`),
     ...tls,
-    ...['--processes', '2', '--process-ports', `${own.httpPort}`],
+    ...['--insecure', '--processes', '2', '--process-ports', `${own.httpPort}`],
     ...['--advertise-http', `database.test:${aHttp}`, '--advertise-process-ports', `${aOwn}`],
     ...['--advertise-peer', `127.0.0.1:${aPeer}`],
   ]);

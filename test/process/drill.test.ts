@@ -52,15 +52,13 @@ it('[P14, P15, P16] an encrypted store outlasts a missing key and a rotation, an
   };
 
   await cluster.createTable('orders');
-  await ask('CreateTable', { ...tableWithKey('unarchived'), SSESpecification: { Enabled: true } });
+  await ask('CreateTable', tableWithKey('unarchived'));
   await ask('UpdateContinuousBackups', {
     TableName: 'orders',
     PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
   });
   await putAndArchive('first');
-  expect(await shell('flotilla backup --name nightly; flotilla doctor --checks access')).toMatch(
-    /is complete.*SSESpecification, which encrypts nothing/s,
-  );
+  expect(await shell('flotilla backup --name nightly')).toContain('is complete');
 
   // The archiver of a node that lacks the key waits, and goes on with the same archive when the key is back.
   await cluster.process(node).end('SIGTERM');

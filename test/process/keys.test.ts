@@ -5,7 +5,14 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { requestOf, sent, signerOf } from '../server/auth/aws-signer.ts';
-import { type ClusterNode, FlotillaProcess, PROGRAM, ProcessCluster, until } from './processes.ts';
+import {
+  type ClusterNode,
+  call,
+  FlotillaProcess,
+  PROGRAM,
+  ProcessCluster,
+  until,
+} from './processes.ts';
 
 const ITEM = { TableName: 'counts', Key: { pk: { S: 'a' } } };
 
@@ -139,4 +146,32 @@ test('[SEC-T2] a node does not start without a master key, or with one in its da
   expect((await cluster.startNode(node).finished).stderr).toContain('is in the data directory');
   cluster.nodeArguments = ['--auth'];
   expect((await cluster.startNode(node).finished).stderr).toContain('--auth needs --master-key');
+});
+
+test('[A12] a node that restarts without --auth serves no stranger until a command allows that', async () => {
+  const restart = async (...flags: string[]) => {
+    if (cluster.process(node).isRunning) await cluster.process(node).end('SIGTERM');
+    cluster.nodeArguments = flags;
+    const started = cluster.startNode(node);
+    await until('the node listens', () => started.stderr.includes('the DynamoDB API is on'));
+  };
+  const unsigned = async (path: string) => (await fetch(`${endpoint()}${path}`)).status;
+  const stranger = async () => JSON.stringify((await call(node.httpPort, 'GetItem', ITEM)).body);
+  await restart('--auth', '--master-key', master);
+  expect((await asRoot('keys', 'allow-unsigned')).stderr).toContain(`without --auth: ${node.name}`);
+
+  await restart();
+  expect(await stranger()).toContain('restart it with --auth and --master-key');
+  expect([await unsigned('/_flotilla/status'), await unsigned('/readyz')]).toEqual([500, 503]);
+
+  await restart('--master-key', master);
+  expect(await stranger()).toContain('IncompleteSignatureException');
+  expect([await unsigned('/_flotilla/status'), await unsigned('/localnodes')]).toEqual([403, 403]);
+  expect((await sdk().getItem(ITEM)).Item).toBeDefined();
+  expect((await asRoot('doctor', '--checks', 'access')).stdout).toContain('keys allow-unsigned');
+
+  expect((await asRoot('keys', 'allow-unsigned')).code).toBe(0);
+  expect(await stranger()).toContain('"Item"');
+  await restart();
+  expect(await stranger()).toContain('"Item"');
 });

@@ -20,7 +20,7 @@ async function startNodes(network: Namespaces): Promise<FlotillaProcess[]> {
   const list = HOSTS.map((host) => `n${host}=${network.address(host)}:7000`).join(',');
   const nodes = HOSTS.map((host) => {
     const address = network.address(host);
-    const args = ['start', '--node', `n${host}`, '--data', join(root, `n${host}`)];
+    const args = ['start', '--insecure', '--node', `n${host}`, '--data', join(root, `n${host}`)];
     args.push('--http', `${address}:8000`, '--peer', `${address}:7000`, '--initial-cluster', list);
     return new FlotillaProcess(args, [...network.program(host), process.execPath, PROGRAM]);
   });

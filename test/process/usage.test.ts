@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import net from 'node:net';
 import { tmpdir } from 'node:os';
@@ -267,27 +268,52 @@ test('--admin has a listener of its own: status there and not with the API, and 
     const misled = await call(admin as number, 'ListTables', {});
     expect(misled.status).toBe(400);
     expect(JSON.stringify(misled.body)).toMatch(/UnknownOperationException.*for administration/);
-    expect(node.stderr).not.toContain('no authentication');
+    expect(node.stderr).not.toContain('--insecure');
   } finally {
     expect((await node.end('SIGTERM')).code).toBe(0);
   }
 });
 
-test('[A9] [SEC-T1] off loopback without authentication there is one warning line', async () => {
-  const [http, peer] = await freePorts(2);
-  const args = await startArguments(join(root, 'open'), {
-    '--http': `0.0.0.0:${http}`,
-    '--peer': `127.0.0.1:${peer}`,
-    '--initial-cluster': `a=127.0.0.1:${peer}`,
-  });
-  const node = new FlotillaProcess(args);
+test('[A9] [SEC-T1] a node that would be open beyond loopback does not start without --insecure', async () => {
+  const directory = join(root, 'open');
+  const config = join(root, 'open.toml');
+  await writeFile(config, 'advertise-peer = "node.test"\ninsecure = false\n');
+  // Only the advertised addresses are beyond loopback, so that nothing is exposed if a refusal is missing.
+  const open = await startArguments(directory, { '--advertise-http': 'node.test' });
+  const closed = await startArguments(directory);
+  const byVariable = inShell('FLOTILLA_ADVERTISE_HTTP=node.test exec "$@"');
+  for (const [started, remedy] of [
+    [new FlotillaProcess(open), 'add --auth and --master-key'],
+    [new FlotillaProcess([...open, '--processes', '2']), 'add --auth and --master-key'],
+    [new FlotillaProcess(closed, byVariable), 'add --auth and --master-key'],
+    [new FlotillaProcess([...closed, '--config', config]), 'add --tls-cert'],
+  ] as const) {
+    const { code, stderr } = await started.finished;
+    expect(code).toBe(1);
+    expect(stderr).toMatch(new RegExp(`^flotilla: .*node.test.*${remedy}.*--insecure.*\n$`));
+  }
+  expect(existsSync(directory)).toBe(false);
+
+  const node = new FlotillaProcess([...open, '--insecure']);
   try {
     await until('the node listens', () => node.stderr.includes('the DynamoDB API is on'));
     const warnings = node.stderr.split('\n').filter((line) => line.includes('"level":40'));
-    expect(warnings).toHaveLength(1);
-    expect(warnings[0]).toContain('there is no authentication without --auth');
+    expect(warnings).toEqual([expect.stringContaining('with --insecure, everybody who reaches')]);
   } finally {
     await node.end('SIGTERM');
+  }
+});
+
+test('a flag that another one makes ineffective is refused, as is a rotation without a grace', async () => {
+  const start = await startArguments(join(root, 'idle'), { '--archive-interval': '1s' });
+  for (const [args, reason] of [
+    [start, '--archive-interval needs --backup-store'],
+    [['dev', '--memory', '--data', join(root, 'idle')], '--data would stay empty'],
+    [['keys', 'rotate', 'shop'], "required option '--grace"],
+  ] as const) {
+    const { code, stderr } = await run(...args);
+    expect(stderr).toContain(reason);
+    expect(code).not.toBe(0);
   }
 });
 

@@ -70,7 +70,16 @@ export async function startFlotilla(
       '--initial-cluster',
       list,
     ];
-    const program = [process.execPath, join(tree, 'dist/cli/main.js'), 'start', '--node', name];
+    // Builds that do not know the flag --insecure ignore the variable.
+    const program = [
+      'env',
+      'FLOTILLA_INSECURE=true',
+      process.execPath,
+      join(tree, 'dist/cli/main.js'),
+      'start',
+      '--node',
+      name,
+    ];
     host.install(
       (directory) => [...program, '--data', directory, ...addresses, ...more(host)],
       ownVolumes,

@@ -39,7 +39,14 @@ async function play({
     const address = network.address(host);
     const args = ['start', '--node', `n${host}`, '--data', join(directory, `n${host}`)];
     args.push('--http', `${address}:8000`, '--peer', `${address}:7000`, '--initial-cluster', list);
-    return launch(`n${host}`, 'ip', [...on(host), join(tree, 'dist/cli/main.js'), ...args]);
+    // Builds that do not know the flag --insecure ignore the variable.
+    const program = [
+      ...network.program(host).slice(1),
+      'env',
+      'FLOTILLA_INSECURE=true',
+      process.execPath,
+    ];
+    return launch(`n${host}`, 'ip', [...program, join(tree, 'dist/cli/main.js'), ...args]);
   };
   const nodes = HOSTS.map((host) => ({ host, child: start(host) }));
   const endpoints = HOSTS.map((host) => `http://${network.address(host)}:8000`);

@@ -40,6 +40,7 @@ const PURPOSES = new Map([
   ['members', 'Replaces and places replicas'],
   ['addresses', 'Announces new addresses'],
   ['level', 'Completes upgrades'],
+  ['keys', 'Records that keys are required, and which ones have ended'],
 ]);
 
 export function Jobs(snapshot: Snapshot) {

@@ -48,6 +48,7 @@ zones:
 onePodPerMachine: true
 
 # Further settings of flotilla.toml (docs/configuration.md), such as `replace-after: 10m`.
+# If the storage class encrypts its volumes, `encrypted-volumes: true` lets tables have an SSESpecification.
 options: {}
 
 masterKey:

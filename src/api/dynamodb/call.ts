@@ -28,6 +28,8 @@ export interface ApiContext {
   readonly batchReads?: BatchReads | undefined;
   /** The name of a table as the node's map has it, if it has one of this name. Without it, a request that fails before it looks for its table has none. */
   readonly knownTable?: ((name: string) => string | undefined) | undefined;
+  /** Whether the node's files may be unencrypted, so that no table may claim to be encrypted. */
+  readonly hasPlainVolumes?: boolean | undefined;
   /** Whether each response has the trail of its request. */
   readonly isAudited?: boolean;
 }

@@ -157,6 +157,7 @@ function respond(
       address,
       place,
       batchReads,
+      hasPlainVolumes: context.hasPlainVolumes,
     };
     begun = call;
     if (access.scope === 'account') authorizeAccount(call);

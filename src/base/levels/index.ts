@@ -171,6 +171,15 @@ export const FEATURES = {
   'divided-keys': [9, 'the entries of one partition key of a global index may span shards'],
 
   'full-streams': [10, 'nodes tell each other which streams have used up their share of a disk'],
+  'required-keys': [10, 'the cluster remembers that it requires access keys'],
+  'ended-secrets': [
+    10,
+    'the cluster remembers revoked and rotated secrets, so that no restore revives them',
+  ],
+  'bucket-terms': [
+    10,
+    '`S3BucketOwner`, `S3SseAlgorithm` and `S3SseKmsKeyId` of exports and imports',
+  ],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -24,8 +24,10 @@ export interface HostVitals {
   readonly files?: { readonly open: number; readonly max: number } | undefined;
   /** `masterKeys` has ids, which tell nothing about the keys. */
   readonly access?: {
+    /** Whether the node itself runs with `--auth`. */
     readonly requiresKeys: boolean;
     readonly requiresTls: boolean;
+    readonly hasEncryptedVolumes?: boolean | undefined;
     readonly encryptsBackups?: boolean | undefined;
     readonly masterKeys: readonly string[];
   };

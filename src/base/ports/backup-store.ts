@@ -38,21 +38,36 @@ export interface BucketObject {
   readonly version: string;
 }
 
+/** What a request demands of S3. The service refuses a call that it cannot carry out on these terms. */
+export interface BucketTerms {
+  /** The account that must own the bucket. */
+  readonly owner?: string | undefined;
+  /** How the service encrypts the objects that are written. */
+  readonly encryption?: 'AES256' | 'KMS' | undefined;
+  readonly kmsKey?: string | undefined;
+}
+
 /**
  * A place with the files of users, which exports write and imports read. It writes only keys for which {@link isObjectKey} holds, and reads
  * those that it lists, as far as it can do so safely. Each call ends within a bounded time, and rejects with nothing but {@link StoreError}.
+ * Only a place whose location begins with `s3://` may be given `terms`.
  */
 export interface Bucket {
   /** A human-readable description of where the store is. It has no secret. */
   readonly location: string;
   /** The file is durable when this resolves. It is never seen in part. */
-  put(key: string, bytes: Uint8Array): Promise<void>;
+  put(key: string, bytes: Uint8Array, terms?: BucketTerms): Promise<void>;
   /** All objects whose keys begin with the prefix, at any depth and in any order. */
-  objects(prefix: string): AsyncIterable<BucketObject>;
+  objects(prefix: string, terms?: BucketTerms): AsyncIterable<BucketObject>;
   /** Only for places that can have empty folders. The empty name is the place itself. */
   hasFolder?(name: string): Promise<boolean>;
   /** Reads exactly `length` bytes, which must lie within the object. It is refused if the object has changed since it was listed. */
-  read(object: BucketObject, offset: number, length: number): Promise<Uint8Array>;
+  read(
+    object: BucketObject,
+    offset: number,
+    length: number,
+    terms?: BucketTerms,
+  ): Promise<Uint8Array>;
 }
 
 /** The work on whole files, which a server does outside its event loop. */

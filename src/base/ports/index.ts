@@ -5,7 +5,14 @@
  * code used the environment in any other way, a run could not be repeated, so the linter refuses this.
  */
 
-export type { BackupStore, Bucket, BucketObject, FileCodec, StoreFailure } from './backup-store.ts';
+export type {
+  BackupStore,
+  Bucket,
+  BucketObject,
+  BucketTerms,
+  FileCodec,
+  StoreFailure,
+} from './backup-store.ts';
 export {
   isKeyPrefix,
   isListedPrefix,

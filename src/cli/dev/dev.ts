@@ -1,4 +1,6 @@
+import type { Command } from 'commander';
 import { REGION } from '../../api/policy/index.ts';
+import { isLoopback } from '../../base/addresses/index.ts';
 import type { Cluster, ClusterOptions, RecordedRequest } from '../../public-types.ts';
 import { layOut, SeparateKeys, startLocalCluster } from '../../server/library/index.ts';
 import { clientOn, connect, reasonOf, type Send } from '../../tools/client/index.ts';
@@ -43,8 +45,11 @@ const UNTIL_READY = { pauseMsFirst: 50, pauseMsMax: 50, waitMsMax: 30_000 };
 /** `flotilla dev`: runs each node in a process of its own, so that one can be killed to see what the cluster does. */
 export async function dev(
   flags: Omit<DevOptions, 'items'> & { readonly items?: string },
+  command: Command,
 ): Promise<void> {
   const { template } = flags;
+  if (flags.memory && command.getOptionValueSource('data') === 'cli')
+    fail('--memory keeps nothing, so that --data would stay empty: give only one of them');
   const isLocal = flags.region === undefined || flags.region === REGION;
   const region = (isLocal && flags.regions?.[0]) || (flags.region ?? REGION);
   for (const flag of ['parameters', 'items'] as const)
@@ -65,6 +70,10 @@ export async function dev(
       : await (await import('./template.ts')).stackOf({ ...options, template }).catch(giveUp);
   if (options.replicationDelay !== undefined && !options.regions)
     fail('--replication-delay needs --regions');
+  if (!isLoopback(options.host))
+    console.error(
+      `flotilla: warning: everybody who reaches ${options.host} can read and delete all data, since dev checks no keys`,
+    );
   if (options.memory || options.regions) return devInOneProcess(options, stack);
   const tables = await declareTables(options, say).catch(giveUp);
   const nodes = await layOut(options.nodes, options.port, options.data, options.host).catch(giveUp);

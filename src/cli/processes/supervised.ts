@@ -5,12 +5,7 @@ import type { AcceptShared, ProcessReport, SharedPort } from '../../server/http/
 import { type Server, StartError, startServer } from '../../server/startup/index.ts';
 import { exitCodeOf } from '../fail.ts';
 import { type NodeLog, openLog } from '../node-log.ts';
-import {
-  announceApi,
-  type NodeSettings,
-  peersReaderOf,
-  warnOfOpenPorts,
-} from '../start-options.ts';
+import { announceApi, type NodeSettings, peersReaderOf } from '../start-options.ts';
 import {
   type FromProcess,
   HEARTBEAT_MS,
@@ -127,7 +122,6 @@ export class Supervised {
     const log = openLog({ node: settings.name });
     const { notice, warn, logEvent, fatal, watchdog } = log;
     const isDev = role.kind === 'dev';
-    if (isDev) warnOfOpenPorts(settings, log);
     this.#notReady = isDev ? role.notReady : undefined;
     const notReady = () => this.#notReady;
     const shared = isDev ? undefined : this.#host(role.processes);

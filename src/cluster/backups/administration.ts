@@ -88,9 +88,9 @@ export class BackupAdministration {
   readonly #backups: Backups;
   readonly #restore: ClusterRestore;
 
-  constructor(backups: Backups, masterKeys: () => readonly string[]) {
+  constructor(backups: Backups, masterKeys: () => readonly string[], hasPlainVolumes = false) {
     this.#backups = backups;
-    this.#restore = new ClusterRestore(backups, masterKeys);
+    this.#restore = new ClusterRestore(backups, masterKeys, hasPlainVolumes);
   }
 
   async progress(): Promise<BackupProgress> {

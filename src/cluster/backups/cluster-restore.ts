@@ -1,7 +1,8 @@
 import { toMs } from '../../base/ports/index.ts';
 import type { BackupSchedule, ClusterMap, Table, TableId } from '../../state/controller/index.ts';
-import { lookupOf, mastersInUse } from '../../state/controller/index.ts';
+import { lookupOf, mastersInUse, storeIdOf } from '../../state/controller/index.ts';
 import { BackupRefusal, type Backups, restoredSpec } from './backups.ts';
+import { readEnded, withEnds } from './ended-secrets.ts';
 import { Folder } from './folder.ts';
 import { archiveFolder, type ClusterSettings, type HeadSettings } from './format.ts';
 import { heldBack, type Omission, omissionLines, omittedFromArchive } from './omissions.ts';
@@ -50,10 +51,12 @@ export type SourceContents = Pick<
 export class ClusterRestore {
   readonly #backups: Backups;
   readonly #masterKeys: () => readonly string[];
+  readonly #hasPlainVolumes: boolean;
   #last: { readonly name: string; readonly open: OpenSource } | undefined;
 
   /** `masterKeys` gives the ids of those that the node has. */
-  constructor(backups: Backups, masterKeys: () => readonly string[]) {
+  constructor(backups: Backups, masterKeys: () => readonly string[], hasPlainVolumes = false) {
+    this.#hasPlainVolumes = hasPlainVolumes;
     this.#backups = backups;
     this.#masterKeys = masterKeys;
   }
@@ -89,33 +92,45 @@ export class ClusterRestore {
     return this.#open(source);
   }
 
-  /** Creates the keys whose names are free. Resolves with notices for the operator. */
+  /** Creates the keys that were not revoked since, and whose names are free (A13). Resolves with notices for the operator. */
   async keys(source: ClusterSource): Promise<string[]> {
-    const { settings } = await this.#open(source);
+    const { settings, clusterId } = await this.#open(source);
     this.#checkMasters(settings);
-    const { keys: present = [] } = await this.#backups.map();
+    if (!settings?.keys.length) return [];
+    const map = await this.#backups.map();
+    const ends = await readEnded(this.#backups.sources.access, map.endedSecrets ?? []);
     const notes: string[] = [];
-    let restored = 0;
-    for (const key of settings?.keys ?? []) {
-      const { id: _, revision: __, ...kept } = key;
-      const old = present.find(({ name }) => name === key.name);
-      const outcome = old
-        ? undefined
-        : await this.#backups.command({
-            kind: 'put-key',
-            request: this.#backups.token(),
-            key: kept,
-            replaces: undefined,
-          });
-      if (outcome?.kind === 'done') restored++;
-      else if (outcome?.kind === 'refused')
-        notes.push(`the key ${key.name} is left out: ${outcome.reason}`);
-      else if (old && !isSameKey(old, key))
-        notes.push(`the key ${key.name} is left out: another key has its name`);
+    const restored: string[] = [];
+    for (const { id, revision: _, ...saved } of settings.keys) {
+      const { name } = saved;
+      const isOwn = clusterId === storeIdOf(map);
+      const old = map.keys?.find((one) => one.name === name);
+      if (old) {
+        if (!(isOwn && old.id === id) && !isSameKey(old, { id, ...saved }))
+          notes.push(`the key ${name} is left out: another key has its name`);
+        continue;
+      }
+      // Builds before 0.8.0 kept no record of a revocation, but a cluster lacks one of its own keys only after one.
+      const key = isOwn ? undefined : withEnds(saved, ends);
+      if (!key) {
+        notes.push(`the key ${name} is left out: it was revoked`);
+        continue;
+      }
+      const request = this.#backups.token();
+      const command = { kind: 'put-key', request, key, replaces: undefined } as const;
+      const outcome = await this.#backups.command(command);
+      if (outcome.kind === 'refused') {
+        notes.push(`the key ${name} is left out: ${outcome.reason}`);
+        continue;
+      }
+      restored.push(name);
+      if (key.secrets.every(({ expiresAt }) => expiresAt !== undefined))
+        notes.push(
+          `the key ${name} was rotated later, and its old secret ends as it did then: give it a new one with flotilla keys rotate`,
+        );
     }
-    return restored > 0
-      ? [`${restored} ${restored === 1 ? 'key' : 'keys'} restored`, ...notes]
-      : notes;
+    const count = `${restored.length} ${restored.length === 1 ? 'key' : 'keys'}`;
+    return restored.length > 0 ? [`${count} restored: ${restored.join(', ')}`, ...notes] : notes;
   }
 
   /** Begins the restore of one table. */
@@ -142,8 +157,11 @@ export class ClusterRestore {
       );
     const { definition } = snapshot;
     const { tags, deletionProtection, policy, stream, timeToLive } = definition.spec;
+    const { encryption, ...plain } = restoredSpec(definition, name + suffix);
+    const dropsEncryption = encryption !== undefined && this.#hasPlainVolumes;
     const spec = {
-      ...restoredSpec(definition, name + suffix),
+      ...plain,
+      ...(encryption && !dropsEncryption && { encryption }),
       tags,
       deletionProtection,
       ...(policy && { policy: rebound(renamed(policy, name, name + suffix), open, map) }),
@@ -161,6 +179,10 @@ export class ClusterRestore {
     );
     if (timeToLive && !withTtl)
       notes.push(`table ${spec.name} had time to live on ${timeToLive.attribute}, which stays off`);
+    if (dropsEncryption)
+      notes.push(
+        `table ${spec.name} had an SSESpecification, which stays off, since this node runs without --encrypted-volumes`,
+      );
     return { id, notes };
   }
 

@@ -28,6 +28,8 @@ export const CATALOGUE = 'catalogue';
 export const ARCHIVES = 'archives';
 export const CLAIMS = 'claims';
 export const TRANSFERS = 'transfers';
+/** Has a file for each secret that any cluster of the store has revoked or rotated. */
+export const ENDED_SECRETS = 'ended-secrets';
 
 export function claimFolder(clusterId: string): string {
   return `${CLAIMS}/${clusterId}`;

@@ -1,4 +1,10 @@
-import type { BackupStore, BucketObject, Clock, FileCodec } from '../../base/ports/index.ts';
+import type {
+  BackupStore,
+  BucketObject,
+  BucketTerms,
+  Clock,
+  FileCodec,
+} from '../../base/ports/index.ts';
 import { StoreError } from '../../base/ports/index.ts';
 import type { ClusterMap } from '../../state/controller/index.ts';
 import { isInUse, isOfOtherCluster, isPresent } from './store-presence.ts';
@@ -87,8 +93,8 @@ export class GuardedStore implements BackupStore {
     if (absence !== undefined) throw new StoreError(absence);
   }
 
-  put(name: string, bytes: Uint8Array): Promise<void> {
-    return this.#write(() => this.unguarded.put(name, bytes));
+  put(name: string, bytes: Uint8Array, terms?: BucketTerms): Promise<void> {
+    return this.#write(() => this.unguarded.put(name, bytes, terms));
   }
 
   delete(name: string): Promise<void> {
@@ -100,8 +106,13 @@ export class GuardedStore implements BackupStore {
     return (await get()) ?? this.#guarded(false, get);
   }
 
-  read(object: BucketObject, offset: number, length: number): Promise<Uint8Array> {
-    const read = () => this.unguarded.read(object, offset, length);
+  read(
+    object: BucketObject,
+    offset: number,
+    length: number,
+    terms?: BucketTerms,
+  ): Promise<Uint8Array> {
+    const read = () => this.unguarded.read(object, offset, length, terms);
     return read().catch((error: unknown) => {
       if (!(error instanceof StoreError && error.refusal === 'changed')) throw error;
       return this.#guarded(false, read);
@@ -116,8 +127,8 @@ export class GuardedStore implements BackupStore {
     return this.#listed(() => this.unguarded.list(folder));
   }
 
-  objects(prefix: string): AsyncIterable<BucketObject> {
-    return this.#listed(() => this.unguarded.objects(prefix));
+  objects(prefix: string, terms?: BucketTerms): AsyncIterable<BucketObject> {
+    return this.#listed(() => this.unguarded.objects(prefix, terms));
   }
 
   async *#listed<T>(list: () => AsyncIterable<T>): AsyncIterable<T> {

@@ -45,6 +45,7 @@ export type { RestorePlan } from './cluster-restore.ts';
 export type { CutNote } from './cut.ts';
 export { isDoneIn } from './cut.ts';
 export { type DrilledTable, planDrill, recordedFault } from './drill.ts';
+export { recordEnded } from './ended-secrets.ts';
 export type { StoreAccess } from './folder.ts';
 export { DamagedError, DraftFolder, Folder, ownerOf, randomHex, unlessDamaged } from './folder.ts';
 export {

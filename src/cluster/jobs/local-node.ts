@@ -36,6 +36,7 @@ export interface LocalNode {
   readonly monitor: Pick<
     Monitor,
     | 'job'
+    | 'host'
     | 'events'
     | 'expiry'
     | 'backups'

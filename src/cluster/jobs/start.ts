@@ -27,6 +27,7 @@ import type { JobContext } from './job-context.ts';
 import { type FailureOptions, JobRunner } from './job-runner.ts';
 import type { LocalNode } from './local-node.ts';
 import { AddressReconciler } from './members/address-reconciler.ts';
+import { KeyReconciler } from './members/key-reconciler.ts';
 import { LevelReconciler } from './members/level-reconciler.ts';
 import { MemberReconciler } from './members/member-reconciler.ts';
 import { FeedPusher } from './regions/feed-pusher.ts';
@@ -106,6 +107,7 @@ const JOBS: Readonly<Record<string, new (node: LocalNode, context: JobContext) =
   members: MemberReconciler,
   addresses: AddressReconciler,
   level: LevelReconciler,
+  keys: KeyReconciler,
 };
 
 export interface JobOptions extends FailureOptions {

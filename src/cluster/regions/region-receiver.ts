@@ -12,6 +12,7 @@ import {
   mergedSettings,
   outlasts,
   restartOf,
+  sharedValue,
   stateOf,
   type Table,
 } from '../../state/controller/index.ts';
@@ -53,10 +54,18 @@ export class RegionReceiver {
   readonly #controller: ControllerClient;
   readonly #links: RegionLinks;
   readonly #tables: GlobalTables;
+  readonly #hasPlainVolumes: boolean;
   readonly #shards: number | undefined;
 
   /** `shards` is the number of shards of a new replica. By default, the controller chooses it. */
-  constructor(client: ClusterClient, links: RegionLinks, tables: GlobalTables, shards?: number) {
+  constructor(
+    client: ClusterClient,
+    links: RegionLinks,
+    tables: GlobalTables,
+    shards?: number,
+    hasPlainVolumes = false,
+  ) {
+    this.#hasPlainVolumes = hasPlainVolumes;
     this.#client = client;
     this.#controller = new ControllerClient(client);
     this.#links = links;
@@ -147,6 +156,10 @@ export class RegionReceiver {
     );
     if (unknown)
       return invalid(`the table has a replica in ${unknown.region}, which is not among its peers`);
+    if (this.#hasPlainVolumes && sharedValue(shared, 'encryption'))
+      return invalid(
+        'the table has an SSESpecification, and its nodes run without --encrypted-volumes',
+      );
     const outcome = await this.#controller.command(
       {
         kind: 'create-replica',

@@ -41,6 +41,8 @@ export interface ServiceOptions
   readonly waitForIndexes?: boolean | undefined;
   /** The number of shards with which a table begins that this node creates with a stream. By default, the controller chooses it. */
   readonly streamShards?: number | undefined;
+  /** Set unless the operator has declared the volumes encrypted. No table then gets an SSESpecification. Local clusters leave it out. */
+  readonly hasPlainVolumes?: boolean | undefined;
   /** Writes the log line of an event. By default, its text goes to `warn` or `notice`. */
   readonly logEvent?: ((event: NodeEvent) => void) | undefined;
 }
@@ -65,7 +67,7 @@ export interface Service {
  */
 export async function openService(
   { openEngine, host, store, transfers, regions, testSettings, ...ports }: ServicePorts,
-  { name, waitForIndexes, streamShards, logEvent, ...options }: ServiceOptions,
+  { name, waitForIndexes, streamShards, hasPlainVolumes, logEvent, ...options }: ServiceOptions,
 ): Promise<Service> {
   assertDeadlineOrder();
   const { clock, random, disk, buggify } = ports;
@@ -118,7 +120,7 @@ export async function openService(
     backups,
     router,
     globalTables,
-    receiver: new RegionReceiver(client, links, globalTables, streamShards),
+    receiver: new RegionReceiver(client, links, globalTables, streamShards, hasPlainVolumes),
     administration: new Administration(node, controller, random),
   };
 }

@@ -1,6 +1,6 @@
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import type { BackupStore, BucketObject, FileCodec } from '../../base/ports/index.ts';
+import type { BackupStore, BucketObject, BucketTerms, FileCodec } from '../../base/ports/index.ts';
 import { MissingKeyError, StoreError } from '../../base/ports/index.ts';
 
 // An encrypted file is
@@ -61,9 +61,9 @@ export class EncryptedStore implements BackupStore {
     this.#options = options;
   }
 
-  async put(name: string, bytes: Uint8Array): Promise<void> {
+  async put(name: string, bytes: Uint8Array, terms?: BucketTerms): Promise<void> {
     const { keys, mayEncrypt } = this.#options;
-    if (!mayEncrypt || !SECRET.test(name)) return this.#store.put(name, bytes);
+    if (!mayEncrypt || !SECRET.test(name)) return this.#store.put(name, bytes, terms);
     // During a rotation, the oldest key is the one that all nodes have.
     const master = keys()?.oldest;
     if (!master || !mayEncrypt())
@@ -81,7 +81,7 @@ export class EncryptedStore implements BackupStore {
     await transform(cipher, bytes, file.subarray(HEADER_BYTES));
     cipher.final();
     file.set(cipher.getAuthTag(), HEADER_BYTES + bytes.length);
-    return this.#store.put(name, file);
+    return this.#store.put(name, file, terms);
   }
 
   async get(name: string, bytesMax: number): Promise<Uint8Array | undefined> {
@@ -117,16 +117,21 @@ export class EncryptedStore implements BackupStore {
   }
 
   /** This and `read` show files as they are stored, which is what those of users need. */
-  objects(prefix: string): AsyncIterable<BucketObject> {
-    return this.#store.objects(prefix);
+  objects(prefix: string, terms?: BucketTerms): AsyncIterable<BucketObject> {
+    return this.#store.objects(prefix, terms);
   }
 
   async hasFolder(name: string): Promise<boolean> {
     return (await this.#store.hasFolder?.(name)) ?? false;
   }
 
-  read(object: BucketObject, offset: number, length: number): Promise<Uint8Array> {
-    return this.#store.read(object, offset, length);
+  read(
+    object: BucketObject,
+    offset: number,
+    length: number,
+    terms?: BucketTerms,
+  ): Promise<Uint8Array> {
+    return this.#store.read(object, offset, length, terms);
   }
 }
 

@@ -1,6 +1,7 @@
 import crypto from 'node:crypto';
 import type { Agent } from 'node:http';
 import { backoffMs } from '../../base/budgets/index.ts';
+import type { BucketTerms } from '../../base/ports/index.ts';
 import { awsHost, type CredentialProvider, domainOf, renewed } from '../aws/index.ts';
 import { agentFor, exchange, proxiedAgentFor, type Response } from '../exchange/index.ts';
 import { type Credentials, signedHeaders, uriEncoded } from '../sigv4/index.ts';
@@ -29,6 +30,7 @@ export interface S3Request {
   readonly bytesMax?: number;
   /** Asks for `bytesMax` bytes of the object with this ETag. */
   readonly part?: { readonly offset: number; readonly version: string };
+  readonly terms?: BucketTerms | undefined;
 }
 
 /** The things that a request was sent with, and that a response may correct. */
@@ -132,7 +134,7 @@ export class S3Client {
     const unsigned = {
       method,
       url: { host: url.host, pathname, search },
-      headers: checksums,
+      headers: { ...checksums, ...headersOfTerms(request) },
       body,
     };
     const headers = {
@@ -174,6 +176,19 @@ async function checksumsOf({ body }: S3Request): Promise<Record<string, string>>
   if (!body) return signed;
   if (crypto.getFips()) return { ...signed, 'x-amz-checksum-sha256': sha256.toString('base64') };
   return { ...signed, 'content-md5': (await digestOf('md5', body)).toString('base64') };
+}
+
+/** S3 refuses the headers of encryption on anything but a write. */
+function headersOfTerms({ method, terms = {} }: S3Request): Record<string, string> {
+  const { owner } = terms;
+  const { encryption, kmsKey } = method === 'PUT' ? terms : {};
+  return {
+    ...(owner && { 'x-amz-expected-bucket-owner': owner }),
+    ...(encryption && {
+      'x-amz-server-side-encryption': encryption === 'KMS' ? 'aws:kms' : encryption,
+    }),
+    ...(kmsKey && { 'x-amz-server-side-encryption-aws-kms-key-id': kmsKey }),
+  };
 }
 
 /** A service that ignores the range answers 200, with the beginning of the object. */

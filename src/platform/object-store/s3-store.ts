@@ -1,4 +1,9 @@
-import { type BackupStore, type BucketObject, StoreError } from '../../base/ports/index.ts';
+import {
+  type BackupStore,
+  type BucketObject,
+  type BucketTerms,
+  StoreError,
+} from '../../base/ports/index.ts';
 import { bounded, CALL_MS_MAX, checkName } from './calls.ts';
 import { NODE_CODEC } from './codec.ts';
 import { keyDecoderOf, textsOf } from './s3-answers.ts';
@@ -25,8 +30,8 @@ export class S3Store implements BackupStore {
     this.#options = options;
   }
 
-  async put(name: string, body: Uint8Array): Promise<void> {
-    await this.#call('writing', name, { method: 'PUT', key: this.#keyOf(name), body });
+  async put(name: string, body: Uint8Array, terms?: BucketTerms): Promise<void> {
+    await this.#call('writing', name, { method: 'PUT', key: this.#keyOf(name), body, terms });
   }
 
   async get(name: string, bytesMax: number): Promise<Uint8Array | undefined> {
@@ -48,9 +53,9 @@ export class S3Store implements BackupStore {
     }
   }
 
-  async *objects(start: string): AsyncIterable<BucketObject> {
+  async *objects(start: string, terms?: BucketTerms): AsyncIterable<BucketObject> {
     const { prefix } = this.#options;
-    for await (const page of this.#pages(`${start}*`, { prefix: prefix + start })) {
+    for await (const page of this.#pages(`${start}*`, { prefix: prefix + start }, terms)) {
       const decoded = keyDecoderOf(page);
       for (const entry of page.split('<Contents>').slice(1)) {
         const [text, size, version] = ['Key', 'Size', 'ETag'].map(
@@ -65,18 +70,28 @@ export class S3Store implements BackupStore {
   }
 
   /** The key may be any that the service has listed. Its ETag ensures that no other object is read if the path is normalized in transit. */
-  async read({ key, version }: BucketObject, offset: number, length: number): Promise<Uint8Array> {
+  async read(
+    { key, version }: BucketObject,
+    offset: number,
+    length: number,
+    terms?: BucketTerms,
+  ): Promise<Uint8Array> {
     const bytes = await this.#call('reading', key, {
       method: 'GET',
       key: this.#options.prefix + key,
       bytesMax: length,
       part: { offset, version },
+      terms,
     });
     if (bytes?.length === length) return bytes;
     throw new StoreError(`${this.location}/${key} has changed`, 'changed');
   }
 
-  async *#pages(name: string, wanted: Readonly<Record<string, string>>): AsyncIterable<string> {
+  async *#pages(
+    name: string,
+    wanted: Readonly<Record<string, string>>,
+    terms?: BucketTerms,
+  ): AsyncIterable<string> {
     let token: string | undefined;
     do {
       // XML cannot have every character of a key.
@@ -87,7 +102,7 @@ export class S3Store implements BackupStore {
         ...(token && { 'continuation-token': token }),
       };
       const page = new TextDecoder().decode(
-        await this.#call('listing', name, { method: 'GET', key: '', query }),
+        await this.#call('listing', name, { method: 'GET', key: '', query, terms }),
       );
       const last = token;
       [token] = textsOf(page, 'NextContinuationToken');

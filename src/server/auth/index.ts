@@ -12,8 +12,9 @@
 
 export { AuthFailure } from './auth-failure.ts';
 export { Authenticator, type AuthOutcome } from './authenticator.ts';
-export { type KeyAnswer, KeyCommands } from './key-commands.ts';
+export { type KeyAnswer, KeyCommands, type KeySurroundings } from './key-commands.ts';
 export { type KeyRequest, readKeyRequest } from './key-request.ts';
+export { KeyRequirement } from './key-requirement.ts';
 export { KeyRing } from './key-ring.ts';
 export { MapCheck } from './map-check.ts';
 export { MasterKeys, newMasterKey } from './master-keys.ts';

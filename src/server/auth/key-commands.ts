@@ -7,19 +7,33 @@ import {
   withoutWiderActions,
 } from '../../api/policy/index.ts';
 import { levelFor, supports } from '../../base/levels/index.ts';
+import { type Backups, isBackupFailure, recordEnded } from '../../cluster/backups/index.ts';
+import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { type ClusterClient, ControllerClient, nodesWithout } from '../../cluster/router/index.ts';
 import type { Credentials } from '../../platform/sigv4/index.ts';
-import type {
-  AccessKey,
-  Command,
-  KeySettings,
-  NodeName,
-  SealedSecret,
+import {
+  type AccessKey,
+  type ClusterMap,
+  type Command,
+  type EndedSecret,
+  endedBetween,
+  type KeySettings,
+  type NodeName,
+  REVOKED,
+  type SealedSecret,
 } from '../../state/controller/index.ts';
 import type { KeyRequest } from './key-request.ts';
 import { type MasterKey, type MasterKeys, randomBytes, SECRET_BYTES } from './master-keys.ts';
 
 const SECRETS_MAX = 4;
+/** A change takes effect without the backup store, so its response does not wait long for it. */
+const STORE_MS_MAX = 5_000;
+
+/** The parts of a node, apart from the controller, that commands on keys need. */
+export interface KeySurroundings {
+  readonly backups: Backups;
+  nodes(): Promise<ClusterStatus['nodes']>;
+}
 
 export interface KeyAnswer {
   readonly outcome: 'done' | 'refused' | 'unavailable';
@@ -28,6 +42,8 @@ export interface KeyAnswer {
   readonly credentials?: Credentials;
   /** The nodes that have not confirmed the change. They learn of it when they reach the controller again. */
   readonly unreached?: readonly NodeName[];
+  /** Why the backup store does not know yet that secrets have ended. The cluster keeps trying to write it there. */
+  readonly unrecorded?: string;
   readonly keys?: readonly ListedKey[];
 }
 
@@ -55,9 +71,16 @@ const OTHER_MASTER = refused('the keys of the cluster need a master key that thi
 export class KeyCommands {
   readonly #client: ClusterClient;
   readonly #masters: () => MasterKeys;
+  readonly #surroundings: KeySurroundings;
   readonly #account: string;
 
-  constructor(client: ClusterClient, masters: () => MasterKeys, { account } = DEFAULT_PLACE) {
+  constructor(
+    client: ClusterClient,
+    masters: () => MasterKeys,
+    surroundings: KeySurroundings,
+    { account } = DEFAULT_PLACE,
+  ) {
+    this.#surroundings = surroundings;
     this.#account = account;
     this.#client = client;
     this.#masters = masters;
@@ -98,16 +121,46 @@ export class KeyCommands {
     }
     const mistake = needs && typeof needs !== 'string' && accountMistake(needs, this.#account);
     if (mistake) return refused(mistake);
-    const answer = await this.#change(request, before.keys ?? []);
+    const answer = await this.#change(request, before);
     if (answer.outcome !== 'done') return answer;
     const after = await this.#client.refreshMap();
-    const unreached = after
-      ? await nodesWithout(after, this.#client)
-      : before.nodes.map(({ name }) => name);
-    return { ...answer, unreached };
+    const [unreached, unrecorded] = await Promise.all([
+      after ? nodesWithout(after, this.#client) : before.nodes.map(({ name }) => name),
+      this.#record(after ? endedBy(request, before, after) : []),
+    ]);
+    return { ...answer, unreached, ...(unrecorded !== undefined && { unrecorded }) };
   }
 
-  async #change(request: KeyRequest, keys: readonly AccessKey[]): Promise<KeyAnswer> {
+  /** Resolves with the reason if the store could not be written. */
+  async #record(ended: readonly EndedSecret[]): Promise<string | undefined> {
+    const { backups } = this.#surroundings;
+    if (ended.length === 0 || !backups.hasStore) return undefined;
+    try {
+      await backups.within(STORE_MS_MAX, recordEnded(backups.catalogue.access, ended));
+      return undefined;
+    } catch (error) {
+      if (isBackupFailure(error)) return error.message;
+      throw error;
+    }
+  }
+
+  /** A node with `--auth` would make the cluster require keys again at once. */
+  async #allowUnsigned({ level }: ClusterMap): Promise<KeyAnswer> {
+    const nodes = await this.#surroundings.nodes();
+    const namesOf = (hasAuth: boolean | undefined) =>
+      nodes
+        .flatMap(({ name, vitals }) => (vitals?.access?.requiresKeys === hasAuth ? name : []))
+        .join(', ');
+    const [guarded, silent] = [namesOf(true), namesOf(undefined)];
+    if (guarded) return refused(`first restart these nodes without --auth: ${guarded}`);
+    if (silent) return refused(`these nodes do not respond, and may have --auth: ${silent}`);
+    if (!supports(level, 'required-keys')) return DONE;
+    return this.#send({ kind: 'require-keys', request: this.#token(), isRequired: false });
+  }
+
+  async #change(request: KeyRequest, map: ClusterMap): Promise<KeyAnswer> {
+    const { keys = [] } = map;
+    if (request.kind === 'allow-unsigned') return this.#allowUnsigned(map);
     if (request.kind === 'reseal') return this.#reseal(keys);
     const { name } = request;
     if (request.kind === 'create') {
@@ -119,6 +172,8 @@ export class KeyCommands {
       );
     }
     const old = keys.find((key) => key.name === name);
+    // A revocation is repeated until all nodes and the store have confirmed it.
+    if (!old && request.kind === 'revoke' && revokedIn(map, name).length > 0) return DONE;
     if (!old) return refused(`there is no key ${name}`);
     switch (request.kind) {
       case 'update': {
@@ -193,15 +248,30 @@ export class KeyCommands {
   }
 
   #put(key: KeySettings, replaces: number | undefined): Promise<KeyAnswer> {
-    const request = randomBytes(this.#client.random, 16).toString('hex');
-    return this.#send({ kind: 'put-key', request, key, replaces });
+    return this.#send({ kind: 'put-key', request: this.#token(), key, replaces });
   }
 
-  async #send(command: Command<'put-key' | 'delete-key'>): Promise<KeyAnswer> {
+  #token(): string {
+    return randomBytes(this.#client.random, 16).toString('hex');
+  }
+
+  async #send(command: Command<'put-key' | 'delete-key' | 'require-keys'>): Promise<KeyAnswer> {
     const outcome = await new ControllerClient(this.#client).command(command);
     if (!outcome) return UNAVAILABLE;
     return outcome.kind === 'refused' ? refused(outcome.reason) : DONE;
   }
+}
+
+function revokedIn({ endedSecrets = [] }: ClusterMap, name: string): EndedSecret[] {
+  return endedSecrets.filter((secret) => secret.name === name && secret.expiresAt === REVOKED);
+}
+
+/** The secrets that a request has ended. They follow from the two maps, since a cluster below level 10 keeps no list of them. */
+function endedBy(request: KeyRequest, before: ClusterMap, after: ClusterMap): EndedSecret[] {
+  if (request.kind !== 'revoke' && request.kind !== 'rotate') return [];
+  const old = before.keys?.find(({ name }) => name === request.name);
+  const next = after.keys?.find(({ id }) => id === old?.id);
+  return old ? endedBetween(old, next) : revokedIn(after, request.name);
 }
 
 /** The secrets that stay valid after a rotation. All of them do, since a rotation is repeated if its response was lost. */

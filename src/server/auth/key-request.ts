@@ -38,7 +38,9 @@ export type KeyRequest =
     }
   | { readonly kind: 'revoke'; readonly name: string }
   /** All secrets are encrypted with the newest master key. */
-  | { readonly kind: 'reseal' };
+  | { readonly kind: 'reseal' }
+  /** The cluster stops requiring keys. */
+  | { readonly kind: 'allow-unsigned' };
 
 const name: Shape<string> = (value) => {
   if (value === ROOT) throw new MalformedError(`name: ${ROOT} is the name of the master key`);
@@ -71,6 +73,7 @@ const MEMBERS = new Map<unknown, Readonly<Record<string, Shape<unknown>>>>([
   ['rotate', { name, graceSeconds: count, credentials: optional(credentials) }],
   ['revoke', { name }],
   ['reseal', {}],
+  ['allow-unsigned', {}],
 ]);
 
 /** Returns a one-line error message if the JSON is not such a request. */

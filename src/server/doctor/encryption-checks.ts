@@ -8,11 +8,11 @@ export function checkEncryption({ tablesWithSse = 0, nodes }: ClusterStatus): re
   );
   const plain = reports.filter(({ encryptsBackups }) => !encryptsBackups).map(({ name }) => name);
   const findings: Finding[] = [];
-  if (tablesWithSse > 0)
+  if (tablesWithSse > 0 && !(reports.length > 0 && reports.every((one) => one.hasEncryptedVolumes)))
     findings.push(
       warning(
         `${tablesWithSse} ${tablesWithSse === 1 ? 'table has' : 'tables have'} an SSESpecification, which encrypts nothing`,
-        'Put the data directories on encrypted volumes, and start the nodes with --encrypt-backups (docs/security.md).',
+        'Put the data directories on encrypted volumes, and start all nodes with --encrypted-volumes and --encrypt-backups (docs/security.md).',
       ),
     );
   if (plain.length > 0 && plain.length < reports.length)

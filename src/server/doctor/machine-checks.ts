@@ -212,9 +212,22 @@ export function checkAccess(status: ClusterStatus): readonly Finding[] {
   return withVitals(status, (measured) => {
     const nodes = measured.flatMap(({ name, access }) => (access ? { name, ...access } : []));
     const guarded = nodes.find(({ requiresKeys }) => requiresKeys);
+    if (!guarded && status.requiresKeys)
+      return [
+        warning(
+          'the cluster requires keys, although no node runs with --auth',
+          'Restart the nodes with --auth, or run `flotilla keys allow-unsigned`.',
+        ),
+      ];
     if (!guarded) return [skipped('no node runs with --auth')];
     const findings = nodes.flatMap(({ name, requiresKeys, requiresTls, masterKeys }) => {
-      if (!requiresKeys) return problem(`${name} serves everybody`, 'Restart it with --auth.');
+      if (!requiresKeys && !status.requiresKeys)
+        return problem(`${name} serves everybody`, 'Restart it with --auth.');
+      if (masterKeys.length === 0)
+        return problem(
+          `${name} serves nobody, since it cannot check keys`,
+          'Restart it with --auth and --master-key.',
+        );
       if (masterKeys.join() !== guarded.masterKeys.join()) {
         const advice = 'Give all nodes the file with the key that `flotilla keys list` names.';
         return problem(
@@ -222,6 +235,11 @@ export function checkAccess(status: ClusterStatus): readonly Finding[] {
           advice,
         );
       }
+      if (!requiresKeys)
+        return warning(
+          `${name} requires keys only because the cluster does`,
+          'Restart it with --auth.',
+        );
       return requiresTls
         ? []
         : warning(`${name} takes anybody for a node`, 'Require TLS (docs/tls.md).');

@@ -26,7 +26,7 @@ export interface DispatcherOptions extends Service {
   readonly dev?: DevControls | undefined;
   /** On that port, forwards the requests that need a node to one of the nodes. */
   readonly forward?: Answer | undefined;
-  /** Undefined if the node has no master key. */
+  /** Undefined if the listener serves everybody. */
   readonly authentication?: Authentication | undefined;
   readonly origins: Origins;
   readonly random: Random;

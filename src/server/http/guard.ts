@@ -18,9 +18,12 @@ export type Access =
     };
 
 export interface Authentication {
-  readonly authenticator: Authenticator;
-  /** False on a node that has a master key, but still serves everybody. */
+  /** Undefined if the node has no master key. If keys are required, it then serves nobody. */
+  readonly authenticator: Authenticator | undefined;
+  /** False while the node serves everybody. It may change at any time (A12). */
   readonly isRequired: boolean;
+  /** See `KeyRequirement`. */
+  readonly settled?: (() => Promise<boolean> | undefined) | undefined;
 }
 
 export type Answer = (request: HttpRequest) => HttpReply | Promise<HttpReply>;
@@ -28,6 +31,17 @@ export type Answer = (request: HttpRequest) => HttpReply | Promise<HttpReply>;
 const NO_MASTER_KEY = new AuthFailure(
   'AccessDeniedException',
   'This node runs without --master-key',
+);
+
+/** SDKs retry this error, and so reach another node. */
+export const CANNOT_CHECK = new AuthFailure(
+  'InternalServerError',
+  'This cluster requires access keys, which this node cannot check: restart it with --auth and --master-key',
+);
+
+const UNSETTLED = new AuthFailure(
+  'InternalServerError',
+  'This node does not know yet whether its cluster requires access keys: try again',
 );
 
 /** Lets only those requests through to `answer` that have this access. Nothing of a body is parsed before. */
@@ -38,7 +52,7 @@ export function guarded(
 ): Answer {
   if (access === 'anybody') return answer;
   const { action, always, takesPassword } = access === 'key' ? NO_ACTION : access;
-  if (!always && !authentication?.isRequired) return answer;
+  if (!always && !authentication) return answer;
   // DynamoDB refuses with 400. Programs that read the other paths expect 403.
   const refuse = ({ error, message }: AuthFailure): HttpReply => {
     const status = action === undefined || error === 'InternalServerError' ? undefined : 403;
@@ -57,13 +71,23 @@ export function guarded(
     const text = `The key ${verdict.name} is not authorized to perform: ${action}`;
     return refuse(new AuthFailure('AccessDeniedException', text));
   };
-  const decideLater = async (request: HttpRequest) => {
-    request.keepBody();
-    return decide(request, await authenticator.identifyLater(request, takesPassword));
-  };
-  return (request) => {
+  const check: Answer = (request) => {
+    if (!authenticator) return refuse(always ? NO_MASTER_KEY : CANNOT_CHECK);
     const verdict = request.verdict ?? authenticator.identify(request, takesPassword);
-    return verdict === undefined ? decideLater(request) : decide(request, verdict);
+    if (verdict !== undefined) return decide(request, verdict);
+    request.keepBody();
+    return authenticator
+      .identifyLater(request, takesPassword)
+      .then((later) => decide(request, later));
+  };
+  if (always) return check;
+  const pass: Answer = (request) => (authentication.isRequired ? check : answer)(request);
+  return (request) => {
+    // The status of a node that finds no cluster has to say why.
+    const settled = request.method === 'POST' ? authentication.settled?.() : undefined;
+    if (!settled) return pass(request);
+    request.keepBody();
+    return settled.then((isSettled) => (isSettled ? pass(request) : refuse(UNSETTLED)));
   };
 }
 

@@ -4,7 +4,7 @@ import { DEFAULT_KMS_KEY, kmsKeyArn } from '../../api/dynamodb/index.ts';
 import { DEFAULT_PLACE, type Place } from '../../api/policy/index.ts';
 import { utf8, utf8Text } from '../../base/bytes/index.ts';
 import { AuthFailure } from '../auth/index.ts';
-import type { Answer, Authentication } from './guard.ts';
+import { type Answer, type Authentication, CANNOT_CHECK } from './guard.ts';
 import { peerOf } from './handlers/regions.ts';
 import { errorReply } from './replies.ts';
 import type { HttpReply, HttpRequest } from './request.ts';
@@ -27,6 +27,7 @@ export function kmsAnswer({ authentication, regions, place = DEFAULT_PLACE }: Km
     const region = (regions && peerOf(request, regions)) ?? place.region;
     const answer = () => describeKey(keyIdIn(request.body), { ...place, region });
     if (!authentication?.isRequired) return answer();
+    if (!authentication.authenticator) return errorReply(CANNOT_CHECK.error, CANNOT_CHECK.message);
     request.keepBody();
     return authentication.authenticator.identifyFor('kms', request).then((verdict) => {
       if (verdict instanceof AuthFailure) return errorReply(verdict.error, verdict.message);

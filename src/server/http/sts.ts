@@ -3,7 +3,7 @@
 import { type Caller, DEFAULT_PLACE, principalArn, ROOT } from '../../api/policy/index.ts';
 import { utf8 } from '../../base/bytes/index.ts';
 import { AuthFailure } from '../auth/index.ts';
-import type { Answer, Authentication } from './guard.ts';
+import { type Answer, type Authentication, CANNOT_CHECK } from './guard.ts';
 import type { HttpReply, HttpRequest } from './request.ts';
 import { targetOf } from './target.ts';
 
@@ -39,6 +39,7 @@ export function stsAnswer(
         ? identityReply(caller, place.account, nextId())
         : errorReply(400, 'InvalidAction', 'Flotilla answers only GetCallerIdentity', nextId());
     if (!authentication?.isRequired) return answer(undefined);
+    if (!authentication.authenticator) return refusalReply(CANNOT_CHECK, nextId());
     request.keepBody();
     return authentication.authenticator.identifyFor('sts', request).then((verdict) => {
       if (verdict instanceof AuthFailure) return refusalReply(verdict, nextId());

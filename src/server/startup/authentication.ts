@@ -1,6 +1,11 @@
 import type { ClusterClient } from '../../cluster/router/index.ts';
-import { Authenticator, KeyCommands, KeyRing, MapCheck } from '../auth/index.ts';
-import type { Authentication } from '../http/index.ts';
+import {
+  Authenticator,
+  KeyCommands,
+  KeyRing,
+  type KeySurroundings,
+  MapCheck,
+} from '../auth/index.ts';
 import type { MasterKeyFile } from './master-key-file.ts';
 import type { ServerOptions } from './options.ts';
 
@@ -8,13 +13,10 @@ import type { ServerOptions } from './options.ts';
 export function authenticationOf(
   file: Pick<MasterKeyFile, 'keys'>,
   client: ClusterClient,
-  {
-    auth = false,
-    authRegion,
-    place,
-    warn,
-  }: Pick<ServerOptions, 'auth' | 'authRegion' | 'place' | 'warn'>,
-): Authentication & {
+  surroundings: KeySurroundings,
+  { authRegion, place, warn }: Pick<ServerOptions, 'authRegion' | 'place' | 'warn'>,
+): {
+  readonly authenticator: Authenticator;
   readonly keys: KeyCommands;
   /** The time by which signatures and the expiry of keys are judged (A4). */
   readonly timeOfDay: () => number;
@@ -39,10 +41,9 @@ export function authenticationOf(
   return {
     authenticator: new Authenticator(ring, map, { wall: timeOfDay }, authRegion),
     timeOfDay,
-    isRequired: auth,
-    keys: new KeyCommands(client, masters, place),
+    keys: new KeyCommands(client, masters, surroundings, place),
     trouble() {
-      const lacked = auth ? ring.lackedMasters(timeOfDay()) : [];
+      const lacked = ring.lackedMasters(timeOfDay());
       return lacked.length > 0 ? `it lacks the master key ${lacked.join(' and ')}` : undefined;
     },
   };

@@ -39,7 +39,7 @@ interface ListenerParts {
   /** The number of connections that clients may have. */
   readonly connections: number;
   readonly tls: ServerTls | undefined;
-  readonly authentication: Authentication | undefined;
+  readonly authentication: Authentication;
   readonly audit: Audit | undefined;
   /** Undefined if the node has no peers in other regions. */
   readonly forwarders: PeerRegions['forwarders'] | undefined;
@@ -77,6 +77,7 @@ export async function startListeners(
     batchReads: new BatchReads(budgets.batchReads),
     writeObstacle: () => node.lostDirectory,
     knownTable: (name) => lookupOf(node.map.tables).named(name)?.spec.name,
+    hasPlainVolumes: options.hasPlainVolumes,
     isAudited: audit !== undefined,
   };
   const common = {
@@ -117,7 +118,9 @@ export async function startListeners(
       ? undefined
       : {
           node,
-          isPublic: !authentication?.isRequired || options.publicLocalnodes === true,
+          get isPublic() {
+            return !authentication.isRequired || options.publicLocalnodes === true;
+          },
           waitsForIndexes: options.waitForIndexes,
         },
     regions: forwarders && { receiver, forwarders, sharesPort: options.tests !== undefined },
@@ -133,7 +136,7 @@ export async function startListeners(
   );
   const forConsole = apiForAdministrators(api.api, {
     address: options.admin,
-    requiresKeys: authentication?.isRequired ?? false,
+    requiresKeys: authentication.isRequired,
     consoleHosts: options.consoleHosts,
   });
   try {

@@ -26,6 +26,7 @@ const PLAIN = [
   'corsOrigins',
   'consoleHosts',
   'encryptBackups',
+  'hasPlainVolumes',
   'enforceThroughput',
   'waitForIndexes',
   'replaceAfterMs',

@@ -23,6 +23,7 @@ export async function loadProtection(options: ServerOptions): Promise<Protection
     access: {
       requiresKeys: options.auth ?? false,
       requiresTls: tls?.api.isRequired ?? false,
+      hasEncryptedVolumes: options.hasPlainVolumes === false || undefined,
       encryptsBackups: options.encryptBackups,
       masterKeys: masterKey?.keys.all.map(({ id }) => id) ?? [],
     },

@@ -19,9 +19,11 @@ import {
   nodeRandom,
   processorMs,
 } from '../../platform/system/index.ts';
+import { KeyRequirement } from '../auth/index.ts';
 import {
   type Administration,
   type Audit,
+  type Authentication,
   auditMetrics,
   certificateMetrics,
   Health,
@@ -77,6 +79,8 @@ export interface Server {
   reloadTls(): Promise<void>;
 }
 
+const NO_MASTER_KEY = 'its cluster requires access keys: restart it with --auth and --master-key';
+
 /** Closes one thing that was opened. */
 type Close = () => Promise<void> | void;
 
@@ -115,21 +119,40 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     const { node } = service;
     started = node;
     if (masterKey) opened.push(masterKey.watch());
-    const authentication =
+    const surroundings = {
+      backups: service.backups,
+      nodes: async () => (await service.administration.status({ limit: 0 })).nodes,
+    };
+    const signatures =
       masterKey &&
-      (await import('./authentication.ts')).authenticationOf(masterKey, service.client, options);
+      (await import('./authentication.ts')).authenticationOf(
+        masterKey,
+        service.client,
+        surroundings,
+        options,
+      );
+    const requirement = new KeyRequirement(node, service.client, options.auth ?? false);
+    const authentication: Authentication = {
+      authenticator: signatures?.authenticator,
+      get isRequired() {
+        return requirement.isRequired;
+      },
+      // A local cluster has no node with `--auth`, and its tests control all timers.
+      settled: options.tests ? undefined : () => requirement.settled(),
+    };
+    const keyTrouble = () => (signatures ? signatures.trouble() : NO_MASTER_KEY);
     const trouble = () =>
       node.lostDirectory ??
       node.waiting ??
       options.notReady?.() ??
-      authentication?.trouble() ??
+      (requirement.isRequired ? keyTrouble() : undefined) ??
       node.sickness;
     const catchUpCheck = new CatchUpCheck(node, service.client, options.notice);
     const lag = () => catchUpCheck.obstacle();
     const health = new Health(() => node.isReady, trouble, shared?.lag ?? lag);
     const administration = {
-      ...administrationOf(service, tls, audit),
-      keys: authentication?.keys,
+      ...administrationOf(service, options, tls, audit),
+      keys: signatures?.keys,
       reports: shared?.reports,
     };
     node.monitor.tables.publishedMax = options.tableMetrics ?? PUBLISHED_TABLES;
@@ -140,7 +163,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     const parts = { administration, health, counters, connections, tls, authentication, audit };
     const listeners = await startListeners(options, service, {
       ...parts,
-      timeOfDay: authentication?.timeOfDay,
+      timeOfDay: signatures?.timeOfDay,
       forwarders: peers?.forwarders,
     });
     opened.push(async () => {
@@ -234,6 +257,7 @@ async function openOn(
 /** The node's administration as http/ calls it. */
 function administrationOf(
   { node, client, backups, administration }: Service,
+  { hasPlainVolumes }: ServerOptions,
   tls: ServerTls | undefined,
   audit: Audit | undefined,
 ): Administration {
@@ -248,7 +272,11 @@ function administrationOf(
       ...certificateMetrics(tls?.certificates() ?? []),
     ],
     indexes: new IndexCheck(node, client),
-    backups: new BackupAdministration(backups, () => node.monitor.host().access?.masterKeys ?? []),
+    backups: new BackupAdministration(
+      backups,
+      () => node.monitor.host().access?.masterKeys ?? [],
+      hasPlainVolumes,
+    ),
     command: (command) =>
       command.kind === 'forget-nodes'
         ? administration.forgetNodes(command.nodes, command)

@@ -2,10 +2,17 @@ import { supports } from '../../base/levels/index.ts';
 import { type Change, type ControllerState, DONE, refused } from './change.ts';
 import type { Command } from './command.ts';
 import { withRecordChanges } from './records.ts';
-import type { AccessKey, TablePolicy } from './types.ts';
+import type { AccessKey, ClusterMap, EndedSecret, KeySettings, TablePolicy } from './types.ts';
 
 /** Every node has all keys in memory, and a node that starts gets them in one message. */
 const ACCESS_KEYS_MAX = 1_000;
+/** It is enough for revoking all keys while the backup store, which keeps every ended secret, is unavailable. */
+const ENDED_SECRETS_MAX = 4 * ACCESS_KEYS_MAX;
+
+/** The `expiresAt` of the secrets of a revoked key. */
+export const REVOKED = 0;
+/** The `expiresAt` of a secret that a rotation has ended at once. It has passed by every clock. */
+const REPLACED = 1;
 
 /** Creates or replaces a key. If two changes were made from the same revision, the second one is refused. */
 export function putKey({ map }: ControllerState, { key, replaces }: Command<'put-key'>): Change {
@@ -22,7 +29,9 @@ export function putKey({ map }: ControllerState, { key, replaces }: Command<'put
   const changed = [{ ...key, id: old?.id ?? revision, revision }];
   return {
     ...DONE,
-    head: { map: { ...map, keys: withRecordChanges(keys, { changed, gone: [] }) } },
+    head: {
+      map: { ...withEnded(map, old, key), keys: withRecordChanges(keys, { changed, gone: [] }) },
+    },
   };
 }
 
@@ -30,7 +39,9 @@ export function deleteKey({ map }: ControllerState, { id }: Command<'delete-key'
   const key = map.keys?.find((one) => one.id === id);
   if (!map.keys || !key) return DONE;
   const keys = withRecordChanges(map.keys, { changed: [], gone: [id] });
-  const head = { map: { ...map, keys: keys.length > 0 ? keys : undefined } };
+  const head = {
+    map: { ...withEnded(map, key, undefined), keys: keys.length > 0 ? keys : undefined },
+  };
   if (!supports(map.level, 'bound-policies')) return { ...DONE, head };
   const tables = map.tables.flatMap((table) => {
     const policy = boundTo(key, table.spec.policy);
@@ -43,6 +54,38 @@ export function deleteKey({ map }: ControllerState, { id }: Command<'delete-key'
   if (changed.length === 0) return { ...DONE, head, tables };
   const streams = withRecordChanges(map.streams ?? [], { changed, gone: [] });
   return { ...DONE, head: { map: { ...head.map, streams } }, tables };
+}
+
+export function requireKeys({ map }: ControllerState, command: Command<'require-keys'>): Change {
+  const requiresKeys = command.isRequired || undefined;
+  if (requiresKeys === map.requiresKeys) return DONE;
+  return { ...DONE, head: { map: { ...map, requiresKeys } } };
+}
+
+/** The secrets whose end a change of a key has set or brought forward. Without `next`, the key is revoked. */
+export function endedBetween(
+  old: KeySettings | undefined,
+  next: KeySettings | undefined,
+): EndedSecret[] {
+  if (!old) return [];
+  return old.secrets.flatMap(({ keyId, expiresAt: before }) => {
+    const kept = next?.secrets.find((secret) => secret.keyId === keyId);
+    const expiresAt = kept ? kept.expiresAt : next ? REPLACED : REVOKED;
+    return expiresAt === undefined || expiresAt === before
+      ? []
+      : { keyId, name: old.name, expiresAt };
+  });
+}
+
+function withEnded(
+  map: ClusterMap,
+  old: KeySettings | undefined,
+  next: KeySettings | undefined,
+): ClusterMap {
+  const ended = supports(map.level, 'ended-secrets') ? endedBetween(old, next) : [];
+  if (ended.length === 0) return map;
+  const endedSecrets = [...(map.endedSecrets ?? []), ...ended].slice(-ENDED_SECRETS_MAX);
+  return { ...map, endedSecrets };
 }
 
 /**

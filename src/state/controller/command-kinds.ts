@@ -1,5 +1,5 @@
 import { type Feature, type FeatureLevel, supports } from '../../base/levels/index.ts';
-import { deleteKey, putKey } from './access-keys.ts';
+import { deleteKey, putKey, requireKeys } from './access-keys.ts';
 import { archiveAdvanced, setPointInTime } from './backups/archives.ts';
 import {
   backupCut,
@@ -85,6 +85,7 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   },
   'put-key': { decide: putKey, feature: 'access-keys' },
   'delete-key': { decide: deleteKey, feature: 'access-keys' },
+  'require-keys': { decide: requireKeys, feature: 'required-keys' },
   'segments-settled': { decide: decideReport, feature: 'streams' },
   'expire-segments': { decide: expireSegments, feature: 'streams' },
   'record-clock-lag': { decide: recordClockLag, feature: 'clock-lags' },

@@ -183,6 +183,8 @@ type UntimedCommand =
       readonly replaces: number | undefined;
     }
   | { readonly kind: 'delete-key'; readonly id: number }
+  /** Sets whether all nodes refuse requests without a signature. */
+  | { readonly kind: 'require-keys'; readonly request?: RequestToken; readonly isRequired: boolean }
   /** These shards write to the stream, or have stopped to do so. */
   | {
       readonly kind: 'segments-settled';

@@ -24,7 +24,7 @@
  * | how a map is stored and sent                               | maps/, beginning with pieces.ts                         |
  * | which map follows the loss of a majority                   | rebuild/, beginning with rebuild-state.ts               |
  */
-export { mastersInUse } from './access-keys.ts';
+export { endedBetween, mastersInUse, REVOKED } from './access-keys.ts';
 export { archivingGroups } from './backups/archives.ts';
 export {
   type BackupProgress,
@@ -216,7 +216,14 @@ export {
   type Thresholds,
   withGroupBytes,
 } from './thresholds.ts';
-export type { AccessKey, ClockLag, KeySettings, SealedSecret, TableRestore } from './types.ts';
+export type {
+  AccessKey,
+  ClockLag,
+  EndedSecret,
+  KeySettings,
+  SealedSecret,
+  TableRestore,
+} from './types.ts';
 export {
   type ClusterMap,
   CONTROLLER_GROUP,

@@ -489,6 +489,15 @@ export interface AccessKey extends KeySettings {
   readonly revision: ConfigNumber;
 }
 
+/** A secret that was revoked, or that a rotation has replaced. */
+export interface EndedSecret {
+  readonly keyId: string;
+  /** The name of its key. */
+  readonly name: string;
+  /** When it stops being valid, in milliseconds since the epoch. It is 0 if the key was revoked. */
+  readonly expiresAt: number;
+}
+
 /** The controller's map: everything that nodes and routers need to find data. It is immutable. */
 export interface ClusterMap {
   /** 0 while the cluster is being formed. The map is empty then. */
@@ -512,6 +521,10 @@ export interface ClusterMap {
   readonly replicationFactor?: ReplicationFactor | undefined;
   /** Oldest first. Undefined if there were none while the cluster had streams, as always below level 6. */
   readonly clockLags?: readonly ClockLag[] | undefined;
+  /** Set from the first start of a node with `--auth` until an operator ends it (A12). Always undefined below level 10. */
+  readonly requiresKeys?: true | undefined;
+  /** The latest ones, oldest first (A13). Undefined if there are none, as always below level 10. */
+  readonly endedSecrets?: readonly EndedSecret[] | undefined;
   /** Undefined until a backup, an archive or a restore is first asked for, as always below level 4. */
   readonly backups?: BackupState | undefined;
   /** In ascending order of their ids: first the controller's own group, which has no shards, and then the data groups. */

@@ -1,4 +1,5 @@
 import { NAMED_POLICIES } from '../../../src/api/policy/named-policies.ts';
+import type { Backups } from '../../../src/cluster/backups/index.ts';
 import type { Node } from '../../../src/cluster/node/index.ts';
 import { ClusterClient } from '../../../src/cluster/router/index.ts';
 import { type Credentials, signedHeaders } from '../../../src/platform/sigv4/index.ts';
@@ -18,7 +19,7 @@ export const mastersOf = (...lines: string[]) => MasterKeys.parse(lines.join('\n
 
 /** The authentication of the process that runs on a machine now. Its clients' clocks are ahead of the machine's by `signerErrorMs`. */
 export function on(world: World, name: string, signerErrorMs = 0) {
-  const { node, process } = world.machine(name);
+  const { node, process, backups } = world.machine(name);
   if (!process) throw new Error(`${name} does not run`);
   const { clock } = process;
   const file = { keys: mastersOf(OLD) };
@@ -27,8 +28,11 @@ export function on(world: World, name: string, signerErrorMs = 0) {
     clock,
     new SimRandom(1, `${name} ${world.time.now}`),
   );
-  const { authenticator, keys, trouble } = authenticationOf(file, client, {
-    auth: true,
+  const surroundings = {
+    backups: backups as Backups,
+    nodes: async () => (await (node as Node).status({ limit: 0 })).nodes,
+  };
+  const { authenticator, keys, trouble } = authenticationOf(file, client, surroundings, {
     warn: () => {},
   });
   const run = (request: KeyRequest) => world.settle(keys.run(request));

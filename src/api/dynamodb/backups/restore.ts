@@ -16,6 +16,7 @@ import { type Decoded, oneOf } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
 import { describeKey, describeTable } from '../encode/table-description.ts';
 import { invalidValue } from '../errors.ts';
+import { checkEncryption } from '../plan/encryption.ts';
 import { globalIndex, planIndexThroughput } from '../plan/global-indexes.ts';
 import { checkIndexes, planProjection } from '../plan/index-projection.ts';
 import { localIndexes } from '../plan/local-indexes.ts';
@@ -65,6 +66,11 @@ export async function restoreTable(
   const spec = overridden(restoredSpec(snapshot.definition, overrides.TargetTableName), overrides);
   for (const action of TARGET_ACTIONS)
     authorize(call, action, spec, () => ({ leadingKeys: EVERY, attributes: EVERY }));
+  checkEncryption(
+    call,
+    spec.encryption !== undefined,
+    'give SSESpecificationOverride with Enabled false',
+  );
   return responseOf(call, await backupsFor(call).restore(snapshot, spec, {}, call));
 }
 

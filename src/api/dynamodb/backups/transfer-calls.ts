@@ -44,7 +44,7 @@ export const transferParameters = {
       pattern: ['^[a-z0-9A-Z]+[\\.\\-\\w]*[a-z0-9A-Z]+$', /^[a-zA-Z\d][\w.-]*[a-zA-Z\d]$/],
     }),
   ),
-  owner: optional(string({ pattern: ['[0-9]{12}', /^\d{12}$/] }), 'kept'),
+  owner: optional(string({ pattern: ['[0-9]{12}', /^\d{12}$/] })),
   prefix: optional(string({ max: 1024 })),
   table: optional(string({ min: 1, max: 1024 })),
   pageSize: optional(integer({ min: 1, max: PAGE_MAX })),

@@ -13,6 +13,7 @@ import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { describeTable } from '../encode/table-description.ts';
 import { ApiError, INVALID_VALUE, invalidValue, notBuilt, validationError } from '../errors.ts';
+import { checkEncryption } from '../plan/encryption.ts';
 import { globalIndex, planGlobalIndexes } from '../plan/global-indexes.ts';
 import { checkIndexes } from '../plan/index-projection.ts';
 import { attributeDefinitions, keySchema } from '../plan/key-schema.ts';
@@ -73,6 +74,7 @@ async function run(parameters: Parameters, call: Call): Promise<Uint8Array> {
   authorize(call, 'CreateTable', guarded, factsOf);
   if (spec.tags.length > 0) authorize(call, 'TagResource', guarded, factsOf);
   if (planned) authorize(call, 'PutResourcePolicy', guarded, factsOf);
+  checkEncryption(call, spec.encryption !== undefined);
 
   call.table = name;
   const outcome = await call.database.catalogue.createTable(

@@ -1,4 +1,4 @@
-import { fromMs, isKeyPrefix, toMs, wait } from '../../../base/ports/index.ts';
+import { type BucketTerms, fromMs, isKeyPrefix, toMs, wait } from '../../../base/ports/index.ts';
 import type { Backups, ExportPlan, Transfer } from '../../../cluster/backups/index.ts';
 import {
   exportFolderOf,
@@ -36,8 +36,8 @@ const input = structure('ExportTableToPointInTimeInput', {
   S3Bucket: shared.bucket,
   S3BucketOwner: shared.owner,
   S3Prefix: shared.prefix,
-  S3SseAlgorithm: optional(oneOf('AES256', 'KMS'), 'kept'),
-  S3SseKmsKeyId: optional(string({ min: 1, max: 2048 }), 'kept'),
+  S3SseAlgorithm: optional(oneOf('AES256', 'KMS')),
+  S3SseKmsKeyId: optional(string({ min: 1, max: 2048 })),
   ExportFormat: optional(oneOf('DYNAMODB_JSON', 'ION')),
   ExportType: optional(oneOf('FULL_EXPORT', 'INCREMENTAL_EXPORT')),
   IncrementalExportSpecification: optional(
@@ -57,11 +57,12 @@ export const exportTableToPointInTime = backupOperation(
     for (const name of ['IncrementalExportSpecification', 'FilterSpecification'] as const)
       if (given[name]) throw notBuilt(`The parameter ${name}`);
     const name = tableNameIn(given.TableArn);
+    const terms = termsOf(given);
     const parameters = {
       ...given,
       // A repeated request must have the same parameters on every node.
       TableArn: defaultArn(name),
-      S3SseAlgorithm: given.S3SseAlgorithm ?? 'AES256',
+      S3SseAlgorithm: terms?.encryption ?? 'AES256',
       ExportFormat: given.ExportFormat ?? 'DYNAMODB_JSON',
       ExportType: 'FULL_EXPORT',
     } as const;
@@ -82,6 +83,7 @@ export const exportTableToPointInTime = backupOperation(
         kind: 'export',
         bucket,
         prefix,
+        ...(terms && { terms }),
         format: parameters.ExportFormat === 'ION' ? 'ion' : 'dynamodb-json',
         archive: table.archive.id,
         stamp: await exportTimestamp(backups, map, table, given.ExportTime),
@@ -126,6 +128,17 @@ export const listExports = backupOperation(
     return { ExportSummaries, NextToken };
   },
 );
+
+/** Without any of the parameters, no header is sent, so that the default encryption of the bucket applies. */
+function termsOf(given: Parameters): BucketTerms | undefined {
+  const { S3BucketOwner: owner, S3SseKmsKeyId: kmsKey } = given;
+  const encryption = given.S3SseAlgorithm ?? (kmsKey === undefined ? undefined : 'KMS');
+  if (kmsKey !== undefined && encryption !== 'KMS')
+    throw validationError('Invalid Request: S3SseKmsKeyId needs the S3SseAlgorithm KMS');
+  if (kmsKey !== undefined && !/^[!-~]+$/.test(kmsKey))
+    throw validationError('Invalid Request: S3SseKmsKeyId must be the id, alias or ARN of a key');
+  return (owner ?? encryption) === undefined ? undefined : { owner, encryption, kmsKey };
+}
 
 function unavailable(name: string, table: Table | undefined): ApiError {
   if (!table || table.status === 'DELETING')

@@ -25,6 +25,7 @@ import { list, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf, string } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
 import { validationError } from '../errors.ts';
+import { checkEncryption } from '../plan/encryption.ts';
 import { globalIndex } from '../plan/global-indexes.ts';
 import { attributeDefinitions, keySchema } from '../plan/key-schema.ts';
 import { settingsParameters } from '../plan/table-settings.ts';
@@ -86,6 +87,7 @@ export const importTable = backupOperation('ImportTable', input, async (given, c
   const plan = planImport(given, spec);
   authorizeItems(call, spec);
   authorizeBucket(call, 's3:GetObject', plan.bucket, plan.prefix);
+  checkEncryption(call, spec.encryption !== undefined);
   const { backups } = call;
   if (!backups?.hasStore) throw validationError('ImportTable needs nodes with --backup-store');
   const parameters = { ...given, InputCompressionType: given.InputCompressionType ?? 'NONE' };
@@ -132,7 +134,7 @@ function planImport(parameters: Parameters, spec: TableSpec): ImportPlan {
     InputFormatOptions,
     InputCompressionType = 'NONE',
   } = parameters;
-  const { S3Bucket: bucket, S3KeyPrefix: prefix = '' } = S3BucketSource;
+  const { S3Bucket: bucket, S3KeyPrefix: prefix = '', S3BucketOwner: owner } = S3BucketSource;
   if (!isListedPrefix(prefix))
     throw validationError(
       'Invalid Request: S3KeyPrefix must not have "." or ".." as a folder, a backslash or a control character',
@@ -162,6 +164,7 @@ function planImport(parameters: Parameters, spec: TableSpec): ImportPlan {
     kind: 'import',
     bucket,
     prefix,
+    ...(owner !== undefined && { terms: { owner } }),
     format: FORMATS[InputFormat],
     compression: COMPRESSIONS[InputCompressionType],
     delimiter,

@@ -12,6 +12,7 @@ import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, long, oneOf, string } from '../decode/shape.ts';
 import { ApiError, invalidValue, validationError } from '../errors.ts';
+import { checkEncryption } from '../plan/encryption.ts';
 import { oldNodesError, tableInUse, tableNotFound } from '../plan/table.ts';
 import { planMaximum } from '../plan/table-settings.ts';
 import { capacity } from '../plan/throughput.ts';
@@ -123,6 +124,8 @@ async function updateReplicas(
   table: Table,
   updates: Updates,
 ): Promise<Table> {
+  const hasKmsKey = updates.some((one) => (one.Create ?? one.Update)?.KMSMasterKeyId !== undefined);
+  checkEncryption(call, hasKmsKey, 'leave out KMSMasterKeyId');
   const [{ Create, Delete, Disassociate } = {}] = updates;
   if (Create) return create(call, globalTables, table, Create);
   if (Delete) return remove(call, globalTables, table, Delete.RegionName);

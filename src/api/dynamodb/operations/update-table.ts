@@ -18,6 +18,7 @@ import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { describeTable } from '../encode/table-description.ts';
 import { invalidValue, notBuilt, validationError } from '../errors.ts';
+import { checkEncryption } from '../plan/encryption.ts';
 import {
   checkIndexUpdates,
   type IndexChanges,
@@ -89,6 +90,7 @@ async function run(parameters: Parameters, call: Call): Promise<Uint8Array> {
   const { GlobalSecondaryIndexUpdates: updates = [], AttributeDefinitions: defined } = parameters;
   const { BillingMode: billingMode = table.spec.billingMode } = parameters;
   const changes = planChanges(parameters, table);
+  checkEncryption(call, changes.encryption !== undefined);
   const types = defined && new Map(defined.map((one) => [one.AttributeName, one.AttributeType]));
   const indexes = planIndexChanges(
     updates,

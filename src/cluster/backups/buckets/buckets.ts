@@ -1,4 +1,4 @@
-import type { Bucket, BucketObject, StoreFailure } from '../../../base/ports/index.ts';
+import type { Bucket, BucketObject, BucketTerms, StoreFailure } from '../../../base/ports/index.ts';
 import { isListedPrefix, isObjectKey, isStoreName, StoreError } from '../../../base/ports/index.ts';
 import type { Backups } from '../backups.ts';
 import { repeated, type StoreAccess } from '../folder.ts';
@@ -14,6 +14,9 @@ export class TransferError extends Error {
   }
 }
 
+/** The code for a bucket that cannot keep the terms of a request. */
+export const NOT_IN_S3 = 'S3NotImplemented';
+
 /** If no buckets are configured, each subfolder of this folder of the backup store is a bucket. */
 const BUCKETS = 'buckets';
 const READ_BYTES = 4 * 1024 * 1024;
@@ -27,23 +30,40 @@ export class NamedBucket {
   readonly name: string;
   readonly #place: Bucket;
   readonly #root: string;
+  readonly #terms: BucketTerms | undefined;
   readonly #clock: StoreAccess['clock'];
 
-  private constructor(name: string, place: Bucket, root: string, clock: StoreAccess['clock']) {
+  private constructor(
+    name: string,
+    place: Bucket,
+    root: string,
+    clock: StoreAccess['clock'],
+    terms: BucketTerms | undefined,
+  ) {
+    this.#terms = terms;
     this.name = name;
     this.#place = place;
     this.#root = root;
     this.#clock = clock;
   }
 
-  /** Returns the error if the configuration of this node has no such bucket. */
-  static find({ catalogue, transferPorts }: Backups, name: string): NamedBucket | TransferError {
+  /** Returns the error if the configuration of this node has no such bucket, or only one that cannot keep the terms. */
+  static find(
+    { catalogue, transferPorts }: Backups,
+    name: string,
+    terms?: BucketTerms,
+  ): NamedBucket | TransferError {
     const { store, clock } = catalogue.access;
     const configured = transferPorts?.buckets;
     const place = configured ? configured.get(name) : store;
     if (!place || !isStoreName(name) || name.includes('/'))
       return refusalError('no-bucket', name, '');
-    return new NamedBucket(name, place, configured ? '' : `${BUCKETS}/${name}/`, clock);
+    if (terms && !place.location.startsWith('s3://'))
+      return new TransferError(
+        NOT_IN_S3,
+        `The bucket ${name} is a directory, which has no owner and does not encrypt: leave out S3BucketOwner, S3SseAlgorithm and S3SseKmsKeyId`,
+      );
+    return new NamedBucket(name, place, configured ? '' : `${BUCKETS}/${name}/`, clock, terms);
   }
 
   /** Whether the bucket has a location of its own. Otherwise it is a folder of the backup store, and is there if the store is. */
@@ -68,7 +88,9 @@ export class NamedBucket {
   }
 
   put(key: string, bytes: Uint8Array): Promise<void> {
-    return this.#call(key, isObjectKey(key), () => this.#place.put(this.#root + key, bytes));
+    return this.#call(key, isObjectKey(key), () =>
+      this.#place.put(this.#root + key, bytes, this.#terms),
+    );
   }
 
   /** The objects in the order of their keys, or only the first `countMax` that are found. */
@@ -76,7 +98,7 @@ export class NamedBucket {
     return this.#call(prefix, isListedPrefix(prefix), async () => {
       const found: BucketObject[] = [];
       let length = 0;
-      for await (const object of this.#place.objects(this.#root + prefix)) {
+      for await (const object of this.#place.objects(this.#root + prefix, this.#terms)) {
         found.push({ ...object, key: object.key.slice(this.#root.length) });
         length += object.key.length;
         if (found.length === countMax) break;
@@ -98,7 +120,7 @@ export class NamedBucket {
     return this.#call(prefix, isListedPrefix(prefix), async () => {
       let objects = 0;
       let version: string | undefined;
-      for await (const object of this.#place.objects(this.#root + prefix)) {
+      for await (const object of this.#place.objects(this.#root + prefix, this.#terms)) {
         version ??= object.version;
         if (object.bytes > 0 && ++objects === countMax) break;
       }
@@ -120,7 +142,7 @@ export class NamedBucket {
     for (let offset = 0; offset < object.bytes; offset += READ_BYTES) {
       const length = Math.min(READ_BYTES, object.bytes - offset);
       // The key comes from the bucket's own listing, and the bucket rejects any key that it cannot read safely.
-      const read = () => this.#place.read(placed, offset, length);
+      const read = () => this.#place.read(placed, offset, length, this.#terms);
       yield await this.#call(object.key, true, () =>
         read().catch(async (error: unknown) => {
           if (!(this.isMount && error instanceof StoreError && error.refusal === 'changed'))

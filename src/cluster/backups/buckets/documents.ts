@@ -1,4 +1,5 @@
 import { crc32c, utf8 } from '../../../base/bytes/index.ts';
+import type { BucketTerms } from '../../../base/ports/index.ts';
 import type { TransferJob, TransferKind } from '../../../state/controller/index.ts';
 import { Folder, type StoreAccess } from '../folder.ts';
 import { TRANSFERS } from '../format.ts';
@@ -9,6 +10,7 @@ import type { InputFormat, OutputFormat } from './ports.ts';
 export interface ExportPlan {
   readonly kind: 'export';
   readonly bucket: string;
+  readonly terms?: BucketTerms;
   /** The common key prefix of all exports with this prefix. It ends with a slash. */
   readonly prefix: string;
   readonly format: OutputFormat;
@@ -22,6 +24,7 @@ export interface ExportPlan {
 export interface ImportPlan extends InputFormat {
   readonly kind: 'import';
   readonly bucket: string;
+  readonly terms?: BucketTerms;
   readonly prefix: string;
 }
 

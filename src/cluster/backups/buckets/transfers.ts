@@ -1,4 +1,5 @@
 import { crc32c, utf8 } from '../../../base/bytes/index.ts';
+import { levelFor, supports } from '../../../base/levels/index.ts';
 import { olderThan } from '../../../base/ports/index.ts';
 import type {
   ClusterMap,
@@ -11,7 +12,7 @@ import type { Origin } from '../../router/index.ts';
 import { BackupRefusal, type Backups } from '../backups.ts';
 import { unlessDamaged } from '../folder.ts';
 import { DAY_MS, idOf, timeOfId } from '../format.ts';
-import { NamedBucket, TransferError } from './buckets.ts';
+import { NamedBucket, NOT_IN_S3, TransferError } from './buckets.ts';
 import { recordNameOf, type Transfer, TransferFolders, type TransferRequest } from './documents.ts';
 
 /** A new export or import. Only an import has a `spec`. */
@@ -70,7 +71,15 @@ export class Transfers {
       const time = backups.now();
       const id = idOf(time, suffix);
       const request = { token, parameters, plan };
-      const bucket = NamedBucket.find(backups, plan.bucket);
+      const bucket = NamedBucket.find(backups, plan.bucket, plan.terms);
+      if (bucket instanceof TransferError && bucket.code === NOT_IN_S3)
+        throw new BackupRefusal('invalid', bucket.message);
+      // A node of an older build would take its share of the job, and send no header.
+      if (plan.terms && !supports(map.level, 'bucket-terms'))
+        throw new BackupRefusal(
+          'invalid',
+          `S3BucketOwner, S3SseAlgorithm and S3SseKmsKeyId need a cluster of level ${levelFor('bucket-terms')}: finish its upgrade`,
+        );
       const job: TransferJob = {
         kind: this.#kind,
         id,

@@ -39,7 +39,7 @@ export class Contact {
     const { folder, job } = this.#task;
     const { plan } = await folder.getDocument<TransferRequest>(job.request);
     if (plan.kind === 'export') await findMark(this.#task, plan);
-    else await this.#task.bucket(plan.bucket).objects(plan.prefix, 1);
+    else await this.#task.bucket(plan).objects(plan.prefix, 1);
     return plan;
   }
 }

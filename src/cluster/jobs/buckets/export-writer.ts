@@ -107,7 +107,7 @@ export async function writeExport(
   source: RestoreSource,
 ): Promise<void> {
   const state = await task.lastCheckpoint<ExportState>();
-  if (state) await task.bucket(plan.bucket).checkMounted();
+  if (state) await task.bucket(plan).checkMounted();
   const target = await openExport(task, plan, 'mark');
   const written = await writeFiles(task, target, source, {
     range: ALL_HASHES,
@@ -224,7 +224,7 @@ export async function openExport(
   plan: ExportPlan,
   step: 'mark' | 'find',
 ): Promise<ExportTarget> {
-  const bucket = task.bucket(plan.bucket);
+  const bucket = task.bucket(plan);
   const folder = exportFolderOf(plan, task.job.id);
   const key = folder + MARK;
   const open = async () => {
@@ -245,7 +245,7 @@ export async function openExport(
 
 /** Rejects with `StoreError` if this node's bucket lacks the beginning of the export. */
 export async function findMark(task: TransferTask, plan: ExportPlan): Promise<BucketObject> {
-  const bucket = task.bucket(plan.bucket);
+  const bucket = task.bucket(plan);
   const [mark] = await bucket.objects(exportFolderOf(plan, task.job.id) + MARK, 1);
   if (!mark) throw unmounted(bucket);
   return mark;

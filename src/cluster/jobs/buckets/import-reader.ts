@@ -91,7 +91,7 @@ export class ImportReader {
     this.#task = task;
     this.#plan = plan;
     this.#reading = reading;
-    this.#bucket = task.bucket(plan.bucket);
+    this.#bucket = task.bucket(plan);
     this.#runBytes = FILES_IN_A_RUN * task.context.thresholds.backupFileBytes;
     this.#counts = { ...counts };
   }

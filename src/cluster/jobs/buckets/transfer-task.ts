@@ -54,8 +54,8 @@ export class TransferTask {
     return formats;
   }
 
-  bucket(name: string): NamedBucket {
-    const bucket = NamedBucket.find(this.context.backups, name);
+  bucket({ bucket: name, terms }: Pick<ImportPlan, 'bucket' | 'terms'>): NamedBucket {
+    const bucket = NamedBucket.find(this.context.backups, name, terms);
     if (bucket instanceof TransferError) throw bucket;
     return bucket;
   }
@@ -65,14 +65,14 @@ export class TransferTask {
     return this.#waits.during(waiterOf(this.node, this.job), calls);
   }
 
-  listObjects({ bucket, prefix }: ImportPlan): Promise<BucketObject[]> {
+  listObjects(plan: ImportPlan): Promise<BucketObject[]> {
     const waiter = { ...waiterOf(this.node, this.job), key: `listing ${this.job.id}` };
     const onWait = (reason: string) => {
       this.#waits.note(waiter, reason);
       return this.pause();
     };
     return this.agreement
-      .objects(this.bucket(bucket), prefix, onWait)
+      .objects(this.bucket(plan), plan.prefix, onWait)
       .finally(() => this.#waits.end(waiter));
   }
 

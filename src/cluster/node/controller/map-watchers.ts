@@ -98,6 +98,7 @@ function isUrgent(before: ClusterMap, after: ClusterMap): boolean {
   };
   return (
     before.keys !== after.keys ||
+    before.requiresKeys !== after.requiresKeys ||
     before.level !== after.level ||
     differs(before.tables, after.tables, ({ spec }) => [spec.policy, spec.tags]) ||
     differs(before.streams ?? [], after.streams ?? [], ({ policy }) => policy)

@@ -277,7 +277,8 @@ export class Replicas {
     this.#file.level = map.level;
     const changed = this.#take(rosterOf(map));
     const areNodesSame = !patchBetween([before.nodes, before.removed], [map.nodes, map.removed]);
-    if (changed.length === 0 && areNodesSame) return true;
+    const isRestSame = areNodesSame && before.requiresKeys === map.requiresKeys;
+    if (changed.length === 0 && isRestSame) return true;
     const { clock, buggify, fatal } = this.#options.host;
     // The roster is durable before replicas are created or deleted, so that the node finds them after a restart without the controller.
     // Newer maps wait for their turn.
@@ -286,7 +287,7 @@ export class Replicas {
         const roster = this.#roster;
         if (buggify('node: a map is late on the disk')) await wait(clock, LATE_MS);
         const isOwn = (id: GroupId) => id === CONTROLLER_GROUP || this.#concerns(id, roster);
-        await this.#write(roster, areNodesSame && !changed.some(isOwn));
+        await this.#write(roster, isRestSame && !changed.some(isOwn));
         for (const id of changed) {
           if (!this.#concerns(id, roster)) continue;
           // If the node is stopping, the roster may not have been written.

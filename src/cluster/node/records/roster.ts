@@ -40,12 +40,14 @@ export interface Roster {
   readonly groups: readonly GroupRecord[];
   /** The newest map with which this node has confirmed a change of keys. It uses the keys of no older one (A7). */
   readonly confirmed?: ConfigNumber;
+  /** As in the map, so that a node knows it from its start on, even without the controller (A12). */
+  readonly requiresKeys?: true | undefined;
 }
 
 export const EMPTY_ROSTER: Roster = { number: 0, nodes: [], removed: [], groups: [] };
 
-export function rosterOf({ number, nodes, removed, groups }: ClusterMap): Roster {
-  return { number, nodes, removed, groups };
+export function rosterOf({ number, nodes, removed, groups, requiresKeys }: ClusterMap): Roster {
+  return { number, nodes, removed, groups, requiresKeys };
 }
 
 /** The roster of a new cluster, in which the first nodes have the replicas of the controller. */
@@ -106,7 +108,10 @@ export class RosterFile {
     const isLarge =
       supports(this.level, 'map-pieces') && (isForced || roster.groups.length >= LARGE_GROUPS);
     if (isLarge && isForeign) return;
-    const base = isLarge && this.#base?.confirmed === roster.confirmed ? this.#base : undefined;
+    const hasSameRights =
+      this.#base?.confirmed === roster.confirmed &&
+      this.#base?.requiresKeys === roster.requiresKeys;
+    const base = isLarge && hasSameRights ? this.#base : undefined;
     const changes = base && changesSince(base, roster);
     const count = changes ? changes.groups.changed.length + changes.groups.gone.length : 0;
     if (changes && (isForced || count <= CHANGED_SHARE * roster.groups.length))

@@ -68,6 +68,8 @@ export interface ClusterStatus {
   readonly backfills?: readonly BackfillProgress[];
   /** The ids of the master keys that valid access keys need. Undefined if there are no access keys. */
   readonly masterKeys?: readonly string[] | undefined;
+  /** Set if the cluster requires keys, so that even nodes without `--auth` refuse unsigned requests. */
+  readonly requiresKeys?: true | undefined;
   /** The number of tables that have an SSESpecification. Undefined if there are none. */
   readonly tablesWithSse?: number | undefined;
   /** Set while shards of streams end late, because the map has too many closed ones (Y9). */
@@ -310,6 +312,7 @@ export async function clusterStatus(
     backups: map.backups && backupProgressOf(map, now),
     ...(backfills.length > 0 && { backfills }),
     masterKeys: map.keys && mastersInUse(map.keys, now),
+    requiresKeys: map.requiresKeys,
     tablesWithSse: lookupOf(map.tables).withSse || undefined,
     rolloversDelayed: (hasTooManySegments(map) && rollingShards(map).length > 0) || undefined,
     nodes: map.nodes.map(({ name, http, peer, processHttp, zone, host = name, draining }) => ({

@@ -47,6 +47,10 @@ export interface MapChanges extends MapVersion {
   readonly clockLags?: ClusterMap['clockLags'];
   /** Likewise. */
   readonly backups?: BackupState | undefined;
+  /** Likewise. */
+  readonly requiresKeys?: ClusterMap['requiresKeys'];
+  /** Likewise. */
+  readonly endedSecrets?: ClusterMap['endedSecrets'];
   /** Undefined if the nodes have not changed. */
   readonly nodes: readonly MemberRecord[] | undefined;
   readonly removed: readonly RemovedNode[] | undefined;
@@ -128,9 +132,17 @@ export function optionalsOf({
   replicationFactor,
   clockLags,
   backups,
+  requiresKeys,
+  endedSecrets,
 }: Pick<
   ClusterMap,
-  'backgroundLimit' | 'leaderZone' | 'replicationFactor' | 'clockLags' | 'backups'
+  | 'backgroundLimit'
+  | 'leaderZone'
+  | 'replicationFactor'
+  | 'clockLags'
+  | 'backups'
+  | 'requiresKeys'
+  | 'endedSecrets'
 >) {
   return {
     ...(backgroundLimit !== undefined && { backgroundLimit }),
@@ -138,5 +150,7 @@ export function optionalsOf({
     ...(replicationFactor && { replicationFactor }),
     ...(clockLags && { clockLags }),
     ...(backups && { backups }),
+    ...(requiresKeys && { requiresKeys }),
+    ...(endedSecrets && { endedSecrets }),
   };
 }

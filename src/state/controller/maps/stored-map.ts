@@ -27,6 +27,7 @@ const STREAM = 0x08;
 const NODES = 0x0c;
 const REMOVED = 0x0d;
 const BACKUPS_KEY = Uint8Array.of(0x0e);
+const ENDED_SECRETS_KEY = Uint8Array.of(0x0f);
 
 /** The number of nodes under one key. */
 const NODES_PER_KEY = 16;
@@ -78,6 +79,7 @@ export class StoredMap {
     const { map: known, ...ids } = head;
     const keys = records<AccessKey>(state, ACCESS_KEY);
     const backups = read<BackupState>(state, BACKUPS_KEY);
+    const endedSecrets = read<ClusterMap['endedSecrets']>(state, ENDED_SECRETS_KEY);
     const map: ClusterMap = {
       ...known,
       // The level 1 build stores neither of them.
@@ -88,6 +90,7 @@ export class StoredMap {
       groups: known.groups ?? records<GroupRecord>(state, GROUP),
       tables,
       ...(backups && { backups }),
+      ...(endedSecrets && { endedSecrets }),
       ...(keys.length > 0 && { keys }),
       ...(streams.length > 0 && { streams }),
     };
@@ -127,7 +130,7 @@ export class StoredMap {
 }
 
 function restWrites(before: ClusterMap, after: ClusterMap, ids: Omit<Head, 'map'>): Write[] {
-  const { number, digest, clusterId, level, nodes, removed, backups } = after;
+  const { number, digest, clusterId, level, nodes, removed, backups, endedSecrets } = after;
   const headWith = (more: Partial<MapRest>): Write => {
     const head: Head = { ...ids, map: { number, digest, clusterId, ...more } };
     return { key: HEAD_KEY, value: json(head) };
@@ -137,10 +140,13 @@ function restWrites(before: ClusterMap, after: ClusterMap, ids: Omit<Head, 'map'
     return [headWith({ level, ...optionalsOf(after), nodes, removed })];
   const old: Partial<MapRest> = supports(before.level, 'map-pieces') ? before : {};
   return [
-    headWith({ level, ...optionalsOf({ ...after, backups: undefined }) }),
+    headWith({ level, ...optionalsOf({ ...after, backups: undefined, endedSecrets: undefined }) }),
     ...nodeWrites(NODES, old.nodes, nodes),
     ...nodeWrites(REMOVED, old.removed, removed),
     ...(backups === old.backups ? [] : [{ key: BACKUPS_KEY, value: backups && json(backups) }]),
+    ...(endedSecrets === old.endedSecrets
+      ? []
+      : [{ key: ENDED_SECRETS_KEY, value: endedSecrets && json(endedSecrets) }]),
   ];
 }
 
