@@ -27,7 +27,7 @@ const STREAM = 0x08;
 const NODES = 0x0c;
 const REMOVED = 0x0d;
 const BACKUPS_KEY = Uint8Array.of(0x0e);
-const ENDED_SECRETS_KEY = Uint8Array.of(0x0f);
+const ENDED_SECRETS_KEY = Uint8Array.of(0x10);
 
 /** The number of nodes under one key. */
 const NODES_PER_KEY = 16;
