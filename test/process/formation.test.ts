@@ -123,7 +123,12 @@ test.runIf(spawnSync('unshare', ['--mount', 'true']).status === 0)(
       hosts,
     ];
     const [own, others] = [`db1:${node.peerPort}`, `db2:${other.peerPort}`];
-    const args = [...cluster.argumentsOf(node, `n1=${own},n2=${others}`), '--peer', own];
+    const args = [
+      ...cluster.argumentsOf(node, `n1=${own},n2=${others}`),
+      '--peer',
+      own,
+      '--insecure',
+    ];
     const started = cluster.startWith(node, args, [...withHosts, process.execPath, PROGRAM]);
     await until('it says why it waits', () =>
       started.stderr.includes(`${others}: no process listens`),

@@ -304,11 +304,18 @@ test('[A9] [SEC-T1] a node that would be open beyond loopback does not start wit
   }
 });
 
+test('dev says that a --host beyond loopback is open', async () => {
+  // The missing file ends the command before it listens.
+  const { stderr } = await run('dev', '--host', '0.0.0.0', '--tables', join(root, 'missing.json'));
+  expect(stderr).toMatch(/everybody who reaches 0\.0\.0\.0 can read and delete.*missing\.json/s);
+});
+
 test('a flag that another one makes ineffective is refused, as is a rotation without a grace', async () => {
   const start = await startArguments(join(root, 'idle'), { '--archive-interval': '1s' });
   for (const [args, reason] of [
     [start, '--archive-interval needs --backup-store'],
     [['dev', '--memory', '--data', join(root, 'idle')], '--data would stay empty'],
+    [['dev', '--memory', '--replicas', '5'], 'needs at least --nodes 5'],
     [['keys', 'rotate', 'shop'], "required option '--grace"],
   ] as const) {
     const { code, stderr } = await run(...args);

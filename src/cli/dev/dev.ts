@@ -50,6 +50,7 @@ export async function dev(
   const { template } = flags;
   if (flags.memory && command.getOptionValueSource('data') === 'cli')
     fail('--memory keeps nothing, so that --data would stay empty: give only one of them');
+  if (flags.replicas === 5 && flags.nodes < 5) fail('--replicas 5 needs at least --nodes 5');
   const isLocal = flags.region === undefined || flags.region === REGION;
   const region = (isLocal && flags.regions?.[0]) || (flags.region ?? REGION);
   for (const flag of ['parameters', 'items'] as const)

@@ -141,6 +141,22 @@ describe('without --encrypted-volumes', () => {
   });
 });
 
+test('flotilla restore leaves the SSESpecification off without --encrypted-volumes, and says so', async () => {
+  const run = async (request: object) => {
+    const response = await fetch(`http://127.0.0.1:${ports[0]}/_flotilla/backups`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ ...request, suffix: '-old' }),
+    });
+    return (await response.json()) as { source?: object; notes?: string[] };
+  };
+  const { source } = await run({ kind: 'plan', time: 'latest', withKeys: false });
+  const { notes } = await run({ kind: 'restore-table', source, table: 'secret', withTtl: false });
+  expect(notes).toEqual([expect.stringContaining('had an SSESpecification, which stays off')]);
+  await untilSays('DescribeTable', { TableName: 'secret-old' }, '"TableStatus":"ACTIVE"');
+  expect(await ask('DescribeTable', { TableName: 'secret-old' })).not.toContain('SSEDescription');
+});
+
 describe('the terms of a bucket', () => {
   const EXPORT = { TableArn: 'secret', S3Bucket: 'exchange' };
 

@@ -119,6 +119,7 @@ class Region {
       initialCluster: [{ name: 'n1', address: peer }],
       tls: this.files.filesOf('n1'),
       auth: true,
+      hasPlainVolumes: this.name === 'eu-west-1',
       masterKey: this.#path('master.key'),
       place: { region: this.name, account: '123456789012' },
       peers: peers === undefined ? undefined : readPeers(peers, this.name),
@@ -184,6 +185,11 @@ test('[U8] regions need the right key and authority, and calls for a replica lea
   await expect(replica('Create', 'secrets')).rejects.toThrow(
     'not authorized to perform: flotilla:Replicate',
   );
+  const encrypt = (Enabled: boolean) =>
+    us.api().call('UpdateTable', { TableName, SSESpecification: { Enabled } });
+  await encrypt(true);
+  await expect(replica('Create')).rejects.toThrow('run without --encrypted-volumes');
+  await encrypt(false);
   expect(await eu.api().tableNames()).toEqual([]);
 
   // These are the calls of Terraform for a table with a replica, which all go to the first endpoint.

@@ -16,6 +16,8 @@ export interface Change {
   readonly credentials?: { readonly accessKeyId: string; readonly secretAccessKey: string };
   /** The nodes that have not confirmed it. */
   readonly unreached?: readonly string[];
+  /** Why the backup store does not know yet that a secret has ended. */
+  readonly unrecorded?: string | undefined;
 }
 
 export async function listKeys(signal: AbortSignal): Promise<readonly AccessKey[]> {

@@ -57,13 +57,18 @@ export function Keys() {
       Create key
     </Button>
   );
-  const unreached = change?.unreached ?? [];
+  const { unreached = [], unrecorded } = change ?? {};
   return (
     <>
       <RefreshError value={loaded} />
       {unreached.length > 0 && (
         <Notice tone="warning" title={`The change has not reached ${listed(unreached)}`}>
-          A node learns of it when it is back.
+          A node learns of it when it is back, and may accept the keys as they were until then.
+        </Notice>
+      )}
+      {unrecorded && (
+        <Notice tone="warning" title="The backup store has no record of the change yet">
+          Until the store works again, a restore after a total loss could undo it: {unrecorded}
         </Notice>
       )}
       <Awaited value={loaded} right="flotilla:ListKeys">
@@ -92,7 +97,10 @@ export function Keys() {
       {asked?.kind === 'rotate' && <RotateDialog accessKey={asked.key} {...shared} />}
       {asked?.kind === 'revoke' && <RevokeDialog accessKey={asked.key} {...shared} />}
       {!asked && change?.credentials && (
-        <SecretDialog credentials={change.credentials} onClose={() => setChange({ unreached })} />
+        <SecretDialog
+          credentials={change.credentials}
+          onClose={() => setChange({ unreached, unrecorded })}
+        />
       )}
     </>
   );
