@@ -174,7 +174,7 @@ export {
   encodeStoredItem,
 } from './stored-item.ts';
 export { compareText, wellFormed } from './text.ts';
-export { applyUpdate, touched, WRONG_TYPE } from './update.ts';
+export { applyUpdate, TOO_DEEP, touched, WRONG_TYPE } from './update.ts';
 export type { AttributeMap, AttributeType, AttributeValue, Item, KeyType } from './value.ts';
 export {
   billedItemSize,

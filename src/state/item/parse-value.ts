@@ -16,6 +16,8 @@ export interface ValueProblem {
   readonly message: string;
   /** Set if the value has more than {@link COMPARED_LEVELS} levels, whatever else is wrong. */
   readonly isVeryDeep?: true;
+  /** Set if the only fault of the value is a single level too many. */
+  readonly isBarelyTooDeep?: true;
 }
 
 export type Parsed<T> =
@@ -57,6 +59,7 @@ function parse<T>(reading: Reading, run: (parser: ValueParser) => T): Parsed<T> 
       ...(message === undefined
         ? { kind: 'depth', message: TOO_DEEP }
         : { kind: 'validation', message }),
+      ...(message === undefined && !parser.isFarTooDeep && { isBarelyTooDeep: true }),
       ...(parser.isVeryDeep && { isVeryDeep: true }),
     };
     const isComparable = problem.kind === 'depth' && !parser.isVeryDeep;
@@ -88,6 +91,7 @@ class ValueParser {
   /** The first problem of validation. Parsing continues, since an error in the JSON types further on has priority. */
   firstInvalid: string | undefined = undefined;
   isTooDeep = false;
+  isFarTooDeep = false;
   isVeryDeep = false;
   readonly #reading: Reading;
 
@@ -104,6 +108,7 @@ class ValueParser {
     }
     if (level > MAX_VALUE_LEVELS) {
       this.isTooDeep = true;
+      this.isFarTooDeep ||= isDeeperThan(0, input);
       this.isVeryDeep ||= isDeeperThan(COMPARED_LEVELS - level, input);
       return NULL;
     }

@@ -73,7 +73,7 @@ const MISSING_ATTRIBUTE =
   'The provided expression refers to an attribute that does not exist in the item';
 const INVALID_PATH = 'The document path provided in the update expression is invalid for update';
 export const TOO_LARGE = 'Item size to update has exceeded the maximum allowed size';
-const TOO_DEEP = 'Nesting Levels have exceeded supported limits';
+export const TOO_DEEP = 'Nesting Levels have exceeded supported limits';
 
 /** In this file, a string as a result is the message of a ValidationException: the update is impossible for this item. */
 type Message = string;

@@ -70,9 +70,35 @@ test('a transaction that sets an index key to an empty string is refused before 
     UpdateExpression: 'SET a = :e',
     ExpressionAttributeValues: { ':e': S('') },
   };
-  expect(await api.invalid('TransactWriteItems', { TransactItems: [{ Update }] })).toContain(
-    'cannot contain an empty string value',
-  );
+  const message = await api.invalid('TransactWriteItems', { TransactItems: [{ Update }] });
+  expect(message).toContain('cannot contain an empty string value');
+  expect(message).toBe(await api.invalid('UpdateItem', Update));
+});
+
+test('a value with one level too many cancels a transaction, and a deeper one is refused', async () => {
+  const maps = (count: number): Json => (count === 0 ? S('x') : { M: { m: maps(count - 1) } });
+  const setting = (count: number) => ({
+    TransactItems: [
+      { Put: { TableName, Item: { pk: S('other') } } },
+      {
+        Update: {
+          TableName,
+          Key,
+          UpdateExpression: 'SET v = :v',
+          ExpressionAttributeValues: { ':v': maps(count) },
+        },
+      },
+    ],
+  });
+  expect((await api.call('TransactWriteItems', setting(32))).json).toMatchObject({
+    CancellationReasons: [
+      { Code: 'None' },
+      { Code: 'ValidationError', Message: 'Nesting Levels have exceeded supported limits' },
+    ],
+  });
+  expect(await api.invalid('TransactWriteItems', setting(33))).toMatch(/^Nesting Levels/);
+  expect(await api.ok('Scan', { TableName })).toMatchObject({ Count: 0 });
+  await api.ok('TransactWriteItems', setting(31));
 });
 
 test('of two actions with keys of the wrong type, only the first has a reason', async () => {

@@ -34,6 +34,8 @@ export class Placeholders {
   readonly #unusedValues: Set<string>;
   /** The first value that is too deep for the expression that uses it. */
   #tooDeep: Parsed<AttributeValue> | undefined;
+  readonly #wording: Wording;
+  #writesTooDeep = false;
   /** How often each placeholder was used after its first time. */
   #repeats: Map<string, number> | undefined;
 
@@ -41,6 +43,7 @@ export class Placeholders {
   constructor(names: Names | undefined, values: Values | undefined, wording: Wording = 'newer') {
     if (names) checkNames(names, wording);
     if (values) checkValues(values, wording);
+    this.#wording = wording;
     this.#names = names ?? NONE;
     this.#values = values ?? NONE;
     this.#unusedNames = new Set(this.#names.keys());
@@ -61,8 +64,16 @@ export class Placeholders {
     const parsed = this.#values.get(placeholder);
     if (parsed && !this.#unusedValues.delete(placeholder)) this.#repeat(placeholder);
     if (parsed === undefined || parsed.ok) return parsed?.value;
-    if (!isCompared || parsed.comparable === undefined) this.#tooDeep ??= parsed;
+    if (isCompared && parsed.comparable !== undefined) return parsed.comparable;
+    if (this.#wording === 'transaction' && parsed.problem.isBarelyTooDeep)
+      this.#writesTooDeep = true;
+    else this.#tooDeep ??= parsed;
     return parsed.comparable ?? { type: 'NULL' };
+  }
+
+  /** Whether an update in a transaction has a value with one level too many. DynamoDB cancels the transaction then, and refuses a deeper one. */
+  get writesTooDeep(): boolean {
+    return this.#writesTooDeep;
   }
 
   /** Must be called when every expression is parsed. Throws ValidationException. */

@@ -7,13 +7,14 @@ import {
   sizeOfItem,
   sizeOfValue,
   storedFormOf,
+  TOO_DEEP,
   type Update,
 } from '../../../state/item/index.ts';
 import { accept, attributeMap, attributeValue, refuseFaulty } from '../decode/attributes.ts';
 import { map, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf, string } from '../decode/shape.ts';
 import { memberTableName } from '../decode/table-name.ts';
-import { type ApiError, validationError } from '../errors.ts';
+import { ApiError, validationError } from '../errors.ts';
 import { parseCondition } from '../expression/condition.ts';
 import { parseUpdate } from '../expression/update.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
@@ -61,6 +62,8 @@ export interface ParsedAction {
   readonly size: number;
   /** The bytes that the expressions add to it by using placeholders more than once. */
   readonly repeatedBytes: number;
+  /** Whether the update has a value that no item can hold. */
+  readonly writesTooDeep: boolean;
 }
 
 /** Throws ValidationException. */
@@ -96,6 +99,7 @@ export function parseAction(given: Given): ParsedAction {
     nestedHeads,
     size,
     repeatedBytes: placeholders.repeatedBytes,
+    writesTooDeep: placeholders.writesTooDeep,
   };
 }
 
@@ -135,7 +139,7 @@ export function meaningOf({ tableName, attributes, action }: ParsedAction): unkn
 
 /** Returns the error if the action does not fit the table in a way that cancels the transaction. Throws ValidationException. */
 export function planAction(
-  { attributes, action, nestedHeads }: ParsedAction,
+  { attributes, action, nestedHeads, writesTooDeep }: ParsedAction,
   table: Table,
 ): PlannedAction | ApiError {
   if (action.kind === 'update') refuseKeyUpdates(table, action.update);
@@ -149,6 +153,7 @@ export function planAction(
     const key = keyOfKey(table, attributes);
     if (action.kind !== 'update') return { table, key, action };
     refuseEmptyIndexKeys(table, action.update);
+    if (writesTooDeep) throw validationError(TOO_DEEP);
     const errorFor: PlannedAction['errorFor'] = (reason) =>
       reason.kind === 'invalid'
         ? validationError(wordedForExpression(reason.message, action.update))
@@ -157,13 +162,18 @@ export function planAction(
   });
 }
 
-/** An empty value for the key of an index refuses the whole request, as it does in a Put. Throws ValidationException. */
+/** An empty value for the key of an index refuses the whole request, in the words of UpdateItem. Throws ValidationException. */
 function refuseEmptyIndexKeys(table: Table, update: Update): void {
   for (const one of update) {
     if (one.kind !== 'set' || one.path.length > 1 || one.value.kind !== 'value') continue;
     const { value } = one.value;
     if ((value.type === 'S' || value.type === 'B') && value.value.length === 0) {
-      refuseIndexKeys(table, new Map([[one.path[0], value]]));
+      try {
+        refuseIndexKeys(table, new Map([[one.path[0], value]]));
+      } catch (error) {
+        if (!(error instanceof ApiError)) throw error;
+        throw validationError(wordedForExpression(error.message, update));
+      }
     }
   }
 }
