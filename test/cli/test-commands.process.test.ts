@@ -55,6 +55,13 @@ afterAll(async () => {
   await rm(directory, { recursive: true });
 });
 
+test('--key is refused while all keys share their tables', async () => {
+  expect(await command('clear', '--key', 'mine')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('--separate-keys'),
+  });
+});
+
 test('a rule counts over all processes, and its requests are shown and printed', async () => {
   const { stdout } = await command(
     'add-fault',

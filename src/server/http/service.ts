@@ -63,6 +63,8 @@ export interface PeerRegions {
 /** The link from a node of a local cluster to the controls that tests have over it. See `TestControls` and `runTestCommand`. */
 export interface TestLink {
   readonly settings: TestSettings;
+  /** Whether this cluster is one of those of `--separate-keys`, to which a command may be addressed by a key. */
+  readonly separatesKeys?: boolean;
   intercept(request: Intercepted, serve: Serve): Promise<Outcome>;
   command(command: unknown, requestsMax: number | undefined): Promise<TestReport | string>;
 }

@@ -94,6 +94,8 @@ export class LocalCluster {
     const notice = given ?? (() => {});
     const tests: { -readonly [Name in keyof TestLink]: TestLink[Name] } = {
       settings: NO_TEST,
+      // Only the main cluster of `--separate-keys` has a wrapped handler, and the others are behind it.
+      separatesKeys: wrapHandler !== undefined || front !== undefined,
       intercept: (request, serve) => this.#controls.intercept({ ...request, place }, serve),
       command: (command, requestsMax) => runTestCommand(this.#controls, command, requestsMax),
     };

@@ -24,6 +24,12 @@ export async function testCommand(
   { tests }: AdminService,
 ): Promise<HttpReply> {
   if (!tests) return NOT_HERE;
+  const query = new URLSearchParams(request.query);
+  // A reset that is meant for one key would delete the tables of all.
+  if (query.has('key') && !tests.separatesKeys)
+    return malformed(
+      'a key can be named only with dev --separate-keys: here all keys share their tables',
+    );
   let command: unknown;
   if (request.method === 'POST') {
     const refusal = unreadable(request);
@@ -34,7 +40,7 @@ export async function testCommand(
       return malformed('the body is not JSON');
     }
   }
-  const last = new URLSearchParams(request.query).get('last');
+  const last = query.get('last');
   if (last !== null && !/^\d+$/.test(last)) return malformed('last must be a whole number');
   const report = await tests.command(command, last === null ? undefined : Number(last));
   if (typeof report === 'string') return malformed(report);
