@@ -1,12 +1,13 @@
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import {
   type Cluster,
   type StreamEvent,
@@ -16,6 +17,7 @@ import {
   type TriggerFailure,
 } from '../../../src/index.ts';
 import { FlotillaProcess } from '../../process/processes.ts';
+import { makeSecrets } from '../../support/secrets.ts';
 import { numberIn, POLL, Scene } from './scene.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'flotilla-triggers-'));
@@ -333,4 +335,31 @@ test.each([
 ])('%j is refused with its remedy', async (words, reason) => {
   const { code, stderr } = await streams(...words, 'missing').finished;
   expect([code, linesOf(stderr)]).toEqual([1, [expect.stringContaining(reason)]]);
+});
+
+test('a handler trusts the CA of --tls-ca', async () => {
+  const { caFile } = await makeSecrets(root);
+  const identity = {
+    cert: readFileSync(join(root, 'node.crt')),
+    key: readFileSync(join(root, 'node.key')),
+  };
+  const server = createSecureServer(identity, (_, response) => response.end('trusted')).listen(
+    0,
+    '127.0.0.1',
+  );
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const endpoint = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  // The module ends its process while it loads, so that the trigger never starts.
+  const handler = fileWith(
+    'trusting.mjs',
+    `console.log(await (await fetch(process.env.AWS_ENDPOINT_URL_DYNAMODB)).text());
+    process.exit(0);`,
+  );
+  vi.stubEnv('NODE_EXTRA_CA_CERTS', undefined);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const flags = ['--handler', handler, '--endpoint', endpoint, '--tls-ca', caFile];
+  const { stdout } = await new FlotillaProcess(['streams', 'trigger', 'any', ...NAMED, ...flags])
+    .finished;
+  expect(stdout).toBe('trusted\n');
 });
