@@ -275,6 +275,41 @@ test('keys that differ only in their middles show what differs', async () => {
   );
 });
 
+test('spare room uncuts a column, an edited item leaves its search, and a space in a key is told', async () => {
+  const long = `${'a long key, '.repeat(5)}whole`;
+  await site.table('roomy', keyed(long, { state: { S: 'open' } }));
+  await open(
+    `#/tables/roomy?${new URLSearchParams({ filters: '[["state","S","=","open"]]', consistent: 'true' })}`,
+  );
+  await button(page, long).waitFor();
+  await button(page, long).locator('.ending').waitFor({ state: 'detached' });
+  await edit(long);
+  await page.getByRole('radio', { name: 'Plain JSON' }).check();
+  await write(page, JSON.stringify({ pk: long, state: 'paid' }));
+  await button(page, 'Save').click();
+  await sees(page, 'No item matches');
+
+  await tab.go('#/tables');
+  await page.getByText('Create table').click();
+  await field(page, 'Partition key').fill('id ');
+  await sees(page, 'The name begins or ends with a space');
+});
+
+test('the screens of the data tell that a node is down', async () => {
+  await open('#/cluster');
+  await page.route('**/_flotilla/status?*', async (route) => {
+    const status = (await (await route.fetch()).json()) as { nodes: object[] };
+    const nodes = [...status.nodes, { ...status.nodes[0], name: 'gone', state: 'down' }];
+    await route.fulfill({ json: { ...status, nodes } });
+  });
+  await tab.go('#/partiql');
+  await sees(page, '1 node is down: gone');
+  await isAccessible();
+  await page.getByRole('link', { name: 'See what to do' }).click();
+  await sees(page, 'flotilla doctor');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+});
+
 test('a table has charts of its requests, errors and latency', async () => {
   await site.table('measured', keyed('a'));
   await site.call('GetItem', { TableName: 'measured' }).catch(() => {});
@@ -343,6 +378,16 @@ test('a long name of a table keeps its end in every list', async () => {
   }
   await tab.go('#/backups');
   await sees(page, 'Available');
+  const wide = page.viewportSize() ?? expect.unreachable();
+  await page.setViewportSize({ width: 1_024, height: wide.height });
+  await until('Restore is in view', async () => {
+    const box = await page
+      .getByRole('button', { name: /^Restore / })
+      .first()
+      .boundingBox();
+    return box !== null && box.x + box.width < 1_024 - 32;
+  });
+  await page.setViewportSize(wide);
   await isAccessible();
   await button(page, `Delete ${name}-nightly`).click();
   await confirm(page, 'Delete backup');

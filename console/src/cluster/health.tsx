@@ -77,6 +77,10 @@ export function Outage({ status }: { status: Status }) {
     <Notice tone="warning" title={silence}>
       Every group still has a majority, so the cluster serves all data.{' '}
       {hosts > 0 ? `It can lose ${counted(hosts, 'further host')}.` : 'Stop no further node now.'}
+      <p>
+        Start what is down again, and it catches up by itself. A node that has lost its disk needs{' '}
+        <code>--replace-self</code>. To learn more, run <code>flotilla doctor</code>.
+      </p>
     </Notice>
   );
 }

@@ -18,13 +18,17 @@ export interface SizedColumn<Row> {
   readonly header: ComponentChildren;
   /** In pixels. The columns grow in proportion if there is room, unless they are `isFixed`. */
   readonly width: number;
+  /** The width at which none of its values is cut. Spare room goes first to the columns that lack some of it. */
+  readonly fullWidth?: number | undefined;
   readonly isFixed?: boolean;
   /** Whether it stays in view while the others scroll, if there is room. Such columns must come first. */
   readonly isSticky?: boolean;
+  /** Whether it stays at the right edge while the others scroll, if there is room. Only the last column may. */
+  readonly isPinned?: boolean;
   readonly align?: 'end';
   /** Set if the rows are in the order of this column. */
   readonly sort?: 'ascending' | 'descending' | undefined;
-  cell(row: Row): ComponentChildren;
+  cell(row: Row, width: number): ComponentChildren;
 }
 
 /** A table of any length, of which only the visible rows are in the document. */
@@ -38,7 +42,7 @@ export function VirtualTable<Row>(props: {
   /** Gets the range of the rendered rows, without its end. */
   onRange?(start: number, end: number): void;
 }) {
-  const { columns, rows, onOpen, onRange } = props;
+  const { rows, onOpen, onRange } = props;
   const scroller = useRef<HTMLDivElement>(null);
   const [, setRenders] = useState(0);
   const render = () => setRenders((count) => count + 1);
@@ -68,17 +72,19 @@ export function VirtualTable<Row>(props: {
   const end = start + shown.length;
   useEffect(() => onRange?.(start, end), [start, end, rows.length]);
 
+  const room = virtualizer.scrollRect?.width ?? 0;
+  const columns = widened(props.columns, room);
   const width = columns.reduce((sum, column) => sum + column.width, 0);
   const flexible = columns.reduce((sum, one) => sum + (one.isFixed ? 0 : one.width), 0);
-  const room = virtualizer.scrollRect?.width ?? 0;
   const scale = Math.max(1, 1 + (room - width) / flexible);
   const overflows = width > room;
   const sticky = stickyColumns(overflows ? columns : [], room);
-  const places = columns.map(({ align }, i) => {
+  const places = columns.map(({ align, isPinned, width: own }, i) => {
     const left = sticky.lefts[i];
     const classes = [
       align,
       left !== undefined && 'sticky',
+      isPinned && overflows && own <= room - SCROLLING_WIDTH_MIN && 'sticky pinned',
       i === sticky.lefts.length - 1 && 'edge',
     ];
     return { class: classes.filter(Boolean).join(' ') || undefined, left };
@@ -130,7 +136,7 @@ export function VirtualTable<Row>(props: {
             >
               {columns.map((column, at) => (
                 <td key={column.id} class={places[at]?.class} style={{ left: places[at]?.left }}>
-                  {column.cell(row)}
+                  {column.cell(row, column.width)}
                 </td>
               ))}
             </tr>
@@ -139,6 +145,20 @@ export function VirtualTable<Row>(props: {
       </table>
     </div>
   );
+}
+
+/** Shares the room that the columns leave among those whose values are cut. */
+function widened<Row>(columns: readonly SizedColumn<Row>[], room: number) {
+  const lackOf = ({ width, fullWidth = width, isFixed }: SizedColumn<Row>) =>
+    isFixed ? 0 : Math.max(0, fullWidth - width);
+  const spare = columns.reduce((left, { width }) => left - width, room);
+  const lacking = columns.reduce((sum, column) => sum + lackOf(column), 0);
+  if (spare <= 0 || lacking === 0) return columns;
+  const share = Math.min(1, spare / lacking);
+  return columns.map((column) => ({
+    ...column,
+    width: column.width + Math.floor(share * lackOf(column)),
+  }));
 }
 
 /** The left edges of the sticky columns that fit into `room` pixels, and the width of them all. */

@@ -16,6 +16,7 @@ import {
 } from '../ui/index.ts';
 import { KeyChoice } from './key-choice.tsx';
 import logo from './logo.svg';
+import { OutageBanner } from './outage-banner.tsx';
 import { SCREENS } from './screens.ts';
 import { SignIn } from './sign-in.tsx';
 
@@ -75,6 +76,7 @@ function Shell() {
         <Account />
       </header>
       <main ref={main} tabIndex={-1}>
+        {screen?.path !== 'cluster' && <OutageBanner />}
         {screen ? (
           <LazyPage key={screen.path} title={screen.label} load={() => screen.load()} props={{}} />
         ) : (

@@ -166,6 +166,7 @@ function columnsOf(ask: (asking: Asking) => void): SizedColumn<Backup>[] {
     {
       ...column('Actions', 150, buttons),
       header: <span class="visually-hidden">Actions</span>,
+      isPinned: true,
       align: 'end',
     },
   ];

@@ -33,10 +33,7 @@ function Grid({ label, view, lead, onOpen, onEnd }: RowProps & { view: View; onE
   const { items, rows, shown, layout, sort } = view;
   const [focused, setFocused] = useState('');
   const active = shown.includes(focused) ? focused : shown[0];
-  const defaultWidths = useMemo(
-    () => shown.map((name) => Math.min(fullWidth(name, items), DEFAULT_WIDTH_MAX)),
-    [items, shown],
-  );
+  const fullWidths = useMemo(() => shown.map((name) => fullWidth(name, items)), [items, shown]);
   // Only a column that has to shorten a text compares its texts.
   const differences = useMemo(
     () =>
@@ -53,11 +50,11 @@ function Grid({ label, view, lead, onOpen, onEnd }: RowProps & { view: View; onE
   );
   const columns = shown.map((name, i): SizedColumn<Item> => {
     const chosen = layout.widths.get(name);
-    const width = boundedWidth(chosen ?? defaultWidths[i] ?? 0);
     const isKey = view.keyNames.includes(name);
     return {
       id: `attribute ${name}`,
-      width,
+      width: boundedWidth(chosen ?? Math.min(fullWidths[i] ?? 0, DEFAULT_WIDTH_MAX)),
+      fullWidth: fullWidths[i],
       isFixed: chosen !== undefined,
       isSticky: isKey,
       sort: sort?.name === name ? sort.order : undefined,
@@ -69,7 +66,7 @@ function Grid({ label, view, lead, onOpen, onEnd }: RowProps & { view: View; onE
           onFocus={() => setFocused(name)}
         />
       ),
-      cell: (item) => (
+      cell: (item, width) => (
         <AttributeCell
           value={item.get(name)}
           isKey={isKey}

@@ -139,6 +139,22 @@ export function requestOf(table: TableDescription, search: Search): Request {
   };
 }
 
+/** Whether a change of these attributes may take an item out of the results, or move it within them. */
+export function dependsOn(
+  table: TableDescription,
+  search: Search,
+  changed: readonly string[],
+): boolean {
+  const { ExpressionAttributeNames = {} } = requestOf(table, search).input as {
+    ExpressionAttributeNames?: object;
+  };
+  const names = [
+    ...Object.values(ExpressionAttributeNames),
+    ...keysOf(table, search.index).map(({ name }) => name),
+  ];
+  return changed.some((name) => names.includes(name));
+}
+
 /** The path of the attribute with this name. */
 export function pathOf(name: string): string {
   return /^\s|\s$|[.["\p{Cc}]/u.test(name) ? JSON.stringify(name) : name;

@@ -6,13 +6,13 @@ import { Button, Card, ConfirmDialog, Dialog, EmptyState, toast } from '../../ui
 import { writeAll } from '../calls.ts';
 import { keyNamesOf, type TableProps } from '../tables/description.ts';
 import { ExportForm } from '../transfer/export-form.tsx';
-import { type Item, picked, toWire } from '../values/wire.ts';
+import { changedNames, type Item, picked, toWire } from '../values/wire.ts';
 import type { SizedColumn } from '../virtual-table.tsx';
 import { PagedGrid } from './grid.tsx';
 import { attributeNames, COLUMNS_MAX } from './grid-view.ts';
 import { ItemDialog, NEW_ITEM } from './item-dialog.tsx';
 import { usePager } from './pages.ts';
-import { queryOf, requestOf, type Search, searchIn } from './search.ts';
+import { dependsOn, queryOf, requestOf, type Search, searchIn } from './search.ts';
 import { SearchForm } from './search-form.tsx';
 
 /** The URL has the search that was run last, and in `item` the key of the item that is open. */
@@ -46,7 +46,10 @@ export function ItemsTab({ table, reload }: TableProps) {
     const text = keyText(key);
     // The rows may have changed while the write was in flight.
     const at = pager.results.value.items.findIndex((one) => keyText(one) === text);
-    if (at >= 0) pager.edit((held) => (item ? held.with(at, item) : held.toSpliced(at, 1)));
+    const row = pager.results.value.items[at];
+    // Only the table can tell whether an item still matches.
+    if (row && !(item && dependsOn(table, search, changedNames(row, item))))
+      pager.edit((held) => (item ? held.with(at, item) : held.toSpliced(at, 1)));
     else setRuns((count) => count + 1);
     reload();
   };

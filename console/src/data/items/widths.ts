@@ -10,7 +10,7 @@ const CODE_CHARACTER_WIDTH = 7.6;
 export const CELL_PADDING = 40;
 const ICON_WIDTH = 12;
 const WIDTH_MIN = 80;
-/** The limits of a column that the user has not resized, and of one that the user has. */
+/** The limits of a column that the user has not resized, unless there is room to spare, and of one that the user has. */
 export const DEFAULT_WIDTH_MAX = 300;
 const WIDTH_MAX = 2_000;
 

@@ -8,6 +8,9 @@ const PROJECTIONS = [
   ['INCLUDE', 'The keys and some attributes'],
 ] as const;
 
+/** Such a name is valid, and so it is not changed, but it is nearly always a slip. */
+const EDGE_SPACE = 'The name begins or ends with a space. Every item will need that space, too.';
+
 export function KeyFields(props: {
   label: string;
   hint?: string;
@@ -21,6 +24,7 @@ export function KeyFields(props: {
       <TextField
         label={label}
         hint={props.hint}
+        error={value.name === value.name.trim() ? undefined : EDGE_SPACE}
         required={props.required}
         placeholder={props.required ? '' : 'Optional'}
         value={value.name}
