@@ -94,16 +94,22 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of a released build is upgraded under l
   const access = await grantAccess(second, present);
   expect(await levels()).toEqual(nodes.map(() => OLD_LEVEL));
 
-  /** The clients have no key, so the node that requires one is out of their service. */
-  const checkAll = async (build: readonly string[]) => {
+  const checkItems = async () => {
     for (const [table, items] of Object.entries(writer.acknowledged))
       expect(inCanonicalOrder(await itemsOf(first, table))).toEqual(inCanonicalOrder(items));
-    await clients.out(third);
+  };
+  const checkKeys = async (build: readonly string[]) => {
     await cluster.process(third).end('SIGTERM');
     cluster.nodeArguments = [...usual, '--auth'];
     cluster.startNode(third, undefined, build);
     await checkAccess(third, access);
     cluster.nodeArguments = usual;
+  };
+  /** The clients have no key, so the node that requires one is out of their service. */
+  const checkAll = async (build: readonly string[]) => {
+    await checkItems();
+    await clients.out(third);
+    await checkKeys(build);
     await replace(cluster, third, build, clients);
   };
 
@@ -123,7 +129,7 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of a released build is upgraded under l
 
   await replaceAll(present, []);
   await untilLevel(NEWEST_LEVEL);
-  await checkAll(present);
+  await checkItems();
   await witness.mark('after', clients);
   await clients.goOn(100);
   await clients.stop();
@@ -141,4 +147,10 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of a released build is upgraded under l
   }
   cluster.startNode(first);
   await cluster.ready();
+  // This comes last, since at this level one node with --auth makes all of them require keys.
+  await checkKeys(present);
+  await until('the other nodes refuse strangers, too', async () => {
+    const { status } = await fetch(`http://127.0.0.1:${second.httpPort}/_flotilla/status`);
+    return status === 403;
+  });
 }, 600_000);

@@ -49,7 +49,8 @@ export class Region {
     const http = `${this.site.address}:${port + node}`;
     const [command = '', ...args] = [
       ...this.site.program,
-      ...[process.execPath, join(tree, 'dist/cli/main.js')],
+      // Builds that do not know the flag --insecure ignore the variable.
+      ...['env', 'FLOTILLA_INSECURE=true', process.execPath, join(tree, 'dist/cli/main.js')],
       ...argumentsOf(node, this.#directory, port, this.nodes),
       ...['--http', http, ...this.nodeArguments],
     ];
