@@ -23,6 +23,7 @@ export interface WorldKind {
   readonly dividesKeys: boolean;
   readonly five: boolean;
   readonly emptied: boolean;
+  readonly trusting: boolean;
   /** The rare events that all worlds have, besides those of their seeds. */
   readonly sites: Drawn['buggify'];
   readonly midway: boolean;
@@ -90,6 +91,7 @@ const drawn = {
   ...(kind.dividesKeys && { dividesKeys: true }),
   ...(kind.five && { changesReplicas: true }),
   ...(kind.emptied && { replacesSelf: true }),
+  ...(kind.trusting && { trustedStops: 3 }),
   ...(large && { hasLargeItems: true }),
   ...(released && { beginsOld: true }),
 };
@@ -106,7 +108,11 @@ for await (const line of createInterface({ input: process.stdin })) {
     : runWorld({
         ...options,
         ...builds,
-        drawn: sites.length > 0 ? { ...drawn, ...archivesOf(seed), buggify: sitesOf(seed) } : drawn,
+        drawn: {
+          ...drawn,
+          ...hostsOf(seed),
+          ...(sites.length > 0 && { ...archivesOf(seed), buggify: sitesOf(seed) }),
+        },
       }));
   const { outcome, wrong, simulatedMs, trace, occurred } = report;
   const happened = [...occurred].filter(([, count]) => count > 0);
@@ -120,6 +126,11 @@ for await (const line of createInterface({ input: process.stdin })) {
     occurred: happened,
   };
   console.log(JSON.stringify(result));
+}
+
+function hostsOf(seed: number): Partial<Drawn> {
+  const isShared = kind.trusting && !released && new SimRandom(seed, 'shared hosts').once(2);
+  return isShared ? { processes: [2, 1, 2] } : {};
 }
 
 /** A world that has a store keeps its moods. */

@@ -11,6 +11,7 @@
  * With `--divided-keys` all worlds split the partition keys of global indexes, and move and merge their parts.
  * With `--five` all worlds have five or six hosts, and change between three and five replicas.
  * With `--emptied` all nodes have `--join` and `--replace-self`, and any hosts but one start with empty volumes now and then.
+ * With `--trusting` an operator stops a host three times in each world, if the product allows it. Half of these worlds have hosts with several nodes.
  * With `--deletions` all worlds delete tables and indexes, and create them again.
  * With `--backups` the seeds of worlds without backups are skipped, and do not count. With `--outside` all worlds have wrong clocks, stores
  * and directories, which one in seven has without any of these flags. With `--regions` all worlds are three regions with a global table.
@@ -65,6 +66,7 @@ const RARE = [
   'a disk had room again',
   'a node left leading to others',
   'a node joined',
+  'a host was allowed to stop',
   'a noisy table was throttled',
   'a quiet table was served',
   'a drained node was removed',
@@ -110,6 +112,7 @@ export async function worlds(): Promise<boolean> {
       deletions: { type: 'boolean', default: false },
       'divided-keys': { type: 'boolean', default: false },
       five: { type: 'boolean', default: false },
+      trusting: { type: 'boolean', default: false },
       emptied: { type: 'boolean', default: false },
       gathered: { type: 'boolean', default: false },
       'as-if-large': { type: 'boolean', default: false },
@@ -136,6 +139,7 @@ export async function worlds(): Promise<boolean> {
     deletions: values.deletions,
     five: values.five,
     emptied: values.emptied,
+    trusting: values.trusting,
     archives: values['shared-archive'],
     sites: [
       ...(values['shared-archive'] ? SHARED_ARCHIVE : []),
@@ -160,6 +164,7 @@ export async function worlds(): Promise<boolean> {
       'divided-keys',
       'five',
       'emptied',
+      'trusting',
       'gathered',
       'as-if-large',
       'shared-archive',

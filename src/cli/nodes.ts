@@ -1,6 +1,6 @@
 import { levelFor, supports } from '../base/levels/index.ts';
 import type { ClusterStatus, CopyProgress } from '../cluster/node/index.ts';
-import { groupsByNode } from '../cluster/node/portable.ts';
+import { drainObstacle, groupsByNode } from '../cluster/node/portable.ts';
 import {
   countHosts,
   type HostName,
@@ -46,7 +46,13 @@ export async function drainNode(
   { endpoint, wait }: Asked & { readonly wait?: true },
 ): Promise<void> {
   const done = `node ${node} is being emptied: flotilla nodes list shows the replicas that it still has`;
+  const status = await fetchStatus(endpoint, { limit: 0 });
   await command(endpoint, { kind: 'drain-node', node }, done);
+  const obstacle = drainObstacle(
+    status,
+    nodesNamed(nodesOf(status), node).map(({ name }) => name),
+  );
+  if (obstacle !== undefined) console.log(`the drain waits, so do not stop ${node}: ${obstacle}`);
   if (wait) await followDrain(node, endpoint);
 }
 

@@ -131,6 +131,10 @@ export class SimNetwork {
     return this.#cuts.size > 0 && this.#cuts.has(`${from}>${to}`);
   }
 
+  get hasCuts(): boolean {
+    return this.#cuts.size > 0;
+  }
+
   /** Cuts the network in one direction. */
   cut(from: string, to: string): void {
     this.#cuts.set(`${from}>${to}`, this.#time.now);

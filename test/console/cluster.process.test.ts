@@ -289,6 +289,13 @@ describe('with flotilla dev', () => {
   });
 
   test('without a majority it opens, and says which groups miss which nodes', async () => {
+    await tab.go('#/cluster');
+    await click('Drain n1');
+    await dialog().getByText('Only 1 copy of each item will be left').waitFor();
+    await dialog().getByText('groups need n1 until n2 has caught up').waitFor();
+    await expectClean();
+    await click('Cancel');
+    await tab.go('#/cluster/failover');
     await click('Kill n1');
     await see('Some groups have no majority');
     const waiting = call(port + 2, 'PutItem', {

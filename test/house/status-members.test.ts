@@ -105,6 +105,7 @@ const TABLES = [
       'applied',
       'voters',
       'learners',
+      'voterSets',
       'nextVoters',
       'lag',
       'changing',

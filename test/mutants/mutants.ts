@@ -16,6 +16,7 @@ import { REGION_MUTANTS } from './regions.ts';
 import { REPLACEMENT_MUTANTS } from './replacement.ts';
 import { STREAM_LOSS_MUTANTS, STREAM_MUTANTS } from './streams.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
+import { ADVICE_MUTANTS } from './trusted-advice.ts';
 import { VECTOR_MUTANTS } from './vectors.ts';
 
 /** Mistakes that real implementations made, and some that this one could: the simulator has to find each of them. */
@@ -828,6 +829,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DIVIDED_KEY_MUTANTS,
   ...FIVE_REPLICA_MUTANTS,
   ...REPLACEMENT_MUTANTS,
+  ...ADVICE_MUTANTS,
   ...DROP_MUTANTS,
   ...PIECE_MUTANTS,
   ...EXPIRY_MUTANTS,

@@ -132,8 +132,11 @@ test('[O9] an emptied host waits for the replicas that its first process has tak
   for (const name of host) world.machine(name).mount();
   await world.start('n3');
   const first = checkOf(world, 'n3');
-  await world.until(() => first.obstacle() === undefined);
+  await world.until(
+    () => world.map?.removed.length === 1 && world.map.groups.every(({ changing }) => !changing),
+  );
   await world.run(3_000);
+  expect(first.obstacle()).toBeDefined();
   world.machine('n3').diskLatencyMs = [300, 400];
   const isTaken = ({ leaving }: GroupRecord) => leaving.some(({ node }) => node === 'n3.2');
   await world.until(() => nodeOf(world, 'n1').map.groups.some(isTaken));

@@ -137,13 +137,14 @@ test('the doctor judges room, files and certificates, and allows for slow answer
   const world = await formedWorld(3);
   await world.run(3_000);
   const status = await statusOf(world, 'n1');
-  const withFirst = (more: Partial<NodeVitals>) =>
+  const allWith = (more: Partial<NodeVitals>) =>
     troubles({
       ...status,
       nodes: status.nodes.map((node, i) =>
         i === 0 && node.vitals ? { ...node, vitals: { ...node.vitals, ...more } } : node,
       ),
-    })[0];
+    });
+  const withFirst = (more: Partial<NodeVitals>) => allWith(more)[0];
   const expiring = (days: number) => ({ certificates: [{ name: 'ca', notAfter: days * DAY_MS }] });
 
   expect(withFirst({ disk: { freeBytes: 25, sizeBytes: 100 } })).toBeUndefined();
@@ -168,9 +169,10 @@ test('the doctor judges room, files and certificates, and allows for slow answer
   expect(adviceWith(40)).toContain('make room for a copy');
   expect([sparse(40, 20), sparse(1, 9)]).toEqual([undefined, undefined]);
   expect(withFirst({ disk: { freeBytes: 5, sizeBytes: 100 } })).toMatch(/^problem: .* 95 % full/);
-  expect(withFirst({ logWrites: { meanMs: null, pendingMs: 9_000 } })).toMatch(
-    /^problem: .* not ended/,
-  );
+  expect(allWith({ logWrites: { meanMs: null, pendingMs: 9_000 } })).toEqual([
+    'problem: groups 0, 1, 2, 3: no new entries are taken on n1',
+    expect.stringMatching(/^problem: .* not ended/),
+  ]);
   const scrubbed = (days: number) => ({ scrub: { ageMs: days * DAY_MS, hasCompleted: true } });
   expect(withFirst(scrubbed(29))).toBeUndefined();
   expect(withFirst(scrubbed(31))).toBe('warning: n1 has not checked all its data for 31 days');

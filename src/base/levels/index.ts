@@ -180,6 +180,8 @@ export const FEATURES = {
     10,
     '`S3BucketOwner`, `S3SseAlgorithm` and `S3SseKmsKeyId` of exports and imports',
   ],
+  'voter-sets': [10, '`doctor` knows which hosts may stop while groups change their members'],
+  'guarded-drains': [10, 'a drain waits while the replicas that would remain have no majority'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

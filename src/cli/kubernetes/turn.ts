@@ -1,6 +1,6 @@
 import type { ClusterStatus } from '../../cluster/node/index.ts';
-import { spareWithout, unreliableIn } from '../../cluster/node/portable.ts';
-import { countHosts } from '../../state/controller/index.ts';
+import { awaitedText, quorumsNeeding } from '../../cluster/node/portable.ts';
+import { countHosts, REPLICAS } from '../../state/controller/index.ts';
 import type { Asked } from '../endpoint.ts';
 import { nodesOfPod, tryStatus } from './cluster.ts';
 import { waitOut } from './waiting.ts';
@@ -27,13 +27,9 @@ export function reasonToStay(status: ClusterStatus, pod: string): string | undef
   const running = status.nodes.filter(({ state }) => state !== 'down');
   if (2 * countHosts(running) <= countHosts(status.nodes)) return undefined;
   const own = nodesOfPod(status, pod).map(({ name }) => name);
-  const unreliable = unreliableIn(status);
-  const missed = status.groups.flatMap((group) => {
-    const gone = unreliable(group);
-    const isNeeded = spareWithout(group, gone) >= 0 && spareWithout(group, [...gone, ...own]) < 0;
-    // A group of one or two replicas can never do without this one.
-    return isNeeded && spareWithout(group, own) >= 0 ? gone : [];
-  });
-  if (missed.length === 0) return undefined;
-  return `groups need ${pod} until ${[...new Set(missed)].sort().join(', ')} has caught up`;
+  // A group of one or two replicas can never do without this one.
+  const waiting = quorumsNeeding(status, own).filter(({ sets }) =>
+    sets.some(({ length }) => length >= REPLICAS),
+  );
+  return waiting.length > 0 ? `groups need ${pod} until ${awaitedText(waiting, own)}` : undefined;
 }

@@ -8,7 +8,6 @@ import {
   type Term,
   voters as votersOf,
 } from '../../raft/index.ts';
-import { REDUNDANT_VOTERS } from './retention.ts';
 
 /** The voters that a group is to have according to the newest plan of the controller that this node knows. */
 export interface MemberPlan {
@@ -36,17 +35,11 @@ export function nextMembership(
     return { voters: incoming, learners: [...staying, ...missing], plan: number };
   }
   if (!staying.every(({ id }) => canVote(id))) return undefined;
-  // Three of five voters may work while most of those that are to stay do not. The joint configuration would stop the group.
-  if (isResize(config, wanted) && voters.filter(({ id }) => canVote(id)).length < majority(voters))
-    return undefined;
+  // The present voters may have a majority while those that are to stay have none. The joint configuration would stop the group, and
+  // could not be taken back.
+  if (voters.filter(({ id }) => canVote(id)).length < majority(voters)) return undefined;
   const isDone = incoming.length === voters.length && incoming.every((one) => has(voters, one));
   return isDone ? undefined : { voters, learners: [], plan: number };
-}
-
-/** Whether the plan changes the number of voters from or to more than three. */
-export function isResize({ incoming }: Config, { voters }: MemberPlan): boolean {
-  const [from, to] = [incoming.length, voters.length];
-  return from !== to && Math.max(from, to) > REDUNDANT_VOTERS;
 }
 
 /** Returns messages of the term's leader that make the other voters elect a new leader at once. */

@@ -47,6 +47,8 @@ export type { ClusterHistory } from './status/history.ts';
 export type { Hole } from './status/holes.ts';
 export type { LargePartition } from './status/large-partitions.ts';
 export type { ClusterProfiles } from './status/profiles.ts';
+export { membersOf } from './status/quorum.ts';
 export type { StatusPage } from './status/reports.ts';
 export type { ClusterStatus, ShardRange } from './status/status.ts';
+export { drainObstacle, quorumsIn, quorumsNeeding, toleranceOf } from './status/tolerance.ts';
 export type { NodeVitals } from './status/vitals.ts';

@@ -2,10 +2,11 @@ import { toHex } from '../../base/bytes/index.ts';
 import { supports } from '../../base/levels/index.ts';
 import type { Random } from '../../base/ports/index.ts';
 import type { ControllerOutcome, NodeName, OperatorRequest } from '../../state/controller/index.ts';
-import { levelRefusal } from '../../state/controller/index.ts';
+import { levelRefusal, nodesNamed } from '../../state/controller/index.ts';
 import {
   type ClusterStatus,
   type Consent,
+  drainObstacle,
   forgetNodes,
   type Node,
   type StatusPage,
@@ -42,7 +43,18 @@ export class Administration {
         reason: isReopening ? `shard ${request.shard} is not lost` : reason,
       };
     }
+    const danger =
+      request.kind === 'drain-node' ? await this.#dangerOfDrain(request.node) : undefined;
+    if (danger !== undefined) return { kind: 'refused', reason: danger };
     return this.#controller.command({ ...this.#completed(request), request: this.#newToken() });
+  }
+
+  /** A leader of an older build would not wait for the missing voters, and its group would stop. */
+  async #dangerOfDrain(name: NodeName): Promise<string | undefined> {
+    const { level, nodes } = this.#node.map;
+    if (supports(level, 'guarded-drains')) return undefined;
+    const own = nodesNamed(nodes, name).flatMap((node) => (node.draining ? [] : node.name));
+    return drainObstacle(await this.#node.status({ limit: 0 }), own);
   }
 
   /** Adds what the controller's state does not have. */

@@ -7,22 +7,26 @@ import {
   type GroupRecord,
   holdersOf,
   hostsIn,
+  type NodeName,
+  nodeOfProcess,
   REPLICAS,
   type ReplicaRecord,
   recordWith,
   replicasWanted,
 } from '../../state/controller/index.ts';
-import type { Node } from '../node/index.ts';
+import { membersOf, type Node, quorumsIn } from '../node/index.ts';
 import type { ClusterClient } from '../router/index.ts';
 
 const NAMED_GROUPS_MAX = 5;
+/** Other nodes are asked about their groups at this interval at most, in milliseconds. */
+const ASK_MS = 4 * KEEP_ALIVE_MS;
 
 /**
  * Finds out whether the groups of a node that has started can count on it again, so that the next node may stop (O9). The check begins with
  * the first question, and its result never changes once it is positive.
  *
- * It waits for the groups that had a replica under this node's name when it began, and for those that lack a voter without its host. Other
- * replicas may keep arriving for the balance, and could prolong it without end.
+ * It waits for the groups that had a replica under this node's name when it began, for those that lack a voter without its host, and for
+ * those in which Raft still has a voter that the host has lost. Other replicas may keep arriving for the balance, and could prolong it without end.
  */
 export class CatchUpCheck {
   readonly #node: Node;
@@ -35,6 +39,7 @@ export class CatchUpCheck {
   readonly #leaderlessAt = new Map<GroupId, number>();
   /** The groups that were left out. */
   readonly #stopped = new Set<GroupId>();
+  #askedAt = Number.NEGATIVE_INFINITY;
 
   constructor(
     node: Node,
@@ -71,21 +76,33 @@ export class CatchUpCheck {
     const { groups } = map ?? node.replicas.roster;
     const own = groups.filter((group) => holdersOf(group).includes(node.self));
     const behind = new Set(own.map(({ id }) => id));
+    const owed = new Set(this.#groupsOfFormerSelves());
     const awaited = () =>
-      [...new Set([...behind, ...this.#shortGroups()])].filter((id) => !this.#stopped.has(id));
-    for (this.#awaited = awaited(); this.#awaited.length > 0; this.#awaited = awaited()) {
-      if (node.isStopped) return;
-      const examined = this.#awaited.filter((id) => behind.has(id));
-      await Promise.all(examined.map((id) => this.#examine(id, behind)));
-      await this.#leaveOut(awaited());
-      if (awaited().length > 0) await pause();
-    }
+      [...new Set([...behind, ...owed, ...this.#shortGroups()])].filter(
+        (id) => !this.#stopped.has(id),
+      );
+    do {
+      for (let ids = awaited(); ids.length > 0; ids = awaited()) {
+        if (node.isStopped) return;
+        this.#awaited = ids;
+        const examined = ids.filter((id) => behind.has(id));
+        await Promise.all(examined.map((id) => this.#examine(id, behind)));
+        await this.#examineVoters(owed);
+        await this.#leaveOut(awaited());
+        if (awaited().length > 0) await pause();
+      }
+      await this.#takeBack();
+    } while (awaited().length > 0);
+    this.#awaited = [];
     const stopped = [...this.#stopped];
     const but = stopped.length > 0 ? `, except in ${groupsText(stopped)} without a leader` : '';
     this.#notice(`the replicas of this node have caught up${but}`);
   }
 
-  /** The groups that need this host to survive the loss of another one: they have yet to get a replica here, or it has no predecessor. */
+  /**
+   * The groups that need this host to survive the loss of another one: they have yet to get a replica here, it has no predecessor,
+   * or its process does not run.
+   */
   #shortGroups(): readonly GroupId[] {
     // Without the controller, no group gets a replica or reports that it has one.
     if (this.#stopped.has(CONTROLLER_GROUP)) return [];
@@ -94,13 +111,47 @@ export class CatchUpCheck {
     const isHere = ({ node }: ReplicaRecord) => hostOf(node) === hostOf(self);
     const isTaker = map.nodes.some(({ name, draining }) => name === self && !draining);
     const wanted = isTaker ? Math.min(REPLICAS, replicasWanted(map)) : 0;
+    const isAbsent = (record: ReplicaRecord) =>
+      isHere(record) && this.#node.levelOf(record.node) === undefined;
     const isShort = ({ replicas, leaving, changing, retiring }: GroupRecord) => {
+      if (replicas.some(isAbsent) || leaving.some(isAbsent)) return true;
       const here = replicas.find(isHere);
       if (!here) return replicas.length < wanted && !retiring;
       const isNewest = replicas.every(({ replica }) => replica <= here.replica);
       return changing && leaving.length === 0 && isNewest;
     };
     return map.groups.filter(isShort).map(({ id }) => id);
+  }
+
+  /** The map forgets the replicas of a replaced directory at once, although they vote until the change of their groups has ended. */
+  #groupsOfFormerSelves(): readonly GroupId[] {
+    const { removed, groups } = this.#node.replicas.roster;
+    if (!removed.some(({ name }) => this.#isOfHost(name))) return [];
+    return groups.flatMap(({ id, changing }) => (changing ? id : []));
+  }
+
+  /** Works for nodes that are no members any more, too. */
+  #isOfHost(name: NodeName): boolean {
+    const { host = this.#node.self } = this.#node.record;
+    return name === host || name === nodeOfProcess(host, Number(name.slice(host.length + 1)));
+  }
+
+  /** Drops the groups whose change has ended, or whose leaders count every voter of this host. */
+  async #examineVoters(owed: Set<GroupId>): Promise<void> {
+    const { groups } = this.#node.replicas.roster;
+    for (const id of owed) if (!recordWith(groups, id)?.changing) owed.delete(id);
+    const now = this.#client.clock.monotonic();
+    if (owed.size === 0 || now - this.#askedAt < ASK_MS) return;
+    this.#askedAt = now;
+    const status = await this.#node.groupStatus(owed);
+    const quorumOf = quorumsIn(status);
+    for (const group of status.groups) {
+      const quorum = quorumOf(group);
+      const isLacking = membersOf(quorum, false).some(
+        (name) => name === '' || this.#isOfHost(name),
+      );
+      if (quorum.isCertain && !isLacking) owed.delete(group.id);
+    }
   }
 
   async #examine(id: GroupId, behind: Set<GroupId>): Promise<void> {
@@ -138,9 +189,23 @@ export class CatchUpCheck {
     }
     if (overdue.size === 0) return;
     for (const id of overdue) this.#leaderlessAt.delete(id);
-    // A group may have a leader that the replica here does not hear.
-    const { groups } = await this.#node.status({ limit: 1 });
-    for (const { id, leader } of groups) if (overdue.has(id) && !leader) this.#stopped.add(id);
+    for (const id of await this.#leaderless(overdue)) this.#stopped.add(id);
+  }
+
+  /** A group that was left out may have got a leader while the node waited for others. */
+  async #takeBack(): Promise<void> {
+    if (this.#stopped.size === 0) return;
+    const still = new Set(await this.#leaderless(this.#stopped));
+    for (const id of this.#stopped) if (!still.has(id)) this.#stopped.delete(id);
+  }
+
+  /** A group may have a leader that the replica here does not hear. A node that is not ready may be cut off, and can tell nothing. */
+  async #leaderless(ids: ReadonlySet<GroupId>): Promise<readonly GroupId[]> {
+    const wasReady = this.#node.isReady;
+    const { groups } = await this.#node.groupStatus(ids);
+    return wasReady && this.#node.isReady
+      ? groups.flatMap(({ id, leader }) => (leader ? [] : id))
+      : [];
   }
 }
 

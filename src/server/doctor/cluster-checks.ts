@@ -1,14 +1,20 @@
 import { grouped } from '../../base/collections/index.ts';
 import { supports } from '../../base/levels/index.ts';
 import type { ClusterStatus, Hole } from '../../cluster/node/index.ts';
-import { hasMajority, isLarge, missingVoters, spareVoters } from '../../cluster/node/portable.ts';
+import {
+  hasMajority,
+  isLarge,
+  membersOf,
+  missingVoters,
+  type Quorum,
+  quorumsIn,
+  spareIn,
+} from '../../cluster/node/portable.ts';
 import { hostOf, nameAlone, REPLICAS } from '../../state/controller/index.ts';
 import { rangeText } from '../../state/item/index.ts';
 import { type Finding, ok, orOk, problem, skipped, warning } from './finding.ts';
 
 type Group = ClusterStatus['groups'][number];
-/** For each node, its position among the nodes, and those to which it has no connection. */
-type Unreached = ReadonlyMap<string, { readonly at: number; readonly others: ReadonlySet<string> }>;
 
 /** Nodes report at different moments, so that a replica under load always seems to lack some entries. */
 const LAG_MAX = 5_000;
@@ -93,16 +99,14 @@ export function checkGroups({
   replicas = REPLICAS,
 }: ClusterStatus): readonly Finding[] {
   const unit = unitOf(nodes);
-  const unreached: Unreached = new Map(
-    nodes.map((node, at) => [node.name, { at, others: new Set(node.unreached) }]),
-  );
+  const quorumOf = quorumsIn({ nodes });
   const alike = new Map<string, { readonly finding: Finding; readonly ids: number[] }>();
   // Among hundreds of findings, those about groups that serve nothing must come first.
   const ordered = isLarge({ nodes, groups })
     ? [...groups.filter((group) => !hasMajority(group)), ...groups.filter(hasMajority)]
     : groups;
   for (const group of ordered) {
-    const finding = troubleOf(group, unreached, unit, replicas);
+    const finding = troubleOf(group, quorumOf(group), unit, replicas);
     if (!finding) continue;
     const ids = alike.get(finding.message)?.ids ?? [];
     ids.push(group.id);
@@ -128,7 +132,7 @@ function unitOf(nodes: ClusterStatus['nodes']): string {
 /** The worst problem of a group. The level 1 build reports neither `changing` nor `behindSeconds`. */
 function troubleOf(
   group: Group,
-  unreached: Unreached,
+  quorum: Quorum,
   unit: string,
   wanted: number,
 ): Finding | undefined {
@@ -154,16 +158,13 @@ function troubleOf(
     );
   }
   if (missing.length > 0) {
-    const advice = spareVoters(voters, (node) => !missing.includes(node)) > 0 ? SPARE : WAIT;
+    const advice = spareIn(quorum) > 0 ? SPARE : WAIT;
     return problem(`no working replica on ${missing.join(', ')}`, advice);
   }
-  const positionOf = (node: string) => unreached.get(node)?.at ?? 0;
-  const inOrder = voters.toSorted((a, b) => positionOf(a) - positionOf(b));
-  for (const name of inOrder) {
-    const other = inOrder.find((node) => unreached.get(name)?.others.has(node));
-    if (other === undefined) continue;
+  const [cut] = quorum.cuts ?? [];
+  if (cut) {
     return problem(
-      `no connection between ${name} and ${other}`,
+      `no connection between ${cut[0]} and ${cut[1]}`,
       `Check their network and certificates. ${WAIT}`,
     );
   }
@@ -174,6 +175,8 @@ function troubleOf(
     (node) => Object.hasOwn(behindSeconds, node) || (lag[node] ?? 0) > LAG_MAX,
   );
   if (behind.length > 0) return problem(`behind on ${behind.toSorted().join(', ')}`, WAIT);
+  const unable = membersOf(quorum, false).toSorted();
+  if (unable.length > 0) return problem(`no new entries are taken on ${unable.join(', ')}`, WAIT);
   if (voters.length >= wanted) return undefined;
   return warning(
     `only ${voters.length} of ${wanted} replicas`,

@@ -40,6 +40,8 @@ const RESTART_MS = [50, 4_000] as const;
 const BETWEEN_MS = [50, 2_500] as const;
 /** The time after which a supervisor starts a process again that ended by itself, in milliseconds. */
 const SUPERVISOR_MS = [200, 1_500] as const;
+/** The delay of a step that is due while the faults are held, in milliseconds. */
+const HELD_MS = 500;
 const DAMAGE_ONCE_IN = 8;
 const NO_ROOM = /no room on the disk/;
 /** Faults that the level 1 build does not survive. They wait until the last node is upgraded. */
@@ -71,6 +73,7 @@ export class Faults {
   readonly #undo = new Set<() => void>();
   #hasDamaged = false;
   #over = false;
+  #isHeld = false;
 
   /** At the `rate` 1, a fault is drawn about once a second. */
   constructor(
@@ -112,6 +115,14 @@ export class Faults {
     return missing.length > 0;
   }
 
+  /** While `during` runs, no fault begins, no link is mended and no machine is started. Other faults end as usual. */
+  async hold<Result>(during: () => Promise<Result>): Promise<Result> {
+    this.#isHeld = true;
+    const result = await during();
+    this.#isHeld = false;
+    return result;
+  }
+
   /** Ends all faults and draws no more. The world then becomes healthy after some time. */
   heal(): void {
     this.#over = true;
@@ -127,7 +138,7 @@ export class Faults {
   #next(): void {
     this.#world.time.after(this.#random.between(...BETWEEN_MS) / this.#rate, () => {
       if (this.#over) return;
-      this.#draw(this.#random.pick(this.#kinds));
+      if (!this.#isHeld) this.#draw(this.#random.pick(this.#kinds));
       this.#next();
     });
   }
@@ -136,7 +147,7 @@ export class Faults {
   #supervise(): void {
     const world = this.#world;
     world.time.after(this.#random.between(...SUPERVISOR_MS), () => {
-      for (const { name, isRunning, exits } of world.machines) {
+      for (const { name, isRunning, exits } of this.#isHeld ? [] : world.machines) {
         // A node with an empty directory in the place of an old one is refused, and its operator is notified. If the disk had no
         // free space, it is started again, since there may be room later. So is one whose volume is exchanged.
         const last = exits.at(-1);
@@ -197,9 +208,11 @@ export class Faults {
       },
       cut: (ways: readonly Way[], ms = random.between(...HOLD_MS)) => {
         for (const [from, to] of ways) world.network.cut(from, to);
-        this.#until(ms, () => {
-          for (const [from, to] of ways) world.network.mend(from, to);
-        });
+        const mend = () => {
+          if (this.#isHeld) this.#until(HELD_MS, mend);
+          else for (const [from, to] of ways) world.network.mend(from, to);
+        };
+        this.#until(ms, mend);
       },
       happened,
     };
@@ -207,7 +220,8 @@ export class Faults {
 
   #later(ms: number, run: () => void): void {
     this.#world.time.after(ms, () => {
-      if (!this.#over) run();
+      if (this.#isHeld) this.#later(HELD_MS, run);
+      else if (!this.#over) run();
     });
   }
 

@@ -92,6 +92,8 @@ export interface Drawn {
   readonly isUpgradedMidway?: boolean;
   /** See `WorldOptions`. Volumes of such a world are emptied. */
   readonly replacesSelf?: boolean;
+  /** How often an operator stops a host if the product allows it. By default, one in four worlds that may have all faults does so once. */
+  readonly trustedStops?: number;
   /** Whether a majority is lost and forgotten when everything else has been checked. */
   readonly endsInDisaster: boolean;
 }

@@ -16,6 +16,7 @@ import { Disaster } from '../faults/disaster.ts';
 import { DAMAGE, DISK_FAULTS } from '../faults/disk-faults.ts';
 import { FAULTS, type FaultKind, Faults } from '../faults/faults.ts';
 import { Operator } from '../faults/operator.ts';
+import { TrustingOperator } from '../faults/trusting-operator.ts';
 import { SimRandom } from '../random.ts';
 import type { Software } from '../software.ts';
 import { BOTH_IMAGES } from '../streams/stream-client.ts';
@@ -210,6 +211,9 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     options.onEvent?.({ event: time.events, at: time.now, kind, process: owner?.name });
   const operator = new Operator(world, new SimRandom(seed, 'operator'), drawn);
   const disaster = new Disaster(world, new SimRandom(seed, 'disaster'), operator);
+  const trust = new SimRandom(seed, 'trust');
+  const { trustedStops = Number(!asked && trust.once(4)) } = drawn;
+  const trusting = new TrustingOperator(world, trust);
   const wrongClock = new SimRandom(seed, 'wrong clock');
   const neighbours = large && new Neighbours(world, large, seed);
   let clients: Clients | undefined;
@@ -241,11 +245,18 @@ export async function runWorld(options: RunOptions): Promise<Report> {
       operator.upgrade();
       await world.until(() => world.map?.level === world.newestLevel, UPGRADE_MS_MAX);
     }
-    const end = world.time.now + (drawn.isUpgradedMidway ? 30_000 : 60_000) * minutes;
-    while (world.time.now < end) {
-      await world.run(Math.min(PROGRESS_MS, end - world.time.now));
-      onProgress?.(world.time.now);
+    const parts = Math.max(1, trustedStops);
+    for (let part = 0; part < parts; part++) {
+      const until = time.now + ((drawn.isUpgradedMidway ? 30_000 : 60_000) * minutes) / parts;
+      while (time.now < until) {
+        const ms = Math.min(PROGRESS_MS, until - time.now);
+        await (trustedStops > 0 ? trusting.probe(ms) : world.run(ms));
+        onProgress?.(time.now);
+      }
+      const broken = part < trustedStops && (await faults.hold(() => trusting.stopHost()));
+      if (broken) blame('correctness', broken);
     }
+    const end = time.now;
     while (options.awaitsEachFault && time.now < end + EXTENSION_MS_MAX && faults.drawMissing())
       await world.run(EXTENSION_STEP_MS);
     chronicle.tell('all is healed');
@@ -304,6 +315,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     occurred: new Map([
       ...occurred(world, buggify, operator, faults, clients),
       ...disaster.counts,
+      ...trusting.counts,
       ...(progress?.counts ?? []),
       ...(clients?.counts ?? []),
       ...(neighbours?.counts ?? []),

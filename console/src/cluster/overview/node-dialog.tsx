@@ -1,3 +1,4 @@
+import { drainObstacle } from '../../../../src/cluster/node/portable.ts';
 import { counted } from '../../format.ts';
 import { ConfirmDialog, Notice, toast } from '../../ui/index.ts';
 import { groupsOn, type Status, sendCommand } from '../status.ts';
@@ -49,29 +50,38 @@ export function NodeDialog(props: {
     );
   }
   const others = status.nodes.filter(({ name, drain }) => name !== node && !drain);
-  const copies = new Set(others.map(({ name, host }) => host ?? name)).size;
+  const running = others.filter(({ state }) => state !== 'down');
+  const down = others.filter(({ state }) => state === 'down').map(({ name }) => name);
+  const copies = new Set(running.map(({ name, host }) => host ?? name)).size;
+  const obstacle = drainObstacle(status, [node]);
   const { replicas = 3 } = status;
   const isFragile = copies < replicas;
   return (
     <ConfirmDialog
       {...shared('Drain', 'is being drained')}
-      danger={isFragile}
+      danger={isFragile || obstacle !== undefined}
       disabled={others.length === 0}
     >
       <p>
         {node} gives up its {counted(groupsOn(status, node).length, 'replica')}
-        {others.length > 0 && `, and the data stays on ${listed(others.map(({ name }) => name))}`}.
-        Copies are made in the background while the cluster serves requests. Afterwards you can
+        {running.length > 0 && `, and the data stays on ${listed(running.map(({ name }) => name))}`}
+        . Copies are made in the background while the cluster serves requests. Afterwards you can
         remove the node, or undrain it.
       </p>
       {others.length === 0 && <Notice tone="bad" title="No other node could take its data" />}
+      {obstacle !== undefined && (
+        <Notice tone="bad" title={`Do not stop ${node}`}>
+          The drain cannot end at present: {obstacle}.
+        </Notice>
+      )}
       {isFragile && others.length > 0 && (
         <Notice
           tone="warning"
           title={`Only ${counted(copies, 'copy', 'copies')} of each item will be left`}
         >
           The failure of {copies < 3 ? 'one more node' : 'two more nodes'} would then stop the
-          cluster. Add a node first to keep {replicas > 3 ? 'five' : 'three'} copies.
+          cluster. {down.length > 0 ? `Bring back ${listed(down)}, or add` : 'Add'} a node first to
+          keep {replicas > 3 ? 'five' : 'three'} copies.
         </Notice>
       )}
     </ConfirmDialog>

@@ -1,8 +1,9 @@
 import { supports } from '../../../base/levels/index.ts';
 import type { NodeName } from '../../../state/controller/index.ts';
 import type { EngineUsage } from '../../../storage/engine/index.ts';
+import { membersOf, type Quorum, spareIn } from '../status/quorum.ts';
 import type { ClusterStatus } from '../status/status.ts';
-import { spareWithout, unreliableIn } from '../status/tolerance.ts';
+import { quorumsIn } from '../status/tolerance.ts';
 import { isRunning } from './progress.ts';
 import { fits, needOf, type Room } from './room.ts';
 
@@ -44,11 +45,11 @@ export function planOf(self: NodeName, room: Room, isDeleting: boolean): Compact
 export function clusterRefusal(self: NodeName, status: ClusterStatus): string | undefined {
   const busy = status.nodes.find(({ compaction }) => isRunning(compaction));
   if (busy) return `node ${busy.name} is being compacted: wait for it, or stop it with --cancel`;
-  const unreliable = unreliableIn(status);
+  const quorumOf = quorumsIn(status);
   const own = status.groups.filter(({ lag }) => self in lag);
   return (
     levelRefusal(status) ??
-    own.flatMap((group) => groupRefusal(self, group, unreliable(group)) ?? [])[0]
+    own.flatMap((group) => groupRefusal(self, group, quorumOf(group)) ?? [])[0]
   );
 }
 
@@ -66,15 +67,19 @@ export function levelRefusal({ level, nodes }: ClusterStatus): string | undefine
 function groupRefusal(
   self: NodeName,
   group: ClusterStatus['groups'][number],
-  unreliable: readonly NodeName[],
+  quorum: Quorum,
 ): string | undefined {
   const { id, leader, changing, stopped, quarantined } = group;
   const broken = stopped[self] ?? quarantined[self];
   if (broken !== undefined) return `the replica of group ${id} on ${self} does not work: ${broken}`;
   const refusal = (reason: string) => `group ${id} could not lose node ${self}: ${reason}`;
-  const missing = unreliable.filter((node) => node !== self);
-  if (missing.length > 0 && spareWithout(group, [self, ...missing]) < 0)
+  const missing = membersOf(quorum, false).filter((node) => node !== self);
+  if (missing.length > 0 && spareIn(quorum, [self]) < 0)
     return refusal(`its replica on ${missing.join(', ')} is down, far behind or without room`);
   if (leader === '') return refusal('it has no leader');
-  return changing ? refusal('its members are changing') : undefined;
+  if (changing) return refusal('its members are changing');
+  const [cut] = quorum.cuts ?? [];
+  return cut && spareIn(quorum, [self]) < 0
+    ? refusal(`${cut[0]} has no connection to ${cut[1]}`)
+    : undefined;
 }

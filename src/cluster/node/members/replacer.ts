@@ -3,10 +3,12 @@ import { LINK_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import type { Member } from '../../../raft/index.ts';
 import {
   type ClusterMap,
+  CONTROLLER_GROUP,
   controllersOf,
   encodeControllerCommand,
   formerSelves,
   type GroupId,
+  type GroupRecord,
   holdersOf,
   type MemberRecord,
   type NodeName,
@@ -17,11 +19,14 @@ import {
 import type { Replica } from '../../group/index.ts';
 import type { Claim, Hello, PeerRejection, Peers, Ticket } from '../../wire/index.ts';
 import { seconds } from '../events/words.ts';
+import { voterSetsOf } from '../hosting/majority.ts';
 import type { ControllerReplica, Replicas } from '../hosting/replicas.ts';
 import type { NodeOptions } from '../options.ts';
 import { json } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
-import { spareVoters } from '../status/tolerance.ts';
+import { spareIn } from '../status/quorum.ts';
+import { collectGroups } from '../status/reports.ts';
+import { acknowledges } from '../status/tolerance.ts';
 import { nodesByName } from './node-lists.ts';
 import type { Placer } from './placer.ts';
 
@@ -49,7 +54,7 @@ export interface ReplacerOptions {
   readonly node: Pick<NodeOptions, 'clock' | 'fatal'>;
   readonly rpc: Rpc;
   readonly peers: Pick<Peers, 'isUp'>;
-  readonly replicas: Pick<Replicas, 'controller' | 'roster' | 'get' | 'nodeOf'>;
+  readonly replicas: Pick<Replicas, 'controller' | 'roster' | 'get' | 'nodeOf' | 'replicaOn'>;
   readonly placer: Pick<Placer, 'awayMs' | 'onHeard' | 'replaceAfterMs'>;
 }
 
@@ -147,8 +152,13 @@ export class Replacer {
     ticket: Ticket,
   ): Promise<string | undefined> {
     const { rpc, placer } = this.#options;
+    const { map } = machine;
+    const lost = new Set(former.map(({ name }) => name));
+    const held = map.groups.filter((group) => holdersOf(group).some((name) => lost.has(name)));
+    const unable = await this.#unableNodes(map, held);
+    const without = [...former, ...map.nodes.filter(({ name }) => unable.has(name))];
     const [confirmed, areHeard] = await Promise.all([
-      this.#confirmedPlans(machine.map, former),
+      this.#confirmedPlans(held, without),
       Promise.all(former.map(({ name }) => rpc.isHeard(name))),
     ]);
     const heard = former.filter((_, i) => areHeard[i]);
@@ -157,7 +167,9 @@ export class Replacer {
       kind: 'replace-node',
       node,
       former: former.map(({ incarnation }) => incarnation),
-      down: machine.map.nodes.map(({ name }) => name).filter((name) => !this.#isUp(name)),
+      down: machine.map.nodes
+        .map(({ name }) => name)
+        .filter((name) => unable.has(name) || !this.#isUp(name)),
       confirmed,
     } as const;
     const obstacle = this.#presence(node, former) ?? replacementObstacle(machine.map, command);
@@ -168,17 +180,26 @@ export class Replacer {
     return undefined;
   }
 
-  /** The groups of the former selves whose leaders have a majority without them, each with its plan from before the question. */
-  async #confirmedPlans({ groups }: ClusterMap, former: readonly MemberRecord[]) {
-    const lost = new Set(former.map(({ name }) => name));
-    const held = groups.filter((group) => holdersOf(group).some((name) => lost.has(name)));
+  /**
+   * The members of these groups that would acknowledge no entry, which their leaders cannot tell from heartbeats. Those of the controller
+   * matter, too: a proposal that waits in its log would evict the former self when that returns.
+   */
+  async #unableNodes(map: ClusterMap, held: readonly GroupRecord[]): Promise<Set<NodeName>> {
+    const { rpc, node } = this.#options;
+    const ids = new Set([CONTROLLER_GROUP, ...held.map(({ id }) => id)]);
+    const { nodes } = await collectGroups(map, ids, rpc, node.clock);
+    return new Set(nodes.flatMap((one) => (acknowledges(one) ? [] : one.name)));
+  }
+
+  /** The groups whose leaders have a majority without these nodes, each with its plan from before the question. */
+  async #confirmedPlans(held: readonly GroupRecord[], gone: readonly MemberRecord[]) {
     const byNode = new Map<NodeName, GroupId[]>();
     for (const group of held) {
       for (const name of holdersOf(group)) {
         if (!byNode.get(name)?.push(group.id)) byNode.set(name, [group.id]);
       }
     }
-    const without = former.map(({ incarnation }) => incarnation);
+    const without = gone.map(({ incarnation }) => incarnation);
     const answers = await Promise.all(
       [...byNode]
         .filter(([name]) => this.#isUp(name))
@@ -205,15 +226,10 @@ export class Replacer {
   }
 
   #canSpare(replica: Replica, without: readonly string[]): boolean {
-    const { quarantined, group } = replica;
-    const works = ({ id, incarnation }: Member) => {
-      const name = this.#options.replicas.nodeOf(group, id);
-      const isIntact = !without.includes(incarnation) && !quarantined.includes(id);
-      return isIntact && name !== undefined && this.#isUp(name);
-    };
-    const { incoming, outgoing } = replica.raft.config;
-    const halves = [incoming, outgoing].filter((voters) => voters.length > 0);
-    return replica.isCurrent && halves.every((voters) => spareVoters(voters, works) >= 0);
+    const works = (name: NodeName, { incarnation }: Member) =>
+      !without.includes(incarnation) && this.#isUp(name);
+    const sets = voterSetsOf(this.#options.replicas, replica, works);
+    return replica.isCurrent && spareIn({ sets, isCertain: true }) >= 0;
   }
 
   #isUp(name: NodeName): boolean {

@@ -22,12 +22,14 @@ import type { DataService } from '../data/data-service.ts';
 import type { LockCounts } from '../data/lock-queue.ts';
 import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
 import type { Health, NodeHealth } from '../hosting/health.ts';
+import { voterSetsOf } from '../hosting/majority.ts';
 import type { DataReplica, Replicas } from '../hosting/replicas.ts';
 import type { OptionMistake } from '../members/option-mistakes.ts';
 import { quarantineText } from '../records/quarantine.ts';
 import { json, trailing } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';
 import { type Arrivals, sum } from './copies.ts';
+import type { Voter } from './quorum.ts';
 
 /** The report of a node about itself and its replicas. */
 export interface NodeStatus {
@@ -62,6 +64,8 @@ export interface NodeStatus {
     /** The members in the configuration that this replica has. */
     readonly voters: readonly NodeName[];
     readonly learners: readonly NodeName[];
+    /** See `ClusterStatus`. */
+    readonly voterSets?: readonly (readonly Voter[])[] | undefined;
     /** According to the map of this node. The level 1 build does not report it. */
     readonly changing?: boolean;
     /** Why this replica does not vote or acknowledge, with file and offset. Empty if it does. */
@@ -154,6 +158,7 @@ export function nodeStatus(
       applied: replica.state.appliedIndex,
       voters: nodesOf(voters(config)),
       learners: nodesOf(config.learners),
+      ...notableVoters(replicas, replica),
       ...(needSnapshots.length > 0 && { needSnapshots: Object.fromEntries(needSnapshots) }),
       changing: replicas.isChanging(replica.group),
       quarantined: loss() === undefined ? reasonOf(replicas, replica) : 'without its files',
@@ -222,6 +227,14 @@ export function withSeen(report: NodeStatus, { nodes }: ClusterMap): NodeStatus 
   const left = new Set(unseen);
   const sees = left.size > 0 ? names.filter((name) => !left.has(name)) : names;
   return { ...report, vitals: { ...vitals, backupStore: { ...vitals.backupStore, sees } } };
+}
+
+/** Nearly all groups are at rest, and `voters` says everything about them. */
+function notableVoters(replicas: Replicas, replica: Replica): Pick<GroupStatus, 'voterSets'> {
+  if (!replica.isLeader) return {};
+  const voterSets = voterSetsOf(replicas, replica);
+  const isAtRest = voterSets.length === 1 && !replicas.isChanging(replica.group);
+  return isAtRest && voterSets.flat().every(({ counts }) => counts) ? {} : { voterSets };
 }
 
 function shardsIn(

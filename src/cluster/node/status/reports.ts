@@ -5,6 +5,7 @@ import { TICK_MS } from '../../../base/timing/index.ts';
 import {
   type ClusterMap,
   type GroupId,
+  holdersOf,
   lookupOf,
   type NodeName,
   RecordWeights,
@@ -79,6 +80,31 @@ export async function collectStatus(
   const status = page.brief ? briefStatus(whole) : whole;
   const findings = page.holes && (await shardFindings(map, status, said, rpc, clock, splitBytes));
   return { ...status, ...findings, ...(next !== undefined && { next }) };
+}
+
+/** The status of some groups, and of the nodes that have their replicas. No other node is asked. */
+export async function collectGroups(
+  map: ClusterMap,
+  ids: ReadonlySet<GroupId>,
+  rpc: Pick<Rpc, 'ask'>,
+  clock: Clock,
+): Promise<Pick<ClusterStatus, 'nodes' | 'groups'>> {
+  const records = map.groups.filter(({ id }) => ids.has(id));
+  const holders = new Set(records.flatMap(holdersOf));
+  const trips = new Map<NodeName, RoundTrip>();
+  const askedAt = clock.wall();
+  const onSettled = (node: NodeName) => trips.set(node, [askedAt, clock.wall()]);
+  const brief = { nodes: namesOf(map.nodes).digest };
+  const said = await reports(map, rpc, [], brief, onSettled, [...holders]);
+  const pacer = new Pacer(clock);
+  const { nodes, groups } = await clusterStatus(
+    { ...map, groups: records },
+    said,
+    trips,
+    pacer,
+    [],
+  );
+  return { nodes: nodes.filter(({ name }) => holders.has(name)), groups };
 }
 
 /**
@@ -205,10 +231,11 @@ async function reports(
   tables: readonly Table[] | undefined,
   brief: Omit<BriefRequest, 'tables'>,
   onSettled?: (node: NodeName) => void,
+  names: readonly NodeName[] = namesOf(map.nodes).names,
 ): Promise<Reports> {
   const ids = supports(map.level, 'status-by-table') ? tables?.map(({ id }) => id) : undefined;
   const request = supports(map.level, 'brief-reports') ? { tables: ids, ...brief } : ids;
-  const asked = map.nodes.map(async ({ name }): Promise<[NodeName, NodeStatus | undefined]> => {
+  const asked = names.map(async (name): Promise<[NodeName, NodeStatus | undefined]> => {
     const report = await rpc.ask(name, STATUS, request);
     onSettled?.(name);
     return [name, report && withSeen(report, map)];

@@ -1,4 +1,4 @@
-import { type FeatureLevel, FIRST_LEVEL } from '../../../base/levels/index.ts';
+import { type FeatureLevel, FIRST_LEVEL, supports } from '../../../base/levels/index.ts';
 import type { LookupTrouble } from '../../../base/ports/index.ts';
 import {
   type BackupProgress,
@@ -29,6 +29,7 @@ import { type Hole, type LostShards, lostShardsIn } from './holes.ts';
 import type { LargePartition } from './large-partitions.ts';
 import type { NodeStatus } from './node-status.ts';
 import type { Pacer } from './pacer.ts';
+import type { Voter } from './quorum.ts';
 import { type Reports, Said } from './said.ts';
 import { type HotKey, hotKeysOf, type NodeVitals, nodeVitals, type RoundTrip } from './vitals.ts';
 
@@ -129,6 +130,11 @@ export interface ClusterStatus {
     readonly applied: number;
     readonly voters: readonly NodeName[];
     readonly learners: readonly NodeName[];
+    /**
+     * The sets of voters of which the leader needs a majority each, with those whose replicas are lost. It is reported only while the members
+     * change or a voter does not count, and not by builds before 0.8.0.
+     */
+    readonly voterSets?: readonly (readonly Voter[])[];
     /** The voters after the change that is in progress. Undefined if the map has none. */
     readonly nextVoters?: readonly NodeName[];
     /**
@@ -222,6 +228,14 @@ function groupStatus(
       return [node, applied === undefined ? null : Math.max(0, commit - applied)];
     }),
   );
+  // Any node may be the first to have a new map.
+  const changing = record.changing || nodes.some((node) => said.of(node, id)?.changing);
+  // A leader whose own map has no change names its voters only if one does not count.
+  const areAllNamed =
+    report && supports(reports.get(leader ?? '')?.level ?? FIRST_LEVEL, 'voter-sets');
+  const plain = () =>
+    areAllNamed ? [report.voters.map((node) => ({ node, counts: true }))] : undefined;
+  const voterSets = report?.voterSets ?? (changing ? plain() : undefined);
   return {
     id,
     joined: record.joined,
@@ -231,9 +245,9 @@ function groupStatus(
     applied: report?.applied ?? 0,
     voters: report?.voters ?? nodes,
     learners: report?.learners ?? [],
+    ...(voterSets && { voterSets }),
     ...(record.changing && { nextVoters: record.replicas.map(({ node }) => node) }),
-    // Any node may be the first to have a new map.
-    changing: record.changing || nodes.some((node) => said.of(node, id)?.changing),
+    changing,
     lag,
     behindSeconds: report?.behindSeconds ?? {},
     indexLagMs: report?.indexLagMs ?? null,
