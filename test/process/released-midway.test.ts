@@ -26,6 +26,16 @@ import {
   unpackMidway,
   WRECK,
 } from '../fixtures/midway.ts';
+import {
+  BY_FLAG,
+  FLEET,
+  GROUPS,
+  hasWide,
+  isDivided,
+  SHIPS,
+  startWide,
+  unpackWide,
+} from '../fixtures/wide.ts';
 import { ask, type Item } from '../fixtures/writer.ts';
 import { RELEASED_LEVELS } from '../support/released.ts';
 import { compactWhenAllowed } from './compaction.ts';
@@ -109,5 +119,20 @@ test.each(RELEASED_LEVELS.filter(hasMidway))(
       expect(await compactWhenAllowed(first.httpPort, last.name)).toMatchObject({ code: 0 });
       expect(byKey(await itemsOf(last, CHARTS))).toEqual(byKey(CHART_ITEMS));
     }
+  },
+);
+
+test.each(RELEASED_LEVELS.filter(hasWide))(
+  '[V1] [I12] a node of level %i with hundreds of groups and a key that spans shards has all its data',
+  async (level) => {
+    const cluster = await ProcessCluster.create(1);
+    onTestFinished(() => cluster.stop());
+    unpackWide(level, cluster);
+    const node = await startWide(cluster, new Era(PROGRAM, Date.now()));
+    await until('the level has risen', async () => (await levelOf(node)) === NEWEST_LEVEL);
+    expect((await cluster.status()).groups.length).toBeGreaterThan(GROUPS);
+    expect(await isDivided(cluster)).toBe(true);
+    expect(byKey(await itemsOf(node, FLEET))).toEqual(byKey(SHIPS));
+    await expect.poll(() => itemsOf(node, FLEET, BY_FLAG)).toEqual(SHIPS);
   },
 );
