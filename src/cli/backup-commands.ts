@@ -18,7 +18,7 @@ export function addBackupCommands(program: CommandWithExample): void {
       'only these tables (default: all, with the keys of the cluster)',
       names,
     )
-    .option('--name <name>', 'name of the backup', 'manual')
+    .option('--name <name>', 'name of the backup (default: manual, or partial with --tables)')
     .option(...NO_WAIT)
     .option(...AS_JSON)
     .action(lazily(async () => (await backup()).createBackup));
@@ -35,13 +35,19 @@ export function addBackupCommands(program: CommandWithExample): void {
     .argument('<id>', 'id of the backup or the archive')
     .action(lazily(async () => (await backup()).deleteBackup));
   asking(command.command('schedule'))
-    .description('back up the whole cluster regularly')
+    .description('back up the whole cluster regularly; what you do not name stays as it is')
     .example('flotilla backup schedule --every 24h --keep 7')
     .addOption(
       new Option('--every <duration>', 'time between two backups: 30m, 24h').argParser(duration),
     )
-    .option('--keep <n>', 'number of scheduled backups that are kept', wholeNumber(1, 100_000), 7)
-    .addOption(new Option('--off', 'end the schedule; its backups stay').conflicts('every'))
+    .option(
+      '--keep <n>',
+      'number of scheduled backups that are kept (default for the first schedule: 7)',
+      wholeNumber(1, 100_000),
+    )
+    .addOption(
+      new Option('--off', 'end the schedule; its backups stay').conflicts(['every', 'keep']),
+    )
     .action(lazily(async () => (await backup()).scheduleBackups));
   addReaderFlags(command.command('verify'))
     .description(

@@ -64,11 +64,12 @@ export function progressPrinter(): (text: string | (() => Promise<string>)) => v
 export async function createBackup({
   endpoint,
   json,
-  name,
   tables,
+  // A restore by the usual name must not find a backup that lacks tables.
+  name = tables ? 'partial' : 'manual',
   wait,
 }: Asking & {
-  readonly name: string;
+  readonly name?: string;
   readonly tables?: readonly string[];
   readonly wait: boolean;
 }): Promise<void> {
@@ -162,17 +163,17 @@ export async function scheduleBackups({
   off,
 }: Asking & {
   readonly every?: number;
-  readonly keep: number;
+  readonly keep?: number;
   readonly off?: boolean;
 }): Promise<void> {
-  if (every === undefined && !off) fail('give --every or --off');
-  await askBackups(endpoint, {
+  if (every === undefined && keep === undefined && !off) fail('give --every, --keep or --off');
+  const { schedule } = await askBackups(endpoint, {
     kind: 'schedule',
-    schedule: every === undefined ? undefined : { everyMs: every, keep },
+    schedule: off ? undefined : { ...(every && { everyMs: every }), ...(keep && { keep }) },
   });
   console.log(
-    off
-      ? 'the schedule has ended'
-      : `the cluster is backed up every ${every === undefined ? '' : every / 1000} s, and keeps ${counted(keep, 'backup')}`,
+    schedule
+      ? `the cluster is backed up every ${schedule.everyMs / 1000} s, and keeps ${counted(schedule.keep, 'backup')}`
+      : `the schedule ${off ? 'has ended' : 'is set'}`,
   );
 }

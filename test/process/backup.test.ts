@@ -84,6 +84,44 @@ it('brings a schedule back only into a cluster that has none', async () => {
   expect(await restored('--off')).toContain('the newest 1 are kept');
 });
 
+it('[P14] changes only those settings of a schedule that are named', async () => {
+  const [, , endpoint] = await started(1, ['--backup-store', join(top, 'changed')]);
+  const schedule = (flags: string) =>
+    shell(`flotilla backup schedule ${flags}`, { FLOTILLA_ENDPOINT: endpoint });
+  const refusal = (text: string) => ({ code: 1, text: expect.stringContaining(text) });
+  expect(await schedule('--keep 30')).toEqual(refusal('give --every'));
+  expect((await schedule('--every 24h')).text).toContain('every 86400 s, and keeps 7 backups');
+  expect((await schedule('--keep 30')).text).toContain('every 86400 s, and keeps 30 backups');
+  expect((await schedule('--every 12h')).text).toContain('every 43200 s, and keeps 30 backups');
+  await until('a scheduled backup is complete', async () =>
+    (await (await fetch(`${endpoint}/_flotilla/backups`)).text()).includes('"isScheduled":true'),
+  );
+  expect((await schedule('--off')).code).toBe(0);
+  expect(await schedule('--every 12h')).toEqual(refusal('give --keep'));
+});
+
+it('[P14] lets no backup of some tables pass for one of all, and the doctor names a table without any', async () => {
+  const [cluster, , endpoint] = await started(1, ['--backup-store', join(top, 'partial')]);
+  const env = { FLOTILLA_ENDPOINT: endpoint };
+  for (const name of ['one', 'two']) await cluster.createTable(name);
+  const doctor = () => shell('flotilla doctor --checks backups', env);
+  await succeeds('flotilla backup --tables one', env);
+  await expect.poll(doctor).toEqual({
+    code: 1,
+    text: expect.stringMatching(/^warning +backups +table two has no backup, no schedule and no/),
+  });
+  await succeeds('flotilla backup; flotilla backup --tables one', env);
+  await expect.poll(doctor).toMatchObject({ code: 0 });
+  expect(await succeeds('flotilla restore manual --suffix=-a', env)).toContain('2 tables restored');
+
+  // This is what 0.7.0 has left in the store.
+  await succeeds('flotilla backup --tables one --name manual', env);
+  expect(await shell('flotilla restore manual --suffix=-b', env)).toEqual({
+    code: 1,
+    text: expect.stringContaining('has only one, and an earlier one has other tables'),
+  });
+});
+
 for (const service of S3_SERVICES)
   describe.skipIf(service.isMissing)(`with ${service.name}`, () => {
     const root = join(top, service.name);

@@ -68,8 +68,9 @@ describe('a bucket that is not mounted', () => {
   });
 
   it('[P21] gives an empty table only when the nodes agree, and waits for one that is away', async () => {
-    const { one, world, store, jobs, begin, ended, status, beginImport, expectImported } =
+    const { one, world, store, jobs, begin, ended, status, put, beginImport, expectImported } =
       await mounted(2);
+    await put('other/0', OBJECTS[0] ?? '');
     const empty = await begin('Import', importOf('nothing/', 'empty'));
     expect(await ended(empty)).toMatchObject({ ImportStatus: 'COMPLETED' });
     expect(await one.scan('empty')).toEqual([]);
@@ -92,6 +93,14 @@ describe('a bucket that is not mounted', () => {
       for (const name of ['n2', 'n3']) store.lacks.set(name, 'rights');
     });
     expect(await ended(arn)).toMatchObject({ FailureCode: 'S3AccessDenied' });
+  });
+
+  it('[P21] on any node fails an import, instead of giving an empty table', async () => {
+    const { store, beginImport, ended } = await mounted(1);
+    const arn = await beginImport(() => {
+      for (const name of NODES) store.unmounted.buckets.add(name);
+    });
+    expect(await ended(arn)).toMatchObject({ FailureCode: 'S3NoSuchBucket' });
   });
 
   it('[P21] does not outvote a node that is up, however slow its listing is', async () => {

@@ -13,6 +13,7 @@ import { ClusterRestore, type PlanRequest, type RestorePlan } from './cluster-re
 import { DamagedError, unlessDamaged } from './folder.ts';
 import { archiveFolder, type EndedArchive, type Manifest } from './format.ts';
 import { type ClusterSource, endsOf } from './restore-source.ts';
+import { completeSchedule, type ScheduleChange } from './schedule.ts';
 import { offeredWindows } from './snapshots.ts';
 
 /** The requests of `flotilla backup` and `flotilla restore`. */
@@ -23,7 +24,7 @@ export type BackupRequest =
       readonly tables?: readonly string[] | undefined;
     }
   | { readonly kind: 'delete'; readonly id: string }
-  | { readonly kind: 'schedule'; readonly schedule?: BackupSchedule | undefined }
+  | { readonly kind: 'schedule'; readonly schedule?: ScheduleChange | undefined }
   | ({ readonly kind: 'plan' } & PlanRequest)
   | { readonly kind: 'restore-keys'; readonly source: ClusterSource }
   | {
@@ -37,7 +38,7 @@ export type BackupRequest =
 export interface BackupAnswers {
   readonly create: Pick<Manifest, 'id' | 'time' | 'leftOut'>;
   readonly delete: { readonly deleted: 'backup' | 'archive' | 'export' };
-  readonly schedule: object;
+  readonly schedule: { readonly schedule?: BackupSchedule | undefined };
   readonly plan: RestorePlan;
   readonly 'restore-keys': { readonly notes: readonly string[] };
   readonly 'restore-table': { readonly id: TableId; readonly notes: readonly string[] };
@@ -170,15 +171,12 @@ export class BackupAdministration {
         return this.#create(request.name, request.tables);
       case 'delete':
         return { deleted: await this.#delete(request.id) };
-      case 'schedule':
-        if (request.schedule) backups.needStore();
-        await backups.command({
-          kind: 'schedule-backups',
-          request: backups.token(),
-          schedule: request.schedule,
-          time: backups.now(),
-        });
-        return {};
+      case 'schedule': {
+        const schedule = request.schedule && (await completeSchedule(backups, request.schedule));
+        const [token, time] = [backups.token(), backups.now()];
+        await backups.command({ kind: 'schedule-backups', request: token, schedule, time });
+        return { schedule };
+      }
       case 'plan':
         return this.#restore.plan(request);
       case 'restore-keys':

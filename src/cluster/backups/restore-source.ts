@@ -3,7 +3,7 @@ import { type ClusterMap, storeIdOf } from '../../state/controller/index.ts';
 import { BackupRefusal, type Backups } from './backups.ts';
 import type { Catalogue, NamedHead } from './catalogue.ts';
 import { DamagedError } from './folder.ts';
-import { type EndedArchive, isId } from './format.ts';
+import { type EndedArchive, isId, type Manifest } from './format.ts';
 import { latestOffered, MILLISECOND, SECOND, tablesAt, timeText } from './snapshots.ts';
 
 // Resolves a `flotilla restore` request to a backup or an archive. A store may be shared, and only an id identifies another
@@ -36,12 +36,29 @@ export async function findSource(
   map: ClusterMap,
   request: SourceRequest,
 ): Promise<FoundSource> {
-  return request.backup === undefined
-    ? inArchives(backups, map, request)
-    : {
-        source: { backup: await backupNamed(backups.sources, map, request.backup) },
-        warnings: [],
-      };
+  if (request.backup === undefined) return inArchives(backups, map, request);
+  const manifest = await backupNamed(backups.sources, map, request.backup);
+  if (!request.tables && !isId(request.backup)) await refuseIfPartial(backups.sources, manifest);
+  return { source: { backup: manifest.id }, warnings: [] };
+}
+
+/** A backup of chosen tables must not hide an earlier one with the same name that has other tables. */
+async function refuseIfPartial(catalogue: Catalogue, newest: Manifest): Promise<void> {
+  const { id, name, clusterId, tables } = newest;
+  const has = new Set(tables.map((table) => table.name));
+  const larger = (await catalogue.backups()).manifests.filter(
+    (one) =>
+      one.name === name &&
+      one.clusterId === clusterId &&
+      one.tables.some((table) => !has.has(table.name)),
+  );
+  const other = larger.at(-1);
+  if (!other) return;
+  if ((await catalogue.header(newest)).cluster) return;
+  throw new BackupRefusal(
+    'no-backup',
+    `the newest backup ${name} has only ${[...has].join(', ')}, and an earlier one has other tables: give --tables, or the id ${id} or ${other.id}`,
+  );
 }
 
 /** A cluster that has no table but restored ones may be the successor of any cluster in the store, unless it has had tables and deleted them. */
@@ -54,7 +71,7 @@ async function isNew(catalogue: Catalogue, map: ClusterMap): Promise<boolean> {
   return !hasOwn && !backups?.archive;
 }
 
-async function backupNamed(catalogue: Catalogue, map: ClusterMap, name: string): Promise<string> {
+async function backupNamed(catalogue: Catalogue, map: ClusterMap, name: string): Promise<Manifest> {
   const others = isId(name) ? [] : await catalogue.newestOfEachCluster(name);
   const isOwn = others.some(({ clusterId }) => clusterId === storeIdOf(map));
   if (!isOwn && others.length > 0 && (others.length > 1 || !(await isNew(catalogue, map))))
@@ -64,7 +81,7 @@ async function backupNamed(catalogue: Catalogue, map: ClusterMap, name: string):
     );
   const manifest = await catalogue.named(name, isOwn ? storeIdOf(map) : undefined);
   if (!manifest) throw new BackupRefusal('no-backup', `the store has no complete backup ${name}`);
-  return manifest.id;
+  return manifest;
 }
 
 /** An archive that covers the requested time. */

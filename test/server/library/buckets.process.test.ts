@@ -269,11 +269,13 @@ it('[P10] [SEC-I1] follows no symbolic link, knows no other bucket, and tells no
   expect(await readdir(outside)).toEqual(['rows']);
 });
 
-it('imports from an empty directory but not from a missing one, and ages tokens and records with the clock', async () => {
+it('imports from no directory that is missing or has no file, and ages tokens and records with the clock', async () => {
   const source = { S3BucketSource: { S3Bucket: 'empty' } };
   expect((await imported('from-missing', '', source))?.FailureCode).toBe('S3NoSuchBucket');
   await mkdir(join(root, 'empty'));
-  const withToken = (name: string) => imported(name, '', { ...source, ClientToken: 'once' });
+  expect((await imported('unmounted', '', source))?.FailureCode).toBe('S3NoSuchBucket');
+  await writeFile(join(root, 'empty', 'README'), 'mounted');
+  const withToken = (name: string) => imported(name, 'in/', { ...source, ClientToken: 'once' });
   expect(await withToken('from-empty')).toMatchObject({
     ImportStatus: 'COMPLETED',
     ImportedItemCount: 0,

@@ -65,13 +65,13 @@ export class BucketAgreement extends JobBase {
       if (refusal && bucket.isMount) throw new TransferError(refusal.code, refusal.message);
       const silent = answers.filter(({ view }) => view === 'failed');
       // As in DynamoDB, a prefix without objects gives an empty table.
-      if (silent.length === 0) return own;
+      if (silent.length === 0) return noObjects(bucket);
       // The only node that has the directory may be the one whose listing is slow.
       const isSlow =
         bucket.isMount && silent.some(({ node }) => this.node.levelOf(node.name) !== undefined);
       const reason = `the bucket ${bucket.name} has no object with the prefix, and ${namesOf(silent)} has not confirmed that`;
       if (clock.monotonic() < until) await onWait(reason);
-      else if (!isSlow && this.#isMajority(answers, isListing)) return own;
+      else if (!isSlow && this.#isMajority(answers, isListing)) return noObjects(bucket);
       else throw new StoreError(reason);
     }
   }
@@ -106,6 +106,16 @@ export class BucketAgreement extends JobBase {
     const voting = answers.filter(({ view }) => view !== 'no-bucket' && !isRefusal(view));
     return 2 * hostsOf(voting.filter(({ view }) => agrees(view))) > hostsOf(voting);
   }
+}
+
+/** A directory without any file may be a mount point that no node has mounted. */
+async function noObjects(bucket: NamedBucket): Promise<BucketObject[]> {
+  if (bucket.isMount && (await bucket.objects('', 1)).length === 0)
+    throw new TransferError(
+      'S3NoSuchBucket',
+      `The directory of the bucket ${bucket.name} is empty on all nodes: is it mounted?`,
+    );
+  return [];
 }
 
 function isListing(view: BucketView): view is Extract<BucketView, { objects: number }> {

@@ -26,7 +26,11 @@ const TIME = shape<number | 'latest'>(
   (value) =>
     value === 'latest' || (typeof value === 'number' && value >= 1 && value <= 2 ** 53 / 1000),
 );
-const SCHEDULE = pick({ everyMs: integer(1_000, 366 * DAY_MS), keep: integer(1, 100_000) });
+const SCHEDULE = refine(
+  pick({ everyMs: optional(integer(1_000, 366 * DAY_MS)), keep: optional(integer(1, 100_000)) }),
+  'a schedule',
+  ({ everyMs, keep }) => everyMs !== undefined || keep !== undefined,
+);
 const BACKUP = pick({ backup: ID });
 const ARCHIVE = pick({ archive: ID, head: NAME, stamp: integer(1) });
 const SOURCE: Shape<ClusterSource> = (value, place) =>
@@ -53,7 +57,7 @@ function requestOf(given: Readonly<Record<string, unknown>>): BackupRequest {
     case 'schedule': {
       if (schedule === undefined || schedule === null) return { kind };
       const message =
-        'a schedule needs everyMs, from a second to a year, and keep, from 1 to 100000';
+        'a schedule needs everyMs, from a second to a year, or keep, from 1 to 100000';
       return { kind, schedule: checked(schedule, SCHEDULE, message) };
     }
     case 'plan': {
