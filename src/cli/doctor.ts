@@ -9,18 +9,19 @@ import {
   checkIndex,
   checkStatus,
   type Finding,
+  isHealthy,
   noMapFinding,
   ok,
   problem,
   type Scan,
   type ScanPage,
-  skipped,
-  warning,
+  unknown,
   withKey,
 } from '../server/doctor/index.ts';
 import { asking } from './arguments.ts';
 import { writeBundle } from './bundle.ts';
 import { ask, fetchStatus } from './endpoint.ts';
+import { fail } from './fail.ts';
 import type { CommandWithExample } from './help.ts';
 import { send } from './send.ts';
 import { styled } from './style.ts';
@@ -40,21 +41,40 @@ const INDEXES_PATH = '/_flotilla/indexes';
 const ITEMS_COMPARED = 2_000;
 const KEYS_NAMED = 10;
 
-const COLOURS = { ok: 'green', skipped: 'dim', warning: 'yellow', problem: 'red' } as const;
+const COLOURS = {
+  ok: 'green',
+  skipped: 'dim',
+  unknown: 'yellow',
+  warning: 'yellow',
+  problem: 'red',
+} as const;
 const STATE_WIDTH = 9;
 const CHECK_WIDTH = 14;
 
 export function addDoctor(program: CommandWithExample, version: string): void {
   asking(program.command('doctor'))
-    .description('check a cluster and say what to do; the exit code is 1 if there is a problem')
+    .description(
+      'check a cluster and say what to do; the exit code is 1 if there is a problem, or a check cannot be made',
+    )
     .example('flotilla doctor --checks groups,disks')
     .option('--json', 'print JSON')
-    .option('--checks <list>', `only some of ${CHECKS.join(',')}`, checkNames)
+    .option(
+      '--checks <list>',
+      `only some of ${CHECKS.join(',')}; the exit code is then 1 unless all are ok`,
+      checkNames,
+    )
     .option('--all', 'list every finding instead of summaries, as --json does')
     .option('--table <name>', 'compare only the indexes of this table')
     .option('--all-items', `compare whole indexes, and not only ${ITEMS_COMPARED} items of each`)
     .option('--bundle <file>', 'also write what a bug report needs, without secrets or items')
     .action(async (options: DoctorOptions) => {
+      if (
+        (options.table !== undefined || options.allItems) &&
+        options.checks?.includes('indexes') === false
+      )
+        fail(
+          '--table and --all-items have no effect without the check indexes: add it to --checks',
+        );
       if (options.bundle !== undefined)
         await writeBundle(options.bundle, options.endpoint, version);
       await doctor(options);
@@ -67,7 +87,7 @@ async function doctor(options: DoctorOptions): Promise<void> {
     findings.push(result);
     if (!options.json) console.log(render(result));
   }
-  const healthy = findings.every(({ state }) => state !== 'problem');
+  const healthy = isHealthy(findings, options.checks !== undefined);
   if (options.json) console.log(JSON.stringify({ healthy, findings }));
   if (!healthy) process.exitCode = 1;
 }
@@ -103,15 +123,15 @@ async function* checkIndexes(
   const listed = await listIndexes(endpoint);
   if ('state' in listed) return yield listed;
   const indexes = listed.filter((index) => table === undefined || index.table === table);
-  if (indexes.length === 0) {
-    if (table === undefined) return yield ok('no table has an active index');
-    return yield problem(`there is no table ${table} with an active index`, 'Check its name.');
-  }
   if (status.groups.some(({ leader }) => leader === '')) {
     return yield problem(
       'they cannot be read while a group has no leader',
       'Try again afterwards.',
     );
+  }
+  if (indexes.length === 0) {
+    if (table === undefined) return yield ok('no table has an active index');
+    return yield problem(`there is no table ${table} with an active index`, 'Check its name.');
   }
   const compare: CompareSlice = async (request) => {
     const { status: code, text } = await ask(endpoint, INDEXES_PATH, request);
@@ -126,9 +146,12 @@ async function* checkIndexes(
 async function listIndexes(endpoint: string): Promise<readonly ListedIndex[] | Finding> {
   const { status, text } = await ask(endpoint, INDEXES_PATH);
   if (status === 200) return (JSON.parse(text) as { indexes: ListedIndex[] }).indexes;
-  if (status === 404) return skipped('the node that was asked has an older build');
+  if (status === 404) return unknown('the node that was asked has an older build');
   if (status === 403) {
-    return warning('this key may not compare them', 'Allow flotilla:CheckIndexes in its policy.');
+    return {
+      ...unknown('this key may not compare them'),
+      advice: 'Allow flotilla:CheckIndexes in its policy, or choose other checks with --checks.',
+    };
   }
   return problem(`${endpoint} answers ${status}: ${text}`, 'Try again, or ask another node.');
 }

@@ -84,6 +84,7 @@ const TABLES = [
       'regions',
       'backupStore',
       'archives',
+      'unprotectedTables',
       'damagedBackups',
       'backupsUnchecked',
       'scheduledBackup',

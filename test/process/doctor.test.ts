@@ -18,10 +18,10 @@ test('[V1] the doctor copes with nodes of the released build, and with nodes tha
   await cluster.ready();
   const says = (node: ClusterNode, pattern: RegExp) =>
     expect.poll(async () => (await flotilla(node, 'doctor')).stdout).toMatch(pattern);
-  await says(n1, /ok +groups.*warning +levels.* on n3\..*skipped +clocks +n3 has an older build/s);
+  await says(n1, /ok +groups.*warning +levels.* on n3\..*unknown +clocks +n3 has an older build/s);
   await says(
     old,
-    /ok +nodes.*skipped +disks.*skipped +indexes +the node that was asked has an older/s,
+    /ok +nodes.*unknown +disks.*unknown +indexes +the node that was asked has an older/s,
   );
 
   for (const flags of [[], ['--json']]) {
@@ -50,6 +50,9 @@ test('[V1] the doctor copes with nodes of the released build, and with nodes tha
       },
     ]),
   });
+  await expect
+    .poll(() => flotilla(n1, 'doctor', '--checks', 'shards,ttl'))
+    .toMatchObject({ code: 1, stdout: expect.stringMatching(/^unknown +shards.*^unknown +ttl/ms) });
   for (const node of [n2, old]) cluster.process(node).child.kill('SIGCONT');
   await slow;
   expect((await flotilla(n1, 'status')).stdout).toMatch(/^slow request.*^ListTables +\d+ /ms);
@@ -102,5 +105,13 @@ test('[I7] the doctor has a node compare an index, which refuses positions that 
       ),
     });
   expect((await flotilla(node, 'doctor', '--checks', 'indexes', '--table', 'tub')).code).toBe(1);
+  // One node gets a warning, which fails only a check that is named.
+  expect(await flotilla(node, 'doctor', '--checks', 'groups')).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/^warning +groups/),
+  });
+  expect((await flotilla(node, 'doctor', '--checks', 'groups', '--all-items')).stderr).toContain(
+    'no effect',
+  );
   expect((await flotilla(node, 'doctor', '--checks', 'group')).stderr).toContain('The checks are');
 });

@@ -79,13 +79,17 @@ test('[C7] a node alone says whom it waits for', async () => {
   expect(code).toBe(0);
 });
 
+const ONLY_TOO_FEW_NODES = {
+  stdout: expect.stringMatching(/^ok +nodes.*\nwarning +groups.* of 3 replicas\n.*\n$/),
+};
+
 test('[C7] a node that once ran alone warns that it ignores --join, and fails the doctor', async () => {
   const cluster = await made(ProcessCluster.create(2));
   const [node, other] = cluster.nodes as [ClusterNode, ClusterNode];
   cluster.startNode(node, `n1=127.0.0.1:${node.peerPort}`);
   await cluster.ready([node]);
   // The node is ready when the controller has a leader, which is before the other groups have theirs.
-  await expect.poll(() => doctorAt(node)).toMatchObject({ code: 0 });
+  await expect.poll(() => doctorAt(node)).toMatchObject(ONLY_TOO_FEW_NODES);
   for (const option of [
     ['--join', `127.0.0.1:${other.peerPort}`],
     ['--initial-cluster', cluster.initialCluster],
@@ -104,7 +108,7 @@ test('[C7] a node that once ran alone warns that it ignores --join, and fails th
     `127.0.0.1:${node.peerPort}`,
   ]);
   await cluster.ready();
-  await until('the doctor is content', async () => (await doctorAt(node)).code === 0);
+  await expect.poll(() => doctorAt(node)).toMatchObject(ONLY_TOO_FEW_NODES);
 });
 
 test.runIf(spawnSync('unshare', ['--mount', 'true']).status === 0)(

@@ -109,7 +109,7 @@ test('[C10] the doctor does not vouch for the shards that 0.1.0 leads', async ()
     status.groups.flatMap(({ id, leader }) => (id > 0 && leader === name ? id : []));
   expect([ledBy('n2').length, ledBy('n3').length]).toEqual([1, 1]);
   expect(checkShards(status)).toEqual([
-    { state: 'skipped', message: `group ${ledBy('n2')}: the leader has an older build` },
+    { state: 'unknown', message: `group ${ledBy('n2')}: the leader has an older build` },
   ]);
   expect(status.uncheckedGroups).toEqual(ledBy('n2'));
   // A new build can be asked whatever its --max-level, so that its silence is a problem.
@@ -128,8 +128,8 @@ test('the doctor names a node that does not report its file system or its open f
   });
   const findings = [checkDisks, checkFiles].flatMap((check) => check({ ...status, nodes }));
   expect(findings.filter(({ state }) => state !== 'ok')).toEqual([
-    { state: 'skipped', message: 'n2: no file system is reported' },
-    { state: 'skipped', message: 'n2: no open files are reported' },
+    { state: 'unknown', message: 'n2: no file system is reported' },
+    { state: 'unknown', message: 'n2: no open files are reported' },
   ]);
 });
 

@@ -16,7 +16,7 @@ import {
   type WriteOperation,
 } from '../../src/state/item/index.ts';
 import { itemKey } from '../../src/state/store/keys.ts';
-import { keyOf, makeWorld, nodeOf, routerOf, specOf } from '../support/world.ts';
+import { callApi, keyOf, makeWorld, nodeOf, routerOf, specOf } from '../support/world.ts';
 
 const STATE = { name: 'state', type: 'S' } as const;
 const SPEC = specOf('orders', {
@@ -94,6 +94,27 @@ async function verdict(
   return `${state}: ${message}`;
 }
 
+test('[I7] the doctor warns of an index whose key has another type than the items', async () => {
+  const { world } = await ordersIn(20);
+  await callApi(world, 'UpdateTable', {
+    TableName: 'orders',
+    AttributeDefinitions: [{ AttributeName: 'note', AttributeType: 'N' }],
+    GlobalSecondaryIndexUpdates: [
+      {
+        Create: {
+          IndexName: 'by-note',
+          KeySchema: [{ AttributeName: 'note', KeyType: 'HASH' }],
+          Projection: { ProjectionType: 'KEYS_ONLY' },
+        },
+      },
+    ],
+  });
+  await world.run(10_000);
+  expect(await verdict(world, 'by-note')).toBe(
+    'warning: orders/by-note leaves out 18 of 20 items, since they do not fit its key: it declares note as N, and an item has it as S',
+  );
+});
+
 test('[I7] missing, extra and outdated entries of a global index are found, slice by slice', async () => {
   const { world, router, table } = await ordersIn(250);
   expect(await verdict(world, 'global')).toMatch(/^ok: .* all 250 items and 225 entries$/);
@@ -167,7 +188,7 @@ test('[I7] an index that stays behind, or cannot be read, is called neither righ
   const { world, write } = await ordersIn(5, { buggify });
   await world.settle(write(1, { state: 'paid' }));
   isRefusing = true;
-  expect(await verdict(world, 'global')).toMatch(/^warning: .* 2 entries could not be judged/);
+  expect(await verdict(world, 'global')).toMatch(/^unknown: .* 2 entries could not be judged/);
   world.isolate('n1');
   expect(await verdict(world, 'global')).toMatch(/^problem: .* could not be read/);
 });

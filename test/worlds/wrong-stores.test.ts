@@ -49,6 +49,8 @@ async function restart(
 
 const copiesOf = ({ world }: BackupWorld) => world.machines.map((machine) => machine.backup());
 
+const OF_RESTORED_TABLE = expect.stringMatching(/^warning: table restored-\d+ has no backup/);
+
 describe('a store that is wrong', () => {
   it('[P19] is not written to while it is not mounted, and its archive goes on afterwards', async () => {
     const { one, world, files, named, archive } = await archived(1);
@@ -64,7 +66,7 @@ describe('a store that is wrong', () => {
     await world.run(12_000);
     expect(await one.restored(LATEST)).toEqual(await one.scan('orders'));
     expect(archive()).toBe(first);
-    expect(await findingsOf(one)).toEqual([expect.stringMatching(/^ok/)]);
+    expect(await findingsOf(one)).toEqual([OF_RESTORED_TABLE]);
   });
 
   it('[P19] gets a new base and a new scheduled backup after it was emptied', async () => {
@@ -91,7 +93,10 @@ describe('a store that is wrong', () => {
       await world.run(10_000);
       expect((await one.window('orders')).EarliestRestorableDateTime).toBeGreaterThan(before);
       expect(await one.restored(LATEST)).toHaveLength(21);
-      expect(await findingsOf(one)).toEqual([expect.stringContaining(`${name} ${problem}`)]);
+      expect(await findingsOf(one)).toEqual([
+        OF_RESTORED_TABLE,
+        expect.stringContaining(`${name} ${problem}`),
+      ]);
     },
   );
 
@@ -162,7 +167,7 @@ describe('a store that is wrong', () => {
         for (const finding of await findingsOf(one)) states.add(finding.split(':')[0] ?? '');
       expect(await findingsOf(one)).toEqual([damage]);
     }
-    expect([...states].sort()).toEqual(['problem', 'skipped']);
+    expect([...states].sort()).toEqual(['problem', 'unknown']);
   });
 
   it('[P20] is reported if it loses the manifest of the newest scheduled backup, but not for that of another cluster', async () => {

@@ -17,7 +17,8 @@ export async function complaintsOf(region: Region, ...args: readonly string[]): 
   const isExpected = (message: string) => region.members.length === 1 && OF_ONE_NODE.test(message);
   return (JSON.parse(text).findings as CheckFinding[])
     .filter(
-      ({ state, message }) => state === 'problem' || (state === 'warning' && !isExpected(message)),
+      ({ state, message }) =>
+        state === 'problem' || state === 'unknown' || (state === 'warning' && !isExpected(message)),
     )
     .map(({ message }) => message);
 }

@@ -18,6 +18,7 @@ const INDEXES_PATH = '/_flotilla/indexes';
 /** In the order in which findings are listed. */
 const STATES = {
   problem: ['bad', 'Problem'],
+  unknown: ['warning', 'Unknown'],
   warning: ['warning', 'Warning'],
   ok: ['good', 'OK'],
   skipped: ['neutral', 'Skipped'],
@@ -61,7 +62,10 @@ function summaryOf(findings: readonly Found[]): string {
     const { length } = findings.filter((one) => one.state === state);
     return length > 0 ? counted(length, state) : [];
   });
-  return parts.join(' and ') || 'No problems found';
+  const isComplete = findings.every(({ state }) => state !== 'unknown');
+  return (
+    parts.join(' and ') || (isComplete ? 'No problems found' : 'Some checks could not be made')
+  );
 }
 
 function Findings({ findings }: { findings: readonly Found[] }) {

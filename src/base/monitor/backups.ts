@@ -45,6 +45,12 @@ export interface StoreWait {
   readonly reason: string;
 }
 
+/** The tables that have no backup, no schedule and no point-in-time recovery. `names` has the first few. */
+export interface UnprotectedTables {
+  readonly count: number;
+  readonly names: readonly string[];
+}
+
 export interface BackupVitals {
   /** Only while some work waits. */
   readonly storeWaits?: readonly StoreWait[] | undefined;
@@ -52,10 +58,11 @@ export interface BackupVitals {
   readonly scheduledBackup?: ScheduledBackupReport | undefined;
   /** Only on a node that has a backup store. */
   readonly backupStore?: StoreReport | undefined;
-  /** Only the controller's leader has these three. */
+  /** Only the controller's leader has these four. */
+  readonly unprotectedTables?: UnprotectedTables | undefined;
   readonly archives?: readonly ArchiveReport[] | undefined;
   readonly damagedBackups?: readonly DamagedBackup[] | undefined;
-  /** Set until the node has checked the backups and the archives since it began to lead. Those two lists may be incomplete until then. */
+  /** Set until the node has checked the backups and the archives since it began to lead. The other three may be wrong until then. */
   readonly backupsUnchecked?: true | undefined;
 }
 
@@ -72,6 +79,8 @@ export class BackupMonitor {
   gaps = 0;
   /** Empty unless the node leads the controller. */
   damaged: readonly DamagedBackup[] = [];
+  /** Undefined unless the node leads the controller. */
+  unprotected: () => UnprotectedTables | undefined = () => undefined;
   /** See {@link BackupVitals.backupsUnchecked}. */
   isUnchecked: () => boolean = () => false;
   /** Each job that uses the store adds a function that returns its present waits. */
@@ -81,7 +90,9 @@ export class BackupMonitor {
   report(): BackupVitals {
     const { store, archives, damaged, scheduled } = this;
     const waits = this.waitSources.flatMap((source) => source());
+    const unprotectedTables = this.unprotected();
     return {
+      ...(unprotectedTables && { unprotectedTables }),
       ...(scheduled && { scheduledBackup: scheduled }),
       ...(store && { backupStore: store }),
       ...(waits.length > 0 && { storeWaits: waits.slice(0, REPORTS_MAX) }),

@@ -1,4 +1,5 @@
 import type { ClusterStatus } from '../../cluster/node/index.ts';
+import { CONTROLLER_GROUP } from '../../state/controller/index.ts';
 import {
   type BackupTrouble,
   backupTroubles,
@@ -7,7 +8,7 @@ import {
   isRecent,
   waitText,
 } from './backup-troubles.ts';
-import { type Finding, orOk, problem, skipped, warning } from './finding.ts';
+import { type Finding, orOk, problem, skipped, unknown, warning } from './finding.ts';
 
 /** The time that a file may take to become visible to another client of a network file system. */
 const VISIBLE_MS = 3_000;
@@ -31,7 +32,12 @@ export function checkBackups(status: ClusterStatus, now = Date.now()): readonly 
   );
   const stores = nodes.flatMap(({ name, store }) => (store ? { name, ...store } : []));
   const [first] = stores;
-  if (!first && !status.backups) return [skipped('no node has a backup store (--backup-store)')];
+  if (!first && !status.backups) {
+    const findings = unprotected(status, 'Start every node with --backup-store (docs/backup.md).');
+    return findings.length > 0
+      ? findings
+      : [skipped('no node has a backup store (--backup-store)')];
+  }
   const without = nodes.filter(({ store }) => !store).map(({ name }) => name);
   const working = stores.filter(({ error }) => error === null);
   const unshared = working.flatMap(({ name, sees, checkedAt }) => {
@@ -85,6 +91,7 @@ export function checkBackups(status: ClusterStatus, now = Date.now()): readonly 
           ),
         ]
       : []),
+    ...unprotected(status, 'Run flotilla backup schedule, or switch point-in-time recovery on.'),
     ...tooSlow(status),
     ...failures
       .filter((failure) => isRecent(failure, now))
@@ -98,12 +105,25 @@ export function checkBackups(status: ClusterStatus, now = Date.now()): readonly 
       ),
   ];
   const newLeader = status.nodes.find(({ vitals }) => vitals?.backupsUnchecked);
-  if (findings.length === 0 && newLeader)
-    return [skipped(`${newLeader.name} has yet to check the backups and the archives: ask again`)];
+  if (newLeader) {
+    const message = `${newLeader.name} has yet to check the backups and the archives: ask again`;
+    return [...findings, unknown(message)];
+  }
   return orOk(
     findings,
     `the nodes can use the backup store ${first?.location}, and no backup or archive is behind or damaged`,
   );
+}
+
+function unprotected({ nodes, groups }: ClusterStatus, advice: string): readonly Finding[] {
+  const leader = groups.find(({ id }) => id === CONTROLLER_GROUP)?.leader;
+  const tables = nodes.find(({ name }) => name === leader)?.vitals?.unprotectedTables;
+  if (!tables) return [];
+  const { count, names } = tables;
+  const more = count > names.length ? ` and ${count - names.length} more` : '';
+  const subject =
+    count === 1 ? `table ${names[0]} has` : `the tables ${names.join(', ')}${more} have`;
+  return [warning(`${subject} no backup, no schedule and no point-in-time recovery`, advice)];
 }
 
 /** Warns if a node cannot finish its part of a scheduled backup in time, and names the slowest such node. */

@@ -4,7 +4,7 @@ import { checkBackups } from './backup-checks.ts';
 import { checkGroups, checkLevels, checkNodes, checkShards } from './cluster-checks.ts';
 import { checkEncryption } from './encryption-checks.ts';
 import { checkExpiry } from './expiry-checks.ts';
-import { type CheckName, type Finding, problem } from './finding.ts';
+import { type CheckName, type Finding, problem, unknown } from './finding.ts';
 import {
   checkAccess,
   checkCertificates,
@@ -20,6 +20,16 @@ import { checkSize } from './size-checks.ts';
 import { summarized } from './summary.ts';
 
 export type CheckFinding = Finding & { readonly check: CheckName };
+
+/** Wraps a check of work that only the leaders of groups report. Their silence must not pass for good news. */
+function byLeaders(check: (status: ClusterStatus) => readonly Finding[]) {
+  return (status: ClusterStatus): readonly Finding[] => {
+    const findings = check(status);
+    if (status.groups.every(({ leader }) => leader !== '')) return findings;
+    const rest = findings.filter(({ state }) => state !== 'ok');
+    return [...rest, unknown('this cannot be checked completely while a group has no leader')];
+  };
+}
 
 const OF_STATUS = {
   nodes: (status: ClusterStatus) => [
@@ -40,9 +50,9 @@ const OF_STATUS = {
   files: checkFiles,
   certificates: checkCertificates,
   access: (status: ClusterStatus) => [...checkAccess(status), ...checkEncryption(status)],
-  ttl: checkExpiry,
-  backups: checkBackups,
-  regions: checkRegions,
+  ttl: byLeaders(checkExpiry),
+  backups: byLeaders(checkBackups),
+  regions: byLeaders(checkRegions),
   size: checkSize,
 };
 

@@ -12,7 +12,7 @@ import {
 } from '../../cluster/node/portable.ts';
 import { hostOf, nameAlone, REPLICAS } from '../../state/controller/index.ts';
 import { rangeText } from '../../state/item/index.ts';
-import { type Finding, ok, orOk, problem, skipped, warning } from './finding.ts';
+import { type Finding, ok, orOk, problem, unknown, warning } from './finding.ts';
 
 type Group = ClusterStatus['groups'][number];
 
@@ -188,7 +188,7 @@ function troubleOf(
 
 export function checkShards(status: ClusterStatus): readonly Finding[] {
   const { holes, recovering, groups, rolloversDelayed } = status;
-  if (!holes) return [skipped('the node that was asked has an older build')];
+  if (!holes) return [unknown('the node that was asked has an older build')];
   const lost = new Map(status.lostShards?.map(({ table, shards }) => [table, shards]));
   const findings = holes.map((hole) => findingOf(hole, lost.get(hole.table) ?? 1));
   if (recovering) {
@@ -208,14 +208,13 @@ export function checkShards(status: ClusterStatus): readonly Finding[] {
       ),
     );
   }
-  if (findings.length === 0 && groups.some(({ id, leader }) => id > 0 && leader === '')) {
-    return [skipped('they cannot be checked while a group has no leader')];
-  }
+  if (groups.some(({ id, leader }) => id > 0 && leader === ''))
+    findings.push(unknown('they cannot be checked completely while a group has no leader'));
   return orOk(findings, 'every range of every table is served');
 }
 
 /**
- * Builds before 0.2.0 have no inventory, so the groups that they lead are skipped. A newer build may report as low a level because of
+ * Builds before 0.2.0 have no inventory, so the groups that they lead cannot be checked. A newer build may report as low a level because of
  * `--max-level`, but its vitals have `jobs`.
  */
 function uncheckedIn({ uncheckedGroups, groups, nodes }: ClusterStatus): Finding[] {
@@ -232,7 +231,7 @@ function uncheckedIn({ uncheckedGroups, groups, nodes }: ClusterStatus): Finding
   );
   return Array.from(kinds, ([isOlder, ids]) =>
     isOlder
-      ? skipped(`${groupsText(ids)}: the leader has an older build`)
+      ? unknown(`${groupsText(ids)}: the leader has an older build`)
       : problem(
           `${groupsText(ids)}: the shards were not checked, since no leader has reported them`,
           'Try again, since a leader may just have changed. If this stays, check the nodes that lead them.',

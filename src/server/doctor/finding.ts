@@ -19,8 +19,8 @@ export const CHECKS = [
 export type CheckName = (typeof CHECKS)[number];
 
 export interface Finding {
-  /** Only a problem makes the command fail. */
-  readonly state: 'ok' | 'skipped' | 'warning' | 'problem';
+  /** `skipped`: the cluster has nothing that the check is about. `unknown`: the check could not be made. */
+  readonly state: 'ok' | 'skipped' | 'unknown' | 'warning' | 'problem';
   readonly message: string;
   /** The remedy for a warning or a problem. */
   readonly advice?: string;
@@ -32,6 +32,17 @@ export function ok(message: string): Finding {
 
 export function skipped(message: string): Finding {
   return { state: 'skipped', message };
+}
+
+export function unknown(message: string): Finding {
+  return { state: 'unknown', message };
+}
+
+/** Whether the findings let `flotilla doctor` exit with 0. Checks that the operator has named must be `ok`, since a script waits for that. */
+export function isHealthy(findings: readonly Finding[], areNamed: boolean): boolean {
+  return findings.every(({ state }) =>
+    areNamed ? state === 'ok' : state !== 'problem' && state !== 'unknown',
+  );
 }
 
 export function warning(message: string, advice: string): Finding {

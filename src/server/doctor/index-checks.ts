@@ -4,7 +4,7 @@ import type {
   SliceOutcome,
   SliceRequest,
 } from '../../cluster/service/index.ts';
-import { type Finding, ok, problem, skipped, warning } from './finding.ts';
+import { type Finding, ok, problem, skipped, unknown, warning } from './finding.ts';
 
 /** Has a node compare one slice. `after` is in hex. */
 export type CompareSlice = (
@@ -17,6 +17,8 @@ const ADVICE_FOR_LOCAL = 'Copy the items to a new table with this index, and ple
 
 interface Pass extends Differences {
   read: number;
+  unfit: number;
+  unfitReason: string | undefined;
   /** The outcome of the last slice. */
   readonly end: SliceOutcome;
 }
@@ -52,9 +54,15 @@ export async function checkIndex(
   }
   const undecided = items.undecided + entries.undecided;
   if (undecided > 0) {
+    return {
+      ...unknown(`${name} is behind, so that ${undecided} entries could not be judged`),
+      advice: 'Try again when it has caught up: see the metric flotilla_index_lag_seconds.',
+    };
+  }
+  if (items.unfit > 0) {
     return warning(
-      `${name} is behind, so that ${undecided} entries could not be judged`,
-      'Try again when it has caught up: see the metric flotilla_index_lag_seconds.',
+      `${name} leaves out ${items.unfit} of ${items.read} items, since they do not fit its key: ${items.unfitReason}`,
+      'Queries of the index do not find them. Correct these items, or create the index again with the types that they have.',
     );
   }
   return ok(
@@ -68,12 +76,14 @@ async function pass(
   compare: CompareSlice,
   limit: number,
 ): Promise<Pass> {
-  const sums = { read: 0, missing: 0, extra: 0, outdated: 0, undecided: 0 };
+  const sums = { read: 0, missing: 0, extra: 0, outdated: 0, undecided: 0, unfit: 0 };
+  let unfitReason: string | undefined;
   for (let after: string | undefined; ; ) {
     const end = await compare({ table, index, side, after });
-    if (end.kind !== 'compared') return { ...sums, end };
-    for (const name of Object.keys(sums) as (keyof typeof sums)[]) sums[name] += end[name];
+    if (end.kind !== 'compared') return { ...sums, unfitReason, end };
+    for (const name of Object.keys(sums) as (keyof typeof sums)[]) sums[name] += end[name] ?? 0;
+    unfitReason ??= end.unfitReason;
     after = end.next;
-    if (after === undefined || sums.read >= limit) return { ...sums, end };
+    if (after === undefined || sums.read >= limit) return { ...sums, unfitReason, end };
   }
 }

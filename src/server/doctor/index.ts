@@ -15,6 +15,15 @@ export {
 } from './backup-troubles.ts';
 export { type Bundle, bundleOf, type Fetched } from './bundle.ts';
 export { type CheckFinding, checkStatus, noMapFinding } from './check-status.ts';
-export { CHECKS, type CheckName, type Finding, ok, problem, skipped, warning } from './finding.ts';
+export {
+  CHECKS,
+  type CheckName,
+  type Finding,
+  isHealthy,
+  ok,
+  problem,
+  unknown,
+  warning,
+} from './finding.ts';
 export { type CompareSlice, checkIndex } from './index-checks.ts';
 export { type Scan, type ScanPage, withKey } from './partition-checks.ts';

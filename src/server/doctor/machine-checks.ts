@@ -1,7 +1,7 @@
 import { validityTrouble } from '../../base/monitor/index.ts';
 import type { ClusterStatus, NodeVitals } from '../../cluster/node/index.ts';
 import { hostOf } from '../../state/controller/index.ts';
-import { type Finding, orOk, problem, skipped, warning } from './finding.ts';
+import { type Finding, orOk, problem, skipped, unknown, warning } from './finding.ts';
 import { missingMasterKeys } from './master-keys.ts';
 
 const DAY_MS = 86_400_000;
@@ -259,18 +259,18 @@ function withVitals(
   const measured = nodes.flatMap(({ name, host, vitals }) =>
     vitals ? { ...vitals, name, host } : [],
   );
-  if (measured.length === 0) return [skipped('the node that was asked has an older build')];
+  if (measured.length === 0) return [unknown('the node that was asked has an older build')];
   const others = nodes
     .filter(({ vitals }) => !vitals)
     .map(({ name, state }) => `${name} ${state === 'down' ? 'is down' : 'has an older build'}`);
-  return [...check(measured), ...(others.length > 0 ? [skipped(others.join(', '))] : [])];
+  return [...check(measured), ...(others.length > 0 ? [unknown(others.join(', '))] : [])];
 }
 
 /** Names the nodes that lack a measurement which others have, since the other findings do not cover them. */
 function lacking(nodes: readonly Measured[], member: 'disk' | 'files', text: string): Finding[] {
   const names = nodes.filter((node) => !node[member]).map(({ name }) => name);
   if (names.length === 0 || names.length === nodes.length) return [];
-  return [skipped(`${names.join(', ')}: ${text}`)];
+  return [unknown(`${names.join(', ')}: ${text}`)];
 }
 
 function judged(

@@ -8,6 +8,7 @@ import { backupsFolder, DamagedError, Folder, folderOf, timeText } from '../../b
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
+import { BackupCoverage } from './backup-coverage.ts';
 import { StoreScrubber } from './store-scrubber.ts';
 
 /** A root in the folder of a backup that names a damaged file. The next leader then reads that one first. */
@@ -16,6 +17,7 @@ const NOTE = 'damaged';
 /** On the controller's leader: periodically checks the cluster's complete backups, and reports those that cannot be restored (P20). */
 export class BackupScrubber extends JobBase {
   readonly #scrubber = new StoreScrubber(this.context);
+  readonly #coverage = new BackupCoverage();
   /** By the ids of the backups: the name of the file that is damaged, or undefined if the store has no such note. */
   #suspects = new Map<string, string | undefined>();
   #hasMarked = false;
@@ -25,6 +27,10 @@ export class BackupScrubber extends JobBase {
   constructor(node: LocalNode, context: JobContext) {
     super(node, context);
     node.monitor.backups.isUnchecked = () => this.#isUnchecked();
+    node.monitor.backups.unprotected = () =>
+      node.leadsController && !this.#isUnchecked()
+        ? this.#coverage.unprotected(node.map)
+        : undefined;
   }
 
   /** The archives have no reports until their first round under this leader has ended or failed. */
@@ -38,6 +44,7 @@ export class BackupScrubber extends JobBase {
   run(changed?: unknown): void {
     const { map, leadsController, monitor } = this.node;
     const { backups, runner } = this.context;
+    if (leadsController) this.#coverage.follow(map);
     if (changed || !map.backups || !backups.hasStore) return;
     if (!leadsController) {
       monitor.backups.damaged = [];
@@ -67,6 +74,7 @@ export class BackupScrubber extends JobBase {
     const { backups: monitor } = this.node.monitor;
     const map = await claim.check();
     const clusterId = storeIdOf(map);
+    const cover = this.#coverage.beginPass();
     const { manifests, damaged, locked } = await catalogue.backups();
     const own = manifests.filter((manifest) => manifest.clusterId === clusterId);
     const folderFor = (manifest: Manifest) => new Folder(catalogue.access, folderOf(manifest));
@@ -120,6 +128,7 @@ export class BackupScrubber extends JobBase {
     // A pass that has outlasted a term as leader may have left out some backups.
     if (!isWanted()) return this.#scrubber.expedite();
     this.#hasPassed = true;
+    cover(own.filter(({ id }) => !reports.some((one) => one.id === id)));
     for (const { id, problem } of reports)
       if (!monitor.damaged.some((one) => one.id === id))
         events.record('backup-damaged', `the backup ${id} cannot be restored`, { detail: problem });

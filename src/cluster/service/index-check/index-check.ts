@@ -42,6 +42,9 @@ export type SliceOutcome =
   | ({
       readonly kind: 'compared';
       readonly read: number;
+      /** The items that the index leaves out because of a type or a size, and the reason for one. Nodes of 0.7.0 do not count them. */
+      readonly unfit?: number;
+      readonly unfitReason?: string | undefined;
       /** `after` of the next slice, in hex. Undefined at the end. */
       readonly next: string | undefined;
     } & Readonly<Differences>)
@@ -79,13 +82,14 @@ export class IndexCheck {
       const found = await this.#find(request);
       if (!found) return { kind: 'no-index' };
       const reader = new IndexReader(this.#client, this.#router, found.table, found.index);
-      const { read, pairs, last } = await reader[request.side](request.after);
+      const { read, pairs, last, unfit = [] } = await reader[request.side](request.after);
       const suspects: Pair[] = [];
       for await (const { pair } of differing(reader, pairs)) suspects.push(pair);
       const differences = await this.#confirm(reader, suspects);
       // An index that is being deleted gets no more changes.
       if ((await this.#find(request))?.index.id !== found.index.id) return { kind: 'no-index' };
-      return { kind: 'compared', read, next: last && toHex(last), ...differences };
+      const leftOut = unfit.length > 0 && { unfit: unfit.length, unfitReason: unfit[0] };
+      return { kind: 'compared', read, next: last && toHex(last), ...differences, ...leftOut };
     } catch (error) {
       if (error instanceof UnansweredError) return { kind: 'unavailable', reason: error.message };
       throw error;

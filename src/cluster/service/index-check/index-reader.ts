@@ -43,6 +43,8 @@ export interface Pair {
 export interface Slice {
   readonly read: number;
   readonly pairs: readonly Pair[];
+  /** Why each item is left out that has the index's attributes, but with another type or size. Only for items. */
+  readonly unfit?: readonly string[];
   /** The storage key after which the next slice begins. Undefined at the end. */
   readonly last: Uint8Array | undefined;
 }
@@ -79,7 +81,8 @@ export class IndexReader {
   /** The next items of the table, with the entries that they should have. */
   async items(after: Uint8Array = NOTHING): Promise<Slice> {
     const { items, lastKey } = await this.#page(this.#table.id, afterKey(after), SLICE_ITEMS);
-    return { read: items.length, pairs: this.#pairsOf(items), last: lastKey };
+    const unfit = items.toArray().flatMap((json) => this.#unfitness(decodeStoredItem(json)) ?? []);
+    return { read: items.length, pairs: this.#pairsOf(items), unfit, last: lastKey };
   }
 
   /**
@@ -115,6 +118,19 @@ export class IndexReader {
       pairs.map(({ item }) => item),
       false,
     );
+  }
+
+  /** Only an item that is older than a global index can be unfit, since later writes are refused. It names no value of the item. */
+  #unfitness(item: Item): string | undefined {
+    const { partition, sort, vector } = this.#index;
+    const keys = [...partition, ...sort];
+    const isMeant =
+      keys.every(({ name }) => item.has(name)) && (!vector || item.has(vector.attribute));
+    if (!isMeant || this.#entryKey(item)) return undefined;
+    const key = keys.find(({ name, type }) => item.get(name)?.type !== type);
+    return key
+      ? `it declares ${key.name} as ${key.type}, and an item has it as ${item.get(key.name)?.type}`
+      : 'a value is empty or too long, or is no vector of its dimensions';
   }
 
   #difference(pair: Pair, itemJson?: Uint8Array, entryJson?: Uint8Array): Difference | undefined {
