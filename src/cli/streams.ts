@@ -72,8 +72,7 @@ export async function tail(
   if (flags.follow) notice(`following the changes of ${table}`);
   await (flags.follow ? interrupted() : running.caughtUp());
   await running.stop();
-  if (hasLost && !flags.follow)
-    fail('the output lacks records that were deleted before they were read');
+  if (hasLost) fail('the output lacks records that were deleted before they were read');
 }
 
 export async function trigger(table: string, flags: TriggerFlags): Promise<void> {

@@ -88,8 +88,13 @@ export function addTestCommands(program: CommandWithExample): void {
     .action((options: Asked) => run(options, { kind: 'await-replication' }).then());
   asking(test.command('await-triggers'))
     .description('wait until the triggers have all earlier changes')
-    .example('flotilla test await-triggers --fail-if-discarded')
-    .option('--fail-if-discarded', 'fail if a trigger has given up a record since the last call')
+    .example('flotilla test await-triggers')
+    .option(
+      '--fail-if-discarded',
+      'fail if a trigger has given up a record since the last call',
+      true,
+    )
+    .option('--no-fail-if-discarded', 'only warn of that')
     .action(async (options: Asked & { readonly failIfDiscarded?: boolean }) => {
       const { failIfDiscarded } = options;
       const { discarded = [] } = await run(options, { kind: 'await-triggers', failIfDiscarded });

@@ -36,7 +36,7 @@ const COMMANDS: Readonly<Record<string, readonly [members: readonly string[], ru
   'await-replication': [[], onReplication((all) => all.caughtUp())],
   'await-triggers': [
     ['failIfDiscarded'],
-    async ({ owner }, { failIfDiscarded = false }) => {
+    async ({ owner }, { failIfDiscarded = true }) => {
       if (typeof failIfDiscarded !== 'boolean')
         throw new ControlError('failIfDiscarded must be true or false');
       if (!owner.awaitTriggers)

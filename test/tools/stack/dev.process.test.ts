@@ -148,9 +148,11 @@ test('dev takes --tables and --items beside --template, is ready although a hand
   await until('it reloads', () => started.stdout.includes('is reloaded'));
   const put = (S: string) => call(port, 'PutItem', { TableName: 'Orders', Item: { id: { S } } });
   await Promise.all([put('a'), put('b')]);
-  expect((await awaitTriggers()).stderr).toMatch(/Bill gave up 2 records of Orders: no ink/);
+  expect((await awaitTriggers('--no-fail-if-discarded')).stderr).toMatch(
+    /Bill gave up 2 records of Orders: no ink/,
+  );
   await put('c');
-  await expect(awaitTriggers('--fail-if-discarded')).rejects.toThrow(
+  await expect(awaitTriggers()).rejects.toThrow(
     'flotilla: the trigger of Bill gave up 1 record of Orders',
   );
   expect((await awaitTriggers('--fail-if-discarded')).stderr).toBe('');
