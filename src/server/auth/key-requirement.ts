@@ -1,4 +1,3 @@
-import { wait } from '../../base/ports/index.ts';
 import type { Node } from '../../cluster/node/index.ts';
 import type { ClusterClient } from '../../cluster/router/index.ts';
 
@@ -13,8 +12,8 @@ export class KeyRequirement {
   readonly #node: Pick<Node, 'requiresKeys'>;
   readonly #client: ClusterClient;
   readonly #hasAuth: boolean;
-  /** Undefined if the node has never had a map, so that only the controller can tell. */
-  readonly #patience: Promise<void> | undefined;
+  /** The monotonic time until which requests wait. Undefined if the node has never had a map, so that only the controller can tell. */
+  readonly #waitsUntil: number | undefined;
   #isSettled = false;
   #asking: Promise<void> | undefined;
 
@@ -28,12 +27,10 @@ export class KeyRequirement {
     this.#hasAuth = hasAuth;
     if (hasAuth) return;
     if (node.requiresKeys !== undefined)
-      this.#patience = wait(client.clock, START_WAIT_MS).then(() => {
-        this.#isSettled = true;
-      });
+      this.#waitsUntil = client.clock.monotonic() + START_WAIT_MS;
     // The controller may be gone by the time of the first request.
     node.onChange(() => {
-      if (!this.#isSettled && node.map.number > 0) void this.#ask();
+      if (this.#leftMs() > 0 && node.map.number > 0) void this.#ask();
     });
   }
 
@@ -43,11 +40,26 @@ export class KeyRequirement {
 
   /** Undefined if {@link isRequired} can be relied on. Otherwise it resolves with whether that is so after a bounded wait. */
   settled(): Promise<boolean> | undefined {
-    if (this.#isSettled || this.isRequired) return undefined;
-    const asked = this.#ask();
-    return Promise.race([asked, this.#patience ?? asked]).then(
-      () => this.#isSettled || this.isRequired,
-    );
+    const leftMs = this.#leftMs();
+    if (leftMs <= 0) return undefined;
+    return new Promise((resolve) => {
+      const timer = Number.isFinite(leftMs)
+        ? this.#client.clock.after(Math.ceil(leftMs), () => resolve(true))
+        : undefined;
+      void this.#ask().then(() => {
+        timer?.cancel();
+        resolve(this.#leftMs() <= 0);
+      });
+    });
+  }
+
+  /** How much longer requests wait for the controller. */
+  #leftMs(): number {
+    if (this.#isSettled || this.isRequired) return 0;
+    if (this.#waitsUntil === undefined) return Number.POSITIVE_INFINITY;
+    const leftMs = this.#waitsUntil - this.#client.clock.monotonic();
+    this.#isSettled = leftMs <= 0;
+    return leftMs;
   }
 
   #ask(): Promise<void> {
