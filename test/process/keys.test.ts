@@ -111,7 +111,10 @@ test('[A10] with another master key than the data needs, doctor, /readyz and cli
   await expect(sdk({ maxAttempts: 1 }).listTables({})).rejects.toThrow(`master key ${id}`);
   await writeFile(master, right);
   await until('the node is ready', async () => (await readiness()).startsWith('ready'));
-  expect((await asRoot('doctor', '--checks', 'access')).code).toBe(0);
+  // A named check fails for a warning, too, and this node has no TLS.
+  const { stdout } = await asRoot('doctor', '--checks', 'access');
+  expect(stdout.match(/^\w+/gm)).toEqual(['warning']);
+  expect(stdout).toContain('takes anybody for a node');
 });
 
 test('[SEC-T2] no secret is in the data directory, the log or the list of keys', async () => {
