@@ -70,6 +70,24 @@ const DELETIONS = {
   beginsOld: false,
 } as const satisfies Partial<Drawn>;
 
+/** The operator's stops depend on faults and members, so that few clients are enough. */
+const TRUSTING = {
+  trustedStops: 3,
+  operationsPerSecond: 10,
+  transactionsPerSecond: 0.2,
+  bulkPerSecond: 0,
+  streams: 'none',
+  storeMoods: undefined,
+  hasLargeItems: false,
+  dividesKeys: false,
+  steadyWriters: 0,
+  searchesPerSecond: 0,
+  expiringPerSecond: 0,
+  attemptDelayMs: 0,
+  beginsOld: false,
+  endsInDisaster: false,
+} as const satisfies Partial<Drawn>;
+
 // Ctrl-C in a terminal reaches this process, too. The process that asks for worlds decides when this one ends; if it is gone, writing to
 // stdout fails.
 process.on('SIGINT', () => {});
@@ -84,6 +102,7 @@ const builds = {
   ...(build && { software: await releasedSoftware(build, PRESENT) }),
 };
 const drawn = {
+  ...(kind.trusting && TRUSTING),
   ...(transactions && TRANSACTING),
   ...(midway && UPGRADING),
   ...(bulk && BULK),
@@ -91,7 +110,6 @@ const drawn = {
   ...(kind.dividesKeys && { dividesKeys: true }),
   ...(kind.five && { changesReplicas: true }),
   ...(kind.emptied && { replacesSelf: true }),
-  ...(kind.trusting && { trustedStops: 3 }),
   ...(large && { hasLargeItems: true }),
   ...(released && { beginsOld: true }),
 };

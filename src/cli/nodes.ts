@@ -12,6 +12,7 @@ import {
 import { type Asked, command, fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { hostColumn } from './host-column.ts';
+import { tryStatus } from './kubernetes/cluster.ts';
 import { counted, progressText, resizingText } from './progress.ts';
 import { styled } from './style.ts';
 import { table } from './table.ts';
@@ -46,13 +47,14 @@ export async function drainNode(
   { endpoint, wait }: Asked & { readonly wait?: true },
 ): Promise<void> {
   const done = `node ${node} is being emptied: flotilla nodes list shows the replicas that it still has`;
-  const status = await fetchStatus(endpoint, { limit: 0 });
   await command(endpoint, { kind: 'drain-node', node }, done);
-  const obstacle = drainObstacle(
-    status,
-    nodesNamed(nodesOf(status), node).map(({ name }) => name),
-  );
-  if (obstacle !== undefined) console.log(`the drain waits, so do not stop ${node}: ${obstacle}`);
+  // A key that may change the cluster need not be allowed to read its status.
+  const status = await tryStatus(endpoint);
+  if (typeof status !== 'string') {
+    const own = nodesNamed(nodesOf(status), node).map(({ name }) => name);
+    const obstacle = drainObstacle(status, own);
+    if (obstacle !== undefined) console.log(`the drain waits, so do not stop ${node}: ${obstacle}`);
+  }
   if (wait) await followDrain(node, endpoint);
 }
 

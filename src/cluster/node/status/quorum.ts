@@ -70,8 +70,12 @@ function hasConnectedMajority(quorum: Quorum, gone: readonly NodeName[]): boolea
 
 /** The nodes of all voters, or only of those that do or do not count. */
 export function membersOf({ sets }: Quorum, counting?: boolean): readonly NodeName[] {
-  const voters = sets.flat().filter(({ counts }) => counts === (counting ?? counts));
-  return [...new Set(voters.map(({ node }) => node))];
+  const nodes: NodeName[] = [];
+  for (const voters of sets) {
+    for (const { node, counts } of voters)
+      if (counts === (counting ?? counts) && !nodes.includes(node)) nodes.push(node);
+  }
+  return nodes;
 }
 
 /** What a group waits for before it can spare further nodes than these, as the end of a sentence. */

@@ -42,12 +42,14 @@ export function quorumsIn({ nodes }: Pick<Status, 'nodes'>): (group: Group) => Q
     const isSettled = !changing && voters.length === Object.keys(lag).length;
     const isCertain = leader !== '' && (voterSets !== undefined || isSettled);
     const sets = planned ? [...present, planned] : present;
-    const members = membersOf({ sets, isCertain }).toSorted(
-      (a, b) => positionOf(a) - positionOf(b),
-    );
-    const cuts = members.flatMap((from) =>
-      members.filter((to) => links.get(from)?.cut.has(to)).map((to) => [from, to] as const),
-    );
+    const members = membersOf({ sets, isCertain });
+    const cuts: (readonly [NodeName, NodeName])[] = [];
+    for (const from of members) {
+      const cut = links.get(from)?.cut;
+      for (const to of cut?.size ? members : []) if (cut?.has(to)) cuts.push([from, to]);
+    }
+    // Groups with the same trouble name the same pair first.
+    cuts.sort((a, b) => positionOf(a[0]) - positionOf(b[0]) || positionOf(a[1]) - positionOf(b[1]));
     return { sets, isCertain, cuts, hostOf };
   };
 }
