@@ -84,8 +84,8 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
     name: "a large roster is not written for the node's own groups",
     rule: 'C6',
     file: 'cluster/node/hosting/replicas.ts',
-    from: 'areNodesSame && !changed.some(isOwn)',
-    to: 'areNodesSame',
+    from: 'isRestSame && !changed.some(isOwn)',
+    to: 'isRestSame',
     test: { file, name: 'opens the new replicas' },
   },
   {
