@@ -33,38 +33,43 @@ const within =
   ({ directory }: SmallFileSystem) =>
   (node: ClusterNode) => ({ ...node, directory: join(directory, 'data') });
 
-test('[E16] [L4] a table is deleted on a full disk, and the compaction gives its space back', async ({
-  skip,
-}) => {
-  const fileSystem = makeSmallFileSystem('compaction-full', 280) ?? skip();
-  const { cluster, node, put } = await withNode(
-    fileSystem,
-    within(fileSystem),
-    '--log-segment',
-    '32',
-  );
-  await cluster.createTable('doomed');
-  expect(await put('kept', 'one')).toBe(200);
-  const value = SECRET.repeat(10_000);
-  let items = 0;
-  await until('the disk is full', async () => {
-    while ((await put('doomed', `${items}`, value)) === 200) items++;
-    return (await cluster.status()).nodes.every(({ diskFull }) => diskFull);
-  });
-  await call(node.httpPort, 'DeleteTable', { TableName: 'doomed' });
-  await until('its pages are free', async () =>
-    (await cluster.status()).nodes.every(
-      ({ vitals, recordsToDelete }) =>
-        !recordsToDelete && (vitals?.engine?.usedBytes ?? 0) < 8 * MIB,
-    ),
-  );
-  fileSystem.fill(40 * MIB);
-  const { code, stderr } = await compactAt(node.httpPort).finished;
-  expect(code, stderr).toBe(0);
-  expect(filesWithSecret(node.directory)).toEqual([]);
-  expect(await put('kept', 'two')).toBe(200);
-  expect(await itemsOf(node, 'kept')).toHaveLength(2);
-});
+// With the default size of segments, the smaller volume has just enough room for the one that is being made.
+test.for([
+  { mib: 280, segment: '32', leftMib: 40 },
+  { mib: 260, segment: '64', leftMib: undefined },
+])(
+  '[E16] [L4] a table is deleted on a full disk of $mib MiB, and the compaction gives its space back',
+  async ({ mib, segment, leftMib }, { skip }) => {
+    const fileSystem = makeSmallFileSystem(`compaction-full-${mib}`, mib) ?? skip();
+    const { cluster, node, put } = await withNode(
+      fileSystem,
+      within(fileSystem),
+      '--log-segment',
+      segment,
+    );
+    await cluster.createTable('doomed');
+    expect(await put('kept', 'one')).toBe(200);
+    const value = SECRET.repeat(10_000);
+    let items = 0;
+    await until('the disk is full', async () => {
+      while ((await put('doomed', `${items}`, value)) === 200) items++;
+      return (await cluster.status()).nodes.every(({ diskFull }) => diskFull);
+    });
+    await call(node.httpPort, 'DeleteTable', { TableName: 'doomed' });
+    await until('its pages are free', async () =>
+      (await cluster.status()).nodes.every(
+        ({ vitals, recordsToDelete }) =>
+          !recordsToDelete && (vitals?.engine?.usedBytes ?? 0) < 8 * MIB,
+      ),
+    );
+    if (leftMib) fileSystem.fill(leftMib * MIB);
+    const { code, stderr } = await compactAt(node.httpPort).finished;
+    expect(code, stderr).toBe(0);
+    expect(filesWithSecret(node.directory)).toEqual([]);
+    expect(await put('kept', 'two')).toBe(200);
+    expect(await itemsOf(node, 'kept')).toHaveLength(2);
+  },
+);
 
 test.for([
   ['engine', 70, /needs 7\d MiB of free space on the file system of its engine/],

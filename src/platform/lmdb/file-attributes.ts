@@ -1,11 +1,12 @@
 import { execFile } from 'node:child_process';
-import { lstatSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { chmod, chown, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 // What an operator may have set up for a file that a compaction replaces. It is either given to the new file, or refused beforehand.
 
 const SET_GROUP_ID = 0o2000;
+const MOUNTS = '/proc/self/mountinfo';
 const NOT_SET = /(?:setting attribute|preserving permissions).*/;
 
 /** Why a new file could not take the place of this one, in one line for the operator. Undefined if it could. */
@@ -14,6 +15,8 @@ export function replacementObstacle(file: string): string | undefined {
   if (!found) return undefined;
   const directory = statSync(dirname(file));
   if (found.isSymbolicLink()) return `${file} is a symbolic link: link its directory instead`;
+  if (isMountPoint(file))
+    return `${file} is a mount point, which no file can replace: mount its directory instead`;
   if (found.nlink > 1)
     return `${file} has another hard link, which would keep the old file: delete that link`;
   const user = process.geteuid?.() ?? 0;
@@ -24,6 +27,17 @@ export function replacementObstacle(file: string): string | undefined {
   return isInherited || process.getgroups?.().includes(found.gid)
     ? undefined
     : `${file} belongs to group ${found.gid}, and its copy could not: add the node's user to that group`;
+}
+
+/** A bind mount may be of the same device as its directory, so that only Linux's list of mounts shows it. That has some characters in octal. */
+function isMountPoint(file: string): boolean {
+  if (!existsSync(MOUNTS)) return false;
+  const listed = realpathSync(file).replace(
+    /[ \t\n\\]/g,
+    (char) => `\\${char.charCodeAt(0).toString(8).padStart(3, '0')}`,
+  );
+  const mounts = readFileSync(MOUNTS, 'utf8').split('\n');
+  return mounts.some((line) => line.split(' ')[4] === listed);
 }
 
 /**

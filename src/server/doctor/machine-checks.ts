@@ -5,6 +5,7 @@ import { type Finding, orOk, problem, skipped, unknown, warning } from './findin
 import { missingMasterKeys } from './master-keys.ts';
 
 const DAY_MS = 86_400_000;
+const MIB = 1024 ** 2;
 const GIB = 1024 ** 3;
 
 /** The thresholds for a warning and for a problem. The latter match the alert rules, where those exist. */
@@ -85,7 +86,7 @@ function roomOf({ name, disk, engine }: Measured): readonly Finding[] {
   if (!disk) return [];
   const freeBytes = disk.freeBytes + (engine?.reusableBytes ?? 0);
   const used = 1 - freeBytes / disk.sizeBytes;
-  const message = `the disk of ${name} is ${Math.round(100 * used)} % full, with ${gib(freeBytes)} free`;
+  const message = `the disk of ${name} is ${Math.round(100 * used)} % full, with ${sizeText(freeBytes)} free`;
   return judged(used, USED_SHARE, message, 'Enlarge it, or add nodes.');
 }
 
@@ -94,7 +95,7 @@ function streamsOf({ name, streamSpace = [] }: Measured): readonly Finding[] {
     judged(
       bytes / bytesMax,
       STREAM_SHARE,
-      `the stream of ${table} has ${gib(bytes)} on ${name}, and the table is refused writes from ${gib(bytesMax)} on`,
+      `the stream of ${table} has ${sizeText(bytes)} on ${name}, and the table is refused writes from ${sizeText(bytesMax)} on`,
       'Records stay for 24 hours. Enlarge the disk, add nodes, or choose a smaller view. With --stream-size, the oldest records are deleted instead.',
     ),
   );
@@ -105,11 +106,11 @@ function gainOf({ name, disk, engine }: Measured): readonly Finding[] {
   if (!disk || !engine) return [];
   const { usedBytes, reusableBytes } = engine;
   if (reusableBytes <= Math.max(usedBytes, GAIN_SHARE * disk.sizeBytes)) return [];
-  const message = `${gib(reusableBytes)} of the ${gib(usedBytes + reusableBytes)} in the engine's file on ${name} are free`;
+  const message = `${sizeText(reusableBytes)} of the ${sizeText(usedBytes + reusableBytes)} in the engine's file on ${name} are free`;
   const remedy =
     disk.freeBytes > usedBytes
       ? `\`flotilla nodes compact ${name}\` gives them back to the file system.`
-      : `To give them back to the file system, make room for a copy of the other ${gib(usedBytes)} and compact the node, or replace it.`;
+      : `To give them back to the file system, make room for a copy of the other ${sizeText(usedBytes)} and compact the node, or replace it.`;
   return [warning(message, `New items reuse them. ${remedy}`)];
 }
 
@@ -142,7 +143,7 @@ function diskSummary(nodes: readonly Measured[]): string {
   const free = nodes.flatMap(({ disk }) => disk?.freeBytes ?? []);
   const means = nodes.flatMap(({ logWrites }) => logWrites.meanMs ?? []);
   const room =
-    free.length > 0 ? `at least ${gib(Math.min(...free))} free` : 'no file system is reported';
+    free.length > 0 ? `at least ${sizeText(Math.min(...free))} free` : 'no file system is reported';
   const speed =
     means.length > 0
       ? `a write takes ${Math.max(...means).toFixed(1)} ms on the slowest`
@@ -283,8 +284,8 @@ function judged(
   return value > low ? [warning(message, advice)] : [];
 }
 
-function gib(bytes: number): string {
-  return `${(bytes / GIB).toFixed(1)} GiB`;
+function sizeText(bytes: number): string {
+  return bytes < GIB ? `${Math.round(bytes / MIB)} MiB` : `${(bytes / GIB).toFixed(1)} GiB`;
 }
 
 function day(ms: number): string {

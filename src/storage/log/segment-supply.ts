@@ -30,6 +30,7 @@ export class SegmentSupply {
   #isDiskFull = false;
   #isAtReserve = false;
   #looking = false;
+  #isMaking = false;
 
   /** `generation` is that of the next segment. */
   constructor(options: SupplyOptions, generation: number, spare: OpenSegment | undefined) {
@@ -49,6 +50,11 @@ export class SegmentSupply {
 
   get spareNames(): readonly SegmentName[] {
     return this.#spares.map(({ name }) => name);
+  }
+
+  /** Whether a new file is being filled, which takes its space bit by bit. */
+  get isMaking(): boolean {
+    return this.#isMaking;
   }
 
   /** Whether the disk had no space for a spare segment. `look` finds out when it has. */
@@ -116,12 +122,15 @@ export class SegmentSupply {
         (await files.disk.freeBytes(files.directory)) < segmentBytes + reserveBytes;
       if (this.#isAtReserve) return;
     }
+    this.#isMaking = true;
     try {
       const made = await files.create(this.#newName(), segmentBytes, needed, isUrgent);
       if (made) await this.#accept(made);
     } catch (error) {
       if (!isFull(error)) throw error;
       this.#isDiskFull = true;
+    } finally {
+      this.#isMaking = false;
     }
   }
 

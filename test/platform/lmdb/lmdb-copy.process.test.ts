@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   chmodSync,
   chownSync,
@@ -284,6 +284,20 @@ describe('the compaction of LMDB', () => {
     expect(engine.copyObstacle()).toMatch(/data.mdb has another hard link/);
     await engine.close();
   });
+
+  it.runIf(process.getuid?.() === 0)(
+    '[E16] a file that is a mount point is an obstacle',
+    async () => {
+      const directory = join(newDirectory(), 'with space');
+      const engine = await openLmdb(directory);
+      onTestFinished(() => engine.close());
+      const file = join(directory, 'data.mdb');
+      expect(engine.copyObstacle()).toBeUndefined();
+      execFileSync('mount', ['--bind', file, file]);
+      onTestFinished(() => void execFileSync('umount', [file]));
+      expect(engine.copyObstacle()).toMatch(/data.mdb is a mount point/);
+    },
+  );
 
   it('[E16] a kill after any step leaves all commits', async () => {
     const directory = newDirectory();
