@@ -107,9 +107,21 @@ async function idsOf(catalogue: Catalogue, wanted: readonly string[]): Promise<s
   const ids: string[] = [];
   for (const name of wanted) {
     const found = isId(name) ? [] : await catalogue.newestOfEachCluster(name);
+    if (found.length === 0 && !(await isKnown(catalogue, name)))
+      fail(`${catalogue.access.store.location} has no backup or archive ${name}`);
     ids.push(...(found.length > 1 ? found.map(({ id }) => id) : [name]));
   }
   return ids;
+}
+
+/** A manifest that is lost or unreadable may have had any name. */
+async function isKnown(catalogue: Catalogue, name: string): Promise<boolean> {
+  if (!isId(name)) {
+    const { damaged, locked } = await catalogue.backups();
+    return damaged.length + locked.length > 0;
+  }
+  const { listed, lost } = await catalogue.ids();
+  return listed.has(name) || lost.includes(name) || (await catalogue.archives()).includes(name);
 }
 
 async function verified(

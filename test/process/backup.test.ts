@@ -113,6 +113,9 @@ it('[P14] lets no backup of some tables pass for one of all, and the doctor name
   await succeeds('flotilla backup; flotilla backup --tables one', env);
   await expect.poll(doctor).toMatchObject({ code: 0 });
   expect(await succeeds('flotilla restore manual --suffix=-a', env)).toContain('2 tables restored');
+  expect((await shell('flotilla restore manual --tables one', env)).text).toContain(
+    'table one exists: delete it, give --suffix, or leave it out of --tables',
+  );
 
   // This is what 0.7.0 has left in the store.
   await succeeds('flotilla backup --tables one --name manual', env);

@@ -3,9 +3,18 @@ import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { makeSmallFileSystem } from '../platform/lmdb/small-file-system.ts';
 import { blockWith } from '../support/manual.ts';
 import { tableWithKey } from '../support/streams.ts';
-import { type ClusterNode, call, PROGRAM, ProcessCluster, until } from './processes.ts';
+import { includesTier } from '../tiers.ts';
+import {
+  type ClusterNode,
+  call,
+  FlotillaProcess,
+  PROGRAM,
+  ProcessCluster,
+  until,
+} from './processes.ts';
 
 /** The content of each file below a directory. */
 async function filesIn(directory: string): Promise<Map<string, string>> {
@@ -106,6 +115,10 @@ it('[P14, P15, P16] an encrypted store outlasts a missing key and a rotation, an
   expect(report).toMatch(new RegExp(`table orders: FAILED: ${run} is truncated.*exit 1$`, 's'));
   expect(await readdir(scratch)).toEqual([]);
 
+  expect(await shell(`flotilla backup verify nigthly --master-key ${key}`)).toMatch(
+    /^flotilla: .* has no backup or archive nigthly\s+exit 1$/,
+  );
+
   // A file that someone has left among the clusters' folders hinders nothing.
   await writeFile(join(store, 'backups', 'README.txt'), '');
   const [lost = ''] = await readdir(join(store, 'catalogue'));
@@ -114,3 +127,32 @@ it('[P14, P15, P16] an encrypted store outlasts a missing key and a rotation, an
     `backup ${lost}: DAMAGED\n  catalogue has no manifest for it`,
   );
 });
+
+if (includesTier('release'))
+  it('[P16] a drill says at once that its scratch directory is too small', async ({ skip }) => {
+    const scratch = makeSmallFileSystem('drill', 160) ?? skip();
+    onTestFinished(() => scratch.destroy());
+    const store = await mkdtemp(join(tmpdir(), 'flotilla-drilled-'));
+    onTestFinished(() => rm(store, { recursive: true, force: true }));
+    const cluster = await ProcessCluster.start(1, ['--backup-store', store]);
+    onTestFinished(() => cluster.stop());
+    const [node] = cluster.nodes as [ClusterNode];
+    await cluster.createTable('large');
+    for (let i = 0; i < 400; i++) {
+      const put = {
+        TableName: 'large',
+        Item: { pk: { S: `${i}` }, v: { S: 'x'.repeat(390_000) } },
+      };
+      await until(
+        'it is put',
+        async () => (await call(node.httpPort, 'PutItem', put)).status === 200,
+      );
+    }
+    await new FlotillaProcess(['backup', '--endpoint', `http://127.0.0.1:${node.httpPort}`])
+      .finished;
+    const drill = ['backup', 'drill', '--backup-store', store, '--scratch', scratch.directory];
+    expect(await new FlotillaProcess(drill).finished).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('the scratch directory has no room for it'),
+    });
+  });

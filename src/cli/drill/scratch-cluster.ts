@@ -15,8 +15,10 @@ import { ItemsDigest } from './digest.ts';
 
 const MEMORY_BYTES = 512 * 1024 * 1024;
 const POLL_MS = 50;
-/** A restore is aborted after this long without progress, as when the store is unreachable or the disk is full. Milliseconds. */
+/** A restore is aborted after this long without progress, as when the store is unreachable. Milliseconds. */
 const STALLED_MS_MAX = 10 * 60_000;
+/** A disk that counts as full for this long does not only wait for a flush. */
+const FULL_MS_MAX = 10_000;
 
 interface Page {
   readonly Items: readonly unknown[];
@@ -99,6 +101,7 @@ export class ScratchCluster {
 
   async #whenActive(id: number, name: string): Promise<string | undefined> {
     let [progress, progressAt] = ['', performance.now()];
+    let roomAt = progressAt;
     for (; ; await setTimeout(POLL_MS)) {
       const { tables, backups } = await this.backups.map();
       const table = recordWith(tables, id);
@@ -107,6 +110,9 @@ export class ScratchCluster {
       if (table.status === 'ACTIVE') return undefined;
       const now = JSON.stringify([table.restore?.loaded, table.spec.globalIndexes]);
       if (now !== progress) [progress, progressAt] = [now, performance.now()];
+      if (!this.#server.node.diskSpace.isFull) roomAt = performance.now();
+      if (performance.now() - roomAt > FULL_MS_MAX)
+        return 'the scratch directory has no room for it: give a larger one with --scratch';
       if (performance.now() - progressAt > STALLED_MS_MAX)
         return `the restore has made no progress for ${STALLED_MS_MAX / 60_000} minutes`;
     }

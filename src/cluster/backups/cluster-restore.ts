@@ -282,6 +282,6 @@ function existing(
   const mayGoOn = tableName === name && backup === undefined && 'archive' in source;
   throw new BackupRefusal(
     'exists',
-    `table ${target} exists: ${mayGoOn ? 'to continue a restore from another archive, give --archive; otherwise ' : ''}delete it, or give --suffix or --tables`,
+    `table ${target} exists: ${mayGoOn ? 'to continue a restore from another archive, give --archive; otherwise ' : ''}delete it, give ${suffix ? 'another ' : ''}--suffix, or leave it out of --tables`,
   );
 }
