@@ -5,7 +5,7 @@ import { checkBackups } from '../../src/server/doctor/backup-checks.ts';
 import { type Image, SimStore, type World, type WorldOptions } from '../../src/sim/index.ts';
 import { mapOf } from './nodes.ts';
 import { tableWithKey } from './streams.ts';
-import { formedWorld, sendApi, statusOf } from './world.ts';
+import { makeWorld, sendApi, statusOf } from './world.ts';
 
 export const ON = { PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true } };
 
@@ -47,14 +47,24 @@ export class BackupWorld {
 
   static async start(
     seed: number,
-    { store = new SimStore(seed), thresholds, ...options }: Partial<WorldOptions> = {},
+    {
+      store = new SimStore(seed),
+      thresholds,
+      maxLevel,
+      ...options
+    }: Partial<WorldOptions & { readonly maxLevel: number | undefined }> = {},
   ): Promise<BackupWorld> {
-    const world = await formedWorld(seed, {
+    const world = makeWorld(seed, {
       ...options,
       store,
       thresholds: { archiveMs: 1_000, backupFileBytes: 2_000, ...thresholds },
     });
-    const level = options.beginsOld ? world.machine('n1').oldLevel : world.newestLevel;
+    for (const machine of world.machines) machine.maxLevel = maxLevel;
+    await world.start();
+    await world.until(() => world.isReady, 10_000);
+    const level = options.beginsOld
+      ? world.machine('n1').oldLevel
+      : (maxLevel ?? world.newestLevel);
     await world.until(() => world.machines.every(({ node }) => node?.map.level === level));
     return new BackupWorld(world, store);
   }

@@ -14,7 +14,7 @@ import { encodeCommand } from '../../src/state/store/index.ts';
 import { BackupWorld, ON } from '../support/backups.ts';
 import { forget, mapOf } from '../support/nodes.ts';
 import { tableNamed } from '../support/streams.ts';
-import { nodeOf } from '../support/world.ts';
+import { nodeOf, specOf } from '../support/world.ts';
 
 // What happens around backups, archives and restores: merges, garbage, cancellations and the loss of nodes.
 
@@ -188,6 +188,19 @@ describe('backups', () => {
       expect(files(id)).toEqual([]);
     },
   );
+});
+
+it('[Q2] a backup of shards that each take one step keeps to the limit for background work', async () => {
+  const one = await BackupWorld.start(5, { nodes: 1, thresholds: { backupFileBytes: 100_000 } });
+  const { world } = one;
+  const table = { spec: specOf('wide'), uuid: 'wide', createdAt: 1, shards: 32 };
+  await world.settle(one.backups.command({ kind: 'create-table', ...table }));
+  await one.untilIdle();
+  await one.fill('wide', 200, 'x'.repeat(1_000));
+  await world.settle(one.backups.command({ kind: 'limit-background', bytesPerSecond: 20_000 }));
+  const began = world.time.now;
+  await one.backUp('wide');
+  expect(world.time.now - began).toBeGreaterThan(8_000);
 });
 
 describe('restores', () => {

@@ -159,7 +159,10 @@ export class RangeScanner extends JobBase {
       }
       const { next, bytes } = step;
       const hash = next === first ? doneBelow : next && hashToHex(storagePlace(next).hash);
+      const pay = () => this.#pauses.run(() => runner.spend('bulk', bytes));
       if (!next || hash === undefined || !endsAfter(range, hash)) {
+        // A table of many small shards has no other steps.
+        if (bytes > 0) await pay();
         await scan.checkpoint(range, false, giveWay);
         return true;
       }
@@ -173,7 +176,7 @@ export class RangeScanner extends JobBase {
         checkpointAt = clock.monotonic() + CHECKPOINT_MS;
       }
       first = next;
-      await this.#pauses.run(() => runner.spend('bulk', bytes));
+      await pay();
     }
   }
 }

@@ -250,7 +250,7 @@ export class ShardSteps {
       const bytes = Math.min(keys, Math.max(shard.items, 0)) * itemBytes;
       const propose = () => group.propose(encodeCommand(command(keys)));
       if (!(await (bytes < STEP_BYTES / 16 ? propose() : slots.run(propose)))) return false;
-      if (held()) await this.#runner.spend('bulk', bytes);
+      if (bytes > 0 || held()) await this.#runner.spend('bulk', bytes);
     }
     return true;
   }
