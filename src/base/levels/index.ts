@@ -182,6 +182,8 @@ export const FEATURES = {
   ],
   'voter-sets': [10, '`doctor` knows which hosts may stop while groups change their members'],
   'guarded-drains': [10, 'a drain waits while the replicas that would remain have no majority'],
+  'own-expiry-ids': [10, 'tables whose restores end together all expire their items'],
+  'store-handovers': [10, 'a node that cannot use the backup store lets others copy its shards'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

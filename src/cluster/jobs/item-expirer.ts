@@ -1,10 +1,13 @@
+import { grouped } from '../../base/collections/index.ts';
 import { type ExpiryReport, emptyExpiryReport } from '../../base/monitor/index.ts';
 import { type GroupId, recordWith, type Table } from '../../state/controller/index.ts';
+import { storagePlace } from '../../state/item/index.ts';
 import {
   countUnexpirable,
   type DueRequest,
   dueEntries,
   dueSeconds,
+  type ExpiryEntry,
   type ExpiryPlace,
   type ExpirySchedule,
   encodeCommand,
@@ -217,16 +220,26 @@ export class ItemExpirer extends JobBase {
     return served.length > 0;
   }
 
-  /** Deletes the entries of a setting that no shard has any more. No item is due at the time 0. */
+  /**
+   * Deletes the entries of a setting that no shard has any more. No item is due at the time 0. Tables that 0.7.0 has restored together may
+   * have shared the setting's id, and a command may name only one table.
+   */
   async #drop(group: LedGroup, { id, table }: ExpirySchedule): Promise<void> {
+    if (!isRetired(id, group.shards())) return;
     const last = Number.POSITIVE_INFINITY;
+    const remove = (of: number, entries: readonly ExpiryEntry[], isLast: boolean) =>
+      group.propose(
+        encodeCommand({ kind: 'expire-items', table: of, id, now: 0, entries, isLast }),
+      );
     for (let from: ExpiryPlace | undefined = { second: 0 }; from; ) {
       const request: DueRequest = { id, from, last, ...STEP, entriesMax: 8 * STEP.entriesMax };
       const found = await group.inSlices(dueEntries(request));
       if (!found || !isRetired(id, group.shards(table))) return;
       const { entries, bytes, next } = found;
-      const command = { kind: 'expire-items', table, id, now: 0, entries, isLast: !next } as const;
-      if (!(await group.propose(encodeCommand(command)))) return;
+      const byTable = grouped(entries.map((one) => [storagePlace(one.key).table, one] as const));
+      for (const [other, own] of byTable)
+        if (other !== table && !(await remove(other, own, false))) return;
+      if (!(await remove(table, byTable.get(table) ?? [], !next))) return;
       if (next) await this.context.runner.spend('bulk', bytes + SLICE_BYTES);
       from = next;
     }

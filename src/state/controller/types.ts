@@ -186,8 +186,8 @@ export interface TableSpec {
 /** Items expire at the time in this attribute. */
 export interface TimeToLive {
   readonly attribute: string;
-  /** The number of the map in which time to live was switched on. The controller fills it in. */
-  readonly id: ConfigNumber;
+  /** No other setting of any table has it. The controller fills it in (tables/expiry-ids.ts). */
+  readonly id: number;
 }
 
 /** The resource policy of a table or a stream. */

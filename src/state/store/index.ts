@@ -50,7 +50,7 @@ export { BATCH_BYTES_MAX, type BatchMember } from './commands/write-batch.ts';
 export type { WriteHead } from './commands/write-head.ts';
 export { type Contents, contentsText, isSameContents } from './contents.ts';
 export { DataMachine, type StateDigest } from './data-machine.ts';
-export { dueSeconds } from './expiry/entries.ts';
+export { dueSeconds, type ExpiryEntry } from './expiry/entries.ts';
 export { type ExpirySchedule, type ExpiryView, isRetired } from './expiry/expiry-index.ts';
 export { expiryFaults } from './expiry/faults.ts';
 export type { MachineLimits } from './group-state.ts';

@@ -4,6 +4,7 @@ import type { Command, Reports } from '../command.ts';
 import { changesIndexes } from '../placement/rest.ts';
 import { withRanges } from '../range-lists.ts';
 import { recordWith } from '../records.ts';
+import { restoredExpiryId } from '../tables/expiry-ids.ts';
 import { changed, deleted, withIndexes } from '../tables/indexes.ts';
 import type { Table } from '../types.ts';
 import { newArchive } from './archives.ts';
@@ -55,7 +56,8 @@ export function withRestores(state: ControllerState, change: Change): Change {
   const { restore, ...table } = done;
   const { stream, expiryAttribute: attribute, recoveryDays: days } = restore.finally;
   const nextShard = change.head?.nextShard ?? state.nextShard;
-  const timeToLive = attribute === undefined ? undefined : { attribute, id: state.map.number + 1 };
+  const timeToLive =
+    attribute === undefined ? undefined : { attribute, id: restoredExpiryId(state.map, table) };
   const active: Table = {
     ...table,
     status: 'ACTIVE',

@@ -1,6 +1,8 @@
 import { type FeatureLevel, supports } from '../../../base/levels/index.ts';
 import { type Change, type ControllerState, DONE, LEVEL_TOO_LOW, refused } from '../change.ts';
 import type { Command } from '../command.ts';
+import { renewedExpiries } from '../tables/expiry-ids.ts';
+import { changed } from '../tables/indexes.ts';
 import {
   type ClusterMap,
   type GroupId,
@@ -60,7 +62,8 @@ export function raiseLevel({ map }: ControllerState, command: Command<'raise-lev
   if (level <= map.level) return DONE;
   const other = map.nodes.find(({ incarnation }) => !incarnations.includes(incarnation));
   if (other) return refused(`node ${other.name} has not said that it knows level ${level}`);
-  return { ...DONE, head: { map: { ...map, level } } };
+  const raised = { ...map, level };
+  return { ...DONE, head: { map: raised }, tables: changed(renewedExpiries(map, raised)) };
 }
 
 export function limitBackground(

@@ -1,0 +1,65 @@
+import { expect, test } from 'vitest';
+import { levelFor, NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import type { RestorePlan } from '../../src/cluster/backups/index.ts';
+import { mislisted, unsettledExpiry } from '../../src/sim/check/expiry.ts';
+import { BackupWorld } from '../support/backups.ts';
+import { mapOf } from '../support/nodes.ts';
+
+const NAMES = Array.from({ length: 12 }, (_, i) => `table-${i}`);
+const LIFE_MS = 40_000;
+
+/** Restores twelve tables at once with their time to live. Each has an item that is to expire, and one that stays. */
+async function restoredTogether(maxLevel?: number): Promise<BackupWorld> {
+  const buggify = (site: string) => site === 'controller: reports are gathered';
+  const one = await BackupWorld.start(1, { groups: 2, maxLevel, buggify });
+  const { world, administration } = one;
+  const until = { N: `${Math.ceil((world.time.wall + LIFE_MS) / 1000)}` };
+  for (const TableName of NAMES) {
+    await one.create(TableName, 1);
+    await one.ok('PutItem', { TableName, Item: { pk: { S: 'short-lived' }, until } });
+    const TimeToLiveSpecification = { AttributeName: 'until', Enabled: true };
+    await one.ok('UpdateTimeToLive', { TableName, TimeToLiveSpecification });
+  }
+  await world.settle(administration.run({ kind: 'create', name: 'all' }));
+  await one.untilIdle();
+  const asked = { kind: 'plan', backup: 'all', suffix: '-back', withKeys: false } as const;
+  const { source } = (await world.settle(administration.run(asked))) as RestorePlan;
+  const restores = NAMES.map((table) =>
+    administration.run({ kind: 'restore-table', source, table, suffix: '-back', withTtl: true }),
+  );
+  await world.settle(Promise.all(restores));
+  await one.untilIdle();
+  return one;
+}
+
+async function expectExpiry(one: BackupWorld, names: readonly string[]): Promise<void> {
+  await one.world.run(LIFE_MS + 10_000);
+  for (const name of names) expect(await one.scan(`${name}-back`), name).toHaveLength(1);
+  expect([unsettledExpiry(one.world), mislisted(one.world)]).toEqual([[], []]);
+}
+
+test('[X3] [C17] tables whose restores end in one batch all expire their items', async () => {
+  await expectExpiry(await restoredTogether(), NAMES);
+});
+
+test('[X3] [V4] tables that share the id of their time to live are repaired as the level rises, also if one of them was deleted', async () => {
+  const one = await restoredTogether(levelFor('command-batches'));
+  const { world } = one;
+  const restored = mapOf(world).tables.filter(({ origin }) => origin);
+  const idOf = (at: number) => restored[at]?.spec.timeToLive?.id;
+  const sharing = restored.find((_, at) => idOf(at) === idOf(at + 1))?.spec.name;
+  expect(sharing).toBeDefined();
+  await one.ok('DeleteTable', { TableName: sharing });
+  await world.run(5_000);
+  for (const machine of world.machines) {
+    await world.stop(machine.name);
+    machine.maxLevel = undefined;
+    await world.start(machine.name);
+    await world.until(() => world.isReady);
+  }
+  await world.until(() => mapOf(world).level === NEWEST_LEVEL);
+  await expectExpiry(
+    one,
+    NAMES.filter((name) => `${name}-back` !== sharing),
+  );
+});
