@@ -178,11 +178,54 @@ describe('a bucket that is not mounted', () => {
     expect(await ended(arn)).toMatchObject({ ExportStatus: 'COMPLETED' });
     expect(exported(arn)).toEqual(await one.scan('orders'));
   });
+
+  it('[P21] on two nodes lets the third one finish an export that has begun', async () => {
+    const { one, world, store, jobs, archived, begin, ended, exported } = await mounted(4);
+    await archived(100, 'x'.repeat(200));
+    const TableArn = 'arn:aws:dynamodb:local:000000000000:table/orders';
+    const arn = await begin('Export', { TableArn, S3Bucket: 'exchange' });
+    await world.until(() => (jobs()[0]?.counts.items ?? 0) > 0);
+    expect(jobs()[0]?.sharing?.listing?.shares).toBeGreaterThan(3);
+    for (const name of ['n1', 'n2']) store.unmounted.buckets.add(name);
+    expect(await ended(arn)).toMatchObject({ ExportStatus: 'COMPLETED' });
+    expect(exported(arn)).toEqual(await one.scan('orders'));
+  });
 });
 
 describe('a store that is not mounted', () => {
+  it('[P21] on the leader of a group lets another replica copy the table, and lead until then', async () => {
+    const { one, world, store } = await mounted(5);
+    await one.create('orders', 60);
+    await one.backUp('orders');
+    const lacking = world.others(world.leader(0)?.name ?? '')[0] ?? '';
+    const led = () => [...nodeOf(world, lacking).led()].length;
+    expect(led()).toBe(1);
+    store.unmounted.store.add(lacking);
+    await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
+    await world.run(60_000);
+    expect(await findingsOf(one)).not.toContainEqual(expect.stringContaining('orders'));
+    const latest = { SourceTableName: 'orders', UseLatestRestorableTime: true };
+    await world.until(() => led() === 1, 30_000);
+    const restored = { ...latest, TargetTableName: 'copy' };
+    await world.settle(
+      one.ask('RestoreTableToPointInTime', restored, {}, world.others(lacking)[0]),
+    );
+    await one.untilIdle();
+    expect(await one.scan('copy')).toEqual(await one.scan('orders'));
+  });
+
+  it('[P21] on all nodes moves no leader', async () => {
+    const { world, store, beginRestore } = await mounted(5);
+    await beginRestore();
+    const terms = () => [1, 2, 3].map((id) => nodeOf(world, 'n1').replicas.get(id)?.term);
+    const before = terms();
+    store.mood = 'away';
+    await world.run(90_000);
+    expect(mapOf(world).tables.at(-1)?.status).toBe('CREATING');
+    expect(terms()).toEqual(before);
+  });
+
   it.each([
-    ['two nodes', ['n2', 'n3'], 3],
     ['any node', NODES, 3],
     ['the only node', ['n1'], 1],
   ])('[P21] on %s is waited for by a restore, however long', async (_, names, nodes) => {
@@ -194,6 +237,15 @@ describe('a store that is not mounted', () => {
       new RegExp(`the restore of table copy waits on (${names.join('|')}): ${NOT_MOUNTED}`),
     );
     store.unmounted.store.clear();
+    await one.untilIdle();
+    expect(await one.scan('copy')).toEqual(await one.scan('orders'));
+    expect(mapOf(world).backups?.failures).toEqual([]);
+  });
+
+  it('[P21] on two nodes lets the third one finish a restore', async () => {
+    const { one, world, store, beginRestore, restartWithout } = await mounted(5);
+    await beginRestore();
+    await restartWithout(store.unmounted.store, ['n2', 'n3']);
     await one.untilIdle();
     expect(await one.scan('copy')).toEqual(await one.scan('orders'));
     expect(mapOf(world).backups?.failures).toEqual([]);

@@ -86,10 +86,14 @@ export class BackupMonitor {
   /** Each job that uses the store adds a function that returns its present waits. */
   readonly waitSources: (() => readonly StoreWait[])[] = [];
 
+  waits(): readonly StoreWait[] {
+    return this.waitSources.flatMap((source) => source());
+  }
+
   /** The report that is sent to other nodes. Empty members are left out. */
   report(): BackupVitals {
     const { store, archives, damaged, scheduled } = this;
-    const waits = this.waitSources.flatMap((source) => source());
+    const waits = this.waits();
     const unprotectedTables = this.unprotected();
     return {
       ...(unprotectedTables && { unprotectedTables }),

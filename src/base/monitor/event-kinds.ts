@@ -74,6 +74,7 @@ export const EVENT_LEVELS = {
   'rollovers-delayed': 'warning',
   'store-failed': 'warning',
   'store-back': 'info',
+  'store-handover': 'warning',
   'backup-failed': 'warning',
   'backup-incomplete': 'warning',
   'backup-damaged': 'warning',

@@ -72,7 +72,12 @@ export interface LocalNode {
     look: (question: BucketQuestion) => Promise<BucketView>;
     ask(node: NodeName, question: BucketQuestion): Promise<BucketView>;
   };
-  readonly archiveTasks: Pick<ArchiveTasks, 'worker' | 'ask' | 'survey'>;
+  readonly archiveTasks: Pick<
+    ArchiveTasks,
+    'worker' | 'ask' | 'survey' | 'probeStore' | 'askForStore'
+  >;
+  /** Hands over all groups, and takes none back before the work has ended. */
+  whileAside(work: () => Promise<void>): Promise<void>;
   /** See `Continuity` in node/. */
   readonly continuity: { isKnown: boolean; ask(nodes: readonly NodeName[]): Promise<void> };
   /**

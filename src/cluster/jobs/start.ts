@@ -15,6 +15,7 @@ import { BackupReconciler } from './backups/backup-reconciler.ts';
 import { BackupScrubber } from './backups/backup-scrubber.ts';
 import { ClaimKeeper } from './backups/claim-keeper.ts';
 import { CutSweeper } from './backups/cut-sweeper.ts';
+import { StoreHandover } from './backups/store-handover.ts';
 import { StoreProbe } from './backups/store-probe.ts';
 import { TableCopier } from './backups/table-copier.ts';
 import { TableLoader } from './backups/table-loader.ts';
@@ -98,6 +99,7 @@ const JOBS: Readonly<Record<string, new (node: LocalNode, context: JobContext) =
   restores: TableLoader,
   transfers: TransferReconciler,
   'backup-store': StoreProbe,
+  'store-handover': StoreHandover,
   'backup-scrub': BackupScrubber,
   feeds: FeedPusher,
   'replica-copies': RegionBackfill,

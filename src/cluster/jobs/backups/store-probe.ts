@@ -2,6 +2,8 @@ import { utf8 } from '../../../base/bytes/index.ts';
 import { StoreError } from '../../../base/ports/index.ts';
 import { probesFolder } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
 
 /** The store is polled more often while something is wrong, but not for ever. */
 const PROBE_MS = 60_000;
@@ -16,6 +18,17 @@ export class StoreProbe extends JobBase {
   #probeAt = 0;
   #wasAbsent = false;
   #quickProbes = QUICK_PROBES;
+  /** Callers share a probe, so that a store which never answers gathers no calls. */
+  #running: Promise<void> | undefined;
+
+  constructor(node: LocalNode, context: JobContext) {
+    super(node, context);
+    node.archiveTasks.probeStore = async () => {
+      if (!context.backups.hasStore) return false;
+      await this.#probeOnce();
+      return node.monitor.backups.store?.error === null;
+    };
+  }
 
   run(changed?: unknown): void {
     const { backups, claim, clock, runner } = this.context;
@@ -24,7 +37,14 @@ export class StoreProbe extends JobBase {
     // Other work has found the store gone or back. The files of the nodes also decide whether an empty store is a new one.
     const isAbsent = backups.store.absence !== undefined;
     if (isAbsent !== this.#wasAbsent || clock.monotonic() >= this.#probeAt)
-      runner.begin('probe', () => this.#probe());
+      runner.begin('probe', () => this.#probeOnce());
+  }
+
+  #probeOnce(): Promise<void> {
+    this.#running ??= this.#probe().finally(() => {
+      this.#running = undefined;
+    });
+    return this.#running;
   }
 
   async #probe(): Promise<void> {

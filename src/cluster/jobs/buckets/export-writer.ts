@@ -44,6 +44,8 @@ export interface ExportState {
 /** The uncompressed size of a data file, as a multiple of the file size of the backup store. It is in memory until it is complete. */
 export const FILES_IN_ONE = 8;
 const MARK = '_started';
+/** A root in the job's folder with the version of the mark that most hosts have seen. From then on, one node with the bucket can finish the export. */
+const AGREED = 'agreed';
 const NAME_DIGITS = 8;
 const DATA_FILE = /^\d{8}\.(json|ion)\.gz$/;
 
@@ -216,7 +218,7 @@ function put(task: TransferTask, target: ExportTarget, name: string, bytes: Uint
 }
 
 /**
- * Makes sure that this node sees the object that marks the beginning of an export, and that the other nodes see the same. Only the controller's
+ * Makes sure that this node sees the object that marks the beginning of an export, and that the other nodes have seen the same. Only the controller's
  * leader may `mark` the folder, so that no other node writes to a mount point.
  */
 export async function openExport(
@@ -233,7 +235,10 @@ export async function openExport(
     if (step === 'mark' && (await isNew())) await bucket.put(key, new Uint8Array(0));
     if (!bucket.isMount) return undefined;
     const found = await findMark(task, plan);
+    const agreed = await task.folder.findRoot<Pick<BucketObject, 'version'>>(AGREED);
+    if (agreed && agreed.version === found.version) return found;
     await task.agreement.checkShared(bucket, found);
+    if (step === 'mark') await task.folder.putRoot(AGREED, { version: found.version });
     return found;
   };
   const mark = await task.watched(open());

@@ -57,8 +57,8 @@ export class Leaders {
   /** The kind and the severity of the fault that was logged last. */
   #logged: string | undefined;
   #goes = false;
-  /** Whether the node leaves all groups to others for a while, although it is fit. */
-  #isAside = false;
+  /** The number of tasks for which the node leaves all groups to others, although it is fit. */
+  #asideFor = 0;
   /** The last value sent to the other nodes: whether they may hand groups over to this one. */
   #isOffered = true;
   #catchesUpAt = Number.NEGATIVE_INFINITY;
@@ -134,12 +134,12 @@ export class Leaders {
 
   /** Like {@link stepAside}, but the node leads again when the work has ended. */
   async whileAside<Result>(work: () => Promise<Result>): Promise<Result> {
-    this.#isAside = true;
+    this.#asideFor++;
     try {
       await this.#handOver();
       return await work();
     } finally {
-      this.#isAside = false;
+      this.#asideFor--;
     }
   }
 
@@ -173,6 +173,10 @@ export class Leaders {
     if (isSick)
       events.record('node-sick', `this node is sick, since its fault persists: ${reason}`, options);
     else events.record('node-unfit', `others shall lead for a while: ${reason}`, options);
+  }
+
+  get #isAside(): boolean {
+    return this.#asideFor > 0;
   }
 
   get #catchesUp(): boolean {

@@ -78,6 +78,15 @@ const SURVEY: PeerService<SurveyRequest, SurveyResponse> = {
   response: json(),
 };
 
+const STORE: PeerService<null, boolean> = {
+  number: 27,
+  feature: 'store-handovers',
+  route: 'direct',
+  timeoutMs: 4 * TASK_POLL_MS,
+  request: json(),
+  response: json(),
+};
+
 /** The part of a node that works for the archiver of the controller's leader. Its methods must not reject. */
 export interface ArchiveWorker {
   work(request: TaskRequest): Promise<TaskState>;
@@ -88,12 +97,20 @@ export interface ArchiveWorker {
 export class ArchiveTasks {
   /** The jobs set this when they start. */
   worker: ArchiveWorker | undefined;
+  /** Tries now whether this node can use the backup store. The jobs set this, too. */
+  probeStore: () => Promise<boolean> = async () => false;
   readonly #rpc: Rpc;
 
   constructor(rpc: Rpc) {
     this.#rpc = rpc;
     rpc.serve(TASK, (request) => this.worker?.work(request) ?? { failure: 'it is starting' });
     rpc.serve(SURVEY, (request) => this.worker?.survey(request) ?? []);
+    rpc.serve(STORE, () => this.probeStore());
+  }
+
+  /** Has another node {@link probeStore}. */
+  askForStore(node: NodeName): Promise<boolean | undefined> {
+    return this.#rpc.ask(node, STORE, null);
   }
 
   ask(node: NodeName, request: TaskRequest): Promise<TaskState | undefined> {
