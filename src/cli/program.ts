@@ -341,7 +341,7 @@ addStoreFlags(start.optionsGroup('Backups:'))
   .addOption(
     new Option(
       '--group-size <MiB>',
-      'size of the items in a group above which the cluster adds groups; the same on each node',
+      'size of the items and stream records in a group above which the cluster adds groups; the same on each node',
     )
       .argParser(wholeNumber(4, 1024 * 1024))
       .default(4096),
