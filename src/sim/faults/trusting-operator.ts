@@ -37,6 +37,12 @@ export interface Permission {
   readonly host: HostName;
 }
 
+interface Probe {
+  readonly check: CatchUpCheck;
+  /** The machines of the host that did not run when the check began, with their starts until then. */
+  readonly absent: ReadonlyMap<Machine, number>;
+}
+
 /**
  * An operator who believes the product, and the oracle for what it says (O8, O9): after a step that the product has allowed, every group that
  * served must still commit. The faults must stand still meanwhile. The operator lets time pass itself.
@@ -45,7 +51,7 @@ export class TrustingOperator {
   readonly counts = new Map<string, number>();
   readonly #world: World;
   readonly #random: SimRandom;
-  readonly #checks = new WeakMap<Node, CatchUpCheck>();
+  readonly #checks = new WeakMap<Node, Probe>();
 
   constructor(world: World, random: SimRandom) {
     this.#world = world;
@@ -89,9 +95,15 @@ export class TrustingOperator {
   hasCaughtUp(machine: Machine): boolean {
     const { node, backups } = machine;
     if (!node || !backups || !isUp(machine) || machine.runs !== PRESENT) return false;
-    const check = this.#checks.get(node) ?? new CatchUpCheck(node, backups.client, () => {});
-    this.#checks.set(node, check);
-    return check.obstacle() === undefined && node.isReady && node.waiting === undefined;
+    const stopped = this.#machinesOf(machine.first).filter(({ isRunning }) => !isRunning);
+    const { check, absent } = this.#checks.get(node) ?? {
+      check: new CatchUpCheck(node, backups.client, () => {}),
+      absent: new Map(stopped.map((one) => [one, one.starts])),
+    };
+    this.#checks.set(node, { check, absent });
+    // A host never takes its word back, so that it says nothing about a process that has ended since (O9).
+    const isOutdated = stopped.some((one) => absent.get(one) !== one.starts);
+    return check.obstacle() === undefined && node.isReady && !isOutdated;
   }
 
   async permissions(): Promise<readonly Permission[]> {
