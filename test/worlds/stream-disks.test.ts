@@ -78,6 +78,18 @@ describe('a stream', () => {
     expect(await api.records(arn)).toHaveLength(written + 3);
   });
 
+  test('[Y5] stays refused while the follower with the small disk restarts, but not for a dead one', async () => {
+    const { world, api } = await worldWithStream(1);
+    const [small = ''] = world.others(world.leader(1)?.name ?? '');
+    world.machine(small).engine.capacityBytes = 4 * MIB;
+    await writeUntilRefused(world, api);
+    world.machine(small).kill();
+    await world.run(60_000);
+    expect(await writeUntilRefused(world, api)).toBe(0);
+    await world.run(600_000);
+    await api.put(TableName, 'a');
+  });
+
   test('[Y5] [L4] leaves room for other tables, however many streams have used up their shares', async () => {
     const { world, api } = await worldWithStream(3);
     for (const { engine } of world.machines) engine.capacityBytes = 12 * MIB;

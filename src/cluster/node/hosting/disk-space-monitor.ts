@@ -26,6 +26,8 @@ const ROOM_STEP = 1 / 16;
 const ROOM_TICKS = 50;
 /** For this many ticks, a full disk may only be waiting for a flush and for trimmed journals. */
 const NEWLY_FULL_TICKS = 50;
+/** The full streams of a peer stay refused for ten minutes after it has left, since it would fill its disk when it catches up after a restart. */
+const AWAY_TICKS = 6_000;
 
 /** The status names the largest streams that have used this fraction of their space. */
 const NOTABLE = { used: 1 / 4, streams: 10 };
@@ -64,6 +66,8 @@ export class DiskSpaceMonitor {
   readonly #backlogRoom = new BacklogRoom();
   #fullStreams: readonly number[] = [];
   #hasPeerFullStreams = false;
+  /** The full streams that peers with free space have reported last, and the tick at which that report ends. */
+  readonly #lastFullStreams = new Map<NodeName, { readonly ids: readonly number[]; end: number }>();
   #roomBytes = Number.POSITIVE_INFINITY;
   #reportedRoomBytes = Number.POSITIVE_INFINITY;
   #onTightBacklog = () => {};
@@ -125,12 +129,11 @@ export class DiskSpaceMonitor {
    */
   isStreamFull(group: GroupId, stream: number, isDelete: boolean): boolean {
     if (this.#fullStreams.length === 0 && !this.#hasPeerFullStreams) return false;
-    const { node, replicas, peers } = this.#options;
+    const { node, replicas } = this.#options;
     const isFullOn = (name: NodeName) =>
-      (name === node.identity.name
-        ? this.#fullStreams
-        : (peers.journalRoom(name)?.fullStreams ?? [])
-      ).includes(stream);
+      (name === node.identity.name ? this.#fullStreams : this.#fullStreamsOf(name)).includes(
+        stream,
+      );
     const full = this.fullNode(group);
     if (full !== undefined) return isFullOn(full);
     const record = recordWith(replicas.roster.groups, group);
@@ -179,8 +182,24 @@ export class DiskSpaceMonitor {
     if (this.#followed?.names === names && this.#followed.version === peers.version) return;
     this.#followed = { names, version: peers.version };
     this.#isAnyPeerFull = names.some((name) => peers.diskState(name) === 'full');
-    this.#hasPeerFullStreams = names.some((name) => peers.journalRoom(name)?.fullStreams.length);
+    for (const name of names) this.#rememberFullStreams(name);
+    this.#hasPeerFullStreams = names.some((name) => this.#fullStreamsOf(name).length > 0);
     this.#peersLowOnSpace = names.filter((name) => peers.diskState(name) === 'crowded');
+  }
+
+  #rememberFullStreams(name: NodeName): void {
+    const ids = this.#options.peers.journalRoom(name)?.fullStreams;
+    const last = this.#lastFullStreams.get(name);
+    if (!ids) {
+      if (last) last.end = Math.min(last.end, this.#ticks + AWAY_TICKS);
+    } else if (ids.length === 0 || this.isFullOn(name)) this.#lastFullStreams.delete(name);
+    else this.#lastFullStreams.set(name, { ids, end: Number.POSITIVE_INFINITY });
+  }
+
+  #fullStreamsOf(peer: NodeName): readonly number[] {
+    const last = this.#lastFullStreams.get(peer);
+    const remembered = last && this.#ticks < last.end ? last.ids : [];
+    return this.#options.peers.journalRoom(peer)?.fullStreams ?? remembered;
   }
 
   /**
