@@ -14,7 +14,7 @@ export { type Attributes, Intrinsics, TABLE_TYPE, UNRESOLVED } from './intrinsic
 export { readSeedItems } from './items.ts';
 export { localClient } from './local-client.ts';
 export { createTables, deleteAllTables, TABLES_PENDING } from './provision.ts';
-export { enableRecovery, RECOVERY_DAYS } from './recovery.ts';
+export { describedRecoveryDays, enableRecovery } from './recovery.ts';
 export { createReplicas } from './replicas.ts';
 export { merged, sectionOf } from './service.ts';
 export { REPLICA_TYPE, type Template } from './template.ts';

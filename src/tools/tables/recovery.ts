@@ -1,11 +1,11 @@
 import type { ApiClient } from '../client/index.ts';
-import { membersOf } from '../formats/index.ts';
+import { type Members, membersOf } from '../formats/index.ts';
 
 /** CloudFormation has this among the properties of a table or a replica. It takes a call of UpdateContinuousBackups. */
 export const RECOVERY = 'PointInTimeRecoverySpecification';
 
 /** DynamoDB's default period of point-in-time recovery. */
-export const RECOVERY_DAYS = 35;
+const RECOVERY_DAYS = 35;
 
 /** The period that a specification asks for. Undefined: recovery is off. */
 export function recoveryDaysOf(specification: unknown): number | undefined {
@@ -26,12 +26,22 @@ export function recoveryDaysOf(specification: unknown): number | undefined {
   );
 }
 
-/** Turns on point-in-time recovery, or changes its period. */
+/** The period in an output of DescribeContinuousBackups. 0: recovery is off. */
+export function describedRecoveryDays({ ContinuousBackupsDescription }: Members): number {
+  const { PointInTimeRecoveryStatus, RecoveryPeriodInDays = RECOVERY_DAYS } = membersOf(
+    membersOf(ContinuousBackupsDescription)['PointInTimeRecoveryDescription'],
+  );
+  return PointInTimeRecoveryStatus === 'ENABLED' ? Number(RecoveryPeriodInDays) : 0;
+}
+
+/** Turns on point-in-time recovery, or lengthens its period. A longer period stays, since a shorter one would delete the table's history. */
 export async function enableRecovery(
   api: ApiClient,
   TableName: string,
   RecoveryPeriodInDays: number,
 ): Promise<void> {
+  const present = describedRecoveryDays(await api.call('DescribeContinuousBackups', { TableName }));
+  if (present >= RecoveryPeriodInDays) return;
   await api.call('UpdateContinuousBackups', {
     TableName,
     [RECOVERY]: { PointInTimeRecoveryEnabled: true, RecoveryPeriodInDays },

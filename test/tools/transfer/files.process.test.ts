@@ -316,16 +316,30 @@ test('--create-from turns on the recovery of a template, and does not drop its p
   const run = (Properties: object) => {
     const Resources = { guarded: { Type: 'AWS::Serverless::SimpleTable', Properties } };
     writeFileSync(shell.path('template.json'), JSON.stringify({ Resources }));
-    return shell.run('flotilla import in.json --table guarded --create-from template.json');
+    return shell.run(
+      'flotilla import in.json --table guarded --create-from template.json --overwrite',
+    );
   };
   expect(await run({ ResourcePolicy: { PolicyDocument: {} } })).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('would lack the ResourcePolicy'),
   });
-  await run({ PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true } });
+  const withDays = (RecoveryPeriodInDays: number) =>
+    run({
+      PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true, RecoveryPeriodInDays },
+    });
+  expect(await withDays(99)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('leave out --create-from'),
+  });
+  // A shorter period would delete the history that the table has.
+  for (const days of [7, 1]) expect((await withDays(days)).code).toBe(0);
   expect(await client.call('DescribeContinuousBackups', { TableName: 'guarded' })).toMatchObject({
     ContinuousBackupsDescription: {
-      PointInTimeRecoveryDescription: { PointInTimeRecoveryStatus: 'ENABLED' },
+      PointInTimeRecoveryDescription: {
+        PointInTimeRecoveryStatus: 'ENABLED',
+        RecoveryPeriodInDays: 7,
+      },
     },
   });
 });

@@ -6,6 +6,7 @@ import {
   isRefusal,
   putOf,
   type RefusedWrite,
+  reasonOf,
 } from '../../client/index.ts';
 import { type KeyAttribute, keysOfTable, keyText } from '../../formats/index.ts';
 import { type DeclaredTable, enableRecovery } from '../../tables/index.ts';
@@ -131,9 +132,6 @@ export class Import {
     if (!found) notice(`created the table ${table.name}`);
     if (!found && definition?.timeToLive !== undefined)
       await table.enableTimeToLive(definition.timeToLive);
-    // A table that exists may be one that an earlier run has created before it failed here.
-    if (definition?.recoveryDays !== undefined)
-      await enableRecovery(this.#client, table.name, definition.recoveryDays);
     const { format, encoding, delimiter, header, duplicates } = options;
     const job = [
       table.identity,
@@ -150,6 +148,9 @@ export class Import {
     const progress = new Progress(options.progressFile, job, notice);
     // The check of the files may have taken an hour.
     if (!(await progress.load()) && found) await this.#checkEmpty(found);
+    // A table that exists may be one that an earlier run has created before it failed here.
+    if (definition?.recoveryDays !== undefined)
+      await this.#enableRecovery(table, definition.recoveryDays);
     // From the first write on, the table has items, and only this file lets the same command go on.
     await progress.save();
     const resumedAfter = progress.rows;
@@ -171,6 +172,15 @@ export class Import {
       imported: counts.rows - bad - counts.duplicates,
       resumedAfter,
     };
+  }
+
+  async #enableRecovery({ name }: Table, days: number): Promise<void> {
+    await enableRecovery(this.#client, name, days).catch((error: unknown) => {
+      throw new Error(
+        `the table ${name} cannot get the point-in-time recovery of its definition: ${reasonOf(error)}; correct that, or leave out --create-from to import without recovery`,
+        { cause: error },
+      );
+    });
   }
 
   async #checkEmpty(table: Table): Promise<void> {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isRefusal, jsonIn, reasonOf } from '../../client/index.ts';
 import { type Members, membersOf, objectsOf } from '../../formats/index.ts';
-import { enableRecovery, RECOVERY_DAYS } from '../../tables/index.ts';
+import { describedRecoveryDays, enableRecovery } from '../../tables/index.ts';
 import type { Safeguard } from '../portable.ts';
 import { Table } from '../table.ts';
 import { streamOf } from './schema.ts';
@@ -75,18 +75,8 @@ async function copyPolicy(
 }
 
 async function copyRecovery(source: Table, target: Table): Promise<void> {
-  const days = await recoveryDaysOf(source);
-  if (days > 0 && days > (await recoveryDaysOf(target)))
-    await enableRecovery(target.client, target.name, days);
-}
-
-/** 0 if point-in-time recovery is off. */
-async function recoveryDaysOf(table: Table): Promise<number> {
-  const { ContinuousBackupsDescription } = await orNothing(table.call('DescribeContinuousBackups'));
-  const { PointInTimeRecoveryStatus, RecoveryPeriodInDays = RECOVERY_DAYS } = membersOf(
-    membersOf(ContinuousBackupsDescription)['PointInTimeRecoveryDescription'],
-  );
-  return PointInTimeRecoveryStatus === 'ENABLED' ? Number(RecoveryPeriodInDays) : 0;
+  const days = describedRecoveryDays(await orNothing(source.call('DescribeContinuousBackups')));
+  if (days > 0) await enableRecovery(target.client, target.name, days);
 }
 
 /** Policies may depend on tags. */
