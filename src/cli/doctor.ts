@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises';
 import { InvalidArgumentError } from 'commander';
 import type { ClusterStatus } from '../cluster/node/index.ts';
 import type { ListedIndex, SliceOutcome } from '../cluster/service/index.ts';
@@ -15,6 +16,7 @@ import {
   problem,
   type Scan,
   type ScanPage,
+  settledStatus,
   unknown,
   withKey,
 } from '../server/doctor/index.ts';
@@ -89,13 +91,18 @@ async function doctor(options: DoctorOptions): Promise<void> {
   }
   const healthy = isHealthy(findings, options.checks !== undefined);
   if (options.json) console.log(JSON.stringify({ healthy, findings }));
+  else if (!healthy && isHealthy(findings, false))
+    console.error(
+      'flotilla: a check in --checks passes only if it is ok. To accept warnings, leave out --checks, or read the states with --json.',
+    );
   if (!healthy) process.exitCode = 1;
 }
 
 async function* examine(options: DoctorOptions): AsyncIterable<CheckFinding> {
   const checks = options.checks ?? CHECKS;
   const holes = checks.includes('shards') || undefined;
-  const status = await fetchStatus(options.endpoint, { limit: 0, holes });
+  const fetch = () => fetchStatus(options.endpoint, { limit: 0, holes });
+  const status = await (checks.includes('backups') ? settledStatus(fetch, setTimeout) : fetch());
   if (status.configNumber === 0) return yield noMapFinding(status);
   const all = options.all === true || options.json === true;
   yield* checkStatus(await withKeys(status, options.endpoint), checks, { all });

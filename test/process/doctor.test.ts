@@ -109,6 +109,7 @@ test('[I7] the doctor has a node compare an index, which refuses positions that 
   expect(await flotilla(node, 'doctor', '--checks', 'groups')).toMatchObject({
     code: 1,
     stdout: expect.stringMatching(/^warning +groups/),
+    stderr: expect.stringContaining('passes only if it is ok'),
   });
   expect((await flotilla(node, 'doctor', '--checks', 'groups', '--all-items')).stderr).toContain(
     'no effect',

@@ -27,3 +27,4 @@ export {
 } from './finding.ts';
 export { type CompareSlice, checkIndex } from './index-checks.ts';
 export { type Scan, type ScanPage, withKey } from './partition-checks.ts';
+export { settledStatus } from './settled-status.ts';
