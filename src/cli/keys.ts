@@ -145,8 +145,7 @@ async function change(request: KeyRequest, { endpoint, json }: KeyOptions): Prom
     nodes &&
       accepted &&
       `until they reach the controller, these nodes may accept ${accepted}: ${nodes}`,
-    unrecorded &&
-      `a restore after a total loss could undo it until the backup store works again (${unrecorded})`,
+    unrecorded && `a restore after a total loss could undo it: ${unrecorded}`,
   ].filter(Boolean);
   if (gaps.length > 0) fail(`the change is made, but ${gaps.join('; ')}`);
   if (nodes)

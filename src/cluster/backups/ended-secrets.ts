@@ -22,6 +22,7 @@ export async function recordEnded(
   for (const { keyId, expiresAt } of secrets) {
     const name = `${keyId}-${Math.floor(expiresAt)}`;
     if (!stored.has(name)) await folder.putNamed(name, utf8(`${name}\n`));
+    stored.add(name);
   }
 }
 

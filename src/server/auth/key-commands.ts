@@ -42,7 +42,7 @@ export interface KeyAnswer {
   readonly credentials?: Credentials;
   /** The nodes that have not confirmed the change. They learn of it when they reach the controller again. */
   readonly unreached?: readonly NodeName[];
-  /** Why the backup store does not know yet that secrets have ended. The cluster keeps trying to write it there. */
+  /** Why the backup store does not know that secrets have ended, and what follows from that. */
   readonly unrecorded?: string;
   readonly keys?: readonly ListedKey[];
 }
@@ -126,21 +126,23 @@ export class KeyCommands {
     const after = await this.#client.refreshMap();
     const [unreached, unrecorded] = await Promise.all([
       after ? nodesWithout(after, this.#client) : before.nodes.map(({ name }) => name),
-      this.#record(after ? endedBy(request, before, after) : []),
+      this.#record(after ? endedBy(request, before, after) : [], before),
     ]);
     return { ...answer, unreached, ...(unrecorded !== undefined && { unrecorded }) };
   }
 
   /** Resolves with the reason if the store could not be written. */
-  async #record(ended: readonly EndedSecret[]): Promise<string | undefined> {
+  async #record(ended: readonly EndedSecret[], { level }: ClusterMap): Promise<string | undefined> {
     const { backups } = this.#surroundings;
     if (ended.length === 0 || !backups.hasStore) return undefined;
     try {
       await backups.within(STORE_MS_MAX, recordEnded(backups.catalogue.access, ended));
       return undefined;
     } catch (error) {
-      if (isBackupFailure(error)) return error.message;
-      throw error;
+      if (!isBackupFailure(error)) throw error;
+      return supports(level, 'ended-secrets')
+        ? `${error.message}; the cluster keeps trying to record it`
+        : `${error.message}; below level ${levelFor('ended-secrets')} it is not recorded later, so repeat it after any restore of earlier keys`;
     }
   }
 
@@ -266,12 +268,12 @@ function revokedIn({ endedSecrets = [] }: ClusterMap, name: string): EndedSecret
   return endedSecrets.filter((secret) => secret.name === name && secret.expiresAt === REVOKED);
 }
 
-/** The secrets that a request has ended. They follow from the two maps, since a cluster below level 10 keeps no list of them. */
+/** The secrets that a request has ended. Below level 10, the cluster keeps no list of them, so that they follow from the two maps. */
 function endedBy(request: KeyRequest, before: ClusterMap, after: ClusterMap): EndedSecret[] {
   if (request.kind !== 'revoke' && request.kind !== 'rotate') return [];
   const old = before.keys?.find(({ name }) => name === request.name);
   const next = after.keys?.find(({ id }) => id === old?.id);
-  return old ? endedBetween(old, next) : revokedIn(after, request.name);
+  return [...endedBetween(old, next), ...(next ? [] : revokedIn(after, request.name))];
 }
 
 /** The secrets that stay valid after a rotation. All of them do, since a rotation is repeated if its response was lost. */

@@ -136,7 +136,7 @@ export async function startListeners(
   );
   const forConsole = apiForAdministrators(api.api, {
     address: options.admin,
-    requiresKeys: authentication.isRequired,
+    requiresKeys: () => authentication.isRequired,
     consoleHosts: options.consoleHosts,
   });
   try {

@@ -84,7 +84,15 @@ function withEnded(
 ): ClusterMap {
   const ended = supports(map.level, 'ended-secrets') ? endedBetween(old, next) : [];
   if (ended.length === 0) return map;
-  const endedSecrets = [...(map.endedSecrets ?? []), ...ended].slice(-ENDED_SECRETS_MAX);
+  const { endedSecrets: earlier = [] } = map;
+  // An older backup has the key only with the secrets that rotations have replaced since.
+  const isOfRevoked = ({ name, expiresAt }: EndedSecret) =>
+    !next && name === old?.name && expiresAt === REPLACED;
+  const endedSecrets = [
+    ...earlier.filter((secret) => !isOfRevoked(secret)),
+    ...earlier.filter(isOfRevoked).map((secret) => ({ ...secret, expiresAt: REVOKED })),
+    ...ended,
+  ].slice(-ENDED_SECRETS_MAX);
   return { ...map, endedSecrets };
 }
 

@@ -137,6 +137,14 @@ describe('a restore', () => {
     expect(await verdicts(third, keys.slice(0, 2))).toEqual([UNKNOWN, UNKNOWN]);
   });
 
+  test('[A13] leaves out a key that was rotated before it was revoked', async () => {
+    const { one, node } = await backedUp(10, ['leaked']);
+    await node.rotate('leaked', 0);
+    await node.run({ kind: 'revoke', name: 'leaked' });
+    const next = await successorOf(one, 11);
+    expect(await restoreKeys(next)).toEqual(['the key leaked is left out: it was revoked']);
+  });
+
   test('[A13] knows of a revocation that was made while the store was away', async () => {
     const { one, node, keys } = await backedUp(7, ['revoked'], 3);
     one.store.mood = 'away';
@@ -144,7 +152,7 @@ describe('a restore', () => {
     for (const _ of ['first', 'repeated'])
       expect(await node.run(revoke)).toMatchObject({
         outcome: 'done',
-        unrecorded: expect.any(String),
+        unrecorded: expect.stringContaining('keeps trying'),
       });
     expect(await verdicts(one, keys)).toEqual([UNKNOWN]);
     one.world.powerOff('n1', 'n2', 'n3');

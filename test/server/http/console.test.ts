@@ -233,11 +233,27 @@ describe("the console's requests of the DynamoDB API", () => {
     'with --admin %s, --auth %s and the hosts %s get %i',
     async (address, requiresKeys, consoleHosts, status) => {
       const answer = async () => ({ status: 200, body: utf8('{}'), error: undefined });
-      const api = apiForAdministrators(answer, { address, requiresKeys, consoleHosts });
+      const api = apiForAdministrators(answer, {
+        address,
+        requiresKeys: () => requiresKeys,
+        consoleHosts,
+      });
       await start({ site: { node: 'n1', endpoint: '', api } });
       expect((await send(`${CONSOLE}api`, LIST_TABLES, '{}')).status).toBe(status);
     },
   );
+
+  test('[A12] get no items from --admin once the cluster has ceased to require keys', async () => {
+    let isRequired = true;
+    const answer = async () => ({ status: 200, body: utf8('{}'), error: undefined });
+    const listener = { address: '10.0.0.1:8100', requiresKeys: () => isRequired, consoleHosts: [] };
+    await start({
+      site: { node: 'n1', endpoint: '', api: apiForAdministrators(answer, listener) },
+    });
+    expect((await send(`${CONSOLE}api`, LIST_TABLES, '{}')).status).toBe(200);
+    isRequired = false;
+    expect((await send(`${CONSOLE}api`, LIST_TABLES, '{}')).status).toBe(400);
+  });
 
   test('are throttled beyond a number in flight, while the status is answered', async () => {
     const held: (() => void)[] = [];

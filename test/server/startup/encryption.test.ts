@@ -193,6 +193,19 @@ describe('the terms of a bucket', () => {
     expect([...ownHeaders].join()).not.toMatch(/owner|encryption/);
   });
 
+  test.each([undefined, 'AES256'])(
+    'an export claims only the encryption %s that it demands',
+    async (S3SseAlgorithm) => {
+      const begun = await ask('ExportTableToPointInTime', { ...EXPORT, S3SseAlgorithm });
+      const { ExportArn } = JSON.parse(begun).ExportDescription;
+      await untilSays('DescribeExport', { ExportArn }, '"COMPLETED"');
+      const { ExportDescription } = JSON.parse(await ask('DescribeExport', { ExportArn }));
+      expect(ExportDescription.S3SseAlgorithm).toBe(S3SseAlgorithm);
+      const manifest = objects.get(`buckets/exchange/${ExportDescription.ExportManifest}`);
+      expect(JSON.parse(String(manifest)).s3SseAlgorithm).toBe(S3SseAlgorithm ?? null);
+    },
+  );
+
   test('the owner reaches S3 with every listing and read of an import', async () => {
     objects.set('buckets/exchange/in/items.json', Buffer.from('{"Item":{"pk":{"S":"a"}}}\n'));
     const parameters = importOf('imported', { S3KeyPrefix: 'in/', S3BucketOwner: OWNER });

@@ -68,7 +68,7 @@ export function Keys() {
       )}
       {unrecorded && (
         <Notice tone="warning" title="The backup store has no record of the change yet">
-          Until the store works again, a restore after a total loss could undo it: {unrecorded}
+          A restore after a total loss could undo it: {unrecorded}
         </Notice>
       )}
       <Awaited value={loaded} right="flotilla:ListKeys">

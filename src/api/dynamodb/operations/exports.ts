@@ -91,7 +91,7 @@ export const exportTableToPointInTime = backupOperation(
           tableArn: tableArn(call.place, name),
           s3Bucket: bucket,
           s3Prefix: given.S3Prefix ?? null,
-          s3SseAlgorithm: parameters.S3SseAlgorithm,
+          s3SseAlgorithm: terms?.encryption ?? null,
           s3SseKmsKeyId: given.S3SseKmsKeyId ?? null,
           outputFormat: parameters.ExportFormat,
           exportType: parameters.ExportType,
@@ -185,6 +185,9 @@ function describe(place: Place, { job, request }: Transfer): object {
   const isComplete = job.end?.status === 'COMPLETED';
   return {
     ...(request?.parameters as Parameters | undefined),
+    // Only what was demanded of S3 is known to hold. A directory encrypts nothing, and builds before 0.8.0 demanded nothing.
+    S3SseAlgorithm: plan?.terms?.encryption,
+    S3SseKmsKeyId: plan?.terms?.kmsKey,
     ExportArn: transferArn(place, job),
     ExportStatus: statusOf(job),
     TableArn: tableArn(place, job.tableName),

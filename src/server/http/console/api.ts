@@ -32,13 +32,15 @@ export function apiForAdministrators(
   api: Api,
   listener: {
     readonly address: string;
-    readonly requiresKeys: boolean;
+    /** The cluster may begin or cease to require keys while the node runs (A12). */
+    readonly requiresKeys: () => boolean;
     readonly consoleHosts: readonly string[] | undefined;
   },
 ): Api {
   const { address, requiresKeys, consoleHosts = [] } = listener;
-  const isWanted = requiresKeys || isLoopback(address) || consoleHosts.length > 0;
-  return isWanted ? withInFlightMax(api, IN_FLIGHT_MAX) : async () => errorResponse(NO_DATA);
+  const limited = withInFlightMax(api, IN_FLIGHT_MAX);
+  if (isLoopback(address) || consoleHosts.length > 0) return limited;
+  return async (request) => (requiresKeys() ? limited(request) : errorResponse(NO_DATA));
 }
 
 /** Refuses requests while `max` are in flight. Each holds a connection, and the listener for administration has few. */
