@@ -109,7 +109,8 @@ describe('a stream', () => {
     await api.ok('UpdateTable', { TableName, StreamSpecification: { StreamEnabled: false } });
     await world.run(3_000);
     await api.put(TableName, 'a');
-    expect(await diskFindings(world)).toEqual([]);
+    const former = { state: 'warning', message: expect.stringMatching(/^a former stream of tab/) };
+    expect(await diskFindings(world)).toMatchObject([former, former, former]);
     expect(await api.records(arn)).toHaveLength(written);
   });
 

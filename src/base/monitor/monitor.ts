@@ -58,6 +58,8 @@ export interface StreamSpace {
   readonly table: string;
   readonly bytes: number;
   readonly bytesMax: number;
+  /** Set if the stream is disabled or its table is deleted. It then only takes space. */
+  readonly isDisabled?: boolean;
 }
 
 /** The measurements that a node reports to the others. */

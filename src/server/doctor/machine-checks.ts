@@ -91,13 +91,20 @@ function roomOf({ name, disk, engine }: Measured): readonly Finding[] {
 }
 
 function streamsOf({ name, streamSpace = [] }: Measured): readonly Finding[] {
-  return streamSpace.flatMap(({ table, bytes, bytesMax }) =>
-    judged(
-      bytes / bytesMax,
-      STREAM_SHARE,
-      `the stream of ${table} has ${sizeText(bytes)} on ${name}, and the table is refused writes from ${sizeText(bytesMax)} on`,
-      'Records stay for 24 hours. Enlarge the disk, add nodes, or choose a smaller view. With --stream-size, the oldest records are deleted instead.',
-    ),
+  return streamSpace.flatMap(({ table, bytes, bytesMax, isDisabled }) =>
+    isDisabled
+      ? judged(
+          bytes / bytesMax,
+          [STREAM_SHARE[0], Number.POSITIVE_INFINITY],
+          `a former stream of ${table} still has ${sizeText(bytes)} on ${name}`,
+          'Its records stay for 24 hours, even if the table is deleted. To free the space sooner, restart the nodes with --stream-size.',
+        )
+      : judged(
+          bytes / bytesMax,
+          STREAM_SHARE,
+          `the stream of ${table} has ${sizeText(bytes)} on ${name}, and the table is refused writes from ${sizeText(bytesMax)} on`,
+          'Records stay for 24 hours. Enlarge the disk, add nodes, or choose a smaller view. With --stream-size, the oldest records are deleted instead.',
+        ),
   );
 }
 

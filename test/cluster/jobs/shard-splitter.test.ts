@@ -13,13 +13,19 @@ test.each([
 ])('a split %s', async (_, middle, expected) => {
   const { clock, now, pass } = waitingClock(0);
   const table = tableOf(1);
-  const shard = { id: table.shards[0]?.id, bytes: 2 * THRESHOLDS.splitBytes, state: 'serving' };
+  const shard = {
+    id: table.shards[0]?.id,
+    bytes: 2 * THRESHOLDS.splitBytes,
+    state: 'serving',
+    settings: {},
+  };
   const triedAt: number[] = [];
   const group = {
     id: 1,
     shards: () => [shard],
     shard: () => shard,
     usedShards: () => [],
+    journal: { bytes: 0 },
     perSecond: () => 0,
     inSlices: async () => {
       triedAt.push(now() / 1000);
@@ -47,13 +53,14 @@ test('[Q3] a shard is split although another group always has a newer one that i
   });
   const split: number[] = [];
   const groupOf = (id: number, large: number) => {
-    const shard = { id: large, bytes: 2 * THRESHOLDS.splitBytes, state: 'serving' };
+    const shard = { id: large, bytes: 2 * THRESHOLDS.splitBytes, state: 'serving', settings: {} };
     const shards = split.includes(large) ? [] : [shard];
     return {
       id,
       shards: () => shards,
       shard: (wanted: number) => shards.find((one) => one.id === wanted),
       usedShards: () => [],
+      journal: { bytes: 0 },
       perSecond: () => 0,
       inSlices: async () => ({ outcome: '2000000000000000' }),
     };

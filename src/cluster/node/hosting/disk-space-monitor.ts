@@ -282,8 +282,14 @@ export class DiskSpaceMonitor {
   #notableStreams(): StreamSpace[] {
     return this.#streamsUsing(NOTABLE.used)
       .flatMap(({ stream, bytes, bytesMax }) => {
-        const table = this.#tableOf(stream);
-        return table === undefined ? [] : { table, bytes, bytesMax };
+        const record = recordWith(this.#options.map().streams ?? [], stream);
+        if (!record) return [];
+        return {
+          table: record.tableName,
+          bytes,
+          bytesMax,
+          ...(!isOn(record) && { isDisabled: true }),
+        };
       })
       .slice(0, NOTABLE.streams);
   }
@@ -297,9 +303,8 @@ export class DiskSpaceMonitor {
 
   /** The name of the table that writes to the stream. Undefined once the stream is disabled. */
   #tableOf(id: number): string | undefined {
-    const { streams = [], tables } = this.#options.map();
-    const stream = recordWith(streams, id);
-    return stream && isOn(stream) ? recordWith(tables, stream.table)?.spec.name : undefined;
+    const stream = recordWith(this.#options.map().streams ?? [], id);
+    return stream && isOn(stream) ? stream.tableName : undefined;
   }
 
   /** Deletes the states of replicas that were replaced or removed, and the records of dropped tables. If the disk is full, a later tick tries again. */

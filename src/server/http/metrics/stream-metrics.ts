@@ -28,6 +28,7 @@ export function streamMetrics(node: Node): readonly Metric[] {
       'How much of its share of this disk the stream of a `table` has used; only from 0.25 on. At 1, the table is refused writes.',
       node.monitor
         .streamSpace()
+        .filter(({ isDisabled }) => !isDisabled)
         .map(({ table, bytes, bytesMax }) => ({ labels: { table }, value: bytes / bytesMax })),
     ),
   ];
