@@ -82,9 +82,18 @@ export function guarded(
   };
   if (always) return check;
   const pass: Answer = (request) => (authentication.isRequired ? check : answer)(request);
+  // A read does not wait for the controller, since the status of a node that finds no cluster has to say why. If it gets a map while it runs,
+  // that map may require keys.
+  const read: Answer = (request) => {
+    if (authentication.isRequired) return check(request);
+    const reply = answer(request);
+    if (!(reply instanceof Promise)) return reply;
+    request.keepBody();
+    return reply.then((unchecked) => (authentication.isRequired ? check(request) : unchecked));
+  };
   return (request) => {
-    // The status of a node that finds no cluster has to say why.
-    const settled = request.method === 'POST' ? authentication.settled?.() : undefined;
+    if (request.method !== 'POST') return read(request);
+    const settled = authentication.settled?.();
     if (!settled) return pass(request);
     request.keepBody();
     return settled.then((isSettled) => (isSettled ? pass(request) : refuse(UNSETTLED)));

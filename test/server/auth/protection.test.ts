@@ -2,6 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { BackupAdministration, type RestorePlan } from '../../../src/cluster/backups/index.ts';
 import type { Credentials } from '../../../src/platform/sigv4/index.ts';
 import { KeyRequirement } from '../../../src/server/auth/index.ts';
+import { guarded } from '../../../src/server/http/guard.ts';
+import type { HttpReply, HttpRequest } from '../../../src/server/http/request.ts';
 import type { World } from '../../../src/sim/index.ts';
 import { BackupWorld } from '../../support/backups.ts';
 import { ask, mapOf } from '../../support/nodes.ts';
@@ -54,6 +56,27 @@ describe('a node without --auth', () => {
     expect(nodeOf(world, 'n3').requiresKeys).toBe(false);
     expect(await firstVerdict(world, 'n3')).toBe('refused');
   });
+
+  test.each([
+    [false, 200],
+    [true, 500],
+  ])(
+    '[A12] that learns %s of the requirement during a read responds with %i',
+    async (isRequired, status) => {
+      const authentication = { authenticator: undefined, isRequired: false };
+      const listBackups = async () => {
+        authentication.isRequired = isRequired;
+        return { status: 200 } as HttpReply;
+      };
+      const request = { method: 'GET', keepBody: () => {} } as HttpRequest;
+      const reply = await guarded(
+        listBackups,
+        { action: 'flotilla:ListBackups' },
+        authentication,
+      )(request);
+      expect(reply.status).toBe(status);
+    },
+  );
 
   test('[A12] serves nobody until it has joined, however long that takes', async () => {
     const world = await cluster(3);
