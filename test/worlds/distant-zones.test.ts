@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../src/sim/index.ts';
 import type { Table } from '../../src/state/controller/index.ts';
-import { ask } from '../support/nodes.ts';
+import { ask, mapOf } from '../support/nodes.ts';
 import {
   createTable,
   formedWorld,
@@ -147,3 +147,36 @@ test('[C15] the loss of the preferred site loses no write, and its leaders retur
   await reads(world, table, 'n5', 'b', true);
   expect(world.failures).toEqual([]);
 });
+
+test.each(['a drain', 'a replacement'])(
+  '[R7] %s ends under writes that never pause, although a replica always trails by several ticks',
+  async (step) => {
+    const world = await formedWorld(11, {
+      zones: ZONES.slice(0, 3),
+      groups: 1,
+      replacesSelf: true,
+      diskLatencyMs: [10, 10],
+    });
+    await world.until(() => world.map?.level === world.newestLevel);
+    const table = await createTable(world, 't');
+    await prefer(world, 'east');
+    await untilLedBy(world, 'n1');
+    world.network.distanceMs = (from, to) => (from === 'n3' || to === 'n3' ? 150 : 0);
+    let isOver = false;
+    const writer = (async () => {
+      while (!isOver) await put(routerOf(world, 'n1'), table, 'k', 'v');
+    })();
+    if (step === 'a drain') await ask(world, { kind: 'drain-node', node: 'n2' });
+    else {
+      world.powerOff('n3');
+      world.machine('n3').mount();
+      await world.start('n3');
+    }
+    const isChanging = () => mapOf(world).groups.some(({ changing }) => changing);
+    await world.until(isChanging);
+    await world.until(() => !isChanging(), 20_000);
+    isOver = true;
+    await world.settle(writer);
+    expect(world.failures).toEqual([]);
+  },
+);
