@@ -8,10 +8,18 @@ import { misplaced } from '../../src/sim/check/placement.ts';
 import { type Permission, TrustingOperator } from '../../src/sim/faults/trusting-operator.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
 import { type GroupRecord, holdersOf } from '../../src/state/controller/index.ts';
-import { ask, mapOf } from '../support/nodes.ts';
+import { ask, holds, mapOf } from '../support/nodes.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 import { SMALL } from '../support/scenario.ts';
-import { createTable, makeWorld, nodeOf, put, routerOf, statusOf } from '../support/world.ts';
+import {
+  createTable,
+  formedWorld,
+  makeWorld,
+  nodeOf,
+  put,
+  routerOf,
+  statusOf,
+} from '../support/world.ts';
 
 function isWhole(world: World): boolean {
   const isSettled = world.map?.groups.every(({ changing }) => !changing) ?? false;
@@ -186,6 +194,43 @@ describe('when the product says that a host may stop, it may', () => {
     ).toBeUndefined();
     await world.run(120_000);
     await expectAllowed(world, operator, 'n1', 'redundancy');
+  });
+});
+
+describe('[R7] a drain waits for a host that turns out to be lost', () => {
+  async function waitingDrain(options: Partial<WorldOptions> = {}): Promise<World> {
+    const world = await formedWorld(11, { replacesSelf: true, ...options });
+    await world.until(() => isWhole(world) && mapOf(world).level === world.newestLevel);
+    world.powerOff('n3');
+    await world.run(3_000);
+    await ask(world, { kind: 'drain-node', node: 'n2' });
+    await world.until(() => mapOf(world).groups.every(({ changing }) => changing));
+    return world;
+  }
+
+  test('it ends when that host is drained, too', async () => {
+    const world = await waitingDrain();
+    await ask(world, { kind: 'drain-node', node: 'n3' });
+    await world.until(() => !holds(world, 'n2') && !holds(world, 'n3'), 20_000);
+    expect(world.failures).toEqual([]);
+  });
+
+  test('it ends when a new host has taken over', async () => {
+    const world = await waitingDrain({ replaceAfterMs: 10_000 });
+    await world.start(world.add().name);
+    await world.until(() => !holds(world, 'n2') && !holds(world, 'n3'), 40_000);
+    expect(world.failures).toEqual([]);
+  });
+
+  test('the replacement of that host names the drain as its obstacle', async () => {
+    const world = await waitingDrain();
+    world.machine('n3').mount();
+    await world.start('n3');
+    await world.run(15_000);
+    expect(nodeOf(world, 'n3').waiting).toContain('(flotilla nodes undrain n2)');
+    await ask(world, { kind: 'undrain-node', node: 'n2' });
+    await world.until(() => mapOf(world).removed.length === 1 && isWhole(world));
+    expect(world.failures).toEqual([]);
   });
 });
 

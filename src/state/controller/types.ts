@@ -78,7 +78,7 @@ export interface GroupRecord {
   readonly plan: number;
   /** True until the group has reported that `replicas` are its voters. It changes only one thing at a time. */
   readonly changing: boolean;
-  /** Set until then if a replica that was to be removed stays after all, or if several are added or removed. Only set from level 4 on. */
+  /** Set until then if a replica that was to be removed stays after all, or if the group is resized. Only set from level 4 on. */
   readonly isRedirected?: true;
   /** Whether the group takes part in the distribution of shards. The shards of a group that has left move to others. */
   readonly joined: boolean;

@@ -55,7 +55,15 @@ export function replacementObstacle(
     (name) => missing.has(name) && !lost.has(name),
   );
   const cause = others.length > 0 ? ` and ${others.sort().join(', ')}` : '';
-  return `there is no majority in ${named}${more} without ${node.name}${cause}. Bring back the missing nodes or their data directories (docs/repair.md)`;
+  // A replica that is being removed does not count, although it still votes.
+  const leaving = new Set(weak.flatMap((group) => group.leaving.map((replica) => replica.node)));
+  const drained = map.nodes.find(
+    ({ name, draining }) => draining && leaving.has(name) && !missing.has(name),
+  );
+  const remedy = drained
+    ? `Cancel the drain of ${drained.name} until this node has caught up (flotilla nodes undrain ${drained.host ?? drained.name})`
+    : 'Bring back the missing nodes or their data directories (docs/repair.md)';
+  return `there is no majority in ${named}${more} without ${node.name}${cause}. ${remedy}`;
 }
 
 /** Removes the former selves, adds the node in their place, and renews their replicas on it, all in one map. */

@@ -129,8 +129,9 @@ function taken(state: ControllerState, step: Step): Change {
     case 'add':
       return replaced(state, group, undefined, step.to);
     case 'take-away':
-      // Like any group that shrinks, a large one waits until most of those that stay work.
-      return map.replicationFactor !== undefined && group.replicas.length > REPLICAS
+      // A group that shrinks waits until most of those that stay work. Below level 10, only a large one does.
+      return supports(map.level, 'guarded-drains') ||
+        (map.replicationFactor !== undefined && group.replicas.length > REPLICAS)
         ? resized(state, group, { added: [], removed: [step.from] })
         : replaced(state, group, step.from, undefined);
     case 'resize':
