@@ -214,6 +214,22 @@ describe('a store that is not mounted', () => {
     expect(await one.scan('copy')).toEqual(await one.scan('orders'));
   });
 
+  it('[P21] on the leader of the controller lets another node keep the archives, until the mount is back', async () => {
+    const { one, world, store } = await mounted(5);
+    await one.create('orders', 60);
+    await one.backUp('orders');
+    const lacking = world.leader(0)?.name ?? '';
+    store.unmounted.store.add(lacking);
+    await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
+    await world.until(() => mapOf(world).tables[0]?.archive?.isRestorable === true, 60_000);
+    const terms = () => [0, 1, 2, 3].map((id) => nodeOf(world, 'n1').replicas.get(id)?.term);
+    const before = terms();
+    await world.run(60_000);
+    expect(terms()).toEqual(before);
+    store.unmounted.store.delete(lacking);
+    await world.until(() => [...nodeOf(world, lacking).led()].length > 0, 30_000);
+  });
+
   it('[P21] on all nodes moves no leader', async () => {
     const { world, store, beginRestore } = await mounted(5);
     await beginRestore();

@@ -1,6 +1,7 @@
 import { wait } from '../../../base/ports/index.ts';
 import {
   type ClusterMap,
+  controllersOf,
   holdersOf,
   lookupOf,
   type NodeName,
@@ -16,8 +17,9 @@ const REVIEW_MS = 2 * STALLED_MS;
 const PARTNERS_MAX = 4;
 
 /**
- * Only the leader of a group copies and loads its shards. If such work waits for the store on this node, while other members can use the store,
- * the node lets them lead until the work is done or its store is back (P21). If the store fails for all of them, no leader changes.
+ * Only the leader of a group copies and loads its shards, and only that of the controller advances the archives. If such work waits for the
+ * store on this node, while other members can use the store, the node lets them lead until the work is done or its store is back (P21). If
+ * the store fails for all of them, no leader changes.
  */
 export class StoreHandover extends JobBase {
   #dueAt: number | undefined;
@@ -26,7 +28,8 @@ export class StoreHandover extends JobBase {
     if (changed) return;
     const { clock, runner } = this.context;
     const waits = this.node.monitor.backups.waits();
-    if (!waits.some(({ kind }) => kind === 'backup' || kind === 'restore')) {
+    const holdsUpShards = waits.some(({ kind }) => kind === 'backup' || kind === 'restore');
+    if (!holdsUpShards && !this.#holdsUpArchives()) {
       this.#dueAt = undefined;
       return;
     }
@@ -34,23 +37,32 @@ export class StoreHandover extends JobBase {
     if (clock.monotonic() >= this.#dueAt) runner.begin('handover', () => this.#standAside());
   }
 
+  #holdsUpArchives(): boolean {
+    const { leadsController, monitor, map } = this.node;
+    return leadsController && Boolean(monitor.backups.store?.error) && hasArchives(map);
+  }
+
   async #standAside(): Promise<void> {
     const { clock, runner, events } = this.context;
     this.#dueAt = clock.monotonic() + PATIENCE_MS;
     const partners = this.#partners();
+    // The controller would return to this node with its other groups.
+    const isArchiver = this.node.leadsController;
+    const hasWork = (map: ClusterMap) => hasShardWork(map) || (isArchiver && hasArchives(map));
     if (!(await this.#helps(partners))) return;
     events.record('store-handover', 'others shall lead, since only they can use the backup store');
     await this.node.whileAside(async () => {
       do await runner.pause(REVIEW_MS);
-      while (hasStoreWork(this.node.map) && (await this.#helps(partners)));
+      while (hasWork(this.node.map) && (await this.#helps(partners)));
     });
   }
 
   /** Some other members of the groups that this node leads. */
   #partners(): readonly NodeName[] {
-    const { map, record } = this.node;
+    const { map, record, leadsController } = this.node;
     const groups = [...this.node.led()].flatMap(({ id }) => recordWith(map.groups, id) ?? []);
-    const names = [...new Set(groups.flatMap(holdersOf))];
+    const controllers = leadsController ? controllersOf(map) : [];
+    const names = [...new Set([...controllers, ...groups.flatMap(holdersOf)])];
     return names.filter((name) => name !== record.name).slice(0, PARTNERS_MAX);
   }
 
@@ -63,7 +75,11 @@ export class StoreHandover extends JobBase {
   }
 }
 
-function hasStoreWork({ tables }: ClusterMap): boolean {
+function hasArchives({ tables }: ClusterMap): boolean {
+  return tables.some(({ archive }) => archive);
+}
+
+function hasShardWork({ tables }: ClusterMap): boolean {
   return lookupOf(tables)
     .changing()
     .some(({ copies, restore }) => restore !== undefined || (copies?.length ?? 0) > 0);
