@@ -1,5 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type IncomingHttpHeaders } from 'node:http';
+import {
+  createServer,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+  type ServerResponse,
+} from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,7 +33,9 @@ let ports: number[];
 let server: Server | undefined;
 
 /** A bucket that records its requests, since the services that run locally ignore the owner and have no KMS. */
-const s3 = createServer(async (request, response) => {
+const s3 = createServer((request, response) => void answerAsS3(request, response));
+
+async function answerAsS3(request: IncomingMessage, response: ServerResponse) {
   const { method, headers } = request;
   const { pathname, searchParams } = new URL(request.url ?? '', 'http://s3');
   const key = decodeURIComponent(pathname).replace(/^\/bucket\/?/, '');
@@ -51,7 +58,7 @@ const s3 = createServer(async (request, response) => {
       : `<CommonPrefixes><Prefix>${name.slice(0, end + 1)}</Prefix></CommonPrefixes>`;
   });
   return response.end(`<ListBucketResult>${[...new Set(entries)].join('')}</ListBucketResult>`);
-});
+}
 
 async function restart(flags: Partial<StartOptions>): Promise<void> {
   await server?.stop();
