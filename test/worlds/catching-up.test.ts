@@ -57,6 +57,21 @@ test('[O9] a node catches up while another one is down', async () => {
   expect(world.machine('n3').notices).toContain('the replicas of this node have caught up');
 });
 
+test('[O9] a node has not caught up while it has no link to a member that runs', async () => {
+  const world = await formedWorld(4, { groups: 1 });
+  const [cut = '', restarted = ''] = world.others(world.leader(0)?.name ?? '');
+  world.kill(restarted);
+  world.network.cut(cut, restarted);
+  world.network.cut(restarted, cut);
+  await world.start(restarted);
+  const check = checkOf(world, restarted);
+  check.obstacle();
+  await world.run(2 * PROBATION_MS);
+  expect(check.obstacle()).toBe(`this node has no connection to ${cut}, which other nodes reach`);
+  world.heal();
+  await world.until(() => check.obstacle() === undefined, PROBATION_MS);
+});
+
 test('[O9] a group without a majority keeps its last node waiting only for a while', async () => {
   const world = await formedWorld(5, { nodes: 7, groups: 14 });
   const { groups } = nodeOf(world, 'n1').map;

@@ -26,7 +26,7 @@ const ASK_MS = 4 * KEEP_ALIVE_MS;
  * the first question, and its result never changes once it is positive.
  *
  * It waits for the groups that had a replica under this node's name when it began, for those that lack a voter without its host, and for
- * those in which Raft still has a voter that the host has lost. Other replicas may keep arriving for the balance, and could prolong it without end.
+ * those in which Raft still has a voter that the host has lost. It also waits for its links to the members that run. Other replicas may keep arriving for the balance, and could prolong it without end.
  */
 export class CatchUpCheck {
   readonly #node: Node;
@@ -39,7 +39,11 @@ export class CatchUpCheck {
   readonly #leaderlessAt = new Map<GroupId, number>();
   /** The groups that were left out. */
   readonly #stopped = new Set<GroupId>();
+  /** The members without a link to this node that no other node reaches either, and those that others do reach. */
+  readonly #down = new Set<NodeName>();
+  #cutOff: readonly NodeName[] = [];
   #askedAt = Number.NEGATIVE_INFINITY;
+  #linksAskedAt = Number.NEGATIVE_INFINITY;
 
   constructor(
     node: Node,
@@ -56,6 +60,8 @@ export class CatchUpCheck {
     if (!this.#hasBegun) void this.#run();
     if (!this.#awaited) return 'the node has yet to learn its replicas from the controller';
     if (this.#awaited.length === 0) return undefined;
+    if (this.#cutOff.length > 0)
+      return `this node has no connection to ${this.#cutOff.join(', ')}, which other nodes reach`;
     return `the replicas of ${groupsText(this.#awaited)} have not caught up`;
   }
 
@@ -78,7 +84,7 @@ export class CatchUpCheck {
     const behind = new Set(own.map(({ id }) => id));
     const owed = new Set(this.#groupsOfFormerSelves());
     const awaited = () =>
-      [...new Set([...behind, ...owed, ...this.#shortGroups()])].filter(
+      [...new Set([...behind, ...owed, ...this.#shortGroups(), ...this.#cutGroups()])].filter(
         (id) => !this.#stopped.has(id),
       );
     do {
@@ -88,6 +94,7 @@ export class CatchUpCheck {
         const examined = ids.filter((id) => behind.has(id));
         await Promise.all(examined.map((id) => this.#examine(id, behind)));
         await this.#examineVoters(owed);
+        await this.#examineLinks();
         await this.#leaveOut(awaited());
         if (awaited().length > 0) await pause();
       }
@@ -121,6 +128,45 @@ export class CatchUpCheck {
       return changing && leaving.length === 0 && isNewest;
     };
     return map.groups.filter(isShort).map(({ id }) => id);
+  }
+
+  /** The groups in which this node could form no majority with a member that may be running. */
+  #cutGroups(): readonly GroupId[] {
+    const { self, replicas } = this.#node;
+    const isCut = (name: NodeName) => !this.#hasLink(name) && !this.#down.has(name);
+    return replicas.roster.groups.flatMap((group) => {
+      const holders = holdersOf(group);
+      return holders.includes(self) && holders.some(isCut) ? group.id : [];
+    });
+  }
+
+  #hasLink(name: NodeName): boolean {
+    return this.#node.levelOf(name) !== undefined;
+  }
+
+  /** Requests for a status are relayed, so that they tell a member that is down from one whose link to this node is cut. */
+  async #examineLinks(): Promise<void> {
+    this.#cutOff = this.#cutOff.filter((name) => !this.#hasLink(name));
+    const now = this.#client.clock.monotonic();
+    if (now - this.#linksAskedAt < ASK_MS) return;
+    // A member may have started since the last question.
+    const { self, replicas } = this.#node;
+    const ids = replicas.roster.groups.flatMap((group) => {
+      const holders = holdersOf(group);
+      return holders.includes(self) && !holders.every((name) => this.#hasLink(name))
+        ? group.id
+        : [];
+    });
+    if (ids.length === 0) return;
+    this.#linksAskedAt = now;
+    const wasReady = this.#node.isReady;
+    const { nodes } = await this.#node.groupStatus(new Set(ids));
+    const unlinked = nodes.filter(({ name }) => !this.#hasLink(name));
+    this.#cutOff = unlinked.flatMap(({ name, state }) => (state === 'down' ? [] : name));
+    this.#down.clear();
+    // A node that is cut off from all others takes them all for down.
+    if (!wasReady || !this.#node.isReady) return;
+    for (const { name, state } of unlinked) if (state === 'down') this.#down.add(name);
   }
 
   /** The map forgets the replicas of a replaced directory at once, although they vote until the change of their groups has ended. */
