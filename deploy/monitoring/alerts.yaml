@@ -166,8 +166,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The stream of {{ $labels.table }} has used {{ $value | humanizePercentage }} of its space on {{ $labels.instance }}.
-          description: At 100% the table is refused writes. Enlarge the disk, add nodes, or choose a smaller view.
+          summary: The stream of {{ $labels.table }} is using up its space on {{ $labels.instance }}.
+          description: Its table will be refused writes. Enlarge the disk, add nodes, or choose a smaller view.
 
       - alert: FlotillaLargePartition
         # The window bridges the time in which a new leader has yet to find the key.

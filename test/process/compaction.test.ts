@@ -95,9 +95,7 @@ test.each([[[]], [['--memory']]])('[E16] dev %j is compacted', async (more) => {
       '1',
       '--port',
       `${node.httpPort}`,
-      '--data',
-      node.directory,
-      ...more,
+      ...(more.length > 0 ? more : ['--data', node.directory]),
     ]),
   );
   const { code, stdout, stderr } = await compactAt(first.httpPort).finished;

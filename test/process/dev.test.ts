@@ -38,8 +38,9 @@ test.skipIf(!hasLoopback6).each([[[]], [['--memory']]])(
     vi.stubEnv('FLOTILLA_CONFIG', join(root, 'missing.toml'));
     onTestFinished(() => void vi.unstubAllEnvs());
     const dev = new FlotillaProcess([
-      ...['dev', '--nodes', '2', '--port', String(first), '--data', join(root, `${first}`)],
-      ...['--cors-origins', `${PAGE},https://app.example/`, ...more],
+      ...['dev', '--nodes', '2', '--port', String(first)],
+      ...(more.length > 0 ? more : ['--data', join(root, `${first}`)]),
+      ...['--cors-origins', `${PAGE},https://app.example/`],
     ]);
     try {
       await until('it is ready', () => dev.stdout.includes('Ctrl-C'));

@@ -347,7 +347,8 @@ describe('backups', () => {
       checkBackups(await statusOf(one.world, 'n1')).map(({ message }) => message);
     expect(await messages()).toContain('n1 does not find the files of n2 in its backup store');
     await one.ok('CreateBackup', { TableName: 'orders', BackupName: 'nightly' });
-    await one.world.run(20_000);
+    // Later, n2 would let the others copy its shards.
+    await one.world.run(15_000);
     expect(await messages()).toContainEqual(
       expect.stringMatching(/^the backup of table orders waits on n2: .* it is another one/),
     );

@@ -10,8 +10,8 @@ const root = mkdtempSync(join(tmpdir(), 'flotilla-dev-tables-'));
 afterAll(() => rmSync(root, { recursive: true }));
 
 function dev(port: number, ...more: readonly string[]): FlotillaProcess {
-  const data = join(root, `${port}`);
-  const started = new FlotillaProcess(['dev', '--port', `${port}`, '--data', data, ...more]);
+  const data = more.includes('--memory') ? [] : ['--data', join(root, `${port}`)];
+  const started = new FlotillaProcess(['dev', '--port', `${port}`, ...data, ...more]);
   onTestFinished(async () => void (await started.end('SIGTERM')));
   return started;
 }
