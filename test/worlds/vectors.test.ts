@@ -177,8 +177,8 @@ describe('on three nodes', () => {
     const compare: Parameters<typeof checkIndex>[1] = ({ after, ...rest }) =>
       check.compare({ ...rest, after: after === undefined ? after : fromHex(after) });
     expect(await world.settle(checkIndex(listed, compare, 100))).toMatchObject({
-      state: 'ok',
-      message: expect.stringContaining('3 items and 1 entries'),
+      state: 'warning',
+      message: expect.stringContaining('leaves out 2 of 3 items'),
     });
 
     await change({ Delete: { IndexName: 'new' } });

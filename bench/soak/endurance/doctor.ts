@@ -7,8 +7,9 @@ import type { Region } from './region.ts';
 const POLL_MS = 4_000;
 /** The doctor judges a disk by its last two minutes. */
 const NAMING_SECONDS = 150;
-/** The warnings that every region of one node gets. */
-const OF_ONE_NODE = /only 1 of 3 replicas$|^the cluster can lose no further host$/;
+/** The warnings that every region of one node gets. It has only a replica, and the main region takes the backups. */
+const OF_ONE_NODE =
+  /only 1 of 3 replicas$|^the cluster can lose no further host$|^table sessions has no backup/;
 
 /** Returns the warnings and problems that `flotilla doctor` reports, apart from those that one node cannot avoid. */
 export async function complaintsOf(region: Region, ...args: readonly string[]): Promise<string[]> {

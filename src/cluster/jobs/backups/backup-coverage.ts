@@ -1,5 +1,12 @@
 import type { UnprotectedTables } from '../../../base/monitor/index.ts';
-import { backupsOf, type ClusterMap, copiesOfCut } from '../../../state/controller/index.ts';
+import {
+  backupsOf,
+  type ClusterMap,
+  copiesOfCut,
+  recordChanges,
+  type Table,
+  type TableId,
+} from '../../../state/controller/index.ts';
 import type { Manifest } from '../../backups/index.ts';
 
 const NAMES_MAX = 10;
@@ -11,6 +18,9 @@ export class BackupCoverage {
   /** The UUIDs of the tables in each backup in progress, and in each one that was completed and that no pass has looked for yet. */
   #running = new Map<string, readonly string[]>();
   readonly #completed = new Map<string, readonly string[]>();
+  /** The tables as they were last looked at, and the names of those among them that nothing covers. */
+  #tables: readonly Table[] = [];
+  readonly #unprotected = new Map<TableId, string>();
 
   /** Must be called with each map, so that a backup counts as soon as it is complete. */
   follow(map: ClusterMap): void {
@@ -20,8 +30,9 @@ export class BackupCoverage {
     const tablesOf = (cut: number) => copiesOfCut(map, cut).map(({ table }) => table.uuid);
     this.#running = new Map(jobs.map(({ id, cut }) => [id, before.get(id) ?? tablesOf(cut)]));
     for (const [id, tables] of before) {
-      if (!this.#running.has(id) && !failures.some(({ name }) => name === id))
-        this.#completed.set(id, tables);
+      if (this.#running.has(id) || failures.some(({ name }) => name === id)) continue;
+      this.#completed.set(id, tables);
+      this.#forget();
     }
   }
 
@@ -31,22 +42,36 @@ export class BackupCoverage {
     return (intact) => {
       this.#listed = new Set(intact.flatMap(({ tables }) => tables.map(({ uuid }) => uuid)));
       for (const id of expected) this.#completed.delete(id);
+      this.#forget();
     };
   }
 
   /** Undefined if every table has a backup or an archive, or if a schedule will back it up. */
   unprotected(map: ClusterMap): UnprotectedTables | undefined {
     if (backupsOf(map).schedule) return undefined;
+    this.#turnTo(map.tables);
+    const names: string[] = [];
+    for (const name of this.#unprotected.values()) if (names.push(name) === NAMES_MAX) break;
+    return names.length > 0 ? { count: this.#unprotected.size, names } : undefined;
+  }
+
+  /** Each status asks, so that only the tables which have changed are looked at (C9). */
+  #turnTo(tables: readonly Table[]): void {
+    if (tables === this.#tables) return;
+    const { changed, gone } = recordChanges(this.#tables, tables);
+    this.#tables = tables;
     const recent = new Set([...this.#completed.values()].flat());
-    const tables = map.tables.filter(
-      ({ uuid, status, indexOf, archive }) =>
-        status === 'ACTIVE' &&
-        indexOf === undefined &&
-        !archive &&
-        !this.#listed.has(uuid) &&
-        !recent.has(uuid),
-    );
-    const names = tables.slice(0, NAMES_MAX).map(({ spec }) => spec.name);
-    return tables.length > 0 ? { count: tables.length, names } : undefined;
+    for (const id of gone) this.#unprotected.delete(id);
+    for (const { id, uuid, status, indexOf, archive, spec } of changed) {
+      const isCovered = archive || this.#listed.has(uuid) || recent.has(uuid);
+      if (isCovered || status !== 'ACTIVE' || indexOf !== undefined) this.#unprotected.delete(id);
+      else this.#unprotected.set(id, spec.name);
+    }
+  }
+
+  /** The backups have changed, which may concern any table. */
+  #forget(): void {
+    this.#tables = [];
+    this.#unprotected.clear();
   }
 }
