@@ -132,11 +132,14 @@ export class CatchUpCheck {
 
   /** The groups in which this node could form no majority with a member that may be running. */
   #cutGroups(): readonly GroupId[] {
+    return this.#ownGroupsWith((name) => !this.#hasLink(name) && !this.#down.has(name));
+  }
+
+  #ownGroupsWith(isWanted: (member: NodeName) => boolean): readonly GroupId[] {
     const { self, replicas } = this.#node;
-    const isCut = (name: NodeName) => !this.#hasLink(name) && !this.#down.has(name);
     return replicas.roster.groups.flatMap((group) => {
       const holders = holdersOf(group);
-      return holders.includes(self) && holders.some(isCut) ? group.id : [];
+      return holders.includes(self) && holders.some(isWanted) ? group.id : [];
     });
   }
 
@@ -150,13 +153,7 @@ export class CatchUpCheck {
     const now = this.#client.clock.monotonic();
     if (now - this.#linksAskedAt < ASK_MS) return;
     // A member may have started since the last question.
-    const { self, replicas } = this.#node;
-    const ids = replicas.roster.groups.flatMap((group) => {
-      const holders = holdersOf(group);
-      return holders.includes(self) && !holders.every((name) => this.#hasLink(name))
-        ? group.id
-        : [];
-    });
+    const ids = this.#ownGroupsWith((name) => !this.#hasLink(name));
     if (ids.length === 0) return;
     this.#linksAskedAt = now;
     const wasReady = this.#node.isReady;
