@@ -4,7 +4,6 @@ import { licensesOf } from '../scripts/licenses.mjs';
 
 const SERVER = normalizePath(join(import.meta.dirname, '../src/'));
 
-// Vite stays at version 6 for as long as `engines` in package.json admits a Node.js older than 20.19.
 export default defineConfig({
   root: import.meta.dirname,
   base: '/_flotilla/console/',
@@ -19,7 +18,7 @@ export default defineConfig({
     // The editor is larger than the default, and is loaded on demand.
     chunkSizeWarningLimit: 600,
     // The entry files of the server's folders name much that the console does not use.
-    rollupOptions: { treeshake: { moduleSideEffects: (id) => !id.startsWith(SERVER) } },
+    rolldownOptions: { treeshake: { moduleSideEffects: (id) => !id.startsWith(SERVER) } },
   },
 });
 

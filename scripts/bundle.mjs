@@ -16,7 +16,7 @@ async function bundled(options) {
     bundle: true,
     packages: 'external',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     logLevel: 'warning',
     ...options,
   });

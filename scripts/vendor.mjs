@@ -50,7 +50,7 @@ export async function bundleVendor(directory) {
       outfile,
       bundle: true,
       platform: 'node',
-      target: 'node20',
+      target: 'node26',
       // Jest refuses `import()`.
       supported: { 'dynamic-import': false },
       minifyWhitespace: true,

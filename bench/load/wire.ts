@@ -46,7 +46,7 @@ export class Wire {
   #connect(): Socket {
     const socket = dial({ host: HOST, port: this.port, ca: this.ca });
     let reason = 'connection closed';
-    socket.on('data', (chunk) =>
+    socket.on('data', (chunk: Buffer) =>
       this.#reader.read(chunk, (status, body, isLast) => {
         const waiting = this.#waiting;
         this.#waiting = undefined;

@@ -281,13 +281,7 @@ export type ProposalOutcome =
  * - `old-plan`: the group follows a newer plan.
  */
 export type ConfigRefusal =
-  | 'not-leader'
-  | 'transferring'
-  | 'changing'
-  | 'not-ready'
-  | 'not-caught-up'
-  | 'known'
-  | 'old-plan';
+  'not-leader' | 'transferring' | 'changing' | 'not-ready' | 'not-caught-up' | 'known' | 'old-plan';
 
 export type ConfigOutcome =
   | { readonly accepted: true; readonly index: Index; readonly term: Term }

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { addCertsCommand } from '../../src/cli/certs/command.ts';
 import { createCertificates } from '../../src/cli/certs/create.ts';
@@ -106,7 +106,7 @@ test('[Z4] every spelling of an IP address is certified as that address, also af
   const addresses = [
     ...['::ffff:10.0.0.1', '64:ff9b::192.0.2.33', '1:2:3:4:5:6:10.0.0.1', '::', '1::', 'FD00::A'],
     ...['1:0:0:2:0:0:0:3', '10:0:100:0:1000::', '0:1:2:3:4:5:6:0', '1:2:3:4:5:6:7::'],
-    ...fc.sample(fc.oneof(fc.ipV6(), fc.ipV4()), { numRuns: 200 }),
+    ...(await fc.sample(fc.oneof(fc.ipV6(), fc.ipV4()), { numRuns: 200 })),
   ];
   for (const hosts of [addresses, []]) {
     await createCertificates([{ name: 'a', hosts }], { dir, days: 30 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EventFollower } from '../../src/cli/event-follower.ts';
 import type { ClusterEvent, ClusterEvents } from '../../src/cluster/node/index.ts';
@@ -9,7 +9,7 @@ const STEP = fc.record({
   afterMs: fc.constantFrom(1, 1_000, 3_600_000),
 });
 
-test('[O5] a follower prints each event once, also of nodes that were missing for hours or have restarted', () => {
+test('[O5] a follower prints each event once, also of nodes that were missing for hours or have restarted', async () => {
   const check = fc.property(fc.array(STEP, { maxLength: 60, size: 'max' }), (steps) => {
     const nodes = ['n1', 'n2'].map((name) => ({
       name,
@@ -59,5 +59,5 @@ test('[O5] a follower prints each event once, also of nodes that were missing fo
     expect(printed).toEqual(expect.arrayContaining(kept));
     expect(now - follower.wantedFrom).toBeLessThan(60_000);
   });
-  fc.assert(check, { numRuns: 500 });
+  await fc.assert(check, { numRuns: 500 });
 });

@@ -1,18 +1,21 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { previewOf } from '../../console/src/data/values/preview.ts';
 import { itemText, parseItem } from '../../console/src/data/values/text.ts';
 import { changedNames, fromWire, toWire } from '../../console/src/data/values/wire.ts';
 import { item as anyItem, runs } from '../state/item/arbitraries.ts';
 
-test.each(['plain', 'typed'] as const)('an item comes back unchanged from %s JSON', (notation) => {
-  const property = fc.property(anyItem, (item) => {
-    const parsed = parseItem(itemText(item, notation), notation, []);
-    expect(parsed.item).toEqual(item);
-    expect(changedNames(item, fromWire(toWire(item)))).toEqual([]);
-  });
-  fc.assert(property, runs(200));
-});
+test.each(['plain', 'typed'] as const)(
+  'an item comes back unchanged from %s JSON',
+  async (notation) => {
+    const property = fc.property(anyItem, (item) => {
+      const parsed = parseItem(itemText(item, notation), notation, []);
+      expect(parsed.item).toEqual(item);
+      expect(changedNames(item, fromWire(toWire(item)))).toEqual([]);
+    });
+    await fc.assert(property, runs(200));
+  },
+);
 
 test('a map that looks like a tag stays a map', () => {
   for (const name of ['$set', '$binary', '$map', '__proto__', 'toAttributeValue']) {

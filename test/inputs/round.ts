@@ -47,7 +47,7 @@ export async function playRound(
   const mutator = new Mutator(random, PARTS);
   for (let sent = 0; sent < inputs; ) {
     const { operation, before, bodies } = random.once(20)
-      ? statements(random)
+      ? await statements(random)
       : mutations(random, mutator, sent);
     await prepare(server, before);
     for (const body of bodies.slice(0, inputs - sent)) {
@@ -69,8 +69,11 @@ interface Inputs {
   readonly bodies: readonly Uint8Array[];
 }
 
-function statements(random: SimRandom): Inputs {
-  const drawn = fc.sample(randomStatement, { seed: random.uint32(), numRuns: INPUTS_OF_A_CASE });
+async function statements(random: SimRandom): Promise<Inputs> {
+  const drawn = await fc.sample(randomStatement, {
+    seed: random.uint32(),
+    numRuns: INPUTS_OF_A_CASE,
+  });
   return { operation: 'ExecuteStatement', before: [], bodies: drawn.map(bytesOf) };
 }
 

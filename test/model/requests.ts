@@ -122,16 +122,7 @@ export interface DropIndex extends OnTable {
 }
 
 export type Request =
-  | Put
-  | Delete
-  | Update
-  | Get
-  | BatchWrite
-  | BatchGet
-  | Query
-  | Scan
-  | CreateIndex
-  | DropIndex;
+  Put | Delete | Update | Get | BatchWrite | BatchGet | Query | Scan | CreateIndex | DropIndex;
 
 /** A request in the form of the API. */
 export interface Body {

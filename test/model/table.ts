@@ -33,8 +33,7 @@ import {
 
 /** What the API must answer: the name of an error, or the members of the response that the model knows. */
 export type Expected =
-  | { readonly error: string; readonly item?: Attributes | undefined }
-  | { readonly answer: object };
+  { readonly error: string; readonly item?: Attributes | undefined } | { readonly answer: object };
 
 export const INVALID: Expected = { error: 'ValidationException' };
 

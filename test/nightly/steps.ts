@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { JsonTestResults } from 'vitest/reporters';
+import type { JsonTestResults } from 'vitest/node';
 import { SimRandom } from '../../src/sim/random.ts';
 import { MUTANTS } from '../mutants/mutants.ts';
 import { filesOf } from '../tiers.ts';

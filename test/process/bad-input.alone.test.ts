@@ -87,7 +87,7 @@ test('[B1] a body of 16 MB and one byte is refused and the process lives', async
   const answer = await new Promise<string>((resolve, reject) => {
     let text = '';
     const socket = net.connect(port, '127.0.0.1');
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       text += chunk.toString();
     });
     socket.on('error', reject);
@@ -228,7 +228,7 @@ test('[F44] 1 500 clients that come back at the same moment, again and again, ar
 function openStream(sent: readonly Buffer[], ends: boolean) {
   const socket = net.connect({ port, host: '127.0.0.1', noDelay: true });
   const chunks: Buffer[] = [];
-  socket.on('data', (chunk) => chunks.push(chunk)).on('error', () => {});
+  socket.on('data', (chunk: Buffer) => chunks.push(chunk)).on('error', () => {});
   const closed = new Promise<void>((resolve) => socket.on('close', () => resolve()));
   for (const piece of sent) socket.write(piece);
   if (ends) socket.end();

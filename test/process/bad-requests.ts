@@ -2,12 +2,7 @@
 import { type Draw, pick } from '../server/http/mutations.ts';
 
 export type Json =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Json[]
-  | { readonly [name: string]: Json };
+  null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 
 export interface BadRequest {
   readonly operation: string;

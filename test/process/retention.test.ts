@@ -134,7 +134,7 @@ test('[E8] nothing that lives as long as a table keeps a view into a larger buff
     rmSync(directory, { recursive: true, force: true });
   });
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const endpoints: string[] = JSON.parse((await lines.next()).value);
+  const endpoints: string[] = JSON.parse((await lines.next()).value as string);
   let calls = 0;
   const call: Call = async (operation, input) => {
     const response = await fetch(endpoints[calls++ % endpoints.length] ?? '', {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Entry } from '../../src/raft/index.ts';
 import { Inflights } from '../../src/raft/inflights.ts';
@@ -21,8 +21,8 @@ describe('[R7] quorums against a plain reading of the definition', () => {
     return sorted[members.length >> 1] ?? 0;
   }
 
-  test('the committed value', () => {
-    fc.assert(
+  test('the committed value', async () => {
+    await fc.assert(
       fc.property(
         ids,
         maybe,
@@ -37,9 +37,9 @@ describe('[R7] quorums against a plain reading of the definition', () => {
     );
   });
 
-  test('a vote is won when the yes alone decide, lost when the open ones cannot turn it', () => {
+  test('a vote is won when the yes alone decide, lost when the open ones cannot turn it', async () => {
     const votes = fc.array(fc.constantFrom(true, false, undefined), { minLength: 8, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(ids, maybe, votes, (a, b, given) => {
         const decides = (half: number[], yes: (id: number) => boolean): boolean =>
           half.length === 0 || half.filter(yes).length * 2 > half.length;
@@ -68,8 +68,8 @@ describe('the log against an array', () => {
     fc.record({ kind: fc.constant('compact' as const), keep: fc.nat(5) }),
   );
 
-  test('appends, conflicts, commits and compactions keep entries, marks and byte counts', () => {
-    fc.assert(
+  test('appends, conflicts, commits and compactions keep entries, marks and byte counts', async () => {
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 200 }), (operations) => {
         const log = new RaftLog({ index: 0, term: 0 }, [], 0, 0);
         const model: Entry[] = [];
@@ -137,9 +137,9 @@ describe('the log against an array', () => {
     expect(log.slice(49_951, 50_001).map(({ index }) => index)).toHaveLength(50);
   });
 
-  test('[R4] the last position within a term, against a search entry by entry', () => {
+  test('[R4] the last position within a term, against a search entry by entry', async () => {
     const terms = fc.array(fc.nat(3), { minLength: 1, maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(terms, fc.nat(40), fc.integer({ min: 1, max: 40 }), (steps, index, term) => {
         let current = 1;
         const entries = logOf(steps.map((step) => (current += step)));

@@ -7,7 +7,7 @@ import {
   type Symbol as Declared,
   SymbolFlags,
   type Type,
-} from 'typescript/unstable/sync';
+} from 'typescript/sync';
 
 /**
  * Returns the names that the type declarations of a built package give to its users: the exports of each entry point, and the members of
@@ -29,7 +29,7 @@ export function publicNames(tree: string): Set<string> {
   );
   const api = new API({ cwd });
   try {
-    const [project] = api.updateSnapshot({ openProjects: [configuration] }).getProjects();
+    const [project] = api.createSnapshot({ openProjects: [configuration] }).getProjects();
     const names = entries.flatMap(([entry, path]) => {
       const file = project?.program.getSourceFile(path);
       const module = file && project?.checker.getSymbolAtLocation(file);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { threadId } from 'node:worker_threads';
 
 const REPOSITORY = join(import.meta.dirname, '../..');
-const CACHE = join(REPOSITORY, 'node_modules/.cache/released');
+const CACHE = join(REPOSITORY, 'node_modules/.cache/releases');
 
 /** The released builds, by the highest level that they know. New builds must open their data, and work beside the last one. */
 export const RELEASED = {
@@ -25,18 +25,13 @@ export const RELEASED_LEVELS = Object.keys(RELEASED).map(Number) as ReleasedLeve
 /** The level of the last release, which soak runs and benchmarks use by default. */
 export const LAST_RELEASED = Math.max(...RELEASED_LEVELS) as ReleasedLevel;
 
-function lmdbVersionIn(tree: string): string {
-  const { packages } = JSON.parse(readFileSync(join(tree, 'package-lock.json'), 'utf8'));
-  return packages['node_modules/lmdb'].version;
-}
-
 /**
- * Builds a released version from the history of this repository, with the packages that are installed here. Returns the directory. The
- * first call takes some seconds.
+ * Builds a released version from the history of this repository, with the packages that it shipped with. Returns the directory. The
+ * first call needs the npm registry, and takes half a minute.
  */
 export function releasedTree(commit: string = RELEASED[LAST_RELEASED]): string {
   const tree = join(CACHE, commit);
-  if (existsSync(join(tree, 'dist/index.js'))) return tree;
+  if (existsSync(tree)) return tree;
   // Each thread builds in a directory of its own, so that two can do it at the same time.
   const made = `${tree}.${process.pid}.${threadId}`;
   rmSync(made, { recursive: true, force: true });
@@ -51,10 +46,9 @@ export function releasedTree(commit: string = RELEASED[LAST_RELEASED]): string {
     );
   }
   execFileSync('tar', ['-x', '-C', made], { input: archive.stdout });
-  // The released build must write its files with the library that it shipped with.
-  const [released, present] = [made, REPOSITORY].map(lmdbVersionIn);
-  if (released !== present)
-    throw new Error(`${commit} needs lmdb ${released}, and would be built with ${present}`);
+  const run = (program: string, ...args: string[]) =>
+    execFileSync(program, args, { cwd: made, stdio: ['ignore', 'ignore', 'inherit'] });
+  run('npm', 'ci', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund');
   // No test uses the console of a released build, and bundling it would take longer than all the rest.
   writeFileSync(join(made, 'scripts/build-console.mjs'), '');
   // Its types were checked when it was released.
@@ -62,12 +56,7 @@ export function releasedTree(commit: string = RELEASED[LAST_RELEASED]): string {
   const text = readFileSync(options, 'utf8');
   if (!text.includes('"noCheck"'))
     writeFileSync(options, text.replace('"compilerOptions": {', '$& "noCheck": true,'));
-  const PATH = `${join(REPOSITORY, 'node_modules/.bin')}:${process.env['PATH']}`;
-  execFileSync(process.execPath, ['scripts/build.mjs'], {
-    cwd: made,
-    env: { ...process.env, PATH },
-    stdio: 'inherit',
-  });
+  run('npm', 'run', 'build');
   try {
     renameSync(made, tree);
   } catch {

@@ -18,8 +18,7 @@ export interface QuietPlan {
 }
 
 export type ToQuiet =
-  | { readonly kind: 'run'; readonly plan: QuietPlan }
-  | { readonly kind: 'stop' };
+  { readonly kind: 'run'; readonly plan: QuietPlan } | { readonly kind: 'stop' };
 
 export type FromQuiet =
   | { readonly kind: 'ready' | 'ended' }

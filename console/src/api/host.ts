@@ -1,4 +1,4 @@
-import { bytesToHex } from '@noble/hashes/utils';
+import { bytesToHex } from '@noble/hashes/utils.js';
 import type { Host } from '../../../src/tools/client/portable.ts';
 
 /** A browser has six connections to a node, and some must stay free for what the user does next. */

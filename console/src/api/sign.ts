@@ -1,6 +1,6 @@
-import { hmac } from '@noble/hashes/hmac';
-import { sha256 } from '@noble/hashes/sha2';
-import { bytesToHex, hexToBytes } from '@noble/hashes/utils';
+import { hmac } from '@noble/hashes/hmac.js';
+import { sha256 } from '@noble/hashes/sha2.js';
+import { bytesToHex, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js';
 import {
   type Credentials,
   derivedKey,
@@ -13,7 +13,11 @@ import {
 const DAY_MS = 86_400_000;
 
 /** They are those of a library, since a page from plain HTTP has no `crypto.subtle`. */
-const HASHES: Hashes = { sha256, hmac: (key, text) => hmac(sha256, key, text), hex: bytesToHex };
+const HASHES: Hashes = {
+  sha256: (message) => sha256(bytesOf(message)),
+  hmac: (key, text) => hmac(sha256, bytesOf(key), utf8ToBytes(text)),
+  hex: bytesToHex,
+};
 
 export interface SignIn extends Credentials {
   readonly region: string;
@@ -48,4 +52,8 @@ export function signedHeaders(
 
 function dayOf(scope: string): string {
   return scope.slice(0, scope.indexOf('/'));
+}
+
+function bytesOf(message: string | Uint8Array): Uint8Array {
+  return typeof message === 'string' ? utf8ToBytes(message) : message;
 }

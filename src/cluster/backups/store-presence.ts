@@ -23,12 +23,7 @@ const CLAIM_BYTES_MAX = 1_024;
 
 /** What shows that a store is the cluster's, as docs/internals/backups.md names it, or `absent` if nothing does. */
 export type Presence =
-  | 'found-claim'
-  | 'two-later-claims'
-  | 'later-claim-and-root'
-  | 'in-use'
-  | 'shared'
-  | 'absent';
+  'found-claim' | 'two-later-claims' | 'later-claim-and-root' | 'in-use' | 'shared' | 'absent';
 
 export async function isPresent(store: BackupStore, map: ClusterMap): Promise<boolean> {
   return (await presenceOf(store, map)) !== 'absent';

@@ -40,8 +40,7 @@ const POLL_MS = 50;
 
 /** `needed`: the replica has data that another region lacks, and is kept. */
 export type DeleteReplicaOutcome =
-  | DeleteTableOutcome
-  | { readonly kind: 'needed'; readonly reason: string };
+  DeleteTableOutcome | { readonly kind: 'needed'; readonly reason: string };
 
 /**
  * - `exists`: the other region has a table of this name.

@@ -76,9 +76,7 @@ export interface Hits {
 }
 
 export type CreateTableOutcome =
-  | { readonly kind: 'created'; readonly table: Table }
-  | { readonly kind: 'exists' }
-  | Failure;
+  { readonly kind: 'created'; readonly table: Table } | { readonly kind: 'exists' } | Failure;
 
 export type AlterTableOutcome =
   | { readonly kind: 'altered'; readonly table: Table }
@@ -87,9 +85,7 @@ export type AlterTableOutcome =
   | Failure;
 
 export type TagTableOutcome =
-  | { readonly kind: 'done' }
-  | { readonly kind: 'refused'; readonly reason: string }
-  | Failure;
+  { readonly kind: 'done' } | { readonly kind: 'refused'; readonly reason: string } | Failure;
 
 export type DeleteTableOutcome =
   | { readonly kind: 'deleting'; readonly table: Table }
@@ -155,9 +151,7 @@ export type ReadTogetherOutcome =
   | Failure;
 
 export type SetPolicyOutcome =
-  | { readonly kind: 'done'; readonly revision: string }
-  | { readonly kind: 'refused' }
-  | Failure;
+  { readonly kind: 'done'; readonly revision: string } | { readonly kind: 'refused' } | Failure;
 
 /**
  * Called, perhaps repeatedly, when a request has to wait for a group that does not respond. It causes no work meanwhile, and should not count

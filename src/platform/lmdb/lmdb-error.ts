@@ -3,7 +3,6 @@
  * environment may also fail for another reason: its newest meta page could not be written, or there is no memory or no slot for a
  * reader. Its data is then intact when it is opened again.
  */
-import { types } from 'node:util';
 
 /**
  * The errors for a missing page, a page of another kind than the tree requires, a foreign file, an endless tree and an impossible
@@ -23,16 +22,16 @@ export function isDamageCode(code: number | undefined): boolean {
  * one of LMDB.
  */
 export function codeOf(error: unknown): number | undefined {
-  if (!types.isNativeError(error) || !('code' in error)) return undefined;
+  if (!Error.isError(error) || !('code' in error)) return undefined;
   return typeof error.code === 'number' ? error.code : undefined;
 }
 
 /** Like {@link codeOf}, but also for the errors of Node.js's own calls to the system. */
 export function anyCodeOf(error: unknown): number | undefined {
-  const errno = types.isNativeError(error) ? (error as NodeJS.ErrnoException).errno : undefined;
+  const errno = Error.isError(error) ? (error as NodeJS.ErrnoException).errno : undefined;
   return codeOf(error) ?? (errno === undefined ? undefined : -errno);
 }
 
 export function reasonOf(error: unknown): string {
-  return types.isNativeError(error) ? error.message : String(error);
+  return Error.isError(error) ? error.message : String(error);
 }

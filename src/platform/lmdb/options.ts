@@ -8,7 +8,7 @@
  * are values of several pages, since these find no adjacent pages among so few.
  *
  * No commit takes over the free pages that the one before has loaded. lmdb-js would save only the changed part of such a list, even if
- * the list has moved to other keys, and then abort the process in `mdb_freelist_save` (3.5.6; that code is the same in 3.5.9).
+ * the list has moved to other keys, and then abort the process in `mdb_freelist_save` (3.5.12).
  *
  * Read-ahead is off. Keys are in the order of hashes, so adjacent pages are not needed together. If the file is larger than the
  * memory, each read would replace pages that are still needed. `npm run bench -- bulk-large` measures such reads.

@@ -1,5 +1,5 @@
 import { isObjectKey, StoreError } from '../../base/ports/index.ts';
-import { codeOf, isError } from '../system/index.ts';
+import { codeOf } from '../system/index.ts';
 
 /** A call that takes longer fails, in milliseconds. */
 export const CALL_MS_MAX = 60_000;
@@ -30,7 +30,7 @@ export async function bounded<T>(
   } catch (error) {
     const denied = DENIALS.includes(codeOf(error)) ? 'denied' : undefined;
     throw new StoreError(
-      `${what}: ${(isError(error) && error.message) || codeOf(error) || String(error)}`,
+      `${what}: ${(Error.isError(error) && error.message) || codeOf(error) || String(error)}`,
       error instanceof StoreError ? error.refusal : denied,
       error instanceof StoreError ? error.s3Code : undefined,
     );

@@ -1,4 +1,4 @@
-import { type BinaryToTextEncoding, hash } from 'node:crypto';
+import { hash } from 'node:crypto';
 
 export const DIGEST_BYTES = 32;
 /** The length of a signature, and of any SHA-256, in hexadecimal digits. */
@@ -10,8 +10,7 @@ export type Digest = string;
 const PAIRS = DIGEST_BYTES / 2;
 
 export function digestOf(message: string | Uint8Array): Digest {
-  // Node.js takes every encoding of buffers here, though its types name only some.
-  return hash('sha256', message, 'utf16le' as BinaryToTextEncoding);
+  return hash('sha256', message, 'utf16le');
 }
 
 export function hexOf(digest: Digest): string {

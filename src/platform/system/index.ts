@@ -3,7 +3,7 @@ export { inaccessible } from './access.ts';
 export { nodeClock } from './clock.ts';
 export { isThere, makeDirectories, readIfThere, syncDirectory } from './directory.ts';
 export { type DiskSystem, fileSystemRoom, nodeDisk } from './disk.ts';
-export { codeOf, isError } from './errors.ts';
+export { codeOf } from './errors.ts';
 export { limitExit } from './exit-deadline.ts';
 export { nodeHost } from './host.ts';
 export { type DirectoryLock, lockDirectory } from './lock.ts';

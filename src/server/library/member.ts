@@ -1,7 +1,7 @@
 import { eventText, isOfTopology } from '../../base/monitor/index.ts';
 import { wait } from '../../base/ports/index.ts';
 import type { JobProgress } from '../../cluster/jobs/index.ts';
-import { isError, nodeClock } from '../../platform/system/index.ts';
+import { nodeClock } from '../../platform/system/index.ts';
 import { REPLICAS } from '../../state/controller/index.ts';
 import type { Send } from '../../tools/client/index.ts';
 import { MemoryStorage, type Server, type ServerOptions, startServer } from '../startup/index.ts';
@@ -114,7 +114,7 @@ export class Member {
     this.#run = { server, clock, failed };
     // A failure must not terminate the process, which belongs to the owner of the cluster.
     failed.catch((error: unknown) => {
-      notice(`the node has failed: ${isError(error) ? error.message : String(error)}`);
+      notice(`the node has failed: ${Error.isError(error) ? error.message : String(error)}`);
     });
   }
 

@@ -1,9 +1,9 @@
 import { StartError } from '../../cluster/node/index.ts';
-import { codeOf, isError } from '../../platform/system/index.ts';
+import { codeOf } from '../../platform/system/index.ts';
 
 /** The reason of an error in words for an operator, in one line. */
 export function reasonOf(error: unknown): string {
-  if (!isError(error)) return String(error);
+  if (!Error.isError(error)) return String(error);
   switch (codeOf(error)) {
     case 'EADDRINUSE':
       return 'the port is in use';

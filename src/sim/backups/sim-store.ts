@@ -20,13 +20,7 @@ export type StoreMood = 'well' | 'slow' | 'flaky' | 'full' | 'away' | 'garbling'
  * - `key`: it lacks the master key with which the files of the store are encrypted.
  */
 export type StoreLack =
-  | 'store'
-  | 'bucket'
-  | 'rights'
-  | 'answers'
-  | 'bucket-answers'
-  | 'writes'
-  | 'key';
+  'store' | 'bucket' | 'rights' | 'answers' | 'bucket-answers' | 'writes' | 'key';
 
 /** A real store gives up on a call after this long. */
 const CALL_MS_MAX = 60_000;

@@ -20,8 +20,7 @@ export const JSON_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The effect of a write on the stored item. */
 export type WriteEffect =
-  | { readonly kind: 'put'; readonly item: StoredItem }
-  | { readonly kind: 'delete' };
+  { readonly kind: 'put'; readonly item: StoredItem } | { readonly kind: 'delete' };
 
 export interface WriteResult {
   readonly outcome: WriteOutcome;

@@ -27,13 +27,7 @@ export function operationKind(target: string): OperationKind {
  * - `condition`: the outcome of a write, which all its attempts share. `final`: anything else.
  */
 export type ErrorKind =
-  | 'unsent'
-  | 'lost'
-  | 'server'
-  | 'retryable'
-  | 'rejected'
-  | 'condition'
-  | 'final';
+  'unsent' | 'lost' | 'server' | 'retryable' | 'rejected' | 'condition' | 'final';
 
 /** Ends an attempt of a write that is too old to be sent again (FO1). The SDK does not retry it. */
 export class OutcomeUnknownError extends Error {

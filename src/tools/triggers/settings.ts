@@ -54,9 +54,4 @@ export function settingsOf(options: Omit<TriggerOptions, 'endpoint'>) {
 }
 
 type NumberOption =
-  | 'concurrency'
-  | 'batchSize'
-  | 'batchWindowMs'
-  | 'timeoutMs'
-  | 'maxRetries'
-  | 'maxRecordAgeMs';
+  'concurrency' | 'batchSize' | 'batchWindowMs' | 'timeoutMs' | 'maxRetries' | 'maxRecordAgeMs';

@@ -354,7 +354,7 @@ describe('[B4] [DB5] bounds', () => {
   });
 });
 
-test('whatever the text, parsers return or refuse it', () => {
+test('whatever the text, parsers return or refuse it', async () => {
   const part = fc.constantFrom(
     'a',
     '#a',
@@ -393,7 +393,7 @@ test('whatever the text, parsers return or refuse it', () => {
     'é',
     '\u0000',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { maxLength: 30 }), (parts) => {
       for (const parse of [condition, update, projection]) {
         try {
@@ -407,8 +407,8 @@ test('whatever the text, parsers return or refuse it', () => {
   );
 });
 
-test('tokens cover the text in order, apart from white space', () => {
-  fc.assert(
+test('tokens cover the text in order, apart from white space', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary', maxLength: 50 }), (text) => {
       let at = 0;
       for (const token of tokenize(text)) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Json, TestApi, tableOf } from './helpers.ts';
 
@@ -31,7 +31,7 @@ test('[I2] an index with keys of any types finds each item once, in pages both w
     maxLength: 12,
   });
   await fc.assert(
-    fc.asyncProperty(keyTypes(1), keyTypes(0), items, async (partition, sort, rows) => {
+    fc.property(keyTypes(1), keyTypes(0), items, async (partition, sort, rows) => {
       const types = [...partition, ...sort];
       const names = types.map((_, i) => `k${i}`);
       const api = new TestApi();

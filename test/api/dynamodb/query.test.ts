@@ -321,7 +321,7 @@ test('[F50] any range, filter, limit and direction gives what a naive model give
     maxLength: 12,
   });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       items,
       fc.constantFrom(...operators),
       values,

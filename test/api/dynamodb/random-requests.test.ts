@@ -138,7 +138,7 @@ test('[J1] [O2] every request is answered, and what is stored can be read back',
   const context = { database: api.database, address: '' };
   const statuses = new Map<number, number>();
   await fc.assert(
-    fc.asyncProperty(operation, body, async (name, parameters) => {
+    fc.property(operation, body, async (name, parameters) => {
       const bytes = new TextEncoder().encode(JSON.stringify(parameters));
       const response = await handle({ target: `DynamoDB_20120810.${name}`, body: bytes }, context);
       statuses.set(response.status, (statuses.get(response.status) ?? 0) + 1);
@@ -154,7 +154,7 @@ test('[J1] [O2] every request is answered, and what is stored can be read back',
 test('any bytes at all are answered', async () => {
   const { database } = new TestApi();
   await fc.assert(
-    fc.asyncProperty(operation, fc.uint8Array({ maxLength: 60 }), async (name, bytes) => {
+    fc.property(operation, fc.uint8Array({ maxLength: 60 }), async (name, bytes) => {
       const request = { target: `DynamoDB_20120810.${name}`, body: bytes };
       expect((await handle(request, { database, address: '' })).status).toBe(400);
     }),

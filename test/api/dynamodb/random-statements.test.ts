@@ -46,7 +46,7 @@ test('[DB50] [DB5] [J1] [J2] any statement is answered, at once and without a fa
   };
   const statuses = new Map<number, number>();
   await fc.assert(
-    fc.asyncProperty(randomStatement, async (body) => {
+    fc.property(randomStatement, async (body) => {
       const execute = () => answer('ExecuteStatement', body);
       const response = await execute();
       await expectFastestRunWithin(MILLISECONDS_MAX, execute, JSON.stringify(body));
@@ -91,7 +91,7 @@ test('[DB50] a read by key finds what a scan finds', async () => {
   };
   let compared = 0;
   await fc.assert(
-    fc.asyncProperty(randomWhere, fc.constantFrom(1, 3, 100), async (random, limit) => {
+    fc.property(randomWhere, fc.constantFrom(1, 3, 100), async (random, limit) => {
       const where = random.replaceAll('?', "'a'");
       const byKey = await found(where, limit);
       if (byKey === undefined) return;

@@ -95,11 +95,11 @@ function applies(one: Drawn, action: string, resource: string, values: readonly 
   });
 }
 
-test('[Z1] policies of a key, a session and a table decide as a naive evaluator does', () => {
+test('[Z1] policies of a key, a session and a table decide as a naive evaluator does', async () => {
   const statements = fc.array(statement, { minLength: 1, maxLength: 3 });
   const perhaps = fc.option(statements, { freq: 2, nil: undefined });
   const seen = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(
       statements,
       perhaps,
@@ -135,9 +135,9 @@ test('[Z1] policies of a key, a session and a table decide as a naive evaluator 
   expect(seen.size).toBe(6);
 });
 
-test('[J2] wildcards match as regular expressions do, and end where those would not', () => {
+test('[J2] wildcards match as regular expressions do, and end where those would not', async () => {
   const text = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       text('a', 'b', '😀', '*', '?'),
       text('a', 'b', '😀', '*'),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   ByteReader,
@@ -30,8 +30,8 @@ test('crc32c of "123456789" is the published check value', () => {
   expect(crc32c(new Uint8Array(32)).toString(16)).toBe('8a9136aa');
 });
 
-test('crc32c continues over parts and notices every flipped bit', () => {
-  fc.assert(
+test('crc32c continues over parts and notices every flipped bit', async () => {
+  await fc.assert(
     fc.property(bytes, bytes, (a, b) => {
       expect(crc32c(b, crc32c(a))).toBe(crc32c(concatBytes([a, b])));
     }),
@@ -118,9 +118,9 @@ describe('mix128', () => {
   });
 });
 
-test('what the writer wrote the reader reads', () => {
+test('what the writer wrote the reader reads', async () => {
   const number = fc.maxSafeNat();
-  fc.assert(
+  await fc.assert(
     fc.property(
       number,
       number,
@@ -159,8 +159,8 @@ test('what the writer wrote the reader reads', () => {
   );
 });
 
-test('the reader refuses what is not there', () => {
-  fc.assert(
+test('the reader refuses what is not there', async () => {
+  await fc.assert(
     fc.property(bytes, (data) => {
       const reader = new ByteReader(data);
       expect(() => {
@@ -203,8 +203,8 @@ test('the writer refuses numbers that do not fit', () => {
   }
 });
 
-test('order and hex of bytes', () => {
-  fc.assert(
+test('order and hex of bytes', async () => {
+  await fc.assert(
     fc.property(bytes, bytes, (a, b) => {
       expect(Math.sign(compareBytes(a, b))).toBe(Math.sign(Buffer.compare(a, b)));
       expect(equalBytes(a, b)).toBe(Buffer.compare(a, b) === 0);
@@ -217,8 +217,8 @@ test('order and hex of bytes', () => {
   expect(() => fromHex('zz')).toThrow(RangeError);
 });
 
-test('[J3] the length of a text in UTF-8, surrogates included', () => {
-  fc.assert(
+test('[J3] the length of a text in UTF-8, surrogates included', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       expect(byteLengthUtf8(text)).toBe(utf8(text).length);
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { byteLengthUtf8, utf8, utf8Into, utf8Text } from '../../../src/base/bytes/index.ts';
 
@@ -8,8 +8,8 @@ const anyText = fc.oneof(
   fc.string({ unit: fc.constantFrom('a', '\ud800', '\udc00', 'é', '\uffff'), maxLength: 80 }),
 );
 
-test('UTF-8 is that of Node.js, a lone surrogate three bytes', () => {
-  fc.assert(
+test('UTF-8 is that of Node.js, a lone surrogate three bytes', async () => {
+  await fc.assert(
     fc.property(anyText, (text) => {
       const expected = Uint8Array.from(Buffer.from(text));
       expect(utf8(text)).toEqual(expected);
@@ -20,8 +20,8 @@ test('UTF-8 is that of Node.js, a lone surrogate three bytes', () => {
   );
 });
 
-test('writing in place touches nothing else', () => {
-  fc.assert(
+test('writing in place touches nothing else', async () => {
+  await fc.assert(
     fc.property(anyText, fc.nat({ max: 5 }), (text, position) => {
       const target = new Uint8Array(position + 3 * text.length);
       const expected = utf8(text);

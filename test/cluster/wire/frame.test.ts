@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteWriter, MalformedError } from '../../../src/base/bytes/index.ts';
 import {
@@ -40,9 +40,9 @@ function readAll(bytes: Uint8Array, sizes: readonly number[], keepsMemory = fals
 }
 
 describe('frames', () => {
-  test('[N1] come out as they went in, however the stream is cut', () => {
+  test('[N1] come out as they went in, however the stream is cut', async () => {
     const sizes = fc.array(fc.integer({ min: 1, max: 300 }), { minLength: 1, maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(messages, { maxLength: 4 }), sizes, (frames, chunks) => {
         const parts = frames.map(frameOf);
         const stream = new ByteWriter();
@@ -89,8 +89,8 @@ describe('frames', () => {
     expect(() => new FrameReader().read(http, () => {})).toThrow(MalformedError);
   });
 
-  test('[N1] noise never does anything but throw MalformedError', () => {
-    fc.assert(
+  test('[N1] noise never does anything but throw MalformedError', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: FRAME_HEADER_BYTES, maxLength: 200 }), (noise) => {
         expect(() => new FrameReader().read(noise, () => {})).toThrow(MalformedError);
       }),

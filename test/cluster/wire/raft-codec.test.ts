@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteReader, ByteWriter, MalformedError } from '../../../src/base/bytes/index.ts';
 import {
@@ -84,8 +84,8 @@ function encoded(value: Message): Uint8Array {
 }
 
 describe('raft messages', () => {
-  test('come back as they were, and nothing is left over', () => {
-    fc.assert(
+  test('come back as they were, and nothing is left over', async () => {
+    await fc.assert(
       fc.property(message, (value) => {
         const reader = new ByteReader(encoded(value));
         expect(readRaftMessage(reader, INCARNATION)).toEqual(value);
@@ -100,8 +100,8 @@ describe('raft messages', () => {
     expect(readRaftMessage(new ByteReader(bytes), INCARNATION).incarnation).toBe(INCARNATION);
   });
 
-  test('[N1] cut or damaged bytes never do anything but throw MalformedError', () => {
-    fc.assert(
+  test('[N1] cut or damaged bytes never do anything but throw MalformedError', async () => {
+    await fc.assert(
       fc.property(message, fc.nat(), fc.nat(255), (value, at, byte) => {
         const bytes = encoded(value);
         const damaged = bytes.slice(0, 1 + (at % bytes.length));
@@ -133,8 +133,8 @@ describe('raft messages', () => {
     expect(read).toMatchObject({ entries: [{ index: 5, data: Uint8Array.of(1, 2, 3) }] });
   });
 
-  test('configurations come back as they were', () => {
-    fc.assert(
+  test('configurations come back as they were', async () => {
+    await fc.assert(
       fc.property(config, (value) => {
         const writer = new ByteWriter();
         writeConfig(writer, value);

@@ -1,15 +1,15 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { crc32c, useNativeCrc32c } from '../../../src/base/bytes/index.ts';
 import { nativeChecksums } from '../../../src/platform/system/runtime.ts';
 
-test('native code gives the same checksums, for any part of any view and any seed', () => {
+test('native code gives the same checksums, for any part of any view and any seed', async () => {
   const native = nativeChecksums()?.crc32c;
   expect(native).toBeTypeOf('function');
   onTestFinished(() => useNativeCrc32c(undefined));
   const long = fc.uint8Array({ minLength: 700, maxLength: 5_000, size: 'max' });
   const seed = fc.integer({ min: -(2 ** 31), max: 2 ** 32 - 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       long,
       fc.nat(9),

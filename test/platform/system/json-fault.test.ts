@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { jsonFault } from '../../../src/platform/system/json-fault.ts';
 
@@ -21,7 +21,7 @@ test('deep nesting and long strings are scanned', () => {
   expect(jsonFault(JSON.stringify('a\n'.repeat(100_000)))).toBeUndefined();
 });
 
-test('a text has a fault exactly if JSON.parse refuses it', () => {
+test('a text has a fault exactly if JSON.parse refuses it', async () => {
   const isJson = (text: string) => {
     try {
       JSON.parse(text);
@@ -36,5 +36,5 @@ test('a text has a fault exactly if JSON.parse refuses it', () => {
     for (const text of [json, json.slice(0, at) + added + json.slice(at + cut)])
       expect(jsonFault(text) === undefined, text).toBe(isJson(text));
   });
-  fc.assert(agrees, { numRuns: 3_000 });
+  await fc.assert(agrees, { numRuns: 3_000 });
 });

@@ -58,7 +58,7 @@ function dial(network: Network, address: string, onClose = () => {}): Promise<st
 /** Everything that arrives until the socket closes. */
 function received(socket: net.Socket): Promise<string> {
   const chunks: Buffer[] = [];
-  socket.on('data', (chunk) => chunks.push(chunk)).on('error', () => {});
+  socket.on('data', (chunk: Buffer) => chunks.push(chunk)).on('error', () => {});
   return new Promise((resolve) => socket.on('close', () => resolve(chunks.join(''))));
 }
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
 import type {
@@ -174,7 +174,7 @@ describe('commands of operators', () => {
       almost.map((value) => utf8(JSON.stringify(value))),
     );
     await fc.assert(
-      fc.asyncProperty(bodies, async (body) => {
+      fc.property(bodies, async (body) => {
         const node = new FakeNode({ kind: 'done' });
         const { status, reason } = await answerTo(post(body), node);
         expect([200, 400]).toContain(status);

@@ -45,7 +45,7 @@ const TARGET: Target = {
       return { kind: 'error', name: body.__type.split('#')[1], message };
     },
   ],
-  pause: () => new Promise(setImmediate),
+  pause: () => new Promise((resolve) => setImmediate(resolve)),
 };
 
 beforeAll(async () => {

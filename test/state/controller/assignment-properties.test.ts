@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type {
   ClusterMap,
@@ -158,7 +158,7 @@ function expectOrder(map: ClusterMap): void {
 
 test('[C1] [C2] [F35] [F46] whatever is asked in whatever order, shards are spread with the fewest moves, one at a time', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
       let controller = await formed(3);
       const earlier: ControllerCommand[] = [];
       const configurations: Configuration[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { GroupId } from '../../../src/state/controller/index.ts';
 import {
@@ -56,8 +56,8 @@ function fewestMoves(shards: readonly WeighedShard[], groups: readonly GroupId[]
 }
 
 describe('balancing', () => {
-  test('[C1] with equal weights numbers differ by at most one, after as few moves as can be', () => {
-    fc.assert(
+  test('[C1] with equal weights numbers differ by at most one, after as few moves as can be', async () => {
+    await fc.assert(
       fc.property(equal, groupIds, (shards, groups) => {
         const moves = balance(shards, groups);
         const counts = weights(moved(shards, moves), groups);
@@ -73,8 +73,8 @@ describe('balancing', () => {
     );
   });
 
-  test('[C1] the same in another order is the same plan, and a plan done leaves nothing to plan', () => {
-    fc.assert(
+  test('[C1] the same in another order is the same plan, and a plan done leaves nothing to plan', async () => {
+    await fc.assert(
       fc.property(unequal, groupIds, (shards, groups) => {
         const moves = balance(shards, groups);
         expect(balance([...shards].reverse(), [...groups].reverse())).toEqual(moves);
@@ -84,8 +84,8 @@ describe('balancing', () => {
     );
   });
 
-  test('[C1] a group that joins gets shards and nobody else does; of one that leaves only its own move', () => {
-    fc.assert(
+  test('[C1] a group that joins gets shards and nobody else does; of one that leaves only its own move', async () => {
+    await fc.assert(
       fc.property(equal, groupIds, fc.integer({ min: 31, max: 40 }), (shards, groups, other) => {
         const before = moved(shards, balance(shards, groups));
         const joined = balance(before, [...groups, other]);
@@ -97,8 +97,8 @@ describe('balancing', () => {
     );
   });
 
-  test('[C1] with weights no single move from a heavier group to the lightest would even out much more', () => {
-    fc.assert(
+  test('[C1] with weights no single move from a heavier group to the lightest would even out much more', async () => {
+    await fc.assert(
       fc.property(unequal, groupIds, (shards, groups) => {
         const after = moved(shards, balance(shards, groups));
         const loads = weights(after, groups);
@@ -114,11 +114,11 @@ describe('balancing', () => {
   });
 
   // World 3902: a move that was only useful together with others was made and taken back again and again.
-  test('[C1] the first steps, one after the other and each planned anew, come to an end, and each evens out', () => {
+  test('[C1] the first steps, one after the other and each planned anew, come to an end, and each evens out', async () => {
     const weighed = fc.oneof(unequal, fractions);
     const unevenness = (shards: readonly WeighedShard[], groups: readonly GroupId[]) =>
       weights(shards, groups).reduce((sum, weight) => sum + weight * weight, 0);
-    fc.assert(
+    await fc.assert(
       fc.property(weighed, groupIds, fc.constantFrom(0, 0.2), (shards, groups, tolerance) => {
         let now = moved(shards, balance(shards, groups.slice(0, 1)));
         for (;;) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import {
   type ClusterMap,
@@ -116,7 +116,7 @@ test.each([
   }
 });
 
-test('[C16] groups end with the chosen number, evenly and led in the preferred zone, whatever happens meanwhile', () => {
+test('[C16] groups end with the chosen number, evenly and led in the preferred zone, whatever happens meanwhile', async () => {
   const zone = fc.constantFrom(...'abc');
   const kinds = fc.constantFrom('three', 'five', 'add', 'process', 'drain', 'undrain', 'die');
   const changes = fc.array(fc.tuple(kinds, zone, fc.nat(5), fc.boolean()), { maxLength: 8 });
@@ -147,7 +147,7 @@ test('[C16] groups end with the chosen number, evenly and led in the preferred z
         if (preferred.length > 0) expect(preferred).toContain(replicas[0]?.node);
     },
   );
-  fc.assert(property, { numRuns: 100 });
+  await fc.assert(property, { numRuns: 100 });
 });
 
 test('[C16] a growth waits for a host that is down, and does without one that is dead', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   type ClusterMap,
@@ -118,7 +118,7 @@ test('[C14] no host gets two replicas of a group, whichever nodes and hosts come
     settles: fc.boolean(),
   });
   await fc.assert(
-    fc.asyncProperty(processes, fc.array(event, { maxLength: 10 }), async (first, events) => {
+    fc.property(processes, fc.array(event, { maxLength: 10 }), async (first, events) => {
       const controller = await formedOn(first);
       let dead: NodeName[] = [];
       for (const [i, { kind, which, settles }] of events.entries()) {

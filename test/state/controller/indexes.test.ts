@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { globalIndex } from '../../../src/sim/run/items.ts';
 import type { Change, ControllerState } from '../../../src/state/controller/change.ts';
@@ -23,8 +23,8 @@ const hashesOf = ({ hashStart, hashEnd }: HashRange) =>
   Array.from({ length: number(hashEnd) - number(hashStart) }, (_, i) => number(hashStart) + i);
 
 describe('[I5] the ranges that a new index has', () => {
-  test('are united until it has all, and what is missing in a shard is found', () => {
-    fc.assert(
+  test('are united until it has all, and what is missing in a shard is found', async () => {
+    await fc.assert(
       fc.property(fc.array(range, { maxLength: 12 }), range, (done, shard) => {
         const index = {
           name: 'later',

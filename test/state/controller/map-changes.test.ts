@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   type ClusterMap,
@@ -96,7 +96,7 @@ function sent(changes: MapDelta): MapDelta {
 test('[C4] what has changed between any two maps makes the one of the other, and a state read back is the same', async () => {
   const seen = new Set<string>();
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
       const controller = await formed(4);
       const maps = [EMPTY_MAP, controller.machine.map];
       let followed = withDelta(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   type ClusterMap,
@@ -58,7 +58,7 @@ class Cluster {
   }
 }
 
-test('[C15] the nodes of the preferred zone share the leaders, whichever nodes join, are drained or die', () => {
+test('[C15] the nodes of the preferred zone share the leaders, whichever nodes join, are drained or die', async () => {
   const zone = fc.constantFrom('a', 'b', 'c');
   const zones = fc.array(zone, { minLength: 3, maxLength: 10 });
   const changes = fc.array(fc.tuple(fc.constantFrom('add', 'host', 'drain', 'die'), zone), {
@@ -95,7 +95,7 @@ test('[C15] the nodes of the preferred zone share the leaders, whichever nodes j
         for (const other of inZone) expect(leads(inZone[0]) - leads(other)).toBeLessThan(2);
     }
   });
-  fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
 });
 
 test('[C5] the leaders are spread evenly after a growth, also between nodes that share no group', () => {
@@ -154,8 +154,8 @@ describe('the steps of the placement', () => {
     }
   });
 
-  test('[C5] end with replicas on different nodes and zones, evenly, whatever comes and goes', () => {
-    fc.assert(
+  test('[C5] end with replicas on different nodes and zones, evenly, whatever comes and goes', async () => {
+    await fc.assert(
       fc.property(zones, troubles, (first, events) => {
         const cluster = new Cluster(first);
         cluster.settle();

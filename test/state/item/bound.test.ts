@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compareBytes, utf8 } from '../../../src/base/bytes/index.ts';
 import { InvariantError } from '../../../src/base/invariant/index.ts';
@@ -30,9 +30,9 @@ const sortKeys = fc
   )
   .map(([shared, tail]) => Uint8Array.of(...new Uint8Array(shared).fill(255), ...tail));
 
-test('[I12] a bound separates two entries exactly if they are not inseparable', () => {
+test('[I12] a bound separates two entries exactly if they are not inseparable', async () => {
   const partitions = fc.constantFrom('open', 'p'.repeat(253), 'p'.repeat(254), 'p'.repeat(255));
-  fc.assert(
+  await fc.assert(
     fc.property(partitions, sortKeys, sortKeys, (partition, a, b) => {
       fc.pre(compareBytes(a, b) < 0);
       const [lower, upper] = [keyOf(partition, a), keyOf(partition, b)];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteReader, ByteWriter, MalformedError } from '../../../src/base/bytes/index.ts';
 import {
@@ -110,8 +110,8 @@ function encode<T>(write: (writer: ByteWriter, one: T) => void, one: T): Uint8Ar
 }
 
 describe.each(CODECS)('%s', (_, { of, write, read }) => {
-  test('comes back as it was, and nothing is left over', () => {
-    fc.assert(
+  test('comes back as it was, and nothing is left over', async () => {
+    await fc.assert(
       fc.property(of, (one) => {
         const reader = new ByteReader(encode(write, one));
         expect(read(reader)).toEqual(one);
@@ -121,8 +121,8 @@ describe.each(CODECS)('%s', (_, { of, write, read }) => {
     );
   });
 
-  test('[B4] cut or changed bytes are refused or read as something else, never anything worse', () => {
-    fc.assert(
+  test('[B4] cut or changed bytes are refused or read as something else, never anything worse', async () => {
+    await fc.assert(
       fc.property(of, fc.nat(), fc.nat({ max: 255 }), (one, position, byte) => {
         const encoded = encode(write, one);
         const at = position % encoded.length;
@@ -138,8 +138,8 @@ describe.each(CODECS)('%s', (_, { of, write, read }) => {
     );
   });
 
-  test('[B4] arbitrary bytes too', () => {
-    fc.assert(
+  test('[B4] arbitrary bytes too', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 30 }), (some) => {
         try {
           read(new ByteReader(some));

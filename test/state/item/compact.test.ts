@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toHex, utf8, utf8Text } from '../../../src/base/bytes/index.ts';
 import { InvariantError } from '../../../src/base/invariant/index.ts';
@@ -74,12 +74,12 @@ const varied: fc.Arbitrary<Item> = fc
   .tuple(item, fc.array(fc.tuple(fc.oneof(attributeName, special), long), { maxLength: 4 }))
   .map(([some, more]) => new Map([...some, ...more, ['m', { type: 'M', value: new Map(more) }]]));
 
-test('[E4] the JSON of any item comes back byte for byte', () => {
+test('[E4] the JSON of any item comes back byte for byte', async () => {
   const property = fc.property(fc.oneof(item, varied), (attributes) => {
     const stored = encodeStoredItem(attributes);
     expect(utf8Text(packed(stored).json)).toBe(utf8Text(stored.json));
   });
-  fc.assert(property, runs(600));
+  await fc.assert(property, runs(600));
 });
 
 test('[E4] the format is the one that replicas have stored', () => {
@@ -124,10 +124,10 @@ test.each([
   expect(Buffer.from(encodeStoredItem(read).json).equals(stored.json)).toBe(true);
 });
 
-test('[E4] bytes that are no item are packed exactly, or not at all', () => {
+test('[E4] bytes that are no item are packed exactly, or not at all', async () => {
   const random = new Prng(5);
   let kept = 0;
-  for (const attributes of fc.sample(varied, runs(150))) {
+  for (const attributes of await fc.sample(varied, runs(150))) {
     for (let i = 0; i < 30; i++) {
       const whole = encodeStoredItem(attributes).json;
       const json = whole.slice(0, i < 5 ? random.below(whole.length) : undefined);
@@ -140,11 +140,11 @@ test('[E4] bytes that are no item are packed exactly, or not at all', () => {
   expect(kept).toBeGreaterThan(1_000);
 });
 
-test('[E4] damaged bytes that pass the checksum end in an error or in as much JSON as they claim', () => {
+test('[E4] damaged bytes that pass the checksum end in an error or in as much JSON as they claim', async () => {
   const random = new Prng(6);
   const reader = new PathReader([['a', 'b'], ['b', 1], ['c'], ['m']]);
   let refused = 0;
-  for (const attributes of fc.sample(varied, runs(150))) {
+  for (const attributes of await fc.sample(varied, runs(150))) {
     const { layout, values, jsonLength } = packed(encodeStoredItem(attributes));
     for (let i = 0; i < 30; i++) {
       const parts = [
@@ -169,17 +169,17 @@ test('[E4] damaged bytes that pass the checksum end in an error or in as much JS
   expect(refused).toBeGreaterThan(1_000);
 });
 
-test('a reader finds at each of its paths what the whole item has there', () => {
+test('a reader finds at each of its paths what the whole item has there', async () => {
   const paths = fc.array(fc.oneof(path, densePath), { maxLength: 14 });
   const property = fc.property(fc.oneof(varied, denseItem), paths, (attributes, some) => {
     const all: Path[] = [...some, ...[...attributes.keys()].slice(3).map((name): Path => [name])];
     const read = new PathReader(all).read(packed(encodeStoredItem(attributes)));
     for (const one of all) expect(valueAt(read, one)).toEqual(valueAt(attributes, one));
   });
-  fc.assert(property, runs(500));
+  await fc.assert(property, runs(500));
 });
 
-test('an item with a vector is decoded like its JSON, also between the conversions of other items', () => {
+test('an item with a vector is decoded like its JSON, also between the conversions of other items', async () => {
   const element = fc.oneof(
     { weight: 30, arbitrary: fc.integer().map((n) => ({ N: `${n}E-${Math.abs(n) % 24}` })) },
     fc.constantFrom({ N: '1E125' }, { S: '12' }),
@@ -194,7 +194,7 @@ test('an item with a vector is decoded like its JSON, also between the conversio
     expect(attributeMapText(decodeWithVector(compact))).toBe(attributeMapText(whole));
     expect(utf8Text(compact.json)).toBe(utf8Text(stored.json));
   });
-  fc.assert(property, runs(200));
+  await fc.assert(property, runs(200));
 });
 
 const KINDS = [
@@ -204,7 +204,7 @@ const KINDS = [
 
 test.each(KINDS)(
   '[S5] a write has the same response, size, work and effect on both forms: %s items',
-  (_, items, updates, conditions) => {
+  async (_, items, updates, conditions) => {
     const common = {
       condition: fc.option(conditions, { nil: undefined, freq: 2 }),
       returnItemOnConditionFailure: fc.boolean(),
@@ -243,14 +243,14 @@ test.each(KINDS)(
       const stored = encodeStoredItem(attributes);
       expect(resultOn(packed(stored), operation)).toEqual(resultOn(stored, operation));
     });
-    fc.assert(property, runs(3_000));
+    await fc.assert(property, runs(3_000));
     expect(spliced).toBeGreaterThan(30);
   },
 );
 
 test.each(KINDS)(
   'a page has the same items, counts, size and work on both forms: %s items',
-  (_, items, __, conditions) => {
+  async (_, items, __, conditions) => {
     const optional = <T>(arbitrary: fc.Arbitrary<T>) =>
       fc.option(arbitrary, { nil: undefined, freq: 3 });
     const names = fc.uniqueArray(attributeName).map((all) => all.map((name): Path => [name]));
@@ -277,7 +277,7 @@ test.each(KINDS)(
       const operation = { ...range, ...some };
       expect(pageOf(stored.map(packed), operation)).toEqual(pageOf(stored, operation));
     });
-    fc.assert(property, runs(400));
+    await fc.assert(property, runs(400));
   },
 );
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   type Comparator,
@@ -212,14 +212,14 @@ describe('functions', () => {
 });
 
 describe('properties', () => {
-  test('[DB21] [DB22] agrees with a naive evaluator', () => {
-    fc.assert(
+  test('[DB21] [DB22] agrees with a naive evaluator', async () => {
+    await fc.assert(
       fc.property(denseCondition, denseItem, (condition, one) => {
         expect(evaluateCondition(condition, one)).toBe(naivelyMeets(condition, one));
       }),
       runs(3000),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(anyCondition, anyItem, (condition, one) => {
         expect(evaluateCondition(condition, one)).toBe(naivelyMeets(condition, one));
       }),
@@ -227,8 +227,8 @@ describe('properties', () => {
     );
   });
 
-  test('[DB22] NOT, AND and OR are those of logic', () => {
-    fc.assert(
+  test('[DB22] NOT, AND and OR are those of logic', async () => {
+    await fc.assert(
       fc.property(denseCondition, denseCondition, denseItem, (a, b, one) => {
         const is = (condition: Condition) => evaluateCondition(condition, one);
         const not = (term: Condition): Condition => ({ kind: 'not', term });
@@ -243,8 +243,8 @@ describe('properties', () => {
     );
   });
 
-  test('[DB21] equality is an equivalence that agrees with the canonical form', () => {
-    fc.assert(
+  test('[DB21] equality is an equivalence that agrees with the canonical form', async () => {
+    await fc.assert(
       fc.property(denseValue, denseValue, (a, b) => {
         expect(equalValues(a, a)).toBe(true);
         expect(equalValues(a, b)).toBe(equalValues(b, a));
@@ -288,9 +288,9 @@ describe('search', () => {
     ).toBe(true);
   });
 
-  test('[DB22] finds what Node.js finds', () => {
+  test('[DB22] finds what Node.js finds', async () => {
     const letters = fc.uint8Array({ max: 2, maxLength: 24 });
-    fc.assert(
+    await fc.assert(
       fc.property(letters, fc.uint8Array({ max: 1, maxLength: 7 }), (bytes, part) => {
         expect(includesBytes(bytes, part)).toBe(Buffer.from(bytes).includes(Buffer.from(part)));
       }),

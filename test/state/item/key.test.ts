@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareBytes, hash64, startsWith } from '../../../src/base/bytes/index.ts';
 import {
@@ -29,10 +29,10 @@ const hash = fc.record({
 });
 
 describe('key values', () => {
-  test('[DB30] strings are ordered by UTF-8 bytes, not by UTF-16 units', () => {
+  test('[DB30] strings are ordered by UTF-8 bytes, not by UTF-16 units', async () => {
     expect(compareText('\uffff', '\u{10000}')).toBeLessThan(0);
     expect('\uffff' < '\u{10000}').toBe(false);
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (a, b) => {
         const order = Math.sign(Buffer.compare(Buffer.from(a), Buffer.from(b)));
         expect(Math.sign(compareText(a, b))).toBe(order);
@@ -46,8 +46,8 @@ describe('key values', () => {
     );
   });
 
-  test('[DB30] numbers by value, binaries as unsigned bytes', () => {
-    fc.assert(
+  test('[DB30] numbers by value, binaries as unsigned bytes', async () => {
+    await fc.assert(
       fc.property(number, number, bytes, bytes, (a, b, c, d) => {
         const n = (value: string) => encodeKeyValue({ type: 'N', value });
         expect(Math.sign(compareBytes(n(a), n(b)))).toBe(Math.sign(compareNumbers(a, b)));
@@ -58,8 +58,8 @@ describe('key values', () => {
     );
   });
 
-  test('[DB9] a key comes back as it was', () => {
-    fc.assert(
+  test('[DB9] a key comes back as it was', async () => {
+    await fc.assert(
       fc.property(text, number, bytes, (s, n, b) => {
         for (const value of [
           { type: 'S', value: s },
@@ -89,8 +89,8 @@ describe('storage keys', () => {
     expect([...storage.subarray(12)]).toEqual([0, 3, 1, 2, 3, 9]);
   });
 
-  test('come apart as they were put together', () => {
-    fc.assert(
+  test('come apart as they were put together', async () => {
+    await fc.assert(
       fc.property(tableId, bytes, fc.option(bytes, { nil: undefined }), (id, partition, sort) => {
         const key = makeItemKey(partition, sort);
         const parts = splitStorageKey(storageKey(id, key));
@@ -108,8 +108,8 @@ describe('storage keys', () => {
     expect(storageKey(1, long).length).toBe(14 + 2048 + 1024);
   });
 
-  test('[DB30] the items of one partition are in the order of their sort keys, between its bounds', () => {
-    fc.assert(
+  test('[DB30] the items of one partition are in the order of their sort keys, between its bounds', async () => {
+    await fc.assert(
       fc.property(tableId, bytes, bytes, bytes, (id, partition, a, b) => {
         const prefix = partitionPrefix(id, makeItemKey(partition));
         const keys = [a, b].map((sort) => storageKey(id, makeItemKey(partition, sort))) as [
@@ -126,8 +126,8 @@ describe('storage keys', () => {
     );
   });
 
-  test('partitions do not mix, even when one begins with the other', () => {
-    fc.assert(
+  test('partitions do not mix, even when one begins with the other', async () => {
+    await fc.assert(
       fc.property(tableId, bytes, bytes, bytes, (id, one, other, sort) => {
         fc.pre(compareBytes(one, other) !== 0);
         const prefix = partitionPrefix(id, makeItemKey(one));
@@ -137,8 +137,8 @@ describe('storage keys', () => {
     );
   });
 
-  test('a hash range is a range of keys, inside its table', () => {
-    fc.assert(
+  test('a hash range is a range of keys, inside its table', async () => {
+    await fc.assert(
       fc.property(tableId, bytes, bytes, hash, (id, partition, sort, bound) => {
         const key = makeItemKey(partition, sort);
         const storage = storageKey(id, key);
@@ -154,12 +154,12 @@ describe('storage keys', () => {
     );
   });
 
-  test('successor is the smallest key after a prefix', () => {
+  test('successor is the smallest key after a prefix', async () => {
     expect(successor(Uint8Array.of(1, 2))).toEqual(Uint8Array.of(1, 3));
     expect(successor(Uint8Array.of(1, 255, 255))).toEqual(Uint8Array.of(2));
     expect(() => successor(Uint8Array.of(255, 255))).toThrow(RangeError);
     expect(() => successor(new Uint8Array(0))).toThrow(RangeError);
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, bytes, (prefix, other) => {
         fc.pre(prefix.some((byte) => byte !== 255));
         const after = successor(prefix);
@@ -171,9 +171,9 @@ describe('storage keys', () => {
     );
   });
 
-  test('hashes are 16 hex digits in their own order', () => {
+  test('hashes are 16 hex digits in their own order', async () => {
     expect(hashToHex({ high: 1, low: 0xabcdef })).toBe('0000000100abcdef');
-    fc.assert(
+    await fc.assert(
       fc.property(hash, hash, (a, b) => {
         expect(hashFromHex(hashToHex(a))).toEqual(a);
         const [hexA, hexB] = [hashToHex(a), hashToHex(b)];

@@ -1,5 +1,5 @@
 import { Decimal } from 'decimal.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareBytes } from '../../../src/base/bytes/index.ts';
 import {
@@ -91,8 +91,8 @@ describe('spelling', () => {
     expect(canonical(parseNumber(`1e${digits.replaceAll('9', '0')}2`))).toBe('100');
   });
 
-  test('[DB8] agrees with decimal.js on every spelling', () => {
-    fc.assert(
+  test('[DB8] agrees with decimal.js on every spelling', async () => {
+    await fc.assert(
       fc.property(numberText, (written) => {
         expect(canonical(parseNumber(written))).toBe(
           new Exact(written).toFixed().replace(/^-0$/, '0'),
@@ -102,8 +102,8 @@ describe('spelling', () => {
     );
   });
 
-  test('[DB9] equal numbers have one canonical text, which is its own', () => {
-    fc.assert(
+  test('[DB9] equal numbers have one canonical text, which is its own', async () => {
+    await fc.assert(
       fc.property(number, fc.integer({ min: 0, max: 10 }), (canon, zeros) => {
         expect(canonical(parseNumber(canon))).toBe(canon);
         const padded = canon.includes('.') ? canon + '0'.repeat(zeros) : `${canon}e0`;
@@ -163,8 +163,8 @@ describe('limits', () => {
 });
 
 describe('arithmetic', () => {
-  test('[DB8] sums and differences are exact or refused, as decimal.js has them', () => {
-    fc.assert(
+  test('[DB8] sums and differences are exact or refused, as decimal.js has them', async () => {
+    await fc.assert(
       fc.property(number, number, (a, b) => {
         const exactSum = new Exact(a).plus(b);
         const exactDifference = new Exact(a).minus(b);
@@ -228,8 +228,8 @@ describe('arithmetic', () => {
 });
 
 describe('order', () => {
-  test('[DB30] compares by value, as decimal.js does', () => {
-    fc.assert(
+  test('[DB30] compares by value, as decimal.js does', async () => {
+    await fc.assert(
       fc.property(number, number, (a, b) => {
         expect(Math.sign(compareNumbers(a, b))).toBe(new Exact(a).comparedTo(b));
       }),
@@ -237,8 +237,8 @@ describe('order', () => {
     );
   });
 
-  test('[DB30] keys are ordered as the numbers are, and give the number back', () => {
-    fc.assert(
+  test('[DB30] keys are ordered as the numbers are, and give the number back', async () => {
+    await fc.assert(
       fc.property(number, number, (a, b) => {
         const keys = [encodeOrderedNumber(a), encodeOrderedNumber(b)] as const;
         expect(Math.sign(compareBytes(...keys))).toBe(new Exact(a).comparedTo(b));

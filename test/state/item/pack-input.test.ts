@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toHex, utf8, utf8Text } from '../../../src/base/bytes/index.ts';
 import { NumberList } from '../../../src/state/item/compact/number-list.ts';
@@ -63,16 +63,19 @@ const DIALECTS: Record<string, (json: unknown) => string> = {
   'an editor': (json) => JSON.stringify(json, undefined, '\t').replaceAll('\n', ' \r\n'),
 };
 
-test.each(Object.entries(DIALECTS))('[V3] every item is packed as %s writes it', (_, write) => {
-  fc.assert(
-    fc.property(item, (one) => isPacked(write(JSON.parse(attributeMapText(one))))),
-    runs(400),
-  );
-});
+test.each(Object.entries(DIALECTS))(
+  '[V3] every item is packed as %s writes it',
+  async (_, write) => {
+    await fc.assert(
+      fc.property(item, (one) => isPacked(write(JSON.parse(attributeMapText(one))))),
+      runs(400),
+    );
+  },
+);
 
-test('[V3] a number is packed in its canonical form, or left to the parser if it is invalid', () => {
+test('[V3] a number is packed in its canonical form, or left to the parser if it is invalid', async () => {
   const written = fc.oneof(numberText, fc.string({ unit: fc.constantFrom(...'00019.-e') }));
-  fc.assert(
+  await fc.assert(
     fc.property(written, (N) => {
       const json = JSON.stringify({ a: { N }, b: { NS: [N] } });
       expect(isPacked(json)).toBe(parsed(utf8(json)) !== undefined);
@@ -81,12 +84,12 @@ test('[V3] a number is packed in its canonical form, or left to the parser if it
   );
 });
 
-test('[V3] the packer takes no damaged JSON for another item than the parser does', () => {
+test('[V3] the packer takes no damaged JSON for another item than the parser does', async () => {
   const random = new Prng(74);
   const bytes = [...utf8('{}[]",:\\ \n0.-eudSNBLM='), 0, 0x80, 0xa0, 0xc2, 0xe0, 0xed, 0xf4];
   const long = { S: `${'plain text '.repeat(12)}\u{1f600} and more` };
   let taken = 0;
-  for (const one of fc.sample(item, runs(300))) {
+  for (const one of await fc.sample(item, runs(300))) {
     for (const write of Object.values(DIALECTS)) {
       const json = utf8(write({ ...JSON.parse(attributeMapText(one)), long }));
       for (let i = 0; i < 8; i++) {
@@ -129,8 +132,8 @@ test.each([
   expect(isPacked(json)).toBe(expected);
 });
 
-test('a view has the attributes of its item', () => {
-  fc.assert(
+test('a view has the attributes of its item', async () => {
+  await fc.assert(
     fc.property(item, (one) => {
       const view = new ItemView(pack(encodeStoredItem(one)) as CompactItem);
       const found = Array.from(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
 import {
@@ -118,8 +118,8 @@ describe('filter, projection and count', () => {
     });
   });
 
-  test('[DB24] agrees with filter and projection done one by one', () => {
-    fc.assert(
+  test('[DB24] agrees with filter and projection done one by one', async () => {
+    await fc.assert(
       fc.property(
         fc.array(denseItem, { maxLength: 5 }),
         denseCondition,

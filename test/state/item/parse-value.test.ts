@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   attributeMapText,
@@ -245,8 +245,8 @@ describe('texts and names', () => {
     });
   });
 
-  test('[J3] reads back what it wrote', () => {
-    fc.assert(
+  test('[J3] reads back what it wrote', async () => {
+    await fc.assert(
       fc.property(anyItem, (item) => {
         const parsed = parseAttributeMap(JSON.parse(attributeMapText(item)));
         expect(parsed.ok && parsed.value).toEqual(item);
@@ -255,8 +255,8 @@ describe('texts and names', () => {
     );
   });
 
-  test('base64 agrees with Node.js', () => {
-    fc.assert(
+  test('base64 agrees with Node.js', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         const text = Buffer.from(bytes).toString('base64');
         expect(encodeBase64(bytes)).toBe(text);
@@ -266,8 +266,8 @@ describe('texts and names', () => {
     );
   });
 
-  test('base64 accepts one text for each sequence of bytes', () => {
-    fc.assert(
+  test('base64 accepts one text for each sequence of bytes', async () => {
+    await fc.assert(
       fc.property(fc.base64String({ maxLength: 12 }), fc.string({ maxLength: 8 }), (good, any) => {
         for (const text of [good, any]) {
           const canonical = Buffer.from(text, 'base64').toString('base64');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   encodeStoredItem,
@@ -36,13 +36,13 @@ test.each([
   ['dense', denseItem, denseUpdate, denseCondition],
 ] as const)(
   '[S5] a write that parses only what it names equals one that parses all: %s items',
-  (_, items, updates, conditions) => {
+  async (_, items, updates, conditions) => {
     const operations = fc.record({
       update: updates,
       condition: fc.option(conditions, { nil: undefined, freq: 2 }),
       returnValues: fc.constantFrom(...RETURNED),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(items, fc.nat(6), text, operations, (attributes, position, filler, drawn) => {
         const stored = encodeStoredItem(
           padded(attributes, position, filler.slice(0, 3).replace(/[\ud800-\udfff]/g, '')),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { attributeMapText, type Path, project, valueAt } from '../../../src/state/item/index.ts';
 import { item as anyItem, projection as anyProjection, denseItem, runs } from './arbitraries.ts';
@@ -27,8 +27,8 @@ test.each<[string, unknown]>([
   expect(project(paths.split(', ').map(path), sample)).toEqual(item(expected));
 });
 
-test('[DB24] every path that leads somewhere is there, and nothing else', () => {
-  fc.assert(
+test('[DB24] every path that leads somewhere is there, and nothing else', async () => {
+  await fc.assert(
     fc.property(fc.oneof(anyItem, denseItem), anyProjection, (one, paths) => {
       const projected = project(paths, one);
       const found = paths.filter((each) => valueAt(one, each));
@@ -43,8 +43,8 @@ test('[DB24] every path that leads somewhere is there, and nothing else', () => 
   );
 });
 
-test('[DB24] the order of the paths changes the order of the names only', () => {
-  fc.assert(
+test('[DB24] the order of the paths changes the order of the names only', async () => {
+  await fc.assert(
     fc.property(fc.oneof(anyItem, denseItem), anyProjection, (one, paths) => {
       expect(project([...paths].reverse(), one)).toEqual(project(paths, one));
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes/index.ts';
 import {
@@ -48,8 +48,8 @@ describe('[DB10] size of a value', () => {
     expect(sizeOfValue(value(json))).toBe(size);
   });
 
-  test('a number takes one byte for two digits, one more, one for the sign', () => {
-    fc.assert(
+  test('a number takes one byte for two digits, one more, one for the sign', async () => {
+    await fc.assert(
       fc.property(number, (canonical) => {
         // The digits are extended by zeros to whole pairs on both sides of the point, and pairs of zeros at the ends are removed.
         const [integer = '', fraction = ''] = canonical.replace('-', '').split('.');
@@ -78,8 +78,8 @@ describe('[DB10] size of an item', () => {
     expect(sizeOfItem(item({ é: { S: 'a' }, ab: { N: '1' } }))).toBe(2 + 1 + 2 + 2);
   });
 
-  test('is the sum over its attributes, whether its text is ASCII or not', () => {
-    fc.assert(
+  test('is the sum over its attributes, whether its text is ASCII or not', async () => {
+    await fc.assert(
       fc.property(anyItem, attributeName, anyValue, (before, name, added) => {
         fc.pre(!before.has(name));
         const after = new Map([...before, [name, added]]);

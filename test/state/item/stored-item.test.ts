@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes/index.ts';
 import { decodeStoredItem, encodeStoredItem, type Item } from '../../../src/state/item/index.ts';
@@ -29,8 +29,8 @@ describe('stored items', () => {
     );
   });
 
-  test('[E4] decoding undoes encoding, names and order included', () => {
-    fc.assert(
+  test('[E4] decoding undoes encoding, names and order included', async () => {
+    await fc.assert(
       fc.property(anyItem, (one) => {
         const stored = encodeStoredItem(one);
         const decoded = decodeStoredItem(stored.json);
@@ -42,8 +42,8 @@ describe('stored items', () => {
     );
   });
 
-  test('[E4] any JSON reader reads the same', () => {
-    fc.assert(
+  test('[E4] any JSON reader reads the same', async () => {
+    await fc.assert(
       fc.property(anyItem, (one) => {
         expect(item(JSON.parse(textOf(encodeStoredItem(one))))).toEqual(one);
       }),

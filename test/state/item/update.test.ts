@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   applyUpdate,
@@ -500,8 +500,8 @@ describe('[DB20] what UPDATED_OLD and UPDATED_NEW return', () => {
 });
 
 describe('properties', () => {
-  test('[S5] an update never changes the item it is given', () => {
-    fc.assert(
+  test('[S5] an update never changes the item it is given', async () => {
+    await fc.assert(
       fc.property(denseItem, denseUpdate, (one, update) => {
         const copy = structuredClone(one);
         applyUpdate(update, one, KEY);
@@ -511,8 +511,8 @@ describe('properties', () => {
     );
   });
 
-  test('[DB16] what no action touches stays as it is', () => {
-    fc.assert(
+  test('[DB16] what no action touches stays as it is', async () => {
+    await fc.assert(
       fc.property(denseItem, denseUpdate, densePath, (one, update, other) => {
         fc.pre(update.every((action) => !overlap(action.path, other)));
         // Elements move when one before them is removed.
@@ -525,8 +525,8 @@ describe('properties', () => {
     );
   });
 
-  test('[DB16] a value that was set to a path of names is there', () => {
-    fc.assert(
+  test('[DB16] a value that was set to a path of names is there', async () => {
+    await fc.assert(
       fc.property(denseItem, densePath, denseValue, (one, target, put) => {
         const action: UpdateAction = {
           kind: 'set',
@@ -549,8 +549,8 @@ describe('properties', () => {
     );
   });
 
-  test('[DB16] the order of the actions does not matter', () => {
-    fc.assert(
+  test('[DB16] the order of the actions does not matter', async () => {
+    await fc.assert(
       fc.property(denseItem, denseUpdate, (one, update) => {
         const forward = applyUpdate(update, one, KEY);
         const backward = applyUpdate([...update].reverse(), one, KEY);

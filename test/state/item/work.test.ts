@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteReader, ByteWriter, MalformedError } from '../../../src/base/bytes/index.ts';
 import {
@@ -215,12 +215,12 @@ describe('the work of a condition', () => {
     expect(runWrite(operation, stored, level - 1).effect).toEqual({ kind: 'delete' });
   });
 
-  test('[DB22] remembered results are those of a naive evaluator', () => {
+  test('[DB22] remembered results are those of a naive evaluator', async () => {
     // The first term takes so many steps that results are remembered for the others.
     const costly = lacks('long', S('b'));
     const long = S('a'.repeat(20_000));
     const terms = fc.array(denseCondition, { minLength: 8, maxLength: 16 });
-    fc.assert(
+    await fc.assert(
       fc.property(terms, denseItem, (conditions, one) => {
         const expected = conditions.map(
           (term): Condition => (naivelyMeets(term, one) ? term : { kind: 'not', term }),
@@ -232,9 +232,9 @@ describe('the work of a condition', () => {
     );
   });
 
-  test('[DB22] many searches in one string, binary or list find what single ones find', () => {
+  test('[DB22] many searches in one string, binary or list find what single ones find', async () => {
     const word = (maxLength: number) => fc.string({ unit: fc.constantFrom(...'abé😀'), maxLength });
-    fc.assert(
+    await fc.assert(
       fc.property(word(60), fc.array(word(6), { minLength: 12, maxLength: 30 }), (text, parts) => {
         const found = parts.map((part) => text.includes(part));
         expect(includesEach(text, parts)).toEqual(found);
@@ -340,8 +340,8 @@ describe('the work of updates and projections is bounded by the item', () => {
     expect(visits.count).toBeLessThan(50);
   });
 
-  test('[S7] the values at many paths are those at each of them', () => {
-    fc.assert(
+  test('[S7] the values at many paths are those at each of them', async () => {
+    await fc.assert(
       fc.property(fc.array(densePath, { maxLength: 20 }), denseItem, (paths, item) => {
         const expected = paths.map((path, i) => [i, valueAt(item, path)]).filter(([, one]) => one);
         expect(valuesAt(paths)(item)).toEqual(expected);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
 import {
@@ -213,8 +213,8 @@ describe('condition', () => {
   });
 });
 
-test('[S5] a write is the condition, then the update, and the same every time', () => {
-  fc.assert(
+test('[S5] a write is the condition, then the update, and the same every time', async () => {
+  await fc.assert(
     fc.property(
       fc.option(denseItem, { nil: undefined }),
       denseCondition,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteReader, ByteWriter, MalformedError } from '../../../src/base/bytes/index.ts';
 import { FLOOR_LEVEL } from '../../../src/base/levels/index.ts';
@@ -285,8 +285,8 @@ function damage(whole: Uint8Array, at: number, byte: number): Uint8Array {
 }
 
 describe('commands', () => {
-  test('come back as they were, with the session time that the leader wrote in', () => {
-    fc.assert(
+  test('come back as they were, with the session time that the leader wrote in', async () => {
+    await fc.assert(
       fc.property(command, number, (value, time) => {
         const encoded = encodeCommand(value);
         setSessionTime(encoded, time);
@@ -304,8 +304,8 @@ describe('commands', () => {
   });
 });
 
-test('results come back as they were', () => {
-  fc.assert(
+test('results come back as they were', async () => {
+  await fc.assert(
     fc.property(result, (value) => {
       expect(decodeResult(encodeResult(value))).toEqual(value);
     }),
@@ -336,8 +336,8 @@ test('[V6] [F32] a command that could not be applied is refused before it is pro
   }
 });
 
-test('requests and replies come back as they were, in bytes of their own', () => {
-  fc.assert(
+test('requests and replies come back as they were, in bytes of their own', async () => {
+  await fc.assert(
     fc.property(request, reply, (asked, answered) => {
       const question = written(writeGroupRequest, asked);
       const read = readGroupRequest(new ByteReader(question));
@@ -352,7 +352,7 @@ test('requests and replies come back as they were, in bytes of their own', () =>
   );
 });
 
-test('[N1] damaged bytes never do anything but throw MalformedError', () => {
+test('[N1] damaged bytes never do anything but throw MalformedError', async () => {
   const attempts: [string, fc.Arbitrary<Uint8Array>, (bytes: Uint8Array) => unknown][] = [
     ['command', command.map(encodeCommand), decodeCommand],
     ['result', result.map(encodeResult), decodeResult],
@@ -368,7 +368,7 @@ test('[N1] damaged bytes never do anything but throw MalformedError', () => {
     ],
   ];
   for (const [name, whole, decode] of attempts) {
-    fc.assert(
+    await fc.assert(
       fc.property(whole, fc.nat(), fc.nat(255), (encoded, at, byte) => {
         try {
           decode(damage(encoded, at, byte));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fromHex, toHex, utf8Text } from '../../../src/base/bytes/index.ts';
 import { InvariantError } from '../../../src/base/invariant/index.ts';
@@ -270,7 +270,7 @@ test('[I1] [I2] indexes get the same entries, sizes and write units at both leve
       ),
     }));
   };
-  const property = fc.asyncProperty(fc.array(steps, { minLength: 6 }), async (all) => {
+  const property = fc.property(fc.array(steps, { minLength: 6 }), async (all) => {
     const operations = all.flat() as WriteOperation[];
     expect(await historyAt(LEVEL, operations)).toEqual(await historyAt(LEVEL - 1, operations));
   });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { hash64 } from '../../../src/base/bytes/index.ts';
 import { encodeStoredItem } from '../../../src/state/item/index.ts';
@@ -15,9 +15,9 @@ function stored(v: string, version = 1): Uint8Array {
 const keyOf = (i: number) => hash64(Uint8Array.of(1, 2, 3, i));
 
 describe('the digest of a set of items', () => {
-  test('[S3] depends on what is in it alone, not on the way there', () => {
+  test('[S3] depends on what is in it alone, not on the way there', async () => {
     const step = fc.record({ key: fc.nat(9), v: fc.option(fc.string({ maxLength: 3 })) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const digest = noContents();
         const items = new Map<number, Uint8Array>();

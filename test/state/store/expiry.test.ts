@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8Text } from '../../../src/base/bytes/index.ts';
 import { FLOOR_LEVEL } from '../../../src/base/levels/index.ts';
@@ -223,92 +223,89 @@ const STEP = fc.record({
 });
 
 test('[X3] the index has exactly the items, through changes of the setting, splits, merges, moves and restarts', async () => {
-  const property = fc.asyncProperty(
-    fc.array(STEP, { minLength: 60, maxLength: 90 }),
-    async (steps) => {
-      const groups = [await Group.serving(), new Group(await TestReplica.open())] as const;
-      let [config, nextShard, id] = [1, 2, 0];
-      let attribute: string | undefined;
-      let move: { from: Group; to: Group; shard: Readonly<Shard> } | undefined;
-      const learn = (group: Group, shards = group.shards) =>
-        group.configure(++config, attribute, shards, id);
-      const sendPart = () => {
-        if (!move) return;
-        const {
-          from,
-          to,
-          shard: { id: shard, epoch },
-        } = move;
-        const { cursor, parts: number } = to.replica.machine.shard(shard) as Shard;
-        const made = from.replica.machine.query(
-          partOf(shard, epoch, cursor, 300),
-          from.replica.state,
-        );
-        if (!made || made === 'begin-anew') throw new Error('no part');
-        const part = encodeShardPart(made.part);
-        to.apply({ kind: 'receive-part', shard, epoch: epoch + 1, number, from: cursor, part });
-        if (made.caughtUp) from.apply({ kind: 'fence-shard', shard, epoch });
-        if (to.replica.machine.shard(shard)?.state === 'receiving') return;
-        while (from.replica.machine.shard(shard))
-          from.apply({ kind: 'purge-shard', shard, epoch, keys: 3, config: ++config });
-        move = undefined;
-      };
-      const put = (n: number) => {
-        const name = `item ${n % 23}`;
-        const place = storagePlace(stored(name));
-        const group = groups.find((one) => one.replica.machine.shardAt(place)?.state === 'serving');
-        const text: AttributeValue = { type: 'S', value: 'x'.repeat(n % 400) };
-        group?.put(name, {
-          a: N(SECOND + (n % 7)),
-          ...(n % 3 && { b: N(SECOND + (n % 5)) }),
-          text,
-        });
-      };
-      for (let n = 0; n < 23; n++) put(n);
-      for (const { kind, n } of steps) {
-        const group = groups[n % 2] as Group;
-        const at = (n >> 1) % Math.max(1, group.shards.length);
-        const [one, next] = group.shards.slice(at);
-        if (kind === 'put') put(n);
-        if (kind === 'switch') [attribute, id] = [[undefined, 'a', 'b'][n % 3], ++config];
-        if (kind === 'learn' && one) learn(group, [one]);
-        if (kind === 'backfill') group.backfill(1 + (n % 9));
-        if (kind === 'expire' && id > 0) group.apply(group.due(id, NOW + 1000));
-        if (kind === 'restart') group.replica = await group.replica.restart();
-        if (kind === 'part' && move) sendPart();
-        if (!one || one.id === move?.shard.id) continue;
-        const { id: shard, epoch, hashStart, hashEnd } = one;
-        if (kind === 'split') {
-          const end = hashEnd === '' ? 1n << 64n : BigInt(`0x${hashEnd}`);
-          const middle = ((BigInt(`0x${hashStart}`) + end) / 2n).toString(16).padStart(16, '0');
-          const into = [nextShard++, nextShard++] as const;
-          group.apply({ kind: 'split-shard', shard, epoch, at: middle, into, keys: 99, config });
-        } else if (kind === 'merge' && next) {
-          const from = [
-            { shard, epoch },
-            { shard: next.id, epoch: next.epoch },
-          ] as const;
-          group.apply({ kind: 'merge-shards', from, into: nextShard++, config });
-        } else if (kind === 'part' && !move && group.replica.machine.shard(shard)) {
-          const to = groups[1 - (n % 2)] as Group;
-          move = { from: group, to, shard: one };
-          group.apply({ kind: 'list-changes', shard, epoch });
-          const range = { table: 1, epoch: epoch + 1, hashStart, hashEnd };
-          to.apply({ kind: 'receive-shard', shard, ...range, config });
-          if (n % 5 > 0)
-            learn(
-              to,
-              to.shards.filter(({ state }) => state === 'receiving'),
-            );
-        }
+  const property = fc.property(fc.array(STEP, { minLength: 60, maxLength: 90 }), async (steps) => {
+    const groups = [await Group.serving(), new Group(await TestReplica.open())] as const;
+    let [config, nextShard, id] = [1, 2, 0];
+    let attribute: string | undefined;
+    let move: { from: Group; to: Group; shard: Readonly<Shard> } | undefined;
+    const learn = (group: Group, shards = group.shards) =>
+      group.configure(++config, attribute, shards, id);
+    const sendPart = () => {
+      if (!move) return;
+      const {
+        from,
+        to,
+        shard: { id: shard, epoch },
+      } = move;
+      const { cursor, parts: number } = to.replica.machine.shard(shard) as Shard;
+      const made = from.replica.machine.query(
+        partOf(shard, epoch, cursor, 300),
+        from.replica.state,
+      );
+      if (!made || made === 'begin-anew') throw new Error('no part');
+      const part = encodeShardPart(made.part);
+      to.apply({ kind: 'receive-part', shard, epoch: epoch + 1, number, from: cursor, part });
+      if (made.caughtUp) from.apply({ kind: 'fence-shard', shard, epoch });
+      if (to.replica.machine.shard(shard)?.state === 'receiving') return;
+      while (from.replica.machine.shard(shard))
+        from.apply({ kind: 'purge-shard', shard, epoch, keys: 3, config: ++config });
+      move = undefined;
+    };
+    const put = (n: number) => {
+      const name = `item ${n % 23}`;
+      const place = storagePlace(stored(name));
+      const group = groups.find((one) => one.replica.machine.shardAt(place)?.state === 'serving');
+      const text: AttributeValue = { type: 'S', value: 'x'.repeat(n % 400) };
+      group?.put(name, {
+        a: N(SECOND + (n % 7)),
+        ...(n % 3 && { b: N(SECOND + (n % 5)) }),
+        text,
+      });
+    };
+    for (let n = 0; n < 23; n++) put(n);
+    for (const { kind, n } of steps) {
+      const group = groups[n % 2] as Group;
+      const at = (n >> 1) % Math.max(1, group.shards.length);
+      const [one, next] = group.shards.slice(at);
+      if (kind === 'put') put(n);
+      if (kind === 'switch') [attribute, id] = [[undefined, 'a', 'b'][n % 3], ++config];
+      if (kind === 'learn' && one) learn(group, [one]);
+      if (kind === 'backfill') group.backfill(1 + (n % 9));
+      if (kind === 'expire' && id > 0) group.apply(group.due(id, NOW + 1000));
+      if (kind === 'restart') group.replica = await group.replica.restart();
+      if (kind === 'part' && move) sendPart();
+      if (!one || one.id === move?.shard.id) continue;
+      const { id: shard, epoch, hashStart, hashEnd } = one;
+      if (kind === 'split') {
+        const end = hashEnd === '' ? 1n << 64n : BigInt(`0x${hashEnd}`);
+        const middle = ((BigInt(`0x${hashStart}`) + end) / 2n).toString(16).padStart(16, '0');
+        const into = [nextShard++, nextShard++] as const;
+        group.apply({ kind: 'split-shard', shard, epoch, at: middle, into, keys: 99, config });
+      } else if (kind === 'merge' && next) {
+        const from = [
+          { shard, epoch },
+          { shard: next.id, epoch: next.epoch },
+        ] as const;
+        group.apply({ kind: 'merge-shards', from, into: nextShard++, config });
+      } else if (kind === 'part' && !move && group.replica.machine.shard(shard)) {
+        const to = groups[1 - (n % 2)] as Group;
+        move = { from: group, to, shard: one };
+        group.apply({ kind: 'list-changes', shard, epoch });
+        const range = { table: 1, epoch: epoch + 1, hashStart, hashEnd };
+        to.apply({ kind: 'receive-shard', shard, ...range, config });
+        if (n % 5 > 0)
+          learn(
+            to,
+            to.shards.filter(({ state }) => state === 'receiving'),
+          );
       }
-      while (move) sendPart();
-      for (const group of groups) {
-        learn(group);
-        group.settle();
-        expect(group.faults).toEqual([]);
-      }
-    },
-  );
+    }
+    while (move) sendPart();
+    for (const group of groups) {
+      learn(group);
+      group.settle();
+      expect(group.faults).toEqual([]);
+    }
+  });
   await fc.assert(property, { numRuns: 40 });
 });

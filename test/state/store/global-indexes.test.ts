@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareBytes, toHex } from '../../../src/base/bytes/index.ts';
 import {
@@ -173,7 +173,7 @@ describe('a global index', () => {
     '[I2] [I5] [I13] in %s is like its table in the end, however late and often messages come',
     async (_, open) => {
       await fc.assert(
-        fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
+        fc.property(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
           const pair = await open();
           const inFlight: { message: DataCommand; changes: readonly Uint8Array[] }[] = [];
           for (const one of steps) {

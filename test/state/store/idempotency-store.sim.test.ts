@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { equalBytes, toHex } from '../../../src/base/bytes/index.ts';
 import { type DataCommand, RETRY_WINDOW_MS as WINDOW_MS } from '../../../src/state/store/index.ts';
@@ -268,13 +268,13 @@ describe('retries in the state', () => {
   });
 });
 
-test('[S1] a model: found for the window, forgotten a generation later, by session time alone', () => {
+test('[S1] a model: found for the window, forgotten a generation later, by session time alone', async () => {
   const step = fc.record({
     pass: fc.oneof(fc.nat(500), fc.nat(15_000), fc.constant(RETRY_WINDOW_MS)),
     token: fc.nat(30),
     size: fc.oneof(fc.nat(20), fc.constant(40_000), fc.constant(70_000)),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const retries = new IdempotencyStore();
       const state = new Map<string, Uint8Array>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toHex } from '../../../src/base/bytes/index.ts';
 import {
@@ -215,44 +215,41 @@ const LATE_MESSAGE: Step[] = [
 
 test('[I2] [K1] [K4] an index is like its table, while the shards of both move and messages are late', async () => {
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(step, { minLength: 10, maxLength: 30, size: 'max' }),
-      async (steps) => {
-        const both = new Both();
-        await Promise.all([both.table.open(), both.index.open()]);
-        const { table, index } = both;
-        const compare = () => {
-          table.settle(both.time);
-          for (const group of table.groups) expect(both.send(both.read(group))).toBe(true);
-          for (const { machine } of table.groups) expect(machine.outbox.size.changes).toBe(0);
-          const [has, should] = both.entries;
-          expect(has).toEqual(should);
-        };
-        const inFlight: Message[] = [];
-        let begun = both.begin();
-        for (const one of steps) {
-          if (typeof one === 'object') {
-            if ('a' in one) both.put('p', one.a);
-            else if ('ms' in one) both.time += one.ms;
-            else {
-              const message = inFlight[one.which];
-              if (!message) continue;
-              if (!one.isAgain) inFlight.splice(one.which, 1);
-              both.send(message);
-            }
-          } else if (one === 'begin') begun = both.begin();
-          else if (one === 'read') inFlight.push(both.read(table.group, begun));
-          else if (one === 'read the other group') inFlight.push(both.read(table.other));
-          else if (one === 'deliver') both.send(both.read(table.group));
-          else if (one === 'deliver the other group') both.send(both.read(table.other));
-          else if (one === 'move the table') table.move(both.time);
-          else index.move(both.time);
-        }
-        compare();
-        for (const late of inFlight) both.send(late);
-        compare();
-      },
-    ),
+    fc.property(fc.array(step, { minLength: 10, maxLength: 30, size: 'max' }), async (steps) => {
+      const both = new Both();
+      await Promise.all([both.table.open(), both.index.open()]);
+      const { table, index } = both;
+      const compare = () => {
+        table.settle(both.time);
+        for (const group of table.groups) expect(both.send(both.read(group))).toBe(true);
+        for (const { machine } of table.groups) expect(machine.outbox.size.changes).toBe(0);
+        const [has, should] = both.entries;
+        expect(has).toEqual(should);
+      };
+      const inFlight: Message[] = [];
+      let begun = both.begin();
+      for (const one of steps) {
+        if (typeof one === 'object') {
+          if ('a' in one) both.put('p', one.a);
+          else if ('ms' in one) both.time += one.ms;
+          else {
+            const message = inFlight[one.which];
+            if (!message) continue;
+            if (!one.isAgain) inFlight.splice(one.which, 1);
+            both.send(message);
+          }
+        } else if (one === 'begin') begun = both.begin();
+        else if (one === 'read') inFlight.push(both.read(table.group, begun));
+        else if (one === 'read the other group') inFlight.push(both.read(table.other));
+        else if (one === 'deliver') both.send(both.read(table.group));
+        else if (one === 'deliver the other group') both.send(both.read(table.other));
+        else if (one === 'move the table') table.move(both.time);
+        else index.move(both.time);
+      }
+      compare();
+      for (const late of inFlight) both.send(late);
+      compare();
+    }),
     { numRuns: 150, examples: [[OLD_COPY], [LATE_MESSAGE]] },
   );
 });

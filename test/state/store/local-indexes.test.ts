@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareBytes, toHex } from '../../../src/base/bytes/index.ts';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
@@ -138,7 +138,7 @@ const change = fc.record({
 describe('a shard with local indexes', () => {
   test('[I1] [I8] has exactly the entries of its items after every entry of the log', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(change, { maxLength: 40 }), async (changes) => {
+      fc.property(fc.array(change, { maxLength: 40 }), async (changes) => {
         let replica = await indexed();
         for (const [i, { pk, sk, a, n, isDeleted }] of changes.entries()) {
           const attributes: [string, AttributeValue][] = [];
@@ -271,11 +271,11 @@ describe('a shard with local indexes', () => {
   });
 });
 
-test('[I1] entries are in the order of the index, then of the table', () => {
+test('[I1] entries are in the order of the index, then of the table', async () => {
   const value = fc
     .uint8Array({ minLength: 1, maxLength: 6 })
     .map((bytes) => bytes.map((b) => b % 3));
-  fc.assert(
+  await fc.assert(
     fc.property(value, value, value, value, (a, aSort, b, bSort) => {
       const key = (sort: Uint8Array) => makeItemKey(text('p'), sort);
       const order = compareBytes(indexEntryKey(2, key(aSort), a), indexEntryKey(2, key(bSort), b));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes/index.ts';
 import {
@@ -104,7 +104,7 @@ describe('a shard that goes to another group', () => {
       });
       const begun = begunAnew;
       await fc.assert(
-        fc.asyncProperty(fc.array(step, { minLength: 300, maxLength: 900 }), async (steps) => {
+        fc.property(fc.array(step, { minLength: 300, maxLength: 900 }), async (steps) => {
           const { source, target } = await two({ changes: { min: 1, perItem: 4 } });
           const values = new Map<string, string>();
           const before = steps.length / 2;

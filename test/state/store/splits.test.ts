@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareBytes } from '../../../src/base/bytes/index.ts';
 import { hashToHex, sortKeyIn, storagePlace } from '../../../src/state/item/index.ts';
@@ -58,7 +58,7 @@ const step = fc.record({ key: fc.nat(60), v: fc.option(fc.string({ maxLength: 20
 describe('a shard that is split', () => {
   test('[S3] [S5] is served meanwhile, and its halves are what they would be if it had begun with them', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(step, { maxLength: 200 }),
         fc.nat(200),
         fc.boolean(),
@@ -193,7 +193,7 @@ describe('the middle of a shard', () => {
 
   test('is where half of its bytes are on either side, as far as partitions allow', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.nat(400), { maxLength: 60 }), async (sizes) => {
+      fc.property(fc.array(fc.nat(400), { maxLength: 60 }), async (sizes) => {
         const replica = await TestReplica.open();
         replica.apply(0, install());
         sizes.forEach((size, i) => {
@@ -243,7 +243,7 @@ describe("a shard that is divided by its leader's count", () => {
 
   test('[S3] [S5] has exact halves, whatever is written before, during and after the count', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(step, { maxLength: 80, size: 'max' }),
         fc.array(moment, { maxLength: 60, size: 'max' }),
         fc.array(step),

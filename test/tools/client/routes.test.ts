@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   type HintedAttribute,
@@ -50,7 +50,7 @@ describe('the hash of a key', () => {
     }
   });
 
-  test('is the same in both for every type and spelling', () => {
+  test('is the same in both for every type and spelling', async () => {
     const number = fc.stringMatching(/^[+-]?(\d{1,20}\.?\d{0,20}|\.\d{1,9})([eE][+-]?\d{1,2})?$/);
     const units = fc.array(fc.integer({ min: 0, max: 0xffff }), { minLength: 1 });
     const value = fc.oneof(
@@ -59,7 +59,7 @@ describe('the hash of a key', () => {
       fc.record({ S: fc.constantFrom('\0', 'a\ud800', '\udc00\ud83d⛵', 'x'.repeat(2048)) }),
       fc.record({ B: fc.base64String({ minLength: 4 }).map((text) => btoa(atob(text))) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(value, { minLength: 1, maxLength: 4 }), (values) => {
         const expected = keyInNode(values);
         fc.pre(expected !== undefined);
@@ -156,9 +156,9 @@ describe('a hint', () => {
     for (const one of wrong) expect(parseHint(JSON.stringify(one))).toBeUndefined();
   });
 
-  test('replaces the ranges that it overlaps, and all those of an earlier table', () => {
+  test('replaces the ranges that it overlaps, and all those of an earlier table', async () => {
     const range = fc.uniqueArray(fc.nat(20), { minLength: 2, maxLength: 2 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(range, fc.nat(9))), (steps) => {
         const cache = new RouteCache();
         let model: { start: number; end: number; id: number; version: string }[] = [];
@@ -238,14 +238,14 @@ describe('the plan of a request', () => {
     expect(planOf('BatchGetItem', { RequestItems: { Orders: { Keys } } })).toBe('low: n3');
   });
 
-  test('is made for any input', () => {
+  test('is made for any input', async () => {
     const planOf = taught();
     const names = ['Key', 'Item', 'RequestItems', 'Orders', 'Keys', 'TransactItems', 'pk', 'S'];
     const key = fc.constantFrom(...names, 'KeyConditions', 'KeyConditionExpression');
     const operation = fc.constantFrom(
       ...['PutItem', 'Query', 'TransactGetItems', 'BatchWriteItem', 'BatchGetItem'],
     );
-    fc.assert(
+    await fc.assert(
       fc.property(operation, fc.object({ key, maxDepth: 4 }), (name, input) => {
         expect(planOf(name, { TableName: 'Orders', ...input })).toMatch(/^(none|low|high|undef)/);
       }),

@@ -6,7 +6,7 @@ import type { View, ViewOptions } from './view.ts';
 export function Editor(props: ViewOptions & { isLocked?: boolean }) {
   const { data: code, error } = useLoad(() => import('./view.ts'), []);
   const host = useRef<HTMLDivElement>(null);
-  const view = useRef<View>();
+  const view = useRef<View>(undefined);
   const latest = useRef(props);
   latest.current = props;
   useLayoutEffect(() => {

@@ -5,7 +5,7 @@ import { useAction } from '../../ui/index.ts';
 export function useJob(
   work: (signal: AbortSignal, onCount: (count: number) => void) => Promise<void>,
 ) {
-  const stopper = useRef<AbortController>();
+  const stopper = useRef<AbortController>(undefined);
   const [count, setCount] = useState(0);
   const [outcome, setOutcome] = useState<'done' | 'stopped'>();
   const stop = () => stopper.current?.abort();

@@ -23,8 +23,7 @@ type ReplyKind = 'position' | 'records';
 type Reply<Kind extends ReplyKind> = GroupReply & { readonly kind: Kind };
 
 export type SegmentAnswer<Kind extends ReplyKind> =
-  | (Reply<Kind> & { readonly isClosed: boolean })
-  | Failure;
+  (Reply<Kind> & { readonly isClosed: boolean }) | Failure;
 
 export interface SegmentQuestion<Kind extends ReplyKind> {
   readonly kind: Kind;
