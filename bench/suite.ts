@@ -1,4 +1,5 @@
 import { archive } from './archive/archive.ts';
+import { background } from './bulk/background/background.ts';
 import { bulk } from './bulk/bulk.ts';
 import { large } from './bulk/large/large.ts';
 import { disk } from './disk.ts';
@@ -34,6 +35,7 @@ export const BENCH: Suite = {
     writes,
     bulk,
     'bulk-large': large,
+    background,
     archive,
     disk,
     vectors,

@@ -29,8 +29,12 @@ export async function patiently<Result>(work: () => Promise<Result>): Promise<Re
 }
 
 /** Waits without a limit. */
-export function waitUntil(what: string, isDone: () => Promise<boolean>): Promise<void> {
-  return poll(what, () => patiently(isDone), undefined, Number.POSITIVE_INFINITY);
+export function waitUntil(
+  what: string,
+  isDone: () => Promise<boolean>,
+  intervalMs?: number,
+): Promise<void> {
+  return poll(what, () => patiently(isDone), intervalMs, Number.POSITIVE_INFINITY);
 }
 
 /**
@@ -40,11 +44,17 @@ export function waitUntil(what: string, isDone: () => Promise<boolean>): Promise
 export class Operator {
   readonly #cluster: Cluster;
   readonly #items: number;
+  readonly #pollMs: number | undefined;
 
   /** Every import and backup must have this number of items. */
-  constructor(cluster: Cluster, items: number) {
+  constructor(cluster: Cluster, items: number, pollMs?: number) {
     this.#cluster = cluster;
     this.#items = items;
+    this.#pollMs = pollMs;
+  }
+
+  until(what: string, isDone: () => Promise<boolean>): Promise<void> {
+    return waitUntil(what, isDone, this.#pollMs);
   }
 
   async createTable(TableName: string): Promise<void> {
@@ -63,7 +73,7 @@ export class Operator {
       ImportSummaryList: { ImportArn: string; TableArn: string; StartTime: number }[];
     };
     type Described = { ImportTableDescription: Record<string, unknown> };
-    await waitUntil('the import ends', async () => {
+    await this.until('the import ends', async () => {
       const [newest] = (await this.#ask<Listed>('ListImports', {})).ImportSummaryList.filter(
         ({ TableArn }) => TableArn.endsWith(`/${TableName}`),
       ).sort((a, b) => b.StartTime - a.StartTime);
@@ -107,7 +117,7 @@ export class Operator {
         (await this.#ask<Created>('CreateBackup', { TableName, BackupName: TableName }))
           .BackupDetails.BackupArn,
     );
-    await waitUntil('the backup is available', async () => {
+    await this.until('the backup is available', async () => {
       const { BackupDescription } = await this.#ask<Described>('DescribeBackup', { BackupArn });
       const { BackupDetails, SourceTableDetails } = BackupDescription;
       if (BackupDetails.BackupStatus === 'CREATING') return false;
@@ -131,14 +141,14 @@ export class Operator {
   /** Resolves when all nodes have freed the space of the table, too. */
   async deleteTable(TableName: string): Promise<void> {
     const began = performance.now();
-    await waitUntil(`${TableName} is deleted`, async () => {
+    await this.until(`${TableName} is deleted`, async () => {
       const table = await this.#describe(TableName);
       if (table && table.TableStatus !== 'DELETING') await this.#ask('DeleteTable', { TableName });
       return !table;
     });
     const seconds = (performance.now() - began) / 1000;
     console.log(`the name ${TableName} was free after ${seconds.toFixed(1)} s`);
-    await waitUntil(`the space of ${TableName} is free`, async () => {
+    await this.until(`the space of ${TableName} is free`, async () => {
       const { nodes, totals } = await this.#cluster.status('limit=0');
       return totals.changing === 0 && !nodes.some(({ recordsToDelete }) => recordsToDelete);
     });
@@ -147,7 +157,7 @@ export class Operator {
   /** The node keeps running without replicas. */
   async drain(node: string): Promise<void> {
     await patiently(() => this.#cluster.command({ kind: 'drain-node', node }));
-    await waitUntil(`${node} is drained`, async () => {
+    await this.until(`${node} is drained`, async () => {
       const { nodes, totals } = await this.#cluster.status('limit=0');
       return nodes.find(({ name }) => name === node)?.drain?.groups === 0 && totals.changing === 0;
     });
@@ -178,7 +188,7 @@ export class Operator {
   }
 
   #untilActive(name: string): Promise<void> {
-    return waitUntil(`${name} is active`, async () => {
+    return this.until(`${name} is active`, async () => {
       const table =
         (await this.#describe(name)) ?? giveUp(`${name} is gone, since its job has failed`);
       return !/Status":"(CREAT|UPDAT|DELET)ING"/.test(JSON.stringify(table));

@@ -21,6 +21,7 @@ export const fromCondaForge = (command: string, packages: string): Tool => ({
 });
 
 export const WRK = debian('wrk');
+export const CHRT = debian('chrt', 'util-linux');
 export const GO = debian('go', 'golang-go');
 export const ETCD: Tool = { ...debian('etcd', 'etcd-server'), system: 'etcd' };
 export const MONGOD: Tool = { ...fromCondaForge('mongod', 'mongodb'), system: 'MongoDB' };

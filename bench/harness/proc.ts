@@ -16,8 +16,14 @@ export interface Thread {
   readonly time: CpuTime;
 }
 
+interface Stat extends Omit<Thread, 'id'> {
+  readonly parent: number;
+  /** The time of the children that have ended. */
+  readonly children: CpuTime;
+}
+
 /** Reads `/proc/…/stat`; see proc(5). The name stands in parentheses and may hold anything, so fields count from its end. */
-function readStat(path: string, userField = 14): { readonly name: string; readonly time: CpuTime } {
+function readStat(path: string): Stat {
   const text = readFileSync(path, 'utf8');
   const close = text.lastIndexOf(')');
   // The first field after the name is field 3 of the man page. The time in the kernel follows that in user mode.
@@ -25,7 +31,9 @@ function readStat(path: string, userField = 14): { readonly name: string; readon
   const seconds = (field: number) => Number(fields[field - 3]) / TICKS_PER_SECOND;
   return {
     name: text.slice(text.indexOf('(') + 1, close),
-    time: { user: seconds(userField), system: seconds(userField + 1) },
+    parent: Number(fields[4 - 3]),
+    time: { user: seconds(14), system: seconds(15) },
+    children: { user: seconds(16), system: seconds(17) },
   };
 }
 
@@ -59,9 +67,34 @@ export function processorSeconds(pids: readonly number[]): number {
   return pids.reduce((seconds, pid) => seconds + total(cpuOf(pid)), 0);
 }
 
+/** The processor time of these processes and all their descendants, including those that have ended. */
+export function familySeconds(pids: readonly number[]): number {
+  const all = readdirSync('/proc').flatMap((name) => {
+    if (!/^\d+$/.test(name)) return [];
+    try {
+      const { parent, time, children } = readStat(`/proc/${name}/stat`);
+      return [{ id: Number(name), parent, seconds: total(time) + total(children) }];
+    } catch {
+      // The process has just ended.
+      return [];
+    }
+  });
+  const sumOf = (members: typeof all): number =>
+    members.reduce(
+      (sum, { id, seconds }) => sum + seconds + sumOf(all.filter(({ parent }) => parent === id)),
+      0,
+    );
+  return sumOf(all.filter(({ id }) => pids.includes(id)));
+}
+
+/** The processor time of the main threads of these processes. */
+export function mainSeconds(pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => sum + total(readStat(`/proc/${pid}/task/${pid}/stat`).time), 0);
+}
+
 /** The processor time of the children of this process that have ended, or 0 on a system without /proc. */
 export function childrenSeconds(): number {
-  return process.platform === 'linux' ? total(readStat('/proc/self/stat', 16).time) : 0;
+  return process.platform === 'linux' ? total(readStat('/proc/self/stat').children) : 0;
 }
 
 /** The bytes that a process or thread has passed to write(2) and its relatives, for files and sockets. `path` is its folder in /proc. */

@@ -34,9 +34,10 @@ export class Client {
     this.#access = access;
   }
 
-  /** Sends a request once. It never rejects. */
-  async attempt(port: number, operation: string, content: object): Promise<Outcome> {
-    const request = this.#access.call(operation, JSON.stringify(content), randomUUID());
+  /** Sends a request once. It never rejects. A string is sent as it is. */
+  async attempt(port: number, operation: string, content: object | string): Promise<Outcome> {
+    const text = typeof content === 'string' ? content : JSON.stringify(content);
+    const request = this.#access.call(operation, text, randomUUID());
     const began = performance.now();
     const outcome = await this.#exchange(port, request).then(
       ({ status, body }) => ({ body, kind: status === 200 ? OK : errorName(body) }),

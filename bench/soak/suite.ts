@@ -1,6 +1,5 @@
 import type { Suite } from '../harness/scenario.ts';
 import { away } from './away.ts';
-import { background } from './background.ts';
 import { bursts } from './bursts.ts';
 import { catchUp } from './catch-up.ts';
 import { endurance } from './endurance/endurance.ts';
@@ -46,7 +45,6 @@ export const SOAK: Suite = {
     idle,
     steady,
     expiry,
-    background,
     bursts,
     overload,
     neighbours,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { makeSecrets } from '../../test/support/secrets.ts';
-import { enter, memoryGroup } from '../harness/control-group.ts';
+import { enter, memoryGroup, processorGroup } from '../harness/control-group.ts';
 import { sleep } from '../harness/proc.ts';
 import { mayEnd, run, stop } from '../harness/processes.ts';
 import type { Build } from '../harness/run.ts';
@@ -48,6 +48,8 @@ export interface Shape {
   readonly isVerbose?: boolean;
   /** The part of a core that each node has from its start, as in a container. It needs root. */
   readonly sharePercent?: number;
+  /** The same with the period of Kubernetes, and without a higher weight than other processes. */
+  readonly quotaPercent?: number;
 }
 
 /** The nodes of one build, which can be killed and started again, with a client. Other nodes can join them. */
@@ -205,7 +207,7 @@ export class Cluster {
 
   startNode(node: ClusterNode): void {
     const { firstPort, nodeOptions } = this.#build;
-    const { processes, isVerbose, sharePercent } = this.#shape;
+    const { processes, isVerbose, sharePercent, quotaPercent } = this.#shape;
     const number = this.#numberAt(this.#nodes.indexOf(node));
     const args = argumentsOf(number, this.#directory, firstPort, this.#founders);
     if (processes) args.push('--processes', `${processes}`);
@@ -214,6 +216,7 @@ export class Cluster {
     const child = launchNode(`flotilla ${node.name}`, this.tree, nodeOptions, all);
     if (this.memoryBytes) enter(memoryGroup(node.name, this.memoryBytes), child.pid ?? 0);
     if (sharePercent) giveEqualShares([child.pid ?? 0], sharePercent);
+    if (quotaPercent) enter(processorGroup(node.name, quotaPercent / 100), child.pid ?? 0);
     this.#processes.set(node, child);
     this.#installed.set(node, 0);
     if (!child.stderr) throw new Error('what a node says must be readable');
