@@ -35,12 +35,12 @@ await buildPart({ name: 'vendor', sources: [] }, (staging) =>
 );
 
 await buildPart({ name: 'command', sources: ['src'], hasChunks: true }, async (staging) => {
-  const { bundle, bundleCodeCache, threadSourcesModule } = await import('./bundle.mjs');
-  const withThreads = {
-    name: 'with-threads',
+  const { bundle, bundleCodeCache, programsModule } = await import('./bundle.mjs');
+  const withPrograms = {
+    name: 'with-programs',
     setup(bundler) {
-      bundler.onLoad({ filter: /lmdb[\\/]thread-sources\.ts$/ }, async () => ({
-        contents: await threadSourcesModule(),
+      bundler.onLoad({ filter: /platform[\\/]programs[\\/]index\.ts$/ }, async () => ({
+        contents: await programsModule(),
       }));
     },
   };
@@ -57,7 +57,7 @@ await buildPart({ name: 'command', sources: ['src'], hasChunks: true }, async (s
       outdir,
       format: 'esm',
       splitting: true,
-      plugins: [withThreads, withVendor((name) => `../vendor/${name}.mjs`)],
+      plugins: [withPrograms, withVendor((name) => `../vendor/${name}.mjs`)],
     },
     finish,
   );
@@ -74,7 +74,7 @@ await buildPart({ name: 'command', sources: ['src'], hasChunks: true }, async (s
     minifyWhitespace: true,
     lineLimit: 160,
     plugins: [
-      withThreads,
+      withPrograms,
       withoutOtherCommands,
       withVendor((name) => `../vendor/${name}.cjs`, ['commander', 'smol-toml']),
     ],

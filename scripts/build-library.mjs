@@ -2,7 +2,7 @@
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { transformSync } from 'esbuild';
-import { bundle, bundleCodeCache, onlyUsed, threadSourcesModule } from './bundle.mjs';
+import { bundle, bundleCodeCache, onlyUsed, programsModule } from './bundle.mjs';
 import { buildPart } from './dist.mjs';
 import { runScript, scriptOf } from './programs.mjs';
 import { withVendor } from './vendor.mjs';
@@ -43,8 +43,8 @@ async function compile(at) {
   const options = ['-p', 'tsconfig.build.json', '--outDir', at('.')];
   if (!(await runScript(scriptOf('typescript', 'tsc'), ...options)))
     throw new Error('the sources do not compile');
-  // The compiler has left the module that bundles the engine's threads at run time. What ships has their finished texts.
-  writeFileSync(at('platform/lmdb/thread-sources.js'), await threadSourcesModule());
+  // The compiler has left the module that bundles the programs of threads and workers at run time. What ships has their finished texts.
+  writeFileSync(at('platform/programs/index.js'), await programsModule());
   copyFileSync('src/tools/triggers/handler-process.py', at('tools/triggers/handler-process.py'));
   // build-command.mjs makes bundles with these names.
   for (const program of ['cli/main.js', 'cli/process-main.js']) rmSync(at(program));

@@ -19,6 +19,7 @@ import type { SimNetwork } from './network.ts';
 import type { ParsedMessages } from './parsed-messages.ts';
 import type { SimProcess } from './process.ts';
 import { SimRandom } from './random.ts';
+import { simWorkers } from './sim-workers.ts';
 import { PRESENT, type Software } from './software.ts';
 import type { VirtualTime } from './virtual-time.ts';
 
@@ -272,6 +273,7 @@ export class Machine {
     const exit = (kind: Exit['kind'], error: unknown) => {
       this.#exit(process, { kind, reason: reasonOf(error), error });
     };
+    const ask: Buggify = (site) => this.#isForced(site) || buggify(site);
     const fatal = (error: unknown) => exit('failed', error);
     const notice = (message: string) => this.notices.push(message);
     try {
@@ -288,7 +290,8 @@ export class Machine {
           },
           regions: this.#options.regions?.(process),
           openEngine: () => Promise.resolve(this.#engine),
-          buggify: (site) => this.#isForced(site) || buggify(site),
+          buggify: ask,
+          workers: simWorkers(clock, new SimRandom(seed, `${life}, workers`), ask),
         },
         {
           name,

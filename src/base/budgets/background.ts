@@ -99,6 +99,11 @@ export class BackgroundBudget {
     return this.#delayMs;
   }
 
+  /** The rate that `bulk` must get, in bytes per second. */
+  get minimumRate(): number {
+    return Math.min(this.#minimum('bulk'), this.rateOf('bulk'));
+  }
+
   /** The limits of the next slice of work, given those for a node without clients. */
   sliceOf(full: SliceLimits): SliceLimits {
     const share = Math.min(1, this.#targetMs / FULL_SLICE_MS);

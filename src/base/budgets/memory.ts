@@ -14,6 +14,9 @@ export const MEMORY_LIMIT_MIN = 512 * MIB;
 /** Code, the young generation, threads and garbage take this much whatever the budgets are. */
 const FIXED_BYTES = 256 * MIB;
 
+/** The code, the young generation and the garbage of a worker. */
+export const WORKER_BYTES = 64 * MIB;
+
 /** The budgets at the default limit, in bytes. */
 const AT_DEFAULT = {
   /** The requests and responses of all connections. */
@@ -47,6 +50,8 @@ const AT_DEFAULT = {
   responses: 64 * MIB,
   /** The shards that are being copied to the backup store, and as much for those that are being loaded from it. */
   tableScans: 128 * MIB,
+  /** The worker processes, without the data of their sessions, which counts in the budgets above. */
+  workers: 3 * WORKER_BYTES,
   /** The codes of vector indexes that were searched. What does not fit is read from the engine. */
   vectorCache: 144 * MIB,
 };

@@ -54,6 +54,8 @@ export const BUGGIFY_SITES = [
   'node: the roster counts as large',
   'jobs: every table counts as wide',
   'node: a write changes indexes at once',
+  'workers: a worker is late',
+  'workers: a worker dies',
 ] as const;
 
 export type BuggifySite = (typeof BUGGIFY_SITES)[number];

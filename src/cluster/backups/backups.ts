@@ -30,7 +30,7 @@ import {
   newUuid,
   type Origin,
 } from '../router/index.ts';
-import type { TransferPorts } from './buckets/ports.ts';
+import type { ItemFormats, TransferPorts } from './buckets/ports.ts';
 import { Catalogue, type NamedHead } from './catalogue.ts';
 import { takeCut } from './cut.ts';
 import { DamagedError, Folder, randomHex } from './folder.ts';
@@ -141,6 +141,12 @@ export class Backups {
 
   get hasStore(): boolean {
     return this.#catalogue !== undefined;
+  }
+
+  get formats(): ItemFormats {
+    if (!this.transferPorts)
+      throw new BackupRefusal('no-store', 'This node runs without --backup-store');
+    return this.transferPorts.formats;
   }
 
   get catalogue(): Catalogue {

@@ -3,7 +3,7 @@ import { afterKey, compareBytes, equalBytes, fromHex, readU32 } from '../../base
 import { firstNotBelow } from '../../base/collections/index.ts';
 import type { DataFile, FileList, FileRef } from '../../state/controller/index.ts';
 import { type HashRange, isSameItem, overlapping } from '../../state/item/index.ts';
-import { Folder, type StoreAccess } from './folder.ts';
+import { type DataFolder, Folder, type StoreAccess } from './folder.ts';
 import { type ArchivedTable, type ArchiveIndex, archiveFolder } from './format.ts';
 import { baseFor, filesOfBase, merged, RUNS_BYTES, type SourceFiles } from './merge.ts';
 import { filesOf, hashOf, type KeyVersion, readDataFile, readRun } from './runs.ts';
@@ -191,7 +191,7 @@ function changeBetween(older: KeyVersion | undefined, newer: KeyVersion | undefi
  * each batch stays, so that a merge shows its progress through files in which nothing is found.
  */
 async function* readFrom(
-  folder: Folder,
+  folder: DataFolder,
   lists: readonly FileList[],
   range: HashRange,
   first: Uint8Array,
@@ -217,7 +217,7 @@ async function* readFrom(
 
 /** Leaves out files that end before a key. A list has only hashes, so the files of a large partition are searched by reading some. */
 async function filesFrom(
-  folder: Folder,
+  folder: DataFolder,
   files: readonly DataFile[],
   key: Uint8Array,
 ): Promise<readonly DataFile[]> {

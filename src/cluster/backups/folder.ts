@@ -1,6 +1,7 @@
 import { concatBytes, toHex, utf8, utf8Text } from '../../base/bytes/index.ts';
-import type { BackupStore, Clock, Random } from '../../base/ports/index.ts';
+import type { BackupStore, Clock, FileCodec, Random } from '../../base/ports/index.ts';
 import { isStoreName, MissingKeyError, StoreError, wait } from '../../base/ports/index.ts';
+import type { Caller } from '../../base/workers/index.ts';
 import type { FileRef } from '../../state/controller/index.ts';
 import { FORMAT_VERSION, VECTOR_FORMAT_VERSION } from './format.ts';
 
@@ -42,14 +43,92 @@ export function ownerOf(name: string): string {
   return name.split('.', 1)[0] as string;
 }
 
-/** The files of one folder of the store. Methods reject with `StoreError` or `DamagedError`. */
-export class Folder {
+/** The files of one folder of the store that are known by references. Methods reject with `StoreError` or `DamagedError`. */
+export abstract class DataFolder {
   readonly path: string;
+  readonly #codec: FileCodec;
+
+  constructor(path: string, codec: FileCodec) {
+    this.path = path;
+    this.#codec = codec;
+  }
+
+  abstract put(owner: string, bytes: Uint8Array): Promise<FileRef>;
+  abstract get(file: FileRef): Promise<Uint8Array>;
+
+  /** Several results may follow each other in one file. */
+  compress(bytes: Uint8Array): Promise<Uint8Array> {
+    return this.#codec.compress(bytes);
+  }
+
+  async getCompressed(file: FileRef): Promise<Uint8Array> {
+    const bytes = await this.#codec.decompress(await this.get(file), FILE_BYTES_MAX);
+    if (!bytes) throw this.damaged(file, 'cannot be decompressed');
+    return bytes;
+  }
+
+  putDocument(owner: string, document: object): Promise<FileRef> {
+    return this.put(owner, utf8(JSON.stringify(document)));
+  }
+
+  /** The content is not validated, since its checksum proves that it is what was written. */
+  async getDocument<Document>(file: FileRef): Promise<Document> {
+    const document = parsed<Document>(await this.get(file));
+    if (!document) throw this.damaged(file, 'is not JSON');
+    return document;
+  }
+
+  damaged({ name }: Pick<FileRef, 'name'>, problem: string): DamagedError {
+    return new DamagedError(`${this.path}/${name}`, problem);
+  }
+}
+
+export type FolderCalls = Pick<DataFolder, 'put' | 'get'>;
+
+/** A folder as a routine sees it. Only the node has the credentials of the store and the master keys, and verifies the checksums. */
+export class LentFolder extends DataFolder {
+  /** The size of all files that were decompressed. */
+  bytesRead = 0;
+  readonly #job: Caller<FolderCalls>;
+
+  constructor(job: Caller<FolderCalls>, path: string, codec: FileCodec) {
+    super(path, codec);
+    this.#job = job;
+  }
+
+  put(owner: string, bytes: Uint8Array): Promise<FileRef> {
+    return this.#job.call('put', owner, bytes);
+  }
+
+  get(file: FileRef): Promise<Uint8Array> {
+    return this.#job.call('get', file);
+  }
+
+  override async getCompressed(file: FileRef): Promise<Uint8Array> {
+    const bytes = await super.getCompressed(file);
+    this.bytesRead += bytes.length;
+    return bytes;
+  }
+}
+
+/** The calls behind a {@link LentFolder}. `watched` gets each of them. */
+export function callsOf(
+  folder: DataFolder,
+  watched: <Result>(call: Promise<Result>) => Promise<Result> = (call) => call,
+): FolderCalls {
+  return {
+    put: (owner, bytes) => watched(folder.put(owner, bytes)),
+    get: (file) => watched(folder.get(file)),
+  };
+}
+
+/** All files of one folder of the store. */
+export class Folder extends DataFolder {
   readonly #access: StoreAccess;
 
   constructor(access: StoreAccess, path: string) {
+    super(path, access.store.codec);
     this.#access = access;
-    this.path = path;
   }
 
   /** A name is never used twice, since a leader that was deposed may still be uploading. */
@@ -73,28 +152,6 @@ export class Folder {
         throw new DamagedError(path, 'is altered: its checksum does not match');
       return bytes;
     });
-  }
-
-  /** Several results may follow each other in one file. */
-  compress(bytes: Uint8Array): Promise<Uint8Array> {
-    return this.#access.store.codec.compress(bytes);
-  }
-
-  async getCompressed(file: FileRef): Promise<Uint8Array> {
-    const bytes = await this.#access.store.codec.decompress(await this.get(file), FILE_BYTES_MAX);
-    if (!bytes) throw this.damaged(file, 'cannot be decompressed');
-    return bytes;
-  }
-
-  putDocument(owner: string, document: object): Promise<FileRef> {
-    return this.put(owner, utf8(JSON.stringify(document)));
-  }
-
-  /** The content is not validated, since its checksum proves that it is what was written. */
-  async getDocument<Document>(file: FileRef): Promise<Document> {
-    const document = parsed<Document>(await this.get(file));
-    if (!document) throw this.damaged(file, 'is not JSON');
-    return document;
   }
 
   /** Writes the bytes as they are, under a name that the caller has chosen. */
@@ -158,10 +215,6 @@ export class Folder {
       if (error instanceof DamagedError || error instanceof MissingKeyError) return true;
       throw error;
     }
-  }
-
-  damaged({ name }: Pick<FileRef, 'name'>, problem: string): DamagedError {
-    return new DamagedError(`${this.path}/${name}`, problem);
   }
 
   async #root<Document>(name: string): Promise<Document | undefined> {

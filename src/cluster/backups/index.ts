@@ -40,17 +40,33 @@ export type { ExportPlan, ImportPlan, Transfer, TransferRequest } from './bucket
 export { dataPrefixOf, exportFolderOf, TransferFolders } from './buckets/documents.ts';
 export type { ExportFilter, ExportRow, ExportView } from './buckets/export-rows.ts';
 export { ExportRows, encodeFilter } from './buckets/export-rows.ts';
-export type { ExportedFile, FileRow, ItemFormats, TransferPorts } from './buckets/ports.ts';
+export type {
+  ExportedFile,
+  FileRow,
+  InputFormat,
+  ItemFormats,
+  OutputFormat,
+  TransferPorts,
+} from './buckets/ports.ts';
 export { TRANSFER_RECORD_MS, type TransferDraft, Transfers } from './buckets/transfers.ts';
 export { Catalogue, type NamedHead } from './catalogue.ts';
-export { changesOf, filesOfChanges, hasChanges } from './changes.ts';
+export { type ChangeFiles, changesOf, filesOfChanges, hasChanges } from './changes.ts';
 export type { RestorePlan } from './cluster-restore.ts';
 export type { CutNote } from './cut.ts';
 export { isDoneIn } from './cut.ts';
 export { type DrilledTable, planDrill, recordedFault } from './drill.ts';
 export { recordEnded } from './ended-secrets.ts';
-export type { StoreAccess } from './folder.ts';
-export { DamagedError, DraftFolder, Folder, ownerOf, randomHex, unlessDamaged } from './folder.ts';
+export type { DataFolder, FolderCalls, StoreAccess } from './folder.ts';
+export {
+  callsOf,
+  DamagedError,
+  DraftFolder,
+  Folder,
+  LentFolder,
+  ownerOf,
+  randomHex,
+  unlessDamaged,
+} from './folder.ts';
 export {
   type ArchivedTable,
   type ArchiveIndex,
@@ -85,15 +101,18 @@ export { GuardedStore, STORE_ABSENT } from './guarded-store.ts';
 export { chainsOf, joinedRun, piecesOfMerge } from './joined-runs.ts';
 export { MemoryStore } from './memory-store.ts';
 export {
+  bytesOfSource,
   filesOfSource,
   itemsFrom,
   itemsOf,
+  listIn,
   merged,
   ownerOfCopy,
   partsOf,
   putBase,
   RUNS_BYTES,
   type SourceFiles,
+  type SourceList,
   WHOLE_FILES_MAX,
 } from './merge.ts';
 export type { ClusterSource } from './restore-source.ts';

@@ -9,7 +9,7 @@ import type {
   TableCopy,
 } from '../../state/controller/index.ts';
 import { type HashRange, hasEveryHashOnce, overlapping } from '../../state/item/index.ts';
-import { Folder, type StoreAccess } from './folder.ts';
+import { type DataFolder, Folder, type StoreAccess } from './folder.ts';
 import type { ArchiveBase, ArchiveIndex, Base, Run } from './format.ts';
 import { compareVersions, filesOf, type KeyVersion, readRun } from './runs.ts';
 
@@ -76,7 +76,7 @@ export function baseFor({ bases }: ArchiveIndex, stamp: number): ArchiveBase | u
 }
 
 /** The parts of a base. They must cover every hash exactly once. */
-export async function partsOf(folder: Folder, file: FileRef): Promise<readonly CopiedPart[]> {
+export async function partsOf(folder: DataFolder, file: FileRef): Promise<readonly CopiedPart[]> {
   const parts = await folder.getDocument<CopiedPart[]>(file);
   if (!hasEveryHashOnce(parts)) throw folder.damaged(file, 'does not have every hash once');
   return parts;
@@ -84,7 +84,7 @@ export async function partsOf(folder: Folder, file: FileRef): Promise<readonly C
 
 /** The files that make up the source of a restore. The runs count above the timestamp `after`, and up to `stamp`. */
 export interface SourceFiles {
-  readonly folder: Folder;
+  readonly folder: DataFolder;
   readonly parts: readonly CopiedPart[];
   readonly runs: readonly Run[];
   readonly after: number;
@@ -98,6 +98,23 @@ export async function* itemsFrom(
   range: HashRange,
 ): AsyncGenerator<readonly KeyVersion[], void> {
   yield* itemsOf(await filesOfSource(access, source), range);
+}
+
+/** What a routine needs to know of the files in order to read a range. */
+export type SourceList<Files extends SourceFiles = SourceFiles> = Omit<Files, 'folder'> & {
+  readonly path: string;
+};
+
+export function listIn<Files extends SourceFiles>(
+  { folder, ...files }: Files,
+  range: HashRange,
+): SourceList<Files> {
+  return { ...files, parts: overlapping(files.parts, range), path: folder.path };
+}
+
+/** The size of the items and changes in the files. */
+export function bytesOfSource({ parts, runs }: Pick<SourceFiles, 'parts' | 'runs'>): number {
+  return [...parts, ...runs].reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /**
@@ -149,7 +166,7 @@ export async function filesOfSource(
 
 /** A base, and the runs that lead from it to a timestamp. */
 export async function filesOfBase(
-  folder: Folder,
+  folder: DataFolder,
   index: ArchiveIndex,
   { parts, after }: ArchiveBase,
   stamp: number,
@@ -165,7 +182,7 @@ export async function filesOfBase(
  * is not shared. `listed` has names that are known to be in the folder.
  */
 export async function putBase(
-  folder: Folder,
+  folder: DataFolder,
   owner: string,
   parts: readonly CopiedPart[],
   listed: ReadonlySet<string>,

@@ -10,9 +10,10 @@ import {
 } from '../../base/bytes/index.ts';
 import { firstNotBelow } from '../../base/collections/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
+import type { Pace } from '../../base/ports/index.ts';
 import type { DataFile, FileList } from '../../state/controller/index.ts';
 import { endsAfter, type HashRange } from '../../state/item/index.ts';
-import type { Folder } from './folder.ts';
+import type { DataFolder } from './folder.ts';
 import type { Run } from './format.ts';
 
 /**
@@ -42,7 +43,7 @@ const TABLE_ID_BYTES = 4;
 const HASH_BYTES = 8;
 /** A list of more files than this is a file of its own. */
 const INLINE_FILES_MAX = 1;
-/** A file is compressed in pieces of this size as it fills. All at once, it would take a processor from clients for a tenth of a second. */
+/** A file is compressed in pieces of this size as it fills, so that only its compressed form is in memory. */
 const PIECE_BYTES = 120 * 1024;
 /** The number of records that are decoded at a time. It is low because a small record takes several times its size as an object. */
 const DECODED_RECORDS = 32;
@@ -94,7 +95,7 @@ export class RunWriter {
     firstStamp: Number.MAX_SAFE_INTEGER,
     lastStamp: 0,
   };
-  readonly #folder: Folder;
+  readonly #folder: DataFolder;
   readonly #owner: string;
   readonly #fileBytes: number;
   readonly #isPlain: boolean;
@@ -111,7 +112,7 @@ export class RunWriter {
   #last: KeyVersion | undefined;
   #upload: Promise<void> = Promise.resolve();
 
-  constructor(folder: Folder, owner: string, fileBytes: number, form?: 'plain') {
+  constructor(folder: DataFolder, owner: string, fileBytes: number, form?: 'plain') {
     this.#isPlain = form === 'plain';
     this.#folder = folder;
     this.#owner = owner;
@@ -135,6 +136,13 @@ export class RunWriter {
       totals.lastStamp = Math.max(totals.lastStamp, stamp);
       if (this.#piecesBytes + this.#writer.length >= this.#fileBytes) await this.#close();
       else if (this.#writer.length >= PIECE_BYTES && !this.#isPlain) await this.#compress();
+    }
+  }
+
+  async addAll(batches: AsyncIterable<readonly KeyVersion[]>, pace: Pace): Promise<void> {
+    for await (const records of batches) {
+      await this.add(records);
+      await pace(records.reduce((sum, { key, item }) => sum + key.length + item.length, 0));
     }
   }
 
@@ -205,19 +213,19 @@ export class RunWriter {
 }
 
 export async function listOf(
-  folder: Folder,
+  folder: DataFolder,
   owner: string,
   files: readonly DataFile[],
 ): Promise<FileList> {
   return files.length > INLINE_FILES_MAX ? folder.putDocument(owner, files) : [...files];
 }
 
-export async function filesOf(folder: Folder, list: FileList): Promise<readonly DataFile[]> {
+export async function filesOf(folder: DataFolder, list: FileList): Promise<readonly DataFile[]> {
   return 'name' in list ? folder.getDocument<DataFile[]>(list) : list;
 }
 
 /** Reads a data file, and verifies it against its list entry. The bytes are views. */
-export async function readDataFile(folder: Folder, file: DataFile): Promise<KeyVersion[]> {
+export async function readDataFile(folder: DataFolder, file: DataFile): Promise<KeyVersion[]> {
   const reader = new ByteReader(
     await (file.isPlain ? folder.get(file) : folder.getCompressed(file)),
   );
@@ -251,7 +259,7 @@ export async function readDataFile(folder: Folder, file: DataFile): Promise<KeyV
  * keeps only that much of a file, but at least one record, and reads the file again for the rest.
  */
 export async function* readRun(
-  folder: Folder,
+  folder: DataFolder,
   lists: readonly FileList[],
   range: HashRange,
   shareBytes?: number,
@@ -273,7 +281,11 @@ export async function* readRun(
   }
 }
 
-async function recordsIn(folder: Folder, file: DataFile, range: HashRange): Promise<KeyVersion[]> {
+async function recordsIn(
+  folder: DataFolder,
+  file: DataFile,
+  range: HashRange,
+): Promise<KeyVersion[]> {
   const records = await readDataFile(folder, file);
   return records.slice(
     firstNotBelow(records, (record) => hashOf(record) < range.hashStart),
@@ -288,7 +300,7 @@ interface Share {
 }
 
 async function readShare(
-  folder: Folder,
+  folder: DataFolder,
   file: DataFile,
   range: HashRange,
   from: number,

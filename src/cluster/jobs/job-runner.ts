@@ -2,8 +2,16 @@ import { type BackgroundBudget, backoffMs, type Priority } from '../../base/budg
 import { InvariantError } from '../../base/invariant/index.ts';
 import type { EventLog, JobReport } from '../../base/monitor/index.ts';
 import { type Clock, DiskError, wait } from '../../base/ports/index.ts';
+import {
+  type Methods,
+  type Routine,
+  type Session,
+  WorkerLostError,
+  type WorkerPool,
+} from '../../base/workers/index.ts';
 import { EngineDamagedError } from '../../storage/engine/index.ts';
 import { isBackupFailure } from '../backups/index.ts';
+import type { RoutineTools } from './routine-kit.ts';
 
 /** The backoff after a task has failed, in milliseconds. It doubles with each failure of the job in a row. */
 const BACKOFF_MS = 2_000;
@@ -22,11 +30,12 @@ export interface RunnerOptions extends FailureOptions {
   readonly clock: Clock;
   readonly events: EventLog;
   readonly background: BackgroundBudget;
+  readonly workers: WorkerPool<RoutineTools>;
   readonly isStopped: () => boolean;
 }
 
 /** The node has stopped. */
-class CancelledError extends Error {
+export class CancelledError extends Error {
   override readonly name = 'CancelledError';
 }
 
@@ -39,6 +48,7 @@ export class JobRunner {
   readonly #report: JobReport;
   readonly #inFlight = new Set<string | number>();
   #failuresInRow = 0;
+  #sessions = 0;
 
   constructor(report: JobReport, options: RunnerOptions) {
     this.#report = report;
@@ -61,6 +71,7 @@ export class JobRunner {
       (error: unknown) => {
         this.#report.running--;
         if (error instanceof CancelledError) return;
+        if (error instanceof WorkerLostError && error.hasStarved) return void end();
         this.failed(error);
         this.#options.clock.after(
           backoffMs(this.#failuresInRow++, BACKOFF_MS, BACKOFF_MS_MAX),
@@ -73,8 +84,25 @@ export class JobRunner {
   /** Must be called after each piece of a long task, with its size. Rejects, and so ends the task, if the node has stopped. */
   async spend(priority: Priority, bytes: number): Promise<void> {
     this.#report.bytes += bytes;
+    if (this.#sessions > 0) this.#options.workers.progressed(bytes);
     await this.#options.background.spend(priority, bytes);
     this.#goOn();
+  }
+
+  /** See `WorkerPool.open`. While a job has sessions, what it spends counts as the progress of the workers. */
+  open<Input, Calls extends Methods<Calls>, Of extends Methods<Of>>(
+    routine: Routine<Input, Calls, RoutineTools, Of>,
+    input: Input,
+    calls: Calls,
+    bytes: number,
+  ): Session<Of> {
+    const session = this.#options.workers.open(routine, input, calls, bytes);
+    this.#sessions++;
+    const close = () => {
+      this.#sessions--;
+      return session.close();
+    };
+    return { ...session, close };
   }
 
   /** Rejects, and so ends the task, if the node has stopped. */
@@ -98,7 +126,7 @@ export class JobRunner {
       detail: String(error),
       subject: `job ${job}`,
     });
-    if (!isBackupFailure(error)) onBroken?.(error);
+    if (!isBackupFailure(error) && !(error instanceof WorkerLostError)) onBroken?.(error);
   }
 
   #goOn(): void {

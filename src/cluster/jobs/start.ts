@@ -1,4 +1,6 @@
-import { budgetsOf } from '../../base/budgets/index.ts';
+import { budgetsOf, WORKER_BYTES } from '../../base/budgets/index.ts';
+import type { Workers } from '../../base/ports/index.ts';
+import { WorkerPool } from '../../base/workers/index.ts';
 import {
   CONTROLLER_GROUP,
   type GroupId,
@@ -25,7 +27,7 @@ import { IndexFeeder } from './indexes/index-feeder.ts';
 import { ItemExpirer } from './item-expirer.ts';
 import { ItemRewriter } from './item-rewriter.ts';
 import type { JobContext } from './job-context.ts';
-import { type FailureOptions, JobRunner } from './job-runner.ts';
+import { CancelledError, type FailureOptions, JobRunner } from './job-runner.ts';
 import type { LocalNode } from './local-node.ts';
 import { AddressReconciler } from './members/address-reconciler.ts';
 import { KeyReconciler } from './members/key-reconciler.ts';
@@ -37,6 +39,7 @@ import { RegionProgress } from './regions/region-progress.ts';
 import { RestartAnnouncer } from './regions/restart-announcer.ts';
 import { TombstoneSweeper } from './regions/tombstone-sweeper.ts';
 import { ResponseSweeper } from './response-sweeper.ts';
+import { ROUTINES } from './routines.ts';
 import { ShardBalancer } from './shards/shard-balancer.ts';
 import { ShardMover } from './shards/shard-mover.ts';
 import { ShardReconciler } from './shards/shard-reconciler.ts';
@@ -125,14 +128,21 @@ export interface JobOptions extends FailureOptions {
   readonly memoryLimit?: number | undefined;
 }
 
+export interface Jobs {
+  readonly catchUp: CatchUp;
+  /** Ends the workers. Must be called when the node has stopped. */
+  close(): void;
+}
+
 /** Starts the part of the background work that this node does. */
 export function startJobs(
   node: LocalNode,
   client: ClusterClient,
   backups: Backups,
   links: RegionLinks,
+  ports: { readonly workers: Workers | undefined; readonly isLocal: boolean },
   { thresholds, directoryMarks, cores = 1, memoryLimit, ...options }: JobOptions,
-): CatchUp {
+): Jobs {
   const { background, monitor } = node;
   const { events } = monitor;
   const context = {
@@ -147,11 +157,31 @@ export function startJobs(
     events,
   };
   const claim = new ClaimKeeper(node, context, directoryMarks?.());
+  const fitting = Math.floor(context.machine.budgets.workers / WORKER_BYTES);
+  const workers = new WorkerPool({
+    clock: client.clock,
+    workers: ports.workers,
+    // The event loop needs a core.
+    workersMax: Math.min(cores - 1, fitting),
+    // Tests wait for the jobs of a local cluster, on machines that are seldom idle.
+    priority: ports.isLocal ? 'usual' : 'lowest',
+    table: ROUTINES,
+    tools: {
+      get codec() {
+        return backups.catalogue.access.store.codec;
+      },
+      get formats() {
+        return backups.formats;
+      },
+    },
+    minimumRate: () => background.minimumRate,
+  });
   const running = {
     ...options,
     clock: client.clock,
     events,
     background,
+    workers,
     isStopped: () => node.isStopped,
   };
   const jobs = Object.entries(JOBS).map(([name, Job]) => {
@@ -173,7 +203,7 @@ export function startJobs(
     completeAt = now + COMPLETE_MS;
     for (const job of jobs) job.run();
   });
-  return (since) => {
+  const catchUp: CatchUp = (since) => {
     const groups = node.map.groups.map(({ id }) => id);
     if ((node.clusterClock.confirmed() ?? 0) <= since) return { groups, led: [], caughtUp: [] };
     const led = Array.from(node.led(), ({ id }) => id);
@@ -181,4 +211,5 @@ export function startJobs(
     const behind = jobs.flatMap((job) => job.behind?.(since) ?? []);
     return { groups, led, caughtUp: led.filter((id) => !behind.includes(id)) };
   };
+  return { catchUp, close: () => workers.close(new CancelledError()) };
 }

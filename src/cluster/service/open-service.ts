@@ -1,10 +1,10 @@
 import { BackgroundBudget, budgetsOf } from '../../base/budgets/index.ts';
 import { eventText, type HostVitals, Monitor, type NodeEvent } from '../../base/monitor/index.ts';
-import type { BackupStore, Regions, TestSettings } from '../../base/ports/index.ts';
+import type { BackupStore, Regions, TestSettings, Workers } from '../../base/ports/index.ts';
 import { assertDeadlineOrder } from '../../base/timing/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
 import { Backups, type TransferPorts } from '../backups/index.ts';
-import { type CatchUp, type JobOptions, startJobs } from '../jobs/index.ts';
+import { type JobOptions, type Jobs, startJobs } from '../jobs/index.ts';
 import { Node, type NodeStartOptions, openIdentity } from '../node/index.ts';
 import { GlobalTables, RegionLinks, RegionReceiver } from '../regions/index.ts';
 import { CallRegistry, ClusterClient, ControllerClient, Fence, Router } from '../router/index.ts';
@@ -23,6 +23,8 @@ export interface ServicePorts
   readonly transfers?: TransferPorts | undefined;
   /** Undefined if the node has no peers in other regions. */
   readonly regions?: Regions | undefined;
+  /** Undefined: all work runs on the event loop. */
+  readonly workers?: Workers | undefined;
   readonly testSettings?: (() => TestSettings) | undefined;
 }
 
@@ -50,7 +52,7 @@ export interface Service {
   readonly globalTables: GlobalTables;
   readonly receiver: RegionReceiver;
   readonly administration: Administration;
-  readonly catchUp: CatchUp;
+  readonly jobs: Jobs;
   readonly calls: CallRegistry;
   /** Local clusters have no fence (S9), since tests have breakpoints. */
   readonly fence: Fence | undefined;
@@ -61,7 +63,7 @@ export interface Service {
  * engine may already be open.
  */
 export async function openService(
-  { openEngine, host, store, transfers, regions, testSettings, ...ports }: ServicePorts,
+  { openEngine, host, store, transfers, regions, workers, testSettings, ...ports }: ServicePorts,
   { name, streamShards, hasPlainVolumes, logEvent, ...options }: ServiceOptions,
 ): Promise<Service> {
   assertDeadlineOrder();
@@ -95,14 +97,14 @@ export async function openService(
   const links = new RegionLinks(client, regions);
   const fence = isLocal ? undefined : startFence(node, client);
   node.continuity.fence = fence;
-  const catchUp = startJobs(node, client, backups, links, options);
+  const jobs = startJobs(node, client, backups, links, { workers, isLocal }, options);
   const indexReads = options.waitForIndexes ? monitor.indexReads : undefined;
   const router = new Router(client, monitor, indexReads, streamShards);
   monitor.sendWindows = links.windows;
   monitor.searchLimit = () => router.searches.limit;
   const globalTables = new GlobalTables(client, links, router.catalogue);
   return {
-    catchUp,
+    jobs,
     calls: new CallRegistry(client),
     fence,
     node,

@@ -1,4 +1,4 @@
-// The program of a reader thread. It is bundled into a text (thread-sources.ts), and no module imports it.
+// The program of a reader thread. It is bundled into a text (programs/), and no module imports it.
 import { performance } from 'node:perf_hooks';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { WantedRange } from '../../storage/engine/index.ts';

@@ -1,6 +1,6 @@
-import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
-import { threadSources } from './thread-sources.ts';
+import { programText } from '../programs/index.ts';
+import { pathOfKoffi } from '../system/index.ts';
 
 export interface ReaderData {
   readonly file: string;
@@ -15,14 +15,5 @@ export function startReaderThread(file: string, memory: SharedArrayBuffer, threa
   // The options of the process may load code into each thread, which this one does not need.
   const options = { eval: true, workerData, execArgv: [], env: {} };
   const resourceLimits = { maxYoungGenerationSizeMb: 1 };
-  return new Worker(threadSources().reader, { ...options, resourceLimits });
-}
-
-/** The library is optional. */
-function pathOfKoffi(): string | undefined {
-  try {
-    return createRequire(import.meta.url).resolve('koffi');
-  } catch {
-    return undefined;
-  }
+  return new Worker(programText('reader'), { ...options, resourceLimits });
 }

@@ -1,4 +1,4 @@
-// The program of the writer thread. It is bundled into a text (thread-sources.ts), and no module imports it.
+// The program of the writer thread. It is bundled into a text (programs/), and no module imports it.
 import { createRequire } from 'node:module';
 import {
   type MessagePort,

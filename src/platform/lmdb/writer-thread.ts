@@ -1,9 +1,9 @@
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
 import type { CopyStep, Deleted, WantedRange } from '../../storage/engine/index.ts';
+import { programText } from '../programs/index.ts';
 import type { WatchdogData } from '../watchdog/index.ts';
 import type { ScrubStep } from './scrubber.ts';
-import { threadSources } from './thread-sources.ts';
 
 export interface Part {
   readonly kind: 'part';
@@ -76,7 +76,7 @@ export function startWriterThread(directory: string, watchdog?: WatchdogData): W
   const lmdb = createRequire(import.meta.url).resolve('lmdb');
   const workerData: WriterData = { lmdb, directory, sent, watchdog };
   // With an inherited `--input-type=module`, the text would be run as an ES module.
-  const worker = new Worker(threadSources().writer, { eval: true, workerData, execArgv: [] });
+  const worker = new Worker(programText('writer'), { eval: true, workerData, execArgv: [] });
   return {
     worker,
     send: (order, transfer) => {

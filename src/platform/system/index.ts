@@ -6,6 +6,7 @@ export { type DiskSystem, fileSystemRoom, nodeDisk } from './disk.ts';
 export { codeOf } from './errors.ts';
 export { limitExit } from './exit-deadline.ts';
 export { nodeHost } from './host.ts';
+export { pathOfKoffi } from './koffi.ts';
 export { type DirectoryLock, lockDirectory } from './lock.ts';
 export { DirectoryLockedError } from './lock-within.ts';
 export { nodeNetwork, splitAddress } from './network.ts';

@@ -18,6 +18,7 @@ import {
   nodeRandom,
   processorMs,
 } from '../../platform/system/index.ts';
+import { nodeWorkers } from '../../platform/workers/index.ts';
 import { KeyRequirement } from '../auth/index.ts';
 import {
   type Administration,
@@ -63,7 +64,7 @@ export interface Server {
   readonly http: string;
   readonly node: Node;
   readonly backups: Backups;
-  readonly catchUp: Service['catchUp'];
+  readonly catchUp: Service['jobs']['catchUp'];
   readonly globalTables: Service['globalTables'];
   /** Handles a request of the API from this process, which is neither authenticated nor throttled. */
   handle(request: ApiRequest): Promise<ApiResponse>;
@@ -117,6 +118,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     opened.push(() => peers?.close());
     const regions = peers && (options.wrapRegions?.(peers) ?? peers);
     const service = await openOn(storage, options, opened, protection, { ...stores, regions });
+    opened.push(async () => service.jobs.close());
     opened.push(() => service.node.stop());
     const { node } = service;
     if (masterKey) opened.push(masterKey.watch());
@@ -193,7 +195,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       http: options.http,
       node,
       backups: service.backups,
-      catchUp: service.catchUp,
+      catchUp: service.jobs.catchUp,
       globalTables: service.globalTables,
       handle: handleHere,
       direct: listeners[0].direct,
@@ -237,6 +239,7 @@ async function openOn(
     network: options.wrapNetwork?.(network) ?? network,
     disk: storage.disk,
     ...stores,
+    workers: nodeWorkers,
     host: () => ({ ...host.vitals, ...vitals() }),
     openEngine: async () => {
       const engine = await storage.openEngine();

@@ -36,6 +36,8 @@ const CODEC: FileCodec = {
   },
 };
 
+export const SIM_TOOLS = { codec: CODEC, formats: simFormats(CODEC) };
+
 /** The backup store of one or more worlds. Its calls take virtual time. */
 export class SimStore {
   mood: StoreMood = 'well';
@@ -51,7 +53,7 @@ export class SimStore {
   onFile: ((node: string, bytes: Uint8Array, written?: string) => void) | undefined;
   /** The underlying store, without faults or latency. */
   readonly plain = new MemoryStore(CODEC);
-  readonly formats: ItemFormats = simFormats(CODEC);
+  readonly formats: ItemFormats = SIM_TOOLS.formats;
   readonly #random: SimRandom;
   readonly #buckets: readonly string[] | undefined;
   readonly #mountPoints = new Map<string, MemoryStore>();

@@ -1,7 +1,13 @@
 import { toHex, utf8Text } from '../../base/bytes/index.ts';
 import type { DataReplica } from '../../cluster/node/index.ts';
 import { globalIndexesOf, type Table, type TableId } from '../../state/controller/index.ts';
-import { entriesFrom, itemsOf } from '../../state/store/index.ts';
+import {
+  entriesOfItems,
+  type GlobalEntry,
+  itemsForIndex,
+  itemsOf,
+  type Query,
+} from '../../state/store/index.ts';
 import type { World } from '../world.ts';
 import { inspect, nodesOf, unlessDamaged } from './inspect.ts';
 
@@ -10,6 +16,14 @@ const ALL = { items: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY }
 
 /** Entries by their keys in hex, as JSON. */
 type Entries = Map<string, string>;
+
+/** The entries that an index should have for the items of a shard. Undefined: the shard does not know the index. */
+export function wantedEntries(shard: number, index: number): Query<GlobalEntry[] | undefined> {
+  return (...on) => {
+    const read = itemsForIndex(shard, index, FIRST, ALL)(...on);
+    return read && entriesOfItems(read.index, read.items);
+  };
+}
 
 /**
  * Returns the differences between the global indexes and their tables, in words (I7). The world must be at rest: indexes take changes in a
@@ -21,9 +35,9 @@ export function unlikeTheirTables(world: World): string[] {
   for (const table of node?.map.tables ?? []) {
     for (const { id, name } of globalIndexesOf(table)) {
       const wanted = collect(world, table.id, (held, shard, entries) => {
-        const found = inspect(held.machine, entriesFrom(shard, id, FIRST, ALL), held.replica.state);
+        const found = inspect(held.machine, wantedEntries(shard, id), held.replica.state);
         if (!found) wrong.push(`${table.spec.name}: shard ${shard} does not know ${name}`);
-        for (const { key, item } of found?.entries ?? []) {
+        for (const { key, item } of found ?? []) {
           entries.set(toHex(key), utf8Text(item?.json ?? FIRST));
         }
       });

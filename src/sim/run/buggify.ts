@@ -58,12 +58,16 @@ const ONCE_IN: Readonly<Record<BuggifySite, number>> = {
   'node: the roster counts as large': 1,
   'jobs: every table counts as wide': 1,
   'node: a write changes indexes at once': 2,
+  'workers: a worker is late': 100,
+  'workers: a worker dies': 200,
 };
 
-/** Only a world that asks for these has them. The first slows every change of the cluster down, and only local clusters do the second. */
+/** Only a world that asks for these has them. Only local clusters change indexes at once, and the others slow a cluster down. */
 const ON_REQUEST: readonly BuggifySite[] = [
   'node: no map comes for a while',
   'node: a write changes indexes at once',
+  'workers: a worker is late',
+  'workers: a worker dies',
 ];
 
 /** The places that a world has switched on, and how often each had its effect. */

@@ -56,6 +56,7 @@ export { type ExpirySchedule, type ExpiryView, isRetired } from './expiry/expiry
 export { expiryFaults } from './expiry/faults.ts';
 export type { MachineLimits } from './group-state.ts';
 export type { FilledEntry, GlobalEntry } from './indexes/global-indexes.ts';
+export { entriesOfItems } from './indexes/global-indexes.ts';
 export type { OutboxView } from './indexes/index-outbox.ts';
 export { ENTRIES_MAX, ENTRY_LIFE_MS } from './indexes/index-tombstones.ts';
 export type { RestOfChange } from './indexes/pending-changes.ts';
@@ -83,15 +84,15 @@ export {
 export type { FeedSegment, FeedState } from './queries/feed-state.ts';
 export {
   currentEntries,
-  entriesFrom,
   hasPendingExcept,
   indexBehind,
   itemsBetween,
+  itemsForIndex,
   type PendingEntries,
   pendingEntries,
   watchChanges,
 } from './queries/index-entries.ts';
-export { ITEM_SLICE } from './queries/item-slice.ts';
+export { decodeRawItems, encodeRawItems, ITEM_SLICE, type RawItem } from './queries/item-slice.ts';
 export { type QueryRequest, queryKindOf } from './queries/kinds.ts';
 export { oldestRecords } from './queries/oldest-records.ts';
 export { type Blocked, type Query, withAhead } from './queries/query.ts';

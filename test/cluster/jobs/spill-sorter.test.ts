@@ -4,8 +4,10 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { toHex, utf8 } from '../../../src/base/bytes/index.ts';
 import { type Disk, DiskError } from '../../../src/base/ports/index.ts';
+import { type Caller, invoke } from '../../../src/base/workers/endpoint.ts';
 import { compareVersions, type KeyVersion } from '../../../src/cluster/backups/index.ts';
 import { entryIn, originOf, recordOf } from '../../../src/cluster/jobs/indexes/entry-record.ts';
+import { type SpillCalls, SpillFile } from '../../../src/cluster/jobs/indexes/spill-file.ts';
 import { SpillSorter } from '../../../src/cluster/jobs/indexes/spill-sorter.ts';
 import { nodeDisk } from '../../../src/platform/system/index.ts';
 import { SimRandom } from '../../../src/sim/index.ts';
@@ -16,8 +18,12 @@ import { itemOf, keyOf } from '../../support/world.ts';
 const MEMORY_BYTES = 64 * 1024;
 const BATCH = { items: 100, bytes: 10_000 };
 
-const sorterOn = (disk: Disk, reserveBytes = 0) =>
-  new SpillSorter({ disk, reserveBytes, memoryBytes: MEMORY_BYTES }, MEMORY_BYTES);
+function sorterOn(disk: Disk, reserveBytes = 0) {
+  const file = new SpillFile({ disk, reserveBytes, memoryBytes: MEMORY_BYTES });
+  const call = async (method: string, ...parameters: unknown[]) => invoke(file, method, parameters);
+  const sorter = new SpillSorter({ call } as Caller<SpillCalls>, MEMORY_BYTES);
+  return Object.assign(sorter, { close: () => file.close() });
+}
 
 /** Adds records in random order until the sorter is full, and returns them in their order. */
 async function fill(sorter: SpillSorter, countMax: number, itemBytes = 50): Promise<KeyVersion[]> {

@@ -67,7 +67,9 @@ function copyOf({ machine, state }: TestReplica, shard = 1): string {
   const slice = machine.query(copiedItems(shard, { cut: 5 }, key), state);
   return typeof slice === 'string'
     ? slice
-    : slice.items.map(({ json }) => JSON.parse(new TextDecoder().decode(json)).v.S).join();
+    : slice.items
+        .map(({ item: { json } }) => JSON.parse(new TextDecoder().decode(json)).v.S)
+        .join();
 }
 
 it.each([

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareBytes, toHex } from '../../../src/base/bytes/index.ts';
+import { wantedEntries } from '../../../src/sim/check/global-indexes.ts';
 import {
   type AttributeValue,
   encodeKeyValue,
@@ -14,7 +15,6 @@ import type { DataCommand, GlobalEntry } from '../../../src/state/store/index.ts
 import {
   decodeResult,
   encodeCommand,
-  entriesFrom,
   itemsOf,
   pendingEntries,
   setIndexesAtOnce,
@@ -32,7 +32,6 @@ const INDEX: SecondaryIndex = {
 const RAISE = { kind: 'raise-level', level: 2 } as const;
 const SETTINGS = { map: 1, localIndexes: [], globalIndexes: [INDEX] };
 const FIRST = new Uint8Array(0);
-const ALL = { items: 1_000, bytes: 1_000_000 };
 
 const text = (value: string) => encodeKeyValue({ type: 'S', value });
 
@@ -103,7 +102,7 @@ class Pair {
   /** The same for all items, in the order in which a new index gets them. */
   readAll(): DataCommand {
     const { state, machine } = this.table;
-    const { entries = [] } = machine.query(entriesFrom(1, INDEX.id, FIRST, ALL), state) ?? {};
+    const entries = machine.query(wantedEntries(1, INDEX.id), state) ?? [];
     return this.#message(entries.toSorted((a, b) => compareBytes(a.key, b.key)));
   }
 
@@ -131,8 +130,8 @@ class Pair {
   get entries(): readonly [string[], string[]] {
     const { state, machine } = this.index;
     const has = Array.from(machine.query(itemsOf(this.#shard), state), ({ key }) => toHex(key));
-    const should = this.table.machine.query(entriesFrom(1, INDEX.id, FIRST, ALL), this.table.state);
-    return [has, (should?.entries ?? []).map(({ key }) => toHex(key)).sort()];
+    const should = this.table.machine.query(wantedEntries(1, INDEX.id), this.table.state);
+    return [has, (should ?? []).map(({ key }) => toHex(key)).sort()];
   }
 }
 

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toHex } from '../../../src/base/bytes/index.ts';
+import { wantedEntries } from '../../../src/sim/check/global-indexes.ts';
 import {
   type AttributeValue,
   encodeStoredItem,
@@ -9,7 +10,6 @@ import {
 import {
   type DataCommand,
   encodeShardPart,
-  entriesFrom,
   type GlobalEntry,
   itemsOf,
   pendingEntries,
@@ -19,7 +19,6 @@ import { install, TestReplica, WHOLE, write } from './machine.ts';
 
 const LIFE_MS = 100;
 const FIRST = new Uint8Array(0);
-const ALL = { items: 1_000, bytes: 1_000_000 };
 const INDEX: SecondaryIndex = {
   id: 9,
   name: 'by-a',
@@ -177,7 +176,7 @@ class Both {
     const { group: index } = this.index;
     const { machine, state } = this.table.group;
     const has = Array.from(index.machine.query(itemsOf(1), index.state), ({ key }) => toHex(key));
-    const should = machine.query(entriesFrom(1, INDEX.id, FIRST, ALL), state)?.entries ?? [];
+    const should = machine.query(wantedEntries(1, INDEX.id), state) ?? [];
     return [has, should.map(({ key }) => toHex(key)).sort()];
   }
 }

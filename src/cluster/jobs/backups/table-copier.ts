@@ -1,25 +1,34 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { firstNotBelow } from '../../../base/collections/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
-import type { ShardId, Table, TableCopy, TableId } from '../../../state/controller/index.ts';
+import { Pipeline } from '../../../base/workers/index.ts';
+import type { Table, TableCopy, TableId } from '../../../state/controller/index.ts';
 import { copiedRanges, lookupOf, recordWith } from '../../../state/controller/index.ts';
 import {
   endsAfter,
   type HashRange,
-  JsonBuffer,
+  jsonLengthOf,
   keyBoundsOf,
   missingIn,
 } from '../../../state/item/index.ts';
-import { type CopiedSlice, copiedItems, ITEM_SLICE } from '../../../state/store/index.ts';
-import type { KeyVersion } from '../../backups/index.ts';
-import { DraftFolder, hashOf, ownerOfCopy, RunWriter, withoutTable } from '../../backups/index.ts';
+import {
+  type CopiedSlice,
+  copiedItems,
+  encodeRawItems,
+  ITEM_SLICE,
+  type RawItem,
+  type Shard,
+} from '../../../state/store/index.ts';
+import { callsOf, DraftFolder, hashOf, ownerOfCopy, withoutTable } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 import { type RangeScan, RangeScanner, type RangeWork, scansMaxOf } from '../range-scan.ts';
+import { SLICES_IN_FLIGHT } from '../routine-kit.ts';
 import { ScanVerifier } from '../scan-verifier.ts';
 import { servedHere } from '../served-shard.ts';
 import { BackupDeadline, type CopyWork, type ShardLeft } from './backup-deadline.ts';
+import { copyRoutine } from './copy-routine.ts';
 import { StoreWaits, type Waiter } from './store-waits.ts';
 
 /** The memory of a copy, in files: the one that is uploaded, the next one in pieces and whole, and its buffers. */
@@ -56,7 +65,7 @@ export class TableCopier extends JobBase {
           id: copy.id,
           table: table.id,
           done: () => this.#done(table.id, copy.id),
-          open: ({ id }, range) => this.#open(table, copy, id, range),
+          open: (shard, range) => this.#open(table, copy, shard, range),
           failed: (error) => {
             this.#deadline.failed();
             throw error;
@@ -77,12 +86,11 @@ export class TableCopier extends JobBase {
     return copy && copiedRanges(copy);
   }
 
-  #open(table: Table, copy: TableCopy, shard: ShardId, range: HashRange): RangeScan {
+  #open(table: Table, copy: TableCopy, held: Readonly<Shard>, range: HashRange): RangeScan {
+    const shard = held.id;
     const { controller, backups, thresholds, runner, clock } = this.context;
     const folder = new DraftFolder(backups.catalogue.access, copy.folder);
-    const writer = new RunWriter(folder, ownerOfCopy(copy), thresholds.backupFileBytes);
     const verifier = new ScanVerifier(runner);
-    const buffer = new JsonBuffer();
     const view = copy.kind === 'backup' ? { cut: copy.id } : { archive: table.archive?.id ?? 0 };
     let [stamp, lastHash, isRefused] = [0, '', false];
     const waiter: Waiter = {
@@ -94,6 +102,14 @@ export class TableCopier extends JobBase {
         return Boolean(here && done && missingIn(here.shard, done));
       },
     };
+    const writer = runner.open(
+      copyRoutine,
+      { path: folder.path, owner: ownerOfCopy(copy), fileBytes: thresholds.backupFileBytes },
+      callsOf(folder, (call) => this.#waits.during(waiter, call)),
+      // The other shards probably have as much.
+      held.bytes * table.shards.length,
+    );
+    const added = new Pipeline<void>(SLICES_IN_FLIGHT);
 
     // Another leader may have newer items. Once this one has had all that were committed when the copy began, later changes do not matter:
     // a backup has the items of its cut, and a base is corrected by the journal. A shard that has moved is another replica's copy.
@@ -109,24 +125,24 @@ export class TableCopier extends JobBase {
       const isWanted = this.#present(table.id, copy.id) !== undefined;
       if (isRefused || !isWanted || !(await isCurrent(group))) return undefined;
       const limits = this.node.background.sliceOf(ITEM_SLICE);
-      const slice = await group.inSlices(copiedItems(shard, view, first, buffer, limits));
+      const slice = await group.inSlices(copiedItems(shard, view, first, limits));
       if (slice === 'no-cut')
         await this.#giveUp(copy.id, `shard ${shard} of table ${table.spec.name} has lost its cut`);
       if (typeof slice !== 'object') return undefined;
-      const { records, next } = wholePartitions(slice, range);
+      const { items, next } = wholePartitions(slice, range);
       const [readAt, spentBefore] = [clock.monotonic(), verifier.spent];
       if (!(await verifier.verify(group, shard, first, next))) return undefined;
       const verifiedAt = clock.monotonic();
-      const [head] = records;
+      const [head] = items;
       invariant(
-        !head || hashOf(head) >= (lastHash || range.hashStart),
+        !head || hashIn(head.key) >= (lastHash || range.hashStart),
         `the copy of shard ${shard} has gone back`,
       );
-      await this.#waits.during(waiter, writer.add(records));
+      if (head) await added.push(writer.call('add', encodeRawItems(items)));
       stamp = Math.max(stamp, slice.stamp);
-      const last = records.at(-1);
-      if (last) lastHash = hashOf(last);
-      const work = workOf(records);
+      const last = items.at(-1);
+      if (last) lastHash = hashIn(last.key);
+      const work = workOf(items);
       this.#deadline.record({
         ...work,
         spent: work.spent + verifier.spent - spentBefore,
@@ -143,9 +159,8 @@ export class TableCopier extends JobBase {
       if (isInterrupted) return;
       // The scan is in the middle of a large partition.
       if (!endsAfter({ hashEnd }, lastHash)) return;
-      const { records: items, size: bytes } = writer.totals;
       const beganAt = clock.monotonic();
-      const files = await this.#waits.during(waiter, writer.files());
+      const { files, items, bytes } = await writer.call('files');
       if (items > 0) this.#deadline.stored();
       const part = { hashStart, hashEnd, files, items, bytes, stamp };
       this.#deadline.record({ items: 0, bytes: 0, spent: 0, ms: clock.monotonic() - beganAt });
@@ -159,7 +174,7 @@ export class TableCopier extends JobBase {
       });
       isRefused = outcome?.kind === 'refused';
     };
-    return { step, checkpoint, close: () => folder.discard() };
+    return { step, checkpoint, close: () => writer.close().then(() => folder.discard()) };
   }
 
   #giveUp(cut: number, reason: string): Promise<unknown> {
@@ -176,11 +191,18 @@ function canBegin(copy: TableCopy): boolean {
   return copy.kind !== 'backup' || copy.isCut;
 }
 
-function workOf(records: readonly Pick<KeyVersion, 'size' | 'item'>[]): Omit<CopyWork, 'ms'> {
+function hashIn(storageKey: Uint8Array): string {
+  return hashOf({ key: withoutTable(storageKey) });
+}
+
+function workOf(items: readonly RawItem[]): Omit<CopyWork, 'ms'> {
   return {
-    items: records.length,
-    bytes: records.reduce((sum, { size }) => sum + size, 0),
-    spent: records.reduce((sum, { item }) => sum + ITEM_COST_BYTES + item.length, ITEM_COST_BYTES),
+    items: items.length,
+    bytes: items.reduce((sum, { item }) => sum + item.size, 0),
+    spent: items.reduce(
+      (sum, { item }) => sum + ITEM_COST_BYTES + jsonLengthOf(item),
+      ITEM_COST_BYTES,
+    ),
   };
 }
 
@@ -188,24 +210,17 @@ function workOf(records: readonly Pick<KeyVersion, 'size' | 'item'>[]): Omit<Cop
 function wholePartitions(
   { items, next }: CopiedSlice,
   { hashEnd }: HashRange,
-): { readonly records: readonly KeyVersion[]; readonly next: Uint8Array | undefined } {
-  const all = items.map(({ key, size, json }) => ({
-    key: withoutTable(key),
-    stamp: 0,
-    size,
-    item: json,
-  }));
-  const below = (hash: string) => firstNotBelow(all, (record) => hashOf(record) < hash);
-  const inRange = hashEnd === '' ? all.length : below(hashEnd);
-  const whole = next ? below(hashOf({ key: withoutTable(next) })) : all.length;
+): Pick<CopiedSlice, 'items' | 'next'> {
+  const below = (hash: string) => firstNotBelow(items, ({ key }) => hashIn(key) < hash);
+  const inRange = hashEnd === '' ? items.length : below(hashEnd);
+  const whole = next ? below(hashIn(next)) : items.length;
   const count = whole > 0 ? Math.min(inRange, whole) : inRange;
-  return { records: all.slice(0, count), next: items[count]?.key ?? next };
+  return { items: items.slice(0, count), next: items[count]?.key ?? next };
 }
 
 async function workOfFirstSlice({ group, shard }: ShardLeft) {
   const { id, table, settings } = shard;
   const first = keyBoundsOf(table, shard).from;
   const slice = await group.inSlices(copiedItems(id, { archive: settings.archive }, first));
-  if (typeof slice !== 'object') return undefined;
-  return workOf(slice.items.map(({ size, json }) => ({ size, item: json })));
+  return typeof slice === 'object' ? workOf(slice.items) : undefined;
 }

@@ -1,41 +1,35 @@
-import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
-import { invariant } from '../../../base/invariant/index.ts';
+import { Pipeline } from '../../../base/workers/index.ts';
 import type { Table, TableId } from '../../../state/controller/index.ts';
 import { lookupOf, type RestoreSource, recordWith } from '../../../state/controller/index.ts';
+import { type HashRange, missingIn } from '../../../state/item/index.ts';
+import type { Shard } from '../../../state/store/index.ts';
 import {
-  endsAfter,
-  type HashRange,
-  inForm,
-  jsonLengthOf,
-  missingIn,
-} from '../../../state/item/index.ts';
-import { encodeCommand, type LoadItemsCommand, type Shard } from '../../../state/store/index.ts';
-import type { KeyVersion } from '../../backups/index.ts';
-import {
+  bytesOfSource,
+  callsOf,
   DamagedError,
   filesOfSource,
-  hashOf,
-  itemsOf,
+  listIn,
   RUNS_BYTES,
   type SourceFiles,
-  storedItemIn,
-  withoutTable,
-  withTable,
 } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
 import { type RangeScan, RangeScanner, type RangeWork, scansMaxOf } from '../range-scan.ts';
+import { SLICES_IN_FLIGHT } from '../routine-kit.ts';
 import { servedHere } from '../served-shard.ts';
 import { isConfigured } from '../shards/shard-steps.ts';
+import { type Batch, type LoadPlace, loadRoutine } from './load-routine.ts';
 import { StoreWaits, type Waiter } from './store-waits.ts';
 
 /** The memory of a load apart from its runs, in files: one of the base with and without compression, and the batches. */
 const FILES_IN_MEMORY = 3;
-/** The maximum number of items and bytes in one log entry. Applying it takes some milliseconds. */
-const BATCH_ITEMS = 400;
-const BATCH_BYTES = 256 * 1024;
+/** The limits of one log entry. Applying it takes some milliseconds. */
+const BATCH = { items: 400, bytes: 256 * 1024 };
 const PAUSE_MS = 100;
 
-type Batch = LoadItemsCommand['items'];
+interface Source {
+  readonly files: SourceFiles;
+  readonly bytes: number;
+}
 
 /** Fills the shards that this node leads of the tables that are being restored or imported (P7). An item that is loaded twice does no harm. */
 export class TableLoader extends JobBase {
@@ -47,7 +41,7 @@ export class TableLoader extends JobBase {
   );
   readonly #waits = new StoreWaits(this.node, this.context.clock);
   /** These lists have the parts of all shards, so that they are read only once for each table. */
-  readonly #sources = new Map<TableId, Promise<SourceFiles>>();
+  readonly #sources = new Map<TableId, Promise<Source>>();
 
   run(changed?: readonly Table[], before: readonly Table[] = []): void {
     const { backups, tables } = this.node.map;
@@ -91,10 +85,9 @@ export class TableLoader extends JobBase {
     shard: Readonly<Shard>,
     range: HashRange,
   ): Promise<RangeScan | undefined> {
-    const { client, controller } = this.context;
+    const { client, controller, runner } = this.context;
     // The table is CREATING in a map that is newer than this sequence, so that no client has written before it.
-    const place = { shard: shard.id, epoch: shard.epoch };
-    let { sequence } = shard;
+    const place = { shard: shard.id, epoch: shard.epoch, sequence: shard.sequence };
     const map = await client.refreshMap();
     const table = map && recordWith(map.tables, id);
     const group = servedHere(this.node, shard.id)?.group;
@@ -104,9 +97,6 @@ export class TableLoader extends JobBase {
     if (missing?.hashStart !== range.hashStart || missing.hashEnd !== range.hashEnd)
       return undefined;
 
-    const records = this.#itemsIn(id, table.restore.source, range);
-    const bytesMax = Math.min(BATCH_BYTES, group.commandBytesMax / 2);
-    const batches = batchesOf(records, id, bytesMax);
     const waiter: Waiter = {
       key: `${shard.id}`,
       kind: table.origin ? 'restore' : 'import',
@@ -116,22 +106,24 @@ export class TableLoader extends JobBase {
         return Boolean(here && loaded && missingIn(here.shard, loaded));
       },
     };
+    const watched = <Result>(call: Promise<Result>) => this.#waits.during(waiter, call);
+    const { files, bytes } = await watched(this.#sourceOf(id, table.restore.source));
+    const input = { source: listIn(files, range), range, table: id, place };
+    const reader = runner.open(loadRoutine, input, callsOf(files.folder, watched), bytes);
+    const full = { ...BATCH, bytes: Math.min(BATCH.bytes, group.commandBytesMax / 2) };
+    const batches = new Pipeline<Batch | 'more' | undefined>(SLICES_IN_FLIGHT);
     let inFlight = Promise.resolve(true);
     return {
       step: async (_, first) => {
-        // The next batch is read while the last one is being replicated.
-        const { value: items } = await this.#waits.during(waiter, batches.next());
+        const batch = await batches.pull(() =>
+          reader.call('next', this.node.background.sliceOf(full)),
+        );
         if (!(await inFlight)) return undefined;
-        if (!items) return { next: undefined, bytes: 0 };
-        const [item] = items;
-        if (!item) return { next: first, bytes: BATCH_BYTES };
-        const last = hashOf({ key: withoutTable((items.at(-1) ?? item).key) });
-        invariant(endsAfter(range, last), `shard ${shard.id} is offered items beyond its range`);
-        inFlight = this.#propose(id, { kind: 'load-items', ...place, sequence, items });
+        if (!batch) return { next: undefined, bytes: 0 };
+        if (batch === 'more') return { next: first, bytes: BATCH.bytes };
+        inFlight = this.#propose(id, { ...place, sequence: batch.sequence }, batch.command);
         inFlight.catch(() => {});
-        sequence += items.length;
-        const bytes = items.reduce((sum, one) => sum + ITEM_COST_BYTES + jsonLengthOf(one.item), 0);
-        return { next: item.key, bytes };
+        return { next: batch.first, bytes: batch.cost };
       },
       checkpoint: (done) =>
         controller.command({
@@ -140,54 +132,32 @@ export class TableLoader extends JobBase {
           ...done,
           time: this.node.clusterClock.now(),
         }),
-      close: () => batches.return(undefined),
+      close: reader.close,
     };
   }
 
-  async *#itemsIn(table: TableId, source: RestoreSource, range: HashRange) {
-    const files =
-      this.#sources.get(table) ?? filesOfSource(this.context.backups.catalogue.access, source);
-    this.#sources.set(table, files);
-    const known = await files.catch((error: unknown) => {
-      if (this.#sources.get(table) === files) this.#sources.delete(table);
+  #sourceOf(table: TableId, source: RestoreSource): Promise<Source> {
+    const known =
+      this.#sources.get(table) ??
+      filesOfSource(this.context.backups.catalogue.access, source).then((files) => ({
+        files,
+        bytes: bytesOfSource(files),
+      }));
+    this.#sources.set(table, known);
+    return known.catch((error: unknown) => {
+      if (this.#sources.get(table) === known) this.#sources.delete(table);
       throw error;
     });
-    yield* itemsOf(known, range);
   }
 
   /** Repeats a batch that was refused, as by a full disk, for as long as the shard is as the batch expects it. */
-  async #propose(table: TableId, command: LoadItemsCommand): Promise<boolean> {
+  async #propose(table: TableId, place: LoadPlace, command: Uint8Array): Promise<boolean> {
     for (;;) {
-      const { group, shard } = servedHere(this.node, command.shard) ?? {};
-      const isExpected = shard?.epoch === command.epoch && shard.sequence === command.sequence;
+      const { group, shard } = servedHere(this.node, place.shard) ?? {};
+      const isExpected = shard?.epoch === place.epoch && shard.sequence === place.sequence;
       if (!group || !isExpected || !this.table(table)?.restore) return false;
-      if (await group.propose(encodeCommand(command))) return true;
+      if (await group.propose(command)) return true;
       await this.context.runner.pause(PAUSE_MS);
     }
   }
-}
-
-/** A batch is empty if a long read has found no item for it. */
-async function* batchesOf(
-  records: AsyncIterable<readonly KeyVersion[]>,
-  table: TableId,
-  bytesMax: number,
-): AsyncGenerator<Batch, undefined> {
-  let batch: Batch[number][] = [];
-  let bytes = 0;
-  for await (const read of records) {
-    let isFull = false;
-    for (const record of read) {
-      const item = inForm(storedItemIn(record), true);
-      const more = record.key.length + jsonLengthOf(item) + 16;
-      if (batch.length === BATCH_ITEMS || (batch.length > 0 && bytes + more > bytesMax)) {
-        yield batch;
-        [batch, bytes, isFull] = [[], 0, true];
-      }
-      batch.push({ key: withTable(table, record.key), item });
-      bytes += more;
-    }
-    if (!isFull && read.length < BATCH_ITEMS / 4) yield [];
-  }
-  if (batch.length > 0) yield batch;
 }

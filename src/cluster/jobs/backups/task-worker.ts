@@ -2,14 +2,13 @@ import { Semaphore } from '../../../base/budgets/index.ts';
 import { StoreError } from '../../../base/ports/index.ts';
 import type { FileRef } from '../../../state/controller/index.ts';
 import {
+  callsOf,
   DraftFolder,
   type Folder,
   isBackupFailure,
   type KeyVersion,
-  merged,
   type RunPiece,
   RunWriter,
-  readRun,
   type StoreAccess,
 } from '../../backups/index.ts';
 import {
@@ -22,8 +21,10 @@ import {
   type TaskState,
 } from '../../node/index.ts';
 import { JobBase } from '../job-base.ts';
+import { EXPANSION } from '../routine-kit.ts';
 import { surveyLed } from './group-survey.ts';
 import { type Drained, drainJournals } from './journal-drain.ts';
+import { mergeRoutine } from './merge-routine.ts';
 import { STALLED_MS } from './store-waits.ts';
 
 /** The maximum number of tasks that a node runs concurrently. A drain has one run in memory, and a merge one file of each input. */
@@ -97,33 +98,32 @@ export class TaskWorker extends JobBase implements ArchiveWorker {
     isWanted: () => boolean,
   ): Promise<TaskResult> {
     const { thresholds, runner } = this.context;
-    const newWriter = () => new RunWriter(folder, owner, thresholds.backupFileBytes);
-    const add = (writer: RunWriter, records: readonly KeyVersion[]) => {
+    const fileBytes = thresholds.backupFileBytes;
+    const assertWanted = () => {
       if (!isWanted()) throw new StoreError('another node has taken over this work');
-      return writer.add(records);
     };
     return this.#turns[task.kind].run(async () => {
       if (task.kind === 'drain') {
         const pieces: RunPiece[] = [];
         const allowance = { bytes: task.allowance };
         const write = async (records: readonly KeyVersion[]) => {
-          const writer = newWriter();
-          await add(writer, records);
+          assertWanted();
+          const writer = new RunWriter(folder, owner, fileBytes);
+          await writer.add(records);
           pieces.push(await writer.piece());
         };
         const drained = await drainJournals(this.context, task.segments, write, allowance);
         return { pieces, drained };
       }
-      const writer = newWriter();
-      const sources = task.inputs.map((files) => readRun(folder, [files], task.range));
-      for await (const records of merged(sources)) {
-        await add(writer, records);
-        await runner.spend(
-          'bulk',
-          records.reduce((sum, { key, item }) => sum + key.length + item.length, 0),
-        );
-      }
-      return { pieces: [await writer.piece()] };
+      const { inputs, range } = task;
+      const pace = (bytes: number) => runner.spend('bulk', bytes).then(assertWanted);
+      const merger = runner.open(
+        mergeRoutine,
+        { path: folder.path, owner, fileBytes, inputs, range },
+        { ...callsOf(folder), pace },
+        inputs.flat().reduce((sum, file) => sum + EXPANSION * file.bytes, 0),
+      );
+      return { pieces: [await merger.call('run').finally(merger.close)] };
     });
   }
 

@@ -1,5 +1,4 @@
-import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
-import { compareBytes, utf8 } from '../../../base/bytes/index.ts';
+import { utf8 } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import {
   type BucketObject,
@@ -8,6 +7,7 @@ import {
   StoreError,
   toMs,
 } from '../../../base/ports/index.ts';
+import { Pipeline } from '../../../base/workers/index.ts';
 import type {
   ClusterMap,
   RestoreSource,
@@ -21,20 +21,22 @@ import {
   type HashRange,
   shareOf,
 } from '../../../state/item/index.ts';
-import type { ExportedFile, ExportPlan, ExportRow, NamedBucket } from '../../backups/index.ts';
+import type { ExportedFile, ExportPlan, NamedBucket } from '../../backups/index.ts';
 import {
   archiveFolder,
-  changesOf,
+  bytesOfSource,
+  callsOf,
   dataPrefixOf,
-  ExportRows,
   exportFolderOf,
   filesOfChanges,
+  filesOfSource,
   hasChanges,
   hashOf,
   isRestorableTo,
-  itemsFrom,
+  listIn,
   TransferError,
 } from '../../backups/index.ts';
+import { type DataFile, exportRoutine } from './export-routine.ts';
 import type { TransferTask } from './transfer-task.ts';
 
 export interface ExportState {
@@ -51,8 +53,6 @@ const MARK = '_started';
 /** A root in the job's folder with the version of the mark that most hosts have seen. From then on, one node with the bucket can finish the export. */
 const AGREED = 'agreed';
 const NAME_DIGITS = 8;
-/** An incremental export looks for the old images of this many partition keys at a time. */
-const HASHES_MAX = 100_000;
 const DATA_FILE = /^\d{8}\.(json|ion)\.gz$/;
 
 /** The items of an export in the archive. Undefined: the archive has not reached its time yet. */
@@ -141,49 +141,58 @@ export async function writeFiles(
   source: RestoreSource,
   { range, namePrefix, save, ...last }: Writing,
 ): Promise<ExportState> {
-  const { backups, thresholds } = task.context;
   const { plan } = target;
-  const { format } = plan;
   let { state, counts } = last;
   if (state && state.next === undefined) return state;
   const first = decodeBase64(state?.next ?? '');
   invariant(first.ok, 'the checkpoint of an export has no key');
-  const records = rowsFrom(task, plan, source, range, first.bytes);
-  let next = await records.next();
-  do {
-    let [itemCount, bytes, length] = [0, 0, 0];
-    const items = async function* () {
-      for (
-        ;
-        !next.done && length < FILES_IN_ONE * thresholds.backupFileBytes;
-        next = await records.next()
-      ) {
-        itemCount++;
-        bytes += next.value.size;
-        length += next.value.length;
-        yield next.value.item;
-      }
-    };
-    const { bytes: content, ...sums } = await task.formats.dataFile(
-      items(),
-      format,
-      !!plan.changes,
-    );
-    const files: ExportState['files'] = state?.files ?? [];
-    const number = String(files.length).padStart(NAME_DIGITS - namePrefix.length, '0');
-    const name = `${namePrefix}${number}.${format === 'ion' ? 'ion' : 'json'}.gz`;
-    const dataFileS3Key = dataPrefixOf(plan, task.job.id) + name;
-    await put(task, target, dataFileS3Key, content);
-    state = {
-      files: [...files, { itemCount, ...sums, dataFileS3Key, bytes: content.length }],
-      next: next.done ? undefined : encodeBase64(next.value.key),
-      time: backups.now(),
-    };
-    counts = { items: counts.items + itemCount, bytes: counts.bytes + bytes, errors: 0 };
-    const done = shareOf([next.done ? range : { ...range, hashEnd: hashOf(next.value) }]);
-    await save(state, { counts, done });
-  } while (!next.done);
-  return state;
+  const writer = await openWriter(task, plan, source, range, first.bytes);
+  try {
+    // The next file is made while the last one is stored.
+    const made = new Pipeline<DataFile>(2);
+    do {
+      const { content, size, next, ...about } = await made.pull(() => writer.call('nextFile'));
+      const files: ExportState['files'] = state?.files ?? [];
+      const number = String(files.length).padStart(NAME_DIGITS - namePrefix.length, '0');
+      const name = `${namePrefix}${number}.${plan.format === 'ion' ? 'ion' : 'json'}.gz`;
+      const dataFileS3Key = dataPrefixOf(plan, task.job.id) + name;
+      await put(task, target, dataFileS3Key, content);
+      state = {
+        files: [...files, { ...about, dataFileS3Key, bytes: content.length }],
+        next: next && encodeBase64(next),
+        time: task.context.backups.now(),
+      };
+      counts = { items: counts.items + about.itemCount, bytes: counts.bytes + size, errors: 0 };
+      const done = shareOf([next ? { ...range, hashEnd: hashOf({ key: next }) } : range]);
+      await save(state, { counts, done });
+    } while (state.next !== undefined);
+    return state;
+  } finally {
+    await writer.close();
+  }
+}
+
+async function openWriter(
+  task: TransferTask,
+  { changes, filter, format }: ExportPlan,
+  source: RestoreSource,
+  range: HashRange,
+  first: Uint8Array,
+) {
+  const { backups, thresholds, runner } = task.context;
+  const { access } = backups.catalogue;
+  invariant(!changes || 'index' in source, 'the source of an incremental export is no archive');
+  const files =
+    changes && 'index' in source
+      ? { ...(await filesOfChanges(access, source, changes.from)), view: changes.view }
+      : await filesOfSource(access, source);
+  const fileBytes = FILES_IN_ONE * thresholds.backupFileBytes;
+  return runner.open(
+    exportRoutine,
+    { source: listIn(files, range), range, first, filter, format, fileBytes },
+    { ...callsOf(files.folder), pace: (bytes) => task.pace(bytes) },
+    bytesOfSource(files),
+  );
 }
 
 /** Makes sure that the bucket has exactly these data files, writes the manifests, and ends the export. */
@@ -212,7 +221,7 @@ export async function finishExport(
       `${JSON.stringify(other.key)} does not belong to the export: begin another one`,
     );
   const { id, uuid, beganAt, counts } = task.job;
-  const manifests = await task.formats.manifests(
+  const manifests = await task.context.backups.formats.manifests(
     files.map(({ bytes: _, ...file }) => file),
     {
       exportArn: `${plan.summary.tableArn}/export/${id}`,
@@ -278,40 +287,4 @@ export async function findMark(task: TransferTask, plan: ExportPlan): Promise<Bu
 
 function unmounted({ name }: NamedBucket): StoreError {
   return new StoreError(`the bucket ${name} has lost the folder of the export, or is not mounted`);
-}
-
-async function* rowsFrom(
-  task: TransferTask,
-  { changes: period, filter }: ExportPlan,
-  source: RestoreSource,
-  whole: HashRange,
-  first: Uint8Array,
-): AsyncGenerator<ExportRow, void> {
-  const { access } = task.context.backups.catalogue;
-  const rows = new ExportRows(filter);
-  const range = rows.within(
-    first.length > 0 ? { ...whole, hashStart: hashOf({ key: first }) } : whole,
-  );
-  if (!range) return;
-  if (period) {
-    invariant('index' in source, 'the source of an incremental export is no archive');
-    const files = await filesOfChanges(access, source, period.from);
-    for await (const { changes } of changesOf(files, range, first, HASHES_MAX)) {
-      await task.pace(ITEM_COST_BYTES);
-      for (const change of changes) {
-        const row = rows.ofChange(change, files.keyNames, period.view);
-        if (task.isDue(ITEM_COST_BYTES + (row?.length ?? 0))) await task.pause();
-        if (row) yield row;
-      }
-    }
-    return;
-  }
-  for await (const records of itemsFrom(access, source, range)) {
-    await task.pause();
-    for (const record of records) {
-      if (task.isDue(ITEM_COST_BYTES + record.item.length)) await task.pause();
-      const row = compareBytes(record.key, first) >= 0 && rows.ofItem(record);
-      if (row) yield row;
-    }
-  }
 }

@@ -1,206 +1,45 @@
-import { invariant } from '../../../base/invariant/index.ts';
-import type { BucketObject } from '../../../base/ports/index.ts';
-import type { Thresholds, TransferCounts } from '../../../state/controller/index.ts';
-import {
-  encodeKeyValue,
-  type Item,
-  inForm,
-  makeItemKey,
-  storageKey,
-  storedFormOf,
-} from '../../../state/item/index.ts';
-import type { FileRow, ImportPlan, KeyVersion, NamedBucket } from '../../backups/index.ts';
-import { runItemOf, withoutTable } from '../../backups/index.ts';
-import { type BadRow, LISTED_MAX, lineOf } from './bad-rows.ts';
-import { dueRuns, type ImportRun, mergedRun, type RunFiles, sortedRun } from './import-runs.ts';
+import type { TransferCounts } from '../../../state/controller/index.ts';
+import { callsOf, type ImportPlan } from '../../backups/index.ts';
+import { EXPANSION } from '../routine-kit.ts';
+import type { ImportCalls, ReaderState, Reading } from './import-routine.ts';
+import { importRoutine, sizeOfObjects } from './import-routine.ts';
+import type { ImportRun } from './import-runs.ts';
 import type { TransferTask } from './transfer-task.ts';
 
-/** How far a reader has come. It is a part of the document of a checkpoint. */
-export interface ReaderState {
-  /** The number of objects that are done, and of the rows of the next one. */
-  readonly object: number;
-  readonly rows: number;
-  readonly runs: readonly ImportRun[];
-}
+export type Reader = Reading & Pick<ImportCalls, 'save'>;
 
-/** What a reader has done since its last checkpoint. */
-export interface ReaderStep {
-  readonly state: ReaderState;
-  readonly counts: TransferCounts;
-  /** The size of the objects, as far as they are read. */
-  readonly bytesRead: number;
-  readonly badRows: readonly BadRow[];
-  /** The runs that have been merged into another one. */
-  readonly replaced: readonly ImportRun[];
-}
+/** The bytes of an object are copied to the worker in pieces of this size, each in a turn of its own. */
+const PIECE_BYTES = 512 * 1024;
 
-/** The objects of a reader, the form of its runs, and the owner of its checkpoints. */
-export interface Reading {
-  readonly objects: readonly BucketObject[];
-  /** The timestamp of a row is its number among the rows of these objects plus this. */
-  readonly stampBase: number;
-  readonly isCompact: boolean;
-  readonly files: RunFiles;
-  /** The number of runs that may be left at the end. */
-  readonly runsMax: number;
-  /** Resolves when every later reader will continue from this step. */
-  save(step: ReaderStep): Promise<void>;
-}
-
-export const NOTHING_READ: ReaderState = { object: 0, rows: 0, runs: [] };
-
-/** The size of the rows that are buffered between two checkpoints, as a multiple of the file size of the backup store. */
-const FILES_IN_A_RUN = 8;
-/**
- * The memory overhead of a row, which is added to its size. An object counts as a fixed share of a run, so that an import of small objects
- * reaches checkpoints too.
- */
-const ROW_BYTES = 200;
-const OBJECT_SHARE = 1 / 256;
-const PIECE_BYTES = 64 * 1024;
-
-/** The fixed cost of reading an object, in bytes. */
-export function objectCostOf({ backupFileBytes }: Thresholds): number {
-  return OBJECT_SHARE * FILES_IN_A_RUN * backupFileBytes;
-}
-
-export function sizeOfObjects(objects: readonly BucketObject[]): number {
-  return objects.reduce((sum, { bytes }) => sum + bytes, 0);
-}
-
-/**
- * Reads objects of an import, and sorts their items into runs in the backup store, from which the table is loaded like a
- * restored one (P11). The timestamps of the items rise with their rows, so that the last one with a key wins. The positions of the
- * checkpoints follow from the rows alone.
- */
-export class ImportReader {
-  readonly #task: TransferTask;
-  readonly #plan: ImportPlan;
-  readonly #reading: Reading;
-  readonly #bucket: NamedBucket;
-  readonly #runBytes: number;
-  readonly #counts: { items: number; bytes: number; errors: number };
-  #bytesRead = 0;
-  /** The items and bad rows since the last checkpoint, and their weight. */
-  #records: KeyVersion[] = [];
-  #badRows: BadRow[] = [];
-  #weight = 0;
-
-  /** `counts` are those of the last checkpoint. */
-  constructor(task: TransferTask, plan: ImportPlan, reading: Reading, counts: TransferCounts) {
-    this.#task = task;
-    this.#plan = plan;
-    this.#reading = reading;
-    this.#bucket = task.bucket(plan);
-    this.#runBytes = FILES_IN_A_RUN * task.context.thresholds.backupFileBytes;
-    this.#counts = { ...counts };
+/** Has a worker read the objects from a checkpoint on, which has these counts. Resolves with their runs, once these are in a checkpoint. */
+export function readObjects(
+  task: TransferTask,
+  plan: ImportPlan,
+  { save, ...reading }: Reader,
+  from: ReaderState,
+  counts: TransferCounts,
+): Promise<readonly ImportRun[]> {
+  const { folder, context } = task;
+  const bucket = task.bucket(plan);
+  async function* piecesOf(number: number): AsyncGenerator<Uint8Array, undefined> {
+    const object = reading.objects[number];
+    for await (const bytes of object ? bucket.bytesOf(object) : [])
+      for (let at = 0; at < bytes.length; at += PIECE_BYTES)
+        yield bytes.subarray(at, at + PIECE_BYTES);
   }
-
-  /** Continues from the last checkpoint. Resolves with the runs of all objects, once these are in a checkpoint. */
-  async run(from: ReaderState): Promise<readonly ImportRun[]> {
-    const { objects, runsMax } = this.#reading;
-    const { object: first, rows: skipped } = from;
-    this.#bytesRead = sizeOfObjects(objects.slice(0, first));
-    let state = await this.#merged(from);
-    for (const [i, object] of objects.entries()) {
-      if (i < first) continue;
-      const after = this.#bytesRead + object.bytes;
-      let rows = 0;
-      for await (const batch of this.#rowsOf(object)) {
-        if (this.#task.isDue(ROW_BYTES * batch.length)) await this.#task.pause();
-        for (const row of batch) {
-          // The fault that ends a file is never skipped, even if fewer rows have come before it this time.
-          const isFault = row.line === undefined;
-          if (!isFault && ++rows <= skipped && i === first) continue;
-          this.#take(object.key, row);
-          if (!isFault && this.#weight >= this.#runBytes)
-            state = await this.#flushed({ ...state, object: i, rows });
-        }
-      }
-      this.#bytesRead = after;
-      this.#weight += objectCostOf(this.#task.context.thresholds);
-      if (this.#weight >= this.#runBytes || i === objects.length - 1)
-        state = await this.#flushed({ ...state, object: i + 1, rows: 0 });
-    }
-    return (await this.#merged(state, runsMax)).runs;
-  }
-
-  async *#rowsOf(object: BucketObject): AsyncIterable<readonly FileRow[]> {
-    const [task, bucket] = [this.#task, this.#bucket];
-    const taken = (bytes: number) => {
-      this.#bytesRead += bytes;
-    };
+  let present = { number: from.object, pieces: piecesOf(from.object) };
+  const read = async (number: number) => {
     // Compressed bytes may cause work without any output.
-    const pieces = async function* () {
-      for await (const bytes of bucket.bytesOf(object)) {
-        for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
-          const piece = bytes.subarray(at, at + PIECE_BYTES);
-          await task.pace(0);
-          taken(piece.length);
-          yield piece;
-        }
-      }
-    };
-    let decompressed = 0;
-    yield* task.formats.rows(pieces(), this.#plan, (bytes) => {
-      decompressed += bytes;
-      return task.pace(bytes);
-    });
-    // They count only at the end, since an object is read from its beginning again after a checkpoint.
-    this.#counts.bytes += decompressed;
-  }
-
-  #take(object: string, { line, item, problem }: FileRow): void {
-    const { stampBase, isCompact } = this.#reading;
-    const stamp = stampBase + ++this.#counts.items;
-    this.#weight += ROW_BYTES;
-    if (item) {
-      const stored = inForm(storedFormOf(item), isCompact);
-      const record = { key: this.#keyOf(item), stamp, size: stored.size, item: runItemOf(stored) };
-      this.#records.push(record);
-      this.#weight += record.key.length + record.item.length;
-    } else if (++this.#counts.errors <= LISTED_MAX) {
-      const reason =
-        line === undefined ? `the rest of the object is not read: ${problem}` : problem;
-      const row = { object, line, reason };
-      this.#badRows.push(row);
-      this.#weight += lineOf(row).length;
-    }
-  }
-
-  #keyOf(item: Item): Uint8Array {
-    const [partition, sort] = this.#plan.keys.flatMap(({ name, isOfIndex }) => {
-      const value = isOfIndex ? undefined : item.get(name);
-      return value ? [encodeKeyValue(value)] : [];
-    });
-    invariant(partition !== undefined, 'an imported item has no key');
-    return withoutTable(storageKey(0, makeItemKey(partition, sort)));
-  }
-
-  async #flushed(state: ReaderState): Promise<ReaderState> {
-    const { files } = this.#reading;
-    const made =
-      this.#records.length > 0 ? [await sortedRun(this.#task, this.#records, files)] : [];
-    [this.#records, this.#weight] = [[], 0];
-    return this.#merged(await this.#save({ ...state, runs: [...state.runs, ...made] }));
-  }
-
-  async #merged(state: ReaderState, leftMax?: number): Promise<ReaderState> {
-    const due = dueRuns(state.runs, leftMax);
-    if (due.length === 0) return state;
-    const made = await mergedRun(this.#task, due, this.#reading.files);
-    const runs = [...state.runs.slice(0, -due.length), made];
-    return this.#merged(await this.#save({ ...state, runs }, due), leftMax);
-  }
-
-  async #save(state: ReaderState, replaced: readonly ImportRun[] = []): Promise<ReaderState> {
-    await this.#reading.save({
-      state,
-      counts: { ...this.#counts },
-      bytesRead: this.#bytesRead,
-      badRows: this.#badRows.splice(0),
-      replaced,
-    });
-    return state;
-  }
+    await task.pace(0);
+    if (number !== present.number) present = { number, pieces: piecesOf(number) };
+    return (await present.pieces.next()).value;
+  };
+  const { backupFileBytes } = context.thresholds;
+  const session = context.runner.open(
+    importRoutine,
+    { ...reading, path: folder.path, format: plan, backupFileBytes, counts },
+    { ...callsOf(folder), pace: (bytes) => task.pace(bytes), read, save },
+    sizeOfObjects(reading.objects) * (plan.compression === 'none' ? 1 : EXPANSION),
+  );
+  return session.call('run', from).finally(session.close);
 }

@@ -1,7 +1,7 @@
+import type { Pace } from '../../../base/ports/index.ts';
 import { ALL_HASHES } from '../../../state/item/index.ts';
-import type { KeyVersion, Run } from '../../backups/index.ts';
+import type { DataFolder, Folder, KeyVersion, Run } from '../../backups/index.ts';
 import { compareVersions, filesOf, merged, RunWriter, readRun } from '../../backups/index.ts';
-import type { TransferTask } from './transfer-task.ts';
 
 // The external sort of an import. Each run that is read has one file in memory, so that their number is bounded.
 
@@ -17,22 +17,18 @@ export interface RunFiles {
 }
 
 export const FAN_IN = 16;
-/** The number of records that are sorted in one step. */
-const SLICE_RECORDS = 2_000;
 
 /** Writes records that are in any order. */
 export async function sortedRun(
-  task: TransferTask,
-  records: readonly KeyVersion[],
+  folder: DataFolder,
+  records: KeyVersion[],
   files: RunFiles,
+  pace: Pace,
 ): Promise<ImportRun> {
-  const slices: AsyncIterator<readonly KeyVersion[], void>[] = [];
-  for (let at = 0; at < records.length; at += SLICE_RECORDS) {
-    const slice = records.slice(at, at + SLICE_RECORDS).sort(compareVersions);
-    slices.push(only(slice));
-    await task.pause();
-  }
-  return { ...(await written(task, slices, files)), level: 0 };
+  return {
+    ...(await written(folder, [only(records.sort(compareVersions))], files, pace)),
+    level: 0,
+  };
 }
 
 /** The runs that are to be merged now, at the end of the list. With `leftMax`, no more follow, and only so many may be left for the loader. */
@@ -44,29 +40,28 @@ export function dueRuns(runs: readonly ImportRun[], leftMax?: number): readonly 
 }
 
 export async function mergedRun(
-  task: TransferTask,
+  folder: DataFolder,
   runs: readonly ImportRun[],
   files: RunFiles,
+  pace: Pace,
 ): Promise<ImportRun> {
-  const sources = runs.map((run) => readRun(task.folder, [run.files], ALL_HASHES));
-  return { ...(await written(task, sources, files)), level: (runs[0]?.level ?? 0) + 1 };
+  const sources = runs.map((run) => readRun(folder, [run.files], ALL_HASHES));
+  return { ...(await written(folder, sources, files, pace)), level: (runs[0]?.level ?? 0) + 1 };
 }
 
-export async function deleteRuns({ folder }: TransferTask, runs: readonly Run[]): Promise<void> {
+export async function deleteRuns(folder: Folder, runs: readonly Run[]): Promise<void> {
   for (const { files } of runs)
     for (const { name } of await filesOf(folder, files)) await folder.delete(name);
 }
 
 async function written(
-  task: TransferTask,
+  folder: DataFolder,
   sources: Parameters<typeof merged>[0],
   files: RunFiles,
+  pace: Pace,
 ): Promise<Run> {
-  const writer = new RunWriter(task.folder, 'run', files.bytes, files.form);
-  for await (const records of merged(sources)) {
-    await writer.add(records);
-    await task.pace(records.reduce((sum, { key, item }) => sum + key.length + item.length, 0));
-  }
+  const writer = new RunWriter(folder, 'run', files.bytes, files.form);
+  await writer.addAll(merged(sources), pace);
   return writer.run();
 }
 

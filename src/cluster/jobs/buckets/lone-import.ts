@@ -2,8 +2,8 @@ import type { BucketObject } from '../../../base/ports/index.ts';
 import type { FileRef } from '../../../state/controller/index.ts';
 import type { ImportPlan } from '../../backups/index.ts';
 import { publishBadRows, withProblems } from './bad-rows.ts';
-import type { ReaderState, Reading } from './import-reader.ts';
-import { ImportReader, NOTHING_READ, sizeOfObjects } from './import-reader.ts';
+import { type Reader, readObjects } from './import-reader.ts';
+import { NOTHING_READ, type ReaderState, sizeOfObjects } from './import-routine.ts';
 import { deleteRuns, FAN_IN } from './import-runs.ts';
 import type { TransferTask } from './transfer-task.ts';
 
@@ -21,7 +21,7 @@ export async function readAlone(task: TransferTask, plan: ImportPlan): Promise<v
   const from = (await task.lastCheckpoint<ImportState>()) ?? (await begin(task, plan));
   const objects = await folder.getDocument<BucketObject[]>(from.objects);
   const total = sizeOfObjects(objects);
-  const reading: Reading = {
+  const reader: Reader = {
     objects,
     stampBase: 0,
     isCompact: false,
@@ -33,10 +33,10 @@ export async function readAlone(task: TransferTask, plan: ImportPlan): Promise<v
       const done = Math.max(job.done, bytesRead / total);
       const problems = withProblems(job.problems, badRows);
       await task.checkpoint({ ...from, ...state }, { counts, done, problems });
-      await deleteRuns(task, replaced);
+      await deleteRuns(folder, replaced);
     },
   };
-  await task.loadFrom(await new ImportReader(task, plan, reading, task.job.counts).run(from));
+  await task.loadFrom(await readObjects(task, plan, reader, from, task.job.counts));
 }
 
 async function begin(task: TransferTask, plan: ImportPlan): Promise<ImportState> {

@@ -6,7 +6,7 @@ import type {
   TransferSharing,
 } from '../../../state/controller/index.ts';
 import type { HashRange } from '../../../state/item/index.ts';
-import { type ExportPlan, filesOfSource } from '../../backups/index.ts';
+import { bytesOfSource, type ExportPlan, filesOfSource } from '../../backups/index.ts';
 import {
   type ExportState,
   FILES_IN_ONE,
@@ -39,7 +39,7 @@ export async function listingOfExport(
   const { backups, thresholds, buggify } = task.context;
   const fileBytes = thresholds.backupFileBytes;
   const { parts, runs } = await task.watched(filesOfSource(backups.catalogue.access, source));
-  const bytes = [...parts, ...runs].reduce((sum, one) => sum + one.bytes, 0);
+  const bytes = bytesOfSource({ parts, runs });
   const readByAll = runs.reduce((sum, run) => sum + Math.min(run.bytes, fileBytes), 0);
   const worth = Math.floor(bytes / Math.max((FILES_IN_ONE / 2) * fileBytes, readByAll / 2));
   const least = buggify('jobs: all work of the archive is shared') ? nodes.length : 0;

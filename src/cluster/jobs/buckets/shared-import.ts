@@ -9,8 +9,8 @@ import {
   publishBadRows,
   withProblems,
 } from './bad-rows.ts';
-import type { ReaderState, Reading } from './import-reader.ts';
-import { ImportReader, NOTHING_READ, objectCostOf, sizeOfObjects } from './import-reader.ts';
+import { type Reader, readObjects } from './import-reader.ts';
+import { NOTHING_READ, objectCostOf, type ReaderState, sizeOfObjects } from './import-routine.ts';
 import { deleteRuns } from './import-runs.ts';
 import { SHARES_PER_NODE } from './share-leases.ts';
 import type { ShareTask } from './share-task.ts';
@@ -71,8 +71,8 @@ async function read(task: ShareTask, plan: ImportPlan): Promise<void> {
   let last: ShareState = checkpoint
     ? await folder.getDocument<ShareState>(checkpoint)
     : { ...NOTHING_READ, badRows: [] };
-  const inherited = new Set(last.runs);
-  const reading: Reading = {
+  const inherited = new Set(last.runs.map(({ files }) => JSON.stringify(files)));
+  const reader: Reader = {
     objects: listing[index] ?? [],
     stampBase: index * STAMPS_PER_SHARE,
     isCompact: true,
@@ -85,12 +85,12 @@ async function read(task: ShareTask, plan: ImportPlan): Promise<void> {
       await task.saveShare(last, { counts, done: Math.max(task.share.done, bytesRead / total) });
       // This node may belong to a copy of the cluster, whose original still needs the runs of earlier readers (P19).
       await deleteRuns(
-        task,
-        replaced.filter((run) => !inherited.has(run)),
+        folder,
+        replaced.filter(({ files }) => !inherited.has(JSON.stringify(files))),
       );
     },
   };
-  await new ImportReader(task, plan, reading, countsBefore).run(last);
+  await readObjects(task, plan, reader, last, countsBefore);
   await task.finishShare();
 }
 

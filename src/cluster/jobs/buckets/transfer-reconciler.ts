@@ -102,7 +102,7 @@ export class TransferReconciler extends JobBase {
     if (storeIdOf(await task.watched(this.context.claim.check())) !== storeIdOf(map))
       throw new Superseded();
     const { plan } = await task.folder.getDocument<TransferRequest>(request);
-    const inTurn = (work: () => Promise<void>) => this.#turns.run(() => task.pause().then(work));
+    const inTurn = (work: () => Promise<void>) => this.#turns.run(() => task.pace(0).then(work));
     if (plan.kind === 'import') return inTurn(() => readAlone(task, plan));
     if (source) return inTurn(() => writeExport(task, plan, source));
     const found = await sourceOfExport(task, plan, map);

@@ -6,8 +6,8 @@ import {
   storeIdOf,
   transfersOf,
 } from '../../../state/controller/index.ts';
-import type { Folder, ImportPlan, ItemFormats, Run } from '../../backups/index.ts';
-import { BackupRefusal, NamedBucket, TransferError, TransferFolders } from '../../backups/index.ts';
+import type { Folder, ImportPlan, Run } from '../../backups/index.ts';
+import { NamedBucket, TransferError, TransferFolders } from '../../backups/index.ts';
 import type { StoreWaits, Waiter } from '../backups/store-waits.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
@@ -20,10 +20,6 @@ export class Superseded extends Error {
 
 type Advance = Pick<Command<'advance-transfer'>, 'source' | 'listing' | 'end'>;
 
-/** The work pauses after this many bytes or milliseconds. */
-const SLICE_BYTES = 128 * 1024;
-const SLICE_MS = 5;
-
 /** One attempt of the controller's leader at an export or an import: its checkpoints and its pace. */
 export class TransferTask {
   readonly context: JobContext;
@@ -34,8 +30,6 @@ export class TransferTask {
   job: TransferJob;
   protected readonly node: LocalNode;
   readonly #waits: StoreWaits;
-  #unpaid = 0;
-  #pausedAt: number;
 
   constructor(node: LocalNode, context: JobContext, waits: StoreWaits, job: TransferJob) {
     this.#waits = waits;
@@ -45,13 +39,6 @@ export class TransferTask {
     this.job = job;
     this.folders = new TransferFolders(context.backups.catalogue.access, storeIdOf(node.map));
     this.folder = this.folders.workOf(job.id);
-    this.#pausedAt = context.clock.monotonic();
-  }
-
-  get formats(): ItemFormats {
-    const formats = this.context.backups.transferPorts?.formats;
-    if (!formats) throw new BackupRefusal('no-store', 'This node runs without --backup-store');
-    return formats;
   }
 
   bucket({ bucket: name, terms }: Pick<ImportPlan, 'bucket' | 'terms'>): NamedBucket {
@@ -69,7 +56,7 @@ export class TransferTask {
     const waiter = { ...waiterOf(this.node, this.job), key: `listing ${this.job.id}` };
     const onWait = (reason: string) => {
       this.#waits.note(waiter, reason);
-      return this.pause();
+      return this.pace(0);
     };
     return this.agreement
       .objects(this.bucket(plan), plan.prefix, onWait)
@@ -117,25 +104,10 @@ export class TransferTask {
     await this.advance({ set: { checkpoint, counts, done, problems }, source });
   }
 
-  /** Counts a piece of work. Returns true if {@link pause} is due. */
-  isDue(bytes: number): boolean {
-    this.#unpaid += bytes;
-    return (
-      this.#unpaid >= SLICE_BYTES || this.context.clock.monotonic() - this.#pausedAt >= SLICE_MS
-    );
-  }
-
-  /** Waits for the budget, and lets the node do its other work. */
-  async pause(): Promise<void> {
-    const bytes = this.#unpaid;
-    this.#unpaid = 0;
-    await this.context.runner.spend('bulk', bytes);
-    this.#pausedAt = this.context.clock.monotonic();
-    if (!this.isWanted()) throw new Superseded();
-  }
-
+  /** Waits for the budget after a piece of work. Rejects if the task should not go on. */
   async pace(bytes: number): Promise<void> {
-    if (this.isDue(bytes)) await this.pause();
+    await this.context.runner.spend('bulk', bytes);
+    if (!this.isWanted()) throw new Superseded();
   }
 
   protected isWanted(): boolean {

@@ -1,26 +1,31 @@
+import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { nameOf } from '../../../base/bytes/index.ts';
 import { DiskError } from '../../../base/ports/index.ts';
+import { Pipeline, type Session } from '../../../base/workers/index.ts';
 import type { GroupId, ShardId, TableId } from '../../../state/controller/index.ts';
 import { type HashRange, jsonLengthOf } from '../../../state/item/index.ts';
 import {
   type ChangeWatch,
   currentEntries,
   ENTRIES_MAX,
-  entriesFrom,
+  encodeRawItems,
   type GlobalEntry,
+  itemsForIndex,
   KeyFilter,
   watchChanges,
 } from '../../../state/store/index.ts';
-import type { KeyVersion } from '../../backups/index.ts';
+import { decodeRecords, type KeyVersion } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
+import { SLICES_IN_FLIGHT } from '../routine-kit.ts';
 import { ScanVerifier } from '../scan-verifier.ts';
 import { servedHere } from '../served-shard.ts';
-import { entryIn, originOf, recordOf } from './entry-record.ts';
+import { entryIn, originOf } from './entry-record.ts';
 import type { EntrySender, Sending } from './entry-sender.ts';
 import { retryDecision } from './retry-decision.ts';
-import { SpillSorter } from './spill-sorter.ts';
+import { type Added, type EntrySorter, sortRoutine } from './sort-routine.ts';
+import { SpillFile } from './spill-file.ts';
 
 const MIB = 1024 * 1024;
 /** The items that one step reads. */
@@ -77,6 +82,8 @@ export interface RoundOptions {
   readonly index: TableId;
   readonly memoryBytes: number;
   readonly maySpill: boolean;
+  /** The cost of all items that are left to this node. */
+  readonly cost: number;
   /** Whether the index is still to be filled. */
   readonly isWanted: () => boolean;
 }
@@ -93,7 +100,11 @@ export class BackfillRound extends JobBase {
   items = 0;
   readonly #options: RoundOptions;
   readonly #limits: typeof TINY;
-  readonly #sorter: SpillSorter;
+  readonly #file = new SpillFile(this.node.spillSpace);
+  readonly #sorter: Session<EntrySorter>;
+  readonly #added = new Pipeline<Added>(SLICES_IN_FLIGHT);
+  /** The last that was heard of the sorter. It takes the slices in flight even if it is full. */
+  #sorted: Pick<Added, 'isFull' | 'refusal'> = { isFull: false, refusal: undefined };
   readonly #filter: KeyFilter;
   readonly #parts: Part[] = [];
   /** The present sending, and the groups that were found current since it began. */
@@ -102,12 +113,13 @@ export class BackfillRound extends JobBase {
 
   constructor(node: LocalNode, context: JobContext, options: RoundOptions) {
     super(node, context);
-    const { memoryBytes, maySpill } = options;
+    const { memoryBytes, maySpill, cost } = options;
     this.#options = options;
     this.#limits = context.buggify('jobs: a small step')
       ? TINY
       : { step: STEP, batch: BATCH, memoryBytes };
-    this.#sorter = new SpillSorter(node.spillSpace, this.#limits.memoryBytes, maySpill);
+    const sorting = { memoryBytes: this.#limits.memoryBytes, maySpill };
+    this.#sorter = context.runner.open(sortRoutine, sorting, this.#file, cost);
     this.#filter = new KeyFilter(FILTER_SHARE * this.#limits.memoryBytes);
     this.#beganAt = context.clock.monotonic();
   }
@@ -123,14 +135,16 @@ export class BackfillRound extends JobBase {
       let left = costMax;
       for (const range of ranges) {
         left -= await this.#read(range, left);
-        if (left <= 0 || this.#sorter.isFull) break;
+        if (left <= 0 || this.#sorted.isFull) break;
       }
-      if (this.#sorter.refusal) this.#noteTrouble(this.#sorter.refusal);
+      for (const added of await this.#added.drain()) this.#count(added);
+      if (this.#sorted.refusal) this.#noteTrouble(this.#sorted.refusal);
       if (!(await this.#sendAll())) for (const part of this.#parts) part.isLost = true;
       return this.#parts.filter(({ isLost, next, range }) => !isLost && next !== range.first);
     } finally {
       for (const { watch } of this.#parts) watch.close();
       await this.#sorter.close();
+      await this.#file.close();
     }
   }
 
@@ -151,39 +165,49 @@ export class BackfillRound extends JobBase {
     const number = this.#parts.push(part) - 1;
     const verifier = new ScanVerifier(context.runner);
     let cost = 0;
-    while (part.next && (cost === 0 || cost < costMax) && !this.#sorter.isFull && this.#mayGoOn) {
+    while (part.next && (cost === 0 || cost < costMax) && !this.#sorted.isFull && this.#mayGoOn) {
       const first = part.next;
       const group = this.led(part.group);
       const limits = node.background.sliceOf(this.#limits.step);
-      const read = await group?.inSlices(entriesFrom(shard, index, first, limits, end));
+      const read = await group?.inSlices(itemsForIndex(shard, index, first, limits, end));
       if (!group || !read) break;
-      const records = read.entries.map((entry) => recordOf(entry, number));
       if (!(await verifier.verify(group, shard, first, read.next ?? end))) break;
-      await this.#sorter.add(records);
+      const { items } = read;
+      this.#count(
+        await this.#added.push(this.#sorter.call('add', read.index, number, encodeRawItems(items))),
+      );
       part.next = read.next;
-      cost += read.cost;
-      this.items += read.items - records.length / 2;
+      const readCost = items.reduce((sum, { item }) => sum + ITEM_COST_BYTES + item.size, 0);
+      cost += readCost;
       // The last step of a shard costs only what it has read, or a table of many small shards would wait for nothing.
-      const readBytes = read.next ? limits.bytes : Math.min(limits.bytes, read.cost);
+      const readBytes = read.next ? limits.bytes : Math.min(limits.bytes, readCost);
       await context.runner.spend('bulk', READ_COST * readBytes);
     }
     return cost;
   }
 
+  #count(added: Added | undefined): void {
+    if (!added) return;
+    this.#sorted = added;
+    this.items += added.items - added.entries / 2;
+  }
+
   /** Resolves with false if the round is given up. */
   async #sendAll(): Promise<boolean> {
     const { background } = this.node;
-    const batches = this.#sorter.sorted(() => background.sliceOf(this.#limits.batch));
+    const batches = new Pipeline<Uint8Array>(SLICES_IN_FLIGHT);
+    const next = () => this.#sorter.call('next', background.sliceOf(this.#limits.batch));
     for (;;) {
-      const batch = await batches.next().catch((error: unknown) => {
+      const encoded = await batches.pull(next).catch((error: unknown) => {
         if (!(error instanceof DiskError)) throw error;
         this.hasBadRun = true;
         this.#noteTrouble(error.message);
       });
-      if (!batch) return false;
-      if (batch.done) return true;
-      if (!(await this.#sendBatch(batch.value))) return false;
-      this.items += batch.value.length / 2;
+      if (!encoded) return false;
+      if (encoded.length === 0) return true;
+      const batch = [...decodeRecords(encoded)].flat();
+      if (!(await this.#sendBatch(batch))) return false;
+      this.items += batch.length / 2;
       if (this.#parts.every(({ isLost }) => isLost)) return false;
     }
   }

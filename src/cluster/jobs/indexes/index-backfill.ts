@@ -105,15 +105,17 @@ export class IndexBackfill extends JobBase {
   }
 
   async #round(work: Work, costMax: number) {
+    const { ranges, cost } = this.#missing(work);
     const round = new BackfillRound(this.node, this.context, {
       sender: this.#sender,
       index: work.index,
       memoryBytes: this.node.spillSpace.memoryBytes / LARGE_ROUNDS,
       maySpill: work.maySpill,
+      cost,
       isWanted: () => this.#filled(work) !== undefined,
     });
     work.round = round;
-    const progress = await round.run(this.#missing(work).ranges, costMax);
+    const progress = await round.run(ranges, costMax);
     if (round.hasBadRun) work.maySpill = false;
     return { progress, hasLoss: round.hasLoss };
   }

@@ -12,6 +12,8 @@ const HEADER_BYTES = 8;
 /** All files on a disk have the same name for a moment. */
 const NAMING = new WeakMap<Disk, Semaphore>();
 
+export type SpillCalls = Pick<SpillFile, 'hasRoomFor' | 'append' | 'nextBlock'>;
+
 /**
  * A temporary file in the data directory. Its name is removed before the first write, so that the system frees its space when it is closed
  * or the process ends in any way. Nothing is synced. Methods reject with `DiskError`, also if a block is damaged.
@@ -20,13 +22,11 @@ export class SpillFile {
   readonly #space: SpillSpace;
   #file: DiskFile | undefined;
   #length = 0;
+  /** The runs that are being read, by their beginnings. */
+  readonly #readers = new Map<number, AsyncGenerator<Uint8Array, undefined>>();
 
   constructor(space: SpillSpace) {
     this.#space = space;
-  }
-
-  get length(): number {
-    return this.#length;
   }
 
   async hasRoomFor(bytes: number): Promise<boolean> {
@@ -34,8 +34,8 @@ export class SpillFile {
     return this.#length + bytes <= SHARE * ((await disk.freeBytes()) + this.#length - reserveBytes);
   }
 
-  /** Appends blocks, none of which may be empty. One call may be in flight. */
-  async append(blocks: readonly Uint8Array[]): Promise<void> {
+  /** Appends blocks, none of which may be empty, and resolves with the new length of the file. One call may be in flight. */
+  async append(blocks: readonly Uint8Array[]): Promise<number> {
     this.#file ??= await createNameless(this.#space.disk);
     const pieces: Uint8Array[] = [];
     let at = this.#length;
@@ -48,10 +48,18 @@ export class SpillFile {
     }
     await this.#file.write(this.#length, concatBytes(pieces));
     this.#length = at;
+    return at;
   }
 
-  /** The blocks that were appended between two values of {@link length}. Each read also fetches the header of the next block. */
-  async *blocks(from: number, to: number): AsyncGenerator<Uint8Array, void> {
+  /** Each call gives the next of the blocks that were appended between two lengths of the file, and at last undefined. */
+  async nextBlock(from: number, to: number): Promise<Uint8Array | undefined> {
+    const blocks = this.#readers.get(from) ?? this.#blocks(from, to);
+    this.#readers.set(from, blocks);
+    return (await blocks.next()).value;
+  }
+
+  /** Each read also fetches the header of the next block. */
+  async *#blocks(from: number, to: number): AsyncGenerator<Uint8Array, undefined> {
     let header = await this.#read(from, HEADER_BYTES);
     for (let at = from + HEADER_BYTES; at < to; ) {
       const length = readU32(header, 0);
@@ -65,10 +73,14 @@ export class SpillFile {
     }
   }
 
+  /** Frees the space on the disk. */
   async close(): Promise<void> {
     const file = this.#file;
     this.#file = undefined;
-    await file?.close();
+    // The descriptor is released even if the call fails, and the content is no longer needed.
+    await file?.close().catch((error: unknown) => {
+      if (!(error instanceof DiskError)) throw error;
+    });
   }
 
   async #read(position: number, length: number): Promise<Uint8Array> {

@@ -1,5 +1,6 @@
 import type { SliceLimits } from '../../../base/budgets/index.ts';
 import { DiskError } from '../../../base/ports/index.ts';
+import type { Caller } from '../../../base/workers/index.ts';
 import {
   compareVersions,
   decodeRecords,
@@ -7,10 +8,9 @@ import {
   type KeyVersion,
   merged,
 } from '../../backups/index.ts';
-import type { SpillSpace } from '../local-node.ts';
-import { SpillFile } from './spill-file.ts';
+import type { SpillCalls } from './spill-file.ts';
 
-/** The most records that are sorted in one turn. */
+/** The most records that are kept as objects. */
 const SLICE_RECORDS = 2_000;
 /** The numbers of slices that make a run, and of blocks that fit into the same memory. The second is the most runs that are merged. */
 const SLICES = 32;
@@ -31,7 +31,7 @@ export class SpillSorter {
   isFull = false;
   /** Why the disk took no further run. Undefined if it has taken all. */
   refusal: string | undefined;
-  readonly #file: SpillFile;
+  readonly #file: Caller<SpillCalls>;
   readonly #maySpill: boolean;
   readonly #halfBytes: number;
   readonly #runs: { readonly from: number; readonly to: number }[] = [];
@@ -43,8 +43,8 @@ export class SpillSorter {
   #recordsBytes = 0;
 
   /** Without `maySpill`, the sorter is full when its memory is. */
-  constructor(space: SpillSpace, memoryBytes: number, maySpill = true) {
-    this.#file = new SpillFile(space);
+  constructor(file: Caller<SpillCalls>, memoryBytes: number, maySpill = true) {
+    this.#file = file;
     this.#maySpill = maySpill;
     this.#halfBytes = memoryBytes / 2;
   }
@@ -60,7 +60,7 @@ export class SpillSorter {
     this.isFull ||= !this.#maySpill;
     if (this.isFull) return;
     try {
-      if (await this.#file.hasRoomFor(this.#slicesBytes)) await this.#spill();
+      if (await this.#file.call('hasRoomFor', this.#slicesBytes)) await this.#spill();
       else this.refusal = 'the disk has too little free space';
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
@@ -72,16 +72,13 @@ export class SpillSorter {
   /** All records in their order. Rejects with `DiskError` if a run cannot be read. */
   sorted(nextLimits: () => SliceLimits): Source {
     this.#endSlice();
-    const runs = this.#runs.map(({ from, to }) => recordsIn(this.#file.blocks(from, to)));
+    const runs = this.#runs.map(({ from, to }) => recordsIn(this.#blocks(from, to)));
     return merged([...runs, ...this.#sliceSources()], nextLimits);
   }
 
-  /** Frees the space on the disk. */
-  async close(): Promise<void> {
-    // The descriptor is released even if the call fails, and the content is no longer needed.
-    await this.#file.close().catch((error: unknown) => {
-      if (!(error instanceof DiskError)) throw error;
-    });
+  async *#blocks(from: number, to: number): AsyncGenerator<Uint8Array, void> {
+    const next = () => this.#file.call('nextBlock', from, to);
+    for (let block = await next(); block; block = await next()) yield block;
   }
 
   #endSlice(): void {
@@ -99,17 +96,19 @@ export class SpillSorter {
 
   /** The slices are kept until the whole run is written. */
   async #spill(): Promise<void> {
-    const from = this.#file.length;
+    const from = this.#runs.at(-1)?.to ?? 0;
+    let to = from;
     const limits = { items: SLICE_RECORDS, bytes: this.#halfBytes / BLOCKS };
     const blocks: Uint8Array[] = [];
     let largest = 0;
     for await (const records of merged(this.#sliceSources(), () => limits)) {
       const block = encodeRecords(records);
       largest = Math.max(largest, block.length);
-      if (blocks.push(block) === WRITE_BLOCKS) await this.#file.append(blocks.splice(0));
+      if (blocks.push(block) === WRITE_BLOCKS)
+        to = await this.#file.call('append', blocks.splice(0));
     }
-    if (blocks.length > 0) await this.#file.append(blocks);
-    this.#runs.push({ from, to: this.#file.length });
+    if (blocks.length > 0) to = await this.#file.call('append', blocks);
+    this.#runs.push({ from, to });
     this.#blocksBytes += largest;
     this.#slices = [];
     this.#slicesBytes = 0;

@@ -1,6 +1,5 @@
-import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
-import { afterKey, nameOf } from '../../../base/bytes/index.ts';
-import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
+import { nameOf } from '../../../base/bytes/index.ts';
+import type { Reader } from '../../../storage/engine/index.ts';
 import {
   copyOfItem,
   encodeStoredItem,
@@ -15,9 +14,10 @@ import {
   type StoredItem,
   splitStorageKey,
 } from '../../item/index.ts';
-import { itemKey, storageKeyOf } from '../keys.ts';
+import { itemKey } from '../keys.ts';
+import type { RawItem } from '../queries/item-slice.ts';
 import type { ShardSettings } from '../shards/settings.ts';
-import { type Layouts, openStoredValue, sizeIn, versionIn, weightOf } from '../stored-value.ts';
+import { type Layouts, openStoredValue, versionIn, weightOf } from '../stored-value.ts';
 import type { IndexEntry } from './index-entries.ts';
 import {
   attributesFor,
@@ -162,50 +162,11 @@ export function entryOfValue(
   return entryFor(index, foundItem(key, value, layouts, indexedAttributesOf(settings)));
 }
 
-/** The part of a range of items that was read for a new index. */
-export interface FilledPart {
-  readonly entries: readonly FilledEntry[];
-  /** The number of items that were read. */
-  readonly items: number;
-  /** The sizes of the items by DynamoDB's rules, each with `ITEM_COST_BYTES` more. */
-  readonly cost: number;
-  /** The storage key from which the next part continues. Undefined: the range is complete. */
-  readonly next: Uint8Array | undefined;
-}
-
-export interface FillLimits {
-  readonly items: number;
-  readonly bytes: number;
-}
-
-/** The entries that a new index needs for the items of a range (I5). */
-export function entriesIn(
-  range: Range,
-  index: SecondaryIndex,
-  limits: FillLimits,
-  state: Reader,
-  layouts: Layouts,
-): FilledPart {
-  const entries: FilledEntry[] = [];
-  const attributes = attributesFor([index]);
-  const cursor = state.range({ ...range, deletedMax: SLICE_DELETED_MAX });
-  try {
-    for (let items = 0, bytes = 0, cost = 0; ; items++) {
-      const record = cursor.lend();
-      if (!record) {
-        const { pausedAt } = cursor;
-        return { entries, items, cost, next: pausedAt && afterKey(storageKeyOf(pausedAt)) };
-      }
-      const key = storageKeyOf(record.key());
-      if (items === limits.items || bytes >= limits.bytes)
-        return { entries, items, cost, next: key.slice() };
-      const value = record.bytes.subarray(record.start, record.end);
-      const entry = entryFor(index, foundItem(key, value, layouts, attributes));
-      if (entry) entries.push(entry);
-      bytes += weightOf(value);
-      cost += ITEM_COST_BYTES + sizeIn(value);
-    }
-  } finally {
-    cursor.close();
-  }
+/** The entries that a new index needs for some items of its table (I5). */
+export function entriesOfItems(index: SecondaryIndex, items: readonly RawItem[]): FilledEntry[] {
+  const { read } = attributesFor([index]);
+  return items.flatMap(
+    ({ key, version, item }) =>
+      entryFor(index, { key, version, stored: item, item: read(item) }) ?? [],
+  );
 }

@@ -1,11 +1,10 @@
 import { afterKey, compareBytes, copyBytes, equalBytes } from '../../../base/bytes/index.ts';
 import { SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
-import { JsonBuffer, type StoredItem, tableEnd } from '../../item/index.ts';
+import { jsonLengthOf, tableEnd } from '../../item/index.ts';
 import { imageTable, inTable, spaceOf } from '../backups/cuts.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
-import { openStoredValue } from '../stored-value.ts';
-import { ITEM_SLICE, sliceOf } from './item-slice.ts';
+import { ITEM_SLICE, type RawItem, rawItemReader, sliceOf } from './item-slice.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 /**
@@ -14,8 +13,8 @@ import { type Ahead, type Query, withAhead } from './query.ts';
 export type CopyView = { readonly cut: number } | { readonly archive: number | undefined };
 
 export interface CopiedSlice {
-  /** In the order of their storage keys. The keys are copies, and the JSON is valid until the next slice is read with the same buffer. */
-  readonly items: readonly (StoredItem & { readonly key: Uint8Array })[];
+  /** In the order of their storage keys. */
+  readonly items: readonly RawItem[];
   /** The storage key at which to resume. Undefined at the end of the shard. */
   readonly next: Uint8Array | undefined;
   /** No item has a change with a higher timestamp. */
@@ -31,7 +30,6 @@ export function copiedItems(
   id: number,
   view: CopyView,
   first: Uint8Array,
-  buffer = new JsonBuffer(),
   limits = ITEM_SLICE,
 ): Query<CopiedSlice | 'wait' | 'no-cut'> {
   const cutOf = ({ cuts }: Shard) =>
@@ -59,27 +57,22 @@ export function copiedItems(
           if (isOlder && lock.effect && shards.covers(shard, place)) return 'wait';
         }
       }
-      buffer.clear();
       const slices = rangesOf(shard, shards).map((range) =>
         sliceOf(
           state,
           range,
           shard.table,
           { ...limits, items: sliceItems },
-          (key, { bytes, start, end }) => {
-            const item = openStoredValue(bytes, layouts, start, end);
-            const json = buffer.add(item);
-            return [{ key, size: item.size, json }, json.length];
-          },
+          rawItemReader(layouts),
         ),
       );
       const [next] = slices.flatMap((slice) => slice.next ?? []).sort(compareBytes);
       // The sort is stable, so that the saved image of an item follows its present value.
       const all = slices.flatMap((slice) => slice.items).sort((a, b) => compareBytes(a.key, b.key));
-      const items = all.filter(({ key, json }, i) => {
+      const items = all.filter(({ key, item }, i) => {
         const following = all[i + 1];
         if (following && equalBytes(following.key, key)) return false;
-        return json.length > 0 && (!next || compareBytes(key, next) < 0);
+        return jsonLengthOf(item) > 0 && (!next || compareBytes(key, next) < 0);
       });
       return { items, next, stamp: journal.stamp };
     },

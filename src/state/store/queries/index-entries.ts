@@ -1,18 +1,13 @@
+import type { SliceLimits } from '../../../base/budgets/index.ts';
 import type { Range } from '../../../storage/engine/index.ts';
 import { type SecondaryIndex, storagePlace } from '../../item/index.ts';
-import {
-  ChangeReader,
-  entriesIn,
-  entryOfValue,
-  type FilledPart,
-  type FillLimits,
-  type GlobalEntry,
-} from '../indexes/global-indexes.ts';
+import { ChangeReader, entryOfValue, type GlobalEntry } from '../indexes/global-indexes.ts';
 import { itemKey } from '../keys.ts';
 import { ChangeWatch, type KeyFilter } from '../shards/change-watch.ts';
 import { NO_SETTINGS } from '../shards/settings.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
 import { weightOf } from '../stored-value.ts';
+import { type RawItem, rawItemReader, sliceOf } from './item-slice.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 /** A change that global indexes have yet to apply, and what they have to apply because of it. */
@@ -44,17 +39,24 @@ export function pendingEntries(
   };
 }
 
+export interface IndexedSlice {
+  readonly index: SecondaryIndex;
+  readonly items: readonly RawItem[];
+  /** The storage key at which to resume. Undefined at the end of the range. */
+  readonly next: Uint8Array | undefined;
+}
+
 /**
- * The entries that a new global index needs for the items of a shard, from the storage key `first` on, and below `end` if it is given. Undefined: the group
+ * Reads some items of a shard for a new global index, from the storage key `first` on, and below `end` if it is given. Undefined: the group
  * does not serve the shard, or that does not know the index.
  */
-export function entriesFrom(
+export function itemsForIndex(
   id: number,
   index: number,
   first: Uint8Array,
-  limits: FillLimits,
+  limits: SliceLimits,
   end?: Uint8Array,
-): Query<FilledPart | undefined> {
+): Query<IndexedSlice | undefined> {
   const rangeIn = (shards: Shards, shard: Shard): Range => {
     const { from, to } = shards.range(shard, first);
     return { from, to: end ? itemKey(end) : to };
@@ -68,7 +70,9 @@ export function entriesFrom(
   return withAhead(ahead, ({ shards, layouts }, state) => {
     const shard = shards.get(id);
     const found = servedIndex(shard, index);
-    return shard && found && entriesIn(rangeIn(shards, shard), found, limits, state, layouts);
+    if (!shard || !found) return undefined;
+    const range = rangeIn(shards, shard);
+    return { index: found, ...sliceOf(state, range, shard.table, limits, rawItemReader(layouts)) };
   });
 }
 

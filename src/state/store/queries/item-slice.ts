@@ -1,15 +1,25 @@
 import type { SliceLimits } from '../../../base/budgets/index.ts';
-import { afterKey } from '../../../base/bytes/index.ts';
+import { afterKey, ByteReader, ByteWriter, copyBytes } from '../../../base/bytes/index.ts';
 import {
   type LentRecord,
   type Range,
   type Reader,
   SLICE_DELETED_MAX,
 } from '../../../storage/engine/index.ts';
+import {
+  CompactItem,
+  EarlierLayouts,
+  jsonLengthOf,
+  readList,
+  readStoredItem,
+  type StoredItem,
+  writeStoredItem,
+} from '../../item/index.ts';
 import { inTable } from '../backups/cuts.ts';
 import { storageKeyOf } from '../keys.ts';
+import { type Layouts, openStoredValue, versionIn } from '../stored-value.ts';
 
-/** A slice is read and then compressed or sent at once, which should not take much longer than a request. */
+/** A slice is read and then sent at once, which should not take much longer than a request. */
 export const ITEM_SLICE: SliceLimits = { items: 250, bytes: 128 * 1024 };
 
 /**
@@ -40,4 +50,43 @@ export function sliceOf<Item>(
   } finally {
     cursor.close();
   }
+}
+
+/** An item in the form in which it is stored, with its storage key. */
+export interface RawItem {
+  readonly key: Uint8Array;
+  readonly version: number;
+  readonly item: StoredItem;
+}
+
+/** A `read` for {@link sliceOf} that verifies the checksum and converts nothing. The size is that of the JSON. */
+export function rawItemReader(layouts: Layouts) {
+  return (key: Uint8Array, { bytes, start, end }: LentRecord): [RawItem, number] => {
+    const value = copyBytes(bytes, start, end);
+    const item = openStoredValue(value, layouts);
+    return [{ key, version: versionIn(value), item }, jsonLengthOf(item)];
+  };
+}
+
+/** The form in which items go to a worker. It needs no dictionary, and has each layout once. */
+export function encodeRawItems(items: readonly RawItem[]): Uint8Array {
+  const lengthOf = ({ key, item }: RawItem) =>
+    key.length + (item instanceof CompactItem ? item.bytes : item.json).length + 32;
+  const writer = new ByteWriter(items.reduce((sum, one) => sum + lengthOf(one), 1024));
+  const earlier = new EarlierLayouts();
+  writer.varint(items.length);
+  for (const { key, version, item } of items)
+    writeStoredItem(writer.bytes(key).varint(version), item, earlier);
+  return writer.view();
+}
+
+/** The bytes are views. */
+export function decodeRawItems(bytes: Uint8Array): RawItem[] {
+  const reader = new ByteReader(bytes);
+  const earlier = new EarlierLayouts();
+  return readList(reader, () => ({
+    key: reader.bytes(),
+    version: reader.varint(),
+    item: readStoredItem(reader, earlier),
+  }));
 }

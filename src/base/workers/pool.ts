@@ -1,0 +1,209 @@
+import { invariant } from '../invariant/index.ts';
+import type { Clock, Timer, Worker, WorkerPriority, Workers } from '../ports/index.ts';
+import { type Caller, Endpoint, invoke, type Methods } from './endpoint.ts';
+import {
+  type FromWorker,
+  type Routine,
+  type RoutineTable,
+  serveRoutines,
+  type ToWorker,
+} from './serve.ts';
+
+/** The workers are looked at this often while there are any. Time counts in these steps, so that a pause of the node is not held against them. */
+const CHECK_MS = 250;
+/** A worker without a session ends after this long. One that is waited for is given up if it sends nothing for the second time. */
+const IDLE_MS = 20_000;
+const SILENT_MS = 60_000;
+/** Workers of the lowest priority may be this far behind the minimum rate at first. Work above that rate earns them more, up to a limit. */
+const CREDIT_MS = { first: 2_000, max: 10_000 };
+/** For this long after workers have starved, sessions begin at the usual priority. After a worker could not start, they run on the event loop. */
+const PROBATION_MS = 120_000;
+
+/** The session has ended with its worker. Its task can begin again from its last checkpoint. */
+export class WorkerLostError extends Error {
+  override readonly name = 'WorkerLostError';
+  /** Nothing has failed, and the next session gets a higher priority. */
+  readonly hasStarved: boolean;
+
+  constructor(message: string, hasStarved = false) {
+    super(message);
+    this.hasStarved = hasStarved;
+  }
+}
+
+export interface Session<Of extends Methods<Of>> extends Caller<Of> {
+  /** Must be called once. Resolves when no call of the routine is being served any more. */
+  close(): Promise<void>;
+}
+
+export interface PoolOptions<Tools> {
+  readonly clock: Clock;
+  /** Without them, all routines run on the event loop. */
+  readonly workers: Workers | undefined;
+  /** There is always room for one worker of each priority. */
+  readonly workersMax: number;
+  readonly priority: WorkerPriority;
+  readonly table: RoutineTable<Tools>;
+  /** The tools of the routines that run on the event loop. */
+  readonly tools: Tools;
+  /** The rate that background work must keep, in bytes per second. */
+  readonly minimumRate: () => number;
+}
+
+/** A worker or the event loop, as a place for sessions. */
+interface Place {
+  readonly send: (message: ToWorker) => void;
+  readonly sessions: Map<number, Pick<Endpoint<object>, 'isWaiting' | 'receive' | 'close'>>;
+}
+
+interface Member extends Place {
+  readonly worker: Worker;
+  readonly priority: WorkerPriority;
+  isReady: boolean;
+  idleMs: number;
+  silentMs: number;
+}
+
+/**
+ * The workers of a node. They start on demand, and each can have many sessions. A process without privileges cannot raise a priority that
+ * it has lowered. Workers that starve are therefore replaced, and their sessions fail (Q2).
+ */
+export class WorkerPool<Tools> {
+  readonly #options: PoolOptions<Tools>;
+  readonly #members = new Set<Member>();
+  #loop: Place | undefined;
+  #sessions = 0;
+  #creditMs = CREDIT_MS.first;
+  #starvedAt = Number.NEGATIVE_INFINITY;
+  #unableAt = Number.NEGATIVE_INFINITY;
+  #timer: Timer | undefined;
+
+  constructor(options: PoolOptions<Tools>) {
+    this.#options = options;
+  }
+
+  /** `bytes` is about the size of the whole work to which the session belongs. Work that is not worth a worker runs on the event loop. */
+  open<Input, Calls extends Methods<Calls>, Of extends Methods<Of>>(
+    routine: Routine<Input, Calls, Tools, Of>,
+    input: Input,
+    calls: Calls,
+    bytes: number,
+  ): Session<Of> {
+    const { routines, errors } = this.#options.table;
+    const position = routines.indexOf(routine);
+    invariant(position >= 0, 'a routine is not in the table');
+    const { send, sessions } = this.#placeFor(bytes);
+    const session = ++this.#sessions;
+    const serve = async (method: string, parameters: readonly unknown[]) =>
+      invoke(calls, method, parameters);
+    const endpoint = new Endpoint<Of>({ session, errors, send, serve });
+    sessions.set(session, endpoint);
+    send({ kind: 'open', session, routine: position, input });
+    return {
+      call: (method, ...parameters) => endpoint.call(method, ...parameters),
+      close: () => {
+        if (sessions.delete(session)) send({ kind: 'close', session });
+        return endpoint.close();
+      },
+    };
+  }
+
+  /** Must be called with the size of each piece of work that jobs with sessions have done. */
+  progressed(bytes: number): void {
+    if (this.#members.size === 0) return;
+    const earnedMs = (1000 * bytes) / this.#options.minimumRate();
+    this.#creditMs = Math.min(this.#creditMs + earnedMs, CREDIT_MS.max);
+  }
+
+  /** Ends all workers, and fails their sessions with the error. None starts afterwards. */
+  close(error: Error): void {
+    for (const member of this.#members) this.#end(member, error);
+    this.#unableAt = Number.POSITIVE_INFINITY;
+  }
+
+  #placeFor(bytes: number): Place {
+    const { clock, workers, workersMax } = this.#options;
+    const now = clock.monotonic();
+    if (!workers || bytes < workers.worthBytes || now - this.#unableAt < PROBATION_MS) {
+      this.#loop ??= this.#openLoop();
+      return this.#loop;
+    }
+    const priority = now - this.#starvedAt < PROBATION_MS ? 'usual' : this.#options.priority;
+    const [least] = [...this.#members]
+      .filter((member) => member.priority === priority)
+      .sort((a, b) => a.sessions.size - b.sessions.size);
+    const isFull = this.#members.size >= workersMax;
+    return least && (isFull || least.sessions.size === 0) ? least : this.#start(workers, priority);
+  }
+
+  #openLoop(): Place {
+    const { table, tools } = this.#options;
+    const sessions: Place['sessions'] = new Map();
+    const send = serveRoutines(table, tools, (message) => deliver(sessions, message));
+    return { send, sessions };
+  }
+
+  #start(workers: Workers, priority: WorkerPriority): Member {
+    const { clock } = this.#options;
+    const worker = workers.start(priority, {
+      onMessage: (message) => {
+        member.isReady = true;
+        member.silentMs = 0;
+        deliver(member.sessions, message);
+      },
+      onExit: (reason) => {
+        if (!member.isReady) this.#unableAt = clock.monotonic();
+        const what = member.isReady ? 'has died' : 'could not start';
+        this.#end(member, new WorkerLostError(`a worker ${what}: ${reason}`));
+      },
+    });
+    const member: Member = {
+      worker,
+      priority,
+      send: (message) => worker.send(message),
+      sessions: new Map(),
+      isReady: false,
+      idleMs: 0,
+      silentMs: 0,
+    };
+    this.#members.add(member);
+    this.#timer ??= clock.after(CHECK_MS, () => this.#check());
+    return member;
+  }
+
+  #check(): void {
+    const { clock } = this.#options;
+    const isAwaited = ({ sessions }: Member) => [...sessions.values()].some((one) => one.isWaiting);
+    this.#timer = clock.after(CHECK_MS, () => this.#check());
+    for (const member of this.#members) {
+      member.idleMs = member.sessions.size === 0 ? member.idleMs + CHECK_MS : 0;
+      if (isAwaited(member)) member.silentMs += CHECK_MS;
+      if (member.idleMs >= IDLE_MS) this.#end(member);
+      else if (member.silentMs >= SILENT_MS)
+        this.#end(member, new WorkerLostError(`a worker was silent for ${SILENT_MS / 1000} s`));
+    }
+    const lowest = [...this.#members].filter(({ priority }) => priority === 'lowest');
+    if (lowest.every(({ sessions }) => sessions.size === 0)) this.#creditMs = CREDIT_MS.first;
+    else if (lowest.some(isAwaited)) this.#creditMs -= CHECK_MS;
+    if (this.#creditMs > 0) return;
+    this.#starvedAt = clock.monotonic();
+    this.#creditMs = CREDIT_MS.first;
+    for (const member of lowest)
+      this.#end(member, new WorkerLostError('a worker has got too little processor time', true));
+  }
+
+  #end(member: Member, error?: Error): void {
+    member.worker.kill();
+    for (const endpoint of member.sessions.values()) void endpoint.close(error);
+    member.sessions.clear();
+    this.#members.delete(member);
+    if (this.#members.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+}
+
+function deliver(sessions: Place['sessions'], received: unknown): void {
+  const message = received as FromWorker;
+  if (message.kind !== 'ready') sessions.get(message.session)?.receive(message);
+}
