@@ -14,8 +14,8 @@ type Paced = Exclude<Priority, 'index'>;
 export const ITEM_COST_BYTES = 100;
 
 const MIB = 1024 * 1024;
-/** The rate with which work begins on a node without clients, in bytes per second. Beside clients it begins at its minimum. */
-const IDLE_RATE = 16 * MIB;
+/** The rate with which work begins, unless clients already wait too long. In bytes per second. */
+const FIRST_RATE = 16 * MIB;
 /**
  * Work must finish however busy the node is, so it gets at least these rates, plus a multiple of what is written here. A replica has
  * to gain on the log, and moves have to keep up with a bulk load. The rate of `bulk` takes about a twentieth of a core.
@@ -36,6 +36,8 @@ const GROWTH = 1.1;
 const HEADROOM = 3;
 /** A slice of the full size takes up to this long. With a lower target, slices are smaller in proportion. */
 const FULL_SLICE_MS = 6;
+/** Two turns that take no longer than this together have had nothing to do. */
+const QUIET_MS = 0.2;
 /** Clients and work count as present for this long, and traffic is averaged over about this time. */
 const RECENT_MS = 1_000;
 /** Unused rate is saved up for this long, so that the time that a slice takes counts as part of its pause. */
@@ -64,6 +66,8 @@ interface Lane {
   spentAt: number;
   /** Set while the first waiter waits for the rate. */
   timer?: Timer | undefined;
+  /** Set while a release waits for the end of a turn. */
+  isDue?: boolean;
 }
 
 /**
@@ -79,7 +83,9 @@ export class BackgroundBudget {
   readonly spent: Record<Priority, number> = { catchUp: 0, index: 0, bulk: 0 };
   readonly #clock: Clock;
   readonly #lanes: Readonly<Record<Paced, Lane>> = { catchUp: newLane(), bulk: newLane() };
-  #rate = IDLE_RATE;
+  /** What `bulk` is owed by its minimum rate. That much is released however busy the event loop is. */
+  readonly #owed = new TokenBucket(0, Number.NEGATIVE_INFINITY);
+  #rate = FIRST_RATE;
   #delayMs = 0;
   #tickedAt: number;
   /** The tick after which a client last had a request. */
@@ -126,6 +132,9 @@ export class BackgroundBudget {
     if (waiting.length === 0) {
       const rate = this.rateOf(priority);
       bucket.refill(this.#clock.monotonic(), rate, (rate * BURST_MS) / 1000);
+      const { minimumRate } = this;
+      if (priority === 'bulk')
+        this.#owed.refill(this.#clock.monotonic(), minimumRate, (minimumRate * BURST_MS) / 1000);
     }
     return new Promise((resolve) => {
       waiting.splice(at, 0, { bytes, position, isUrgent, resolve });
@@ -158,11 +167,12 @@ export class BackgroundBudget {
       this.#traffic[name] = 0;
     }
     this.#delayMs += weight * (delayMs - this.#delayMs);
-    if (this.#tickedAt - this.#servedAt < RECENT_MS) {
+    const known = Math.max(HEADROOM * used, FIRST_RATE);
+    if (this.#hasClients) {
       const factor = GROWTH ** (1 - Math.min(delayMs / this.#targetMs, EXCESS_MAX));
       const minimum = this.#minimum(this.#isActive('catchUp') ? 'catchUp' : 'bulk');
-      this.#rate = Math.min(Math.max(factor * this.#rate, minimum), HEADROOM * used);
-    } else this.#rate = Math.max(HEADROOM * used, IDLE_RATE);
+      this.#rate = Math.min(Math.max(factor * this.#rate, minimum), known);
+    } else this.#rate = known;
     this.#tickedAt = now;
   }
 
@@ -174,6 +184,10 @@ export class BackgroundBudget {
     if (priority === 'bulk')
       return this.#isActive('catchUp') ? besideCatchUp : Math.min(rate, limit);
     return Math.min(rate, this.#isActive('bulk') ? limit - besideCatchUp : limit);
+  }
+
+  get #hasClients(): boolean {
+    return this.#tickedAt - this.#servedAt < RECENT_MS;
   }
 
   get #targetMs(): number {
@@ -192,25 +206,44 @@ export class BackgroundBudget {
     return waiting.length > 0 || this.#clock.monotonic() - spentAt < RECENT_MS;
   }
 
-  /** Timers run before the sockets are read, so that work which began in one would be ahead of the requests. */
+  /**
+   * Timers run before the sockets are read, so that work which began in one would be ahead of the requests. A request also needs several
+   * turns, and would wait behind a slice in each. Beside clients, `bulk` therefore gives way: it gets one slice whenever the loop is quiet.
+   */
   #releaseSoon(priority: Paced): void {
     const lane = this.#lanes[priority];
     lane.timer?.cancel();
     lane.timer = undefined;
-    this.#clock.endOfTurn(() => this.#release(priority));
+    if (lane.isDue) return;
+    lane.isDue = true;
+    const givesWay = priority === 'bulk' && this.#hasClients;
+    const since = this.#clock.monotonic();
+    const release = () => {
+      const isQuiet = this.#clock.monotonic() - since <= QUIET_MS;
+      lane.isDue = false;
+      this.#release(priority, givesWay ? Number(isQuiet) : Number.POSITIVE_INFINITY);
+    };
+    this.#clock.endOfTurn(release, givesWay ? 2 : 1);
   }
 
-  #release(priority: Paced): void {
+  /** Releases the waiters that the rate allows, but no more than `slicesMax` beyond the minimum rate. */
+  #release(priority: Paced, slicesMax: number): void {
     const lane = this.#lanes[priority];
     const now = this.#clock.monotonic();
     const rate = this.rateOf(priority);
     const { bucket } = lane;
+    const owed = priority === 'bulk' ? this.#owed : undefined;
     bucket.refill(now, rate);
+    owed?.refill(now, this.minimumRate);
     const left: Waiter[] = [];
+    let slices = 0;
     for (const waiter of lane.waiting) {
-      if (left.length === 0 && waiter.bytes <= bucket.tokens) {
+      const isTime = slices < slicesMax || waiter.bytes <= (owed?.tokens ?? 0);
+      if (left.length === 0 && isTime && waiter.bytes <= bucket.tokens) {
         bucket.tokens -= waiter.bytes;
+        if (owed) owed.tokens = Math.max(0, owed.tokens - waiter.bytes);
         lane.position = waiter.position;
+        slices++;
       } else if (!waiter.isUrgent?.()) {
         left.push(waiter);
         continue;
@@ -223,7 +256,13 @@ export class BackgroundBudget {
     const [first] = left;
     if (!first) return;
     const waitMs = Math.ceil((1000 * (first.bytes - bucket.tokens)) / rate);
-    lane.timer = this.#clock.after(Math.min(waitMs, POLL_MS), () => this.#releaseSoon(priority));
+    if (waitMs > 0)
+      lane.timer = this.#clock.after(Math.min(waitMs, POLL_MS), () => this.#releaseSoon(priority));
+    else {
+      // Tokens that could not be used would otherwise add up, and be spent without regard to the delay.
+      bucket.tokens = Math.min(bucket.tokens, first.bytes + (rate * BURST_MS) / 1000);
+      this.#releaseSoon(priority);
+    }
   }
 }
 

@@ -15,7 +15,6 @@ import {
   type CopiedSlice,
   copiedItems,
   encodeRawItems,
-  ITEM_SLICE,
   type RawItem,
   type Shard,
 } from '../../../state/store/index.ts';
@@ -33,6 +32,8 @@ import { StoreWaits, type Waiter } from './store-waits.ts';
 
 /** The memory of a copy, in files: the one that is uploaded, the next one in pieces and whole, and its buffers. */
 const FILES_IN_MEMORY = 4;
+/** The items that one step copies to the worker. The bytes are those of their JSON, which only the worker makes. */
+const SLICE = { items: 500, bytes: 512 * 1024 };
 
 /** Copies the shards that this node leads to the backup store, for backups and for the bases of archives. */
 export class TableCopier extends JobBase {
@@ -124,7 +125,7 @@ export class TableCopier extends JobBase {
       const beganAt = clock.monotonic();
       const isWanted = this.#present(table.id, copy.id) !== undefined;
       if (isRefused || !isWanted || !(await isCurrent(group))) return undefined;
-      const limits = this.node.background.sliceOf(ITEM_SLICE);
+      const limits = this.node.background.sliceOf(SLICE);
       const slice = await group.inSlices(copiedItems(shard, view, first, limits));
       if (slice === 'no-cut')
         await this.#giveUp(copy.id, `shard ${shard} of table ${table.spec.name} has lost its cut`);
