@@ -27,7 +27,7 @@ const PROPOSALS_FACTOR = 2;
  * up the work of a whole node. That delay is kept within these bounds, of which the lower one is little more than the error of a timer.
  */
 const WAITING_REQUESTS = 0.5;
-const TARGET_MS = { min: 1.5, max: 12 };
+const TARGET_MS = { min: 2.5, max: 12 };
 /** A delay counts as at most this multiple of the target, since a garbage collection or a stall of the machine says little about the rate. */
 const EXCESS_MAX = 4;
 /** The factor by which the rate grows in a tick without any delay. */
@@ -35,7 +35,7 @@ const GROWTH = 1.1;
 /** The rate is at most this multiple of what was used, since nothing is known about a higher one. */
 const HEADROOM = 3;
 /** A slice of the full size takes up to this long. With a lower target, slices are smaller in proportion. */
-const FULL_SLICE_MS = 6;
+const FULL_SLICE_MS = 10;
 /** Two turns that take no longer than this together have had nothing to do. */
 const QUIET_MS = 0.2;
 /** Clients and work count as present for this long, and traffic is averaged over about this time. */

@@ -81,12 +81,16 @@ export class CopyWriter {
   }
 
   /** After an error, the copy must be discarded. */
-  step(): CopyStep {
+  step(bytesMax: number): CopyStep {
     this.#catchUp();
-    const step = this.#advance();
+    const step = this.#advance(bytesMax);
     const share = Math.min(1, this.#done / Math.max(1, this.#records.getStats().entryCount));
     if (this.#stage !== 'records') return { ...step, share };
-    return { ...step, share, next: { from: this.#from, to: LAST_KEY, ...STEP } };
+    return {
+      ...step,
+      share,
+      next: { from: this.#from, to: LAST_KEY, keys: keysFor(bytesMax), bytes: bytesMax },
+    };
   }
 
   /** Gives the copy the name of the original, which is unchanged if this throws. {@link finish} must follow before the next commit. */
@@ -114,26 +118,26 @@ export class CopyWriter {
     return this.database.close();
   }
 
-  #advance(): Pick<CopyStep, 'phase' | 'bytes'> {
+  #advance(bytesMax: number): Pick<CopyStep, 'phase' | 'bytes'> {
     if (this.#stage === 'records') {
-      const bytes = this.#append();
+      const bytes = this.#append(bytesMax);
       return { phase: this.#stage === 'records' ? 'copying' : 'verifying', bytes };
     }
-    if (this.#stage === 'scrub') return { phase: 'verifying', bytes: this.#scrub() };
+    if (this.#stage === 'scrub') return { phase: 'verifying', bytes: this.#scrub(bytesMax) };
     if (this.#stage === 'digests') this.#compareDigests();
     return { phase: this.#stage === 'digests' ? 'verifying' : 'verified', bytes: 0 };
   }
 
-  #append(): number {
+  #append(bytesMax: number): number {
     const began = performance.now();
-    const keys = keysFrom(this.#records, this.#from);
+    const keys = keysFrom(this.#records, this.#from, keysFor(bytesMax));
     let bytes = 0;
     this.database.transaction(() => {
       for (const key of keys) {
         bytes += this.#copy(key, true);
         this.#from = afterKey(key);
         this.#done++;
-        if (bytes >= STEP.bytes) break;
+        if (bytes >= bytesMax) break;
         if (this.#options.isAwaited() && performance.now() - began >= STEP_MS_MIN) break;
       }
     });
@@ -145,8 +149,8 @@ export class CopyWriter {
     return bytes;
   }
 
-  #scrub(): number {
-    const { bytes, records, position } = this.database.scrub(FIRST_KEY, STEP.bytes);
+  #scrub(bytesMax: number): number {
+    const { bytes, records, position } = this.database.scrub(FIRST_KEY, bytesMax);
     this.#done += records;
     if (!position) this.#stage = 'digests';
     return bytes;
@@ -189,9 +193,17 @@ export class CopyWriter {
   }
 }
 
+function keysFor(bytes: number): number {
+  return Math.ceil((STEP.keys * bytes) / STEP.bytes);
+}
+
 /** The library may reuse the buffer of a key. */
-function keysFrom(database: ThreadDatabase, start: Uint8Array): Uint8Array[] {
-  return Array.from(database.getKeys({ start, limit: STEP.keys }), (key) => new Uint8Array(key));
+function keysFrom(
+  database: ThreadDatabase,
+  start: Uint8Array,
+  limit: number = STEP.keys,
+): Uint8Array[] {
+  return Array.from(database.getKeys({ start, limit }), (key) => new Uint8Array(key));
 }
 
 /** Returns a copy, since the library has one buffer for the reads of all environments. It overrides the `length` of that. */

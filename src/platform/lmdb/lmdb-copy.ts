@@ -58,7 +58,7 @@ export class LmdbCopy implements EngineCopy {
     this.#engine = engine;
   }
 
-  async step(): Promise<CopyStep> {
+  async step(bytesMax: number): Promise<CopyStep> {
     invariant(!this.#ending, 'the copy has ended');
     if (!this.#opening) {
       this.#opening = this.#open();
@@ -66,7 +66,7 @@ export class LmdbCopy implements EngineCopy {
       // If that is not allowed, the compaction fails before its work.
       await this.#copyAttributes();
     }
-    const answer = await this.#ask({ kind: 'copy-step' });
+    const answer = await this.#ask({ kind: 'copy-step', bytesMax });
     invariant(answer.kind === 'copied', `a step of the copy was answered with ${answer.kind}`);
     return answer.step;
   }

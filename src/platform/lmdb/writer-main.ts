@@ -80,7 +80,7 @@ class Writer {
         orFailed(() => ({ kind: 'scrubbed', step: database.scrub(order.from, order.bytesMax) })),
       );
     } else if (order.kind === 'copy-step') {
-      tell(orFailed(() => ({ kind: 'copied', step: this.#begunCopy().step() })));
+      tell(orFailed(() => ({ kind: 'copied', step: this.#begunCopy().step(order.bytesMax) })));
     } else if (order.kind === 'copy-replace') {
       tell(this.#replace());
     } else if (order.kind === 'copy-end') {

@@ -27,9 +27,9 @@ export type Order =
   | { readonly kind: 'close' };
 
 /** The methods of `EngineCopy`. They are answered with `copied`, `replaced` and `done`. A failure concerns only the copy. */
-export interface CopyOrder {
-  readonly kind: 'copy-step' | 'copy-replace' | 'copy-end';
-}
+export type CopyOrder =
+  | { readonly kind: 'copy-step'; readonly bytesMax: number }
+  | { readonly kind: 'copy-replace' | 'copy-end' };
 
 /**
  * The responses of the thread. `ready` comes first. `free` returns a buffer, and `damaged` reports a record.

@@ -93,8 +93,8 @@ export interface Engine extends Reader {
  * flight. After a rejection with DiskError, only `end` may be called, and the engine is as it was unless it has called `onFailure`.
  */
 export interface EngineCopy {
-  /** Must be called until the copy is `verified`. */
-  step(): Promise<CopyStep>;
+  /** Must be called until the copy is `verified`. A step reads about `bytesMax` bytes, and makes its writes durable. */
+  step(bytesMax: number): Promise<CopyStep>;
   /** The copy takes the place of the file, atomically and durably, with all commits so far. Snapshots that are open stay valid. */
   replace(): Promise<void>;
   /** Must be called in any case. It deletes the copy, or the file that this has replaced when the last snapshot of that is closed. */

@@ -14,7 +14,7 @@ engine.onFailure = () => {
   process.exit(1);
 };
 const copy = engine.beginCopy();
-while ((await copy.step()).phase !== 'verified');
+while ((await copy.step(4 << 20)).phase !== 'verified');
 const options = ['-f', '-o', '/dev/null', '-e', `inject=${fault}`, '-p', `${process.pid}`];
 const tracer = spawn('strace', options, { stdio: ['ignore', 'ignore', 'pipe'] });
 await once(tracer.stderr, 'data');

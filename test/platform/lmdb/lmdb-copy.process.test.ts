@@ -112,7 +112,8 @@ class Modelled {
 /** Calls `between` after each step. */
 async function compact(copy: EngineCopy, between = async () => {}): Promise<void> {
   try {
-    for (let phase = ''; phase !== 'verified'; await between()) ({ phase } = await copy.step());
+    for (let phase = ''; phase !== 'verified'; await between())
+      ({ phase } = await copy.step(4 << 20));
     await copy.replace();
     await between();
   } finally {
@@ -162,7 +163,7 @@ describe('the compaction of LMDB', () => {
     const old = engine.get(key);
     const snapshot = engine.snapshot();
     const copy = engine.beginCopy();
-    while ((await copy.step()).phase !== 'verified');
+    while ((await copy.step(4 << 20)).phase !== 'verified');
     await copy.replace();
     let hasEnded = false;
     const ending = copy.end().then(() => (hasEnded = true));
@@ -207,7 +208,7 @@ describe('the compaction of LMDB', () => {
     expect(engine.copyObstacle()).toBeUndefined();
     mkdirSync(`${directory}.damaged`);
     expect(engine.copyObstacle()).toMatch(/engine.damaged may hold deleted items/);
-    await engine.beginCopy().step();
+    await engine.beginCopy().step(4 << 20);
     await engine.close();
     expect(readdirSync(directory)).not.toContain('copy');
   });

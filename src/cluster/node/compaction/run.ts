@@ -12,6 +12,9 @@ import type { CompactionPhase, CompactionProgress } from './progress.ts';
 import { copiesFirst, keptBytes, logBytes, type Room } from './room.ts';
 import { Waits } from './waits.ts';
 
+/** The log may have to wait for the disk while one step of the copy is synced. */
+const STEP = { items: 1, bytes: 2 * 1024 * 1024 };
+
 /** The interface of `Node` that a compaction calls. */
 export interface CompactedNode {
   readonly map: () => ClusterMap;
@@ -158,7 +161,7 @@ export class CompactionRun {
       this.#assertRoom((room.engine ?? room).freeBytes >= keptBytes(room));
       this.#check();
       if (isVerified) return;
-      const { phase, share, bytes, next } = await copy.step();
+      const { phase, share, bytes, next } = await copy.step(options.background.sliceOf(STEP).bytes);
       isVerified = phase === 'verified';
       if (phase !== 'verified') this.#report(phase, { share });
       await options.background.spend('bulk', bytes, () => this.#cancelledFor !== undefined);
