@@ -6,6 +6,7 @@ import type { Drawn, Outcome } from '../../src/sim/index.ts';
 import { SimRandom } from '../../src/sim/random.ts';
 import { SimBuggify } from '../../src/sim/run/buggify.ts';
 import { drawBackups } from '../../src/sim/run/drawn.ts';
+import { BULK } from '../../test/support/bulk.ts';
 import type { ReleasedLevel } from '../../test/support/released.ts';
 import { releasedSoftware } from '../../test/support/released-software.ts';
 import { TRANSACTING } from '../../test/support/transacting.ts';
@@ -43,18 +44,6 @@ export interface WorldResult {
   readonly trace: string;
   readonly occurred: readonly (readonly [string, number])[];
 }
-
-/** Imports, exports, backups, restores and backfills beside live writes. The other clients are few, so that a world takes less time. */
-const BULK = {
-  storeMoods: ['slow', 'flaky'],
-  hasTransfers: true,
-  indexesPerSecond: 0.2,
-  hasLargeItems: false,
-  operationsPerSecond: 30,
-  transactionsPerSecond: 2,
-  steadyWriters: 0,
-  searchesPerSecond: 0,
-} as const satisfies Partial<Drawn>;
 
 /** Tables and indexes are deleted and created again beside transactions. The other clients are few here, too. */
 const DELETIONS = {

@@ -8,6 +8,7 @@
  * With `--bulk` all worlds have imports, restores and backfills. With `--gathered` all worlds gather the changes for global indexes at any rate.
  * With `--as-if-large` all worlds take the paths of a large cluster: batches, gathered maps, tiny messages, rosters in two files and quiet links.
  * With `--shared-archive` all worlds have archives and exports, whose work the nodes share however small it is, and some tasks are late.
+ * With `--workers` the workers of all worlds are late, starve and die. It goes with `--bulk` and `--shared-archive`.
  * With `--divided-keys` all worlds split the partition keys of global indexes, and move and merge their parts.
  * With `--five` all worlds have five or six hosts, and change between three and five replicas.
  * With `--emptied` all nodes have `--join` and `--replace-self`, and any hosts but one start with empty volumes now and then.
@@ -50,14 +51,15 @@ const SHARED_ARCHIVE = [
   'jobs: all work of the archive is shared',
   'jobs: a task of the archive is late',
 ] as const;
+const WORKERS = ['workers: a worker is late', 'workers: a worker dies'] as const;
 /** Only few worlds take these paths. In a run with many seeds, each of them should occur. */
 const RARE = [
   ...FAULTS.map((kind) => `fault: ${kind}`),
   ...MISHAP_KINDS.map((kind) => `outside: ${kind}`),
-  // Only the worlds of a mutant ask for that one.
-  ...BUGGIFY_SITES.filter((site) => site !== 'node: no map comes for a while').map(
-    (site) => `buggify: ${site}`,
-  ),
+  // Only the worlds of a mutant ask for the first, and those of `--workers` for the others.
+  ...BUGGIFY_SITES.filter(
+    (site) => site !== 'node: no map comes for a while' && !site.startsWith('workers:'),
+  ).map((site) => `buggify: ${site}`),
   'a log ended in a torn write',
   'a snapshot was installed',
   'a replica went into quarantine',
@@ -116,6 +118,7 @@ export async function worlds(): Promise<boolean> {
       emptied: { type: 'boolean', default: false },
       gathered: { type: 'boolean', default: false },
       'as-if-large': { type: 'boolean', default: false },
+      workers: { type: 'boolean', default: false },
       'shared-archive': { type: 'boolean', default: false },
       midway: { type: 'boolean', default: false },
       released: { type: 'boolean', default: false },
@@ -143,6 +146,7 @@ export async function worlds(): Promise<boolean> {
     archives: values['shared-archive'],
     sites: [
       ...(values['shared-archive'] ? SHARED_ARCHIVE : []),
+      ...(values.workers ? WORKERS : []),
       ...(values.gathered ? GATHERED : []),
       ...(values['as-if-large'] ? AS_IF_LARGE : []),
     ],
@@ -168,6 +172,7 @@ export async function worlds(): Promise<boolean> {
       'gathered',
       'as-if-large',
       'shared-archive',
+      'workers',
       'outside',
       'regions',
     ] as const

@@ -1,5 +1,5 @@
 /**
- * Runs bulk work outside the event loop (Q6). A **routine** is a deterministic object that turns bytes into other bytes, such as the writer
+ * Runs bulk work outside the event loop (Q4). A **routine** is a deterministic object that turns bytes into other bytes, such as the writer
  * of a sorted file. A job opens a **session** of it in a worker, and calls its methods. The routine has no ports. It calls its job for
  * whatever it needs from the world.
  *

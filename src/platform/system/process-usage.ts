@@ -7,17 +7,22 @@ export function processorMs(): number {
 }
 
 /**
- * The heap and the buffers of this process, without the pages of mapped files, which the system takes back when it needs them. Only Linux
+ * The heap and the buffers of this process and of these children, without the pages of mapped files, which the system takes back when it needs them. Only Linux
  * tells them apart, so that elsewhere this is all resident memory.
  */
-export function anonymousMemoryBytes(): number {
+export function anonymousMemoryBytes(children: readonly number[] = []): number {
+  const own = anonymousBytesOf('self') ?? residentMemoryBytes();
+  return children.reduce((sum, pid) => sum + (anonymousBytesOf(pid) ?? 0), own);
+}
+
+function anonymousBytesOf(pid: number | 'self'): number | undefined {
   try {
-    const kibibytes = /^RssAnon:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1];
+    const kibibytes = /^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
     if (kibibytes !== undefined) return 1024 * Number(kibibytes);
   } catch {
     // The system has no such file, or the process has no file descriptor left.
   }
-  return residentMemoryBytes();
+  return undefined;
 }
 
 /** On Linux, the resident memory is read from a file. If no file descriptor is left, this returns the peak value instead. */

@@ -2,6 +2,7 @@ import { SAMPLE_MS } from '../../base/monitor/index.ts';
 import type { Node } from '../../cluster/node/index.ts';
 import { anonymousMemoryBytes, nodeClock, processorMs } from '../../platform/system/index.ts';
 import { clearTimeout, setTimeout } from '../../platform/timers/index.ts';
+import { workerProcessIds } from '../../platform/workers/index.ts';
 import { lookupOf } from '../../state/controller/index.ts';
 import type { HttpCounters } from '../http/index.ts';
 
@@ -27,7 +28,7 @@ export function sampleHistory(
         keys: structuredClone(monitor.keyUses),
         processorMs: processorMs() - processorMsBefore,
       },
-      { memoryBytes: anonymousMemoryBytes(), disk: monitor.host().disk },
+      { memoryBytes: anonymousMemoryBytes(workerProcessIds()), disk: monitor.host().disk },
     );
     const tables = lookupOf(node.map.tables);
     monitor.tables.record((name) => tables.named(name) !== undefined);

@@ -111,18 +111,24 @@ test('[Q2] delays that have other causes hold the work at its minimum only while
   expect((await measure()).bulk).toBeGreaterThan(50);
 });
 
-test('[Q2] beside clients, work begins at its minimum, also after earlier work and beside a trickle', async () => {
-  const { budget, clients, work, run } = machine();
-  clients.share = 0.1;
-  const earlier = work('bulk');
-  await run(10_000);
-  earlier.isEnded = true;
-  for (let i = 0; i < 100; i++) {
-    void budget.spend('bulk', 10_000);
-    await run(100);
-  }
-  expect([budget.rateOf('bulk'), budget.rateOf('catchUp')]).toEqual([MIB, 4 * MIB]);
-});
+test.each([
+  [0.1, [16 * MIB, 16 * MIB]],
+  [0.99, [MIB, 4 * MIB]],
+])(
+  '[Q2] beside clients that use %d of the machine, work begins at %j, also after earlier work and beside a trickle',
+  async (share, rates) => {
+    const { budget, clients, work, run } = machine();
+    clients.share = share;
+    const earlier = work('bulk');
+    await run(10_000);
+    earlier.isEnded = true;
+    for (let i = 0; i < 100; i++) {
+      void budget.spend('bulk', 10_000);
+      await run(100);
+    }
+    expect([budget.rateOf('bulk'), budget.rateOf('catchUp')]).toEqual(rates);
+  },
+);
 
 test.each([
   [0, { items: 2, bytes: 1_000 }],
@@ -133,6 +139,33 @@ test.each([
   clients.share = share;
   await run(2_000);
   expect(budget.sliceOf({ items: 2, bytes: 1_000 })).toEqual(slice);
+});
+
+test('[Q2] beside clients, bulk work gets one slice when the loop is quiet, and its minimum while it is busy', async () => {
+  let now = 0;
+  let callbacks: (() => void)[] = [];
+  const endOfTurn = (callback: () => void, turns = 1): void =>
+    void callbacks.push(turns === 1 ? callback : () => endOfTurn(callback));
+  const after = () => expect.unreachable('the rate is not the limit');
+  const budget = new BackgroundBudget({ monotonic: () => now, wall: () => now, after, endOfTurn });
+  budget.served();
+  let slices = 0;
+  const turns = async (count: number, ms: number) => {
+    const before = slices;
+    for (let i = 0; i < count; i++) {
+      now += ms;
+      const due = callbacks;
+      callbacks = [];
+      for (const callback of due) callback();
+      await Promise.resolve();
+    }
+    return slices - before;
+  };
+  for (let i = 0; i < 40; i++) void budget.spend('bulk', MIB / 50).then(() => slices++);
+  // The minimum rate has been saved up for two slices.
+  expect(await turns(2, 1)).toBe(2);
+  expect(await turns(100, 1)).toBe(5);
+  expect([await turns(2, 0.01), await turns(2, 0.01), await turns(2, 1)]).toEqual([1, 1, 0]);
 });
 
 test('[Q2] a task with small slices gets as much of the rate as one with large slices', async () => {

@@ -1,0 +1,13 @@
+import type { Drawn } from '../../src/sim/index.ts';
+
+/** Imports, exports, backups, restores and backfills beside live writes. The other clients are few, so that a world takes less time. */
+export const BULK = {
+  storeMoods: ['slow', 'flaky'],
+  hasTransfers: true,
+  indexesPerSecond: 0.2,
+  hasLargeItems: false,
+  operationsPerSecond: 30,
+  transactionsPerSecond: 2,
+  steadyWriters: 0,
+  searchesPerSecond: 0,
+} as const satisfies Partial<Drawn>;
