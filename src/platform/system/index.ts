@@ -14,7 +14,7 @@ export { openFiles, openFilesMax } from './open-files.ts';
 export { anonymousMemoryBytes, processorMs, residentMemoryBytes } from './process-usage.ts';
 export { nodeRandom } from './random.ts';
 export { availableResources, type Resources } from './resources.ts';
-export { nativeChecksums, prepareRuntime, tuneRuntime } from './runtime.ts';
+export { nativeChecksums, prepareRuntime, tuneCollector, tuneRuntime } from './runtime.ts';
 export {
   appendLineSync,
   readTextFile,

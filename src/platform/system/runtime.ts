@@ -43,8 +43,12 @@ function isGiven(flag: RegExp): boolean {
  * called after the start, since V8 does not use its cache of compiled code once a flag has changed.
  */
 export function tuneRuntime(): void {
-  for (const [flag, given] of FLAGS) if (!isGiven(given)) setFlagsFromString(flag);
+  tuneCollector();
   trimHeapRegularly();
+}
+
+export function tuneCollector(): void {
+  for (const [flag, given] of FLAGS) if (!isGiven(given)) setFlagsFromString(flag);
 }
 
 /** Undefined if the library has no binary for this platform. Checksums are then the same, and take longer. */

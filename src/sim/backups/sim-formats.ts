@@ -26,8 +26,10 @@ export function simFormats(codec: FileCodec): ItemFormats {
 
     async dataFile(items, _, areChanges) {
       let text = '';
-      for await (const item of items)
-        text += `${areChanges ? changeText(item) : `{"Item":${attributeMapText(item)}}`}\n`;
+      for await (const item of items) {
+        if (typeof item === 'string') text += `{"Item":${item}}\n`;
+        else text += `${areChanges ? changeText(item) : `{"Item":${attributeMapText(item)}}`}\n`;
+      }
       const bytes = utf8(text);
       const sum = await codec.sha256(bytes);
       return { bytes, md5Checksum: sum, etag: sum };

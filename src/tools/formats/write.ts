@@ -27,22 +27,26 @@ export type WriteOptions =
       readonly isVerbatim?: boolean | undefined;
     };
 
-/** The bytes of a file with these items, in UTF-8. */
+/** The bytes of a file with these items, in UTF-8. For `dynamodb-json`, an item may be given as its JSON. */
 export async function* writeItems(
-  items: AsyncIterable<Item> | Iterable<Item>,
+  items: AsyncIterable<Item | string> | Iterable<Item | string>,
   options: WriteOptions,
 ): AsyncGenerator<Uint8Array> {
   const { head = '', between = '', foot = '', textOf } = layoutOf(options);
   let text = head;
   let separator = '';
   for await (const item of items) {
-    text += separator + textOf(item);
+    text += separator + (typeof item === 'string' ? lineOf(item) : textOf(item));
     separator = between;
     if (text.length < CHUNK_LENGTH) continue;
     yield ENCODER.encode(text);
     text = '';
   }
   yield ENCODER.encode(text + foot);
+}
+
+function lineOf(json: string): string {
+  return `{"Item":${json}}\n`;
 }
 
 interface Layout {
@@ -56,7 +60,7 @@ function layoutOf(options: WriteOptions): Layout {
   switch (options.format) {
     case 'dynamodb-json':
       if (options.areChanges) return { textOf: (record) => `${changeText(record)}\n` };
-      return { textOf: (item) => `{"Item":${attributeMapText(item)}}\n` };
+      return { textOf: (item) => lineOf(attributeMapText(item)) };
     case 'ion': {
       const name = options.areChanges ? 'Record' : 'Item';
       return { textOf: (item) => `$ion_1_0 {${name}:${mapText(item, ION)}}\n` };

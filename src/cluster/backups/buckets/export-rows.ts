@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
+import { ByteReader, ByteWriter, utf8Text } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import {
   type AttributeValue,
@@ -22,6 +22,7 @@ import {
 import type { Change } from '../changes.ts';
 import type { KeyVersion } from '../runs.ts';
 import { TransferError } from './buckets.ts';
+import type { OutputFormat } from './ports.ts';
 
 export type ExportView = 'NEW_IMAGE' | 'NEW_AND_OLD_IMAGES';
 
@@ -34,10 +35,10 @@ export interface ExportFilter {
   readonly hash: string | undefined;
 }
 
-export interface ExportRow {
+export interface ExportRow<Content = Item | string> {
   readonly key: Uint8Array;
-  /** An item, or the record of a change as `changeText` takes it. */
-  readonly item: Item;
+  /** An item, its JSON, or the record of a change as `changeText` takes it. */
+  readonly item: Content;
   /** The size of its items by DynamoDB's rules, and the length of their JSON before a projection. */
   readonly size: number;
   readonly length: number;
@@ -79,7 +80,10 @@ export class ExportRows {
     return contains(range, hash) ? { hashStart: hash, hashEnd: hashAfter(hash) } : undefined;
   }
 
-  ofItem(version: KeyVersion): ExportRow | undefined {
+  /** The archive has the JSON that `dynamodb-json` needs. It is parsed only for a filter or another format. */
+  ofItem(version: KeyVersion, format: OutputFormat): ExportRow | undefined {
+    if (format === 'dynamodb-json' && !this.#project && this.#conditions.length === 0)
+      return { ...version, item: utf8Text(version.item), length: version.item.length };
     const item = decodeStoredItem(version.item);
     return this.#accepts(item) ? this.#projected(version, item) : undefined;
   }
@@ -89,7 +93,7 @@ export class ExportRows {
     { key, stamp, oldImage, newImage }: Change,
     keyNames: readonly string[],
     view: ExportView,
-  ): ExportRow | undefined {
+  ): ExportRow<Item> | undefined {
     const latest = decodeStoredItem((newImage ?? (oldImage as KeyVersion)).item);
     if (!this.#accepts(latest)) return undefined;
     const keys = new Map(keyNames.map((name) => [name, latest.get(name) as AttributeValue]));
@@ -119,7 +123,7 @@ export class ExportRows {
     });
   }
 
-  #projected({ key, size, item: { length } }: KeyVersion, whole: Item): ExportRow {
+  #projected({ key, size, item: { length } }: KeyVersion, whole: Item): ExportRow<Item> {
     const item = this.#project?.(whole);
     return { key, item: item ?? whole, size: item ? sizeOfItem(item) : size, length };
   }

@@ -48,9 +48,9 @@ export interface ItemFormats {
     format: InputFormat,
     pace: (bytes: number) => Promise<void>,
   ): AsyncIterable<readonly FileRow[]>;
-  /** A compressed file with these items, or these records of changes. The same items give the same bytes. */
+  /** A compressed file with these items, or these records of changes. The same items give the same bytes. For `dynamodb-json`, an item may be its JSON. */
   dataFile(
-    items: AsyncIterable<Item>,
+    items: AsyncIterable<Item | string>,
     format: OutputFormat,
     areChanges?: boolean,
   ): Promise<{ readonly bytes: Uint8Array } & Pick<ExportedFile, 'md5Checksum' | 'etag'>>;

@@ -69,7 +69,7 @@ export function exportRoutine(input: ExportInput, job: Job, tools: RoutineTools)
 }
 
 async function* rowsOf(
-  { source, range: whole, first, filter }: ExportInput,
+  { source, range: whole, first, filter, format }: ExportInput,
   job: Job,
   { codec }: RoutineTools,
 ): AsyncGenerator<ExportRow, void> {
@@ -98,7 +98,7 @@ async function* rowsOf(
     const bytes = records.reduce((sum, { item }) => sum + ITEM_COST_BYTES + item.length, 0);
     await pace(Math.max(bytes, BATCH_COST_BYTES));
     for (const record of records) {
-      const row = compareBytes(record.key, first) >= 0 && rows.ofItem(record);
+      const row = compareBytes(record.key, first) >= 0 && rows.ofItem(record, format);
       if (row) yield row;
     }
   }
