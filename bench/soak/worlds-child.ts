@@ -6,7 +6,7 @@ import type { Drawn, Outcome } from '../../src/sim/index.ts';
 import { SimRandom } from '../../src/sim/random.ts';
 import { SimBuggify } from '../../src/sim/run/buggify.ts';
 import { drawBackups } from '../../src/sim/run/drawn.ts';
-import { BULK } from '../../test/support/bulk.ts';
+import { BULK, ONLY_BULK } from '../../test/support/bulk.ts';
 import type { ReleasedLevel } from '../../test/support/released.ts';
 import { releasedSoftware } from '../../test/support/released-software.ts';
 import { TRANSACTING } from '../../test/support/transacting.ts';
@@ -19,6 +19,7 @@ export interface WorldKind {
   readonly transactions: boolean;
   readonly large: boolean;
   readonly bulk: boolean;
+  readonly workers: boolean;
   readonly deletions: boolean;
   readonly archives: boolean;
   readonly dividesKeys: boolean;
@@ -94,6 +95,7 @@ const drawn = {
   ...(kind.trusting && TRUSTING),
   ...(transactions && TRANSACTING),
   ...(midway && UPGRADING),
+  ...(kind.workers && ONLY_BULK),
   ...(bulk && BULK),
   ...(deletions && DELETIONS),
   ...(kind.dividesKeys && { dividesKeys: true }),

@@ -8,7 +8,7 @@
  * With `--bulk` all worlds have imports, restores and backfills. With `--gathered` all worlds gather the changes for global indexes at any rate.
  * With `--as-if-large` all worlds take the paths of a large cluster: batches, gathered maps, tiny messages, rosters in two files and quiet links.
  * With `--shared-archive` all worlds have archives and exports, whose work the nodes share however small it is, and some tasks are late.
- * With `--workers` the workers of all worlds are late, starve and die. It goes with `--bulk` and `--shared-archive`.
+ * With `--workers` all worlds have bulk work and few clients, and their workers are late, starve and die.
  * With `--divided-keys` all worlds split the partition keys of global indexes, and move and merge their parts.
  * With `--five` all worlds have five or six hosts, and change between three and five replicas.
  * With `--emptied` all nodes have `--join` and `--replace-self`, and any hosts but one start with empty volumes now and then.
@@ -139,6 +139,7 @@ export async function worlds(): Promise<boolean> {
     transactions: values.transactions,
     large: values.large,
     bulk: values.bulk,
+    workers: values.workers,
     deletions: values.deletions,
     five: values.five,
     emptied: values.emptied,

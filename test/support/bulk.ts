@@ -11,3 +11,15 @@ export const BULK = {
   steadyWriters: 0,
   searchesPerSecond: 0,
 } as const satisfies Partial<Drawn>;
+
+/** The same with hardly any other work, for many worlds with late and dying workers. */
+export const ONLY_BULK = {
+  ...BULK,
+  operationsPerSecond: 5,
+  transactionsPerSecond: 0.2,
+  bulkPerSecond: 0.5,
+  streams: 'none',
+  expiringPerSecond: 0,
+  beginsOld: false,
+  endsInDisaster: false,
+} as const satisfies Partial<Drawn>;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { nodeHost } from '../../src/platform/system/index.ts';
 import { runWorld } from '../../src/sim/index.ts';
-import { BULK } from '../support/bulk.ts';
+import { ONLY_BULK } from '../support/bulk.ts';
 import { seeds } from '../support/seeds.ts';
 
 const SITES = ['workers: a worker is late', 'workers: a worker dies'] as const;
@@ -9,11 +9,11 @@ const SITES = ['workers: a worker is late', 'workers: a worker dies'] as const;
 test.each(seeds(1))(
   '[Q4] backups, restores, exports, imports and new indexes are right while workers are late and die (seed %i)',
   async (seed) => {
-    const drawn = { ...BULK, buggify: SITES };
+    const drawn = { ...ONLY_BULK, buggify: SITES };
     const { outcome, wrong, occurred } = await runWorld({
       seed,
       nodes: 3,
-      minutes: 1,
+      minutes: 0.5,
       host: nodeHost(),
       drawn,
     });

@@ -58,11 +58,13 @@ export class Progress {
       await time.pass(POLL_MS);
     }
     const since = time.now;
-    const agesMs = { ...AGE_MS_MAX, expiry: AGE_MS_MAX.expiry + this.#clockLagMs() };
+    const agesMs = { ...AGE_MS_MAX };
     const all = FEATURES.flatMap((feature) =>
       this.#pendingOf(feature).map((work) => ({ feature, work })),
     );
     for (let left = all; left.length > 0; left = left.filter(({ work }) => !work.isDone())) {
+      // The nodes need a moment to notice that their clocks were corrected.
+      agesMs.expiry = Math.max(agesMs.expiry, AGE_MS_MAX.expiry + this.#clockLagMs());
       const overdue = left.filter(({ feature }) => time.now - since >= agesMs[feature]);
       if (overdue.length > 0)
         return overdue.map(
