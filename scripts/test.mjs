@@ -48,10 +48,10 @@ const foreground = [
     node,
   })),
 ];
-const clients = { name: 'real clients', args: ['--import', 'tsx', 'test/clients/main.ts'] };
+const clients = { name: 'real clients', args: ['test/clients/main.ts'] };
 const containers = {
   name: 'real engines and kubelets',
-  args: ['--import', 'tsx', 'test/containers/main.ts'],
+  args: ['test/containers/main.ts'],
 };
 if (TIER === 'release') foreground.push(clients, containers);
 // The newer versions also run the quick tier, and the handlers of templates, whose loading differs between versions.

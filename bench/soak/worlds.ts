@@ -257,7 +257,7 @@ class Runner {
   readonly #answers: AsyncIterator<string>;
 
   constructor(kind: WorldKind) {
-    const child = spawn(process.execPath, ['--import', 'tsx', CHILD, JSON.stringify(kind)], {
+    const child = spawn(process.execPath, [CHILD, JSON.stringify(kind)], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     this.#child = child;

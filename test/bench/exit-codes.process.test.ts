@@ -14,7 +14,7 @@ test.each([
     import { main } from './bench/harness/command.ts';
     const one = { about: '', defaults: {}, tiny: [], async play(run) { ${play} } };
     await main({ script: 'bench', usual: 'one', scenarios: { one } });`;
-  const args = ['--import', 'tsx', '--input-type=module', '--eval', program];
+  const args = ['--input-type=module', '--eval', program];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   expect(stdout, stderr).toContain('npm run bench -- one at');
   expect(status, stderr).toBe(code);

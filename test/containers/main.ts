@@ -24,7 +24,7 @@ async function lab(...args: readonly string[]): Promise<void> {
 async function play(names: readonly string[]): Promise<void> {
   await lab('inside', 'lab', 'cluster');
   const script = join(import.meta.dirname, 'play.ts');
-  await lab('inside', process.execPath, '--import', 'tsx', script, ...names);
+  await lab('inside', process.execPath, script, ...names);
 }
 
 const former = formerSources();

@@ -37,7 +37,7 @@ function step(script: keyof typeof PROGRAMS, args: string, log: string): Step {
       const output = openSync(log, 'w');
       const child = spawn(
         process.execPath,
-        ['--import', 'tsx', PROGRAMS[script], ...args.split(' ')],
+        [PROGRAMS[script], ...args.split(' ')],
         {
           stdio: ['ignore', output, output],
           timeout: TIMEOUT_MS,

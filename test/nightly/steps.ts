@@ -74,7 +74,7 @@ function worlds(flags: string, count: number, folder: string): Step {
         `--seeds ${count} --from ${firstSeed} --minutes ${WORLD_MINUTES} ${flags}`,
       );
       const keep = ['--keep', join(folder, 'failed-worlds.jsonl')];
-      const program = ['--import', 'tsx', 'bench/soak/main.ts', ...args, ...keep];
+      const program = ['bench/soak/main.ts', ...args, ...keep];
       const { isClean, lines } = await node(program, variables);
       const failures = lines
         .filter((line) => /^ {2}(flotilla sim|npm run soak) /.test(line))
@@ -90,7 +90,7 @@ function program(name: string, flags: string): Step {
     name: `${name} ${flags}`,
     async run(firstSeed) {
       const args = words(`${flags} --seed ${firstSeed}`);
-      const { isClean } = await node(['--import', 'tsx', `test/${name}/main.ts`, ...args], {});
+      const { isClean } = await node([`test/${name}/main.ts`, ...args], {});
       if (isClean) return { passed: 1, failures: [] };
       return { passed: 0, failures: [`npm run test:${name} -- ${args.join(' ')}`] };
     },
@@ -113,7 +113,7 @@ const MUTANT_STEP: Step = {
     const names = mutantsOf(seed);
     const seeds = ['--seeds', `${MUTANT_SEEDS_MAX}`];
     const only = names.flatMap((name) => ['--only', name]);
-    const program = ['--import', 'tsx', 'test/mutants/main.ts', ...seeds, ...only];
+    const program = ['test/mutants/main.ts', ...seeds, ...only];
     const { isClean, lines } = await node(program, {});
     const missed = names.filter((name) =>
       lines.some((line) => line.includes(`NOT FOUND  ${name}`)),

@@ -2,7 +2,7 @@
  * A process of clients that make a table and write to it through all endpoints of a cluster, each the next item when the last one is
  * answered. A line a second says what has come of it so far. SIGTERM ends it: the last line says what is lost of what was acknowledged.
  *
- *   node --import tsx test/process/clients.ts TABLE http://HOST:PORT …
+ *   node test/process/clients.ts TABLE http://HOST:PORT …
  */
 const CLIENTS = 8;
 const TIMEOUT_MS = 5_000;

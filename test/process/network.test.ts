@@ -35,7 +35,7 @@ async function startNodes(network: Namespaces): Promise<FlotillaProcess[]> {
 function startClients(network: Namespaces, hosts: readonly number[], reports: Reported[]) {
   const endpoints = hosts.map((host) => `http://${network.address(host)}:8000`);
   const [command, ...first] = network.program(0) as [string, ...string[]];
-  const args = [process.execPath, '--import', 'tsx', CLIENTS, 'ships', ...endpoints];
+  const args = [process.execPath, CLIENTS, 'ships', ...endpoints];
   const clients = spawn(command, [...first, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(() => void clients.kill('SIGKILL'));
   createInterface({ input: clients.stdout }).on('line', (line) =>

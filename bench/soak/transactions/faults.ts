@@ -50,7 +50,7 @@ async function play({
   };
   const nodes = HOSTS.map((host) => ({ host, child: start(host) }));
   const endpoints = HOSTS.map((host) => `http://${network.address(host)}:8000`);
-  const clients = spawn('ip', [...on(0), '--import', 'tsx', CLIENTS, ...endpoints], {
+  const clients = spawn('ip', [...on(0), CLIENTS, ...endpoints], {
     stdio: ['pipe', 'inherit', 'inherit'],
   });
   atEnd(() => clients.kill('SIGKILL'));

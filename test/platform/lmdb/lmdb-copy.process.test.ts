@@ -326,7 +326,7 @@ describe('the compaction of LMDB', () => {
     await modelled.engine.close();
     const { stdout, signal } = spawnSync(
       process.execPath,
-      ['--import', 'tsx', CHILD, directory, fault],
+      [CHILD, directory, fault],
       {
         encoding: 'utf8',
       },

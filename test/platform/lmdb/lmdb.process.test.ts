@@ -48,7 +48,7 @@ describe('LMDB on a real disk', () => {
   it('[E1] [E2] a killed process leaves every durable commit and no part of another', async () => {
     let last = 0;
     for (let life = 0; life < 4; life++) {
-      const child = spawn(process.execPath, ['--import', 'tsx', CHILD, directory, '200', '500'], {
+      const child = spawn(process.execPath, [CHILD, directory, '200', '500'], {
         stdio: ['ignore', 'pipe', 'inherit'],
       });
       const target = last + 20 + 13 * life;
@@ -65,7 +65,7 @@ describe('LMDB on a real disk', () => {
 
   it('[F7] a refused write leaves what was durable, and the engine goes on', async () => {
     // A limit for the length of the file interrupts a write in the middle. The signal that comes with it must be ignored.
-    const command = `trap '' XFSZ; ulimit -f 4096; exec "$0" --import tsx "$@"`;
+    const command = `trap '' XFSZ; ulimit -f 4096; exec "$0" "$@"`;
     const child = spawn('sh', ['-c', command, process.execPath, CHILD, directory, '200', '1000'], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
@@ -86,7 +86,7 @@ describe('LMDB on a real disk', () => {
   const mayMount =
     spawnSync('unshare', ['-rm', 'mount', '-t', 'tmpfs', 'tmpfs', '/mnt']).status === 0;
   it.runIf(mayMount)('[F7] a full file system is told as `full`', async () => {
-    const command = `mount -t tmpfs -o size=3m tmpfs "$2" && exec "$0" --import tsx "$@"`;
+    const command = `mount -t tmpfs -o size=3m tmpfs "$2" && exec "$0" "$@"`;
     const child = spawn(
       'unshare',
       ['-rm', 'sh', '-c', command, process.execPath, CHILD, directory, '200', '1000'],

@@ -23,7 +23,7 @@ function run(body: string, before = '') {
     const open = () => new ReaderPool(${JSON.stringify(join(directory, DATA_FILE))}, console.error);
     const fetch = (pool) => new Promise((done) => pool.fetch(new Uint8Array(8), done));
     ${body}`;
-  const options = ['--import', 'tsx', '--input-type=module', '-e', program];
+  const options = ['--input-type=module', '-e', program];
   return spawnSync(process.execPath, options, { encoding: 'utf8', timeout: 60_000 });
 }
 

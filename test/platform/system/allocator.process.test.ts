@@ -22,7 +22,7 @@ const PROGRAM = `
   console.log(JSON.stringify({ before, after: anonymousMib() - base, kept: buffers.length }));`;
 
 test.runIf(header.glibcVersionRuntime)('a node returns the memory of a peak to the system', () => {
-  const flags = ['--expose-gc', '--no-concurrent-array-buffer-sweeping', '--import', 'tsx'];
+  const flags = ['--expose-gc', '--no-concurrent-array-buffer-sweeping'];
   const { status, stdout, stderr } = spawnSync(
     process.execPath,
     [...flags, '--input-type=module', '-e', PROGRAM],

@@ -22,7 +22,7 @@ describe('the lock of a directory', () => {
 
   /** Returns how often the process had the lock, or the error. */
   async function contend(directory: string): Promise<string> {
-    const own = [process.execPath, '--import', 'tsx', CHILD, directory, String(CHILD_MS)];
+    const own = [process.execPath, CHILD, directory, String(CHILD_MS)];
     const [command = '', ...args] = mayUnshare ? ['unshare', '-n', ...own] : own;
     const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] });
     return (await text(child.stdout)).trim();

@@ -33,7 +33,7 @@ const markingProgram = (cores: number) => `
   }`;
 
 function run(program: string, ...flags: readonly string[]) {
-  const options = [...flags, '--import', 'tsx', '--input-type=module', '-e', program];
+  const options = [...flags, '--input-type=module', '-e', program];
   return spawnSync(process.execPath, options, { encoding: 'utf8', timeout: 20_000 });
 }
 
