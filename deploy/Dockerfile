@@ -1,5 +1,5 @@
 # In the root of the repository: docker build --file deploy/Dockerfile --tag flotilla:0.8.0 .
-ARG NODE_IMAGE=node:24-bookworm-slim
+ARG NODE_IMAGE=node:26-bookworm-slim
 
 FROM ${NODE_IMAGE} AS build
 WORKDIR /build

@@ -10,7 +10,6 @@ const PROGRAMS = [
   'src/cli/main.ts',
   'src/cli/process-main.ts',
   'src/tools/triggers/handler-process.ts',
-  'src/tools/triggers/handler-hooks.ts',
 ];
 
 /** The bundle for `dev` lacks the code that other commands load on demand. */

@@ -34,6 +34,12 @@ await buildPart({ name: 'library', sources: ['src'] }, async (staging) => {
   await compile(at);
   await bundleLibrary(at);
   await bundleCodeCache(staging);
+  await bundle({
+    entryPoints: [at('platform/node-version/index.js')],
+    outfile: at('node-version.cjs'),
+    absWorkingDir: staging,
+    format: 'cjs',
+  });
   await bundleClient(at);
   writeEntries(at);
 });
@@ -89,6 +95,8 @@ async function bundleClient(at) {
     entryPoints: [at('tools/failover/index.js')],
     absWorkingDir: at('.'),
     plugins: [onlyUsed],
+    // Applications do not always choose their Node.js. This is the oldest runtime of AWS Lambda.
+    target: 'node22',
     minify: true,
     // Stack traces show the names of functions and classes.
     keepNames: true,
@@ -105,6 +113,8 @@ function writeEntries(at) {
   writeFileSync(
     at('index.cjs'),
     `'use strict';
+const refusal = require('./node-version.cjs').nodeVersionRefusal();
+if (refusal) throw new Error(refusal);
 const { exports: library, keep } = require('./code-cache.cjs').loadBundle(require.resolve('./library.cjs'), require);
 exports.startTrigger = library.startTrigger;
 exports.startCluster = async function startCluster(options) {

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { delimiter, dirname, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { scriptOf } from './programs.mjs';
 
@@ -49,12 +49,11 @@ export function vitestStep(name, ...args) {
 export async function runSteps(steps) {
   const failed = [];
   for (const step of steps) {
-    const { name, args, node = process.execPath, variables } = step;
+    const { name, args, variables } = step;
     const started = performance.now();
     console.log(`· ${name}`);
     const env = { ...ENVIRONMENT, ...variables };
-    if (step.node) env.PATH = dirname(node) + delimiter + process.env.PATH;
-    const [status] = await once(spawn(node, args, { stdio: 'inherit', env }), 'exit');
+    const [status] = await once(spawn(process.execPath, args, { stdio: 'inherit', env }), 'exit');
     const seconds = ((performance.now() - started) / 1000).toFixed(1);
     console.log(`${status === 0 ? 'ok' : 'FAILED'}: ${name} (${seconds} s)`);
     if (status !== 0) failed.push(step);

@@ -1,29 +1,10 @@
 // `npm test`: the quick tier of test/tiers.ts, or the static checks and the tier that TESTS names. A failed step does not stop the
 // later ones. The last line is "N passed, N failed".
-import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { delimiter, relative, resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
 import { BUILD, runLanes, runSteps, STATIC_CHECKS, vitestStep } from './steps.mjs';
 
 const TIER = ['all', 'release'].find((tier) => tier === process.env.TESTS) ?? 'quick';
-/** Further programs of Node.js, on which the tests of `ON_EVERY_NODE` are repeated. */
-const OTHER_NODES = process.env.OTHER_NODES?.split(delimiter).filter(Boolean) ?? [];
-/** What depends on the version of Node.js: sockets, files, threads, TLS, hashes and compression, and how real processes start and stop. */
-const ON_EVERY_NODE = [
-  'test/platform/system/',
-  'test/platform/lmdb/reader-pool.process.test.ts',
-  'test/tools/formats/compression.test.ts',
-  'test/server/startup/',
-  'test/server/auth/vectors.test.ts',
-  'test/server/http/differential.test.ts',
-  'test/server/http/server.test.ts',
-  'test/server/http/tls.test.ts',
-  'test/cli/certs.test.ts',
-  'test/cli/processes.test.ts',
-  'test/cli/send.test.ts',
-  'test/process/everyday.test.ts',
-  'test/process/stop.alone.test.ts',
-];
 const SLOWEST_FILES = 20;
 const ERROR_LINES = 4;
 const ERROR_COLUMNS = 300;
@@ -33,20 +14,15 @@ const TIMINGS = `${REPORTS}/timings.txt`;
 /** With this control group, the simulations run beside the other steps, on idle processor time (test/simulation-setup.ts). */
 const { IDLE_CGROUP } = process.env;
 
-// A seed gives the same run on every version of Node.js, and version 24 takes a quarter less time for it than 20.
-const simulations = {
-  ...testStep('the MIT suite and simulated clusters', '--project=mit', '--project=sim'),
-  node: newestOf([process.execPath, ...OTHER_NODES]),
-};
+const simulations = testStep(
+  'the MIT suite and simulated clusters',
+  '--project=mit',
+  '--project=sim',
+);
 const foreground = [
   ...(TIER === 'quick' ? [] : STATIC_CHECKS),
   testStep('unit tests', '--project=unit'),
   testStep('tests on real processes', '--project=process', '--project=alone'),
-  // CI has time only for the first of them, which is the oldest supported one.
-  ...OTHER_NODES.slice(0, TIER === 'release' ? undefined : 1).map((node) => ({
-    ...testStep(`tests on Node.js ${versionOf(node)}`, ...ON_EVERY_NODE),
-    node,
-  })),
 ];
 const clients = { name: 'real clients', args: ['test/clients/main.ts'] };
 const containers = {
@@ -54,14 +30,6 @@ const containers = {
   args: ['test/containers/main.ts'],
 };
 if (TIER === 'release') foreground.push(clients, containers);
-// The newer versions also run the quick tier, and the handlers of templates, whose loading differs between versions.
-for (const node of TIER === 'release' ? OTHER_NODES.slice(1) : []) {
-  const on = `on Node.js ${versionOf(node)}`;
-  foreground.push(
-    { ...testStep(`the quick tests ${on}`), variables: { TESTS: 'quick' }, node },
-    { ...testStep(`handlers ${on}`, 'test/tools/stack/stack.process.test.ts'), node },
-  );
-}
 const steps = [...foreground, simulations];
 
 rmSync(REPORTS, { recursive: true, force: true });
@@ -92,15 +60,6 @@ process.exitCode = failures.length > 0 || passed.length === 0 ? 1 : 0;
 function failureOf({ fullName, failureMessages }) {
   const lines = failureMessages.join('\n').split('\n').slice(0, ERROR_LINES);
   return [fullName, ...lines.map((line) => line.trim().slice(0, ERROR_COLUMNS))].join('\n  ');
-}
-
-function versionOf(node) {
-  return execFileSync(node, ['--version'], { encoding: 'utf8' }).trim();
-}
-
-function newestOf(nodes) {
-  const { compare } = new Intl.Collator('en', { numeric: true });
-  return nodes.toSorted((a, b) => compare(versionOf(a), versionOf(b))).at(-1);
 }
 
 function testStep(name, ...selection) {

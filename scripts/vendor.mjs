@@ -13,7 +13,6 @@ const BUNDLES = {
     '@aws-sdk/credential-provider-web-identity',
   ],
   commander: ['commander'],
-  fzstd: ['fzstd'],
   'https-proxy-agent': ['https-proxy-agent'],
   pino: ['pino'],
   'prom-client': ['prom-client'],

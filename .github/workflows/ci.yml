@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 180
     # .ci/run installs packages of Debian. Its tests mount small file systems and make network namespaces.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4

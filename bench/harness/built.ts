@@ -9,7 +9,7 @@ import type {
   World,
 } from '../../src/sim/index.ts';
 
-/** The simulator from the built files (`npm run build`). Running the source through tsx would make it a third slower. */
+/** The simulator from the built files (`npm run build`). */
 export interface Built {
   readonly nodeHost: typeof nodeHost;
   readonly runWorld: typeof runWorld;

@@ -20,7 +20,6 @@ services:
       - ./tables.yaml:/etc/flotilla/tables.yaml:ro
     read_only: true
     # /readyz responds with 200 when the tables are there. The image has no curl.
-    # `fetch` would not do: in Node.js 20 it may exit with 0 if the connection is closed without a response.
     healthcheck:
       test:
         - CMD

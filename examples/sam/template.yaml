@@ -2,7 +2,7 @@ AWSTemplateFormatVersion: '2010-09-09'
 Transform: AWS::Serverless-2016-10-31
 Globals:
   Function:
-    Runtime: nodejs20.x
+    Runtime: nodejs26.x
     Timeout: 10
 Resources:
   Orders:

@@ -1,7 +1,7 @@
 service: shop
 provider:
   name: aws
-  runtime: nodejs20.x
+  runtime: nodejs26.x
   environment:
     INVOICES: ${self:custom.invoices}
   iam:

@@ -1,8 +1,14 @@
 #!/usr/bin/env node
 import { createRequire } from 'node:module';
 import type * as CodeCache from '../platform/code-cache/index.ts';
+import { nodeVersionRefusal } from '../platform/node-version/index.ts';
 import { exitOnSignalsAsInit } from './init-process.ts';
 
+const refusal = nodeVersionRefusal();
+if (refusal) {
+  console.error(refusal);
+  process.exit(1);
+}
 exitOnSignalsAsInit();
 // The commands take a while to load, and a signal may come meanwhile. Tests wait for `dev`, so it has a bundle whose compiled code is kept.
 if (process.argv[2] === 'dev') {

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,18 +12,10 @@ import { run } from './programs.ts';
 
 const ITEMS = 100;
 
-/** The image's version of Node.js, if this test runs on it or `OTHER_NODES` has it. */
-const imageNode = [process.execPath, ...(process.env['OTHER_NODES']?.split(':') ?? [])].find(
-  (node) =>
-    spawnSync(node, ['--version'], { encoding: 'utf8' }).stdout?.startsWith(
-      `v${imageNodeVersion()}.`,
-    ),
-);
-
-test.runIf(canContain && imageNode)(
+test.runIf(canContain)(
   "[SEC-P2] the image, with the manual's command on a fresh volume, keeps its items through a kill and a stop",
   async () => {
-    const nodeProgram = imageNode as string;
+    expect(process.version).toMatch(`v${imageNodeVersion()}.`);
     const work = mkdtempSync(join(tmpdir(), 'flotilla-image-'));
     const volume = makeSmallFileSystem('image-volume', 400);
     const cluster = await ProcessCluster.create(1);
@@ -35,7 +26,7 @@ test.runIf(canContain && imageNode)(
     });
     if (!volume) throw new Error('no file system can be mounted');
     const [node] = cluster.nodes as [ClusterNode];
-    const image = buildImage(work, nodeProgram);
+    const image = buildImage(work, process.execPath);
 
     const [, data = '', command = ''] =
       /--volume flotilla:(\S+) .* flotilla:\S+ +(.*)/.exec(
@@ -50,7 +41,7 @@ test.runIf(canContain && imageNode)(
     chmodSync(volume.directory, mode);
     const audit = auditDirectory();
     const mounts = [
-      ...mountsOf(image, nodeProgram, 'ro'),
+      ...mountsOf(image, process.execPath, 'ro'),
       `${volume.directory}:${data}:rw`,
       `${image.files}${audit}:${audit}:rw`,
     ];

@@ -43,7 +43,7 @@ export interface Found {
   readonly what: string;
 }
 
-// Loading the hunt through tsx would take as long as a third of a world.
+// Each world has a process of its own, which loads a bundle faster than the source.
 buildSync({
   entryPoints: [join(import.meta.dirname, 'hunt.ts')],
   outfile: HUNT,

@@ -35,14 +35,10 @@ function step(script: keyof typeof PROGRAMS, args: string, log: string): Step {
     name: command,
     async run() {
       const output = openSync(log, 'w');
-      const child = spawn(
-        process.execPath,
-        [PROGRAMS[script], ...args.split(' ')],
-        {
-          stdio: ['ignore', output, output],
-          timeout: TIMEOUT_MS,
-        },
-      );
+      const child = spawn(process.execPath, [PROGRAMS[script], ...args.split(' ')], {
+        stdio: ['ignore', output, output],
+        timeout: TIMEOUT_MS,
+      });
       const [status] = await once(child, 'close');
       closeSync(output);
       if (status === 0 || status === EXIT.missed) return { passed: 1, failures: [] };

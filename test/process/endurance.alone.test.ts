@@ -22,8 +22,6 @@ test.runIf(hasNamespaces)(
     const out = mkdtempSync(join(tmpdir(), 'flotilla-endurance-'));
     const filled = join(out, 'filled');
     const run = spawn(process.execPath, [
-      '--import',
-      'tsx',
       'bench/soak/main.ts',
       ...SMALL_FORM,
       '--out',

@@ -1,15 +1,11 @@
-import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 import type { Fault } from './faulty-node.ts';
 import { type ClusterNode, ProcessCluster } from './processes.ts';
 import { type WriterOptions, Writers } from './writers.ts';
 
-// Only this one file is TypeScript. As a loader of all modules tsx makes a node take more than twice the time to start.
-const LOADER = createRequire(import.meta.url).resolve('tsx/cjs/api');
 const PROGRAM = fileURLToPath(new URL('./faulty-node.ts', import.meta.url));
-const [loader, program] = [LOADER, PROGRAM].map((path) => JSON.stringify(path));
-const FAULTY = [process.execPath, '--eval', `require(${loader}).require(${program}, ${program})`];
+const FAULTY = [process.execPath, PROGRAM];
 const TABLE = 'loads';
 
 /** Three nodes on real processes, the first of which takes faults. */

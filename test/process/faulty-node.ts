@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util';
 import type { Disk, DiskFile } from '../../src/base/ports/index.ts';
 import type { Engine } from '../../src/storage/engine/index.ts';
 
-// What runs is what was built, as in the other tests on real processes. Nothing is awaited out here: this file is loaded by `require`.
+// What runs is what was built, as in the other tests on real processes.
 const built = new URL('../../dist/', import.meta.url);
 const server = import(new URL('server/startup/index.js', built).href) as Promise<
   typeof import('../../src/server/startup/index.ts')

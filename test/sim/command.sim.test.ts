@@ -1,18 +1,21 @@
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { SIMULATION_FLAGS } from '../simulation-flags.ts';
 
 const MAIN = join(import.meta.dirname, '../../dist/cli/main.js');
-/** CI simulates on the newest Node.js, and its seeds must replay on the oldest, which it lists first. */
-const OTHER_NODE = process.env['OTHER_NODES']?.split(delimiter)[0] || process.execPath;
 
 /** Returns the output of `flotilla sim` as lines, and the line with its trace. */
-async function sim(args: readonly string[], node = process.execPath) {
-  const { stdout } = await promisify(execFile)(node, [...SIMULATION_FLAGS, MAIN, 'sim', ...args]);
+async function sim(args: readonly string[]) {
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    ...SIMULATION_FLAGS,
+    MAIN,
+    'sim',
+    ...args,
+  ]);
   const lines = stdout.trim().split('\n');
   return { lines, trace: lines.find((line) => line.startsWith('trace ')) };
 }
@@ -20,7 +23,7 @@ async function sim(args: readonly string[], node = process.execPath) {
 describe('flotilla sim', () => {
   test('prints the same trace for the same seed in two processes, and the speed last', async () => {
     const args = ['--seed', '5', '--nodes', '3', '--minutes', '0.3'];
-    const [one, two] = await Promise.all([sim(args), sim(args, OTHER_NODE)]);
+    const [one, two] = await Promise.all([sim(args), sim(args)]);
     expect(one.trace).toMatch(/^trace [0-9a-f]{16}$/);
     expect(two.trace).toBe(one.trace);
     expect(one.lines.at(-1)).toMatch(/^simulated seconds per real second: [0-9.]+$/);

@@ -1,4 +1,4 @@
-import type { KeyChoice } from '../../../src/server/http/index.ts';
+import type { KeyChoice } from '../../../src/server/http/portable.ts';
 import { recall, remember } from '../store.ts';
 
 /** The key of `flotilla dev --separate-keys` whose cluster this tab shows. Undefined: the main cluster. */

@@ -1,4 +1,4 @@
-import type { DevState } from '../../../src/server/http/index.ts';
+import type { DevState } from '../../../src/server/http/portable.ts';
 import { admin, chooseKey, chosenKey } from '../api/index.ts';
 import { SelectField, useLoad } from '../ui/index.ts';
 

@@ -25,7 +25,7 @@ interface Offer extends Accepted {
  * never reads from a socket, and has no part in a connection afterwards.
  *
  * A process gets its next connection only when it has confirmed the last one, so that one which is stalled keeps at most one waiting.
- * Node.js 20 has no SO_REUSEPORT, and the kernel would not know which processes are ready.
+ * With SO_REUSEPORT, the kernel would not know which processes are ready.
  */
 export class Distributor {
   readonly #port: PortName;

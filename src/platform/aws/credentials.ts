@@ -87,8 +87,7 @@ export async function renewed(
 }
 
 async function chainOf(profile: string, recipient: Recipient): Promise<CredentialProvider> {
-  // The SDK would write notices between the lines of the log: that its later versions need a newer Node.js, and that STS has no region.
-  process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
+  // Without a region for STS, the SDK would write a notice between the lines of the log.
   const region = recipient.region ?? (process.env['AWS_REGION'] || 'us-east-1');
   // Some providers take the handler from the one configuration, and some from the other.
   const clientConfig = { requestHandler: SDK_HANDLER };

@@ -1,6 +1,6 @@
 /**
  * Loads a CommonJS bundle with the code that V8 has compiled for it in earlier processes. Parsing and compiling are otherwise half of the
- * start of a local cluster. Node.js has such a cache only from version 22 on, and only for the functions that loading a file runs.
+ * start of a local cluster. The cache of Node.js has only the functions that loading a file runs.
  *
  * In: the path of a bundle that has no `import()`. Out: its exports.
  * Promised: code is used only for the very text that it was compiled from, and only from a file that no other user can have written. Without

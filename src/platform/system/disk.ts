@@ -103,24 +103,18 @@ export function nodeDisk(root: string, system = HERE): Disk {
 export async function fileSystemRoom(
   path: string,
 ): Promise<{ readonly freeBytes: number; readonly sizeBytes: number } | undefined> {
-  const stats: FileSystemStats | undefined = await fs.promises.statfs(path).catch(() => undefined);
+  const stats = await fs.promises.statfs(path).catch(() => undefined);
   if (!stats?.blocks) return undefined;
   return {
     freeBytes: availableBytes(stats),
     // Reserved blocks count neither as used nor as free, as in the percentage of df(1).
-    sizeBytes: (stats.blocks - stats.bfree + stats.bavail) * (stats.frsize ?? stats.bsize),
+    sizeBytes: (stats.blocks - stats.bfree + stats.bavail) * stats.frsize,
   };
 }
 
-type FileSystemStats = fs.StatsFs & { readonly frsize?: number };
-
-/**
- * Returns the available bytes. Blocks are counted in fragments (`frsize`, statvfs(3)), whose size Node.js 20 does not report, but
- * newer versions do. They have the size of blocks on all file systems of Linux except those in user space (FUSE), where they can be
- * smaller. There, the result may be too high. Callers must expect writes that find no free space in any case.
- */
-function availableBytes(stats: FileSystemStats): number {
-  return stats.bavail * (stats.frsize ?? stats.bsize);
+/** Blocks are counted in fragments (statvfs(3)). Callers must expect writes that find no free space in any case. */
+function availableBytes(stats: fs.StatsFs): number {
+  return stats.bavail * stats.frsize;
 }
 
 /**

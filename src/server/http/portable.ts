@@ -1,2 +1,8 @@
 // The part of this folder that needs no Node.js, so that the console can use it in a browser. The contract is that of index.ts.
-export type { DevCommand, DevState, LoadState, NodeAction } from './console/dev-controls.ts';
+export type {
+  DevCommand,
+  DevState,
+  KeyChoice,
+  LoadState,
+  NodeAction,
+} from './console/dev-controls.ts';

@@ -14,10 +14,6 @@ const REGIONS_MAX = 9;
 /** The timeout of `caughtUp`, to which the delays of the messages are added. */
 const CATCH_UP_MS = 60_000;
 
-/** TypeScript and Babel use the second symbol for `await using` where the first is missing. */
-const ASYNC_DISPOSE: typeof Symbol.asyncDispose =
-  Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
-
 /** The names of the regions, of which there is one unless `regions` is set. Throws RangeError if the options are invalid. */
 export function regionsOf({
   regions,
@@ -157,7 +153,7 @@ export class LocalRegions {
       awaitTriggers: () => this.#awaitTriggers(),
       advanceTime: (duration) => this.#inAll((cluster) => cluster.advanceTime(duration)),
       stop: () => this.stop(),
-      [ASYNC_DISPOSE]: () => this.stop(),
+      [Symbol.asyncDispose]: () => this.stop(),
     };
   }
 

@@ -79,10 +79,7 @@ export class Member {
     const { name, http, httpAlso, peer, directory } = this.layout;
     const notice = (message: string) => this.#shared.notice(`${name}: ${message}`);
     const clock = new StoppableClock();
-    let fail: (reason: unknown) => void = () => {};
-    const failed = new Promise<never>((_, reject) => {
-      fail = reject;
-    });
+    const { promise: failed, reject: fail } = Promise.withResolvers<never>();
     failed.catch(() => {});
     const server = await startServer({
       ...this.#shared,

@@ -25,10 +25,5 @@ function utf8Rank(unit: number): number {
 
 /** Returns the text with U+FFFD in place of each lone surrogate, which has no UTF-8 form. */
 export function wellFormed(text: string): string {
-  const unicode = text as UnicodeText;
-  return unicode.isWellFormed() ? text : unicode.toWellFormed();
+  return text.isWellFormed() ? text : text.toWellFormed();
 }
-
-// These methods are a part of ES2024. Node.js 20 and browsers since 2023 have them, but the compiler's ES2023 library does not
-// declare them.
-type UnicodeText = string & { isWellFormed(): boolean; toWellFormed(): string };

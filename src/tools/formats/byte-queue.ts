@@ -23,7 +23,7 @@ export class ByteQueue {
     return this.#held.subarray(0, count);
   }
 
-  async take(count: number): Promise<Uint8Array> {
+  async #take(count: number): Promise<Uint8Array> {
     const taken = await this.peek(count);
     this.#held = this.#held.subarray(taken.length);
     return taken;
@@ -32,7 +32,7 @@ export class ByteQueue {
   /** All that is left, in chunks of at most this size. */
   async *rest(bytesMax = 65_536): AsyncGenerator<Uint8Array> {
     while ((await this.peek(1)).length > 0) {
-      yield await this.take(Math.min(this.#held.length, bytesMax));
+      yield await this.#take(Math.min(this.#held.length, bytesMax));
     }
   }
 

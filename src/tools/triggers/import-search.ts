@@ -1,11 +1,11 @@
-// Where `import` finds modules in Lambda. The hooks of module-search.ts and handler-hooks.ts share this.
+// Where `import` finds modules in Lambda.
 import { existsSync } from 'node:fs';
 import type { ResolveFnOutput, ResolveHookContext } from 'node:module';
 import { delimiter } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type Deployment, inLayers, isLooseCommonJs } from './deployment.ts';
 
-export type Lookup = readonly [specifier: string, context: ResolveHookContext];
+type Lookup = readonly [specifier: string, context: ResolveHookContext];
 
 /** The lookups to try, in their order. Unlike Node.js, Lambda also searches NODE_PATH for the packages of an ES module. */
 export function lookupsOf(

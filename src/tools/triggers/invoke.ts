@@ -168,8 +168,8 @@ export class Invocation {
       : { countsLasting: true, timersUntil: Number.POSITIVE_INFINITY };
     if (this.#work.remains(awaited)) return false;
     const isEarly = performance.now() - this.#began < LOADING_MS && !this.isLate;
-    // Where reads cannot be seen, a handler that can still report a failure is given the time.
-    if (isEarly && (isLoadingFiles() ?? !this.cannotAnswer)) return false;
+    // Since not all reads can be seen, a handler that can still report a failure is given the time.
+    if (isEarly && (!this.cannotAnswer || isLoadingFiles())) return false;
     return this.#runtime.takesSilence(this);
   }
 }

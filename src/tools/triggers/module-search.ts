@@ -1,10 +1,8 @@
-// Changes how the process of a handler loads modules. Node.js 20 has no public hooks for `require`.
+// Changes how the process of a handler loads modules.
 import { readFileSync } from 'node:fs';
-import Module, { type ResolveFnOutput, register } from 'node:module';
+import Module, { registerHooks } from 'node:module';
 import { type Deployment, inLayers, isLooseCommonJs } from './deployment.ts';
-import { type Lookup, lookupsOf, withFormat } from './import-search.ts';
-
-type Resolve = (...lookup: Lookup) => ResolveFnOutput;
+import { lookupsOf, withFormat } from './import-search.ts';
 
 interface Loading {
   readonly exports: unknown;
@@ -15,10 +13,6 @@ const loader = Module as unknown as {
   readonly prototype: Loading;
   readonly _extensions: { '.js': (module: Loading, file: string) => unknown };
   _resolveFilename: (request: string, ...more: unknown[]) => string;
-  /** Node.js has it from 22.15 on, and warns of `register` from 26 on. */
-  readonly registerHooks?: (hooks: {
-    resolve(...args: [...Lookup, next: Resolve]): ResolveFnOutput;
-  }) => unknown;
 };
 
 /** Lets modules be found in layers, and ignores a package.json above the function's code. */
@@ -42,13 +36,9 @@ export function searchAsInLambda(deployment: Deployment): void {
 }
 
 function hookImports(deployment: Deployment): void {
-  if (!loader.registerHooks) {
-    register(new URL('./handler-hooks.js', import.meta.url), { data: deployment });
-    return;
-  }
-  loader.registerHooks({
+  registerHooks({
     resolve(specifier, context, next) {
-      // These hooks also get each `require`, which is changed in the same way on all versions.
+      // These hooks also get each `require`, whose search is changed above.
       if (![...context.conditions].includes('import')) return next(specifier, context);
       let firstError: unknown;
       for (const lookup of lookupsOf(deployment, specifier, context)) {

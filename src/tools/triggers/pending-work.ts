@@ -1,7 +1,5 @@
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { readFile } from 'node:fs/promises';
-import { devNull } from 'node:os';
 import { performance } from '../../platform/timers/index.ts';
 
 /** The members of Node's resources that tell whether they still wait for something. */
@@ -37,24 +35,14 @@ const OPERATION =
   /^(?:FSREQ\w+|FILEHANDLECLOSEREQ|GET\w+REQWRAP|QUERYWRAP|\w+CONNECTWRAP|WRITEWRAP|HTTPCLIENTREQUEST)$/;
 const STDERR = 2;
 
-/** Whether `readFile` shows among the active resources, which it does not in Node.js 26. Undefined until that was tried. */
-let showsReads: boolean | undefined;
-
 /**
- * Whether the process reads a file for a promise. A function may wait for one that it has not made, such as a module or an SDK's settings.
- * Undefined if this version of Node.js does not tell.
+ * Whether the process works on a file for a promise. A function may wait for one that it has not made, such as a module or an SDK's settings.
+ * Node.js does not show the work of `readFile`.
  */
-export function isLoadingFiles(): boolean | undefined {
-  const count = () =>
-    process
-      .getActiveResourcesInfo()
-      .filter((type) => type === 'FSReqPromise' || type === 'CloseReq').length;
-  const requests = count();
-  if (showsReads === undefined) {
-    readFile(devNull).catch(() => {});
-    showsReads = count() > requests;
-  }
-  return requests > 0 || (showsReads ? false : undefined);
+export function isLoadingFiles(): boolean {
+  return process
+    .getActiveResourcesInfo()
+    .some((type) => type === 'FSReqPromise' || type === 'CloseReq');
 }
 
 /**

@@ -24,10 +24,6 @@ const PAUSE_MS_MAX = 5_000;
 /** The retry policy of a single API call. */
 const RETRIES = { pauseMsFirst: 100, pauseMsMax: 400, attemptsMax: 4 };
 
-/** TypeScript and Babel use the second symbol for `await using` where the first is missing. */
-const ASYNC_DISPOSE: typeof Symbol.asyncDispose =
-  Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
-
 /** See `startTrigger` in src/index.ts. `onLoss` is called when records may be lost. */
 export async function startTrigger(options: TriggerOptions, onLoss?: () => void): Promise<Trigger> {
   checkTriggerOptions(options);
@@ -96,7 +92,7 @@ export async function started(
   return {
     caughtUp: () => trigger.caughtUp(),
     stop: () => trigger.stop(),
-    [ASYNC_DISPOSE]: () => trigger.stop(),
+    [Symbol.asyncDispose]: () => trigger.stop(),
   };
 }
 

@@ -324,13 +324,9 @@ describe('the compaction of LMDB', () => {
     const directory = newDirectory();
     const modelled = await Modelled.in(directory);
     await modelled.engine.close();
-    const { stdout, signal } = spawnSync(
-      process.execPath,
-      [CHILD, directory, fault],
-      {
-        encoding: 'utf8',
-      },
-    );
+    const { stdout, signal } = spawnSync(process.execPath, [CHILD, directory, fault], {
+      encoding: 'utf8',
+    });
     expect(signal ?? stdout.trim()).toBe(end);
     await modelled.expectAfterStart(directory);
   });

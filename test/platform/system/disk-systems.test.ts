@@ -103,7 +103,7 @@ test('an uncached file takes whole blocks and parts of them', async () => {
 });
 
 test('reserved blocks count neither as used nor as free', async () => {
-  const stats = { type: 0, bsize: 10, blocks: 100, bfree: 80, bavail: 20, files: 0, ffree: 0 };
+  const stats = { bsize: 40, frsize: 10, blocks: 100, bfree: 80, bavail: 20, files: 0, ffree: 0 };
   const statfs = vi.spyOn(fs.promises, 'statfs').mockResolvedValue(stats as fs.StatsFs);
   onTestFinished(() => statfs.mockRestore());
   expect(await fileSystemRoom(root)).toEqual({ freeBytes: 200, sizeBytes: 400 });

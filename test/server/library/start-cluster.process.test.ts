@@ -297,9 +297,8 @@ test('a cluster that was required leaves nothing that keeps the process alive', 
       const timers = process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout');
       console.log(JSON.stringify({ loaded, timers }));
     });`;
-  const nodes = [process.execPath, ...(process.env['OTHER_NODES']?.split(':') ?? [])];
-  for (const node of nodes) {
-    const { stdout } = await promisify(execFile)(node, ['--eval', program], { cwd: REPOSITORY });
-    expect(JSON.parse(stdout)).toEqual({ loaded: [], timers: [] });
-  }
+  const { stdout } = await promisify(execFile)(process.execPath, ['--eval', program], {
+    cwd: REPOSITORY,
+  });
+  expect(JSON.parse(stdout)).toEqual({ loaded: [], timers: [] });
 });

@@ -1,5 +1,6 @@
+import { pipeline } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { gzipSync } from 'node:zlib';
+import { constants, createZstdCompress, gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import {
   type Compression,
@@ -45,6 +46,8 @@ test.each([
       const result = await textOf(flipped, kind).catch((error: unknown) => error);
       expect(result === original || result instanceof FormatError, `byte ${at}`).toBe(true);
     }
+    const begun = Buffer.concat([whole, whole.subarray(0, 2)]);
+    await expect(textOf(begun)).rejects.toBeInstanceOf(FormatError);
     const hidden = Buffer.concat([whole, Buffer.alloc(8), whole]);
     await expect(textOf(hidden)).rejects.toBeInstanceOf(FormatError);
   },
@@ -70,12 +73,20 @@ test('[M1] a bomb is refused after a small part of it', async () => {
   };
   await expect(drain(frame('38', '02001020'))).rejects.toThrow('more than 500 times its size');
   expect(given).toBeLessThan(40e6);
-  await expect(drain(frame('78', '000000'))).rejects.toThrow('too small for their window');
-  await expect(drain(frame('a0', '000000'))).rejects.toThrow('window of zstd is above 32 MiB');
+  await expect(drain(frame('78', '000000'))).rejects.toThrow('unexpected end of file');
+  await expect(drain(frame('a0', '000000'))).rejects.toThrow('window of zstd is above 128 MiB');
   const member = gzipSync(Buffer.alloc(4e6));
   await expect(drain(Buffer.concat(Array(500).fill(member)))).rejects.toThrow(
     'more than 500 times',
   );
+});
+
+test('zstd with the window of the highest level is read', async () => {
+  const params = { [constants.ZSTD_c_windowLog]: 27 };
+  const file = await buffer(pipeline(chunked(TEXT), createZstdCompress({ params }), () => {}));
+  // The exponent of the window's descriptor (RFC 8878, section 3.1.1.1.2).
+  expect(10 + (file.readUInt8(5) >> 3)).toBe(27);
+  expect(await textOf(file)).toBe(TEXT);
 });
 
 test('an error of the source passes unchanged', async () => {

@@ -148,7 +148,7 @@ const layerOf = (ContentUri: string, BuildMethod?: string) => ({
 });
 
 test('CommonJS stays sloppy below "type": "module", and all kinds of code find their layers', async () => {
-  // Node.js 26 warns of the older way to register hooks. This makes a warning end the process.
+  // The hooks for modules must use nothing deprecated. This makes a warning end the process.
   vi.stubEnv('NODE_OPTIONS', '--throw-deprecation');
   onTestFinished(() => void vi.unstubAllEnvs());
   const Layers = [{ Ref: 'Old' }, { Ref: 'New' }, 'arn:aws:lambda:local:1:layer:remote:1'];
