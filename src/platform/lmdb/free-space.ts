@@ -1,4 +1,3 @@
-import type { StatsFs } from 'node:fs';
 import { open, rm, statfs } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { join } from 'node:path';
@@ -37,16 +36,11 @@ export async function isFull(code: number | undefined, directory: string): Promi
 }
 
 /**
- * Returns the free bytes of the file system, or infinity if it does not report them. A file system in user space may report too
- * much: see system/disk.ts.
+ * Returns the free bytes of the file system, or infinity if it does not report them.
  */
 export async function freeBytes(directory: string): Promise<number> {
   try {
-    const {
-      bavail,
-      bsize,
-      frsize = bsize,
-    }: StatsFs & { frsize?: number } = await statfs(directory);
+    const { bavail, frsize } = await statfs(directory);
     return bavail * frsize;
   } catch {
     return Number.POSITIVE_INFINITY;
