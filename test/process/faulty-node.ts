@@ -159,7 +159,7 @@ function faultyEngine(engine: Engine): Engine {
 }
 
 const { values } = parseArgs({
-  args: process.argv.slice(2),
+  args: process.argv.slice(3),
   options: {
     node: { type: 'string', default: '' },
     data: { type: 'string', default: '' },

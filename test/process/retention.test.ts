@@ -12,7 +12,7 @@ const TABLES = 12;
 const BUFFERS_MAX = TABLES / 2;
 /** The log of Raft copies the entries that it keeps into buffers of its own, which they share. */
 const OWNERS = /log\.#entries\.data$/;
-/** Node.js cuts its small buffers from pools of this size. Slabs, frames and the chunks of sockets are larger. */
+/** Slabs, frames, the chunks of sockets and the pools from which Node.js cuts its small buffers are larger. */
 const SHARED_BYTES_MIN = 8 * 1024;
 const DIST = new URL('../../dist/', import.meta.url).href;
 
