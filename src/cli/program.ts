@@ -48,6 +48,7 @@ import {
   replicasOfNodes,
   undrainNode,
 } from './nodes.ts';
+import { addRequests } from './requests.ts';
 import { addSecurityFlags } from './security-flags.ts';
 import { ConfigurableCommand } from './settings.ts';
 import { listShards, mergeShards, moveShard, reopenShards, splitShard } from './shards.ts';
@@ -404,6 +405,7 @@ asking(program.command('events'))
   )
   .action(events);
 
+addRequests(program);
 addDoctor(program, version);
 
 program.commandsGroup('Cluster:');

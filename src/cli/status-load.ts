@@ -1,9 +1,12 @@
-import type { ClusterStatus } from '../cluster/node/index.ts';
-import { table } from './table.ts';
+import type { ClusterRequests, ClusterStatus, ShownKey } from '../cluster/node/index.ts';
+import { keyText, namedHotKeys } from '../server/doctor/portable.ts';
+import { send } from './send.ts';
+import { printable, table } from './table.ts';
 
 // The sections of `flotilla status` about load.
 
 const REQUESTS_SHOWN = 5;
+const KEY_LENGTH_MAX = 60;
 
 export function slowRequests({ nodes }: ClusterStatus): string[] {
   const rows = nodes
@@ -19,12 +22,36 @@ export function slowRequests({ nodes }: ClusterStatus): string[] {
       tableName,
     ]);
   return rows.length > 0
-    ? [table(['slow request', 'ms', 'outcome', 'node', 'at', 'table'], rows)]
+    ? [
+        `${table(['slow request', 'ms', 'outcome', 'node', 'at', 'table'], rows)}\nflotilla requests says where their time went`,
+      ]
     : [];
 }
 
-export function hotKeys({ hotKeys: keys = [] }: ClusterStatus): string[] {
-  const rows = keys.map((key) => [key.table, `${key.shard}`, `${key.perSecond}`, `${key.segment}`]);
-  const head = ['hot key in table', 'shard', 'requests/s', 'Scan segment of 1000000'];
-  return rows.length > 0 ? [table(head, rows)] : [];
+/** Adds the values of the hot keys, as far as the user may see them. */
+export async function withHotKeys(status: ClusterStatus, endpoint: string): Promise<ClusterStatus> {
+  if (!status.hotKeys?.length) return status;
+  const answer = await send(new URL('/_flotilla/requests?limit=0', endpoint)).catch(
+    () => undefined,
+  );
+  if (answer?.status !== 200) return status;
+  const named: ClusterRequests = JSON.parse(answer.text);
+  return { ...status, hotKeys: namedHotKeys(status.hotKeys, named) };
+}
+
+export function hotKeys({ hotKeys: keys = [] }: Pick<ClusterRequests, 'hotKeys'>): string[] {
+  const rows = keys.map(({ table: name, shard, perSecond, segment, key }) => [
+    name,
+    `${shard}`,
+    `${perSecond}`,
+    keyCell(key) || `in Scan segment ${segment}`,
+  ]);
+  return rows.length > 0
+    ? [table(['hot key in table', 'shard', 'requests/s', 'partition key'], rows)]
+    : [];
+}
+
+export function keyCell(key: ShownKey | undefined): string {
+  const text = keyText(key);
+  return printable(text.length > KEY_LENGTH_MAX ? `${text.slice(0, KEY_LENGTH_MAX)}…` : text);
 }

@@ -8,7 +8,7 @@ import { fetchStatus } from './endpoint.ts';
 import { hostColumn } from './host-column.ts';
 import { counted, progressText, resizingText } from './progress.ts';
 import { SHARD_HEAD, shardCells } from './shard-cells.ts';
-import { hotKeys, slowRequests } from './status-load.ts';
+import { hotKeys, slowRequests, withHotKeys } from './status-load.ts';
 import { firstLines, groupCounts, places, tableSums, whatIsWrong } from './status-summary.ts';
 import { styled } from './style.ts';
 import { table } from './table.ts';
@@ -39,7 +39,7 @@ export async function status(options: StatusOptions): Promise<void> {
     const isSummed = brief && isLarge(cluster);
     const shown = options.json
       ? JSON.stringify(cluster)
-      : (isSummed ? renderLarge : render)(cluster);
+      : (isSummed ? renderLarge : render)(await withHotKeys(cluster, options.endpoint));
     if (options.watch) process.stdout.write('\u001b[2J\u001b[H');
     process.stdout.write(`${shown}\n`);
     if (options.watch)

@@ -3,6 +3,7 @@ import {
   type Arrival,
   type Front,
   isThrottling,
+  RequestRecorder,
   requestPipeline,
 } from '../api/admission/index.ts';
 import { type ApiRequest, type ApiResponse, mayBeRetry } from '../api/dynamodb/index.ts';
@@ -29,9 +30,9 @@ const FRONT: Front<SimRequest> = {
   mayBeRetry: ({ request }) => mayBeRetry(request),
   serve:
     (api) =>
-    ({ request, reject, onBackoff }, responder) => {
+    ({ request, reject, onBackoff, trace }, responder) => {
       request.onAdmitted?.();
-      api({ ...request, onBackoff }).then((response) => responder.respond(response), reject);
+      api({ ...request, onBackoff, trace }).then((response) => responder.respond(response), reject);
     },
 };
 
@@ -40,11 +41,13 @@ export function admitted(
   api: Api,
   clock: Clock,
   budgets: Budgets,
-  monitor?: Pick<Monitor, 'admissionRefusals'>,
+  monitor?: Pick<Monitor, 'admissionRefusals' | 'requests'>,
 ): Api {
   const counters = { connections: 0, overloadRefusals: 0 };
   if (monitor) monitor.admissionRefusals = () => counters.overloadRefusals;
+  let count = 0;
   const admission = requestPipeline({
+    recorder: monitor && new RequestRecorder(monitor.requests, clock, () => `${++count}`),
     front: FRONT,
     api,
     loop: {
@@ -62,6 +65,7 @@ export function admitted(
         request,
         body: request.body,
         source: request.source ?? {},
+        caller: request.caller,
         reject,
         keepBody() {},
       };

@@ -179,9 +179,31 @@ describe('with flotilla dev', () => {
     await tab.go('#/cluster/activity');
     await during(
       () => succeed('BatchGetItem', { RequestItems: { orders: { Keys } } }),
-      click('Show key'),
+      page
+        .getByRole('table', { name: 'Hot keys' })
+        .getByText(`pk=${MARKUP}`.slice(0, 30))
+        .waitFor(),
     );
-    await dialog().getByText(MARKUP).waitFor();
+    await expectClean();
+  });
+
+  test('a request that another node has throttled is found by its id, and explained', async () => {
+    const ProvisionedThroughput = { ReadCapacityUnits: 1, WriteCapacityUnits: 1 };
+    await createTable('scarce', { BillingMode: 'PROVISIONED', ProvisionedThroughput });
+    const Item = { pk: { S: MARKUP }, sk: { S: 'a' }, text: { S: 'x'.repeat(300_000) } };
+    const write = () => call(port + 1, 'PutItem', { TableName: 'scarce', Item });
+    await tab.go('#/cluster/activity?kind=throttled');
+    const rows = page.getByRole('row').filter({ hasText: 'scarce' });
+    await during(write, rows.first().waitFor());
+    const listed = await fetch(`${origin}/_flotilla/requests?table=scarce&kind=throttled`);
+    const [{ id }] = ((await listed.json()) as { requests: [{ id: string }] }).requests;
+    await page.getByLabel('Request id').fill(id);
+    await expect.poll(() => rows.count()).toBe(1);
+    await expectClean();
+    await click('Explain');
+    await dialog().getByText('provisioned throughput for the table was exceeded').waitFor();
+    await dialog().getByText(`pk=${MARKUP}`).waitFor();
+    await dialog().getByText(id).waitFor();
     await expectClean();
     await click('Close');
   });
@@ -311,6 +333,8 @@ describe('with flotilla dev', () => {
     expect(await alone.page.evaluate('document.documentElement.scrollWidth')).toBe(390);
     await alone.go('#/cluster/doctor');
     await alone.page.getByText('no majority without n1, n2').waitFor();
+    await alone.go('#/cluster/activity');
+    await alone.page.getByText('The requests of 2 nodes are missing').waitFor();
     await alone.go('#/cluster/events');
     await alone.page.getByText('The events of 2 nodes are missing').waitFor();
     await alone.page.getByText('node n3 listens for nodes').waitFor();
@@ -327,10 +351,13 @@ describe('with flotilla dev', () => {
     await waiting;
     await tab.go('#/cluster/activity');
     await page
-      .getByRole('table', { name: 'Slow requests' })
-      .getByRole('cell', { name: 'n3' })
+      .getByRole('table', { name: 'Requests' })
+      .getByRole('row', { name: /PutItem\s*orders/ })
+      .getByRole('button', { name: 'Explain' })
       .first()
-      .waitFor();
+      .click();
+    await dialog().getByText('Node n3 answered').waitFor();
+    await click('Close');
     await expectClean();
   });
 

@@ -1,175 +1,232 @@
 import { useState } from 'preact/hooks';
-import { dynamodb } from '../api/index.ts';
-import { formatCount } from '../format.ts';
-import { href } from '../router.ts';
+import type { ClusterRequest, ClusterRequests } from '../../../src/cluster/node/index.ts';
+import { causeOf, keyText, namedHotKeys, verdictOf } from '../../../src/server/doctor/portable.ts';
+import { admin } from '../api/index.ts';
+import { counted, formatTime } from '../format.ts';
+import { href, setQuery, useRoute } from '../router.ts';
 import {
-  Await,
   Badge,
   Button,
   Card,
-  CodeBlock,
   Dialog,
   EmptyState,
+  Segmented,
   Table,
-  useLoad,
+  TextField,
 } from '../ui/index.ts';
+import { Missing } from './events.tsx';
+import { Awaited } from './parts.tsx';
+import { usePoll } from './poll.ts';
 import type { Status } from './status.ts';
 import { formatClock, formatMs, formatRate } from './words.ts';
 
-type HotKey = Status['hotKeys'][number];
-
-/** The status names a key by one of this many segments of a Scan. */
-const SEGMENTS = 1_000_000;
-const ITEMS_READ = 100;
-const SLOW_SHOWN = 50;
+const REFRESH_MS = 5_000;
+const CELL_LENGTH_MAX = 30;
+const KINDS = [
+  ['', 'All requests'],
+  ['slow', 'Slow'],
+  ['throttled', 'Throttled'],
+  ['failed', 'Failed'],
+] as const;
 
 export function Activity({ status }: { status: Status }) {
-  const [shown, setShown] = useState<HotKey>();
-  const slow = status.nodes
-    .flatMap(
-      ({ name, vitals }) => vitals?.slowRequests.map((one) => ({ ...one, node: name })) ?? [],
-    )
-    .sort((a, b) => b.ms - a.ms)
-    .slice(0, SLOW_SHOWN);
+  const { query } = useRoute();
+  const kind = KINDS.find(([one]) => one === query.get('kind'))?.[0] ?? '';
+  const id = query.get('id') ?? '';
+  const filter = `${new URLSearchParams({ kind, id: id.trim() })}`;
   return (
     <>
-      <Card
-        title="Hot keys"
-        description="These partition keys had the most requests in the last minute. One key is always in one shard, so more nodes do not help it."
-        flush
-      >
-        {status.hotKeys.length === 0 ? (
-          <EmptyState icon="activity" title="No key is hot">
-            A partition key appears here when it gets 20 requests a second or more.
-          </EmptyState>
-        ) : (
-          <Table
-            label="Hot keys"
-            rows={status.hotKeys}
-            rowKey={({ table, segment }) => `${table} ${segment}`}
-            columns={[
-              { header: 'Table', cell: ({ table }) => table },
-              { header: 'Requests', align: 'end', cell: ({ perSecond }) => formatRate(perSecond) },
-              {
-                header: 'Shard',
-                align: 'end',
-                cell: ({ table, shard }) => (
-                  <a href={href(['cluster', 'shards'], { table, shard: String(shard) })}>{shard}</a>
-                ),
-              },
-              {
-                header: 'Key',
-                hideHeader: true,
-                align: 'end',
-                cell: (key) => (
-                  <Button small onClick={() => setShown(key)}>
-                    Show key
-                  </Button>
-                ),
-              },
-            ]}
-          />
-        )}
-      </Card>
-      <Card
-        title="Slow requests"
-        description="Each node keeps its five slowest requests of the last five to ten minutes."
-        flush
-      >
-        {slow.length === 0 ? (
-          <EmptyState icon="clock" title="No request was slow">
-            A request appears here when it takes 500 ms or more.
-          </EmptyState>
-        ) : (
-          <Table
-            label="Slow requests"
-            rows={slow}
-            rowKey={(_, index) => index}
-            columns={[
-              { header: 'Operation', cell: ({ operation }) => operation || 'Unknown' },
-              {
-                header: 'Table',
-                cell: ({ table }) => table && <a href={href(['tables', table])}>{table}</a>,
-              },
-              { header: 'Duration', align: 'end', cell: ({ ms }) => formatMs(ms) },
-              {
-                header: 'Outcome',
-                cell: ({ outcome }) =>
-                  outcome === 'success' ? (
-                    <Badge tone="good">Success</Badge>
-                  ) : (
-                    <Badge tone="bad">{outcome}</Badge>
-                  ),
-              },
-              { header: 'Node', cell: ({ node }) => node },
-              { header: 'Time', align: 'end', cell: ({ at }) => formatClock(at) },
-            ]}
-          />
-        )}
-      </Card>
-      {shown && <KeyDialog hot={shown} onClose={() => setShown(undefined)} />}
+      <div class="row">
+        <Segmented
+          label="Kind"
+          value={kind}
+          options={KINDS}
+          onChange={(one) => setQuery({ kind: one })}
+        />
+        <TextField
+          label="Request id"
+          hideLabel
+          placeholder="Request id"
+          value={id}
+          onChange={(one) => setQuery({ id: one })}
+        />
+      </div>
+      <Filtered key={filter} filter={filter} status={status} />
     </>
   );
 }
 
-/** The status has no values, since its reader need not be allowed to see items. The value is read with the user's own rights. */
-function KeyDialog({ hot, onClose }: { hot: HotKey; onClose(): void }) {
-  const found = useLoad((signal) => keysIn(hot, signal), [hot.table, hot.segment]);
+function Filtered({ filter, status }: { filter: string; status: Status }) {
+  const loaded = usePoll(
+    (signal) =>
+      admin<ClusterRequests>('GET', `/_flotilla/requests?${filter}`, undefined, { signal }),
+    REFRESH_MS,
+  );
   return (
-    <Dialog title={`Hot key of ${hot.table}`} onClose={onClose}>
-      <Await value={found}>
-        {({ attribute, values }) =>
-          !values ? (
-            <p>This is a vector index, which cannot be scanned for the value of its key.</p>
-          ) : values.length === 0 ? (
-            <p>No item has this key. The requests ask for an item that does not exist.</p>
-          ) : (
-            <>
-              <p>
-                The partition key <code>{attribute}</code> has{' '}
-                {values.length > 1 ? 'one of these values' : 'this value'}:
-              </p>
-              {values.map((value) => (
-                <CodeBlock key={value} text={value} />
-              ))}
-            </>
-          )
-        }
-      </Await>
-      <p class="muted">
-        Nodes count keys by their hashes. A Scan of segment {hot.segment} of {formatCount(SEGMENTS)}{' '}
-        finds the items of this one.
-      </p>
-    </Dialog>
+    <Awaited value={loaded} right="flotilla:GetStatus">
+      {(found) => (
+        <>
+          <Missing what="requests" nodes={found.nodes} />
+          <HotKeys hotKeys={namedHotKeys(status.hotKeys, found)} />
+          <Requests {...found} />
+        </>
+      )}
+    </Awaited>
   );
 }
 
-interface Keyed {
-  readonly IndexName?: string;
-  readonly KeySchema: readonly { readonly AttributeName: string; readonly KeyType: string }[];
-  readonly GlobalSecondaryIndexes?: readonly Keyed[];
-  readonly VectorIndexes?: readonly { readonly IndexName: string }[];
+function HotKeys({ hotKeys }: Pick<ClusterRequests, 'hotKeys'>) {
+  return (
+    <Card
+      title="Hot keys"
+      description="These partition keys had the most requests in the last minute. One key is always in one shard, so more nodes do not help it."
+      flush
+    >
+      {hotKeys.length === 0 ? (
+        <EmptyState icon="activity" title="No key is hot">
+          A partition key appears here when it gets 20 requests a second or more.
+        </EmptyState>
+      ) : (
+        <Table
+          label="Hot keys"
+          rows={hotKeys}
+          rowKey={({ table, segment }) => `${table} ${segment}`}
+          columns={[
+            { header: 'Table', cell: ({ table }) => table },
+            {
+              header: 'Partition key',
+              cell: ({ key, segment }) =>
+                key ? (
+                  <Key shown={key} />
+                ) : (
+                  <span class="muted">
+                    In Scan segment {segment}. Its value needs the right to scan.
+                  </span>
+                ),
+            },
+            { header: 'Requests', align: 'end', cell: ({ perSecond }) => formatRate(perSecond) },
+            {
+              header: 'Shard',
+              align: 'end',
+              cell: ({ table, shard }) => (
+                <a href={href(['cluster', 'shards'], { table, shard: String(shard) })}>{shard}</a>
+              ),
+            },
+          ]}
+        />
+      )}
+    </Card>
+  );
 }
 
-async function keysIn({ table, segment }: HotKey, signal: AbortSignal) {
-  const [TableName, IndexName] = table.split('/');
-  const described = await dynamodb<{ Table: Keyed }>('DescribeTable', { TableName }, { signal });
-  if (described.Table.VectorIndexes?.some((one) => one.IndexName === IndexName))
-    return { attribute: undefined, values: undefined };
-  const index = described.Table.GlobalSecondaryIndexes?.find((one) => one.IndexName === IndexName);
-  const { KeySchema } = index ?? described.Table;
-  const attribute = KeySchema.find(({ KeyType }) => KeyType === 'HASH')?.AttributeName ?? '';
-  const scan = {
-    TableName,
-    IndexName,
-    Segment: segment,
-    TotalSegments: SEGMENTS,
-    Limit: ITEMS_READ,
-    ProjectionExpression: '#key',
-    ExpressionAttributeNames: { '#key': attribute },
-  };
-  type Item = Record<string, Record<string, string>>;
-  const { Items } = await dynamodb<{ Items: Item[] }>('Scan', scan, { signal });
-  const values = Items.flatMap((item) => Object.values(item[attribute] ?? {}));
-  return { attribute, values: [...new Set(values)] };
+function Key({ shown }: { shown: ClusterRequest['key'] }) {
+  const text = keyText(shown);
+  return <code title={text}>{cut(text)}</code>;
+}
+
+function cut(text: string): string {
+  return text.length > CELL_LENGTH_MAX ? `${text.slice(0, CELL_LENGTH_MAX)}…` : text;
+}
+
+function Requests({ requests, more }: ClusterRequests) {
+  const [shown, setShown] = useState<ClusterRequest>();
+  return (
+    <Card
+      title="Slow, throttled and failed requests"
+      description="The newest request of the last hour is first. Each table has its share of this list."
+      footer={
+        more > 0 && (
+          <span class="muted">
+            <code>flotilla requests</code> also shows {counted(more, 'further request')}.
+          </span>
+        )
+      }
+      flush
+    >
+      {requests.length === 0 ? (
+        <EmptyState icon="clock" title="There are no such requests">
+          A request appears here when it fails, is throttled, or takes 500 ms or more.
+        </EmptyState>
+      ) : (
+        <Table
+          label="Requests"
+          rows={requests.toReversed()}
+          rowKey={({ id }) => id}
+          columns={[
+            { header: 'Time', cell: ({ at }) => formatClock(at) },
+            {
+              header: 'Request',
+              cell: ({ operation, table }) => (
+                <>
+                  <div>{operation || 'Unknown'}</div>
+                  {table && <a href={href(['tables', table])}>{table}</a>}
+                </>
+              ),
+            },
+            {
+              header: 'Access key and partition key',
+              cell: ({ accessKey, key }) => (
+                <>
+                  <div>{accessKey}</div>
+                  {key && <Key shown={key} />}
+                </>
+              ),
+            },
+            { header: 'Duration', align: 'end', cell: ({ ms }) => formatMs(ms) },
+            {
+              header: 'Cause',
+              cell: (one) => (
+                <>
+                  <Badge tone={one.kind === 'failed' ? 'bad' : 'warning'}>
+                    {one.kind === 'failed' ? one.outcome.replace(/Exception$/, '') : one.kind}
+                  </Badge>
+                  <div title={one.reason}>{cut(causeOf(one))}</div>
+                </>
+              ),
+            },
+            {
+              header: 'Explanation',
+              hideHeader: true,
+              align: 'end',
+              cell: (one) => (
+                <Button small onClick={() => setShown(one)}>
+                  Explain
+                </Button>
+              ),
+            },
+          ]}
+        />
+      )}
+      {shown && <Explanation request={shown} onClose={() => setShown(undefined)} />}
+    </Card>
+  );
+}
+
+function Explanation({ request, onClose }: { request: ClusterRequest; onClose(): void }) {
+  const { id, operation, table, index, node, at, key, waits } = request;
+  return (
+    <Dialog
+      title={`${operation || 'Request'}${table ? ` on ${table}` : ''}${index ? `/${index}` : ''}`}
+      onClose={onClose}
+    >
+      <p>{verdictOf(request)}</p>
+      {waits.length > 0 && (
+        <ul aria-label="Where the time went">
+          {waits.map(({ ms, cause, text }) => (
+            <li key={text}>
+              <Badge tone="neutral">{cause}</Badge> <strong>{formatMs(ms)}</strong> {text}
+            </li>
+          ))}
+        </ul>
+      )}
+      {key && (
+        <p>
+          The partition key is <code>{keyText(key)}</code>.
+        </p>
+      )}
+      <p class="muted">
+        Node {node} answered at {formatTime(at)}, with the request id <code>{id}</code>.
+      </p>
+    </Dialog>
+  );
 }

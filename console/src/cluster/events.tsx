@@ -1,4 +1,8 @@
-import type { ClusterEvent, ClusterEvents } from '../../../src/cluster/node/index.ts';
+import type {
+  ClusterEvent,
+  ClusterEvents,
+  ClusterRequests,
+} from '../../../src/cluster/node/index.ts';
 import { ABSENCES } from '../../../src/server/doctor/portable.ts';
 import { admin } from '../api/index.ts';
 import { counted, formatTime } from '../format.ts';
@@ -56,7 +60,7 @@ function Filtered({ filter }: { filter: string }) {
     <Awaited value={loaded} right="flotilla:GetStatus">
       {({ events, more, nodes }) => (
         <>
-          <Missing nodes={nodes} />
+          <Missing what="events" nodes={nodes} />
           <Card
             title="Events"
             description="The newest event is first. A node keeps its events in memory, so that only its log has those from before a restart."
@@ -87,13 +91,13 @@ function Filtered({ filter }: { filter: string }) {
 
 const MISSING_NAMED = 12;
 
-function Missing({ nodes }: Pick<ClusterEvents, 'nodes'>) {
+export function Missing({ what, nodes }: Pick<ClusterRequests, 'nodes'> & { what: string }) {
   const lines = nodes.flatMap(({ name, state }) =>
     state === 'up' ? [] : `${name} ${ABSENCES[state]}.`,
   );
   if (lines.length === 0) return null;
   return (
-    <Notice tone="warning" title={`The events of ${counted(lines.length, 'node')} are missing`}>
+    <Notice tone="warning" title={`The ${what} of ${counted(lines.length, 'node')} are missing`}>
       {lines.slice(0, MISSING_NAMED).join(' ')}
       {lines.length > MISSING_NAMED && ' …'}
     </Notice>

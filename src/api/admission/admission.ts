@@ -3,6 +3,7 @@ import { CLIENT_SLICE_MS } from '../../base/timing/index.ts';
 import { CLASSES, type ClassName, classOf, LARGE_BYTES, type RequestClass } from './classes.ts';
 import { COHORT_MS } from './concurrency-limiter.ts';
 import { Lane, OVERLOADED } from './lane.ts';
+import type { RequestRecorder } from './request-recorder.ts';
 import { ThrottleDelay } from './throttle-delay.ts';
 import type { AdmissionCounters, Arrival, EventLoop, Handler } from './types.ts';
 
@@ -32,6 +33,7 @@ export interface AdmissionOptions<Request> {
   readonly classifier: Classifier<Request>;
   readonly loop: EventLoop;
   readonly counters: AdmissionCounters;
+  readonly recorder?: RequestRecorder | undefined;
   readonly budgets: Pick<Budgets, RequestClass['budget'] | 'heldRefusals' | 'requests'>;
   /**
    * The transport's remaining bytes of `budgets.requests`. It is negative while clients do not read their responses. By default, the
@@ -52,6 +54,7 @@ export class Admission<Request extends Arrival> {
   readonly #handler: Handler<Request>;
   readonly #classifier: Classifier<Request>;
   readonly #counters: AdmissionCounters;
+  readonly #recorder: RequestRecorder | undefined;
   readonly #loop: EventLoop;
   readonly #byClass: Readonly<Record<ClassName, Lane<Request>>>;
   readonly #lanes: readonly Lane<Request>[];
@@ -70,6 +73,7 @@ export class Admission<Request extends Arrival> {
     this.#handler = handler;
     this.#classifier = classifier;
     this.#counters = counters;
+    this.#recorder = options.recorder;
     this.#loop = loop;
     this.throttleDelay = new ThrottleDelay(loop, budgets.heldRefusals, (now) =>
       this.#lanes.some((lane) => lane.isSaturated(now)),
@@ -88,13 +92,15 @@ export class Admission<Request extends Arrival> {
     this.#lanes = Object.values(this.#byClass);
   }
 
-  readonly handle: Handler<Request> = (request, responder) => {
+  readonly handle: Handler<Request> = (request, client) => {
     // The requests of one connection begin in their order.
     const behind = this.#lanes.find((lane) => lane.holdsUp(request));
-    if (!behind && !this.#classifier.isOfApi(request)) return this.#handler(request, responder);
-    const lane =
-      behind ?? this.#byClass[classOf(this.#classifier.targetOf(request), request.body.length)];
+    const isOfApi = this.#classifier.isOfApi(request);
+    if (!behind && !isOfApi) return this.#handler(request, client);
+    const target = this.#classifier.targetOf(request);
+    const lane = behind ?? this.#byClass[classOf(target, request.body.length)];
     const now = this.#loop.monotonic();
+    const responder = (isOfApi && this.#recorder?.watch(request, target, client, now)) || client;
     if (lane.refuses(now)) return responder.respond(OVERLOADED);
     this.#beginTurn(now);
     const isAccepting = this.#acceptingSince !== undefined;

@@ -150,6 +150,7 @@ export class Lane<Request extends Arrival> {
     );
     if (waiting === undefined) return false;
     const { request, responder, since, queue } = waiting;
+    request.trace?.add('queue', now - since);
     queues.shift(queue);
     if (this.#lastOf.get(request.source) === waiting) this.#lastOf.delete(request.source);
     this.#length--;

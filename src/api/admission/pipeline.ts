@@ -7,6 +7,8 @@ import {
   withKeyRates,
 } from '../dynamodb/index.ts';
 import { Admission, type Classifier } from './admission.ts';
+import { tableNameIn } from './queue-key.ts';
+import type { RequestRecorder } from './request-recorder.ts';
 import type { AdmissionCounters, Arrival, EventLoop, Handler } from './types.ts';
 
 /** Responds to a request of the DynamoDB API whose caller is known. */
@@ -23,6 +25,7 @@ export interface PipelineOptions<Request> {
   readonly loop: EventLoop;
   readonly counters: AdmissionCounters;
   readonly budgets: Budgets;
+  readonly recorder?: RequestRecorder | undefined;
   /** See `AdmissionOptions`. */
   readonly freeBytes?: () => number;
 }
@@ -35,7 +38,9 @@ export function requestPipeline<Request extends Arrival>(
   options: PipelineOptions<Request>,
 ): Admission<Request> {
   const { front, api, ...rest } = options;
-  const withinKeyRates = withKeyRates(api, rest.loop);
+  const withinKeyRates = withKeyRates(api, rest.loop, ({ trace, body }) => {
+    if (trace) trace.guessedTable = tableNameIn(body);
+  });
   const authenticated = front.serve(withinKeyRates);
   const unlessFenced: Handler<Request> = (request, responder) =>
     request.source.isFenced?.() ? responder.respond(FENCED) : authenticated(request, responder);

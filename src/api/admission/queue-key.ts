@@ -15,11 +15,15 @@ const IN_STATEMENT = /(?:\b|\\[nrt])(?:FROM|INTO|UPDATE)(?:\s|\\[nrt"]|\\u0022)+
  * guess changes nothing but the order of requests. Retries have queues of their own, since they may not wait as long as a burst.
  */
 export function queueKeyOf(body: Uint8Array, mayBeRetry: boolean): number {
+  return (crc32c(utf8(tableNameIn(body) ?? '')) % TABLE_QUEUES) + (mayBeRetry ? TABLE_QUEUES : 0);
+}
+
+export function tableNameIn(body: Uint8Array): string | undefined {
   const { length } = body;
   const head = utf8TextIn(body, 0, Math.min(length, END_BYTES));
   const end = () => utf8TextIn(body, Math.max(0, length - END_BYTES), length);
   const found = NAMED.exec(head) ?? NAMED.exec(end()) ?? inStatement(head) ?? inStatement(end());
-  return (crc32c(utf8(found?.[1] ?? '')) % TABLE_QUEUES) + (mayBeRetry ? TABLE_QUEUES : 0);
+  return found?.[1];
 }
 
 /** The same number for both queues of a table. */

@@ -1,3 +1,4 @@
+import type { Trace } from '../../base/monitor/index.ts';
 import type { Clock } from '../../base/ports/index.ts';
 
 /** The memory that a request takes in addition to its bytes, roughly. */
@@ -18,6 +19,9 @@ export interface Arrival {
     /** Whether the client has closed the connection, or the node is about to. */
     readonly hasLeft?: (() => boolean) | undefined;
   };
+  trace?: Trace | undefined;
+  /** Set when its signature was checked. */
+  readonly caller?: { readonly name: string } | undefined;
   /** Set when the request begins. See `OnBackoff` of router/. */
   onBackoff?: ((awaitsRoom?: boolean) => void) | undefined;
 }
@@ -26,6 +30,8 @@ export interface Response {
   readonly status: number;
   readonly body: Uint8Array;
   readonly error?: string | undefined;
+  readonly table?: string | undefined;
+  readonly requestId?: string;
 }
 
 export interface Responder {

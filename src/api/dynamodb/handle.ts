@@ -14,12 +14,8 @@ import { finished, tableCallOf, untilApplied } from './table-calls.ts';
 
 /** A request as it arrives over HTTP. */
 export interface ApiRequest
-  extends Partial<
-    Pick<
-      Call,
-      'invocationId' | 'attempt' | 'caller' | 'source' | 'host' | 'onBackoff' | 'testSettings'
-    >
-  > {
+  extends Partial<Pick<Call, 'invocationId' | 'attempt' | 'caller' | 'source' | 'host'>>,
+    Pick<Call, 'onBackoff' | 'trace' | 'testSettings'> {
   /** The header X-Amz-Target: `DynamoDB_20120810.PutItem`. */
   readonly target: string | undefined;
   /**
@@ -119,6 +115,7 @@ function respond(
       source,
       host,
       onBackoff,
+      trace: request.trace,
       isFenced: source?.isFenced,
       hasLeft: source?.hasLeft,
       onApplied: undefined as Call['onApplied'],

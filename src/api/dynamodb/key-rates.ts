@@ -14,7 +14,11 @@ const EXCEEDED = new ApiError(
  * Refuses the requests of a key beyond its rate, without looking at their bodies. A key may burst up to the requests of one second. Requests
  * are counted by the key's name, so that its sessions and both secrets of a rotation share it.
  */
-export function withKeyRates(handle: Handle, clock: Pick<Clock, 'monotonic'>): Handle {
+export function withKeyRates(
+  handle: Handle,
+  clock: Pick<Clock, 'monotonic'>,
+  onRefusal?: (request: ApiRequest) => void,
+): Handle {
   const buckets = new Map<string, TokenBucket>();
   return (request) => {
     const { caller } = request;
@@ -26,8 +30,10 @@ export function withKeyRates(handle: Handle, clock: Pick<Clock, 'monotonic'>): H
       bucket = new TokenBucket(most, now);
       buckets.set(caller.name, bucket);
     }
-    if (bucket.refill(now, caller.rate, most) < 1)
+    if (bucket.refill(now, caller.rate, most) < 1) {
+      onRefusal?.(request);
       return Promise.resolve(errorResponse(EXCEEDED, operationOf(request.target).name));
+    }
     bucket.tokens--;
     return handle(request);
   };

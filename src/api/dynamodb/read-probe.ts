@@ -67,17 +67,17 @@ export class ReadProbe {
           for (const reason of outcome.reasons) this.report.failedUnits += 2 * unitsOf(reason);
         return outcome;
       },
-      read: async (table, key, consistent) => {
-        const found = await database.read(table, key, consistent);
+      read: async (table, key, consistent, waiter) => {
+        const found = await database.read(table, key, consistent, waiter);
         const old = consistent ? undefined : this.#versionsIn(table).get(nameOf(key));
         if (found.kind !== 'found' || !old) return found;
         this.report.used.add(old.origin);
         return { kind: 'found', item: old.item && stored(old.item) };
       },
-      page: async (table, operation, consistent) => {
+      page: async (table, operation, consistent, waiter) => {
         const isGlobalIndex = operation.lastKey !== undefined;
         const page = await (consistent || isGlobalIndex || this.#earlier.length === 0
-          ? database.page(table, operation, consistent)
+          ? database.page(table, operation, consistent, waiter)
           : this.#stalePage(database, table, operation));
         if (page.kind === 'page') this.report.scannedCount += page.scannedCount;
         return page;

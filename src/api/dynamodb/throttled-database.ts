@@ -1,4 +1,5 @@
-import type { Database, Failure, Page } from '../../cluster/router/index.ts';
+import type { Database, Failure, Page, Waiter } from '../../cluster/router/index.ts';
+import { onlyPartition } from '../../cluster/router/index.ts';
 import type { IndexThroughput, Table, TableId } from '../../state/controller/index.ts';
 import type { WriteOutcome } from '../../state/item/index.ts';
 import {
@@ -44,7 +45,7 @@ export function throttled(database: Database): Database {
     findTable: (name, gone) => database.findTable(name, gone),
     async write(table, key, operation, retry, origin) {
       const exceeded = await units.writeExceeds(table);
-      if (exceeded) return exceeded;
+      if (exceeded) return traced(exceeded, origin, table, key.partition);
       const outcome = await database.write(table, key, operation, retry, origin);
       units.useForWrite(table, outcome.kind === 'written' ? writeCost(table, outcome) : 1);
       return outcome;
@@ -58,29 +59,33 @@ export function throttled(database: Database): Database {
         units.useForWrite(table, outcome?.kind === 'written' ? writeCost(table, outcome) : 1);
       }
       let next = 0;
-      return exceeded.map((failure) => failure ?? (outcomes[next++] as WriteOutcome | Failure));
+      return writes.map(({ table, key }, i) =>
+        exceeded[i]
+          ? traced(exceeded[i], origin, table, key.partition)
+          : (outcomes[next++] as WriteOutcome | Failure),
+      );
     },
-    async read(table, key, consistent, onBackoff) {
+    async read(table, key, consistent, waiter) {
       const exceeded = await units.readExceeds(table);
-      if (exceeded) return exceeded;
-      const found = await database.read(table, key, consistent, onBackoff);
+      if (exceeded) return traced(exceeded, waiter, table, key.partition);
+      const found = await database.read(table, key, consistent, waiter);
       const size = found.kind === 'found' ? (found.item?.size ?? 0) : 0;
       units.use(table.id, 'read', readUnits(size, consistent));
       return found;
     },
-    async page(table, operation, consistent, onBackoff): Promise<Page | Failure> {
+    async page(table, operation, consistent, waiter): Promise<Page | Failure> {
       const exceeded = await units.readExceeds(table);
-      if (exceeded) return exceeded;
-      const page = await database.page(table, operation, consistent, onBackoff);
+      if (exceeded) return traced(exceeded, waiter, table, onlyPartition(operation));
+      const page = await database.page(table, operation, consistent, waiter);
       units.use(table.id, 'read', readUnits(page.kind === 'page' ? page.bytesRead : 0, consistent));
       return page;
     },
-    search: (table, operation, onBackoff) => database.search(table, operation, onBackoff),
+    search: (table, operation, waiter) => database.search(table, operation, waiter),
     nextTurn: () => database.nextTurn(),
     async transact(actions, identity, origin) {
-      for (const { table } of actions) {
+      for (const { table, key } of actions) {
         const exceeded = await units.writeExceeds(table);
-        if (exceeded) return exceeded;
+        if (exceeded) return traced(exceeded, origin, table, key.partition);
       }
       const outcome = await database.transact(actions, identity, origin);
       for (const [i, { table }] of actions.entries()) {
@@ -91,12 +96,12 @@ export function throttled(database: Database): Database {
       }
       return outcome;
     },
-    async readTogether(items) {
-      for (const { table } of items) {
+    async readTogether(items, waiter) {
+      for (const { table, key } of items) {
         const exceeded = await units.readExceeds(table);
-        if (exceeded) return exceeded;
+        if (exceeded) return traced(exceeded, waiter, table, key.partition);
       }
-      const outcome = await database.readTogether(items);
+      const outcome = await database.readTogether(items, waiter);
       const found = outcome.kind === 'found' ? outcome.items : [];
       for (const [i, { table }] of items.entries())
         units.use(table.id, 'read', transactionReadUnits(found[i]?.size));
@@ -104,6 +109,11 @@ export function throttled(database: Database): Database {
     },
     takeUnits: (table, use, rate, wanted) => database.takeUnits(table, use, rate, wanted),
   };
+}
+
+function traced(failure: Failure, waiter: Waiter, { id }: Table, key?: Uint8Array): Failure {
+  waiter?.trace?.about(id, key, failure.message);
+  return failure;
 }
 
 type Use = 'read' | 'write';

@@ -27,6 +27,10 @@ export const FEATURES = {
   'guarded-drains': [10, 'a drain waits while the replicas that would remain have no majority'],
   'store-handovers': [10, 'a node that cannot use the backup store lets others copy its shards'],
   'indexes-at-once': [10, 'a write to a local cluster changes the indexes in its group at once'],
+  'request-traces': [
+    10,
+    '`flotilla requests`, for which a leader says where the time of a request went',
+  ],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

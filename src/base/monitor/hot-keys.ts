@@ -19,6 +19,7 @@ export interface KeyRate {
 }
 
 interface Counted extends Pick<KeyRate, 'table' | 'hash'> {
+  readonly key: Uint8Array;
   samples: number;
 }
 
@@ -34,12 +35,17 @@ export class HotKeys {
     this.#counted = new Recent<Counted[]>(PERIOD_MS, clock.monotonic(), () => []);
   }
 
-  use(table: number, hash: Hash64): void {
-    if (--this.#untilSample === 0) this.#sample(table, hash);
+  use(table: number, hash: Hash64, key: Uint8Array): void {
+    if (--this.#untilSample === 0) this.#sample(table, hash, key);
   }
 
   /** The rates of the last 30 to 60 s, highest first. The method underestimates each by up to 1/65 of all uses. */
   rates(): readonly KeyRate[] {
+    return this.keys().map(({ key: _, ...rate }) => rate);
+  }
+
+  /** The same with the encoded keys. */
+  keys(): readonly (KeyRate & Pick<Counted, 'key'>)[] {
     const now = this.#clock.monotonic();
     const seconds = Math.max(1, this.#counted.spanMs(now) / 1000);
     const sums: Counted[] = [];
@@ -52,24 +58,26 @@ export class HotKeys {
       .filter(({ samples }) => samples >= SAMPLES_MIN)
       .sort((a, b) => b.samples - a.samples)
       .slice(0, REPORTED_MAX)
-      .map(({ table, hash, samples }) => ({
+      .map(({ table, hash, key, samples }) => ({
+        key,
         table,
         hash,
         perSecond: (samples * SAMPLE) / seconds,
       }));
   }
 
-  #sample(table: number, hash: Hash64): void {
+  #sample(table: number, hash: Hash64, key: Uint8Array): void {
     // With equal gaps, a client that uses some keys in turn would seem to use only one. The constants are from "Numerical Recipes".
     this.#state = (Math.imul(this.#state, 1_664_525) + 1_013_904_223) | 0;
     this.#untilSample = 1 + ((this.#state >>> 16) % (2 * SAMPLE - 1));
     const [counted] = this.#counted.at(this.#clock.monotonic());
     const known = find(counted, table, hash);
     if (known) known.samples++;
-    else if (counted.length < COUNTED_MAX) counted.push({ table, hash, samples: 1 });
+    else if (counted.length < COUNTED_MAX)
+      counted.push({ table, hash, key: Uint8Array.from(key), samples: 1 });
     else {
       let kept = 0;
-      for (const key of counted) if (--key.samples > 0) counted[kept++] = key;
+      for (const one of counted) if (--one.samples > 0) counted[kept++] = one;
       counted.length = kept;
     }
   }

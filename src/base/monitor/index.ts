@@ -1,9 +1,10 @@
 /**
  * The measurements of a node, as plain numbers. The metrics, the status and `flotilla doctor` read them.
  *
- * In: the durations of requests and of writes to the log, the hashes of the keys that requests use, and events. Out: histograms, `Vitals`,
+ * In: the durations of requests and of writes to the log, the keys that requests use, and events. Out: histograms, `Vitals`,
  * samples, and the log lines of events.
- * Promised: memory is bounded, and no value of a key or an item is kept. Nothing here sets a timer or draws from the port for randomness.
+ * Promised: memory is bounded, and no data of items is kept but the partition keys of hot keys and troubled requests, which `Vitals` lack (O10).
+ * Nothing here sets a timer or draws from the port for randomness.
  */
 
 export type { BackfillReport } from './backfills.ts';
@@ -33,12 +34,22 @@ export {
   type StreamSpace,
   type Vitals,
 } from './monitor.ts';
+export {
+  fairChoice,
+  type KeptRequest,
+  REQUESTS_KEPT,
+  REQUESTS_LIMIT_MAX,
+  RecentRequests,
+  SLOW_MS,
+  TROUBLES,
+} from './recent-requests.ts';
 export { type RegionReport, regionsIn, worstByRegion } from './regions.ts';
-export { SlowRequests } from './slow-requests.ts';
+export { type Cause, STEPS, type Step } from './steps.ts';
 export {
   PUBLISHED_TABLES,
   type TableSample,
   TableTraffic,
   type TableUsage,
 } from './table-traffic.ts';
+export { LAP_MIN_MS, Trace } from './trace.ts';
 export type { TriggerReport, TriggerVitals } from './triggers.ts';

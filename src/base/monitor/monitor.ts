@@ -7,8 +7,8 @@ import { ExpiryMonitor, type ExpiryReport } from './expiry.ts';
 import { History, type KeyUses } from './history.ts';
 import { HotKeys, type KeyRate } from './hot-keys.ts';
 import type { LargeKey } from './large-keys.ts';
+import { RecentRequests, type SlowRequest } from './recent-requests.ts';
 import type { RegionReport } from './regions.ts';
-import { type SlowRequest, SlowRequests } from './slow-requests.ts';
 import { TableTraffic } from './table-traffic.ts';
 import type { TriggerVitals } from './triggers.ts';
 import { WriteTimes } from './write-times.ts';
@@ -139,7 +139,7 @@ export class Monitor {
   readonly events: EventLog;
   readonly history: History;
   readonly hotKeys: HotKeys;
-  readonly slowRequests: SlowRequests;
+  readonly requests: RecentRequests;
   readonly tables: TableTraffic;
   readonly logWrites: WriteTimes;
   readonly host: () => HostVitals;
@@ -153,7 +153,7 @@ export class Monitor {
     this.events = new EventLog(clock, logEvent);
     this.history = new History(clock);
     this.hotKeys = new HotKeys(clock);
-    this.slowRequests = new SlowRequests(clock);
+    this.requests = new RecentRequests(clock);
     this.tables = new TableTraffic(clock);
     this.logWrites = new WriteTimes(clock);
     this.host = host;
@@ -178,7 +178,7 @@ export class Monitor {
       ...this.host(),
       time: this.#clock.wall(),
       logWrites: { meanMs, pendingMs },
-      slowRequests: this.slowRequests.slowest(),
+      slowRequests: this.requests.slowest(),
       expiry: this.expiry.notable(),
       ...this.backups.report(),
       ...(backfills.length > 0 && { backfills }),

@@ -3,12 +3,16 @@ import { Histogram } from './histogram.ts';
 import { Recent } from './recent.ts';
 
 const PERIOD_MS = 60_000;
+/** A write of this length is a stall. So many of them outlast any attempt of a request. */
+const STALL_MS = 50;
+const STALLS_KEPT = 64;
 
 /** Measures writes of which one is in flight at a time. */
 export class WriteTimes {
   readonly durations = new Histogram();
   readonly #clock: Pick<Clock, 'monotonic'>;
   readonly #sums: Recent<{ count: number; ms: number }>;
+  readonly #stalls: (readonly [from: number, to: number])[] = [];
   #beganAt: number | undefined;
 
   constructor(clock: Pick<Clock, 'monotonic'>) {
@@ -28,6 +32,16 @@ export class WriteTimes {
     return count === 0 ? null : (present.ms + former.ms) / count;
   }
 
+  /** For how long the disk has stalled since a monotonic time. */
+  stalledMs(since: number): number {
+    const now = this.#clock.monotonic();
+    const present = this.pendingMs >= STALL_MS ? Math.min(this.pendingMs, now - since) : 0;
+    return this.#stalls.reduce(
+      (sum, [from, to]) => sum + Math.max(0, to - Math.max(from, since)),
+      present,
+    );
+  }
+
   begin(): void {
     this.#beganAt = this.#clock.monotonic();
   }
@@ -37,6 +51,7 @@ export class WriteTimes {
     const ms = now - (this.#beganAt ?? now);
     this.#beganAt = undefined;
     this.durations.add(ms);
+    if (ms >= STALL_MS && this.#stalls.push([now - ms, now]) > STALLS_KEPT) this.#stalls.shift();
     const [sum] = this.#sums.at(now);
     sum.count++;
     sum.ms += ms;

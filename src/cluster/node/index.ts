@@ -49,6 +49,7 @@ export type { LargePartition } from './status/large-partitions.ts';
 export type { ClusterProfiles } from './status/profiles.ts';
 export { membersOf } from './status/quorum.ts';
 export type { StatusPage } from './status/reports.ts';
+export type { ClusterRequest, ClusterRequests, ShownKey } from './status/requests.ts';
 export type { ClusterStatus, ShardRange } from './status/status.ts';
 export { drainObstacle, quorumsIn, quorumsNeeding, toleranceOf } from './status/tolerance.ts';
 export type { NodeVitals } from './status/vitals.ts';

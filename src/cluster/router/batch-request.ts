@@ -26,6 +26,7 @@ const ALL_ALONE: BatchOutcome = { kind: 'members', members: [] };
 /** Several writes of one table as one command. It follows the shard of the first one (see `WriteBatchCommand`). */
 export class BatchRequest extends SessionWrite<BatchOutcome> {
   readonly #writes: readonly BatchWrite[];
+  readonly #hasSeveralKeys: boolean;
   readonly #members: readonly BatchMember[];
 
   constructor(
@@ -36,6 +37,7 @@ export class BatchRequest extends SessionWrite<BatchOutcome> {
     const [{ table, key }] = writes as [BatchWrite];
     super(memory, table, key, retry);
     this.#writes = writes;
+    this.#hasSeveralKeys = writes.some((other) => other.key.hash.low !== key.hash.low);
     this.#members = writes.map((write) => ({
       position: write.position,
       key: storageKey(table.id, write.key),
@@ -44,6 +46,8 @@ export class BatchRequest extends SessionWrite<BatchOutcome> {
   }
 
   override judge(reply: GroupReply, attempts: RetryState): RetryDecision<BatchOutcome | Failure> {
+    // The command was sent for the first key, but any of them may be the cause.
+    if (attempts.trace && this.#hasSeveralKeys) attempts.trace.key = undefined;
     if (this.isUncertain || !this.#mayPassAlone(reply)) return super.judge(reply, attempts);
     return { kind: 'answer', answer: ALL_ALONE };
   }

@@ -35,7 +35,7 @@ import {
 import { RetryState } from './retry-state.ts';
 import { RoutingTable } from './routing-table.ts';
 import { SeenTimestamps } from './seen-timestamps.ts';
-import type { OnBackoff, Origin } from './types.ts';
+import type { Failure, OnBackoff, Origin, Waiter } from './types.ts';
 
 /** The memory of a request besides its item, which it has as a body and as an operation. */
 const BACKOFF_OVERHEAD_BYTES = 8 * 1024;
@@ -151,33 +151,37 @@ export class ClusterClient {
     request: RetriedRequest<Reply, Answer>,
     late: Answer,
     attempts = this.begin(),
-    onBackoff?: OnBackoff,
+    waiter?: Waiter,
   ): Promise<Answer> {
+    attempts.trace = waiter?.trace?.branch();
     while (attempts.remainingMs > 0) {
       const { changes } = this.leaders;
       const sent = request.send(attempts);
       const verdict =
         sent instanceof Promise ? request.judge(this.#received(await sent), attempts) : sent;
       attempts.inFlight = undefined;
-      if (verdict.kind === 'answer') return verdict.answer;
+      if (verdict.kind === 'answer') return ended(verdict.answer, attempts, waiter);
       if (verdict.kind === 'at-once' && attempts.mayRetryAtOnce()) continue;
       // A move, a split or a merge may be done before the map says so.
       if (verdict.kind === 'stale' && attempts.refused()) continue;
       const bytes = request.shed ? BACKOFF_OVERHEAD_BYTES + 2 * (request.bytes ?? 0) : 0;
-      if (request.shed && bytes > this.#backoffBytesFree) return request.shed();
+      if (request.shed && bytes > this.#backoffBytesFree)
+        return ended(request.shed(), attempts, waiter);
       this.#backoffBytesFree -= bytes;
       if (verdict.kind === 'no-room') attempts.awaitRoom();
-      if (verdict.kind !== 'stale') onBackoff?.(verdict.kind === 'no-room');
+      if (verdict.kind !== 'stale') waiter?.onBackoff?.(verdict.kind === 'no-room');
       try {
         const map = verdict.kind === 'stale' ? await this.refreshMap() : undefined;
         const onMap = map && request.judgeMap?.(map);
-        if (onMap?.kind === 'answer') return onMap.answer;
+        if (onMap?.kind === 'answer') return ended(onMap.answer, attempts, waiter);
         await this.leaders.pause(attempts, changes);
       } finally {
         this.#backoffBytesFree += bytes;
       }
+      if (verdict.kind === 'no-room') attempts.trace?.lap('room', attempts.asked);
+      else attempts.trace?.lap(verdict.kind === 'stale' ? 'move' : 'election');
     }
-    return late;
+    return ended(late, attempts, waiter);
   }
 
   /** Lets a request wait for something else than its own attempts. It does not wait if too many requests are in backoff already. */
@@ -266,7 +270,7 @@ export class ClusterClient {
     attempts: RetryState,
   ): Promise<GroupReply> | RetryDecision<never> {
     if (node === undefined) return STALE;
-    return this.cluster.askGroup(node, request, attempts.tryTimeoutMs);
+    return this.cluster.askGroup(node, request, attempts.tryTimeoutMs, attempts.trace);
   }
 
   leads(group: GroupId): boolean {
@@ -310,6 +314,7 @@ export class ClusterClient {
     origin?: Origin,
   ): Promise<Reply | undefined> {
     const judge = (reply: Reply | Unknown, attempts: RetryState): RetryDecision<Reply> => {
+      attempts.trace?.lap('controller');
       this.leaders.learn(group, reply, attempts);
       switch (reply.kind) {
         case 'not-leader':
@@ -323,13 +328,23 @@ export class ClusterClient {
       }
     };
     const attempts = this.begin(this.deadlineFor(origin), origin?.hasLeft);
-    return this.run<Reply, Reply | undefined>({ send, judge }, undefined, attempts);
+    return this.run<Reply, Reply | undefined>({ send, judge }, undefined, attempts, {
+      trace: origin?.trace,
+    });
   }
 
   /** Any reply may be lost in transit. */
   #received<Reply>(reply: Reply): Reply | Unknown {
     return this.buggify('router: miss the answer') ? { kind: 'unknown' } : reply;
   }
+}
+
+function ended<Answer>(answer: Answer, { trace }: RetryState, waiter: Waiter): Answer {
+  if (!trace) return answer;
+  const failure = answer as Failure | undefined;
+  if (failure?.kind === 'overloaded') trace.refusal = failure.message;
+  waiter?.trace?.join(trace);
+  return answer;
 }
 
 /**

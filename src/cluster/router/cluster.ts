@@ -1,4 +1,5 @@
 import type { FeatureLevel } from '../../base/levels/index.ts';
+import type { Trace } from '../../base/monitor/index.ts';
 import type {
   ClockLag,
   ClusterMap,
@@ -59,7 +60,12 @@ export interface Cluster {
    * breaks, the node falls silent or `timeoutMs` passes: then the request may have been carried out
    * or not. Resolves with `overloaded` if there is no room to send the request.
    */
-  askGroup(node: NodeName, request: GroupRequest, timeoutMs: number): Promise<GroupReply>;
+  askGroup(
+    node: NodeName,
+    request: GroupRequest,
+    timeoutMs: number,
+    trace?: Trace,
+  ): Promise<GroupReply>;
   /** Asks a node to refuse a write or a prepare that it has not proposed yet. The reply to that command tells whether it did. */
   withdraw?(node: NodeName, command: AttemptId): void;
   /** Works like `askGroup` for the controller, with `unavailable` in both cases. */

@@ -27,6 +27,7 @@ export { Fence } from './fence.ts';
 export { whenDelivered } from './indexes/delivery-request.ts';
 export { heldBeside, heldIndexesOf } from './indexes/held-indexes.ts';
 export { nodesWithout } from './map-spread.ts';
+export { onlyPartition } from './page-parts.ts';
 export { Router } from './router.ts';
 export { RoutingTable } from './routing-table.ts';
 export { COMMAND_BYTES_MAX, COMMAND_TOO_LARGE, SUPERSEDED, UNAVAILABLE } from './shard-request.ts';
@@ -57,6 +58,7 @@ export type {
   TransactionIdentity,
   TransactionOutcome,
   UsedKey,
+  Waiter,
   Written,
 } from './types.ts';
 export { newUuid } from './uuid.ts';

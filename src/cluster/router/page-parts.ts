@@ -6,6 +6,7 @@ import {
   JsonList,
   type PageOperation,
   type PageOutcome,
+  splitStorageKey,
   tableEnd,
 } from '../../state/item/index.ts';
 import type { RetryState } from './retry-state.ts';
@@ -56,6 +57,14 @@ export function onlyHash(from: Uint8Array, to: Uint8Array): Hash64 | undefined {
   if (from.length < PLACE_BYTES || to.length < PLACE_BYTES) return undefined;
   for (let i = 0; i < PLACE_BYTES; i++) if (from[i] !== to[i]) return undefined;
   return { high: readU32(from, PLACE_BYTES - 8), low: readU32(from, PLACE_BYTES - 4) };
+}
+
+type Bounds = Pick<PageOperation, 'from' | 'to'>;
+
+/** The partition key of a Query. */
+export function onlyPartition({ from, to }: Bounds): Uint8Array | undefined {
+  if (from.length <= PLACE_BYTES || !onlyHash(from, to)) return undefined;
+  return splitStorageKey(from).partition;
 }
 
 /**

@@ -3,7 +3,7 @@ import type { ClusterMap, Table } from '../../state/controller/index.ts';
 import type { PageOperation } from '../../state/item/index.ts';
 import type { GroupReply } from '../../state/store/index.ts';
 import type { IndexWait } from './indexes/index-waits.ts';
-import { onlyHash, type PagePart, pieceFor, type ShardRange } from './page-parts.ts';
+import { onlyHash, onlyPartition, type PagePart, pieceFor, type ShardRange } from './page-parts.ts';
 import { ReplicaRead } from './replica-read.ts';
 import { type RetriedRequest, type RetryDecision, STALE } from './retried-request.ts';
 import type { RetryState } from './retry-state.ts';
@@ -38,6 +38,7 @@ export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failur
     if (!piece) return STALE;
     const { route, from, to } = piece;
     const { id, epoch } = route.shard;
+    attempts.trace?.about(this.#table.id, onlyPartition(this.#operation));
     const read = this.#read;
     read.turnTo(route.shard, onlyHash(from, to), attempts);
     const { group, consistent, replica } = read;

@@ -13,7 +13,7 @@ import {
 } from './page-parts.ts';
 import { PageRequest } from './page-request.ts';
 import { type RouterMemory, UNAVAILABLE } from './shard-request.ts';
-import type { Failure, OnBackoff, Page } from './types.ts';
+import type { Failure, OnBackoff, Page, Waiter } from './types.ts';
 
 /** The number of shards that are read ahead is at most this multiple of those that the page has passed, and at most the second number. */
 const GROWTH = 8;
@@ -41,7 +41,7 @@ export class PageWalk {
   readonly #table: Table;
   readonly #isConsistent: boolean;
   readonly #wait: IndexWait | undefined;
-  readonly #onBackoff: OnBackoff | undefined;
+  readonly #waiter: Waiter;
   #ahead: ReadAhead[] = [];
   #awaited: ReadAhead | undefined;
 
@@ -50,13 +50,13 @@ export class PageWalk {
     table: Table,
     isConsistent: boolean,
     wait: IndexWait | undefined,
-    onBackoff: OnBackoff | undefined,
+    waiter: Waiter,
   ) {
     this.#memory = memory;
     this.#table = table;
     this.#isConsistent = isConsistent;
     this.#wait = wait;
-    this.#onBackoff = onBackoff;
+    this.#waiter = waiter;
   }
 
   async read(operation: PageOperation): Promise<Page | Failure> {
@@ -68,7 +68,7 @@ export class PageWalk {
       const isLate = pages.length >= LATE_SHARDS_MIN && clock.monotonic() >= until;
       const wanted = isLate ? { ...rest, limit: 1 } : rest;
       const early = this.#ahead.length > 0 ? await this.#takeAhead(wanted) : undefined;
-      const part: PagePart | Failure = early ?? (await this.#ask(wanted, this.#onBackoff));
+      const part: PagePart | Failure = early ?? (await this.#ask(wanted, this.#waiter));
       if (part.kind !== 'part') return part;
       pages.push(part.page);
       rest = afterPiece(rest, part);
@@ -77,10 +77,10 @@ export class PageWalk {
     return { kind: 'page', ...joinPages(pages) };
   }
 
-  #ask(operation: PageOperation, onBackoff: OnBackoff | undefined): Promise<PagePart | Failure> {
+  #ask(operation: PageOperation, waiter: Waiter): Promise<PagePart | Failure> {
     const memory = this.#memory;
     const request = new PageRequest(memory, this.#table, operation, this.#isConsistent, this.#wait);
-    return memory.client.run(request, UNAVAILABLE, undefined, onBackoff);
+    return memory.client.run(request, UNAVAILABLE, undefined, waiter);
   }
 
   /** Begins to read as many shards as would fit into the rest of the page, if they are like those that it has passed. */
@@ -105,9 +105,9 @@ export class PageWalk {
       if (!piece) return;
       const operation = { ...rest, from: piece.from, to: piece.to, maxBytes };
       const onBackoff: OnBackoff = (...given) => {
-        if (this.#awaited?.operation === operation) this.#onBackoff?.(...given);
+        if (this.#awaited?.operation === operation) this.#waiter?.onBackoff?.(...given);
       };
-      const part = this.#ask(operation, onBackoff);
+      const part = this.#ask(operation, { onBackoff, trace: this.#waiter?.trace });
       // The page may end before it. If it does not, an error is thrown in its turn.
       part.catch(() => {});
       this.#ahead.push({ operation, part });

@@ -1,4 +1,5 @@
 import { backoffMs } from '../../base/budgets/index.ts';
+import type { Trace } from '../../base/monitor/index.ts';
 import type { Random } from '../../base/ports/index.ts';
 import { ATTEMPT_MS, REQUEST_TIMEOUT_MS, WRITE_STALL_PAUSE_MS } from '../../base/timing/index.ts';
 import type { GroupId, NodeName } from '../../state/controller/index.ts';
@@ -20,6 +21,8 @@ export class RetryState {
   group: GroupId | undefined;
   /** The client's command that the node which was asked last has not answered yet. */
   inFlight: AttemptId | undefined;
+  /** Its branch of the client's trace. */
+  trace: Trace | undefined;
   /** See `Origin`. */
   readonly hasLeft: (() => boolean) | undefined;
   readonly #time: RequestTime;

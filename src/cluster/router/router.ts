@@ -1,4 +1,3 @@
-import type { Hash64 } from '../../base/bytes/index.ts';
 import type { IndexReadCounts, Monitor } from '../../base/monitor/index.ts';
 import { isDraining, lookupOf, type Table, type TableId } from '../../state/controller/index.ts';
 import type {
@@ -13,7 +12,7 @@ import type { ClusterClient } from './cluster-client.ts';
 import { GroupSessions } from './group-session.ts';
 import { IndexWaits } from './indexes/index-waits.ts';
 import { OwnWrites } from './own-writes.ts';
-import { onlyHash } from './page-parts.ts';
+import { onlyHash, onlyPartition } from './page-parts.ts';
 import { PageWalk } from './page-walk.ts';
 import { ReadRequest } from './read-request.ts';
 import { ResponseRelease } from './response-release.ts';
@@ -31,12 +30,12 @@ import type {
   Hits,
   ItemAction,
   ItemAddress,
-  OnBackoff,
   Origin,
   Page,
   ReadTogetherOutcome,
   TransactionIdentity,
   TransactionOutcome,
+  Waiter,
 } from './types.ts';
 import { VectorSearches } from './vectors/vector-searches.ts';
 import { writeBatch } from './write-batch.ts';
@@ -99,9 +98,9 @@ export class Router implements Database {
     retry?: ClientAttempt,
     origin?: Origin,
   ): Promise<WriteOutcome | Failure> {
-    this.#count(table, key.hash, 'write');
+    this.#count(table, key, 'write');
     const attempts = this.#client.begin(this.#client.deadlineFor(origin), origin?.hasLeft);
-    return this.#write(table, key, operation, retry, origin?.onBackoff, attempts);
+    return this.#write(table, key, operation, retry, origin, attempts);
   }
 
   async #write(
@@ -109,12 +108,12 @@ export class Router implements Database {
     key: ItemKey,
     operation: WriteOperation,
     retry: ClientAttempt | undefined,
-    onBackoff: OnBackoff | undefined,
+    waiter: Waiter,
     attempts: RetryState,
   ): Promise<WriteOutcome | Failure> {
     const request = new WriteRequest(this.#memory, table, key, operation, retry);
     try {
-      const outcome = await this.#client.run(request, UNAVAILABLE, attempts, onBackoff);
+      const outcome = await this.#client.run(request, UNAVAILABLE, attempts, waiter);
       if (outcome.kind === 'written') this.#indexWaits?.acknowledged(table.id, key.hash, false);
       return outcome;
     } finally {
@@ -127,50 +126,39 @@ export class Router implements Database {
     retry?: ClientAttempt,
     origin?: Origin,
   ): Promise<(WriteOutcome | Failure)[]> {
-    for (const { table, key } of writes) this.#count(table, key.hash, 'write');
+    for (const { table, key } of writes) this.#count(table, key, 'write');
     return writeBatch(writes, {
       memory: this.#memory,
       indexWaits: this.#indexWaits,
       retry,
       origin,
       writeAlone: ({ table, key, operation }, own, attempts) =>
-        this.#write(table, key, operation, own, origin?.onBackoff, attempts),
+        this.#write(table, key, operation, own, origin, attempts),
     });
   }
 
-  read(
-    table: Table,
-    key: ItemKey,
-    consistent: boolean,
-    onBackoff?: OnBackoff,
-  ): Promise<Found | Failure> {
-    this.#count(table, key.hash, 'read');
+  read(table: Table, key: ItemKey, consistent: boolean, waiter?: Waiter): Promise<Found | Failure> {
+    this.#count(table, key, 'read');
     const request = new ReadRequest(this.#memory, table, key, consistent);
-    return this.#client.run(request, UNAVAILABLE, undefined, onBackoff);
+    return this.#client.run(request, UNAVAILABLE, undefined, waiter);
   }
 
   async page(
     table: Table,
     operation: PageOperation,
     consistent: boolean,
-    onBackoff?: OnBackoff,
+    waiter?: Waiter,
   ): Promise<Page | Failure> {
-    const hash = onlyHash(operation.from, operation.to);
-    if (hash) this.#count(table, hash, 'read');
-    const waiting = this.#indexWaits?.before(table.id, onBackoff);
+    this.#countRange(table, operation);
+    const waiting = this.#indexWaits?.before(table.id, waiter);
     const wait = waiting instanceof Promise ? await waiting : waiting;
-    return new PageWalk(this.#memory, table, consistent, wait, onBackoff).read(operation);
+    return new PageWalk(this.#memory, table, consistent, wait, waiter).read(operation);
   }
 
-  async search(
-    table: Table,
-    operation: SearchOperation,
-    onBackoff?: OnBackoff,
-  ): Promise<Hits | Failure> {
-    const hash = onlyHash(operation.from, operation.to);
-    if (hash) this.#count(table, hash, 'read');
-    const wait = await this.#indexWaits?.before(table.id, onBackoff);
-    return this.searches.run({ index: table, operation, wait, onBackoff });
+  async search(table: Table, operation: SearchOperation, waiter?: Waiter): Promise<Hits | Failure> {
+    this.#countRange(table, operation);
+    const wait = await this.#indexWaits?.before(table.id, waiter);
+    return this.searches.run({ index: table, operation, wait, waiter });
   }
 
   transact(
@@ -178,7 +166,7 @@ export class Router implements Database {
     identity: TransactionIdentity,
     origin?: Origin,
   ): Promise<TransactionOutcome> {
-    for (const { table, key } of actions) this.#count(table, key.hash, 'write');
+    for (const { table, key } of actions) this.#count(table, key, 'write');
     const ended = this.#transactions.transact(actions, identity, origin);
     const waits = this.#indexWaits;
     if (!waits) return ended;
@@ -189,22 +177,31 @@ export class Router implements Database {
     });
   }
 
-  readTogether(items: readonly ItemAddress[]): Promise<ReadTogetherOutcome> {
-    for (const { table, key } of items) this.#count(table, key.hash, 'read');
-    return this.#transactions.read(items);
+  readTogether(items: readonly ItemAddress[], waiter?: Waiter): Promise<ReadTogetherOutcome> {
+    for (const { table, key } of items) this.#count(table, key, 'read');
+    return this.#transactions.read(items, waiter?.trace);
   }
 
   /** Counts the use of a key, and whether its first attempt goes to another node. */
-  #count({ id }: Table, hash: Hash64, use: 'read' | 'write'): void {
+  #count(
+    { id }: Table,
+    { hash, partition }: Pick<ItemKey, 'hash' | 'partition'>,
+    use: 'read' | 'write',
+  ): void {
     if (!this.#monitor) return;
     const { hotKeys, keyUses } = this.#monitor;
     const client = this.#client;
-    hotKeys.use(id, hash);
+    hotKeys.use(id, hash, partition);
     const group = client.routing.lastRoute(id, hash)?.shard.group;
     if (group === undefined) return;
     const counts = use === 'write' ? keyUses.write : keyUses.read;
     if (use === 'write' ? client.leads(group) : client.readsLocally(group)) counts.local++;
     else counts.forwarded++;
+  }
+
+  #countRange(table: Table, range: Pick<PageOperation, 'from' | 'to'>): void {
+    const [hash, partition] = [onlyHash(range.from, range.to), onlyPartition(range)];
+    if (hash && partition) this.#count(table, { hash, partition }, 'read');
   }
 
   get #transactions(): Coordinator {

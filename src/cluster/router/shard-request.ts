@@ -65,10 +65,11 @@ export interface RouterMemory {
 export function shardOf(
   { routing }: ClusterClient,
   table: Table,
-  { hash }: ItemKey,
+  { hash, partition }: ItemKey,
   attempts: RetryState,
 ): ShardRecord | undefined {
   const route = routing.route(table.id, hash);
+  attempts.trace?.about(table.id, partition);
   attempts.changes(route?.changes ?? false);
   return (attempts.asksSuccessor ? routing.upcomingRoute(table.id, hash) : route)?.shard;
 }

@@ -1,4 +1,5 @@
 import type { Hash64 } from '../../base/bytes/index.ts';
+import type { Trace } from '../../base/monitor/index.ts';
 import type {
   CallReceipt,
   GlobalIndexSpec,
@@ -163,6 +164,7 @@ export type OnBackoff = ((awaitsRoom?: boolean) => void) | undefined;
 /** The client's request on whose behalf something is changed. */
 export interface Origin {
   readonly onBackoff?: OnBackoff;
+  readonly trace?: Trace | undefined;
   /** Whether its connection is older than a freeze of this node. No change begins for it then (S9). */
   readonly isFenced?: (() => boolean) | undefined;
   /** Whether nobody waits for the response any more. No change begins or is sent again then (S11). */
@@ -172,6 +174,9 @@ export interface Origin {
   /** Set for operations on tables that have an invocation id (S8). */
   readonly tableCall?: AttemptOnTable | undefined;
 }
+
+/** The client's request that waits for a read or a change. */
+export type Waiter = Pick<Origin, 'onBackoff' | 'trace'> | undefined;
 
 export interface AttemptOnTable extends TableCall {
   /** Called if another attempt of the call has taken effect (S10). The command of this one then ends as if there had been no response. */
@@ -227,7 +232,7 @@ export interface Streams {
     stream: Stream,
     segment: SegmentRecord,
     page: { readonly after: number | undefined; readonly limit: number },
-    onBackoff?: OnBackoff,
+    waiter?: Waiter,
   ): Promise<RecordPage | Failure>;
 }
 
@@ -364,21 +369,16 @@ export interface Database {
    * With `consistent`, the read is linearizable (D1). Otherwise it returns the state of any replica
    * that has all writes which this node has acknowledged (D2).
    */
-  read(
-    table: Table,
-    key: ItemKey,
-    consistent: boolean,
-    onBackoff?: OnBackoff,
-  ): Promise<Found | Failure>;
+  read(table: Table, key: ItemKey, consistent: boolean, waiter?: Waiter): Promise<Found | Failure>;
   /** Reads one page of a range of storage keys, which may span many shards. A read of a global index may wait first (D3). */
   page(
     table: Table,
     operation: PageOperation,
     consistent: boolean,
-    onBackoff?: OnBackoff,
+    waiter?: Waiter,
   ): Promise<Page | Failure>;
   /** Finds the best entries of a vector index, whose id `table` has. It waits like a page. The result is exact and complete. */
-  search(table: Table, operation: SearchOperation, onBackoff?: OnBackoff): Promise<Hits | Failure>;
+  search(table: Table, operation: SearchOperation, waiter?: Waiter): Promise<Hits | Failure>;
   /** Carries out all actions at one moment, or none (T2). There are 1 to 100 of them, each for another item. */
   transact(
     actions: readonly ItemAction[],
@@ -386,7 +386,7 @@ export interface Database {
     origin?: Origin,
   ): Promise<TransactionOutcome>;
   /** Reads 1 to 100 different items at one moment (T5). */
-  readTogether(items: readonly ItemAddress[]): Promise<ReadTogetherOutcome>;
+  readTogether(items: readonly ItemAddress[], waiter?: Waiter): Promise<ReadTogetherOutcome>;
 
   /**
    * Takes capacity units of a table or global index, which gets `rate` of them a second in the whole cluster. Resolves with the

@@ -82,7 +82,7 @@ async function writeTogether(
     const request = new BatchRequest(memory, writes, retry);
     const attempts = client.begin(deadline, origin?.hasLeft);
     const ended = await client
-      .run<GroupReply, BatchOutcome | Outcome>(request, UNAVAILABLE, attempts, origin?.onBackoff)
+      .run<GroupReply, BatchOutcome | Outcome>(request, UNAVAILABLE, attempts, origin)
       .finally(() => request.end());
     if (ended.kind !== 'members') return writes.map(() => ended);
     members = ended.members;

@@ -3,3 +3,4 @@
 export { ABSENCES } from './absences.ts';
 export type { Finding } from './finding.ts';
 export { type CompareSlice, checkIndex } from './index-checks.ts';
+export { causeOf, keyText, namedHotKeys, verdictOf } from './request-words.ts';

@@ -23,9 +23,8 @@ export function checkTriggers({ nodes }: ClusterStatus): readonly Finding[] {
       ),
     ];
   const fine =
-    reports.length === 1
-      ? 'the trigger runs and keeps up'
-      : `${reports.length} triggers run and keep up`;
+    ['no trigger keeps checkpoints here', 'the trigger runs and keeps up'][reports.length] ??
+    `${reports.length} triggers run and keep up`;
   return orOk(reports.flatMap(findingsOfTrigger), fine);
 }
 

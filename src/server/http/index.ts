@@ -21,7 +21,7 @@
 export { BACKLOG, drainAcceptQueue } from './accept-queue.ts';
 export type { Audit, AuditScope } from './audit-scope.ts';
 export { auditMetrics } from './audited.ts';
-export { apiForAdministrators } from './console/api.ts';
+export { apiForAdministrators, hidesItems } from './console/api.ts';
 export type {
   DevCommand,
   DevControls,

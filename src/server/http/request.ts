@@ -1,7 +1,7 @@
 import type { Trail } from '../../api/dynamodb/index.ts';
 import type { Caller, Source } from '../../api/policy/index.ts';
 import { ROUTE_HEADER } from '../../base/hints/index.ts';
-import type { TableUsage } from '../../base/monitor/index.ts';
+import type { TableUsage, Trace } from '../../base/monitor/index.ts';
 import type { SignedRequest } from '../../platform/sigv4/index.ts';
 import type { AuthOutcome } from '../auth/index.ts';
 
@@ -49,6 +49,7 @@ export interface HttpRequest extends SignedRequest {
   caller: Caller | undefined;
   /** Set by admission. */
   onBackoff?: ((awaitsRoom?: boolean) => void) | undefined;
+  trace?: Trace | undefined;
 }
 
 /** The response to a request. Length, checksum, request id and date are added when it is written. */
@@ -71,7 +72,7 @@ export interface HttpReply {
   /** For the audit log: what a client or an administrator has asked for. Neither has a secret. */
   readonly trail?: Trail | undefined;
   readonly command?: object;
-  /** The id under which the audit log has the request. */
+  /** The id under which the audit log or `flotilla requests` has the request. */
   readonly requestId?: string;
 }
 

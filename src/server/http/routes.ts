@@ -20,6 +20,7 @@ import { changeKeys, listKeys } from './handlers/keys.ts';
 import { metrics } from './handlers/metrics.ts';
 import { listNodes, localNodes } from './handlers/nodes.ts';
 import { receiveMessage } from './handlers/regions.ts';
+import { requests } from './handlers/requests.ts';
 import { status } from './handlers/status.ts';
 import { testCommand } from './handlers/test.ts';
 import type { AdminService, ConsoleService, Handler, Service } from './service.ts';
@@ -101,6 +102,7 @@ export const ROUTES: readonly Route[] = [
   { path: '/_flotilla/history', method: 'GET', ...admin('GetStatus'), handler: history },
   { path: '/_flotilla/findings', method: 'GET', ...admin('GetStatus'), handler: findings },
   { path: '/_flotilla/events', method: 'GET', ...admin('GetStatus'), handler: events },
+  { path: '/_flotilla/requests', method: 'GET', ...admin('GetStatus'), handler: requests },
   { path: '/_flotilla/profiles', method: 'GET', ...admin('GetMetrics'), handler: profiles },
   { path: '/_flotilla/commands', method: 'POST', ...admin('ChangeCluster'), handler: command },
   {

@@ -5,8 +5,14 @@ import {
   Server as NetServer,
   type Socket,
 } from 'node:net';
-import { type Admission, type Api, requestPipeline } from '../../api/admission/index.ts';
+import {
+  type Admission,
+  type Api,
+  RequestRecorder,
+  requestPipeline,
+} from '../../api/admission/index.ts';
 import { type Budgets, budgetsOf } from '../../base/budgets/index.ts';
+import type { RecentRequests } from '../../base/monitor/index.ts';
 import type { Random } from '../../base/ports/index.ts';
 import type { Fence } from '../../cluster/router/index.ts';
 import {
@@ -27,7 +33,7 @@ import { Health } from './health.ts';
 import { HttpCounters } from './metrics/counters.ts';
 import { Origins } from './origins.ts';
 import { errorReply } from './replies.ts';
-import type { HttpRequest, RequestHandler } from './request.ts';
+import type { HttpReply, HttpRequest, RequestHandler } from './request.ts';
 import { requestIds } from './request-ids.ts';
 import { SharedConnections, type SharedPort } from './shared-port.ts';
 import { busy } from './transport/body.ts';
@@ -60,6 +66,7 @@ export interface HttpServerOptions
    * To be shared by all listeners of a node, so that each of them can show what all have counted.
    */
   readonly counters?: HttpCounters;
+  readonly requests?: RecentRequests;
   /** Shared by all listeners of a node. By default the node is always ready. */
   readonly health?: Health;
   readonly audit?: Audit | undefined;
@@ -122,6 +129,7 @@ export interface HttpListenerOptions {
   readonly fastPath?: boolean;
   readonly tls?: ListenerTls | undefined;
   readonly counters: HttpCounters;
+  readonly requests?: RecentRequests;
   readonly log: HttpLog;
   readonly budgets?: Budgets;
   readonly fence?: Fence | undefined;
@@ -217,7 +225,11 @@ export class HttpListener {
       api = withinRates;
       return within(budget, handler(address, api));
     };
+    const { requests } = this.#options;
+    const nextId = requestIds(random);
+    const recorder = requests && new RequestRecorder(requests, EVENT_LOOP, nextId);
     const admission = requestPipeline<HttpRequest>({
+      recorder,
       front: { ...HTTP_CLASSIFIER, serve: serveApi },
       api: this.#options.handle,
       loop: this.#shared?.loop ?? EVENT_LOOP,
@@ -237,7 +249,7 @@ export class HttpListener {
       timeOfDay: this.#options.timeOfDay,
       givesUp: () => this.#givesUp,
       isClosing: () => this.#isLeaving || (this.#options.turnsAway?.() ?? false),
-      nextId: requestIds(random),
+      nextId: (reply?: HttpReply) => (reply && recorder ? recorder.unread(reply) : nextId()),
       failed: (event: string, error: unknown) => log(event, { error }),
     };
     this.#standardPath = new StandardPath(this.#server, parts);

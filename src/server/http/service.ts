@@ -98,7 +98,9 @@ export interface Administration {
   readonly keys?: KeyCommands | undefined;
   readonly backups?: Pick<BackupAdministration, 'list' | 'progress' | 'run'>;
   readonly indexes?: Pick<IndexCheck, 'list' | 'compare'>;
-  readonly diagnostics?: Pick<Node['diagnostics'], 'nodes' | 'events' | 'profiles'>;
+  readonly diagnostics?: Pick<Node['diagnostics'], 'nodes' | 'events' | 'requests' | 'profiles'>;
+  /** Set if callers without keys must see no data of items. */
+  readonly hidesItems?: boolean;
   readonly compactor?: Pick<Node['compactor'], 'request'>;
   /** A document to be sent as JSON. */
   status(page: StatusPage): Promise<unknown>;

@@ -20,6 +20,7 @@ import {
   type Health,
   type HttpCounters,
   type HttpServer,
+  hidesItems,
   type PeerRegions,
   startHttpServer,
 } from '../http/index.ts';
@@ -94,6 +95,7 @@ export async function startListeners(
     budgets,
     fence,
     counters,
+    requests: node.monitor.requests,
     health,
     authentication,
     timeOfDay,
@@ -146,7 +148,10 @@ export async function startListeners(
       shared: options.shared?.admin,
       tls: tls?.admin,
       handle: () => Promise.resolve(errorResponse(notHere)),
-      administration,
+      administration: {
+        ...administration,
+        hidesItems: hidesItems(options.admin, options.consoleHosts),
+      },
       site: { ...site, api: forConsole },
       limits: { connections: ADMINISTRATORS_MAX },
     });

@@ -160,7 +160,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       reports: shared?.reports,
     };
     node.monitor.tables.publishedMax = options.tableMetrics ?? PUBLISHED_TABLES;
-    const counters = new HttpCounters(node.monitor.slowRequests, node.monitor.tables);
+    const counters = new HttpCounters(node.monitor.tables);
     node.monitor.admissionRefusals = () => counters.overloadRefusals;
     node.monitor.profile = async () => profileOf(options, ownMetrics({ administration, counters }));
     opened.push(sampleHistory(node, counters));

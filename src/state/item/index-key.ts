@@ -122,15 +122,26 @@ export function indexSortPrefix(sort: Uint8Array, isWhole: boolean): Uint8Array 
 
 /** The sort key of the index in the storage key of an entry. */
 function indexSortIn(entry: Uint8Array): Uint8Array {
-  const bytes = sortKeyIn(entry);
-  const writer = new ByteWriter(bytes.length);
+  return unescaped(sortKeyIn(entry), 1)[0] as Uint8Array;
+}
+
+/** The inverse of {@link globalPartition}, for an index with so many attributes in its partition key. */
+export function partitionValues(partition: Uint8Array, count: number): Uint8Array[] {
+  return count === 1 ? [partition] : unescaped(partition, count);
+}
+
+/** The first values of those that {@link indexSortPrefix} has written one after the other. */
+function unescaped(bytes: Uint8Array, count: number): Uint8Array[] {
+  const values: Uint8Array[] = [];
+  let writer = new ByteWriter(bytes.length);
   for (let i = 0; i < bytes.length; i++) {
     const byte = bytes[i] as number;
     if (byte !== ZERO) writer.u8(byte);
     else if (bytes[++i] === AFTER_ZERO) writer.u8(ZERO);
-    else return writer.take();
+    else if (values.push(writer.take()) === count) return values;
+    else writer = new ByteWriter(bytes.length);
   }
-  throw new MalformedError(`not the key of an index entry: ${entry.length} bytes`);
+  throw new MalformedError(`not the key of an index entry: ${bytes.length} bytes`);
 }
 
 /** The place of an entry, from which another page can continue: the storage key of its item, and its sort key in the index. */

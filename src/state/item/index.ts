@@ -93,6 +93,7 @@ export {
   indexEntryKey,
   indexPartition,
   indexSortPrefix,
+  partitionValues,
 } from './index-key.ts';
 export { JsonList } from './json-list.ts';
 export { afterBlanks, afterString } from './json-strings.ts';

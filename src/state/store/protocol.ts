@@ -180,8 +180,7 @@ export function writeGroupReply(writer: ByteWriter, reply: GroupReply): void {
 }
 
 /** Reads to the end of the reader. Byte fields are copies. Throws {@link MalformedError}. */
-export function readGroupReply(reader: ByteReader): GroupReply {
-  const code = reader.u8();
+export function readGroupReply(reader: ByteReader, code = reader.u8()): GroupReply {
   const kind = REPLY_KINDS.get(code);
   switch (kind) {
     case 'result':

@@ -43,11 +43,9 @@ class Scene {
   async search(table = 1, onBackoff?: () => void) {
     const start = this.clock.monotonic();
     const range = { from: hashBound(table, { high: 0, low: 0 }), to: tableEnd(table), limit: 1 };
-    const found = await this.fake.router.search(
-      tableOf(table),
-      range as SearchOperation,
+    const found = await this.fake.router.search(tableOf(table), range as SearchOperation, {
       onBackoff,
-    );
+    });
     return { ...found, ms: this.clock.monotonic() - start };
   }
 

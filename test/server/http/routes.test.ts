@@ -14,6 +14,7 @@ const administration: Administration = {
   diagnostics: {
     nodes: () => ['n1'],
     events: () => Promise.resolve({ events: [], more: 0, nodes: [] }),
+    requests: () => Promise.resolve({ requests: [], more: 0, hotKeys: [], nodes: [] }),
     profiles: () => Promise.resolve({ nodes: [] }),
   },
   metrics: () => [],

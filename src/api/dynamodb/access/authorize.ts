@@ -21,12 +21,18 @@ import { ApiError } from '../errors.ts';
 /** The parts of a table on which rights depend. */
 export type Guarded = Pick<TableSpec, 'name' | 'tags' | 'policy'>;
 
+/** The parts of a call on which rights depend. */
+export type Asking = Pick<
+  Call,
+  'caller' | 'source' | 'access' | 'place' | 'returnConsumedCapacity' | 'budget' | 'trail'
+>;
+
 /**
  * Throws AccessDeniedException unless the caller may do the action to the table, or to its index. `factsOf` is called only if a
  * policy has conditions for the action.
  */
 export function authorize(
-  call: Call,
+  call: Asking,
   action: DynamoDbAction,
   table: Guarded,
   factsOf?: () => Facts,
@@ -185,7 +191,7 @@ export function isAllowed(
 
 /** Each partition key is decided by itself, so that one which is allowed never carries others with it (Z2). */
 function decide(
-  call: Call,
+  call: Asking,
   rights: Exclude<Rights, AccessDecision>,
   table: Guarded,
   given: Facts = {},
@@ -208,7 +214,7 @@ function decide(
 }
 
 function keptRights(
-  { budget }: Call,
+  { budget }: Asking,
   caller: Caller,
   action: DynamoDbAction,
   table: Guarded,
@@ -238,7 +244,7 @@ function shown(name: string): string {
 }
 
 function denial(
-  { trail, place }: Call,
+  { trail, place }: Asking,
   caller: Caller,
   action: string,
   resource: string,

@@ -13,7 +13,7 @@ import {
 import { type DynamoDbAction, EVERY, type Facts, type Values } from '../../policy/index.ts';
 import type { Call } from '../call.ts';
 import { keyAttributes } from '../plan/key.ts';
-import { authorize } from './authorize.ts';
+import { type Asking, authorize } from './authorize.ts';
 
 // The facts of reads and writes. They come from the parsed request, in which placeholders are replaced and legacy parameters are
 // translated. The request has not been checked against the table yet, because those errors would show the table's keys and indexes.
@@ -46,7 +46,7 @@ export interface PageAccess {
 
 /** Authorizes a Query, a Scan or a SELECT. The key attributes always count, since LastEvaluatedKey shows them. */
 export function authorizePage(
-  call: Call,
+  call: Asking,
   action: DynamoDbAction,
   table: Table,
   page: PageAccess,

@@ -146,7 +146,7 @@ type Outcome = Awaited<ReturnType<Database['read']>>;
  * key is read, so that every request makes progress.
  */
 async function readInWaves(call: Call, reads: readonly Read[]): Promise<Outcome[]> {
-  const { batchReads = new BatchReads(Number.POSITIVE_INFINITY), database, onBackoff } = call;
+  const { batchReads = new BatchReads(Number.POSITIVE_INFINITY), database } = call;
   const outcomes: Outcome[] = [];
   let heldBytes = 0;
   let reservedBytes = 0;
@@ -167,7 +167,7 @@ async function readInWaves(call: Call, reads: readonly Read[]): Promise<Outcome[
       }
       if (wave.length === 0) break;
       const results = await Promise.all(
-        wave.map((read) => database.read(read.table, read.key, read.consistent, onBackoff)),
+        wave.map((read) => database.read(read.table, read.key, read.consistent, call)),
       );
       outcomes.push(...results);
       const largest = new Map<number, number>();

@@ -46,7 +46,7 @@ export const getItem = operation('GetItem', input, (parameters, call) => {
     refuseNestedKeys(table, nestedHeads);
     const itemKey = keyOfKey(table, key);
     call.route?.uses(table, itemKey.hash, 'read');
-    return call.database.read(table, itemKey, consistent, call.onBackoff).then(answerOf);
+    return call.database.read(table, itemKey, consistent, call).then(answerOf);
   });
 });
 

@@ -30,7 +30,7 @@ export const getRecords = operation('GetRecords', input, async (parameters, call
     throw new ApiError('ExpiredIteratorException', ITERATOR_EXPIRED);
   if (!segment) throw trimmedError();
   const limit = parameters.Limit ?? RECORDS_MAX;
-  const page = await streams.records(stream, segment, { after, limit }, call.onBackoff);
+  const page = await streams.records(stream, segment, { after, limit }, call);
   if (page.kind !== 'records') throw failureError(page);
   if (after !== undefined && after < page.trimmed) throw trimmedError();
   // Even an empty page pins the position, so that a reader gets an error if later trimming overtakes it (Y5).

@@ -96,7 +96,7 @@ export const searchVectors = operation('SearchVectors', input, (parameters, call
     const to = key ? successor(from) : tableEnd(id);
     const names = projection && [...new Set(projection.map(([head]) => head))];
     const search = { from, to, index, vector, limit, filter, names };
-    const found = await call.database.search({ ...table, id }, search, call.onBackoff);
+    const found = await call.database.search({ ...table, id }, search, call);
     if (found.kind !== 'hits') throw failureError(found);
 
     const { ReturnConsumedCapacity: asked = 'NONE' } = parameters;

@@ -65,7 +65,7 @@ export function planItem(
 
 /** A read of an item by its key has no filter, and there is none of an index. */
 function planRead(
-  { database }: Call,
+  call: Call,
   { target, where, columns }: SelectRequest,
   table: Table,
   consistent: boolean,
@@ -84,7 +84,7 @@ function planRead(
     table,
     key,
     async run() {
-      const found = await database.read(table, key, consistent);
+      const found = await call.database.read(table, key, consistent, call);
       if (found.kind !== 'found') throw failureError(found);
       const { item } = found;
       return {

@@ -174,7 +174,7 @@ function pageOf(
   consistent: boolean,
 ): Promise<Page | Failure> | Page {
   if (compareBytes(operation.from, operation.to) < 0) {
-    return call.database.page(table, operation, consistent, call.onBackoff);
+    return call.database.page(table, operation, consistent, call);
   }
   return {
     kind: 'page',

@@ -109,12 +109,13 @@ async function findTables(
 
 /** PartiQL takes any text as a name. `table/index` has the entries of a global index, and the policies of the table would not guard it (Z2). */
 function findTable(
-  { database }: Call,
+  { database, trace }: Call,
   name: string,
   gone?: Table['id'],
 ): Table | Promise<Table | Failure> {
   if (name.includes('/')) return Promise.resolve({ kind: 'no-table', message: NOT_FOUND });
-  return database.findTable(name, gone);
+  const found = database.findTable(name, gone);
+  return trace && found instanceof Promise ? trace.during('controller', found) : found;
 }
 
 function readable(call: Call, found: Table | Failure, name: string, index?: string): Table {
@@ -129,7 +130,8 @@ function readable(call: Call, found: Table | Failure, name: string, index?: stri
  * AccessDeniedException, or a ResourceNotFoundException that names the table.
  */
 export async function describedTable(call: Call, name: string, facts?: Facts): Promise<Table> {
-  const found = await call.database.catalogue.describeTable(name);
+  const asked = call.database.catalogue.describeTable(name);
+  const found = await (call.trace?.during('controller', asked) ?? asked);
   if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
   authorizeTable(call, 'spec' in found ? found.spec : { name, tags: [] }, facts);
   if ('spec' in found) return noted(call, found);

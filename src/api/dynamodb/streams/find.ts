@@ -7,8 +7,9 @@ import { failureError } from '../plan/table.ts';
 import { partsOfArn, shardIdOf, streamLabel } from './names.ts';
 
 /** The streams as of a moment not before the call. */
-export async function newestStreams({ database }: Call): Promise<readonly Stream[]> {
-  const streams = await database.streams.newest();
+export async function newestStreams({ database, trace }: Call): Promise<readonly Stream[]> {
+  const asked = database.streams.newest();
+  const streams = await (trace?.during('controller', asked) ?? asked);
   if ('kind' in streams) throw failureError(streams);
   return streams;
 }

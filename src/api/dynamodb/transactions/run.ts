@@ -104,7 +104,7 @@ export async function runGets(
   asked: ReturnConsumedCapacity | undefined,
 ): Promise<Uint8Array> {
   call.route?.usesAll(gets, 'read');
-  const outcome = await call.database.readTogether(gets);
+  const outcome = await call.database.readTogether(gets, call);
   if (outcome.kind === 'invalid') throw validationError(outcome.message);
   if (outcome.kind === 'cancelled')
     throw cancellation(outcome.reasons.map((reason) => reason && errorFor(reason)));

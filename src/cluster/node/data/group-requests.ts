@@ -1,6 +1,9 @@
-import type { ByteWriter } from '../../../base/bytes/index.ts';
+import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
+import { supports } from '../../../base/levels/index.ts';
+import { STEPS, type Step, Trace } from '../../../base/monitor/index.ts';
+import type { Clock } from '../../../base/ports/index.ts';
 import { ATTEMPT_MS } from '../../../base/timing/index.ts';
-import type { NodeName } from '../../../state/controller/index.ts';
+import type { ClusterMap, NodeName } from '../../../state/controller/index.ts';
 import {
   type AttemptId,
   type GroupReply,
@@ -13,6 +16,7 @@ import {
 import { BOOLEAN, json } from '../rpc/codecs.ts';
 import type { Endpoint, PeerService, Rpc } from '../rpc/rpc.ts';
 import type { DataService } from './data-service.ts';
+import type { Reply } from './lock-queue.ts';
 
 export const GROUP: Endpoint = { number: 1, route: 'relayed' };
 const PART_OF_SHARD: Endpoint = { ...GROUP, route: 'bulk' };
@@ -23,6 +27,8 @@ const WITHDRAW: PeerService<AttemptId, boolean> = {
   request: json(),
   response: BOOLEAN,
 };
+/** A reply may follow the laps of its request, each of which begins with this byte. No reply has it as its number. */
+const LAP = 255;
 const NO_LEADER: GroupReply = { kind: 'not-leader', leader: '' };
 
 /**
@@ -33,13 +39,18 @@ export class GroupRequests {
   readonly #rpc: Rpc;
   #data: DataService | undefined;
 
-  constructor(rpc: Rpc) {
+  constructor(rpc: Rpc, clock: Clock, map: () => ClusterMap) {
     this.#rpc = rpc;
-    rpc.receive(GROUP, (payload, respond) =>
-      this.#handle(readGroupRequest(payload), (reply) =>
-        respond((writer) => writeGroupReply(writer, reply)),
-      ),
-    );
+    rpc.receive(GROUP, (payload, respond) => {
+      const trace = supports(map().level, 'request-traces') ? new Trace(clock) : undefined;
+      this.#handle(readGroupRequest(payload), trace, (reply) =>
+        respond((writer) => {
+          for (let lap = trace?.last; lap; lap = lap.before)
+            writer.u8(LAP).text(lap.step).varint(Math.floor(lap.ms));
+          writeGroupReply(writer, reply);
+        }),
+      );
+    });
   }
 
   serve(data: DataService): void {
@@ -54,10 +65,15 @@ export class GroupRequests {
     void this.#rpc.ask(node, WITHDRAW, command);
   }
 
-  ask(node: NodeName, request: GroupRequest, timeoutMs: number): Promise<GroupReply> {
+  ask(
+    node: NodeName,
+    request: GroupRequest,
+    timeoutMs: number,
+    trace?: Trace,
+  ): Promise<GroupReply> {
     return new Promise((resolve) => {
       if (node === this.#rpc.self) {
-        this.#handle(request, resolve);
+        this.#handle(request, trace, resolve);
         return;
       }
       const write = (writer: ByteWriter) => writeGroupRequest(writer, request);
@@ -66,13 +82,28 @@ export class GroupRequests {
         if (reply === 'down') resolve(NO_LEADER);
         else if (reply === 'congested') resolve({ kind: 'overloaded', reason: 'network' });
         else if (reply === 'too-large') resolve({ kind: 'overloaded', isTooLarge: true });
-        else resolve(reply ? readGroupReply(reply) : { kind: 'unknown' });
+        else resolve(reply ? readReply(reply, node, trace) : { kind: 'unknown' });
+        trace?.lap(typeof reply === 'object' ? 'answer' : 'silence', node);
       });
     });
   }
 
-  #handle(request: GroupRequest, reply: (reply: GroupReply) => void): void {
-    if (this.#data) this.#data.handle(request, reply);
+  #handle(request: GroupRequest, trace: Trace | undefined, reply: Reply): void {
+    if (this.#data) this.#data.handle(request, reply, trace);
     else reply(NO_LEADER);
   }
+}
+
+function readReply(reader: ByteReader, node: NodeName, trace: Trace | undefined): GroupReply {
+  let code = reader.u8();
+  const hasLaps = code === LAP;
+  for (; code === LAP; code = reader.u8()) {
+    const [step, ms] = [reader.text(), reader.varint()];
+    // A later release may have more steps.
+    if (step in STEPS) trace?.add(step as Step, ms, node);
+  }
+  const reply = readGroupReply(reader, code);
+  // A node that sends no laps still says when a request has waited in vain.
+  if (reply.kind === 'locked' && !hasLaps) trace?.lap('lock', node);
+  return reply;
 }

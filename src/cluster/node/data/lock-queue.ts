@@ -1,4 +1,5 @@
 import { nameOf } from '../../../base/bytes/index.ts';
+import type { Trace } from '../../../base/monitor/index.ts';
 import type { Buggify, Clock, Timer } from '../../../base/ports/index.ts';
 import { LOCK_QUEUE_MS } from '../../../base/timing/index.ts';
 import type { StoragePlace } from '../../../state/item/index.ts';
@@ -49,7 +50,7 @@ export interface LockQueueOptions {
   /** The bound for the requests that wait (S4). */
   readonly bytesMax: number;
   /** Proposes a command, and takes ownership of its bytes. */
-  readonly propose: (bytes: Uint8Array, command: DataCommand, reply: Reply) => void;
+  readonly propose: (bytes: Uint8Array, command: DataCommand, reply: Reply, trace?: Trace) => void;
   /** Asks for the recovery of an attempt. May be called repeatedly. */
   readonly onObstacle: (attempt: Attempt) => void;
 }
@@ -58,6 +59,7 @@ interface Waiter {
   readonly since: number;
   readonly bytes: number;
   readonly reply: Reply;
+  readonly trace: Trace | undefined;
 }
 
 interface WaitingRead extends Waiter {
@@ -109,22 +111,22 @@ export class LockQueue {
    * Reads when these locks are gone. Later locks do not matter: their transactions commit after the read began, so that it may come before
    * them.
    */
-  read(locks: readonly PreparedRecord[], read: () => void, reply: Reply): void {
+  read(locks: readonly PreparedRecord[], read: () => void, reply: Reply, trace?: Trace): void {
     const since = this.#options.clock.monotonic();
-    const waiter = { since, bytes: WAITER_BYTES, reply, locks, read };
+    const waiter = { since, bytes: WAITER_BYTES, reply, trace, locks, read };
     if (this.#admit(waiter)) this.#reads.push(waiter);
   }
 
   /** Queues a single write that is blocked by a lock. The command's bytes belong to the log. */
-  write(command: Uint8Array, write: WriteCommand, reply: Reply): void {
-    this.#enqueue(this.#waiter(command, [nameOf(write.key)], write, reply));
+  write(command: Uint8Array, write: WriteCommand, reply: Reply, trace?: Trace): void {
+    this.#enqueue(this.#waiter(command, [nameOf(write.key)], write, reply, trace));
   }
 
   /** Proposes the command when its items are free and no older transaction waits for them. Takes ownership of its bytes. */
-  prepare(command: Uint8Array, prepare: PrepareCommand, reply: Reply): void {
+  prepare(command: Uint8Array, prepare: PrepareCommand, reply: Reply, trace?: Trace): void {
     this.#age = Math.max(this.#age, prepare.attempt.age);
     const names = prepare.items.map(({ key }) => nameOf(key));
-    const waiter = this.#waiter(command, names, prepare, reply);
+    const waiter = this.#waiter(command, names, prepare, reply, trace);
     if (prepare.givesUp || (!this.#isWanted(names) && this.#isFree(waiter)))
       this.#propose(waiter, command);
     else this.#enqueue(waiter);
@@ -159,6 +161,7 @@ export class LockQueue {
     names: readonly string[],
     decoded: WriteCommand | PrepareCommand,
     reply: Reply,
+    trace: Trace | undefined,
   ): WaitingWrite {
     const bytes = Math.max(WAITER_BYTES, command.length);
     const prepare = decoded.kind === 'prepare' ? decoded : undefined;
@@ -166,6 +169,7 @@ export class LockQueue {
       since: this.#options.clock.monotonic(),
       bytes,
       reply,
+      trace,
       command,
       decoded,
       names,
@@ -197,13 +201,14 @@ export class LockQueue {
     const { names, prepare, reply } = waiter;
     const claims = prepare && names.length < prepare.attempt.places.length ? names : [];
     for (const name of claims) this.#claimed.add(name);
-    this.#options.propose(command, waiter.decoded, (answer) => {
+    const settle: Reply = (answer) => {
       for (const name of claims) this.#claimed.delete(name);
       this.#wake();
       if (answer.kind !== 'result') reply(answer);
       else if (isLockedResult(answer.result)) this.#enqueue(waiter);
       else reply(prepare ? { kind: 'votes', result: answer.result, age: this.#age } : answer);
-    });
+    };
+    this.#options.propose(command, waiter.decoded, settle, waiter.trace);
   }
 
   #wake(): void {
@@ -253,6 +258,7 @@ export class LockQueue {
     for (const waiter of this.#writes.splice(0)) {
       if (waiter.prepare && this.#overdueRouters.has(waiter.prepare.attempt.router)) {
         this.#bytes -= waiter.bytes;
+        waiter.trace?.lap('lock');
         waiter.reply({ kind: 'locked' });
       } else this.#writes.push(waiter);
     }
@@ -272,15 +278,17 @@ export class LockQueue {
   }
 
   /** Releases or rejects a waiter. Returns true if it must keep waiting instead. */
-  #stays({ since, bytes, reply }: Waiter, mayGo: boolean, go: () => void): boolean {
+  #stays({ since, bytes, reply, trace }: Waiter, mayGo: boolean, go: () => void): boolean {
     const { clock, replica } = this.#options;
-    if (replica.isClosed) reply({ kind: 'not-leader', leader: '' });
-    else if (clock.monotonic() >= since + LOCK_QUEUE_MS) reply({ kind: 'locked' });
-    else if (mayGo) go();
-    else {
+    const isLate = clock.monotonic() >= since + LOCK_QUEUE_MS;
+    if (!replica.isClosed && !isLate && !mayGo) {
       this.#wakeAt(since + LOCK_QUEUE_MS);
       return true;
     }
+    trace?.lap('lock');
+    if (replica.isClosed) reply({ kind: 'not-leader', leader: '' });
+    else if (isLate) reply({ kind: 'locked' });
+    else go();
     this.#bytes -= bytes;
     return false;
   }

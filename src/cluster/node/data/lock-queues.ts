@@ -1,10 +1,6 @@
+import type { Trace } from '../../../base/monitor/index.ts';
 import type { Buggify, Clock } from '../../../base/ports/index.ts';
-import {
-  type Attempt,
-  type DataCommand,
-  isLockedResult,
-  type PreparedRecord,
-} from '../../../state/store/index.ts';
+import { type Attempt, type DataCommand, isLockedResult } from '../../../state/store/index.ts';
 import type { Replica } from '../../group/index.ts';
 import type { DataReplica } from '../hosting/replicas.ts';
 import { type LockCounts, LockQueue, type Reply } from './lock-queue.ts';
@@ -34,25 +30,26 @@ export class LockQueues {
   }
 
   /** Proposes a command in its turn. `bytes` is its encoded form, which the caller must not reuse. */
-  propose(held: DataReplica, bytes: Uint8Array, command: DataCommand, reply: Reply): void {
-    if (command.kind === 'prepare') this.#of(held).prepare(bytes, command, reply);
-    else if (command.kind === 'settle') this.#of(held).settle(bytes, command, reply);
-    else if (command.kind !== 'write') this.#proposer.propose(held, bytes, command, reply);
+  propose(
+    held: DataReplica,
+    bytes: Uint8Array,
+    command: DataCommand,
+    reply: Reply,
+    trace?: Trace,
+  ): void {
+    if (command.kind === 'prepare') this.of(held).prepare(bytes, command, reply, trace);
+    else if (command.kind === 'settle') this.of(held).settle(bytes, command, reply);
+    else if (command.kind !== 'write') this.#proposer.propose(held, bytes, command, reply, trace);
     else {
-      this.#proposer.propose(held, bytes, command, (answer) => {
+      const unlessLocked: Reply = (answer) => {
         if (answer.kind !== 'result' || !isLockedResult(answer.result)) reply(answer);
-        else this.#of(held).write(bytes, command, reply);
-      });
+        else this.of(held).write(bytes, command, reply, trace);
+      };
+      this.#proposer.propose(held, bytes, command, unlessLocked, trace);
     }
   }
 
-  /** Calls `read` when these locks are gone, or `reply` if that takes too long. */
-  read(held: DataReplica, locks: readonly PreparedRecord[], reply: Reply, read: () => void): void {
-    if (locks.length === 0) read();
-    else this.#of(held).read(locks, read, reply);
-  }
-
-  #of(held: DataReplica): LockQueue {
+  of(held: DataReplica): LockQueue {
     const { replica, machine } = held;
     let queue = this.#queues.get(replica);
     if (!queue) {
@@ -64,7 +61,7 @@ export class LockQueues {
         buggify: this.#buggify,
         counts: this.counts,
         bytesMax: this.#bytesMax,
-        propose: (bytes, command, reply) => this.#proposer.propose(held, bytes, command, reply),
+        propose: (...proposal) => this.#proposer.propose(held, ...proposal),
         onObstacle: (attempt) => this.onObstacle(attempt),
       });
       this.#queues.set(replica, queue);

@@ -1,5 +1,6 @@
 import { readU32 } from '../../../base/bytes/index.ts';
 import { supports } from '../../../base/levels/index.ts';
+import { LAP_MIN_MS, type Trace } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import type { GroupId, NodeName } from '../../../state/controller/index.ts';
 import {
@@ -57,6 +58,8 @@ export interface ProposerOptions {
   readonly hasMemberLowOnSpace: (group: GroupId) => boolean;
   /** Whether a write that is proposed now should also change the global indexes in its own group (I13). */
   readonly indexesAtOnce: () => boolean;
+  /** See `WriteTimes.stalledMs`. */
+  readonly stalledMs: (since: number) => number;
   readonly notLeader: (replica: Replica) => GroupReply;
 }
 
@@ -80,7 +83,13 @@ export class Proposer {
   }
 
   /** Proposes a command that is applicable and waits for no lock. `bytes` is its encoded form, which the caller must not reuse. */
-  propose(held: DataReplica, bytes: Uint8Array, command: DataCommand, reply: Reply): void {
+  propose(
+    held: DataReplica,
+    bytes: Uint8Array,
+    command: DataCommand,
+    reply: Reply,
+    trace?: Trace,
+  ): void {
     const items = held.machine.writtenItems(command);
     const queue = queueOf(command, items);
     if (queue === undefined) {
@@ -92,11 +101,15 @@ export class Proposer {
     }
     const estimator = this.#estimator;
     let work = 0;
+    const refuseQueued: Reply = (refusal) => {
+      trace?.lap('write-queue');
+      reply(refusal);
+    };
     this.#schedulerOf(held.replica).submit(queue, {
       bytes: bytes.length,
       isRefused: () => {
         const refusal = this.#refusal(held, command, items);
-        if (refusal) reply(refusal);
+        if (refusal) refuseQueued(refusal);
         return refusal !== undefined;
       },
       estimate: () => {
@@ -104,8 +117,10 @@ export class Proposer {
         return work;
       },
       propose: (done) => {
+        trace?.lap('write-queue');
         estimator.count(items, bytes.length, 1);
         const settle: Reply = (result) => {
+          if (trace) this.#lapLog(trace);
           estimator.count(items, bytes.length, -1);
           done();
           reply(result);
@@ -119,13 +134,13 @@ export class Proposer {
       divide:
         command.kind === 'write-batch'
           ? () =>
-              reply({
+              refuseQueued({
                 kind: 'result',
                 result: encodeResult({ kind: 'too-heavy', sessionTime: this.sessionTime(held) }),
               })
           : undefined,
       throttle: (awaitsFlush) =>
-        reply(awaitsFlush && mayAwaitFlush(command, items) ? JOURNAL_FLUSH : TABLE_WRITES),
+        refuseQueued(awaitsFlush && mayAwaitFlush(command, items) ? JOURNAL_FLUSH : TABLE_WRITES),
     });
   }
 
@@ -146,6 +161,13 @@ export class Proposer {
       this.#clocks.set(replica.group, clock);
     }
     return Math.floor(clock.time + now - clock.at);
+  }
+
+  #lapLog(trace: Trace): void {
+    const ms = this.#options.clock.monotonic() - trace.since;
+    const diskMs = ms < LAP_MIN_MS ? 0 : this.#options.stalledMs(trace.since);
+    trace.add('disk-write', diskMs);
+    trace.add('log', ms - diskMs);
   }
 
   #refusal(

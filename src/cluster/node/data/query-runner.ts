@@ -1,5 +1,6 @@
 import type { BackgroundBudget } from '../../../base/budgets/index.ts';
 import { readU32 } from '../../../base/bytes/index.ts';
+import type { Trace } from '../../../base/monitor/index.ts';
 import type { Buggify, Clock } from '../../../base/ports/index.ts';
 import {
   type GroupReply,
@@ -11,6 +12,7 @@ import {
 import type { Replica } from '../../group/index.ts';
 import type { DataReplica } from '../hosting/replicas.ts';
 import { whileBlocked } from './blocked-query.ts';
+import type { Reply } from './lock-queue.ts';
 import type { LockQueues } from './lock-queues.ts';
 import { ReadQueue } from './read-queue.ts';
 import type { ShardRates } from './shard-rates.ts';
@@ -67,7 +69,7 @@ export class QueryRunner {
   }
 
   /** `reply` is called exactly once, now or later. */
-  handle(held: DataReplica, request: QueryRequest, reply: (reply: GroupReply) => void): void {
+  handle(held: DataReplica, request: QueryRequest, reply: Reply, trace?: Trace): void {
     const { machine, replica } = held;
     const kind = queryKindOf(request);
     const consistency = kind.consistency(request);
@@ -82,6 +84,7 @@ export class QueryRunner {
         return reply(this.#notLeader(replica));
       }
       const outcome = machine.query(query, replica.state);
+      trace?.lap('read');
       if (outcome === 'more') this.#soon(read);
       else if (outcome.kind !== 'blocked') reply(outcome);
       else whileBlocked(this.#clock, outcome, again, reply);
@@ -91,12 +94,11 @@ export class QueryRunner {
         ? this.#notLeader(replica)
         : machine.query(query, replica.state);
     const run = kind.queue === 'none' ? step : () => queue.run(table, replica.state.work, step);
-    const read = () => this.#whenFetched(held, query, run, wanted && reply);
+    const read = () => this.#whenFetched(held, query, run, wanted && reply, trace);
+    const unlocked = wanted ? () => this.#afterLocks(held, wanted, reply, read, trace) : read;
     if (consistency === 'leader' || consistency === 'any') read();
-    else if (consistency === 'eventual') this.#whenReadable(replica, false, reply, read);
-    else if (!wanted) this.#whenReadable(replica, true, reply, read);
-    else
-      this.#whenReadable(replica, true, reply, () => this.#afterLocks(held, wanted, reply, read));
+    else if (consistency === 'eventual') this.#whenReadable(replica, false, reply, read, trace);
+    else this.#whenReadable(replica, true, reply, unlocked, trace);
   }
 
   /** Runs a query of a job, one slice each turn (E7). Resolves with undefined if the replica is closed meanwhile. */
@@ -124,21 +126,27 @@ export class QueryRunner {
     { machine, replica }: DataReplica,
     { ahead }: Query<unknown>,
     run: () => void,
-    reply?: (reply: GroupReply) => void,
+    reply?: Reply,
+    trace?: Trace,
   ): void {
     const { state } = replica;
     if (!ahead || replica.isClosed || !state.isCold) {
       run();
       return;
     }
+    trace?.lap('read');
     const lists = machine.query(ahead, state)[Symbol.iterator]();
+    const fetched = () => {
+      trace?.lap('disk-read');
+      next();
+    };
     const next = (): void => {
       const list = replica.isClosed ? undefined : lists.next();
       if (!list || list.done) {
         run();
         return;
       }
-      const outcome = state.prefetch(list.value, reply ? 'request' : 'job', next);
+      const outcome = state.prefetch(list.value, reply ? 'request' : 'job', fetched);
       if (outcome === 'ready') next();
       else if (outcome === 'refused') reply?.({ kind: 'overloaded', reason: 'disk-reads' });
     };
@@ -165,8 +173,9 @@ export class QueryRunner {
   #afterLocks(
     held: DataReplica,
     wanted: WantedItems,
-    reply: (reply: GroupReply) => void,
+    reply: Reply,
     read: () => void,
+    trace: Trace | undefined,
   ): void {
     const locks = held.machine.locksOn(wanted);
     if (!locks) {
@@ -174,20 +183,24 @@ export class QueryRunner {
       return;
     }
     const isLate = this.#buggify('node: a read waits long for its turn');
-    this.#locks.read(held, locks, reply, isLate ? () => this.#clock.after(LATE_MS, read) : read);
+    const goOn = isLate ? () => this.#clock.after(LATE_MS, read) : read;
+    if (locks.length === 0) goOn();
+    else this.#locks.of(held).read(locks, goOn, reply, trace);
   }
 
   #whenReadable(
     replica: Replica,
     consistent: boolean,
-    reply: (reply: GroupReply) => void,
+    reply: Reply,
     read: () => void,
+    trace: Trace | undefined,
   ): void {
     if (!consistent && this.#caughtUp.get(replica) === true) {
       this.#readLater(read);
       return;
     }
     replica.confirmRead((confirmed) => {
+      trace?.lap('confirmation');
       if (confirmed) this.#caughtUp.set(replica, true);
       if (confirmed || (!consistent && this.#isLeftAlone(replica))) read();
       else reply(this.#notLeader(replica));

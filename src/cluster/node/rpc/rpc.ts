@@ -14,7 +14,7 @@ import type { Codec } from './codecs.ts';
 
 /** The address of an RPC service. */
 export interface Endpoint {
-  /** Its number on the wire. The numbers 1 to 26 are taken, and none is ever used for another service. */
+  /** Its number on the wire. The numbers 1 to 28 are taken, and none is ever used for another service. */
   readonly number: number;
   /** `relayed` goes through a third node if necessary (F11), and `direct` never does. `bulk` takes the connection for large messages. */
   readonly route: 'relayed' | 'direct' | 'bulk';

@@ -1,9 +1,9 @@
-import type { FeatureLevel } from '../../../base/levels/index.ts';
+import { type FeatureLevel, supports } from '../../../base/levels/index.ts';
 import type { NodeName } from '../../../state/controller/index.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
 
-/** `down`: no node reaches it. `slow`: it is connected, and has not answered in time. */
-export type Absence = 'down' | 'slow';
+/** `down`: no node reaches it. `slow`: it is connected, and has not answered in time. `old`: its release lacks the service. */
+export type Absence = 'down' | 'slow' | 'old';
 
 export type Answer<Response> = { readonly name: NodeName } & (
   | { readonly state: 'up'; readonly response: Response }
@@ -25,5 +25,7 @@ export async function askOne<Request, Response>(
 ): Promise<Answer<Response>> {
   const response = await rpc.ask(name, service, request);
   if (response !== undefined) return { name, state: 'up', response };
-  return { name, state: levelOf(name) === undefined ? 'down' : 'slow' };
+  const level = levelOf(name);
+  if (level === undefined) return { name, state: 'down' };
+  return { name, state: service.feature && !supports(level, service.feature) ? 'old' : 'slow' };
 }

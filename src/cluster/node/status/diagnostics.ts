@@ -1,4 +1,4 @@
-import type { NodeName } from '../../../state/controller/index.ts';
+import type { ClusterMap, NodeName } from '../../../state/controller/index.ts';
 import { newestLevelOf, type Peers } from '../../wire/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { Members } from '../members/members.ts';
@@ -12,27 +12,30 @@ import {
   ownEvents,
 } from './events.ts';
 import { type ClusterProfiles, collectProfiles, PROFILE } from './profiles.ts';
+import { collectRequests, type RequestFilter, type ShowKey, serveRequests } from './requests.ts';
 
 interface Sources {
+  readonly map: () => ClusterMap;
   readonly rpc: Rpc;
   readonly peers: Peers;
   readonly replicas: Replicas;
   readonly members: Members;
 }
 
-/** Serves and collects events and profiles. They are needed most when the cluster is broken, so that nothing here waits for a group. */
+/** Serves and collects events, requests and profiles. They are needed most when the cluster is broken, so that nothing here waits for a group. */
 export class Diagnostics {
   readonly #options: NodeOptions;
   readonly #sources: Sources;
 
   constructor(options: NodeOptions, sources: Sources) {
     const { monitor } = options;
-    const { rpc, members } = sources;
+    const { rpc, members, map } = sources;
     this.#options = options;
     this.#sources = sources;
     rpc.serve(EVENTS, (filter) =>
       ownEvents(monitor.events, members.formation.hello().run ?? '', this.#asker, filter),
     );
+    serveRequests(rpc, options, map);
     // A report must not stop the node, whatever goes wrong in it.
     rpc.serve(PROFILE, async () => (await monitor.profile?.().catch(() => null)) ?? null);
   }
@@ -47,6 +50,10 @@ export class Diagnostics {
 
   events(filter: EventFilter, nodes = this.nodes()): Promise<ClusterEvents> {
     return collectEvents(this.#asker, nodes, filter);
+  }
+
+  requests(filter: RequestFilter, show: ShowKey): ReturnType<typeof collectRequests> {
+    return collectRequests(this.#asker, this.#sources.map(), this.nodes(), filter, show);
   }
 
   profiles(): Promise<ClusterProfiles> {

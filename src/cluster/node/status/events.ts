@@ -67,7 +67,7 @@ export interface ClusterEvents {
   ))[];
 }
 
-interface Clocks {
+export interface Clocks {
   readonly clock: Pick<Clock, 'monotonic' | 'wall'>;
   readonly clusterClock: Pick<ClusterClock, 'now' | 'remembered'>;
 }

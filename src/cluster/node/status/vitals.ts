@@ -52,8 +52,12 @@ export function segmentOf(hash: string): number {
   return Number(((BigInt(`0x${hash}`) + 1n) * SEGMENTS - 1n) >> 64n);
 }
 
-/** Adds up the rates of all nodes. */
-export function hotKeysOf({ tables }: ClusterMap, rates: readonly KeyRate[]): readonly HotKey[] {
+/** Adds up the rates of all nodes. `more` gives further members of a key. */
+export function hotKeysOf<Rate extends KeyRate>(
+  { tables }: ClusterMap,
+  rates: readonly Rate[],
+  more?: (rate: Rate) => object,
+): readonly HotKey[] {
   const keys = new Map<string, HotKey>();
   for (const rate of rates) {
     const hash = hashToHex(rate.hash);
@@ -65,6 +69,7 @@ export function hotKeysOf({ tables }: ClusterMap, rates: readonly KeyRate[]): re
     const name = `${table.id} ${hash}`;
     const perSecond = Math.round(rate.perSecond) + (keys.get(name)?.perSecond ?? 0);
     keys.set(name, {
+      ...(keys.get(name) ?? more?.(rate)),
       table: table.spec.name,
       shard: shard.id,
       segment: segmentOf(hash),

@@ -5,7 +5,7 @@ import { compareHash } from '../../../state/item/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import type { OwnWrites } from '../own-writes.ts';
 import type { Route } from '../routing-table.ts';
-import type { OnBackoff } from '../types.ts';
+import type { OnBackoff, Waiter } from '../types.ts';
 import { whenDelivered } from './delivery-request.ts';
 import { heldBeside } from './held-indexes.ts';
 
@@ -64,7 +64,7 @@ export class IndexWaits {
   }
 
   /** Must be called before a read of the table with this id. Undefined: it is not a global index, or there is nothing to wait for. */
-  before(index: TableId, onBackoff: OnBackoff): IndexWait | Promise<IndexWait> | undefined {
+  before(index: TableId, waiter: Waiter): IndexWait | Promise<IndexWait> | undefined {
     const { routing, time } = this.#client;
     const id = recordWith(routing.map.tables, index)?.indexOf;
     if (id === undefined) return undefined;
@@ -86,7 +86,8 @@ export class IndexWaits {
     };
     if (table.delivered === table.acknowledged) return { delivery: table.delivery, givesUp };
     this.#counts.waits++;
-    return this.#wait(id, table, until, onBackoff).then((isDelivered) => {
+    const wait = this.#wait(id, table, until, waiter?.onBackoff);
+    return (waiter?.trace?.during('index', wait) ?? wait).then((isDelivered) => {
       if (!isDelivered) giveUp();
       return { delivery: table.delivery, givesUp };
     });

@@ -78,6 +78,7 @@ export class SegmentRequest<Kind extends ReplyKind>
 
   send(attempts: RetryState): Promise<GroupReply> | RetryDecision<never> {
     const { shard, epoch, group } = this.#segment;
+    attempts.trace?.about(this.#stream.table, undefined);
     const read = this.#read;
     read.turnTo({ group, movingTo: 0 }, undefined, attempts);
     const { consistent } = read;

@@ -9,7 +9,7 @@ import {
 } from '../../../state/controller/index.ts';
 import { readRecords } from '../../../state/store/index.ts';
 import { type RouterMemory, UNAVAILABLE } from '../shard-request.ts';
-import type { Failure, OnBackoff, RecordPage, SegmentBounds, Streams } from '../types.ts';
+import type { Failure, RecordPage, SegmentBounds, Streams, Waiter } from '../types.ts';
 import { type SegmentAnswer, type SegmentQuestion, SegmentRequest } from './segment-request.ts';
 
 /** Reads the streams of the map, and their records from the groups that have written them. */
@@ -73,7 +73,7 @@ export class StreamReader implements Streams {
     stream: Stream,
     segment: SegmentRecord,
     { after, limit }: { readonly after: number | undefined; readonly limit: number },
-    onBackoff?: OnBackoff,
+    waiter?: Waiter,
   ): Promise<RecordPage | Failure> {
     if (segment.group === 0) return { kind: 'records', ...unwritten(segment), records: [] };
     const question: SegmentQuestion<'records'> = {
@@ -82,7 +82,7 @@ export class StreamReader implements Streams {
       requestOf: (of) => ({ kind: 'records', ...of, after, limit }),
       claimsEnd: ({ records, trimmed }) => records.length === 0 && (after ?? trimmed) >= trimmed,
     };
-    const reply = await this.#ask(stream, segment, question, onBackoff);
+    const reply = await this.#ask(stream, segment, question, waiter);
     return reply.kind === 'records' ? { ...reply, records: readRecords(reply.records) } : reply;
   }
 
@@ -90,10 +90,10 @@ export class StreamReader implements Streams {
     stream: Stream,
     segment: SegmentRecord,
     question: SegmentQuestion<Kind>,
-    onBackoff?: OnBackoff,
+    waiter?: Waiter,
   ): Promise<SegmentAnswer<Kind>> {
     const request = new SegmentRequest(this.#memory, this.segments, stream, segment, question);
-    return this.#memory.client.run(request, UNAVAILABLE, undefined, onBackoff);
+    return this.#memory.client.run(request, UNAVAILABLE, undefined, waiter);
   }
 }
 

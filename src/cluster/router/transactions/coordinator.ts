@@ -1,4 +1,5 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
+import type { Trace } from '../../../base/monitor/index.ts';
 import { wait } from '../../../base/ports/index.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import {
@@ -26,11 +27,11 @@ import type {
   Failure,
   ItemAction,
   ItemAddress,
-  OnBackoff,
   Origin,
   ReadTogetherOutcome,
   TransactionIdentity,
   TransactionOutcome,
+  Waiter,
   Written,
 } from '../types.ts';
 import { asSent } from '../write-request.ts';
@@ -103,24 +104,24 @@ export class Coordinator {
     return outcome;
   }
 
-  async read(addresses: readonly ItemAddress[]): Promise<ReadTogetherOutcome> {
+  async read(addresses: readonly ItemAddress[], trace?: Trace): Promise<ReadTogetherOutcome> {
     const { client } = this.#memory;
     const until = client.time.now() + REQUEST_TIMEOUT_MS;
     const items = addresses.map((one, i) => itemOf(one, i, GET));
     this.#resolver.hurry();
     const tries = client.buggify('router: a read takes locks') ? 0 : OPTIMISTIC_READS;
     for (let left = tries; left > 0; left--) {
-      const first = await readRound(client, items, true, until);
+      const first = await readRound(client, items, true, until, trace);
       if ('kind' in first) return first;
       if (first.some(({ version, item }) => version > 0 && !item)) return TOO_LARGE;
       if (!isOneMoment(first)) {
-        const second = await readRound(client, items, false, until);
+        const second = await readRound(client, items, false, until, trace);
         if ('kind' in second) return second;
         if (!isUnchanged(first, second)) continue;
       }
       return found(first.map(({ item }) => item));
     }
-    return foundWithLocks(await this.#run(items, ANONYMOUS, until));
+    return foundWithLocks(await this.#run(items, ANONYMOUS, until, { trace }));
   }
 
   /** Makes attempts, all of the same age, until one is committed or gives the client a reason. */
@@ -128,21 +129,22 @@ export class Coordinator {
     items: readonly TransactionItem[],
     identity: TransactionIdentity,
     until: number,
-    { onBackoff, hasLeft }: Origin = {},
+    origin: Origin = {},
   ): Promise<TransactionOutcome> {
+    const { hasLeft } = origin;
     const { client } = this.#memory;
     const book = this.#book;
     const age = book.newAge();
     const places = items.map(({ place }) => place);
     do {
       const failure =
-        book.silent.size > 0 ? await this.#awaitSilent(items, until, onBackoff) : undefined;
+        book.silent.size > 0 ? await this.#awaitSilent(items, until, origin) : undefined;
       if (failure) return failure;
       const attempt = book.begin(age, places);
       const preparation = new Preparation(this.#memory, book, attempt, identity, until, hasLeft);
       try {
         this.#resolver.hurry();
-        await askPlaces(client, items, preparation, onBackoff);
+        await askPlaces(client, items, preparation, origin);
         const { votes, isUncertain } = preparation;
         if (preparation.failure && decisionOf(votes) !== 'abort') {
           if (!isUncertain && votes.every((vote) => !vote)) return preparation.failure;
@@ -213,15 +215,15 @@ export class Coordinator {
   async #awaitSilent(
     items: readonly TransactionItem[],
     until: number,
-    onBackoff: OnBackoff,
+    waiter: Waiter,
   ): Promise<Failure | undefined> {
     const { client } = this.#memory;
     const { silent } = this.#book;
     const doubted = items.filter(({ place }) =>
       silent.has(client.routing.route(place.table, place.hash)?.shard.group ?? 0),
     );
-    if (doubted.length > 0) onBackoff?.();
-    const seen = await readRound(client, doubted, false, until);
+    if (doubted.length > 0) waiter?.onBackoff?.();
+    const seen = await readRound(client, doubted, false, until, waiter?.trace);
     if ('kind' in seen) return seen;
     for (const { group } of seen) silent.delete(group);
     return undefined;

@@ -4,13 +4,13 @@ import {
   recordWith,
   type TableId,
 } from '../../../state/controller/index.ts';
-import { isBelow, type StoragePlace } from '../../../state/item/index.ts';
+import { isBelow, type StoragePlace, splitStorageKey } from '../../../state/item/index.ts';
 import type { GroupReply } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import { AGAIN, type RetriedRequest, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import type { RoutingTable } from '../routing-table.ts';
-import type { OnBackoff } from '../types.ts';
+import type { Waiter } from '../types.ts';
 
 /** Something that is sent to the group that owns its storage place. */
 export interface Placed {
@@ -58,7 +58,7 @@ export async function askPlaces<Item extends Placed>(
   client: ClusterClient,
   items: readonly Item[],
   question: Question<Item>,
-  onBackoff?: OnBackoff,
+  waiter?: Waiter,
 ): Promise<void> {
   let turn: Promise<void> | undefined;
   let turnBytes = 0;
@@ -74,10 +74,10 @@ export async function askPlaces<Item extends Placed>(
       if (turn) await turn;
       const request = new PlacesRequest(client, some, question);
       const attempts = client.begin(question.until, question.hasLeft);
-      const end = await client.run<GroupReply, End>(request, 'done', attempts, onBackoff);
-      if (end === 'divided') await askPlaces(client, some, question, onBackoff);
+      const end = await client.run<GroupReply, End>(request, 'done', attempts, waiter);
+      if (end === 'divided') await askPlaces(client, some, question, waiter);
       if (end === 'singly')
-        await Promise.all(some.map((one) => askPlaces(client, [one], question, onBackoff)));
+        await Promise.all(some.map((one) => askPlaces(client, [one], question, waiter)));
     }),
   );
 }
@@ -146,7 +146,16 @@ class PlacesRequest<Item extends Placed> implements RetriedRequest<GroupReply, E
     const { routing } = this.#client;
     if (routing !== this.#routing && messagesOf(routing, this.#items).length > 1) return DIVIDED;
     this.#routing = routing;
-    const destination = destinationOf(routing, this.#items[0] as Item);
+    const first = this.#items[0] as Item;
+    const destination = destinationOf(routing, first);
+    const { table, hash } = first.place;
+    const isOneKey = this.#items.every(
+      ({ place }) => place.table === table && place.hash.low === hash.low,
+    );
+    attempts.trace?.about(
+      table,
+      isOneKey && first.key ? splitStorageKey(first.key).partition : undefined,
+    );
     this.#destination = destination;
     if (destination.kind === 'gone') return this.#gone();
     attempts.changes(destination.kind === 'group' && destination.movingTo !== 0);

@@ -102,7 +102,9 @@ export class Preparation implements Question<TransactionItem> {
       if (reply.kind === 'locked') this.#wasLocked = true;
       if (attempts.isAbandoned) return AT_ONCE;
       const verdict = judgeRefusal(client, reply);
-      return verdict.kind === 'answer' ? this.#fail(verdict.answer) : verdict;
+      if (verdict.kind !== 'answer') return verdict;
+      if (attempts.trace) attempts.trace.refusal = verdict.answer.message;
+      return this.#fail(verdict.answer);
     }
     const result = decodeResult(reply.result);
     sessions.of(group).learn(result.sessionTime, this.#begunAt);

@@ -1,3 +1,4 @@
+import type { Trace } from '../../../base/monitor/index.ts';
 import type { GroupId } from '../../../state/controller/index.ts';
 import type { GroupReply, ItemVersion, ItemVersions } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
@@ -5,7 +6,7 @@ import { AGAIN, type RetryDecision } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import { judgeRefusal, NO_TABLE, UNAVAILABLE } from '../shard-request.ts';
 import type { Failure } from '../types.ts';
-import { askPlaces, DONE } from './places.ts';
+import { askPlaces, DONE, type Question } from './places.ts';
 import type { TransactionItem } from './preparation.ts';
 
 /** An item as one group had it. `answer` has all items that were read with it. */
@@ -20,6 +21,7 @@ export async function readRound(
   items: readonly TransactionItem[],
   withItems: boolean,
   until: number,
+  trace?: Trace,
 ): Promise<readonly SeenItem[] | Failure> {
   const seen = new Map<TransactionItem, SeenItem>();
   let failure = UNAVAILABLE;
@@ -34,9 +36,10 @@ export async function readRound(
     const verdict = judgeRefusal(client, reply);
     if (verdict.kind !== 'answer') return verdict;
     failure = verdict.answer;
+    if (attempts.trace) attempts.trace.refusal = failure.message;
     return DONE;
   };
-  await askPlaces(client, items, {
+  const question: Question<TransactionItem> = {
     until,
     send(group, some, attempts) {
       if (client.buggify('router: a read of a transaction comes late')) return AGAIN;
@@ -60,7 +63,8 @@ export async function readRound(
     gone() {
       failure = NO_TABLE;
     },
-  });
+  };
+  await askPlaces(client, items, question, { trace });
   return seen.size < items.length ? failure : items.map((item) => seen.get(item) as SeenItem);
 }
 

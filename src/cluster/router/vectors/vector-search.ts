@@ -16,7 +16,7 @@ import { type RetriedRequest, type RetryDecision, STALE } from '../retried-reque
 import type { RetryState } from '../retry-state.ts';
 import type { Route } from '../routing-table.ts';
 import { judgeMap, judgeRefusal, type RouterMemory, UNAVAILABLE } from '../shard-request.ts';
-import type { Failure, Hits, OnBackoff } from '../types.ts';
+import type { Failure, Hits, Waiter } from '../types.ts';
 
 /** Storage keys, `from` inclusive, `to` exclusive. */
 type KeyRange = Pick<SearchOperation, 'from' | 'to'>;
@@ -33,7 +33,7 @@ export interface SearchTask {
   readonly operation: SearchOperation;
   readonly deadline: number;
   readonly wait: IndexWait | undefined;
-  readonly onBackoff: OnBackoff;
+  readonly waiter: Waiter;
 }
 
 /**
@@ -74,7 +74,7 @@ export class VectorSearch {
 
   async #search({ from, to }: KeyRange, bytesMax: number): Promise<Failure | undefined> {
     const { client } = this.#memory;
-    const { index, operation, deadline, wait, onBackoff } = this.#task;
+    const { index, operation, deadline, wait, waiter } = this.#task;
     for (let next = from; !this.#failure; ) {
       const rest = { ...operation, from: next, to, bytesMax };
       const request = new PartRequest(this.#memory, index, rest, wait);
@@ -84,7 +84,7 @@ export class VectorSearch {
         request,
         UNAVAILABLE,
         attempts,
-        onBackoff,
+        waiter,
       );
       // A part takes somewhat longer than its time, so that the deadline may pass during the last one.
       if (part.kind === 'unavailable' && isHurried) return this.#late();

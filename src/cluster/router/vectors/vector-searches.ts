@@ -42,15 +42,17 @@ export class VectorSearches {
     const deadline = time.now() + REQUEST_TIMEOUT_MS;
     const kind = JSON.stringify([index.id, operation.limit, operation.names]);
     const isLarge = this.#largeBytes.has(kind);
-    const release = await this.#queueOf(asked, isLarge).admit(deadline);
+    const trace = asked.waiter?.trace;
+    const admitted = this.#queueOf(asked, isLarge).admit(deadline);
+    const release = await (trace?.during('queue', admitted) ?? admitted);
     if (!release) return refusals.because(isLarge ? 'search-results' : 'searches');
     // A search that waits for a group to come back uses no processor, and the budget for backoffs bounds its memory.
     const onBackoff = () => {
       release(false);
-      asked.onBackoff?.();
+      asked.waiter?.onBackoff?.();
     };
     try {
-      const found = await this.#search({ ...asked, deadline, onBackoff }, kind);
+      const found = await this.#search({ ...asked, deadline, waiter: { onBackoff, trace } }, kind);
       release(found.kind === 'hits' || deadline - time.now() < SEARCH_PART_MS);
       return found;
     } finally {

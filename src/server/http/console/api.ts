@@ -37,10 +37,15 @@ export function apiForAdministrators(
     readonly consoleHosts: readonly string[] | undefined;
   },
 ): Api {
-  const { address, requiresKeys, consoleHosts = [] } = listener;
+  const { address, requiresKeys, consoleHosts } = listener;
   const limited = withInFlightMax(api, IN_FLIGHT_MAX);
-  if (isLoopback(address) || consoleHosts.length > 0) return limited;
+  if (!hidesItems(address, consoleHosts)) return limited;
   return async (request) => (requiresKeys() ? limited(request) : errorResponse(NO_DATA));
+}
+
+/** Whether a listener for administration shows items only to callers with keys. */
+export function hidesItems(address: string, consoleHosts: readonly string[] = []): boolean {
+  return !isLoopback(address) && consoleHosts.length === 0;
 }
 
 /** Refuses requests while `max` are in flight. Each holds a connection, and the listener for administration has few. */

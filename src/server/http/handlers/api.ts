@@ -38,12 +38,23 @@ export function callApi(request: HttpRequest, api: Service): HttpReply | Promise
   const { invocationId, attempt } = invocationOf(request);
   if (attempt !== undefined && hasExpired(attempt, api)) return EXPIRED;
   if (attempt !== undefined && isMisdirected(attempt, api)) return FOR_ANOTHER_PROCESS;
-  const { body, caller, source, onBackoff } = request;
+  const { body, caller, source, onBackoff, trace } = request;
   // Without a signature the query does not count, since any page could send it (W1).
   const target = caller ? targetOf(request) : request.header('x-amz-target');
   const host = target?.endsWith('.DescribeEndpoints') ? request.header('host') : undefined;
   const route = request.header(ROUTE_HEADER);
-  const asked = { target, invocationId, attempt, body, caller, source, host, onBackoff, route };
+  const asked = {
+    target,
+    invocationId,
+    attempt,
+    body,
+    caller,
+    source,
+    host,
+    onBackoff,
+    trace,
+    route,
+  };
   const peer = api.regions && peerOf(request, api.regions);
   if (api.regions && peer !== undefined) return callPeer(asked, peer, api.regions, api.handle);
   const answer: Promise<HttpReply> =

@@ -1,7 +1,6 @@
 import {
   Histogram,
   type RequestKind,
-  type SlowRequests,
   type TableTraffic,
   type Totals,
 } from '../../../base/monitor/index.ts';
@@ -55,12 +54,10 @@ export class HttpCounters {
   overloadRefusals = 0;
   readonly #operations = new Map<string, Outcomes>();
   #throttledBefore = { throttling: 0, refused: 0, limits: 0 };
-  readonly #slow: SlowRequests | undefined;
   readonly #tables: TableTraffic | undefined;
 
-  constructor(slow?: SlowRequests, tables?: TableTraffic) {
+  constructor(tables?: TableTraffic) {
     this.#tables = tables;
-    this.#slow = slow;
   }
 
   /**
@@ -80,7 +77,6 @@ export class HttpCounters {
       this.#operations.set(operation, outcomes);
     }
     outcomes.durations.add(ms);
-    this.#slow?.answered(operation, error ?? 'success', ms, table);
     if (table !== undefined && outcomes.kind !== undefined)
       this.#tables?.answered(table, operation, outcomes.kind, error, ms);
     if (usage !== undefined) for (const one of usage) this.#tables?.used(one);

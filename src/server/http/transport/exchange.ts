@@ -1,6 +1,7 @@
 import type { Caller, Source } from '../../../api/policy/index.ts';
 import { dataViewOf } from '../../../base/bytes/index.ts';
 import { InvariantError } from '../../../base/invariant/index.ts';
+import type { Trace } from '../../../base/monitor/index.ts';
 import type { PlainHead } from '../../../platform/sigv4/index.ts';
 import type { AuthOutcome } from '../../auth/index.ts';
 import type { HeaderName, HttpReply, HttpRequest, RequestHandler, Responder } from '../request.ts';
@@ -25,6 +26,7 @@ export class Exchange implements HttpRequest, Responder {
   caller: Caller | undefined;
   verdict: AuthOutcome | undefined;
   onBackoff: ((awaitsRoom?: boolean) => void) | undefined;
+  trace: Trace | undefined;
   readonly #owner: ExchangeOwner;
   readonly #head: string;
   readonly #spans: readonly number[];

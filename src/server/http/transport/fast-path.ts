@@ -28,7 +28,7 @@ export interface FastPathOptions extends ListenerState {
   /** Whether a connection ends when its requests are answered. */
   readonly isClosing: () => boolean;
   readonly timeOfDay?: (() => number) | undefined;
-  readonly nextId: () => string;
+  readonly nextId: (unread?: HttpReply) => string;
   readonly failed: (event: string, error: unknown) => void;
   /**
    * Gives a connection to node:http. Everything that was not answered is back in the socket, which

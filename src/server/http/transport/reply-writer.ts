@@ -81,7 +81,7 @@ export function isRenderedWhole(reply: HttpReply): boolean {
 
 /** Renders the same responses as bytes, for the fast path. */
 export class ReplyRenderer {
-  readonly #nextId: () => string;
+  readonly #nextId: (reply: HttpReply) => string;
   readonly #keepAlive: string;
   #open = '';
   #closing = '';
@@ -95,7 +95,7 @@ export class ReplyRenderer {
   /** The results of `renderRepeated` since the date was set, by their counts. */
   readonly #repeated = new Map<HttpReply, Buffer[]>();
 
-  constructor(nextId: () => string, keepAliveTimeoutMs: number, date: Date) {
+  constructor(nextId: (reply: HttpReply) => string, keepAliveTimeoutMs: number, date: Date) {
     this.#nextId = nextId;
     this.#keepAlive = `Connection: keep-alive\r\nKeep-Alive: timeout=${Math.floor(keepAliveTimeoutMs / 1000)}\r\n\r\n`;
     this.setDate(date);
@@ -131,13 +131,11 @@ export class ReplyRenderer {
     return known[count];
   }
 
-  #head(
-    { status, contentType = JSON_TYPE, body, headers, requestId }: HttpReply,
-    isLast: boolean,
-  ): string {
+  #head(reply: HttpReply, isLast: boolean): string {
+    const { status, contentType = JSON_TYPE, body, headers, requestId } = reply;
     return (
       this.#beginning(status) +
-      (requestId ?? this.#nextId()) +
+      (requestId ?? this.#nextId(reply)) +
       '\r\nx-amz-crc32: ' +
       this.#checksum(body) +
       '\r\nContent-Type: ' +

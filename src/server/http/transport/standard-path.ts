@@ -26,7 +26,7 @@ export interface StandardPathOptions extends ListenerState {
   /** Whether a connection ends when its requests are answered. */
   readonly isClosing: () => boolean;
   readonly timeOfDay?: (() => number) | undefined;
-  readonly nextId: () => string;
+  readonly nextId: (unread?: HttpReply) => string;
   readonly failed: (event: string, error: unknown) => void;
 }
 
@@ -169,7 +169,7 @@ export class StandardPath {
    * could lose the response, so the rest is read and thrown away for a while.
    */
   #refuse(message: IncomingMessage, response: ServerResponse, reply: HttpReply): void {
-    writeHead(response, reply, this.#options.nextId(), true);
+    writeHead(response, reply, this.#options.nextId(reply), true);
     if (message.complete) {
       response.end(reply.body);
       return;

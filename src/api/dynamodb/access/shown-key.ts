@@ -1,0 +1,51 @@
+import { type ClusterMap, recordWith, type TableId } from '../../../state/controller/index.ts';
+import { attributeMapText, decodeKeyValue, partitionValues } from '../../../state/item/index.ts';
+import { DEFAULT_PLACE, EvaluationBudget } from '../../policy/index.ts';
+import type { Call } from '../call.ts';
+import { ApiError } from '../errors.ts';
+import type { Asking } from './authorize.ts';
+import { authorizePage } from './items.ts';
+
+/**
+ * The JSON of an encoded partition key of a table or global index. Undefined unless the caller could get it anyway, by a Scan that projects
+ * only the keys (O10). A caller whom a condition limits to some partition keys may not scan, and so sees none.
+ */
+export function shownKey(
+  { caller, source }: Pick<Call, 'caller' | 'source'>,
+  { tables }: ClusterMap,
+  id: TableId,
+  key: Uint8Array,
+): string | undefined {
+  const table = recordWith(tables, recordWith(tables, id)?.indexOf ?? id);
+  const index = table?.spec.globalIndexes?.find((one) => one.table === id);
+  const attributes = table?.id === id ? [table.spec.partitionKey] : (index?.partitionKey ?? []);
+  if (!table || attributes.length === 0) return undefined;
+  const asking: Asking = {
+    caller,
+    source,
+    access: { scope: 'tables', actions: ['Scan'] },
+    place: DEFAULT_PLACE,
+    returnConsumedCapacity: 'NONE',
+    budget: new EvaluationBudget(),
+    trail: undefined,
+  };
+  try {
+    authorizePage(asking, 'Scan', table, {
+      // A vector index cannot be scanned, but its table has the same values.
+      index: index?.vector ? undefined : index?.name,
+      partitions: undefined,
+      select: undefined,
+      projection: attributes.map(({ name }) => [name]),
+      filter: undefined,
+    });
+  } catch (error) {
+    if (error instanceof ApiError) return undefined;
+    throw error;
+  }
+  const values = partitionValues(key, attributes.length);
+  return attributeMapText(
+    new Map(
+      attributes.map(({ name, type }, i) => [name, decodeKeyValue(values[i] as Uint8Array, type)]),
+    ),
+  );
+}

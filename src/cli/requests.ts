@@ -1,0 +1,85 @@
+import { Option } from 'commander';
+import { REQUESTS_LIMIT_MAX, TROUBLES } from '../base/monitor/index.ts';
+import type { ClusterRequest, ClusterRequests } from '../cluster/node/index.ts';
+import { ABSENCES, causeOf, keyText, verdictOf } from '../server/doctor/portable.ts';
+import { asking, wholeNumber } from './arguments.ts';
+import { ask } from './endpoint.ts';
+import { fail, notice } from './fail.ts';
+import type { CommandWithExample } from './help.ts';
+
+import { keyCell } from './status-load.ts';
+import { printable, table } from './table.ts';
+
+interface RequestsOptions {
+  readonly endpoint: string;
+  readonly json?: boolean;
+  readonly kind?: string;
+  readonly table?: string;
+  readonly accessKey?: string;
+  readonly limit: number;
+}
+
+const UNKNOWN =
+  'no node has this request: it was fast and succeeded, is older than an hour or than a restart, or newer ones of its table have replaced it';
+const HEAD = 'time,operation,table,access key,partition key,outcome,ms,cause,id'.split(',');
+
+export function addRequests(program: CommandWithExample): void {
+  asking(program.command('requests'))
+    .description('list the slow, throttled and failed requests of the last hour, or explain one')
+    .example('flotilla requests --kind throttled')
+    .argument('[id]', "a request id from the list, or from an SDK's error")
+    .addOption(new Option('--kind <kind>', 'only requests of this kind').choices(TROUBLES))
+    .option('--table <name>', 'only requests for this table')
+    .option('--access-key <name>', 'only requests with the key of this name')
+    .option('--limit <number>', 'at most this many', wholeNumber(1, REQUESTS_LIMIT_MAX), 50)
+    .option('--json', 'print JSON')
+    .action(requests);
+}
+
+/** `flotilla requests`: lists troubled requests, or explains one. The exit code is 1 if the id is unknown, or the list lacks a node. */
+async function requests(id: string | undefined, options: RequestsOptions): Promise<void> {
+  const { endpoint, json, kind = '', accessKey = '', limit } = options;
+  const filter = { id: id ?? '', kind, table: options.table ?? '', accessKey, limit: `${limit}` };
+  const query = new URLSearchParams(filter);
+  const { status, text } = await ask(endpoint, `/_flotilla/requests?${query}`);
+  if (status === 404) fail(`${endpoint} runs an older release, or does not serve administration`);
+  if (status !== 200) fail(`${endpoint} answers ${status}: ${text.trim()}`);
+  const found: ClusterRequests = JSON.parse(text);
+  const [first] = found.requests;
+  if (json) console.log(text.trim());
+  else if (first) console.log(id ? explanation(first) : table(HEAD, found.requests.map(rowOf)));
+  else if (!id) console.log('no such request was slow, throttled or failed in the last hour');
+  if (id && first) return;
+  if (found.more > 0 && !json)
+    notice(`${found.more} more requests are not shown: raise --limit, or choose a --table`);
+  for (const { name: node, state } of found.nodes) {
+    if (state === 'up') continue;
+    notice(`the requests of ${node} are missing: it ${ABSENCES[state]}`);
+    process.exitCode = 1;
+  }
+  if (id) fail(UNKNOWN);
+}
+
+function rowOf(request: ClusterRequest): string[] {
+  const { at, operation, accessKey = '', key, outcome, ms, id } = request;
+  const who = [new Date(at).toISOString(), operation, placeOf(request), accessKey, keyCell(key)];
+  return [...who, outcome, `${ms}`, causeOf(request), id];
+}
+
+function placeOf({ table: name = '', index }: ClusterRequest): string {
+  return index === undefined ? name : `${name}/${index}`;
+}
+
+function explanation(request: ClusterRequest): string {
+  const { operation, node, at, accessKey, key, waits } = request;
+  const facts = [
+    `${operation || 'An unread request'} was answered by node ${node} at ${new Date(at).toISOString()}.`,
+    request.table && `Table: ${placeOf(request)}`,
+    accessKey && `Access key: ${accessKey}`,
+    key && `Partition key: ${printable(keyText(key))}`,
+    verdictOf(request),
+  ];
+  const rows = waits.map(({ ms, cause, text }) => [`${ms}`, cause, text]);
+  const steps = rows.length > 0 && `\n${table(['ms', 'cause', 'where the time went'], rows)}`;
+  return [...facts, steps].filter(Boolean).join('\n');
+}

@@ -1,0 +1,119 @@
+import { fromHex, toHex } from '../../../base/bytes/index.ts';
+import type { Cause, KeptRequest, KeyRate } from '../../../base/monitor/index.ts';
+import { fairChoice, STEPS } from '../../../base/monitor/index.ts';
+import type { ClusterMap, NodeName, TableId } from '../../../state/controller/index.ts';
+import { lookupOf, recordWith } from '../../../state/controller/index.ts';
+import type { NodeOptions } from '../options.ts';
+import { json } from '../rpc/codecs.ts';
+import type { PeerService, Rpc } from '../rpc/rpc.ts';
+import { type Absence, type Asker, askOne } from './answers.ts';
+import type { Clocks } from './events.ts';
+import { type HotKey, hotKeysOf } from './vitals.ts';
+
+/** All nodes together are asked for about this many requests at most. */
+const COLLECTED_MAX = 5_000;
+const FILTERS = ['id', 'kind', 'table', 'accessKey'] as const;
+
+/** A member that is undefined excludes no request. */
+export type RequestFilter = Partial<Record<(typeof FILTERS)[number], string>> & { limit: number };
+
+/** A partition key in the form of DynamoDB's JSON. */
+export type ShownKey = Readonly<Record<string, Readonly<Record<string, string>>>>;
+
+export type ShowKey = (map: ClusterMap, table: TableId, key: Uint8Array) => ShownKey | undefined;
+
+export interface ClusterRequest extends Omit<KeptRequest, 'key' | 'waits'> {
+  readonly node: NodeName;
+  readonly key?: ShownKey | undefined;
+  readonly waits: readonly { readonly cause: Cause; readonly ms: number; readonly text: string }[];
+}
+
+/** The response of `GET /_flotilla/requests`. Times are those of the cluster's clock, in milliseconds since 1970. */
+export interface ClusterRequests {
+  readonly requests: readonly ClusterRequest[];
+  /** The number of requests that the limit has cut off. */
+  readonly more: number;
+  readonly hotKeys: readonly (HotKey & { readonly key?: ShownKey | undefined })[];
+  readonly nodes: readonly { readonly name: NodeName; readonly state: 'up' | Absence }[];
+}
+
+/** Keys are in hex. `at` is relative to the response, since the node's clock may be wrong. */
+interface OwnRequests {
+  readonly matches: number;
+  readonly requests: readonly (Omit<ClusterRequest, 'key'> & {
+    key?: [TableId, string] | undefined;
+  })[];
+  readonly hotKeys: readonly (KeyRate & { readonly key: string })[];
+}
+
+const REQUESTS: PeerService<RequestFilter, OwnRequests> = {
+  number: 28,
+  route: 'relayed',
+  feature: 'request-traces',
+  timeoutMs: 2_000,
+  request: json(),
+  response: json(),
+};
+
+export function serveRequests(rpc: Rpc, options: NodeOptions, map: () => ClusterMap): void {
+  options.monitor.requests.tableOf = (id) => {
+    const { tables } = map();
+    return (typeof id === 'number' ? recordWith(tables, id) : lookupOf(tables).named(id))?.spec
+      .name;
+  };
+  rpc.serve(REQUESTS, (filter) => ownRequests(options, rpc.self, filter));
+}
+
+function ownRequests(options: NodeOptions, self: NodeName, filter: RequestFilter): OwnRequests {
+  const { requests, hotKeys } = options.monitor;
+  const given = FILTERS.filter((name) => filter[name]);
+  const found = requests.all().filter((one) => given.every((name) => one[name] === filter[name]));
+  return {
+    matches: found.length,
+    requests: fairChoice(found, filter.limit).map(({ key, waits, at, ...rest }) => ({
+      ...rest,
+      node: self,
+      at: at - options.clock.monotonic(),
+      key: key && [key[0], toHex(key[1])],
+      waits: waits.map(({ step, ms, node = self }) => {
+        const [cause, text] = STEPS[step];
+        return { cause, ms: Math.round(ms), text: text.replace('@', node) };
+      }),
+    })),
+    hotKeys: hotKeys.keys().map((rate) => ({ ...rate, key: toHex(rate.key) })),
+  };
+}
+
+/** No partition key leaves this function except through `show`, which knows the rights of the caller (O10). */
+export async function collectRequests(
+  asker: Asker & Clocks,
+  map: ClusterMap,
+  names: readonly NodeName[],
+  filter: RequestFilter,
+  show: ShowKey,
+): Promise<ClusterRequests> {
+  const limit = Math.min(filter.limit, Math.ceil(COLLECTED_MAX / names.length));
+  const answers = await Promise.all(
+    names.map(async (name) => ({
+      ...(await askOne(asker, name, REQUESTS, { ...filter, limit })),
+      now: asker.clusterClock.now(),
+    })),
+  );
+  const up = answers.flatMap((one) =>
+    one.state === 'up' ? { ...one.response, now: one.now } : [],
+  );
+  const all = up.flatMap(({ requests, now }) =>
+    requests.map((one) => ({ ...one, at: Math.round(now + one.at) })),
+  );
+  const chosen = fairChoice(all, filter.limit);
+  const rates = up.flatMap(({ hotKeys }) => hotKeys);
+  return {
+    requests: chosen.map(({ key, ...rest }) => ({
+      ...rest,
+      key: key && show(map, key[0], fromHex(key[1])),
+    })),
+    more: up.reduce((sum, { matches }) => sum + matches, 0) - chosen.length,
+    hotKeys: hotKeysOf(map, rates, ({ table, key }) => ({ key: show(map, table, fromHex(key)) })),
+    nodes: answers.map(({ name, state }) => ({ name, state })),
+  };
+}
