@@ -65,6 +65,10 @@ async function useTable(call: Call, TableName: string): Promise<void> {
     ],
     StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' },
   });
+  // On a busy machine, CreateTable returns before the table is ready.
+  await expect
+    .poll(() => call('DescribeTable', { TableName }))
+    .toMatchObject({ Table: { TableStatus: 'ACTIVE' } });
   await call('UpdateTimeToLive', {
     TableName,
     TimeToLiveSpecification: { Enabled: true, AttributeName: due },
