@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { missingVoters } from '../../src/cluster/node/status/voters.ts';
 import { type ClusterNode, call, PROGRAM, ProcessCluster, until } from './processes.ts';
 
 /** Gives a process the fault of a bad build: it applies the creation of a table with another time than its peers. */
@@ -29,10 +30,9 @@ test("[S3] a node whose controller's replica differs exits, and its next start r
   cluster.startNode(wrong);
   await cluster.ready();
   await until('the replica votes again', async () => {
-    const { quarantined = {} } = (await cluster.status(wrong)).groups[0] ?? {
-      quarantined: { n3: '' },
-    };
-    return Object.keys(quarantined).length === 0;
+    const [group] = (await cluster.status(wrong)).groups;
+    // That nothing is quarantined does not yet mean that the new replica votes.
+    return group?.voters.length === 3 && !group.changing && missingVoters(group).length === 0;
   });
   // The controller now needs the rebuilt replica for its majority.
   await cluster.process(second).end('SIGTERM');

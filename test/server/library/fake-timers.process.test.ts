@@ -12,6 +12,7 @@ const TABLE = {
 };
 
 test("a cluster ignores the fake timers and the mocked date of the test's process", async () => {
+  const began = Date.now();
   const cluster = await startCluster();
   onTestFinished(() => cluster.stop());
   onTestFinished(() => void vi.useRealTimers());
@@ -24,7 +25,6 @@ test("a cluster ignores the fake timers and the mocked date of the test's proces
     const [response] = await once(sent.end(JSON.stringify(body)), 'response');
     return JSON.parse(await text(response));
   };
-  const began = Date.now();
   vi.useFakeTimers({ now: 0 });
   const { TableDescription } = await call('CreateTable', TABLE);
   expect(1000 * TableDescription.CreationDateTime).toBeGreaterThanOrEqual(began);
