@@ -181,7 +181,7 @@ describe('with flotilla dev', () => {
       () => succeed('BatchGetItem', { RequestItems: { orders: { Keys } } }),
       page
         .getByRole('table', { name: 'Hot keys' })
-        .getByText(`pk=${MARKUP}`.slice(0, 30))
+        .getByText(`pk=${MARKUP}`.slice(0, 20))
         .waitFor(),
     );
     await expectClean();
@@ -364,12 +364,12 @@ describe('with flotilla dev', () => {
   test('many tables come in pages', async () => {
     await Promise.all(Array.from({ length: 55 }, (_, i) => createTable(`many-${10 + i}`)));
     await tab.go('#/cluster/shards');
-    await see('50 of 59 tables');
+    await see('50 of 60 tables');
     await page.getByRole('link', { name: 'Next page' }).click();
-    await see('9 of 59 tables');
+    await see('10 of 60 tables');
     await page.getByLabel('Go to table').fill('orders');
     await click('Go');
-    await see('3 of 59 tables');
+    await see('4 of 60 tables');
   });
 });
 

@@ -21,7 +21,7 @@ import type { Status } from './status.ts';
 import { formatClock, formatMs, formatRate } from './words.ts';
 
 const REFRESH_MS = 5_000;
-const CELL_LENGTH_MAX = 30;
+const CELL_LENGTH_MAX = 24;
 const KINDS = [
   ['', 'All requests'],
   ['slow', 'Slow'],

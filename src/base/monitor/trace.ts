@@ -58,8 +58,8 @@ export class Trace {
     this.key = key;
   }
 
-  branch(): Trace {
-    return new Trace(this.#clock, undefined, this.last);
+  branch(now?: number): Trace {
+    return new Trace(this.#clock, now, this.last);
   }
 
   join(branch: Trace): void {

@@ -153,7 +153,7 @@ export class ClusterClient {
     attempts = this.begin(),
     waiter?: Waiter,
   ): Promise<Answer> {
-    attempts.trace = waiter?.trace?.branch();
+    attempts.trace = waiter?.trace?.branch(attempts.begunAt);
     while (attempts.remainingMs > 0) {
       const { changes } = this.leaders;
       const sent = request.send(attempts);

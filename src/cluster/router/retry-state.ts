@@ -21,6 +21,8 @@ export class RetryState {
   group: GroupId | undefined;
   /** The client's command that the node which was asked last has not answered yet. */
   inFlight: AttemptId | undefined;
+  /** A monotonic time. */
+  readonly begunAt: number;
   /** Its branch of the client's trace. */
   trace: Trace | undefined;
   /** See `Origin`. */
@@ -28,7 +30,6 @@ export class RetryState {
   readonly #time: RequestTime;
   readonly #random: Random;
   readonly #deadline: number;
-  readonly #begunAt: number;
   #pauses = 0;
   #turn = 0;
   #redirected: NodeName | undefined;
@@ -49,7 +50,7 @@ export class RetryState {
     this.#time = time;
     this.#random = random;
     this.#deadline = deadline;
-    this.#begunAt = time.monotonic();
+    this.begunAt = time.monotonic();
   }
 
   /** Milliseconds until the request times out; zero or less afterwards. */
@@ -63,7 +64,7 @@ export class RetryState {
 
   /** Milliseconds since the request began, by the clock of this process. */
   get ageMs(): number {
-    return this.#time.monotonic() - this.#begunAt;
+    return this.#time.monotonic() - this.begunAt;
   }
 
   get tryTimeoutMs(): number {

@@ -84,7 +84,8 @@ export class QueryRunner {
         return reply(this.#notLeader(replica));
       }
       const outcome = machine.query(query, replica.state);
-      trace?.lap('read');
+      // A single item is not worth reading the clock.
+      if (queue === this.#slices) trace?.lap('read');
       if (outcome === 'more') this.#soon(read);
       else if (outcome.kind !== 'blocked') reply(outcome);
       else whileBlocked(this.#clock, outcome, again, reply);
