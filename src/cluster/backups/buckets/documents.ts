@@ -1,7 +1,7 @@
 import { crc32c, utf8 } from '../../../base/bytes/index.ts';
 import type { BucketTerms } from '../../../base/ports/index.ts';
 import type { TransferJob, TransferKind } from '../../../state/controller/index.ts';
-import { Folder, type StoreAccess } from '../folder.ts';
+import { Folder, type StoreAccess, unlessDamaged } from '../folder.ts';
 import { TRANSFERS } from '../format.ts';
 import type { ExportFilter, ExportView } from './export-rows.ts';
 import type { InputFormat, OutputFormat } from './ports.ts';
@@ -87,6 +87,14 @@ export class TransferFolders {
   /** The folder that lists the invalid rows of an import. */
   errorsOf(id: string): Folder {
     return new Folder(this.#access, `${this.#path}/errors/${id}`);
+  }
+
+  /** Undefined if the store has lost it. A caller with an old map may come after the job's folder is deleted, when only its record has it. */
+  async requestOf({ kind, id, tableName, request }: TransferJob): Promise<Transfer['request']> {
+    const found = await this.workOf(id).getDocument<TransferRequest>(request).catch(unlessDamaged);
+    if (found) return found;
+    const record = this.records.findRoot<Transfer>(recordNameOf(kind, id, tableName));
+    return (await record.catch(unlessDamaged))?.request;
   }
 
   record(transfer: Transfer): Promise<void> {

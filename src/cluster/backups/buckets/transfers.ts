@@ -198,8 +198,7 @@ export class Transfers {
   async #read(map: ClusterMap, place: TransferJob | string): Promise<Transfer | undefined> {
     const folders = this.#folders(map);
     if (typeof place === 'string') return folders.records.findRoot<Transfer>(place);
-    const request = folders.workOf(place.id).getDocument<TransferRequest>(place.request);
-    return { job: place, request: await request.catch(unlessDamaged) };
+    return { job: place, request: await folders.requestOf(place) };
   }
 
   #jobsIn(map: ClusterMap): TransferJob[] {

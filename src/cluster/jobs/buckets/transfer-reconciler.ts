@@ -10,7 +10,6 @@ import {
   TransferFolders,
   type TransferRequest,
   timeOfId,
-  unlessDamaged,
 } from '../../backups/index.ts';
 import { Garbage } from '../backups/garbage.ts';
 import { StoreWaits } from '../backups/store-waits.ts';
@@ -138,7 +137,7 @@ export class TransferReconciler extends JobBase {
       await listBadRows(task, sharing).catch((error: unknown) => {
         if (![StoreError, DamagedError].some((kind) => error instanceof kind)) throw error;
       });
-    const request = await folder.getDocument<TransferRequest>(job.request).catch(unlessDamaged);
+    const request = await folders.requestOf(job);
     // The runs of an import may have left no room for its record. A node with an older map may still read the request, which is left to the sweep.
     for await (const name of folder.names())
       if (name !== job.request.name) await folder.delete(name);
