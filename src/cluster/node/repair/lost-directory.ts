@@ -84,7 +84,11 @@ export async function outliveDirectory(options: LostDirectoryOptions, loss: stri
 /** The status lists the replicas of a node without its directory as quarantined. A leader of the others has every committed entry. */
 function isHeldByOthers(id: GroupId, groups: ClusterStatus['groups']): boolean {
   const group = groups.find((one) => one.id === id);
-  if (!group || group.changing) return false;
+  if (!group) return false;
+  // A change that gives this node a new replica cannot end while the node runs.
+  const hasIntactMajority = (voters: NonNullable<typeof group.voterSets>[number]) =>
+    hasMajority({ ...group, voters: voters.map(({ node, counts }) => (counts ? node : '')) });
+  if (group.changing && !group.voterSets?.every(hasIntactMajority)) return false;
   const isLeaderIntact =
     group.voters.includes(group.leader) && !missingVoters(group).includes(group.leader);
   return isLeaderIntact && hasMajority(group);
