@@ -16,12 +16,12 @@ export function simWorkers(clock: Clock, random: SimRandom, buggify: Buggify): W
     worthBytes: random.once(4) ? Number.POSITIVE_INFINITY : 0,
 
     start(_, handler) {
-      let isAlive = true;
+      let [isAlive, hasServed] = [true, false];
       /** Returns a function that delivers messages in their order. */
       const pipe = (receive: (message: unknown) => void, firstMs: number) => {
         const queue: unknown[] = [];
         const deliver = () => {
-          if (isAlive && buggify('workers: a worker dies')) {
+          if (isAlive && hasServed && buggify('workers: a worker dies')) {
             isAlive = false;
             handler.onExit('it was killed');
           }
@@ -35,7 +35,12 @@ export function simWorkers(clock: Clock, random: SimRandom, buggify: Buggify): W
           pauseMs = MESSAGE_MS;
         };
       };
-      const receive = serveRoutines(ROUTINES, SIM_TOOLS, pipe(handler.onMessage, START_MS));
+      // After a death before its first message, a node would do without workers for the rest of most worlds.
+      const toNode = (message: unknown) => {
+        hasServed = true;
+        handler.onMessage(message);
+      };
+      const receive = serveRoutines(ROUTINES, SIM_TOOLS, pipe(toNode, START_MS));
       const kill = () => {
         isAlive = false;
       };

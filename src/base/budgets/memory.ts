@@ -15,7 +15,7 @@ export const MEMORY_LIMIT_MIN = 512 * MIB;
 const FIXED_BYTES = 256 * MIB;
 
 /** The code, the young generation and the garbage of a worker. */
-export const WORKER_BYTES = 64 * MIB;
+export const WORKER_BYTES = 96 * MIB;
 
 /** The budgets at the default limit, in bytes. */
 const AT_DEFAULT = {
@@ -51,7 +51,7 @@ const AT_DEFAULT = {
   /** The shards that are being copied to the backup store, and as much for those that are being loaded from it. */
   tableScans: 128 * MIB,
   /** The worker processes, without the data of their sessions, which counts in the budgets above. */
-  workers: 3 * WORKER_BYTES,
+  workers: 2 * WORKER_BYTES,
   /** The codes of vector indexes that were searched. What does not fit is read from the engine. */
   vectorCache: 144 * MIB,
 };

@@ -14,7 +14,7 @@ const CHECK_MS = 250;
 /** A worker without a session ends after this long. One that is waited for is given up if it sends nothing for the second time. */
 const IDLE_MS = 20_000;
 const SILENT_MS = 60_000;
-/** Workers of the lowest priority may be this far behind the minimum rate at first. Work above that rate earns them more, up to a limit. */
+/** A worker of the lowest priority may be this far behind the minimum rate at first. Work above that rate earns it more, up to a limit. */
 const CREDIT_MS = { first: 2_000, max: 10_000 };
 /** For this long after workers have starved, sessions begin at the usual priority. After a worker could not start, they run on the event loop. */
 const PROBATION_MS = 120_000;
@@ -32,6 +32,8 @@ export class WorkerLostError extends Error {
 }
 
 export interface Session<Of extends Methods<Of>> extends Caller<Of> {
+  /** Must be called with the size of the work that is done. It earns the worker credit against the minimum rate. */
+  progressed(bytes: number): void;
   /** Must be called once. Resolves when no call of the routine is being served any more. */
   close(): Promise<void>;
 }
@@ -54,6 +56,8 @@ export interface PoolOptions<Tools> {
 interface Place {
   readonly send: (message: ToWorker) => void;
   readonly sessions: Map<number, Pick<Endpoint<object>, 'isWaiting' | 'receive' | 'close'>>;
+  /** For how much longer it may be waited for without progress. */
+  creditMs: number;
 }
 
 interface Member extends Place {
@@ -73,7 +77,6 @@ export class WorkerPool<Tools> {
   readonly #members = new Set<Member>();
   #loop: Place | undefined;
   #sessions = 0;
-  #creditMs = CREDIT_MS.first;
   #starvedAt = Number.NEGATIVE_INFINITY;
   #unableAt = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
@@ -92,7 +95,8 @@ export class WorkerPool<Tools> {
     const { routines, errors } = this.#options.table;
     const position = routines.indexOf(routine);
     invariant(position >= 0, 'a routine is not in the table');
-    const { send, sessions } = this.#placeFor(bytes);
+    const place = this.#placeFor(bytes);
+    const { send, sessions } = place;
     const session = ++this.#sessions;
     const serve = async (method: string, parameters: readonly unknown[]) =>
       invoke(calls, method, parameters);
@@ -101,18 +105,15 @@ export class WorkerPool<Tools> {
     send({ kind: 'open', session, routine: position, input });
     return {
       call: (method, ...parameters) => endpoint.call(method, ...parameters),
+      progressed: (done) => {
+        const earnedMs = (1000 * done) / this.#options.minimumRate();
+        place.creditMs = Math.min(place.creditMs + earnedMs, CREDIT_MS.max);
+      },
       close: () => {
         if (sessions.delete(session)) send({ kind: 'close', session });
         return endpoint.close();
       },
     };
-  }
-
-  /** Must be called with the size of each piece of work that jobs with sessions have done. */
-  progressed(bytes: number): void {
-    if (this.#members.size === 0) return;
-    const earnedMs = (1000 * bytes) / this.#options.minimumRate();
-    this.#creditMs = Math.min(this.#creditMs + earnedMs, CREDIT_MS.max);
   }
 
   /** Ends all workers, and fails their sessions with the error. None starts afterwards. */
@@ -140,7 +141,7 @@ export class WorkerPool<Tools> {
     const { table, tools } = this.#options;
     const sessions: Place['sessions'] = new Map();
     const send = serveRoutines(table, tools, (message) => deliver(sessions, message));
-    return { send, sessions };
+    return { send, sessions, creditMs: 0 };
   }
 
   #start(workers: Workers, priority: WorkerPriority): Member {
@@ -162,6 +163,7 @@ export class WorkerPool<Tools> {
       priority,
       send: (message) => worker.send(message),
       sessions: new Map(),
+      creditMs: CREDIT_MS.first,
       isReady: false,
       idleMs: 0,
       silentMs: 0,
@@ -173,23 +175,23 @@ export class WorkerPool<Tools> {
 
   #check(): void {
     const { clock } = this.#options;
-    const isAwaited = ({ sessions }: Member) => [...sessions.values()].some((one) => one.isWaiting);
     this.#timer = clock.after(CHECK_MS, () => this.#check());
     for (const member of this.#members) {
-      member.idleMs = member.sessions.size === 0 ? member.idleMs + CHECK_MS : 0;
-      if (isAwaited(member)) member.silentMs += CHECK_MS;
+      const { sessions, priority } = member;
+      member.idleMs = sessions.size === 0 ? member.idleMs + CHECK_MS : 0;
+      if (sessions.size === 0) member.creditMs = Math.max(member.creditMs, CREDIT_MS.first);
+      if ([...sessions.values()].some(({ isWaiting }) => isWaiting)) {
+        member.silentMs += CHECK_MS;
+        member.creditMs -= CHECK_MS;
+      }
+      const isSilent = member.silentMs >= SILENT_MS;
       if (member.idleMs >= IDLE_MS) this.#end(member);
-      else if (member.silentMs >= SILENT_MS)
+      else if (priority === 'lowest' && (member.creditMs <= 0 || isSilent)) {
+        this.#starvedAt = clock.monotonic();
+        this.#end(member, new WorkerLostError('a worker has got too little processor time', true));
+      } else if (isSilent)
         this.#end(member, new WorkerLostError(`a worker was silent for ${SILENT_MS / 1000} s`));
     }
-    const lowest = [...this.#members].filter(({ priority }) => priority === 'lowest');
-    if (lowest.every(({ sessions }) => sessions.size === 0)) this.#creditMs = CREDIT_MS.first;
-    else if (lowest.some(isAwaited)) this.#creditMs -= CHECK_MS;
-    if (this.#creditMs > 0) return;
-    this.#starvedAt = clock.monotonic();
-    this.#creditMs = CREDIT_MS.first;
-    for (const member of lowest)
-      this.#end(member, new WorkerLostError('a worker has got too little processor time', true));
   }
 
   #end(member: Member, error?: Error): void {

@@ -48,7 +48,6 @@ export class JobRunner {
   readonly #report: JobReport;
   readonly #inFlight = new Set<string | number>();
   #failuresInRow = 0;
-  #sessions = 0;
 
   constructor(report: JobReport, options: RunnerOptions) {
     this.#report = report;
@@ -84,25 +83,18 @@ export class JobRunner {
   /** Must be called after each piece of a long task, with its size. Rejects, and so ends the task, if the node has stopped. */
   async spend(priority: Priority, bytes: number): Promise<void> {
     this.#report.bytes += bytes;
-    if (this.#sessions > 0) this.#options.workers.progressed(bytes);
     await this.#options.background.spend(priority, bytes);
     this.#goOn();
   }
 
-  /** See `WorkerPool.open`. While a job has sessions, what it spends counts as the progress of the workers. */
+  /** See `WorkerPool.open`. */
   open<Input, Calls extends Methods<Calls>, Of extends Methods<Of>>(
     routine: Routine<Input, Calls, RoutineTools, Of>,
     input: Input,
     calls: Calls,
     bytes: number,
   ): Session<Of> {
-    const session = this.#options.workers.open(routine, input, calls, bytes);
-    this.#sessions++;
-    const close = () => {
-      this.#sessions--;
-      return session.close();
-    };
-    return { ...session, close };
+    return this.#options.workers.open(routine, input, calls, bytes);
   }
 
   /** Rejects, and so ends the task, if the node has stopped. */

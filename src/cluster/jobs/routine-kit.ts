@@ -21,15 +21,18 @@ export const EXPANSION = 8;
 /** A routine asks for the budget once for this many bytes. */
 const PACED_BYTES = 256 * 1024;
 
-/** A pace for pieces of any size. The routine works on while its last request waits. */
-export function paceOf(job: Caller<PaceCalls>): Pace {
+/** A pace for pieces of any size. The routine works on while its last request waits. `end` pays for the rest. */
+export function paceOf(job: Caller<PaceCalls>): Pace & { end(): Promise<unknown> } {
   const requests = new Pipeline<void>(2);
   let unpaid = 0;
-  return async (bytes) => {
-    unpaid += bytes;
-    if (unpaid < PACED_BYTES) return;
+  const pay = () => {
     const request = job.call('pace', unpaid);
     unpaid = 0;
-    await requests.push(request);
+    return requests.push(request);
   };
+  const pace = async (bytes: number) => {
+    unpaid += bytes;
+    if (unpaid >= PACED_BYTES) await pay();
+  };
+  return Object.assign(pace, { end: () => pay().then(() => requests.drain()) });
 }

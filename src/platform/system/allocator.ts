@@ -14,21 +14,21 @@ const TRIM_INTERVAL_MS = 5_000;
  * Regularly returns the free memory of the C library's heap to the system. Buffers live on that heap, and glibc shrinks it only from
  * the top. A node would otherwise keep the peak of a snapshot or an overload for ever, at the expense of the page cache.
  */
-export function trimHeapRegularly(): void {
+export function trimHeapRegularly(koffi: string | undefined): void {
   let trim: (() => void) | undefined;
   const timer = setInterval(() => {
     // The library is loaded this late so that it does not delay the start.
-    trim ??= heapTrimmer();
+    trim ??= heapTrimmer(koffi);
     if (trim) trim();
     else clearInterval(timer);
   }, TRIM_INTERVAL_MS).unref();
 }
 
 /** Returns a function that calls malloc_trim(3). Returns undefined without glibc, or without the optional package koffi. */
-function heapTrimmer(): (() => void) | undefined {
-  if (platform() !== 'linux') return undefined;
+function heapTrimmer(koffi: string | undefined): (() => void) | undefined {
+  if (platform() !== 'linux' || !koffi) return undefined;
   try {
-    const { load } = createRequire(import.meta.url)('koffi') as typeof Koffi;
+    const { load } = createRequire(koffi)(koffi) as typeof Koffi;
     const mallocTrim = load(null).func('int malloc_trim(size_t)');
     return () => void mallocTrim(0);
   } catch {

@@ -1,5 +1,6 @@
 /** The ports on Node.js. These adapters make no decisions, so that the simulator runs the same code as production. */
 export { inaccessible } from './access.ts';
+export { trimHeapRegularly } from './allocator.ts';
 export { nodeClock } from './clock.ts';
 export { isThere, makeDirectories, readIfThere, syncDirectory } from './directory.ts';
 export { type DiskSystem, fileSystemRoom, nodeDisk } from './disk.ts';
@@ -14,7 +15,7 @@ export { openFiles, openFilesMax } from './open-files.ts';
 export { anonymousMemoryBytes, processorMs, residentMemoryBytes } from './process-usage.ts';
 export { nodeRandom } from './random.ts';
 export { availableResources, type Resources } from './resources.ts';
-export { nativeChecksums, prepareRuntime, tuneCollector, tuneRuntime } from './runtime.ts';
+export { nativeChecksums, prepareRuntime, tuneRuntime } from './runtime.ts';
 export {
   appendLineSync,
   readTextFile,

@@ -4,6 +4,7 @@ import { runInNewContext } from 'node:vm';
 import type * as Crc32 from '@node-rs/crc32';
 import { useNativeCrc32c } from '../../base/bytes/index.ts';
 import { trimHeapRegularly } from './allocator.ts';
+import { pathOfKoffi } from './koffi.ts';
 import { availableResources } from './resources.ts';
 
 const FLAGS: readonly (readonly [flag: string, given: RegExp])[] = [
@@ -43,12 +44,8 @@ function isGiven(flag: RegExp): boolean {
  * called after the start, since V8 does not use its cache of compiled code once a flag has changed.
  */
 export function tuneRuntime(): void {
-  tuneCollector();
-  trimHeapRegularly();
-}
-
-export function tuneCollector(): void {
   for (const [flag, given] of FLAGS) if (!isGiven(given)) setFlagsFromString(flag);
+  trimHeapRegularly(pathOfKoffi());
 }
 
 /** Undefined if the library has no binary for this platform. Checksums are then the same, and take longer. */

@@ -3,7 +3,7 @@ import { constants, setPriority } from 'node:os';
 import type { Workers } from '../../base/ports/index.ts';
 import { programText } from '../programs/index.ts';
 import { pathOfKoffi } from '../system/index.ts';
-import { setImmediate } from '../timers/index.ts';
+import { setImmediate, setTimeout } from '../timers/index.ts';
 import type { WorkerStart } from './worker-process.ts';
 
 /** The program is too long for an argument, and comes as the first message. */
@@ -11,6 +11,8 @@ const LOADER =
   "process.once('message', ({ text, start }) => { globalThis.workerStart = start; require('node:vm').runInThisContext(text, 'flotilla-worker'); })";
 /** The end of what a worker has printed is kept for the report of its death. */
 const OUTPUT_LENGTH_MAX = 2_000;
+
+const STOP_MS = 10_000;
 
 const running = new Set<ChildProcess>();
 
@@ -47,7 +49,11 @@ export const nodeWorkers: Workers = {
       });
       child.on('message', (message) => isOver || handler.onMessage(message));
       child.on('error', (error) => end(error.message));
-      child.on('close', (code, signal) => end(signal ?? `exit code ${code}`));
+      child.on('close', (code, signal) => {
+        // It was sent to the node too, before the worker could ignore it. A node that is stopping kills its workers by then.
+        const isOfGroup = signal === 'SIGINT' || signal === 'SIGTERM';
+        setTimeout(() => end(signal ?? `exit code ${code}`), isOfGroup ? STOP_MS : 0).unref();
+      });
       const isLowest = priority === 'lowest';
       if (isLowest && child.pid) setPriority(child.pid, constants.priority.PRIORITY_LOW);
       const start: WorkerStart = { isLowest, koffi: pathOfKoffi() };
@@ -62,7 +68,7 @@ export const nodeWorkers: Workers = {
 function spawnWorker(): ChildProcess {
   // The options of the node may load code or open a debugger. A worker needs none of its secrets.
   const { PATH, LD_LIBRARY_PATH, SystemRoot } = process.env;
-  return spawn(process.execPath, ['--eval', LOADER], {
+  return spawn(process.execPath, ['--max-semi-space-size=8', '--eval', LOADER], {
     env: { PATH, LD_LIBRARY_PATH, SystemRoot, ELECTRON_RUN_AS_NODE: '1' },
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     serialization: 'advanced',

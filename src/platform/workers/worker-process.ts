@@ -1,8 +1,9 @@
 import { closeSync, fstatSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { constants, setPriority } from 'node:os';
+import { setFlagsFromString } from 'node:v8';
 import type * as Koffi from 'koffi';
-import { tuneCollector } from '../system/index.ts';
+import { trimHeapRegularly } from '../system/index.ts';
 
 /** What a worker is told together with its program. */
 export interface WorkerStart {
@@ -23,7 +24,9 @@ export function serveNode(
   process.on('disconnect', () => process.exit());
   if (process.platform !== 'win32') closeInheritedFiles();
   if (isLowest && process.platform === 'linux') lowerAllThreads(koffi);
-  tuneCollector();
+  // Helper threads of the same priority would only be waited for.
+  setFlagsFromString('--no-parallel-scavenge');
+  trimHeapRegularly(koffi);
   process.on(
     'message',
     serve((message) => process.send?.(message)),

@@ -141,7 +141,7 @@ test.each([
     for (;;) {
       const session = pool.open(adder, 0, ONE, MIB);
       const isDone = () => session.call('add').then(Boolean, () => false);
-      while (await isDone()) pool.progressed((factor * MIB) / 10);
+      while (await isDone()) session.progressed((factor * MIB) / 10);
     }
   })();
   await run(60_000);
@@ -160,4 +160,15 @@ test('[Q4] a worker that waits for its job does not starve, and one that hangs i
   hang();
   expect(await after(61_000, second.call('add'))).toMatchObject({ hasStarved: false });
   expect(started).toMatchObject([{ isKilled: true }, { priority: 'usual', isKilled: true }]);
+});
+
+test('[Q2] the progress of one worker does not hide that another one starves', async () => {
+  const { pool, started, after } = poolOf();
+  const [busy, starved] = [pool.open(adder, 0, ONE, MIB), pool.open(adder, 0, ONE, MIB)];
+  void (async () => {
+    while (await busy.call('add')) busy.progressed(MIB);
+  })();
+  Object.assign(started[1] ?? {}, { delayMs: 3_600_000 });
+  expect(await after(3_000, starved.call('add'))).toMatchObject({ hasStarved: true });
+  expect(started).toMatchObject([{ isKilled: false }, { isKilled: true }]);
 });

@@ -22,6 +22,7 @@ export function mergeRoutine(
       const writer = new RunWriter(folder, owner, fileBytes);
       const pace = paceOf(job);
       await writer.addAll(merged(inputs.map((files) => readRun(folder, [files], range))), pace);
+      await pace.end();
       return writer.piece();
     },
   };

@@ -1,7 +1,7 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { firstNotBelow } from '../../../base/collections/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
-import { Pipeline } from '../../../base/workers/index.ts';
+import { Pipeline, WorkerLostError } from '../../../base/workers/index.ts';
 import type { Table, TableCopy, TableId } from '../../../state/controller/index.ts';
 import { copiedRanges, lookupOf, recordWith } from '../../../state/controller/index.ts';
 import {
@@ -68,7 +68,8 @@ export class TableCopier extends JobBase {
           done: () => this.#done(table.id, copy.id),
           open: (shard, range) => this.#open(table, copy, shard, range),
           failed: (error) => {
-            this.#deadline.failed();
+            // A copy that has starved continues at once, and needs its rate all the more.
+            if (!(error instanceof WorkerLostError)) this.#deadline.failed();
             throw error;
           },
         };
@@ -144,6 +145,7 @@ export class TableCopier extends JobBase {
       const last = items.at(-1);
       if (last) lastHash = hashIn(last.key);
       const work = workOf(items);
+      writer.progressed(work.spent);
       this.#deadline.record({
         ...work,
         spent: work.spent + verifier.spent - spentBefore,

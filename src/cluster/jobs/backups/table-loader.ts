@@ -120,6 +120,7 @@ export class TableLoader extends JobBase {
         );
         if (!(await inFlight)) return undefined;
         if (!batch) return { next: undefined, bytes: 0 };
+        reader.progressed(batch === 'more' ? BATCH.bytes : batch.cost);
         if (batch === 'more') return { next: first, bytes: BATCH.bytes };
         inFlight = this.#propose(id, { ...place, sequence: batch.sequence }, batch.command);
         inFlight.catch(() => {});

@@ -1,5 +1,6 @@
 import { Semaphore } from '../../../base/budgets/index.ts';
 import { StoreError } from '../../../base/ports/index.ts';
+import { WorkerLostError } from '../../../base/workers/index.ts';
 import type { FileRef } from '../../../state/controller/index.ts';
 import {
   callsOf,
@@ -116,7 +117,10 @@ export class TaskWorker extends JobBase implements ArchiveWorker {
         return { pieces, drained };
       }
       const { inputs, range } = task;
-      const pace = (bytes: number) => runner.spend('bulk', bytes).then(assertWanted);
+      const pace = (bytes: number): Promise<void> => {
+        merger.progressed(bytes);
+        return runner.spend('bulk', bytes).then(assertWanted);
+      };
       const merger = runner.open(
         mergeRoutine,
         { path: folder.path, owner, fileBytes, inputs, range },
@@ -153,7 +157,7 @@ export class TaskWorker extends JobBase implements ArchiveWorker {
       } catch (error) {
         lease.state = { failure: error instanceof Error ? error.message : String(error) };
         // The controller's leader logs it, and has the task done elsewhere.
-        if (!isBackupFailure(error)) throw error;
+        if (!isBackupFailure(error) && !(error instanceof WorkerLostError)) throw error;
       } finally {
         lease.wake?.();
       }

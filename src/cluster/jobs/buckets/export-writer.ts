@@ -187,12 +187,17 @@ async function openWriter(
       ? { ...(await filesOfChanges(access, source, changes.from)), view: changes.view }
       : await filesOfSource(access, source);
   const fileBytes = FILES_IN_ONE * thresholds.backupFileBytes;
-  return runner.open(
+  const pace = (bytes: number): Promise<void> => {
+    writer.progressed(bytes);
+    return task.pace(bytes);
+  };
+  const writer = runner.open(
     exportRoutine,
     { source: listIn(files, range), range, first, filter, format, fileBytes },
-    { ...callsOf(files.folder), pace: (bytes) => task.pace(bytes) },
+    { ...callsOf(files.folder), pace },
     bytesOfSource(files),
   );
+  return writer;
 }
 
 /** Makes sure that the bucket has exactly these data files, writes the manifests, and ends the export. */

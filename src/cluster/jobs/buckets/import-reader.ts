@@ -2,7 +2,7 @@ import type { TransferCounts } from '../../../state/controller/index.ts';
 import { callsOf, type ImportPlan } from '../../backups/index.ts';
 import { EXPANSION } from '../routine-kit.ts';
 import type { ImportCalls, ReaderState, Reading } from './import-routine.ts';
-import { importRoutine, sizeOfObjects } from './import-routine.ts';
+import { importRoutine, objectCostOf, sizeOfObjects } from './import-routine.ts';
 import type { ImportRun } from './import-runs.ts';
 import type { TransferTask } from './transfer-task.ts';
 
@@ -28,17 +28,22 @@ export function readObjects(
         yield bytes.subarray(at, at + PIECE_BYTES);
   }
   let present = { number: from.object, pieces: piecesOf(from.object) };
-  const read = async (number: number) => {
-    // Compressed bytes may cause work without any output.
+  const read = async (number: number): Promise<Uint8Array | undefined> => {
+    // An object is work however small it is, and compressed bytes may cause work without any output.
+    session.progressed(objectCostOf(context.thresholds));
     await task.pace(0);
     if (number !== present.number) present = { number, pieces: piecesOf(number) };
     return (await present.pieces.next()).value;
+  };
+  const pace = (bytes: number): Promise<void> => {
+    session.progressed(bytes);
+    return task.pace(bytes);
   };
   const { backupFileBytes } = context.thresholds;
   const session = context.runner.open(
     importRoutine,
     { ...reading, path: folder.path, format: plan, backupFileBytes, counts },
-    { ...callsOf(folder), pace: (bytes) => task.pace(bytes), read, save },
+    { ...callsOf(folder), pace, read, save },
     sizeOfObjects(reading.objects) * (plan.compression === 'none' ? 1 : EXPANSION),
   );
   return session.call('run', from).finally(session.close);

@@ -162,9 +162,10 @@ class ImportReader {
   }
 
   async *#piecesOf(object: number): AsyncIterable<Uint8Array> {
-    for (;;) {
+    for (let left = this.#reading.objects[object]?.bytes ?? 0; left > 0; ) {
       const bytes = await this.#job.call('read', object);
-      if (!bytes) return;
+      invariant(bytes !== undefined, 'an object is shorter than its listing says');
+      left -= bytes.length;
       for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
         const piece = bytes.subarray(at, at + PIECE_BYTES);
         this.#bytesRead += piece.length;

@@ -179,6 +179,7 @@ export class BackfillRound extends JobBase {
       part.next = read.next;
       const readCost = items.reduce((sum, { item }) => sum + ITEM_COST_BYTES + item.size, 0);
       cost += readCost;
+      this.#sorter.progressed(readCost);
       // The last step of a shard costs only what it has read, or a table of many small shards would wait for nothing.
       const readBytes = read.next ? limits.bytes : Math.min(limits.bytes, readCost);
       await context.runner.spend('bulk', READ_COST * readBytes);
@@ -206,6 +207,7 @@ export class BackfillRound extends JobBase {
       if (!encoded) return false;
       if (encoded.length === 0) return true;
       const batch = [...decodeRecords(encoded)].flat();
+      this.#sorter.progressed(encoded.length + ENTRY_COST_BYTES * batch.length);
       if (!(await this.#sendBatch(batch))) return false;
       this.items += batch.length / 2;
       if (this.#parts.every(({ isLost }) => isLost)) return false;
