@@ -52,7 +52,7 @@ export async function apply(template: string, flags: ApplyFlags): Promise<void> 
     const pending = plans.filter(({ steps }) => steps.length > 0);
     if (pending.length === 0) return session.notice('there is nothing to do');
     if (flags.dryRun) return session.notice('this is a dry run, so nothing was changed');
-    for (const plan of pending) await checkDefinition(api, plan);
+    await forEach(pending, TABLES_IN_FLIGHT, (plan) => checkDefinition(api, plan));
     for (const plan of pending) await carryOutShown(api, plan, flags, session);
     session.notice(
       `changed ${counted(pending.length, 'table')}; all are now as ${template} declares them`,

@@ -9,13 +9,15 @@ import {
   isRunning,
 } from '../cluster/node/index.ts';
 import { hostOf, type NodeName, nodesNamed } from '../state/controller/index.ts';
-import { pause } from '../tools/client/index.ts';
+import { forEach, pause } from '../tools/client/index.ts';
 import { type Asked, answerTo, fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { table } from './table.ts';
 
 const PATH = '/_flotilla/compactions';
 const POLL_MS = 250;
+/** The number of nodes that are asked for their plans, or told to cancel, at a time. */
+const NODES_IN_FLIGHT = 32;
 /** The progress within a phase is printed at this interval. */
 const PRINT_MS = 2_000;
 /** A node that misses the status for this long is given up. A busy one may miss a single one. */
@@ -53,8 +55,10 @@ export async function compactNodes(names: readonly string[], options: Options): 
   const status = await fetchStatus(endpoint, { limit: 0 });
   const nodes = chosen(status, names);
   if (options.cancel) return cancelAll(status, nodes, options);
-  const plans = [];
-  for (const node of nodes) plans.push({ node, ...(await planOf(endpoint, node)) });
+  const plans: (CompactionPlan & { readonly node: NodeName })[] = [];
+  await forEach(nodes, NODES_IN_FLIGHT, async (node, i) => {
+    plans[i] = { node, ...(await planOf(endpoint, node)) };
+  });
   if (options.dryRun) console.log(json ? JSON.stringify(plans) : render(plans));
   const refusal = plans.find((plan) => plan.refusal)?.refusal;
   if (refusal) fail(`refused: ${refusal}`);
@@ -135,7 +139,9 @@ async function cancelAll(
   const running = status.nodes
     .filter(({ name, compaction }) => nodes.includes(name) && isRunning(compaction))
     .map(({ name }) => name);
-  for (const node of running) await ask(endpoint, { kind: 'cancel-compaction', node });
+  await forEach(running, NODES_IN_FLIGHT, async (node) => {
+    await ask(endpoint, { kind: 'cancel-compaction', node });
+  });
   if (json) console.log(JSON.stringify(running.map((node) => ({ node }))));
   else if (running.length === 0) console.log('no compaction is running');
   else console.log(`the compaction of ${running.join(', ')} ends after its present step`);

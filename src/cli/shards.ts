@@ -1,9 +1,12 @@
 import type { ClusterStatus } from '../cluster/node/index.ts';
 import type { GroupId, ShardId } from '../state/controller/index.ts';
+import { forEach } from '../tools/client/index.ts';
 import { type Asked, command, fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { SHARD_HEAD, shardCells } from './shard-cells.ts';
 import { table } from './table.ts';
+
+const COMMANDS_IN_FLIGHT = 32;
 
 /** A line of `flotilla shards list`, or an element of its output with `--json`. */
 type ListedShard = ClusterStatus['tables'][number]['shards'][number] & { readonly table: string };
@@ -59,10 +62,10 @@ export async function reopenShards(
       ? (await fetchShards(endpoint, name)).filter(({ state }) => state === 'lost')
       : [{ id: named }];
   if (holes.length === 0) fail(`table ${name} has no hole`);
-  for (const { id: shard } of holes) {
+  await forEach(holes, COMMANDS_IN_FLIGHT, async ({ id: shard }) => {
     const done = `shard ${shard} is to be served again, without the items that were lost`;
     await command(endpoint, { kind: 'reopen-shard', shard }, done);
-  }
+  });
 }
 
 function render(shards: readonly ListedShard[]): string {

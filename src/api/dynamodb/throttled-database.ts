@@ -83,10 +83,8 @@ export function throttled(database: Database): Database {
     search: (table, operation, waiter) => database.search(table, operation, waiter),
     nextTurn: () => database.nextTurn(),
     async transact(actions, identity, origin) {
-      for (const { table, key } of actions) {
-        const exceeded = await units.writeExceeds(table);
-        if (exceeded) return traced(exceeded, origin, table, key.partition);
-      }
+      const exceeded = await firstExceeded(actions, origin, (table) => units.writeExceeds(table));
+      if (exceeded) return exceeded;
       const outcome = await database.transact(actions, identity, origin);
       for (const [i, { table }] of actions.entries()) {
         const written = outcome.kind === 'committed' ? outcome.outcomes[i] : undefined;
@@ -97,10 +95,8 @@ export function throttled(database: Database): Database {
       return outcome;
     },
     async readTogether(items, waiter) {
-      for (const { table, key } of items) {
-        const exceeded = await units.readExceeds(table);
-        if (exceeded) return traced(exceeded, waiter, table, key.partition);
-      }
+      const exceeded = await firstExceeded(items, waiter, (table) => units.readExceeds(table));
+      if (exceeded) return exceeded;
       const outcome = await database.readTogether(items, waiter);
       const found = outcome.kind === 'found' ? outcome.items : [];
       for (const [i, { table }] of items.entries())
@@ -109,6 +105,19 @@ export function throttled(database: Database): Database {
     },
     takeUnits: (table, use, rate, wanted) => database.takeUnits(table, use, rate, wanted),
   };
+}
+
+async function firstExceeded(
+  items: readonly { readonly table: Table; readonly key: { readonly partition: Uint8Array } }[],
+  waiter: Waiter,
+  check: (table: Table) => Promise<Failure | undefined>,
+): Promise<Failure | undefined> {
+  const failures = await Promise.all(items.map(({ table }) => check(table)));
+  for (const [i, { table, key }] of items.entries()) {
+    const failure = failures[i];
+    if (failure) return traced(failure, waiter, table, key.partition);
+  }
+  return undefined;
 }
 
 function traced(failure: Failure, waiter: Waiter, { id }: Table, key?: Uint8Array): Failure {
@@ -146,12 +155,11 @@ class CapacityLease {
     if (await this.#isExceeded(id, 'write', limitOf(spec, undefined, 'write'))) {
       return isOnDemand ? MAXIMUM_EXCEEDED : TABLE_EXCEEDED;
     }
-    for (const { table, throughput } of spec.globalIndexes ?? []) {
-      if (await this.#isExceeded(table, 'write', limitOf(spec, throughput, 'write'))) {
-        return isOnDemand ? MAXIMUM_EXCEEDED : INDEX_EXCEEDED;
-      }
-    }
-    return undefined;
+    const ofIndexes = (spec.globalIndexes ?? []).map(({ table, throughput }) =>
+      this.#isExceeded(table, 'write', limitOf(spec, throughput, 'write')),
+    );
+    if (!(await Promise.all(ofIndexes)).includes(true)) return undefined;
+    return isOnDemand ? MAXIMUM_EXCEEDED : INDEX_EXCEEDED;
   }
 
   useForWrite({ id, spec }: Table, cost: Cost): void {

@@ -6,8 +6,8 @@
 //     a shard id  `state`: a `Position` in JSON; `term`
 
 import { performance } from '../../platform/timers/index.ts';
-import { type ApiClient, isRefusal, jsonIn, pause } from '../client/index.ts';
-import type { Position, Progress, Start } from './checkpoints.ts';
+import { type ApiClient, forEach, isRefusal, jsonIn, pause } from '../client/index.ts';
+import { CHECKPOINTS_IN_FLIGHT, type Position, type Progress, type Start } from './checkpoints.ts';
 import type { SavedHealth } from './health.ts';
 
 /** Another process takes over when it has seen no renewal for this long. */
@@ -145,7 +145,10 @@ export async function forgetTrigger(
   if (await isHeld(client, TableName, { table, name, lease }))
     throw new Error(`the trigger ${name} is running: stop it first`);
   // Without its start, a trigger discards the other rows itself. So an interruption leaves no half of a position.
-  const entries = new Set([START, ...rows.map(({ entry }) => entry?.S as string)]);
-  for (const entry of entries)
+  const remove = async (entry: string) => {
     await client.call('DeleteItem', { TableName, Key: keyOf(trigger, entry) });
+  };
+  await remove(START);
+  const others = rows.map(({ entry }) => entry?.S as string).filter((entry) => entry !== START);
+  await forEach(others, CHECKPOINTS_IN_FLIGHT, remove);
 }

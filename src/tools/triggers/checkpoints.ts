@@ -16,6 +16,9 @@ export type Position =
   /** The shard is closed, and all its records are done. With `awaitsChildren`, it may have children that have no checkpoints yet. */
   | { readonly kind: 'end'; readonly awaitsChildren?: true };
 
+/** The number of shards whose checkpoints are found or saved at a time. */
+export const CHECKPOINTS_IN_FLIGHT = 32;
+
 export const END: Position = { kind: 'end' };
 export const END_BEFORE_CHILDREN: Position = { kind: 'end', awaitsChildren: true };
 

@@ -1,5 +1,12 @@
-import { type ApiClient, isRefusal } from '../client/index.ts';
-import { type Checkpoints, END, type Position, type Progress, type Start } from './checkpoints.ts';
+import { type ApiClient, forEach, isRefusal } from '../client/index.ts';
+import {
+  CHECKPOINTS_IN_FLIGHT,
+  type Checkpoints,
+  END,
+  type Position,
+  type Progress,
+  type Start,
+} from './checkpoints.ts';
 import { Lineage } from './lineage.ts';
 import type { Settings } from './settings.ts';
 import { startPosition } from './shard-reader.ts';
@@ -17,7 +24,7 @@ export async function newestStream(client: ApiClient, table: string): Promise<st
 /** Fixes and saves where a trigger without progress begins. */
 export async function firstStart(
   client: ApiClient,
-  { table, from, notice }: Settings,
+  { table, from, notice }: Pick<Settings, 'table' | 'from' | 'notice'>,
   checkpoints: Checkpoints,
   progress: Progress,
   onLoss: (() => void) | undefined,
@@ -34,11 +41,13 @@ export async function firstStart(
   };
   if (stream?.isDisabled) notice(`the stream of ${table} is disabled, and gets no more records`);
   // These are left of a first start that has failed, or of progress that the user has deleted in part.
-  for (const shardId of progress.shards.keys()) await checkpoints.save(shardId, undefined);
+  await forEach([...progress.shards.keys()], CHECKPOINTS_IN_FLIGHT, (shardId) =>
+    checkpoints.save(shardId, undefined),
+  );
   progress.shards.clear();
   if (!stream && typeof from !== 'string') reportLoss(table);
   for (const shardId of lineage.expiredParents()) noteExpired(shardId);
-  for (const shard of lineage.shards) {
+  await forEach(lineage.shards, CHECKPOINTS_IN_FLIGHT, async (shard) => {
     const { ShardId: shardId } = shard;
     const position = await unlessExpired(() =>
       startPosition(client, streamArn, shard, from, () => reportLoss(shardId)),
@@ -47,7 +56,7 @@ export async function firstStart(
     const checkpoint = lineage.checkpointOf(shardId, position ?? END);
     await checkpoints.save(shardId, checkpoint);
     progress.shards.set(shardId, checkpoint);
-  }
+  });
   const start = { streamArn };
   await checkpoints.saveStart(start);
   return start;

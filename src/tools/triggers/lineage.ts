@@ -88,3 +88,11 @@ export class Lineage {
     );
   }
 }
+
+/** Groups shards, which are in the order of their birth, so that each comes in a later group than its parent. */
+export function generationsOf(shards: readonly ListedShard[]): ListedShard[][] {
+  const depths = new Map<string | undefined, number>();
+  for (const { ShardId: id, ParentShardId: parent } of shards)
+    depths.set(id, (depths.get(parent) ?? 0) + 1);
+  return [...Map.groupBy(shards, ({ ShardId }) => depths.get(ShardId)).values()];
+}

@@ -2,8 +2,14 @@ import { setMaxListeners } from 'node:events';
 import { performance } from '../../platform/timers/index.ts';
 import { type ApiClient, forEach, isRefusal, pause } from '../client/index.ts';
 import { CatchUp } from './catch-up.ts';
-import { type Checkpoints, END, type Position, type Start } from './checkpoints.ts';
-import { Lineage } from './lineage.ts';
+import {
+  CHECKPOINTS_IN_FLIGHT,
+  type Checkpoints,
+  END,
+  type Position,
+  type Start,
+} from './checkpoints.ts';
+import { generationsOf, Lineage } from './lineage.ts';
 import { PollSchedule } from './poll-schedule.ts';
 import type { Settings } from './settings.ts';
 import { consumeShard } from './shard-consumer.ts';
@@ -132,8 +138,10 @@ export class StreamFollower {
     for (const shard of lineage.readable(this.#isDone))
       if (!this.#reading.has(shard.ShardId)) this.#consume(shard);
     this.#report();
-    for (const id of awaiting)
-      if (lineage.has(id) && !this.#expectsChildren(id, at)) await this.#save(id, END);
+    await this.#saveAll(
+      awaiting.filter((id) => lineage.has(id) && !this.#expectsChildren(id, at)),
+      END,
+    );
     if (this.#reading.size === 0 && !this.#lacksShards) await this.#goOn(stream, at);
   }
 
@@ -157,13 +165,22 @@ export class StreamFollower {
       this.#reportLoss(
         `records of ${this.#host.settings.table} may be lost: shards of its stream have expired or were reset before their ends were read`,
       );
-    // A shard that has a checkpoint is missed if it expires unread.
-    for (const shard of lineage.shards)
-      if (!this.#positions.has(shard.ShardId))
-        await this.#save(shard.ShardId, firstPosition(shard));
+    // A shard that has a checkpoint is missed if it expires unread. That of a child would hide a parent without one.
+    for (const shards of generationsOf(
+      lineage.shards.filter(({ ShardId }) => !this.#positions.has(ShardId)),
+    ))
+      await forEach(shards, CHECKPOINTS_IN_FLIGHT, (shard) =>
+        this.#save(shard.ShardId, firstPosition(shard)),
+      );
     this.#lineage = lineage;
-    for (const id of gone) if (lineage.has(id)) await this.#save(id, END);
-    for (const id of this.#positions.keys()) if (!lineage.has(id)) await this.#save(id, undefined);
+    await this.#saveAll(
+      gone.filter((id) => lineage.has(id)),
+      END,
+    );
+    await this.#saveAll(
+      [...this.#positions.keys()].filter((id) => !lineage.has(id)),
+      undefined,
+    );
   }
 
   /** The open shards whose newest records a caller needs to know, since a shard that is written to steadily has no empty page. */
@@ -310,6 +327,10 @@ export class StreamFollower {
     if (position) this.#positions.set(shardId, position);
     else this.#positions.delete(shardId);
     this.#report();
+  }
+
+  #saveAll(shardIds: readonly string[], position: Position | undefined): Promise<void> {
+    return forEach(shardIds, CHECKPOINTS_IN_FLIGHT, (id) => this.#save(id, position));
   }
 
   #reportLoss(notice: string): void {

@@ -213,6 +213,23 @@ test('[DB50] [DB28] [B5] a page reads 1 MB and ten ranges', async () => {
   expect(counts).toEqual([10, 10, 5]);
 });
 
+test('[DB50] [D5] a page ends at its place, although a small first range has let the others be read ahead', async () => {
+  const rows = (pk: string, length: number, ...sks: string[]) =>
+    sks.map((sk) => ({ pk: S(pk), sk: S(pk + sk), v: S('x'.repeat(length)) }));
+  await api().put(
+    'pairs',
+    ...rows('a', 1, '1'),
+    ...rows('b', 380_000, '1', '2'),
+    ...rows('c', 380_000, '1', '2'),
+    ...rows('d', 1, '1', '2', '3'),
+    ...rows('e', 1, '1', '2', '3'),
+  );
+  const rowsOf = async (...asked: Parameters<typeof pagesOf>) =>
+    (await pagesOf(...asked)).map((page) => page.rows.join(' '));
+  expect(await rowsOf("pk IN ['a', 'b', 'c', 'd']")).toEqual(['a1 b1 b2 c1', 'c2 d1 d2 d3']);
+  expect(await rowsOf("pk IN ['a', 'd', 'e']", { Limit: 5 })).toEqual(['a1 d1 d2 d3 e1', 'e2 e3']);
+});
+
 describe('[DB50] a NextToken', () => {
   const statement = 'SELECT * FROM pairs WHERE pk = ?';
   const first = { Parameters: [S('a')], Limit: 1 };

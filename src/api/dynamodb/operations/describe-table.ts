@@ -1,5 +1,5 @@
 import type { TableStatistics } from '../../../cluster/router/index.ts';
-import type { Table, TableId } from '../../../state/controller/index.ts';
+import type { Table } from '../../../state/controller/index.ts';
 import { required, structure } from '../decode/collections.ts';
 import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
@@ -26,12 +26,14 @@ export const describeTable = operation('DescribeTable', input, async (parameters
     if (statistics.kind !== 'statistics') throw failureError(statistics);
     return statistics;
   };
-  const indexes = new Map<TableId, TableStatistics>();
-  for (const { table: id, filled, isDeleted } of table.spec.globalIndexes ?? []) {
-    if (!filled && !isDeleted) indexes.set(id, await count({ id }));
-  }
-  const local = await Promise.all((table.spec.localIndexes ?? []).map((_, i) => count(table, i)));
-  const counted = { table: await count(table), indexes, local };
+  const { globalIndexes = [], localIndexes = [] } = table.spec;
+  const complete = globalIndexes.filter(({ filled, isDeleted }) => !filled && !isDeleted);
+  const [own, global, local] = await Promise.all([
+    count(table),
+    Promise.all(complete.map(async ({ table: id }) => [id, await count({ id })] as const)),
+    Promise.all(localIndexes.map((_, i) => count(table, i))),
+  ]);
+  const counted = { table: own, indexes: new Map(global), local };
   const description = describe(call.place, table, counted, () => startOfDay(call));
   // DynamoDB has no such member. By it, `flotilla migrate` knows that its reads could throttle others.
   return jsonBytes({

@@ -1,7 +1,8 @@
 import { compareBytes } from '../../../base/bytes/index.ts';
-import { type Item, JsonList, PAGE_STEPS_MAX, type Projection } from '../../../state/item/index.ts';
+import { JsonList, PAGE_STEPS_MAX, type Projection } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
 import { type Cost, readUnits, sumOfCosts } from '../encode/capacity.ts';
+import { ApiError } from '../errors.ts';
 import type { PlannedFilter } from '../plan/filter.ts';
 import type { KeyRange } from '../plan/key-conditions.ts';
 import { type FetchedPage, fetchPage } from '../plan/page.ts';
@@ -14,6 +15,10 @@ import type { Position } from './next-token.ts';
 
 /** Ranges that one page reads, so that it takes a bounded time (B5). */
 const READS_OF_PAGE = 10;
+
+/** The ranges that are read ahead may together read this multiple of the bytes that the page still lacks. */
+const BYTES_FACTOR = 4;
+const AMOUNTS = ['scanned', 'bytes', 'steps'] as const;
 
 const WHOLE = { segment: 0, totalSegments: 1 };
 
@@ -55,9 +60,17 @@ interface QueryPlan {
   readonly projection: Projection | undefined;
 }
 
+/** What the ranges of a page have read, or may read. */
+interface Amounts {
+  readonly scanned: number;
+  readonly bytes: number;
+  readonly steps: number;
+}
+
 /**
- * Reads one page of several ranges, one after the other. It ends at the limit, with 1 MB, when its
- * budget of work is used up, or after a number of ranges. Each range costs a read of its own. Rejects with an ApiError.
+ * Reads one page of several ranges. It ends at the limit, with 1 MB, when its budget of work is used up, or after a number of ranges. Each
+ * range costs a read of its own. After the first range, those that will probably fit are read concurrently. Such a read is used only if it
+ * would have returned the same in its turn (D5). Rejects with an ApiError.
  */
 export async function queryPage(
   call: Call,
@@ -66,36 +79,53 @@ export async function queryPage(
   { limit = Number.POSITIVE_INFINITY, consistent }: PageOptions,
   start: Position = { read: 0, after: undefined },
 ): Promise<StatementPage> {
-  const pages: FetchedPage[] = [];
-  let next: Position = start;
-  let scanned = 0;
-  let bytes = 0;
-  let steps = 0;
-  while (next.read < reads.length && pages.length < READS_OF_PAGE) {
-    if (scanned >= limit || bytes >= PAGE_BYTES_MAX || steps >= PAGE_STEPS_MAX) break;
-    const { range, filter, hasSortCondition } = reads[next.read] as KeyRead;
-    const rest = (after: Item | undefined): KeyRange =>
-      after ? restOfQuery(source, range, hasSortCondition, after, reverse) : range;
-    const page = await fetchPage(call, source, {
-      range: rest(next.after),
+  const most: Amounts = { scanned: limit, bytes: PAGE_BYTES_MAX, steps: PAGE_STEPS_MAX };
+  const rangeAt = ({ read, after }: Position): KeyRange => {
+    const { range, hasSortCondition } = reads[read] as KeyRead;
+    return after ? restOfQuery(source, range, hasSortCondition, after, reverse) : range;
+  };
+  const fetch = (at: Position, before: Amounts) =>
+    fetchPage(call, source, {
+      range: rangeAt(at),
       goesOn: hasPages(source),
       reverse,
-      filter,
+      filter: (reads[at.read] as KeyRead).filter,
       projection,
-      limit: limit - scanned,
+      limit: limit - before.scanned,
       consistent,
-      bytesBefore: bytes,
-      stepsBefore: steps,
+      bytesBefore: before.bytes,
+      stepsBefore: before.steps,
     });
+  /** Each read gets a share of the memory. */
+  const readAhead = (first: number, count: number, before: Amounts) => {
+    const share = (most.bytes - before.bytes) * Math.min(1, BYTES_FACTOR / count);
+    const limited = { ...before, bytes: most.bytes - Math.ceil(share) };
+    return Promise.allSettled(
+      Array.from({ length: count }, (_, i) =>
+        fetch({ read: first + i, after: undefined }, limited),
+      ),
+    );
+  };
+
+  const pages: FetchedPage[] = [];
+  let ahead: PromiseSettledResult<FetchedPage>[] = [];
+  let next: Position = start;
+  let used: Amounts = { scanned: 0, bytes: 0, steps: 0 };
+  while (next.read < reads.length && pages.length < READS_OF_PAGE && isBelow(used, most)) {
+    if (next.after) ahead = [];
+    else if (ahead.length === 0 && pages.length > 0) {
+      const left = Math.min(reads.length - next.read, READS_OF_PAGE - pages.length);
+      const count = Math.min(left, fitting(pages.length, used, most));
+      if (count > 1) ahead = await readAhead(next.read, count, used);
+    }
+    const early = usable(ahead.shift(), used, most);
+    const page = early ?? (await fetch(next, used));
     pages.push(page);
-    scanned += page.scannedCount;
-    bytes += page.bytesRead;
-    steps += page.steps;
+    used = sumOf(used, page);
     // A page may end with the last key that its range can have.
-    const hasMore = page.lastKey !== undefined && !isEmpty(rest(page.lastKey));
-    next = hasMore
-      ? { read: next.read, after: page.lastKey }
-      : { read: next.read + 1, after: undefined };
+    const within = { read: next.read, after: page.lastKey };
+    const hasMore = page.lastKey !== undefined && !isEmpty(rangeAt(within));
+    next = hasMore ? within : { read: next.read + 1, after: undefined };
   }
   return {
     items: JsonList.join(pages.map(({ items }) => items)),
@@ -105,6 +135,39 @@ export async function queryPage(
         ? pages.map(({ cost }) => cost).reduce(sumOfCosts)
         : readUnits(0, consistent),
   };
+}
+
+function sumOf({ scanned, bytes, steps }: Amounts, page: FetchedPage): Amounts {
+  return {
+    scanned: scanned + page.scannedCount,
+    bytes: bytes + page.bytesRead,
+    steps: steps + page.steps,
+  };
+}
+
+function isBelow(used: Amounts, most: Amounts): boolean {
+  return AMOUNTS.every((name) => used[name] < most[name]);
+}
+
+/** The number of further ranges that fit into a page, if they are like those that it has passed. */
+function fitting(passed: number, used: Amounts, most: Amounts): number {
+  const counts = AMOUNTS.map((name) => (passed * (most[name] - used[name])) / used[name]);
+  return Math.floor(Math.min(...counts));
+}
+
+/** Undefined if the range must be read in its turn, since the page may end in it. */
+function usable(
+  early: PromiseSettledResult<FetchedPage> | undefined,
+  used: Amounts,
+  most: Amounts,
+): FetchedPage | undefined {
+  if (early?.status === 'rejected') {
+    // The filter may have been refused for an item that this page does not reach.
+    if (early.reason instanceof ApiError && early.reason.name === 'ValidationException') return;
+    throw early.reason;
+  }
+  const page = early?.value;
+  return page && !page.lastKey && isBelow(sumOf(used, page), most) ? page : undefined;
 }
 
 function isEmpty({ from, to }: KeyRange): boolean {

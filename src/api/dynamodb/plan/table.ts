@@ -98,8 +98,12 @@ async function findTables(
   gone?: ReadonlyMap<string, Table>,
 ): Promise<ReadonlyMap<string, Table>> {
   const tables = new Map<string, Table>();
-  for (const name of names) {
-    const found = await findTable(call, nameOf(name), gone?.get(name)?.id);
+  // The tables that this node's map lacks share one request to the controller.
+  const all = await Promise.all(
+    names.map(async (name) => findTable(call, nameOf(name), gone?.get(name)?.id)),
+  );
+  for (const [i, name] of names.entries()) {
+    const found = all[i] as Table | Failure;
     const isMissing = 'kind' in found && found.kind === 'no-table';
     if (need === 'all' || !isMissing) tables.set(name, readable(call, found, nameOf(name)));
     else authorizeMissing(call, nameOf(name));

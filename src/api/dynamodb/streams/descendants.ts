@@ -4,7 +4,7 @@ import { failureError } from '../plan/table.ts';
 import { newestStreams } from './find.ts';
 
 /** The maximum number of concurrent requests for the bounds of segments. */
-const IN_FLIGHT = 16;
+const IN_FLIGHT = 256;
 
 /**
  * Whether records were trimmed in any descendant of a closed segment. Each group trims its own journal, so that a quiet group may keep records
