@@ -50,7 +50,8 @@ export function jobsOf(cluster: Cluster, items: number, everySeconds: number): R
   };
 
   async function schedule() {
-    await ask('backups', { kind: 'schedule', schedule: { everyMs: 1000 * everySeconds } });
+    const everyMs = 1000 * everySeconds;
+    await ask('backups', { kind: 'schedule', schedule: { everyMs, keep: 1 } });
     await operator.until('the scheduled backup is done', async () => (await backups()).length > 0);
     await ask('backups', { kind: 'schedule' });
   }
