@@ -16,7 +16,7 @@ export type Role = (typeof ROLES)[number] | typeof PROFILER;
 const PROFILER_THREAD = 'v8:ProfEvntProc';
 
 /**
- * Node.js 20 gives its threads no names, but starts them in a known order: V8's helpers, then, with `--cpu-prof`, the
+ * Node.js starts its threads in a known order: V8's helpers, then, with `--cpu-prof`, the
  * profiler of the main thread, then the thread pool. A worker is followed by a profiler of its own.
  */
 function roleOf(pid: number, threads: readonly Thread[], at: number): Role {

@@ -27,7 +27,7 @@ const MEMORY_MB_MAX = 16_000;
 const HEAP_MB_PER_NODE = 20;
 /**
  * V8 collects when the heap or the buffers have grown by a quarter. Otherwise it marks the whole heap after every 64 MiB of new buffers, which
- * takes most of the time. Letting both grow further saves a quarter of the time, and costs a tenth more memory. Node.js 20 lacks these flags.
+ * takes most of the time. Letting both grow further saves a quarter of the time, and costs a tenth more memory.
  */
 const RARE_COLLECTIONS = [
   '--external-memory-accounted-in-global-limit',
