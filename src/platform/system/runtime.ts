@@ -1,4 +1,6 @@
+import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { getPriority, setPriority } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type * as Crc32 from '@node-rs/crc32';
@@ -7,6 +9,7 @@ import { trimHeapRegularly } from './allocator.ts';
 import { pathOfKoffi } from './koffi.ts';
 import { availableResources } from './resources.ts';
 
+const HELPER_NICENESS = 5;
 const FLAGS: readonly (readonly [flag: string, given: RegExp])[] = [
   // V8 lets the heap grow by a factor between 1.1 and 4 between full collections, but it also counts buffers against the limit. A node has a
   // small heap and many short-lived buffers, so that it would run a full collection twice a second, in a tenth of its processor time.
@@ -46,6 +49,21 @@ function isGiven(flag: RegExp): boolean {
 export function tuneRuntime(): void {
   for (const [flag, given] of FLAGS) if (!isGiven(given)) setFlagsFromString(flag);
   trimHeapRegularly(pathOfKoffi());
+  if (process.platform === 'linux') lowerHelperThreads();
+}
+
+/**
+ * While V8's four helpers mark the heap, they would take most of the event loop's core for some 30 ms. They are lowered only a little, since
+ * the pause of a collection waits for them.
+ */
+function lowerHelperThreads(): void {
+  try {
+    for (const thread of readdirSync('/proc/self/task'))
+      if (readFileSync(`/proc/self/task/${thread}/comm`, 'utf8').includes('V8Worker'))
+        setPriority(Number(thread), Math.min(19, getPriority() + HELPER_NICENESS));
+  } catch {
+    // The system does not show or change them, or one has just ended.
+  }
 }
 
 /** Undefined if the library has no binary for this platform. Checksums are then the same, and take longer. */
