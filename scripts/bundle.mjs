@@ -64,7 +64,7 @@ export async function bundlePrograms() {
       logOverride: { 'empty-import-meta': 'silent' },
       supported: { 'dynamic-import': false },
       packages: 'bundle',
-      external: ['@aws-sdk/*', '@smithy/*', 'https-proxy-agent'],
+      external: ['@aws-sdk/*', '@smithy/*'],
       minifyWhitespace: true,
       lineLimit: 160,
     }),

@@ -13,7 +13,6 @@ const BUNDLES = {
     '@aws-sdk/credential-provider-web-identity',
   ],
   commander: ['commander'],
-  'https-proxy-agent': ['https-proxy-agent'],
   pino: ['pino'],
   'prom-client': ['prom-client'],
   'smol-toml': ['smol-toml'],

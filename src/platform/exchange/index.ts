@@ -64,7 +64,7 @@ export function agentFor(url: URL, options: https.AgentOptions): http.Agent {
   return new (moduleFor(url).Agent)({ keepAlive: true, ...options });
 }
 
-/** Like `agentFor`, but connects through the proxy of HTTPS_PROXY, if {@link proxyFor} finds one. Its library is loaded only then. */
+/** Like `agentFor`, but connects through the proxy of HTTPS_PROXY, if {@link proxyFor} finds one. */
 export async function proxiedAgentFor(url: URL, options: https.AgentOptions): Promise<http.Agent> {
   const proxy = proxyFor(url);
   return proxy ? tunnelAgent(proxy, options) : agentFor(url, options);
