@@ -1,6 +1,6 @@
 import { sleep } from '../../harness/proc.ts';
 import { percentile } from '../../harness/ratios.ts';
-import { OK } from '../../load/client.ts';
+import { Client, OK } from '../../load/client.ts';
 import { each } from '../../load/loops.ts';
 import type { Cluster } from '../../systems/cluster.ts';
 import type { Orders } from '../large/orders.ts';
@@ -36,6 +36,8 @@ export class Clients {
   /** The number of reads that have not found their order. */
   missing = 0;
   readonly #cluster: Cluster;
+  /** The operator's requests would move a shared connection from the fast path to `node:http`. */
+  readonly #client: Client;
   readonly #table: string;
   readonly #orders: Orders;
   readonly #loop: Promise<void>;
@@ -45,6 +47,7 @@ export class Clients {
 
   constructor(cluster: Cluster, table: string, orders: Orders, pace: Pace) {
     this.#cluster = cluster;
+    this.#client = new Client(cluster.ports, cluster.access);
     this.#table = table;
     this.#orders = orders;
     this.#loop = 'clients' in pace ? this.#closed(pace.clients) : this.#open(pace.perSecond);
@@ -61,7 +64,7 @@ export class Clients {
 
   stop(): Promise<void> {
     this.#isOver = true;
-    return this.#loop;
+    return this.#loop.finally(() => this.#client.close());
   }
 
   async #open(perSecond: number): Promise<void> {
@@ -84,7 +87,7 @@ export class Clients {
   }
 
   async #call(number: number, dueAt: number): Promise<Call> {
-    const { client, ports } = this.#cluster;
+    const [client, { ports }] = [this.#client, this.#cluster];
     const [TableName, isPut] = [this.#table, number % 2 === 0];
     const port = ports[Math.floor(number / 2) % ports.length] ?? 0;
     const { pk, sk, json } = this.#orders.at(Math.floor(Math.random() * this.#orders.count));
