@@ -581,11 +581,9 @@ export class WriteAheadLog {
     if (this.isPrepared) return undefined;
     if (this.#state === 'closing' && !this.#waitsForSegment) return undefined;
     // The file should be ready when a little more than half of the active segment is used. A node without replicas has no writes that
-    // it could delay, and waits for the file before it joins. An erasure waits for it, too.
+    // it could delay, and waits for the file before it joins.
     const isUrgent = (done: number) =>
-      this.#live.size === 0 ||
-      this.#erasure !== undefined ||
-      this.#offset / this.#active.capacity > 1 / 16 + done / 2;
+      this.#live.size === 0 || this.#offset / this.#active.capacity > 1 / 16 + done / 2;
     const isNeeded = () => this.#waitsForSegment || this.#state === 'open';
     return () => this.#supply.make(isNeeded, isUrgent, this.#needsFile);
   }
