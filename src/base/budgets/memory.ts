@@ -14,8 +14,8 @@ export const MEMORY_LIMIT_MIN = 512 * MIB;
 /** Code, the young generation, threads and garbage take this much whatever the budgets are. */
 const FIXED_BYTES = 256 * MIB;
 
-/** The code, the young generation and the garbage of a worker. */
-export const WORKER_BYTES = 96 * MIB;
+/** The code and the heap of a worker. An import of small items takes this much. */
+export const WORKER_BYTES = 128 * MIB;
 
 /** The budgets at the default limit, in bytes. */
 const AT_DEFAULT = {
@@ -50,7 +50,7 @@ const AT_DEFAULT = {
   responses: 64 * MIB,
   /** The shards that are being copied to the backup store, and as much for those that are being loaded from it. */
   tableScans: 128 * MIB,
-  /** The worker processes, without the data of their sessions, which counts in the budgets above. */
+  /** The worker processes, without the buffers of their sessions, which count in the budgets above. */
   workers: 2 * WORKER_BYTES,
   /** The codes of vector indexes that were searched. What does not fit is read from the engine. */
   vectorCache: 144 * MIB,

@@ -12,6 +12,9 @@ const LOADER =
 /** The end of what a worker has printed is kept for the report of its death. */
 const OUTPUT_LENGTH_MAX = 2_000;
 
+/** The heap of a worker would otherwise grow to four times its live data, which is beyond `WORKER_BYTES`. */
+const HEAP_FLAGS = ['--max-semi-space-size=8', '--heap-growing-percent=40'];
+/** The time that a node may take to stop after a signal to its group. */
 const STOP_MS = 10_000;
 
 const running = new Set<ChildProcess>();
@@ -68,7 +71,7 @@ export const nodeWorkers: Workers = {
 function spawnWorker(): ChildProcess {
   // The options of the node may load code or open a debugger. A worker needs none of its secrets.
   const { PATH, LD_LIBRARY_PATH, SystemRoot } = process.env;
-  return spawn(process.execPath, ['--max-semi-space-size=8', '--eval', LOADER], {
+  return spawn(process.execPath, [...HEAP_FLAGS, '--eval', LOADER], {
     env: { PATH, LD_LIBRARY_PATH, SystemRoot, ELECTRON_RUN_AS_NODE: '1' },
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     serialization: 'advanced',
