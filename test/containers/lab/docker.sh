@@ -3,13 +3,16 @@
 WITHOUT_PLUGINS='disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]'
 
 engine() {
+  local base
   printf 'version = 2\nroot = "/var/lib/containerd"\n%s\n' "$WITHOUT_PLUGINS" >"$RUN/containerd.toml"
   daemon containerd containerd --config "$RUN/containerd.toml"
   await 60 ctr version
   daemon dockerd dockerd --containerd /run/containerd/containerd.sock --exec-opt native.cgroupdriver=cgroupfs
   await 90 docker info
-  tar -C "$WORK/root" -c . | docker import --change 'ENV PATH=/usr/local/bin:/usr/bin:/bin' - "$(base_image)"
-  printf 'FROM %s\nUSER 65535\nENTRYPOINT ["sleep", "infinity"]\n' "$(base_image)" | docker build --quiet --tag pause:local -
+  for base in "$WORK"/bases/*; do
+    tar -C "$base" -c . | docker import --change 'ENV PATH=/usr/local/bin:/usr/bin:/bin' - "node:${base##*/}"
+  done
+  printf 'FROM %s\nUSER 65535\nENTRYPOINT ["sleep", "infinity"]\n' "$(base_image "$PROJECT")" | docker build --quiet --tag pause:local -
 }
 
 # save_images IMAGE…: the machines will have only these.

@@ -1,4 +1,4 @@
-# Unpacks the programs, and the files of the base image, into $WORK. No package is installed, so that none starts a service.
+# Unpacks the programs, and the files of the base images, into $WORK. No package is installed, so that none starts a service.
 
 # unpack FOLDER PACKAGE…
 unpack() {
@@ -9,29 +9,34 @@ unpack() {
   rm -r "$files"
 }
 
+CONDA=(micromamba create --yes --quiet --override-channels --channel conda-forge)
+
 # prepare FOLDER…: each of them has the sources of an image.
 prepare() {
-  local base=$WORK/root source node
-  local conda=(micromamba create --yes --quiet --override-channels --channel conda-forge)
-  mkdir -p "$base" "$WORK/lock" && chmod 755 "$WORK" "$base"
+  local source
+  mkdir -p "$WORK/lock" && chmod 755 "$WORK"
   [[ -x $WORK/deb/usr/sbin/dockerd ]] || unpack "$WORK/deb" docker.io containerd runc containernetworking-plugins conntrack
   [[ -x $WORK/conda/bin/kubelet ]] ||
-    "${conda[@]}" --prefix "$WORK/conda" kubernetes-{server,node,client}=1.34 kubernetes-helm etcd coredns docker-compose minio-server
-  [[ -x $WORK/helm3/bin/helm ]] || "${conda[@]}" --prefix "$WORK/helm3" kubernetes-helm=3.18
+    "${CONDA[@]}" --prefix "$WORK/conda" kubernetes-{server,node,client}=1.34 kubernetes-helm etcd coredns docker-compose minio-server
+  [[ -x $WORK/helm3/bin/helm ]] || "${CONDA[@]}" --prefix "$WORK/helm3" kubernetes-helm=3.18
+  for source in "$@"; do prepare_base "$source"; done
+}
 
-  # No registry is used. In place of the Dockerfile's base image, this has Debian's C library and shell, conda-forge's Node.js, and a
-  # cache from which `npm ci` works offline.
+# prepare_base FOLDER: no registry is used. In place of the base image that this Dockerfile names, there are Debian's C library and shell,
+# conda-forge's Node.js of the same version, and a cache from which `npm ci` works offline.
+prepare_base() {
+  local image base
+  image=$(base_image "$1") && base=$WORK/bases/${image#node:}
+  install -d -m 755 "$base"
   [[ -x $base/bin/dash ]] || unpack "$base" libc6 libgcc-s1 dash coreutils libselinux1 libpcre2-8-0 libacl1 libattr1 libgmp10 tar netbase
-  node=$(base_image | sed -E 's/^node:([0-9]+).*/\1/')
-  [[ -x $base/usr/local/bin/node ]] || "${conda[@]}" --prefix "$base/usr/local" --relocate-prefix /usr/local "nodejs=$node"
+  [[ -x $base/usr/local/bin/node ]] || "${CONDA[@]}" --prefix "$base/usr/local" --relocate-prefix /usr/local "nodejs=${image//[^0-9]/}"
   install -d -m 1777 "$base/tmp" && install -d "$base/root"
   echo 'root:x:0:0:root:/root:/bin/sh' >"$base/etc/passwd" && echo 'root:x:0:' >"$base/etc/group"
   echo 'hosts: files dns' >"$base/etc/nsswitch.conf"
   printf 'offline=true\nupdate-notifier=false\nregistry=%s\n' "$(npm config get registry)" >"$base/root/.npmrc"
-  for source in "$@"; do
-    cp "$source"/package{,-lock}.json "$WORK/lock"
-    (cd "$WORK/lock" && npm ci --ignore-scripts --no-audit --no-fund --cache "$base/root/.npm" --loglevel error && rm -rf node_modules)
-  done
+  cp "$1"/package{,-lock}.json "$WORK/lock"
+  (cd "$WORK/lock" && npm ci --ignore-scripts --no-audit --no-fund --cache "$base/root/.npm" --loglevel error && rm -rf node_modules)
 }
 
-base_image() { sed -n 's/^ARG NODE_IMAGE=//p' "$PROJECT/deploy/Dockerfile"; }
+# base_image FOLDER
+base_image() { sed -n 's/^ARG NODE_IMAGE=//p' "$1/deploy/Dockerfile"; }
