@@ -46,7 +46,7 @@ async function requests(id: string | undefined, options: RequestsOptions): Promi
   if (status !== 200) fail(`${endpoint} answers ${status}: ${text.trim()}`);
   const found: ClusterRequests = JSON.parse(text);
   const [first] = found.requests;
-  if (json) console.log(text.trim());
+  if (json) console.log(printable(text.trim()));
   else if (first) console.log(id ? explanation(first) : table(HEAD, found.requests.map(rowOf)));
   else if (!id) console.log('no such request was slow, throttled or failed in the last hour');
   if (id && first) return;

@@ -135,6 +135,20 @@ test('[O10] a listener for administration that serves no items shows no keys eit
   expect(stdout).not.toContain(TENANT);
 });
 
+test('[O10] a key can neither command the terminal nor reverse a line', async () => {
+  const cluster = await ProcessCluster.start(1);
+  onTestFinished(() => cluster.stop());
+  const [node] = cluster.nodes as [ClusterNode];
+  await cluster.createTable('tickets');
+  const Item = { pk: { S: 'a\u001b\u009b\u202e\u2028z' } };
+  await call(node.httpPort, 'PutItem', { ...FAILING, Item });
+  const escaped = String.raw`a\u001b\u009b\u202e\u2028z`;
+  expect((await run(node, ['requests'])).stdout).toContain(escaped);
+  const { stdout } = await run(node, ['requests', '--json', '--kind', 'failed']);
+  expect(stdout).toContain(escaped);
+  expect(JSON.parse(stdout).requests.at(-1).key).toEqual(Item);
+});
+
 test('[V2] beside 0.7.0, requests are listed and the older node is named', async () => {
   const old = [process.execPath, join(releasedTree(RELEASED[9]), 'dist/cli/main.js')];
   const cluster = await ProcessCluster.create();

@@ -2,6 +2,7 @@ import { timeText } from '../../cluster/backups/index.ts';
 import { reasonOf } from '../../tools/client/index.ts';
 import { Table, type UndoCounts, type UndoStep, undo } from '../../tools/transfer/index.ts';
 import { counted } from '../progress.ts';
+import { printable } from '../table.ts';
 import { type FilterFlags, filterOf } from './filter-flags.ts';
 import { type ClusterFlags, Session } from './session.ts';
 
@@ -59,9 +60,8 @@ export async function undoChanges(name: string, flags: UndoFlags): Promise<void>
 }
 
 function lineOf({ action, key, attributes, reason }: UndoStep): string {
-  // Names may have control characters.
   const detail = reason ?? attributes?.map((name) => JSON.stringify(name)).join(', ') ?? '';
-  return `${action.padEnd(ACTION_WIDTH)}  ${JSON.stringify(key)}  ${detail}`.trimEnd();
+  return printable(`${action.padEnd(ACTION_WIDTH)}  ${JSON.stringify(key)}  ${detail}`.trimEnd());
 }
 
 function summaryOf(counts: UndoCounts, isDone: boolean): string {
