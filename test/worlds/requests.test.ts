@@ -282,3 +282,25 @@ test('[O10] only a caller who could scan for a key sees it', async () => {
   }
   expect(JSON.stringify(await statusOf(world, third))).not.toMatch(/SECRET|534543524554/);
 });
+
+test('[O10] a long key of an index, which has only its hash, is left out', async () => {
+  const { world, via, third } = await cluster();
+  await createIndexed(world, 'v', 'n');
+  // The short key is encoded in as many bytes as a hash has.
+  const [long, short] = ['x'.repeat(600), 'x'.repeat(11)];
+  const n = { N: '0' };
+  const queries = [long, short].map((S) => ({
+    TableName: 'indexed',
+    IndexName: 'byState',
+    KeyConditionExpression: 'v = :v and n = :n',
+    ExpressionAttributeValues: { ':v': { S }, ':n': n },
+  }));
+  for (let round = 0; round < 30; round++)
+    await world.settle(
+      Promise.all(
+        Array.from({ length: 100 }, (_, i) => sendApi(world, 'Query', queries[i % 2], via)),
+      ),
+    );
+  const { hotKeys } = await listed(world, third, {}, callerWith('viewer', allow('Scan')));
+  expect(hotKeys.map((hot) => hot.key).sort()).toEqual([{ v: { S: short }, n }, undefined]);
+});

@@ -4,9 +4,9 @@ import {
   boundKey,
   hashBound,
   JsonList,
+  legiblePartition,
   type PageOperation,
   type PageOutcome,
-  splitStorageKey,
   tableEnd,
 } from '../../state/item/index.ts';
 import type { RetryState } from './retry-state.ts';
@@ -59,12 +59,9 @@ export function onlyHash(from: Uint8Array, to: Uint8Array): Hash64 | undefined {
   return { high: readU32(from, PLACE_BYTES - 8), low: readU32(from, PLACE_BYTES - 4) };
 }
 
-type Bounds = Pick<PageOperation, 'from' | 'to'>;
-
 /** The partition key of a Query. */
-export function onlyPartition({ from, to }: Bounds): Uint8Array | undefined {
-  if (from.length <= PLACE_BYTES || !onlyHash(from, to)) return undefined;
-  return splitStorageKey(from).partition;
+export function onlyPartition({ from, to }: Pick<PageOperation, 'from' | 'to'>) {
+  return from.length > PLACE_BYTES && onlyHash(from, to) ? legiblePartition(from) : undefined;
 }
 
 /**

@@ -2,11 +2,19 @@ import {
   ByteReader,
   ByteWriter,
   concatBytes,
+  hash64,
   MalformedError,
   mix128,
   state128,
 } from '../../base/bytes/index.ts';
-import { encodeKeyValue, type ItemKey, makeItemKey, sortKeyIn, storageKey } from './key.ts';
+import {
+  encodeKeyValue,
+  type ItemKey,
+  makeItemKey,
+  sortKeyIn,
+  splitStorageKey,
+  storageKey,
+} from './key.ts';
 import { type IndexKey, isIndexed, type SecondaryIndex } from './secondary-index.ts';
 import type { AttributeValue, Item } from './value.ts';
 
@@ -99,6 +107,13 @@ export function indexEntryKey(index: number, key: ItemKey, sort: Uint8Array): Ui
 export function indexPartition({ partition, hash }: ItemKey): ItemKey {
   if (partition.length <= PARTITION_BYTES_MAX) return { partition, sort: undefined, hash };
   return { partition: hashOf(partition), sort: undefined, hash };
+}
+
+/** The partition key of a storage key. It is empty if an index has replaced it by its hash. */
+export function legiblePartition(key: Uint8Array): Uint8Array {
+  const { partition, hash } = splitStorageKey(key);
+  const isHash = partition.length === 16 && hash64(partition).low !== hash.low;
+  return isHash ? partition.subarray(0, 0) : partition;
 }
 
 /** 16 bytes. */

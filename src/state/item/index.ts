@@ -93,6 +93,7 @@ export {
   indexEntryKey,
   indexPartition,
   indexSortPrefix,
+  legiblePartition,
   partitionValues,
 } from './index-key.ts';
 export { JsonList } from './json-list.ts';

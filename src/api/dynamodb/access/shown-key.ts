@@ -19,7 +19,7 @@ export function shownKey(
   const table = recordWith(tables, recordWith(tables, id)?.indexOf ?? id);
   const index = table?.spec.globalIndexes?.find((one) => one.table === id);
   const attributes = table?.id === id ? [table.spec.partitionKey] : (index?.partitionKey ?? []);
-  if (!table || attributes.length === 0) return undefined;
+  if (!table || attributes.length === 0 || key.length === 0) return undefined;
   const asking: Asking = {
     caller,
     source,

@@ -1,7 +1,7 @@
 import { Semaphore } from '../../../base/budgets/index.ts';
 import { nameOf } from '../../../base/bytes/index.ts';
 import { type GroupId, recordWith, type TableId } from '../../../state/controller/index.ts';
-import { splitStorageKey } from '../../../state/item/index.ts';
+import { legiblePartition, storagePlace } from '../../../state/item/index.ts';
 import {
   encodeCommand,
   type GlobalEntry,
@@ -179,10 +179,8 @@ export class IndexFeeder extends JobBase {
     const progress = progressOf(changes, taken);
     // No router sees these writes. An entry that has to be sent again counts when it is taken.
     for (const { index, key } of entries)
-      if (progress.left === 0 || taken.has(nameOf(key))) {
-        const { hash, partition } = splitStorageKey(key);
-        this.node.monitor.hotKeys.use(index, hash, partition);
-      }
+      if (progress.left === 0 || taken.has(nameOf(key)))
+        this.node.monitor.hotKeys.use(index, storagePlace(key).hash, legiblePartition(key));
     return { group, ...progress, visited, isCut, isExpired, isDiskFull, readMs };
   }
 }
