@@ -53,13 +53,6 @@ export function fixedDifference(wanted: Members, live: Members): string | undefi
   return local(wanted) === local(live) ? undefined : 'its local indexes change';
 }
 
-/** The indexes that are being built or deleted. */
-export function changingIndexes(live: Members): Index[] {
-  return indexesOf(live).filter(({ members }) =>
-    ['CREATING', 'DELETING'].includes(String(members['IndexStatus'])),
-  );
-}
-
 export function planIndexes(wanted: Members, live: Members): Step[] {
   const declared = indexesOf(wanted);
   const present = indexesOf(live).filter(({ members }) => members['IndexStatus'] !== 'DELETING');
@@ -74,19 +67,14 @@ export function planIndexes(wanted: Members, live: Members): Step[] {
     KINDS.some(
       (kind) => [...present, ...added].filter((one) => one.kind === kind).length > kind.most,
     );
-  const successorOf = ({ name }: Index) => added.find((one) => one.name === name);
+  const successorsOf = ({ name }: Index) => added.filter((one) => one.name === name);
   const remove = (index: Index) => {
     const { name, kind } = index;
-    const isChanged = successorOf(index) !== undefined;
-    return update(
-      wanted,
-      `delete the index ${name}${isChanged ? ', whose definition has changed' : ''}`,
-      { [kind.updates]: [{ Delete: { IndexName: name } }] },
-      {
-        name: `${wanted['TableName']}/${name}`,
-        what: `its queries fail${isChanged ? ' until it is built again' : ''}`,
-      },
-    );
+    const isChanged = successorsOf(index).length > 0;
+    const text = `delete the index ${name}${isChanged ? ', whose definition has changed' : ''}`;
+    const what = `its queries fail${isChanged ? ' until it is built again' : ''}`;
+    const loss = { name: `${wanted['TableName']}/${name}`, what };
+    return update(wanted, text, { [kind.updates]: [{ Delete: { IndexName: name } }] }, { loss });
   };
   const create = ({ name, kind, members }: Index) =>
     update(wanted, `build the index ${name}`, {
@@ -97,13 +85,12 @@ export function planIndexes(wanted: Members, live: Members): Step[] {
   const abandoned = obsolete.filter(({ members }) => members['IndexStatus'] === 'CREATING');
   const complete = obsolete.filter((index) => !abandoned.includes(index));
   const [early, late] = needsRoom ? [complete, []] : [[], complete];
-  const rebuilt = late.flatMap((index) => successorOf(index) ?? []);
-  const waits = changingIndexes(live)
-    .filter(({ name }) => !abandoned.some((one) => one.name === name))
-    .map(({ name, members }) => ({
-      text: `wait until the index ${name} is ${members['IndexStatus'] === 'CREATING' ? 'built' : 'deleted'}`,
-      call: undefined,
-    }));
+  const rebuilt = late.flatMap(successorsOf);
+  const waits = indexesOf(live).flatMap(({ name, members: { IndexStatus } }) => {
+    const end = { CREATING: 'built', DELETING: 'deleted' }[String(IndexStatus)];
+    const isAwaited = end && !abandoned.some((one) => one.name === name);
+    return isAwaited ? { text: `wait until the index ${name} is ${end}` } : [];
+  });
   const kept = declared.filter((index) => index.kind === KINDS[0] && isIn(present, index));
   return [
     ...abandoned.map(remove),
@@ -111,7 +98,7 @@ export function planIndexes(wanted: Members, live: Members): Step[] {
     ...early.map(remove),
     ...planThroughput(wanted, live, kept, present),
     ...added.filter((index) => !rebuilt.includes(index)).map(create),
-    ...late.flatMap((index) => [remove(index), ...[successorOf(index) ?? []].flat().map(create)]),
+    ...late.flatMap((index) => [remove(index), ...successorsOf(index).map(create)]),
   ];
 }
 
@@ -137,12 +124,8 @@ function planThroughput(
   ];
   if (parts.length === 0) return [];
   const GlobalSecondaryIndexUpdates = updates.map((Update) => ({ Update }));
-  return [
-    update(wanted, `change ${parts.join(', ')}`, {
-      ...own,
-      ...(updates.length > 0 && { GlobalSecondaryIndexUpdates }),
-    }),
-  ];
+  const input = updates.length > 0 ? { ...own, GlobalSecondaryIndexUpdates } : own;
+  return [update(wanted, `change ${parts.join(', ')}`, input)];
 
   function unitsFor(declared: Members, described: Members): Members {
     const changed = Object.entries(UNITS).flatMap(([kind, defaults]) => {

@@ -18,10 +18,8 @@ export function planTable(
   if (!live) {
     const created: LiveTable = {
       description: input,
-      timeToLive: undefined,
       hasItems: false,
       recoveryDays: omitted.includes('recovery') ? undefined : 0,
-      tags: undefined,
       policies: omitted.includes('policy') ? undefined : { table: policyIn(input) },
     };
     const Tags = omitted.includes('tags') ? undefined : input['Tags'];
@@ -90,10 +88,9 @@ function planSettings(wanted: Members, live: Members): Step[] {
   if (TableClass !== (membersOf(live['TableClassSummary'])['TableClass'] ?? 'STANDARD'))
     steps.push(update(wanted, `change the class to ${TableClass}`, { TableClass }));
   if (membersOf(SSESpecification)['Enabled'] === true && !live['SSEDescription'])
-    steps.push({
-      ...update(wanted, 'turn on encryption', { SSESpecification }),
-      setting: 'encryption',
-    });
+    steps.push(
+      update(wanted, 'turn on encryption', { SSESpecification }, { setting: 'encryption' }),
+    );
   return steps;
 }
 
@@ -107,19 +104,15 @@ function planStream(table: DeclaredTable, live: LiveTable): Step[] {
   // A table gets a stream with its first replica.
   if (view === present || (view === undefined && objectsOf(description['Replicas']).length > 0))
     return [];
-  const end = update(
-    wanted,
-    `end the stream of ${present}`,
-    { StreamSpecification: { StreamEnabled: false } },
-    {
-      name: `${wanted['TableName']}:stream`,
-      what: `its consumers miss the writes ${view ? 'until the new one begins' : 'from then on'}`,
-    },
-  );
-  const { StreamSpecification } = wanted;
+  const steps: Step[] = [];
+  const change = (text: string, StreamSpecification: unknown, loss: Step['loss']) =>
+    steps.push(update(wanted, text, { StreamSpecification }, { loss }));
+  const what = `its consumers miss the writes ${view ? 'until the new one begins' : 'from then on'}`;
+  const missed = { name: `${table.name}:stream`, what };
+  if (present) change(`end the stream of ${present}`, { StreamEnabled: false }, missed);
   const loss = present ? lostPolicy(table, live, ['stream']) : undefined;
-  const begin = update(wanted, `begin a stream of ${view}`, { StreamSpecification }, loss);
-  return [...(present ? [end] : []), ...(view ? [begin] : [])];
+  if (view) change(`begin a stream of ${view}`, wanted['StreamSpecification'], loss);
+  return steps;
 }
 
 /** Tags with the prefixes of AWS and Flotilla are settings that an operator has made, and stay. */
@@ -131,19 +124,14 @@ function planTags(wanted: Members, { tags, description }: LiveTable): Step[] {
   const TagKeys = [...tags.keys()].filter(
     (key) => !declared.has(key) && !/^(aws|flotilla):/.test(key),
   );
+  const Tags = set.map(([Key, Value]) => ({ Key, Value }));
   const steps: Step[] = [];
+  const add = (text: string, operation: string, input: Members) =>
+    steps.push({ text, call: [operation, { ResourceArn, ...input }], setting: 'tags' });
   if (TagKeys.length > 0)
-    steps.push({
-      text: `remove the tags ${TagKeys.join(', ')}`,
-      call: ['UntagResource', { ResourceArn, TagKeys }],
-      setting: 'tags',
-    });
+    add(`remove the tags ${TagKeys.join(', ')}`, 'UntagResource', { TagKeys });
   if (set.length > 0)
-    steps.push({
-      text: `set the tags ${set.map(([key, value]) => `${key}=${value}`).join(', ')}`,
-      call: ['TagResource', { ResourceArn, Tags: set.map(([Key, Value]) => ({ Key, Value })) }],
-      setting: 'tags',
-    });
+    add(`set the tags ${set.map((tag) => tag.join('=')).join(', ')}`, 'TagResource', { Tags });
   return steps;
 }
 
@@ -161,47 +149,23 @@ function planRecovery(
     PointInTimeRecoveryEnabled: days > 0,
     RecoveryPeriodInDays: days > 0 ? days : undefined,
   };
+  const text = days > 0 ? `keep ${days} days for` : 'turn off';
   const what = `its history${days > 0 ? ' beyond that' : ''} is lost`;
-  return [
-    {
-      text:
-        days > 0
-          ? `keep ${days} days for point-in-time recovery`
-          : 'turn off point-in-time recovery',
-      call: ['UpdateContinuousBackups', { TableName, [RECOVERY]: specification }],
-      loss: days < present ? { name: `${TableName}:recovery`, what } : undefined,
-      setting: 'recovery',
-    },
-  ];
+  const call = ['UpdateContinuousBackups', { TableName, [RECOVERY]: specification }] as const;
+  const loss = days < present ? { name: `${TableName}:recovery`, what } : undefined;
+  return [{ text: `${text} point-in-time recovery`, call, loss, setting: 'recovery' }];
 }
 
 function planExpiry({ name: TableName, timeToLive }: DeclaredTable, live: LiveTable): Step[] {
   if (timeToLive === live.timeToLive) return [];
-  const step = (
-    AttributeName: string | undefined,
-    Enabled: boolean,
-    loss?: Step['loss'],
-  ): Step[] =>
-    AttributeName === undefined
-      ? []
-      : [
-          {
-            text: `turn ${Enabled ? 'on' : 'off'} expiry by the attribute ${AttributeName}`,
-            call: [
-              'UpdateTimeToLive',
-              { TableName, TimeToLiveSpecification: { AttributeName, Enabled } },
-            ],
-            loss,
-          },
-        ];
-  const loss = {
-    name: `${TableName}:ttl`,
-    what: 'items whose time has passed are deleted at once',
-  };
-  return [
-    ...step(live.timeToLive, false),
-    ...step(timeToLive, true, live.hasItems ? loss : undefined),
-  ];
+  const what = 'items whose time has passed are deleted at once';
+  const step = (AttributeName: string, Enabled: boolean): Step => ({
+    text: `turn ${Enabled ? 'on' : 'off'} expiry by the attribute ${AttributeName}`,
+    call: ['UpdateTimeToLive', { TableName, TimeToLiveSpecification: { AttributeName, Enabled } }],
+    loss: Enabled && live.hasItems ? { name: `${TableName}:ttl`, what } : undefined,
+  });
+  const off = live.timeToLive === undefined ? [] : [step(live.timeToLive, false)];
+  return timeToLive === undefined ? off : [...off, step(timeToLive, true)];
 }
 
 function policyIn({ ResourcePolicy }: Members): string | undefined {
@@ -234,23 +198,15 @@ function planPolicies({ name, input, policies }: DeclaredTable, live: LiveTable)
 }
 
 /** Replicas are only added. A region that is left out of the template keeps its table. */
-function planReplicas(
-  { input, elsewhere = [] }: DeclaredTable,
-  { description }: LiveTable,
-): Step[] {
-  return elsewhere.flatMap(({ region: RegionName, overrides }): Step[] => {
-    const present = objectsOf(description['Replicas']).find(
-      (one) => one['RegionName'] === RegionName,
-    );
+function planReplicas({ input, elsewhere = [] }: DeclaredTable, live: LiveTable): Step[] {
+  const replicas = objectsOf(live.description['Replicas']);
+  return elsewhere.flatMap(({ region: RegionName, overrides }) => {
+    const present = replicas.find((one) => one['RegionName'] === RegionName);
     if (present?.['ReplicaStatus'] === 'CREATING')
-      return [{ text: `wait until the replica in ${RegionName} is filled`, call: undefined }];
+      return { text: `wait until the replica in ${RegionName} is filled` };
     if (present) return [];
     const ReplicaUpdates = [{ Create: { RegionName, ...overrides } }];
-    return [
-      {
-        ...update(input, `add a replica in ${RegionName}`, { ReplicaUpdates }),
-        setting: 'replicas',
-      },
-    ];
+    const text = `add a replica in ${RegionName}`;
+    return update(input, text, { ReplicaUpdates }, { setting: 'replicas' });
   });
 }

@@ -5,7 +5,7 @@ export interface Step {
   /** What it does, in the imperative. No two steps of a plan have the same text. */
   readonly text: string;
   /** Undefined: the step only waits for work that the cluster has begun. */
-  readonly call: readonly [operation: string, input: Members] | undefined;
+  readonly call?: readonly [operation: string, input: Members];
   /** Set if the step deletes something. `name` is what the user must give to allow that. */
   readonly loss?: { readonly name: string; readonly what: string } | undefined;
   /** The value of `--without` that leaves the step out. */
@@ -13,6 +13,6 @@ export interface Step {
 }
 
 /** A step that calls UpdateTable. */
-export function update(table: Members, text: string, input: Members, loss?: Step['loss']): Step {
-  return { text, call: ['UpdateTable', { TableName: table['TableName'], ...input }], loss };
+export function update(table: Members, text: string, input: Members, more?: Partial<Step>): Step {
+  return { text, call: ['UpdateTable', { TableName: table['TableName'], ...input }], ...more };
 }
