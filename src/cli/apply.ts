@@ -2,7 +2,6 @@ import { type ApiClient, forEach, reasonOf } from '../tools/client/index.ts';
 import {
   carryOut,
   checkDefinition,
-  type DeclaredTable,
   declareTables,
   Ignored,
   type Plan,
@@ -36,16 +35,11 @@ interface ApplyFlags extends ClusterFlags {
 }
 
 /** `flotilla apply`. Nothing is changed unless the plans of all tables can be carried out. */
-export async function apply(template: string, flags: ApplyFlags): Promise<void> {
-  const session = new Session(flags);
-  await session.run(async () => {
-    const api = await session.connectToCluster(flags);
-    const plans: Plan[] = [];
+export function apply(template: string, flags: ApplyFlags): Promise<void> {
+  const work = async (api: ApiClient, session: Session) => {
     const tables = await declared(template, flags, session);
     session.showProgress(() => 'waiting for tables that are being created, restored or deleted');
-    await forEach(tables, TABLES_IN_FLIGHT, async (table, i) => {
-      plans[i] = await planOf(api, table, flags);
-    });
+    const plans = await forEach(tables, TABLES_IN_FLIGHT, (table) => planOf(api, table, flags));
     session.endProgress();
     console.log(flags.json ? JSON.stringify(jsonOf(plans), null, 2) : plans.map(textOf).join('\n'));
     refuseUnless(plans, flags, session);
@@ -57,14 +51,11 @@ export async function apply(template: string, flags: ApplyFlags): Promise<void> 
     session.notice(
       `changed ${counted(pending.length, 'table')}; all are now as ${template} declares them`,
     );
-  }, explain);
+  };
+  return Session.onCluster(flags, work, explain);
 }
 
-async function declared(
-  template: string,
-  flags: ApplyFlags,
-  session: Session,
-): Promise<DeclaredTable[]> {
+async function declared(template: string, flags: ApplyFlags, session: Session) {
   const { parameters, without = [] } = flags;
   const region = await fetchRegion(flags.endpoint);
   const extras = EXTRAS.filter((extra) => !without.includes(extra));

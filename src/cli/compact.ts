@@ -55,10 +55,10 @@ export async function compactNodes(names: readonly string[], options: Options): 
   const status = await fetchStatus(endpoint, { limit: 0 });
   const nodes = chosen(status, names);
   if (options.cancel) return cancelAll(status, nodes, options);
-  const plans: (CompactionPlan & { readonly node: NodeName })[] = [];
-  await forEach(nodes, NODES_IN_FLIGHT, async (node, i) => {
-    plans[i] = { node, ...(await planOf(endpoint, node)) };
-  });
+  const plans = await forEach(nodes, NODES_IN_FLIGHT, async (node) => ({
+    node,
+    ...(await planOf(endpoint, node)),
+  }));
   if (options.dryRun) console.log(json ? JSON.stringify(plans) : render(plans));
   const refusal = plans.find((plan) => plan.refusal)?.refusal;
   if (refusal) fail(`refused: ${refusal}`);

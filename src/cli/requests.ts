@@ -3,19 +3,16 @@ import { REQUESTS_LIMIT_MAX, TROUBLES } from '../base/monitor/index.ts';
 import type { ClusterRequest, ClusterRequests } from '../cluster/node/index.ts';
 import { ABSENCES, causeOf, keyText, verdictOf } from '../server/doctor/portable.ts';
 import { asking, wholeNumber } from './arguments.ts';
-import { ask } from './endpoint.ts';
+import { type Asked, ask } from './endpoint.ts';
 import { fail, notice } from './fail.ts';
 import type { CommandWithExample } from './help.ts';
-
 import { keyCell } from './status-load.ts';
 import { printable, table } from './table.ts';
 
-interface RequestsOptions {
-  readonly endpoint: string;
+interface RequestsOptions
+  extends Asked,
+    Partial<Pick<ClusterRequest, 'kind' | 'table' | 'accessKey'>> {
   readonly json?: boolean;
-  readonly kind?: string;
-  readonly table?: string;
-  readonly accessKey?: string;
   readonly limit: number;
 }
 

@@ -11,13 +11,11 @@ import {
 import { itemOf } from '../tools/transfer/index.ts';
 import { fail } from './fail.ts';
 import { counted } from './progress.ts';
-import { printable, table } from './table.ts';
+import { clipped, printable, table } from './table.ts';
 import { type ClusterFlags, Session } from './transfer/session.ts';
 
 /** A longer result is printed as several grids, so that memory does not grow with it. */
 const GRID_ROWS_MAX = 1_000;
-/** In a terminal, one long value must not push all other columns away. */
-const CELL_LENGTH_MAX = 60;
 
 interface SqlFlags extends ClusterFlags {
   readonly values?: string;
@@ -31,20 +29,14 @@ export async function sql(given: string, flags: SqlFlags): Promise<void> {
   const Statement = (given === '-' ? await readAll(process.stdin) : given).trim();
   const input = { Statement, Parameters: valuesOf(flags.values), ConsistentRead: flags.consistent };
   const format = flags.json ? 'jsonl' : flags.format;
-  const session = new Session(flags);
-  await session.run(async () => {
+  await Session.onCluster(flags, async (api, session) => {
     let count = 0;
     let rows: Item[] = [];
     const printGrid = async () => {
       await print(`${count > rows.length ? '\n' : ''}${gridOf(rows)}\n`);
       rows = [];
     };
-    for await (const items of pagesOf(
-      await session.connectToCluster(flags),
-      input,
-      flags,
-      session,
-    )) {
+    for await (const items of pagesOf(api, input, flags, session)) {
       if (format !== 'grid')
         for await (const chunk of writeItems(items, { format })) await print(chunk);
       else
@@ -99,8 +91,7 @@ function gridOf(items: readonly Item[]): string {
     const text = printable(
       value.type === 'S' && value.value !== '' ? value.value : plainText(value),
     );
-    const isCut = process.stdout.isTTY && text.length > CELL_LENGTH_MAX;
-    return isCut ? `${text.slice(0, CELL_LENGTH_MAX - 1)}…` : text;
+    return process.stdout.isTTY ? clipped(text) : text;
   };
   return table(
     columns.map(printable),

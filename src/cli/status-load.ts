@@ -1,12 +1,11 @@
 import type { ClusterRequests, ClusterStatus, ShownKey } from '../cluster/node/index.ts';
 import { keyText, namedHotKeys } from '../server/doctor/portable.ts';
 import { send } from './send.ts';
-import { printable, table } from './table.ts';
+import { clipped, printable, table } from './table.ts';
 
 // The sections of `flotilla status` about load.
 
 const REQUESTS_SHOWN = 5;
-const KEY_LENGTH_MAX = 60;
 
 export function slowRequests({ nodes }: ClusterStatus): string[] {
   const rows = nodes
@@ -31,12 +30,10 @@ export function slowRequests({ nodes }: ClusterStatus): string[] {
 /** Adds the values of the hot keys, as far as the user may see them. */
 export async function withHotKeys(status: ClusterStatus, endpoint: string): Promise<ClusterStatus> {
   if (!status.hotKeys?.length) return status;
-  const answer = await send(new URL('/_flotilla/requests?limit=0', endpoint)).catch(
-    () => undefined,
-  );
+  const url = new URL('/_flotilla/requests?limit=0', endpoint);
+  const answer = await send(url).catch(() => undefined);
   if (answer?.status !== 200) return status;
-  const named: ClusterRequests = JSON.parse(answer.text);
-  return { ...status, hotKeys: namedHotKeys(status.hotKeys, named) };
+  return { ...status, hotKeys: namedHotKeys(status.hotKeys, JSON.parse(answer.text)) };
 }
 
 export function hotKeys({ hotKeys: keys = [] }: Pick<ClusterRequests, 'hotKeys'>): string[] {
@@ -52,6 +49,5 @@ export function hotKeys({ hotKeys: keys = [] }: Pick<ClusterRequests, 'hotKeys'>
 }
 
 export function keyCell(key: ShownKey | undefined): string {
-  const text = keyText(key);
-  return printable(text.length > KEY_LENGTH_MAX ? `${text.slice(0, KEY_LENGTH_MAX)}…` : text);
+  return clipped(printable(keyText(key)));
 }

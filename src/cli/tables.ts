@@ -1,7 +1,7 @@
 import { sizeText } from '../base/bytes/index.ts';
 import { type ApiClient, forEach, isRefusal } from '../tools/client/index.ts';
 import { membersOf, objectsOf } from '../tools/formats/index.ts';
-import { describeTable, keyOf, recoveryOf, timeToLiveOf } from '../tools/tables/index.ts';
+import { keyOf, recoveryOf, timeToLiveOf } from '../tools/tables/index.ts';
 import { printable, table } from './table.ts';
 import { type ClusterFlags, Session } from './transfer/session.ts';
 
@@ -9,40 +9,25 @@ const TABLES_IN_FLIGHT = 16;
 const HEAD = ['TABLE', 'STATUS', 'KEY', 'ITEMS', 'SIZE', 'INDEXES', 'STREAM', 'TTL', 'RECOVERY'];
 
 /** A setting that is off is null. One that the key may not read is left out. */
-interface Listed {
-  readonly name: string;
-  readonly status?: string;
-  readonly key?: string;
-  readonly items?: number;
-  readonly bytes?: number;
-  readonly indexes?: readonly { readonly name: string; readonly status: string }[];
-  readonly stream?: string | null;
-  readonly timeToLive?: string | null | undefined;
-  readonly recoveryDays?: number | null | undefined;
-}
+type Listed = Partial<Awaited<ReturnType<typeof listed>>>;
 
 /** `flotilla tables`. It needs only the DynamoDB API, and so works with an application's key. */
 export async function listTables(flags: ClusterFlags): Promise<void> {
-  const session = new Session(flags);
-  await session.run(async () => {
-    const api = await session.connectToCluster(flags);
-    const found: (Listed | undefined)[] = [];
-    await forEach(await api.tableNames(), TABLES_IN_FLIGHT, async (name, i) => {
-      found[i] = await listed(api, name).catch((error: unknown) => {
+  await Session.onCluster(flags, async (api) => {
+    const found = await forEach(await api.tableNames(), TABLES_IN_FLIGHT, (name) =>
+      listed(api, name).catch((error: unknown) => {
         if (isRefusal(error, 'ResourceNotFound', 'TableNotFound')) return undefined;
         return isRefusal(error, 'AccessDenied') ? { name } : Promise.reject(error);
-      });
-    });
+      }),
+    );
     const tables = found.filter((one) => one !== undefined);
     if (flags.json) console.log(JSON.stringify({ tables }, null, 2));
     else console.log(tables.length > 0 ? table(HEAD, tables.map(cellsOf)) : 'there are no tables');
   });
 }
 
-/** Undefined: the table has been deleted meanwhile. */
-async function listed(api: ApiClient, name: string): Promise<Listed | undefined> {
-  const described = await describeTable(api, name);
-  if (!described) return undefined;
+async function listed(api: ApiClient, name: string) {
+  const described = membersOf((await api.call('DescribeTable', { TableName: name }))['Table']);
   const setting = <T>(read: Promise<T | undefined>) =>
     read.then(
       (value) => value || null,

@@ -10,11 +10,8 @@ interface StatusFlags extends ClusterFlags {
 /** `flotilla streams status` */
 export async function showTriggers(table: string | undefined, flags: StatusFlags): Promise<void> {
   const { checkpointTable } = flags;
-  const session = new Session(flags);
-  await session.run(async () => {
-    const all = await triggerStatuses(await session.connectToCluster(flags), checkpointTable, {
-      table,
-    });
+  await Session.onCluster(flags, async (api, session) => {
+    const all = await triggerStatuses(api, checkpointTable, { table });
     const triggers = all.map(({ report, ...details }) => ({ ...report, ...details }));
     if (flags.json) console.log(JSON.stringify({ triggers }, null, 2));
     else if (all.length === 0)
@@ -31,9 +28,8 @@ export async function showTriggers(table: string | undefined, flags: StatusFlags
 
 /** `flotilla streams forget` */
 export async function forget(table: string, name: string, flags: StatusFlags): Promise<void> {
-  const session = new Session(flags);
-  await session.run(async () => {
-    await forgetTrigger(await session.connectToCluster(flags), flags.checkpointTable, table, name);
+  await Session.onCluster(flags, async (api) => {
+    await forgetTrigger(api, flags.checkpointTable, table, name);
     console.log(`deleted the checkpoints of the trigger ${name} of ${table}`);
   });
 }

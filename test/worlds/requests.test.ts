@@ -298,7 +298,9 @@ test('[O10] a long key of an index, which has only its hash, is left out', async
   for (let round = 0; round < 30; round++)
     await world.settle(
       Promise.all(
-        Array.from({ length: 100 }, (_, i) => sendApi(world, 'Query', queries[i % 2], via)),
+        Array.from({ length: 100 }, (_, i) =>
+          sendApi(world, 'Query', queries[i % 2] as object, via),
+        ),
       ),
     );
   const { hotKeys } = await listed(world, third, {}, callerWith('viewer', allow('Scan')));

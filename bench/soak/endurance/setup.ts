@@ -114,10 +114,10 @@ async function createTables(api: ApiClient, catalog: Catalog, output: Output): P
   await api.call('UpdateTimeToLive', { TableName: 'sessions', TimeToLiveSpecification });
 }
 
-function load(api: ApiClient, contents: Contents, output: Output): Promise<void> {
+async function load(api: ApiClient, contents: Contents, output: Output): Promise<void> {
   const { count, definition } = contents;
   const firsts = Array.from({ length: Math.ceil(count / BATCH_ITEMS) }, (_, i) => i * BATCH_ITEMS);
-  return forEach(firsts, BATCHES_IN_FLIGHT, async (first, batch) => {
+  await forEach(firsts, BATCHES_IN_FLIGHT, async (first, batch) => {
     if (batch % BATCHES_PER_REPORT === 0)
       output.say(`${definition.TableName}: ${first} of ${count} items`);
     const puts = Array.from({ length: Math.min(BATCH_ITEMS, count - first) }, (_, i) => ({

@@ -78,8 +78,8 @@ async function warmSendBy(client: DynamoDB): Promise<Send> {
   return send;
 }
 
-function burst(send: Send, requests: number): Promise<void> {
-  return forEach([...Array(requests).keys()], WARM_UP.concurrency, async (i) => {
+async function burst(send: Send, requests: number): Promise<void> {
+  await forEach([...Array(requests).keys()], WARM_UP.concurrency, async (i) => {
     await send(operationOf(i), inputOf('warm-up', i), i);
   });
 }

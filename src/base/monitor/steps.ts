@@ -1,6 +1,3 @@
-/** Where the time of a request has gone. */
-export type Cause = 'admission' | 'lock' | 'leader' | 'log' | 'disk' | 'index' | 'other';
-
 /** What a request may wait for, with its cause and the words that follow a duration. `@` stands for a node. Nodes send these names. */
 export const STEPS = {
   queue: ['admission', 'waiting for its turn on @, which had too many requests'],
@@ -22,6 +19,7 @@ export const STEPS = {
   index: ['index', 'waiting on @ for a global index to take in earlier writes'],
   read: ['other', 'reading on @, in turns with other reads'],
   rest: ['other', 'in work on @, and in waits that were short or are not measured'],
-} as const satisfies Record<string, readonly [Cause, string]>;
+} as const;
 
 export type Step = keyof typeof STEPS;
+export type Cause = (typeof STEPS)[Step][0];

@@ -46,9 +46,8 @@ export async function exportTable(table: string, flags: ExportFlags): Promise<vo
   const period =
     from === undefined ? undefined : { from, to: to === 'now' ? undefined : to, filter };
   const noun = period ? 'change' : 'item';
-  const session = new Session(flags);
-  await session.run(async () => {
-    const running = new Export(await session.connectToCluster(flags), {
+  await Session.onCluster(flags, async (api, session) => {
+    const running = new Export(api, {
       ...flags,
       table,
       format,

@@ -40,6 +40,16 @@ export class Session {
     setMaxListeners(0, this.stop.signal);
   }
 
+  /** Runs a command that has one client of the cluster. */
+  static onCluster(
+    flags: ClusterFlags,
+    work: (api: ApiClient, session: Session) => Promise<void>,
+    explain?: (error: unknown) => string,
+  ): Promise<void> {
+    const session = new Session(flags);
+    return session.run(async () => work(await session.connectToCluster(flags), session), explain);
+  }
+
   /**
    * An error ends the command with its line, as `explain` gives it, and the exit code 1. A second signal terminates the process at
    * once.

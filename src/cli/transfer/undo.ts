@@ -1,5 +1,5 @@
 import { timeText } from '../../cluster/backups/index.ts';
-import { reasonOf } from '../../tools/client/index.ts';
+import { type ApiClient, reasonOf } from '../../tools/client/index.ts';
 import { Table, type UndoCounts, type UndoStep, undo } from '../../tools/transfer/index.ts';
 import { counted } from '../progress.ts';
 import { printable } from '../table.ts';
@@ -28,10 +28,9 @@ export async function undoChanges(name: string, flags: UndoFlags): Promise<void>
     to: to.time === 'now' ? undefined : to.time,
     filter: filterOf(flags),
   };
-  const session = new Session(flags);
   let times: { readonly from: string; readonly to: string } | undefined;
-  const work = async () => {
-    const table = await Table.find(await session.connectToCluster(flags), name);
+  const work = async (api: ApiClient, session: Session) => {
+    const table = await Table.find(api, name);
     if (!table) throw new Error(`there is no table ${name}`);
     const counts = await undo(table, {
       period,
@@ -53,7 +52,7 @@ export async function undoChanges(name: string, flags: UndoFlags): Promise<void>
     if (!yes)
       session.notice(`nothing was written. To do it, repeat the command with ${exact} --yes`);
   };
-  await session.run(work, (error) => {
+  await Session.onCluster(flags, work, (error) => {
     const reason = reasonOf(error);
     return yes && times ? `${reason}; the same command resumes` : reason;
   });

@@ -1,4 +1,5 @@
 import type { ApiRequest, ApiResponse } from '../../api/dynamodb/index.ts';
+import { derived } from '../../base/collections/index.ts';
 import type { TriggerReport, TriggerVitals } from '../../base/monitor/index.ts';
 import type { Node } from '../../cluster/node/index.ts';
 import { clearTimeout, performance, setTimeout } from '../../platform/timers/index.ts';
@@ -26,24 +27,16 @@ export function watchTriggers(
     const { status, body } = await handle({ target, body: Buffer.from(text) });
     return { status, text: Buffer.from(body).toString() };
   };
-  let known: { readonly all: readonly Table[]; readonly names: readonly string[] } | undefined;
-  const tables = () => {
-    const all = node.map.tables;
-    if (known?.all !== all)
-      known = { all, names: all.filter(hasCheckpoints).map(({ spec }) => spec.name) };
-    return known.names;
-  };
+  const tables = () => checkpointTablesIn(node.map.tables);
   let vitals: TriggerVitals = {};
   let dueAt = 0;
   const measure = async () => {
     const { triggerStatuses } = await import('../../tools/triggers/index.ts');
     const client = clientOn({ send }, { ...RETRIES, stopping: stopped.signal });
     const reports: TriggerReport[] = [];
+    const now = () => node.clusterClock.now();
     for (const table of tables())
-      for (const { report } of await triggerStatuses(client, table, {
-        now: () => node.clusterClock.now(),
-      }))
-        reports.push(report);
+      for (const { report } of await triggerStatuses(client, table, { now })) reports.push(report);
     return reports.sort((a, b) => (b.lagSeconds ?? 0) - (a.lagSeconds ?? 0)).slice(0, REPORTS_MAX);
   };
   const tick = async () => {
@@ -70,6 +63,8 @@ export function watchTriggers(
   };
 }
 
-function hasCheckpoints({ spec: { partitionKey, sortKey } }: Table): boolean {
-  return partitionKey.name === 'trigger' && sortKey?.name === 'entry';
-}
+const checkpointTablesIn = derived((tables: readonly Table[]) =>
+  tables.flatMap(({ spec: { name, partitionKey, sortKey } }) =>
+    partitionKey.name === 'trigger' && sortKey?.name === 'entry' ? name : [],
+  ),
+);

@@ -59,12 +59,8 @@ export class Session {
   async load(code: Code, file: string): Promise<void> {
     const { directory, layers, name, interpreter, inline } = code;
     const { timeoutMs, arn, memory } = this.#declared;
-    const environment = environmentOf(
-      this.#declared,
-      code,
-      this.#host.endpoint,
-      this.#host.remote?.caFile,
-    );
+    const { endpoint, remote } = this.#host;
+    const environment = environmentOf(this.#declared, code, endpoint, remote?.caFile);
     const root = inline === undefined ? directory : dirname(file);
     const python = interpreter === undefined ? undefined : { interpreter, root };
     this.#pool = new HandlerPool({

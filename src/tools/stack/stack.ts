@@ -4,20 +4,19 @@ import { errorAt } from '../tables/index.ts';
 import { type DeclaredFunction, declareFunctions } from './declare.ts';
 import { Discards } from './discards.ts';
 import { Progress } from './progress.ts';
-import type { Remote } from './remote.ts';
 import { RunningFunction } from './running-function.ts';
+import type { Host } from './session.ts';
 
 const CATCH_UP_MS_MAX = 10_000;
 
+type Surroundings = Pick<Host, 'notice' | 'inform' | 'remote'>;
 type Say = (message: string) => void;
 
 /** Runs the functions of a template. However this process exits, it takes their processes with it. */
 export class Stack {
   readonly discards = new Discards();
   readonly #declared: readonly DeclaredFunction[];
-  readonly #notice: Say;
-  readonly #inform: Say;
-  readonly #remote: Remote | undefined;
+  readonly #host: Surroundings;
   #running: readonly RunningFunction[] = [];
   #progress: Progress | undefined;
   #stopped: Promise<unknown> | undefined;
@@ -32,19 +31,12 @@ export class Stack {
     if (ignored.length > 0)
       notice(['these parts of the template are ignored:', ...ignored].join('\n    '));
     if (functions.length === 0) notice('no function of the template gets the changes of a table');
-    return new Stack(functions, notice, inform, declaration.remote);
+    return new Stack(functions, { notice, inform, remote: declaration.remote });
   }
 
-  private constructor(
-    declared: readonly DeclaredFunction[],
-    notice: Say,
-    inform: Say,
-    remote: Remote | undefined,
-  ) {
-    this.#remote = remote;
+  private constructor(declared: readonly DeclaredFunction[], host: Surroundings) {
     this.#declared = declared;
-    this.#notice = notice;
-    this.#inform = inform;
+    this.#host = host;
   }
 
   /** Resolves when each trigger runs, or waits for its handler to be corrected. `directory` keeps the checkpoints. */
@@ -52,17 +44,10 @@ export class Stack {
     const progress = await Progress.open(directory && join(directory, 'triggers.json'));
     if (this.#stopped) return;
     this.#progress = progress;
-    const host = {
-      endpoint,
-      remote: this.#remote,
-      progress,
-      discards: this.discards,
-      notice: this.#notice,
-      inform: this.#inform,
-    };
+    const host = { ...this.#host, endpoint, progress, discards: this.discards };
     process.on('exit', this.#abandon);
     // A cluster in memory is new, and clients may have written to it already.
-    const isNew = directory === undefined && !this.#remote;
+    const isNew = directory === undefined && !this.#host.remote;
     const declared = isNew ? this.#declared.map(fromOldest) : this.#declared;
     this.#running = declared.map((one) => new RunningFunction(one, host));
     await Promise.all(

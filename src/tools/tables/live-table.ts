@@ -2,22 +2,19 @@ import { type ApiClient, isRefusal, pause } from '../client/index.ts';
 import { type Members, membersOf, objectsOf } from '../formats/index.ts';
 import type { DeclaredTable } from './declare.ts';
 import type { Policies } from './definition.ts';
-import { describedRecoveryDays } from './recovery.ts';
+import { recoveryOf } from './recovery.ts';
 
 export const POLL_MS = 200;
-
-/** The settings that a plan can leave as they are. They are then not read either, so that the key needs no right to them. */
-export type Omitted = 'policy' | 'tags' | 'recovery';
 
 /** A table as the cluster has it now. */
 export interface LiveTable {
   readonly description: Members;
-  readonly timeToLive: string | undefined;
+  readonly timeToLive?: string | undefined;
   /** False only if it is known to be empty. That is asked only where it matters. */
   readonly hasItems: boolean;
   /** 0: recovery is off. This member and the next two are undefined if they are omitted. */
   readonly recoveryDays: number | undefined;
-  readonly tags: ReadonlyMap<string, string> | undefined;
+  readonly tags?: ReadonlyMap<string, string> | undefined;
   readonly policies: Policies | undefined;
 }
 
@@ -29,37 +26,37 @@ export function describeTable(api: ApiClient, TableName: string): Promise<Member
   );
 }
 
+/** Like `describeTable`, but it waits while the table is being created, restored or deleted. */
+export async function settledTable(api: ApiClient, name: string): Promise<Members | undefined> {
+  for (const { stopping } = api.retries; ; await pause(POLL_MS, stopping)) {
+    stopping?.throwIfAborted();
+    const description = await describeTable(api, name);
+    if (!['CREATING', 'DELETING'].includes(String(description?.['TableStatus'])))
+      return description;
+  }
+}
+
+/** The attribute by which items expire. */
 export async function timeToLiveOf(api: ApiClient, TableName: string): Promise<string | undefined> {
   const { TimeToLiveDescription } = await api.call('DescribeTimeToLive', { TableName });
-  return membersOf(TimeToLiveDescription)['AttributeName'] as string | undefined;
+  const { TimeToLiveStatus, AttributeName } = membersOf(TimeToLiveDescription);
+  const isOn = TimeToLiveStatus === 'ENABLED' || TimeToLiveStatus === 'ENABLING';
+  return isOn ? String(AttributeName) : undefined;
 }
 
-export async function recoveryOf(api: ApiClient, TableName: string): Promise<number> {
-  return describedRecoveryDays(await api.call('DescribeContinuousBackups', { TableName }));
-}
-
-/** Waits while the table is being created, restored or deleted. Undefined: there is none. */
+/** Undefined: there is no such table. Settings that are omitted are not read, so that the key needs no right to them. */
 export async function liveTable(
   api: ApiClient,
   { name, timeToLive: wanted }: DeclaredTable,
   omitted: readonly string[],
 ): Promise<LiveTable | undefined> {
-  const { stopping } = api.retries;
-  let description = await describeTable(api, name);
-  while (['CREATING', 'DELETING'].includes(String(description?.['TableStatus']))) {
-    await pause(POLL_MS, stopping);
-    stopping?.throwIfAborted();
-    description = await describeTable(api, name);
-  }
+  const description = await settledTable(api, name);
   if (!description) return undefined;
-  const found = description;
-  const unless = <T>(setting: Omitted, read: () => Promise<T>) =>
-    omitted.includes(setting) ? undefined : read();
   const [timeToLive, recoveryDays, tags, policies] = await Promise.all([
     timeToLiveOf(api, name),
-    unless('recovery', () => recoveryOf(api, name)),
-    unless('tags', () => tagsOf(api, found['TableArn'])),
-    unless('policy', () => policiesOf(api, found)),
+    omitted.includes('recovery') ? undefined : recoveryOf(api, name),
+    omitted.includes('tags') ? undefined : tagsOf(api, description['TableArn']),
+    omitted.includes('policy') ? undefined : policiesOf(api, description),
   ]);
   const hasItems = wanted === undefined || wanted === timeToLive || !(await isEmpty(api, name));
   return { description, timeToLive, hasItems, recoveryDays, tags, policies };

@@ -34,14 +34,17 @@ export function describedRecoveryDays({ ContinuousBackupsDescription }: Members)
   return PointInTimeRecoveryStatus === 'ENABLED' ? Number(RecoveryPeriodInDays) : 0;
 }
 
+export async function recoveryOf(api: ApiClient, TableName: string): Promise<number> {
+  return describedRecoveryDays(await api.call('DescribeContinuousBackups', { TableName }));
+}
+
 /** Turns on point-in-time recovery, or lengthens its period. A longer period stays, since a shorter one would delete the table's history. */
 export async function enableRecovery(
   api: ApiClient,
   TableName: string,
   RecoveryPeriodInDays: number,
 ): Promise<void> {
-  const present = describedRecoveryDays(await api.call('DescribeContinuousBackups', { TableName }));
-  if (present >= RecoveryPeriodInDays) return;
+  if ((await recoveryOf(api, TableName)) >= RecoveryPeriodInDays) return;
   await api.call('UpdateContinuousBackups', {
     TableName,
     [RECOVERY]: { PointInTimeRecoveryEnabled: true, RecoveryPeriodInDays },

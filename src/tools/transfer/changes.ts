@@ -23,26 +23,22 @@ export type ChangeRecord = {
   readonly NewImage?: Members;
 };
 
-export interface ChangePage {
-  readonly records: readonly ChangeRecord[];
-  /** The end of the period, and the start of the next page unless this is the last one. */
-  readonly to: number;
-  readonly next: string | undefined;
-}
-
 interface Output {
   readonly ExportToTime: number;
   readonly Records?: readonly ChangeRecord[];
   readonly NextToken?: string;
 }
 
-/** The items that differ between two times, from the table's archive. It waits until the archive has reached the end of the period. */
+/**
+ * The items that differ between two times, from the table's archive. It waits until the archive has reached the end of the period. Each
+ * page has that end as `to`, and the start of the next page as `next`.
+ */
 export async function* changePages(
   table: Table,
   { from, to, filter: FilterSpecification }: Period,
   notice: (message: string) => void,
   start?: string,
-): AsyncGenerator<ChangePage> {
+) {
   const { stopping, waitMsMax = Number.POSITIVE_INFINITY } = table.client.retries;
   let input = { ExportFromTime: from / 1000, ExportToTime: to && to / 1000, NextToken: start };
   let [answeredAt, hasNoticed] = [performance.now(), false];

@@ -1,12 +1,7 @@
 import { type Item, parseAttributeMap } from '../../state/item/index.ts';
 import { type ApiClient, type ApiRefusal, isRefusal, pause } from '../client/index.ts';
-import {
-  type KeyAttribute,
-  keysOfTable,
-  keyText,
-  type Members,
-  membersOf,
-} from '../formats/index.ts';
+import { type KeyAttribute, keysOfTable, keyText, type Members } from '../formats/index.ts';
+import { settledTable, timeToLiveOf } from '../tables/index.ts';
 
 const POLL_MS = 200;
 
@@ -27,17 +22,8 @@ export class Table {
 
   /** Waits while the table is being created or deleted. Undefined: there is none. */
   static async find(client: ApiClient, TableName: string): Promise<Table | undefined> {
-    for (const { stopping } = client.retries; ; await pause(POLL_MS, stopping)) {
-      stopping?.throwIfAborted();
-      try {
-        const description = membersOf((await client.call('DescribeTable', { TableName }))['Table']);
-        const isChanging = ['CREATING', 'DELETING'].includes(String(description['TableStatus']));
-        if (!isChanging) return new Table(client, TableName, description);
-      } catch (error) {
-        if (isRefusal(error, 'ResourceNotFound')) return undefined;
-        throw error;
-      }
-    }
+    const description = await settledTable(client, TableName);
+    return description && new Table(client, TableName, description);
   }
 
   /** For reads while the cluster cannot describe its tables, as without a majority. The keys of such a table are not known. */
@@ -92,15 +78,10 @@ export class Table {
   }
 
   /** The attribute by which items expire. */
-  async timeToLive(): Promise<string | undefined> {
-    const output = await this.call('DescribeTimeToLive').catch((error: unknown): Members => {
-      if (isRefusal(error, 'UnknownOperation')) return {};
-      throw error;
-    });
-    const { TimeToLiveStatus, AttributeName } = membersOf(output['TimeToLiveDescription']);
-    return ['ENABLED', 'ENABLING'].includes(String(TimeToLiveStatus))
-      ? String(AttributeName)
-      : undefined;
+  timeToLive(): Promise<string | undefined> {
+    return timeToLiveOf(this.client, this.name).catch((error: unknown) =>
+      isRefusal(error, 'UnknownOperation') ? undefined : Promise.reject(error),
+    );
   }
 
   async enableTimeToLive(AttributeName: string): Promise<void> {

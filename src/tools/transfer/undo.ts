@@ -55,22 +55,13 @@ export async function undo(table: Table, options: UndoOptions): Promise<UndoCoun
   const period: Period = saved ?? options.period;
   const none = { revert: 0, recreate: 0, delete: 0, unchanged: 0, conflict: 0, invalid: 0 };
   const counts = saved?.counts ?? none;
+  const identity = { format: FORMAT, table: table.identity, asked } as const;
   let [next, hasBegun] = [saved?.next, false];
   for await (const { records, to, ...page } of changePages(table, period, notice, next)) {
     if (!hasBegun) onBegin(period.from, to, saved !== undefined);
     hasBegun = true;
-    if (progressFile !== undefined) {
-      const progress = {
-        ...period,
-        format: FORMAT,
-        table: table.identity,
-        asked,
-        to,
-        next,
-        counts,
-      };
-      await replaceFile(progressFile, JSON.stringify(progress));
-    }
+    const progress: Progress = { ...period, ...identity, to, next, counts };
+    if (progressFile !== undefined) await replaceFile(progressFile, JSON.stringify(progress));
     await forEach(records, IN_FLIGHT_MAX, async (record) => {
       table.client.retries.stopping?.throwIfAborted();
       const step = await (progressFile === undefined ? preview : putBack)(table, record);

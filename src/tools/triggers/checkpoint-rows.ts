@@ -21,14 +21,14 @@ export type Row = Readonly<
   Record<string, { readonly S?: string; readonly N?: string } | undefined>
 >;
 
+type Page = { readonly Items: readonly Row[] };
+
 /** All that a table has of one trigger. */
 export interface SavedTrigger {
   readonly table: string;
   readonly name: string;
   readonly progress: Progress;
   readonly lease: Row | undefined;
-  readonly process: string | undefined;
-  readonly health: SavedHealth;
 }
 
 export function keyOf(trigger: string, entry: string): Row {
@@ -55,7 +55,7 @@ export async function rowsOf(
   trigger: string,
 ): Promise<Row[]> {
   const rows: Row[] = [];
-  const pages = client.pages<{ Items: readonly Row[] }>('Query', {
+  const pages = client.pages<Page>('Query', {
     TableName,
     KeyConditionExpression: '#trigger = :trigger',
     ExpressionAttributeNames: { '#trigger': 'trigger' },
@@ -86,28 +86,23 @@ function isCheckpoint({ trigger, entry, term, renewal, state }: Row): boolean {
 
 /** The triggers of a table, by their tables and names. A missing table has none, and so has an application's table with the same key. */
 export async function savedTriggers(client: ApiClient, TableName: string): Promise<SavedTrigger[]> {
-  const byKey = new Map<string, Row[]>();
+  const found: Row[] = [];
+  const pages = client.pages<Page>('Scan', { TableName, ConsistentRead: true });
   try {
-    for await (const { Items } of client.pages<{ Items: readonly Row[] }>('Scan', {
-      TableName,
-      ConsistentRead: true,
-    })) {
+    for await (const { Items } of pages) {
       const own = Items.filter(isCheckpoint);
       if (own.length === 0 && Items.length > 0) break;
-      for (const row of own) {
-        const key = row['trigger']?.S as string;
-        if (!byKey.get(key)?.push(row)) byKey.set(key, [row]);
-      }
+      found.push(...own);
     }
   } catch (error) {
     if (!isRefusal(error, 'ResourceNotFound')) throw error;
   }
+  const byKey = Map.groupBy(found, ({ trigger }) => trigger?.S as string);
   return [...byKey.keys()].sort().map((key) => {
     const rows = byKey.get(key) as Row[];
     const [table = '', name = ''] = key.split(/\/(.*)/s);
     const lease = rows.find(({ entry }) => entry?.S === LEASE);
-    const process = lease?.['process']?.S;
-    return { table, name, progress: progressIn(rows), lease, process, health: healthIn(lease) };
+    return { table, name, progress: progressIn(rows), lease };
   });
 }
 
@@ -145,9 +140,8 @@ export async function forgetTrigger(
   if (await isHeld(client, TableName, { table, name, lease }))
     throw new Error(`the trigger ${name} is running: stop it first`);
   // Without its start, a trigger discards the other rows itself. So an interruption leaves no half of a position.
-  const remove = async (entry: string) => {
-    await client.call('DeleteItem', { TableName, Key: keyOf(trigger, entry) });
-  };
+  const remove = (entry: string) =>
+    client.call('DeleteItem', { TableName, Key: keyOf(trigger, entry) });
   await remove(START);
   const others = rows.map(({ entry }) => entry?.S as string).filter((entry) => entry !== START);
   await forEach(others, CHECKPOINTS_IN_FLIGHT, remove);

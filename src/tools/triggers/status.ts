@@ -1,7 +1,7 @@
 import type { TriggerReport } from '../../base/monitor/index.ts';
 import { RealDate } from '../../platform/timers/index.ts';
 import { type ApiClient, forEach, reasonOf } from '../client/index.ts';
-import { isHeld, type SavedTrigger, savedTriggers } from './checkpoint-rows.ts';
+import { healthIn, isHeld, type SavedTrigger, savedTriggers } from './checkpoint-rows.ts';
 import type { Position } from './checkpoints.ts';
 import type { SavedHealth } from './health.ts';
 import { Lineage } from './lineage.ts';
@@ -11,6 +11,7 @@ import { describeStream, isLater, streamsOf } from './streams.ts';
 const TRIGGERS_IN_FLIGHT = 4;
 const SHARDS_IN_FLIGHT = 8;
 const LEASES_IN_FLIGHT = 256;
+const UNKNOWN_LAG = { lagSeconds: null, hasLost: false };
 
 /** A report, with what only a reader of the checkpoints may see. */
 export interface TriggerStatus {
@@ -40,29 +41,24 @@ export async function triggerStatuses(
 ): Promise<TriggerStatus[]> {
   const all = await savedTriggers(client, checkpointTable);
   const saved = all.filter(({ table }) => only === undefined || table === only);
-  const lags = new Map<SavedTrigger, Lag | string>();
-  await forEach(saved, TRIGGERS_IN_FLIGHT, async (one) => {
-    lags.set(one, await lagOf(client, one, now).catch(reasonOf));
-  });
-  const statuses: TriggerStatus[] = [];
-  await forEach(saved, LEASES_IN_FLIGHT, async (one, i) => {
-    const { table, name, health } = one;
-    const { failures = 0, givenUp, lastError } = health;
-    const lag = lags.get(one) as Lag | string;
+  const lags = await forEach(saved, TRIGGERS_IN_FLIGHT, (one) =>
+    lagOf(client, one, now).catch((error) => ({ ...UNKNOWN_LAG, trouble: reasonOf(error) })),
+  );
+  return forEach(saved, LEASES_IN_FLIGHT, async (one, i) => {
+    const { table, name, lease } = one;
+    const { failures = 0, givenUp, lastError } = healthIn(lease);
+    const { trouble, ...lag } = lags[i] as Lag;
     const isRunning = await isHeld(client, checkpointTable, one);
     const report = {
-      ...{ table, name, checkpointTable, isRunning },
-      ...(typeof lag === 'string' ? { lagSeconds: null, hasLost: false } : lag),
+      ...{ table, name, checkpointTable, isRunning, ...lag },
       failures: isRunning ? failures : 0,
       givenUp: givenUp && { records: givenUp.records, seconds: secondsSince(givenUp.time, now) },
     };
-    const trouble = typeof lag === 'string' ? lag : undefined;
-    statuses[i] = { report, holder: one.process, lastError, trouble };
+    return { report, holder: lease?.['process']?.S, lastError, trouble };
   });
-  return statuses;
 }
 
-type Lag = Pick<TriggerReport, 'lagSeconds' | 'hasLost'>;
+type Lag = Pick<TriggerReport, 'lagSeconds' | 'hasLost'> & { readonly trouble?: string };
 
 async function lagOf(
   client: ApiClient,

@@ -329,8 +329,8 @@ export class StreamFollower {
     this.#report();
   }
 
-  #saveAll(shardIds: readonly string[], position: Position | undefined): Promise<void> {
-    return forEach(shardIds, CHECKPOINTS_IN_FLIGHT, (id) => this.#save(id, position));
+  async #saveAll(shardIds: readonly string[], position: Position | undefined): Promise<void> {
+    await forEach(shardIds, CHECKPOINTS_IN_FLIGHT, (id) => this.#save(id, position));
   }
 
   #reportLoss(notice: string): void {

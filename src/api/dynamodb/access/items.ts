@@ -37,11 +37,11 @@ export function authorizeGet(
 export type Partitions = (name: string) => readonly (AttributeValue | undefined)[] | undefined;
 
 export interface PageAccess {
-  readonly index: string | undefined;
-  readonly partitions: Partitions | undefined;
-  readonly select: string | undefined;
-  readonly projection: Projection | undefined;
-  readonly filter: Condition | undefined;
+  readonly index?: string | undefined;
+  readonly partitions?: Partitions | undefined;
+  readonly select?: string | undefined;
+  readonly projection?: Projection | undefined;
+  readonly filter?: Condition | undefined;
 }
 
 /** Authorizes a Query, a Scan or a SELECT. The key attributes always count, since LastEvaluatedKey shows them. */

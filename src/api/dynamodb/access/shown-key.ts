@@ -33,10 +33,7 @@ export function shownKey(
     authorizePage(asking, 'Scan', table, {
       // A vector index cannot be scanned, but its table has the same values.
       index: index?.vector ? undefined : index?.name,
-      partitions: undefined,
-      select: undefined,
       projection: attributes.map(({ name }) => [name]),
-      filter: undefined,
     });
   } catch (error) {
     if (error instanceof ApiError) return undefined;

@@ -8,7 +8,7 @@ import {
   SECOND,
 } from '../../../cluster/backups/index.ts';
 import { ALL_HASHES, changeText } from '../../../state/item/index.ts';
-import { authorizePage, type PageAccess } from '../access/items.ts';
+import { authorizePage } from '../access/items.ts';
 import { authorizeStored, presentTable, responseOf } from '../backups/calls.ts';
 import { filterSpecification, planExportFilter } from '../backups/export-filter.ts';
 import { exportPeriod, unavailable } from '../backups/export-times.ts';
@@ -24,15 +24,6 @@ const PAGE = { bytes: 4 * 1024 * 1024, changes: 5_000, ms: 15_000 };
 /** A page cannot end among the versions of one item. The tools wait for a minute. */
 const LIMIT_MS = 50_000;
 const TURN_MS = 5;
-
-/** Policies judge the request as a Scan of all attributes, whatever its filter leaves out. */
-const WHOLE_TABLE: PageAccess = {
-  index: undefined,
-  partitions: undefined,
-  select: undefined,
-  projection: undefined,
-  filter: undefined,
-};
 
 const input = structure('FlotillaListChangesInput', {
   TableName: required(tableName()),
@@ -53,18 +44,12 @@ export const listChanges = operation('FlotillaListChanges', input, (given, call)
 );
 
 async function pageOf(given: Decoded<typeof input>, call: Call): Promise<Uint8Array> {
-  const {
-    TableName: name,
-    ExportFromTime,
-    ExportToTime,
-    Limit = PAGE.changes,
-    NextToken = '',
-  } = given;
+  const { TableName: name, ExportFromTime, ExportToTime, Limit = PAGE.changes } = given;
   const table = await presentTable(call, name);
   authorizeStored(call, name, table, undefined);
   const { backups } = call;
-  // The right to export shows no items by itself, without that to a bucket.
-  if (table) authorizePage(call, 'Scan', table, WHOLE_TABLE);
+  // The right to export shows no items by itself, without that to a bucket. Policies judge a Scan of all attributes, whatever the filter leaves out.
+  if (table) authorizePage(call, 'Scan', table, {});
   if (!backups?.hasStore || !table?.archive || table.status === 'DELETING')
     throw unavailable(name, table);
   const rows = new ExportRows(planExportFilter(given.FilterSpecification, table));
@@ -76,7 +61,7 @@ async function pageOf(given: Decoded<typeof input>, call: Call): Promise<Uint8Ar
 
   const source = { folder: archiveFolder(head.archive), index: archived.index, stamp };
   const files = await filesOfChanges(backups.catalogue.access, source, from);
-  const first = fromHex(NextToken);
+  const first = fromHex(given.NextToken ?? '');
   const records: Uint8Array[] = [];
   const isLate = pacer(call, backups);
   const range = rows.within(ALL_HASHES) ?? ALL_HASHES;

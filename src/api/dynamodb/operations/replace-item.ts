@@ -44,11 +44,6 @@ export const replaceItem = operation('FlotillaReplaceItem', input, (parameters, 
         `This operation needs level ${levelFor('undo')}`,
       );
     if (item) refuseIndexKeys(table, item);
-    const plain = {
-      TableName,
-      ReturnConsumedCapacity: undefined,
-      ReturnItemCollectionMetrics: undefined,
-    };
-    return write(call, plain, table, keyOfKey(table, key), change, retry);
+    return write(call, { TableName }, table, keyOfKey(table, key), change, retry);
   });
 });

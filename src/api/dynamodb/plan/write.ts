@@ -80,8 +80,8 @@ export function planOverwrite(
 
 interface WriteParameters {
   readonly TableName: string;
-  readonly ReturnConsumedCapacity: ReturnConsumedCapacity | undefined;
-  readonly ReturnItemCollectionMetrics: ReturnItemCollectionMetrics | undefined;
+  readonly ReturnConsumedCapacity?: ReturnConsumedCapacity | undefined;
+  readonly ReturnItemCollectionMetrics?: ReturnItemCollectionMetrics | undefined;
 }
 
 /** Runs one write and makes its response. Rejects with an ApiError. */

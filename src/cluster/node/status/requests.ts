@@ -58,8 +58,8 @@ const REQUESTS: PeerService<RequestFilter, OwnRequests> = {
 export function serveRequests(rpc: Rpc, options: NodeOptions, map: () => ClusterMap): void {
   options.monitor.requests.tableOf = (id) => {
     const { tables } = map();
-    return (typeof id === 'number' ? recordWith(tables, id) : lookupOf(tables).named(id))?.spec
-      .name;
+    const table = typeof id === 'number' ? recordWith(tables, id) : lookupOf(tables).named(id);
+    return table?.spec.name;
   };
   rpc.serve(REQUESTS, (filter) => ownRequests(options, rpc.self, filter));
 }
@@ -93,26 +93,23 @@ export async function collectRequests(
   show: ShowKey,
 ): Promise<ClusterRequests> {
   const limit = Math.min(filter.limit, Math.ceil(COLLECTED_MAX / names.length));
-  const answers = await Promise.all(
-    names.map(async (name) => ({
-      ...(await askOne(asker, name, REQUESTS, { ...filter, limit })),
-      now: asker.clusterClock.now(),
-    })),
-  );
-  const up = answers.flatMap((one) =>
-    one.state === 'up' ? { ...one.response, now: one.now } : [],
-  );
-  const all = up.flatMap(({ requests, now }) =>
-    requests.map((one) => ({ ...one, at: Math.round(now + one.at) })),
+  const ask = async (name: NodeName) => {
+    const answer = await askOne(asker, name, REQUESTS, { ...filter, limit });
+    return { ...answer, now: asker.clusterClock.now() };
+  };
+  const answers = await Promise.all(names.map(ask));
+  const up = answers.filter((one) => one.state === 'up');
+  const all = up.flatMap(({ response, now }) =>
+    response.requests.map((one) => ({ ...one, at: Math.round(now + one.at) })),
   );
   const chosen = fairChoice(all, filter.limit);
-  const rates = up.flatMap(({ hotKeys }) => hotKeys);
+  const rates = up.flatMap(({ response }) => response.hotKeys);
   return {
     requests: chosen.map(({ key, ...rest }) => ({
       ...rest,
       key: key && show(map, key[0], fromHex(key[1])),
     })),
-    more: up.reduce((sum, { matches }) => sum + matches, 0) - chosen.length,
+    more: up.reduce((sum, { response }) => sum + response.matches, 0) - chosen.length,
     hotKeys: hotKeysOf(map, rates, ({ table, key }) => ({ key: show(map, table, fromHex(key)) })),
     nodes: answers.map(({ name, state }) => ({ name, state })),
   };
