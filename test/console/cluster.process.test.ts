@@ -189,16 +189,19 @@ describe('with flotilla dev', () => {
 
   test('a request that another node has throttled is found by its id, and explained', async () => {
     const ProvisionedThroughput = { ReadCapacityUnits: 1, WriteCapacityUnits: 1 };
-    await createTable('scarce', { BillingMode: 'PROVISIONED', ProvisionedThroughput });
+    const TableName = 'scarce-with-a-name-as-long-as-those-that-CloudFormation-makes-1A2B3C4D5E6F';
+    await createTable(TableName, { BillingMode: 'PROVISIONED', ProvisionedThroughput });
     const Item = { pk: { S: MARKUP }, sk: { S: 'a' }, text: { S: 'x'.repeat(300_000) } };
-    const write = () => call(port + 1, 'PutItem', { TableName: 'scarce', Item });
+    const write = () => call(port + 1, 'PutItem', { TableName, Item });
     await tab.go('#/cluster/activity?kind=throttled');
     const rows = page.getByRole('row').filter({ hasText: 'scarce' });
     await during(write, rows.first().waitFor());
-    const listed = await fetch(`${origin}/_flotilla/requests?table=scarce&kind=throttled`);
+    const listed = await fetch(`${origin}/_flotilla/requests?table=${TableName}&kind=throttled`);
     const [{ id }] = ((await listed.json()) as { requests: [{ id: string }] }).requests;
     await page.getByLabel('Request id').fill(id);
     await expect.poll(() => rows.count()).toBe(1);
+    const { x = 0, width = Number.NaN } = (await rows.boundingBox()) ?? {};
+    expect(x + width).toBeLessThan(page.viewportSize()?.width ?? 0);
     await expectClean();
     await click('Explain');
     await dialog().getByText('provisioned throughput for the table was exceeded').waitFor();

@@ -159,7 +159,11 @@ function Requests({ requests, more }: ClusterRequests) {
               cell: ({ operation, table }) => (
                 <>
                   <div>{operation || 'Unknown'}</div>
-                  {table && <a href={href(['tables', table])}>{table}</a>}
+                  {table && (
+                    <a href={href(['tables', table])} title={table}>
+                      {cut(table)}
+                    </a>
+                  )}
                 </>
               ),
             },
