@@ -76,12 +76,15 @@ export async function runWrites(
       return charged(call, actions, asked, 'ReadCapacityUnits', (_, i) =>
         transactionReadUnits(outcome.sizes[i]),
       );
-    case 'cancelled':
+    case 'cancelled': {
+      const cause = actions.find((_, i) => outcome.reasons[i]);
+      if (cause) call.trace?.about(cause.table.id, cause.key.partition);
       throw cancellation(
         outcome.reasons.map(
           (reason, i) => reason && (actions[i]?.errorFor?.(reason) ?? errorFor(reason)),
         ),
       );
+    }
     case 'mismatch':
       throw new ApiError(
         'IdempotentParameterMismatchException',
