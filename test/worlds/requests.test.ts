@@ -306,3 +306,12 @@ test('[O10] a long key of an index, which has only its hash, is left out', async
   const { hotKeys } = await listed(world, third, {}, callerWith('viewer', allow('Scan')));
   expect(hotKeys.map((hot) => hot.key).sort()).toEqual([{ v: { S: short }, n }, undefined]);
 });
+
+test('[O10] a cancelled transaction names the item whose condition has failed', async () => {
+  const { world, via } = await cluster();
+  const failing = { ...putOf('absent', 'other'), ConditionExpression: 'attribute_exists(pk)' };
+  const transaction = transactionOf(putOf('acme'), failing, putOf('last'));
+  expect(
+    await explained(world, via, sendApi(world, 'TransactWriteItems', transaction, via)),
+  ).toMatchObject({ kind: 'failed', table: 'other', key: key('absent') });
+});
