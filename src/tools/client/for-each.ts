@@ -13,7 +13,7 @@ export async function forEach<T, Result>(
     const end = await inFlight.take();
     if (errors.length > 0) break;
     const done = work(value, index);
-    done.catch((error: unknown) => errors.push(error)).then(end);
+    void done.catch((error: unknown) => errors.push(error)).then(end);
     begun.push(done);
   }
   await Promise.allSettled(begun);
