@@ -80,7 +80,7 @@ const isThrottled = (response: string) => response.includes('#ThrottlingExceptio
 test('[Q1] a burst of small updates of a large item enters the log a few at a time', async () => {
   const world = await worldOf(0, { diskLatencyMs: [20, 20] });
   await world.settle(putLarge(world, 300 * KB));
-  const burst = many(500, () =>
+  const burst = many(1_000, () =>
     send(world, 'UpdateItem', { TableName: 'noisy', Key: KEY, ...COUNT }),
   );
   await world.run(5);
@@ -91,11 +91,11 @@ test('[Q1] a burst of small updates of a large item enters the log a few at a ti
   const responses = await world.settle(burst);
   const done = responses.filter((response) => response === '{}').length;
   expect(done).toBeGreaterThan(20);
-  expect(responses.filter(isThrottled)).toHaveLength(500 - done);
+  expect(responses.filter(isThrottled)).toHaveLength(1_000 - done);
   expect(responses.find(isThrottled)).toContain('The table has more writes waiting');
   const read = { TableName: 'noisy', Key: KEY, ProjectionExpression: 'n', ConsistentRead: true };
   expect(await call(world, 'GetItem', read)).toBe(`{"Item":{"n":{"N":"${done}"}}}`);
-  expect(nodeOf(world, 'n1').monitor.refusals.get('table-writes')).toBe(500 - done);
+  expect(nodeOf(world, 'n1').monitor.refusals.get('table-writes')).toBe(1_000 - done);
 });
 
 test('[S4] the gauge of the flush pressure rises as a memtable fills, and falls with its flush', async () => {
