@@ -25,7 +25,8 @@ END
     (cd "$RUN/unpacked" && find . -maxdepth 2 -name '*.db' -exec cp --remove-destination {} "$RUN/m$i/var/lib/containerd/{}" \;)
     boot "m$i"
   done
-  await 180 kubectl wait --for condition=Ready $(seq -f node/m%g $MACHINES)
+  # The logs are deleted with the lab.
+  (await 180 kubectl wait --for condition=Ready $(seq -f node/m%g $MACHINES)) || { tail -n 5 "$RUN"/m*-kubelet.log >&2; exit 1; }
 }
 
 # One token serves all components. The service accounts of pods have only the rights that their roles give them.
