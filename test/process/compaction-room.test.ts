@@ -1,4 +1,4 @@
-import { cpSync, rmSync, symlinkSync } from 'node:fs';
+import { closeSync, cpSync, openSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { itemsOf } from '../fixtures/kept.ts';
@@ -34,6 +34,7 @@ const within =
   (node: ClusterNode) => ({ ...node, directory: join(directory, 'data') });
 
 // With the default size of segments, the smaller volume has just enough room for the one that is being made.
+// On the larger one, the log needs the space of the old file. An open descriptor delays that, as XFS and Btrfs do.
 test.for([
   { mib: 280, segment: '32', leftMib: 40 },
   { mib: 260, segment: '64', leftMib: undefined },
@@ -63,7 +64,16 @@ test.for([
       ),
     );
     if (leftMib) fileSystem.fill(leftMib * MIB);
-    const { code, stderr } = await compactAt(node.httpPort).finished;
+    const held = leftMib && openSync(join(node.directory, 'engine', 'data.mdb'), 'r');
+    const { finished } = compactAt(node.httpPort);
+    if (held) {
+      await until('the compaction waits for the space', async () =>
+        (await cluster.status()).nodes.some(({ compaction }) =>
+          compaction?.reason?.includes('has yet to free'),
+        ),
+      ).finally(() => closeSync(held));
+    }
+    const { code, stderr } = await finished;
     expect(code, stderr).toBe(0);
     expect(filesWithSecret(node.directory)).toEqual([]);
     expect(await put('kept', 'two')).toBe(200);

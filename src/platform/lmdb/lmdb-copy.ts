@@ -17,7 +17,7 @@ import type { Answer, CopyOrder } from './writer-thread.ts';
 export interface CopiedEngine {
   readonly directory: string;
   ask(order: CopyOrder): Promise<Answer>;
-  /** Reads from this environment from now on. Resolves when the last snapshot of the one before has ended, and that is closed. */
+  /** Reads from this environment from now on. Resolves when no snapshot and no reader thread has the one before open. */
   use(environment: Environment): Promise<void>;
   isOpen(): boolean;
   notice(message: string): void;

@@ -254,12 +254,14 @@ export class LmdbEngine implements Engine {
     this.#copy = new LmdbCopy({
       directory: dirname(this.#file),
       ask: (order) => this.#ask(order),
-      use: (environment) => {
+      use: async (environment) => {
         this.#replaced = this.#used;
         this.#used = this.#toUse(environment);
         this.#freePages = new FreePages();
-        this.#readers.onReplaced();
-        return this.#open ? this.#replaced.closeAfterSnapshots() : this.#replaced.close();
+        await Promise.all([
+          this.#readers.onReplaced(),
+          this.#open ? this.#replaced.closeAfterSnapshots() : this.#replaced.close(),
+        ]);
       },
       isOpen: () => this.#open,
       notice: this.#notice,

@@ -94,11 +94,12 @@ export class ReaderPool {
     });
   }
 
-  /** Must be called when another file has taken the path, since the threads have the old one open. */
-  onReplaced(): void {
+  /** Must be called when another file has taken the path, since the threads have the old one open. Resolves when they have closed it. */
+  async onReplaced(): Promise<void> {
     const jobs = this.#workers?.jobs ?? [];
     this.#dismiss();
     this.#skip(jobs.map(({ done }) => done));
+    await this.#ended;
   }
 
   /** Fetches that are in flight never complete. */

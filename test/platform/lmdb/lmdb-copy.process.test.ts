@@ -14,6 +14,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
 import { open } from 'lmdb';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
@@ -175,6 +176,34 @@ describe('the compaction of LMDB', () => {
     await ending;
     await engine.close();
   });
+
+  it.runIf(process.platform === 'linux')(
+    '[E16] no reader thread has the replaced file open when the copy has ended',
+    async () => {
+      const directory = newDirectory();
+      const { engine } = await Modelled.in(directory);
+      const file = join(directory, 'data.mdb');
+      const { dev, ino } = statSync(file);
+      const isOpen = () =>
+        readdirSync('/proc/self/fd').some((fd) => {
+          const found = statSync(`/proc/self/fd/${fd}`, { throwIfNoEntry: false });
+          return found?.dev === dev && found.ino === ino;
+        });
+      await new Promise<void>((resolve) => engine.fetch(utf8(keyOf(7)), resolve));
+      // On a busy machine, a thread of low priority gets to its end only after some commits.
+      const { terminate } = Worker.prototype;
+      const late = vi.spyOn(Worker.prototype, 'terminate');
+      onTestFinished(() => late.mockRestore());
+      late.mockImplementationOnce(async function (this: Worker) {
+        for (let i = 0; i < 20; i++)
+          await engine.commit([{ key: utf8('a'), value: ALL.to }]).durable;
+        return terminate.call(this);
+      });
+      await compact(engine.beginCopy());
+      expect([late.mock.calls.length, isOpen()]).toEqual([1, false]);
+      await engine.close();
+    },
+  );
 
   it('[E16] a copy that is damaged, or lacks a record, replaces nothing', async () => {
     const directory = newDirectory();

@@ -38,7 +38,7 @@ export function keptBytes({ engine, siblings, reserveBytes }: Room): number {
 }
 
 /** The free space for the erasure of the log. It deletes old segments before it needs new ones, unless the space for those belongs to others. */
-export function logBytes(room: Room): number {
+function logBytes(room: Room): number {
   const { engine, segmentBytes, reserveBytes } = room;
   if (engine && engine.sharers > 1 && !engine.isApart)
     return NEW_SEGMENTS * segmentBytes + keptBytes({ ...room, siblings: [NO_FILE] });
@@ -51,6 +51,11 @@ function logGrowth({ segments, segmentBytes }: Room): number {
 
 function copyBytes(room: Room): number {
   return (room.engine?.usedBytes ?? 0) + keptBytes(room);
+}
+
+/** Whether an erasure can continue. The segments that it has made by now are those for which the plan had room. */
+export function fitsErasure(room: Room): boolean {
+  return room.freeBytes >= logBytes({ ...room, engine: undefined });
 }
 
 /** Whether the log has to wait for the space that the copy gives back. Otherwise it comes first, since its flushes leave free pages. */

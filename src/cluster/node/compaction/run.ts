@@ -9,11 +9,13 @@ import type { NodeOptions } from '../options.ts';
 import { Deletions } from './deletions.ts';
 import { planOf } from './plan.ts';
 import type { CompactionPhase, CompactionProgress } from './progress.ts';
-import { copiesFirst, keptBytes, logBytes, type Room } from './room.ts';
+import { copiesFirst, fitsErasure, keptBytes, type Room } from './room.ts';
 import { Waits } from './waits.ts';
 
 /** The log may have to wait for the disk while one step of the copy is synced. */
 const STEP = { items: 1, bytes: 2 * 1024 * 1024 };
+/** XFS, Btrfs and ZFS free the space of a deleted file in the background. Btrfs takes the longest: it commits every 30 seconds. */
+const FREEING_MS = 60_000;
 
 /** The interface of `Node` that a compaction calls. */
 export interface CompactedNode {
@@ -103,10 +105,14 @@ export class CompactionRun {
         const { refusal } = planOf(this.#parts.self, room, false);
         if (refusal) throw new Ended('failed', refusal);
         // Either order erases all: the entries with deleted items are flushed, so that none of them reaches the engine again.
-        const isCopiedFirst = copiesFirst(room);
-        if (isCopiedFirst) await this.#replaceEngine(gauge);
-        await this.#eraseLog(gauge);
-        if (!isCopiedFirst) await this.#replaceEngine(gauge);
+        if (copiesFirst(room)) {
+          await this.#replaceEngine(gauge);
+          await this.#untilFreed(gauge);
+          await this.#eraseLog(gauge);
+        } else {
+          await this.#eraseLog(gauge);
+          await this.#replaceEngine(gauge);
+        }
       });
       this.#report('done', { bytesAfter: this.#fileBytes });
     } catch (error) {
@@ -119,6 +125,17 @@ export class CompactionRun {
     }
   }
 
+  /** Waits for the space of the replaced file. If something else has taken it, the erasure then fails. */
+  async #untilFreed(gauge: Gauge): Promise<void> {
+    const { clock } = this.#parts.options;
+    const deadline = clock.monotonic() + FREEING_MS;
+    await this.#waits.until(async () =>
+      fitsErasure(await gauge()) || clock.monotonic() >= deadline
+        ? undefined
+        : 'the file system has yet to free the space of the old file',
+    );
+  }
+
   async #eraseLog(gauge: Gauge): Promise<void> {
     const { log, replicas } = this.#parts;
     this.#report('erasing-log');
@@ -126,9 +143,7 @@ export class CompactionRun {
     try {
       await this.#waits.until(async () => {
         if (log.isErased) return undefined;
-        const room = await gauge();
-        // The segments that it has made by now are those for which the plan had room.
-        this.#assertRoom(room.freeBytes >= logBytes({ ...room, engine: undefined }));
+        this.#assertRoom(fitsErasure(await gauge()));
         const pinning = [...replicas.all()].filter(({ id }) => log.pinnedThrough(id) > 0);
         // Those that sleep would get to it only once a second.
         for (const replica of pinning) if (replica.isAtRest) replica.tickLogTrimming();
