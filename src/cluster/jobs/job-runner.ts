@@ -13,7 +13,7 @@ import { EngineDamagedError } from '../../storage/engine/index.ts';
 import { isBackupFailure } from '../backups/index.ts';
 import type { RoutineTools } from './routine-kit.ts';
 
-/** The backoff after a task has failed, in milliseconds. It doubles with each failure of the job in a row. */
+/** The backoff after a task has failed, in milliseconds. It doubles with each failure of the job in a row, but only once for concurrent tasks. */
 const BACKOFF_MS = 2_000;
 const BACKOFF_MS_MAX = 60_000;
 /** A broken invariant or a failure of the node's own storage terminates the process. After any other error, the task is tried again. */
@@ -60,6 +60,7 @@ export class JobRunner {
     this.#inFlight.add(key);
     this.#report.running++;
     const end = () => this.#inFlight.delete(key);
+    const failuresBefore = this.#failuresInRow;
     task().then(
       () => {
         this.#report.running--;
@@ -72,10 +73,9 @@ export class JobRunner {
         if (error instanceof CancelledError) return;
         if (error instanceof WorkerLostError && error.hasStarved) return void end();
         this.failed(error);
-        this.#options.clock.after(
-          backoffMs(this.#failuresInRow++, BACKOFF_MS, BACKOFF_MS_MAX),
-          end,
-        );
+        const failures = Math.min(failuresBefore, this.#failuresInRow);
+        this.#failuresInRow = Math.max(this.#failuresInRow, failures + 1);
+        this.#options.clock.after(backoffMs(failures, BACKOFF_MS, BACKOFF_MS_MAX), end);
       },
     );
   }

@@ -72,6 +72,17 @@ test('[C4] the backoff doubles while a job fails, and the report has the last er
   });
 });
 
+test('[C4] tasks that fail together, as those of a dead worker do, double the backoff only once', async () => {
+  const { time, tasks } = setUp();
+  const tried = Array.from({ length: 8 }, (): number[] => []);
+  for (let second = 0; second < 20; second++) {
+    for (const [key, seconds] of tried.entries())
+      tasks.begin(key, () => Promise.reject(new Error(`attempt ${seconds.push(second)}`)));
+    await time.run(time.now + 1_001);
+  }
+  expect(tried).toEqual(tried.map(() => [0, 2, 6, 14]));
+});
+
 test('[R8] a task ends at its next pause when the node has stopped, which is no failure', async () => {
   const { time, tasks, report, node, warnings } = setUp();
   tasks.begin('a', async () => {
