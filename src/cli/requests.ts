@@ -1,4 +1,5 @@
 import { Option } from 'commander';
+import { printable } from '../base/bytes/index.ts';
 import { REQUESTS_LIMIT_MAX, TROUBLES } from '../base/monitor/index.ts';
 import type { ClusterRequest, ClusterRequests } from '../cluster/node/index.ts';
 import { ABSENCES, causeOf, keyText, verdictOf } from '../server/doctor/portable.ts';
@@ -7,7 +8,7 @@ import { type Asked, ask } from './endpoint.ts';
 import { fail, notice } from './fail.ts';
 import type { CommandWithExample } from './help.ts';
 import { keyCell } from './status-load.ts';
-import { printable, table } from './table.ts';
+import { table } from './table.ts';
 
 interface RequestsOptions
   extends Asked,
@@ -73,7 +74,7 @@ function explanation(request: ClusterRequest): string {
     `${operation || 'An unread request'} was answered by node ${node} at ${new Date(at).toISOString()}.`,
     request.table && `Table: ${placeOf(request)}`,
     accessKey && `Access key: ${accessKey}`,
-    key && `Partition key: ${printable(keyText(key))}`,
+    key && `Partition key: ${keyText(key)}`,
     verdictOf(request),
   ];
   const rows = waits.map(({ ms, cause, text }) => [`${ms}`, cause, text]);

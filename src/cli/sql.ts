@@ -1,4 +1,5 @@
 import { text as readAll } from 'node:stream/consumers';
+import { printable } from '../base/bytes/index.ts';
 import type { Item } from '../state/item/index.ts';
 import type { ApiClient } from '../tools/client/index.ts';
 import {
@@ -11,7 +12,7 @@ import {
 import { itemOf } from '../tools/transfer/index.ts';
 import { fail } from './fail.ts';
 import { counted } from './progress.ts';
-import { clipped, printable, table } from './table.ts';
+import { clipped, table } from './table.ts';
 import { type ClusterFlags, Session } from './transfer/session.ts';
 
 /** A longer result is printed as several grids, so that memory does not grow with it. */

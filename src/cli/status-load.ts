@@ -1,7 +1,7 @@
 import type { ClusterRequests, ClusterStatus, ShownKey } from '../cluster/node/index.ts';
 import { keyText, namedHotKeys } from '../server/doctor/portable.ts';
 import { send } from './send.ts';
-import { clipped, printable, table } from './table.ts';
+import { clipped, table } from './table.ts';
 
 // The sections of `flotilla status` about load.
 
@@ -49,5 +49,5 @@ export function hotKeys({ hotKeys: keys = [] }: Pick<ClusterRequests, 'hotKeys'>
 }
 
 export function keyCell(key: ShownKey | undefined): string {
-  return clipped(printable(keyText(key)));
+  return clipped(keyText(key));
 }

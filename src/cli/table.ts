@@ -23,13 +23,6 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
   return [styled('dim', line(head)), ...rows.map(line)].join('\n');
 }
 
-/** Escapes the control characters of a text that a client has written, which could break a line, reverse it, or command the terminal. */
-export function printable(text: string): string {
-  return text.replace(/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu, (one) =>
-    one === '\n' ? '\\n' : `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
-}
-
 /** One long value must not push all other columns away. */
 export function clipped(text: string, lengthMax = 60): string {
   return text.length > lengthMax ? `${text.slice(0, lengthMax - 1)}…` : text;

@@ -1,8 +1,8 @@
-import { sizeText } from '../base/bytes/index.ts';
+import { printable, sizeText } from '../base/bytes/index.ts';
 import { type ApiClient, forEach, isRefusal } from '../tools/client/index.ts';
 import { membersOf, objectsOf } from '../tools/formats/index.ts';
 import { keyOf, recoveryOf, timeToLiveOf } from '../tools/tables/index.ts';
-import { printable, table } from './table.ts';
+import { table } from './table.ts';
 import { type ClusterFlags, Session } from './transfer/session.ts';
 
 const TABLES_IN_FLIGHT = 16;

@@ -1,6 +1,7 @@
+import { printable } from '../base/bytes/index.ts';
 import { forgetTrigger, type TriggerStatus, triggerStatuses } from '../tools/triggers/index.ts';
 import { counted, timeText } from './progress.ts';
-import { table as grid, printable } from './table.ts';
+import { table as grid } from './table.ts';
 import { type ClusterFlags, Session } from './transfer/session.ts';
 
 interface StatusFlags extends ClusterFlags {

@@ -19,6 +19,7 @@ export { crc32c, useNativeCrc32c } from './crc32c.ts';
 export { Crc32cBatch } from './crc32c-batch.ts';
 export { type Encoding, encodingOf, nameOfCharacter, UNDECODABLE, unitAt } from './encodings.ts';
 export { type Hash64, hash32, hash64, mix128, murmur3, murmur3In, state128 } from './hash.ts';
+export { printable } from './printable.ts';
 export { ByteReader, MalformedError } from './reader.ts';
 export { sizeText } from './size-text.ts';
 export {

@@ -1,8 +1,8 @@
+import { printable } from '../../base/bytes/index.ts';
 import { timeText } from '../../cluster/backups/index.ts';
 import { type ApiClient, reasonOf } from '../../tools/client/index.ts';
 import { Table, type UndoCounts, type UndoStep, undo } from '../../tools/transfer/index.ts';
 import { counted } from '../progress.ts';
-import { printable } from '../table.ts';
 import { type FilterFlags, filterOf } from './filter-flags.ts';
 import { type ClusterFlags, Session } from './session.ts';
 

@@ -1,3 +1,4 @@
+import { printable } from '../../base/bytes/index.ts';
 import type { LargePartition } from '../../cluster/node/index.ts';
 import {
   attributeMapText,
@@ -59,7 +60,7 @@ export async function withKey(partition: LargePartition, scan: Scan): Promise<Na
     });
     for (const item of page?.Items ?? []) {
       const key = keyInShard(item, partition);
-      if (key !== undefined) return { ...partition, key: printable(key) };
+      if (key !== undefined) return { ...partition, key: shown(key) };
     }
     start = page?.LastEvaluatedKey;
     if (!start) break;
@@ -78,7 +79,7 @@ function keyInShard(item: unknown, partition: LargePartition): string | undefine
 }
 
 /** Any client may have chosen the key, and it goes to a terminal. */
-function printable(key: string): string {
+function shown(key: string): string {
   const cut = key.length > KEY_LENGTH_MAX ? `${key.slice(0, KEY_LENGTH_MAX)}…` : key;
-  return cut.replaceAll(/\p{Cc}/gu, ' ');
+  return printable(cut);
 }

@@ -1,10 +1,11 @@
+import { printable } from '../../base/bytes/index.ts';
 import type { ClusterRequest, ClusterRequests, ShownKey } from '../../cluster/node/index.ts';
 
 // The words in which `flotilla requests` and the console explain a request.
 
 export function keyText(key: ShownKey | undefined): string {
   return Object.entries(key ?? {})
-    .map(([name, value]) => `${name}=${Object.values(value)}`)
+    .map(([name, value]) => printable(`${name}=${Object.values(value)}`))
     .join(', ');
 }
 
