@@ -4,6 +4,10 @@ import { LongestFirst } from './test/sequencer.ts';
 import { filesOf, type Project, TIER } from './test/tiers.ts';
 import { IDLE_CGROUP, SIMULATION_TIMEOUT_MS, WAIT_MS_MAX } from './test/timeouts.ts';
 
+// The shell may be set up for a real cluster, whose endpoint and keys no test may use.
+for (const name of Object.keys(process.env))
+  if (name.startsWith('FLOTILLA_')) delete process.env[name];
+
 /** These limits only end a test that hangs. A test has time for several waits, so that the one which fails can say what it waited for. */
 const PATIENT = {
   testTimeout: 4 * WAIT_MS_MAX,
