@@ -93,8 +93,9 @@ END
  imageGCHighThresholdPercent: 100, evictionHard: {memory.available: 10Mi}}
 END
   daemon "m$1-containerd" containerd --config "$home/containerd.toml"
-  await 60 ctr version
-  daemon "m$1-kubelet" kubelet --config "$home/kubelet.yaml" --kubeconfig "$KUBECONFIG" --node-ip "$(address "1$1")" \
+  # A kubelet exits until containerd has initialized its CRI, of which `ctr` shows nothing. It is restarted, as systemd would do.
+  daemon "m$1-kubelet" sh -c 'until "$@"; do sleep 1; done' restart \
+    kubelet --config "$home/kubelet.yaml" --kubeconfig "$KUBECONFIG" --node-ip "$(address "1$1")" \
     --housekeeping-interval 30s --node-labels "topology.kubernetes.io/zone=${ZONES[($1 - 1) % 3]}"
   proxy "m$1" "$(address "1$1")"
 }

@@ -73,8 +73,9 @@ up() {
   printf '#!/bin/sh\nexec node "%s/dist/cli/main.js" "$@"\n' "$PROJECT" >"$RUN/bin/flotilla" && chmod +x "$RUN/bin/flotilla"
   ln -sf "$self" "$RUN/bin/lab" && ln -sf "$WORK/helm3/bin/helm" "$RUN/bin/helm3"
   "$self" start lab "flotilla-containers-$$"
+  # Without a MAC address of its own, the bridge takes the lowest one of its ports, so that a machine that boots may cut the others off.
   "$self" inside sh -ec "rm -f /etc/resolv.conf /etc/hosts; echo nameserver $(address 1) >/etc/resolv.conf; echo 127.0.0.1 localhost >/etc/hosts
-    ip link add machines type bridge; ip address add $(address 1)/$BITS dev machines $AT_ONCE; ip link set machines up"
+    ip link add machines address 02:00:00:00:01:00 type bridge; ip address add $(address 1)/$BITS dev machines $AT_ONCE; ip link set machines up"
 }
 
 # Keeps only the logs of the daemons, in $WORK/logs.
