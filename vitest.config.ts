@@ -4,7 +4,7 @@ import { LongestFirst } from './test/sequencer.ts';
 import { filesOf, type Project, TIER } from './test/tiers.ts';
 import { IDLE_CGROUP, SIMULATION_TIMEOUT_MS, WAIT_MS_MAX } from './test/timeouts.ts';
 
-// The shell may be set up for a real cluster, whose endpoint and keys no test may use.
+// The shell may have the endpoint, CA and master key of a real cluster, which commands in tests would use.
 for (const name of Object.keys(process.env))
   if (name.startsWith('FLOTILLA_')) delete process.env[name];
 

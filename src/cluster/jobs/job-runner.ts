@@ -73,6 +73,7 @@ export class JobRunner {
         if (error instanceof CancelledError) return;
         if (error instanceof WorkerLostError && error.hasStarved) return void end();
         this.failed(error);
+        // Failures of other tasks since this one began do not count, but a success has reset the count.
         const failures = Math.min(failuresBefore, this.#failuresInRow);
         this.#failuresInRow = Math.max(this.#failuresInRow, failures + 1);
         this.#options.clock.after(backoffMs(failures, BACKOFF_MS, BACKOFF_MS_MAX), end);
