@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import { printable } from '../base/bytes/index.ts';
 import { EVENTS_LIMIT_MAX, eventText } from '../base/monitor/index.ts';
 import type { ClusterEvent, ClusterEvents } from '../cluster/node/index.ts';
 import { ABSENCES } from '../server/doctor/index.ts';
@@ -104,7 +105,7 @@ function print(
 function render(event: ClusterEvent, nodeWidth: number): string {
   const { time, node, level } = event;
   // The text of an error may come from anywhere, and goes to a terminal.
-  const text = eventText(event).replaceAll(/\p{Cc}/gu, ' ');
+  const text = printable(eventText(event));
   const mark = styled(level === 'warning' ? 'yellow' : 'dim', level.padEnd(LEVEL_WIDTH));
   return `${styled('dim', new Date(time).toISOString())}  ${node.padEnd(nodeWidth)}  ${mark}  ${text}`;
 }

@@ -1,5 +1,5 @@
 import { appendFileSync, closeSync, openSync, statSync } from 'node:fs';
-import { sizeText } from '../../base/bytes/index.ts';
+import { printable, sizeText } from '../../base/bytes/index.ts';
 import { reasonOf } from '../../tools/client/index.ts';
 import { FormatError } from '../../tools/formats/index.ts';
 import { declareTables, Ignored } from '../../tools/tables/index.ts';
@@ -118,7 +118,7 @@ function typedJsonHint(columns: readonly string[]): string {
   const types = columns.map((name) => `${name}=DYNAMODB_JSON`).join();
   const quoted = /^[\w=,.-]+$/.test(types) ? types : `'${types.replaceAll("'", "'\\''")}'`;
   const hint = `some cells look like lists, maps or sets from DynamoDB's console: to import them as such, add --types ${quoted}`;
-  return hint.replaceAll(/\p{Cc}/gu, ' ');
+  return printable(hint);
 }
 
 function openReport(report: string, paths: readonly string[]): number {

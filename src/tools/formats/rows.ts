@@ -1,3 +1,4 @@
+import { printable } from '../../base/bytes/index.ts';
 import type { Item } from '../../state/item/index.ts';
 
 export type Bytes = AsyncIterable<Uint8Array>;
@@ -41,5 +42,5 @@ const SHOWN_LENGTH_MAX = 60;
 /** A text of a file for a message: short, in quotes, and without control characters. */
 export function shown(text: string): string {
   const cut = text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text;
-  return JSON.stringify(cut);
+  return printable(JSON.stringify(cut));
 }
