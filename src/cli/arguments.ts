@@ -271,3 +271,10 @@ export function replicationFactor(text: string): ReplicationFactor {
   if (!factor) throw new InvalidArgumentError(`It must be ${REPLICATION_FACTORS.join(' or ')}.`);
   return factor;
 }
+
+export function jsonObject(text: string): object {
+  try {
+    if (text.trimStart().startsWith('{')) return JSON.parse(text) as object;
+  } catch {}
+  throw new InvalidArgumentError('It must be an object in JSON.');
+}

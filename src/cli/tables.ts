@@ -1,5 +1,5 @@
 import { printable, sizeText } from '../base/bytes/index.ts';
-import { type ApiClient, forEach, isRefusal } from '../tools/client/index.ts';
+import { type ApiClient, forEach, ignoring, isRefusal } from '../tools/client/index.ts';
 import { membersOf, objectsOf } from '../tools/formats/index.ts';
 import { keyOf, recoveryOf, timeToLiveOf } from '../tools/tables/index.ts';
 import { table } from './table.ts';
@@ -15,10 +15,9 @@ type Listed = Partial<Awaited<ReturnType<typeof listed>>>;
 export async function listTables(flags: ClusterFlags): Promise<void> {
   await Session.onCluster(flags, async (api) => {
     const found = await forEach(await api.tableNames(), TABLES_IN_FLIGHT, (name) =>
-      listed(api, name).catch((error: unknown) => {
-        if (isRefusal(error, 'ResourceNotFound', 'TableNotFound')) return undefined;
-        return isRefusal(error, 'AccessDenied') ? { name } : Promise.reject(error);
-      }),
+      listed(api, name)
+        .catch(ignoring('AccessDenied'))
+        .then((one) => one ?? { name }, ignoring('ResourceNotFound', 'TableNotFound')),
     );
     const tables = found.filter((one) => one !== undefined);
     if (flags.json) console.log(JSON.stringify({ tables }, null, 2));

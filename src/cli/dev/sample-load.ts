@@ -4,6 +4,7 @@ import {
   type ApiClient,
   clientOn,
   connect,
+  ignoring,
   isRefusal,
   pause,
   reasonOf,
@@ -114,9 +115,7 @@ export class SampleLoad {
   async #replaceTable(): Promise<void> {
     const client = this.#client();
     const table = { TableName: TABLE };
-    await client.call('DeleteTable', table, 'ResourceInUse').catch((error: unknown) => {
-      if (!isRefusal(error, 'ResourceNotFound')) throw error;
-    });
+    await client.call('DeleteTable', table, 'ResourceInUse').catch(ignoring('ResourceNotFound'));
     const schema = {
       ...table,
       KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],

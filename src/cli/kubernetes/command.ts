@@ -1,6 +1,13 @@
-import { InvalidArgumentError, Option } from 'commander';
-import { jsonIn } from '../../tools/client/portable.ts';
-import { asking, duration, lazily, names, nodeName, wholeNumber } from '../arguments.ts';
+import { Option } from 'commander';
+import {
+  asking,
+  duration,
+  jsonObject,
+  lazily,
+  names,
+  nodeName,
+  wholeNumber,
+} from '../arguments.ts';
 import type { ConfigurableCommand } from '../settings.ts';
 import type { Kubernetes } from './api.ts';
 import type { Plan } from './plan.ts';
@@ -25,7 +32,7 @@ export function addKubernetesCommands(
       .command(name)
       .description(description)
       .example(`flotilla kubernetes ${name} --plan '{}'`)
-      .requiredOption('--plan <json>', 'what the values of the chart ask for', plan)
+      .requiredOption('--plan <json>', 'what the values of the chart ask for', jsonObject)
       .option(...SERVICE_ACCOUNT);
   job('prepare', 'before an install or upgrade: check the values, and make the secrets')
     .option('--settings <toml>', 'the configuration that the pods are about to get', '')
@@ -75,13 +82,6 @@ function timeout(description: string, usual: string): Option {
   return new Option('--timeout <duration>', description)
     .argParser(duration)
     .default(duration(usual), usual);
-}
-
-function plan(text: string): Plan {
-  const found = jsonIn(text);
-  if (typeof found !== 'object' || found === null)
-    throw new InvalidArgumentError('It must be an object in JSON.');
-  return found as Plan;
 }
 
 async function renew(api: Kubernetes, wanted: Plan): Promise<void> {

@@ -1,4 +1,5 @@
-import { type Command, InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
+import { jsonObject } from '../arguments.ts';
 
 export interface FilterFlags {
   readonly key?: string;
@@ -28,11 +29,4 @@ export function filterOf({ key, filter, names, values }: FilterFlags) {
     ExpressionAttributeNames: names,
     ExpressionAttributeValues: values,
   };
-}
-
-function jsonObject(text: string): object {
-  try {
-    if (text.trimStart().startsWith('{')) return JSON.parse(text) as object;
-  } catch {}
-  throw new InvalidArgumentError('It must be an object in JSON.');
 }

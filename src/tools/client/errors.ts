@@ -45,6 +45,11 @@ export function isRefusal(error: unknown, ...types: readonly string[]): boolean 
   return error instanceof ApiRefusal && types.some((type) => error.name === `${type}Exception`);
 }
 
+/** For `catch`: these refusals give undefined, and any other error is thrown again. */
+export function ignoring(...types: readonly string[]): (error: unknown) => Promise<undefined> {
+  return async (error) => (isRefusal(error, ...types) ? undefined : Promise.reject(error));
+}
+
 /** Whether the same request may succeed a little later. */
 export function isTransient(error: unknown): boolean {
   return error instanceof Unreachable || (error instanceof ApiRefusal && error.isTransient);

@@ -1,4 +1,4 @@
-import { type ApiClient, isRefusal, pause } from '../client/index.ts';
+import { type ApiClient, ignoring, pause } from '../client/index.ts';
 import { type Members, membersOf, objectsOf } from '../formats/index.ts';
 import type { DeclaredTable } from './declare.ts';
 import type { Policies } from './definition.ts';
@@ -20,10 +20,8 @@ export interface LiveTable {
 
 /** Undefined: there is no such table. */
 export function describeTable(api: ApiClient, TableName: string): Promise<Members | undefined> {
-  return api.call('DescribeTable', { TableName }).then(
-    ({ Table }) => membersOf(Table),
-    (error: unknown) => (isRefusal(error, 'ResourceNotFound') ? undefined : Promise.reject(error)),
-  );
+  const asked = api.call('DescribeTable', { TableName });
+  return asked.then(({ Table }) => membersOf(Table), ignoring('ResourceNotFound'));
 }
 
 /** Like `describeTable`, but it waits while the table is being created, restored or deleted. */
@@ -63,11 +61,10 @@ export async function liveTable(
 }
 
 /** The ItemCount of a description leaves out a shard while that moves. */
-function isEmpty(api: ApiClient, TableName: string): Promise<boolean> {
-  return api.call('Scan', { TableName, Select: 'COUNT', Limit: 1, ConsistentRead: true }).then(
-    ({ Count, LastEvaluatedKey }) => Count === 0 && !LastEvaluatedKey,
-    (error: unknown) => (isRefusal(error, 'AccessDenied') ? false : Promise.reject(error)),
-  );
+async function isEmpty(api: ApiClient, TableName: string): Promise<boolean> {
+  const input = { TableName, Select: 'COUNT', Limit: 1, ConsistentRead: true };
+  const page = await api.call('Scan', input).catch(ignoring('AccessDenied'));
+  return page?.['Count'] === 0 && !page['LastEvaluatedKey'];
 }
 
 /** Flotilla lists all tags on one page. */
@@ -81,13 +78,10 @@ export function tagsIn(list: unknown): Map<string, string> {
 
 async function policiesOf(api: ApiClient, description: Members): Promise<Policies> {
   const read = (ResourceArn: unknown) =>
-    api.call('GetResourcePolicy', { ResourceArn }).then(
-      ({ Policy }) => Policy as string,
-      (error: unknown) => (isRefusal(error, 'PolicyNotFound') ? undefined : Promise.reject(error)),
-    );
+    api
+      .call('GetResourcePolicy', { ResourceArn })
+      .then(({ Policy }) => Policy as string, ignoring('PolicyNotFound'));
   const { TableArn, StreamSpecification, LatestStreamArn } = description;
-  return {
-    table: await read(TableArn),
-    stream: StreamSpecification ? await read(LatestStreamArn) : undefined,
-  };
+  const table = await read(TableArn);
+  return { table, stream: StreamSpecification ? await read(LatestStreamArn) : undefined };
 }

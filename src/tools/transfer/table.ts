@@ -1,5 +1,5 @@
 import { type Item, parseAttributeMap } from '../../state/item/index.ts';
-import { type ApiClient, type ApiRefusal, isRefusal, pause } from '../client/index.ts';
+import { type ApiClient, type ApiRefusal, ignoring, isRefusal, pause } from '../client/index.ts';
 import { type KeyAttribute, keysOfTable, keyText, type Members } from '../formats/index.ts';
 import { settledTable, timeToLiveOf } from '../tables/index.ts';
 
@@ -79,9 +79,7 @@ export class Table {
 
   /** The attribute by which items expire. */
   timeToLive(): Promise<string | undefined> {
-    return timeToLiveOf(this.client, this.name).catch((error: unknown) =>
-      isRefusal(error, 'UnknownOperation') ? undefined : Promise.reject(error),
-    );
+    return timeToLiveOf(this.client, this.name).catch(ignoring('UnknownOperation'));
   }
 
   async enableTimeToLive(AttributeName: string): Promise<void> {

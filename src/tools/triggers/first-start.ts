@@ -1,4 +1,4 @@
-import { type ApiClient, forEach, isRefusal } from '../client/index.ts';
+import { type ApiClient, forEach, ignoring, isRefusal } from '../client/index.ts';
 import {
   CHECKPOINTS_IN_FLIGHT,
   type Checkpoints,
@@ -68,7 +68,5 @@ function unlessExpired(attempt: () => Promise<Position>): Promise<Position | und
     .catch((error: unknown) =>
       isRefusal(error, 'TrimmedDataAccess') ? attempt() : Promise.reject(error),
     )
-    .catch((error: unknown) =>
-      isRefusal(error, 'ResourceNotFound') ? undefined : Promise.reject(error),
-    );
+    .catch(ignoring('ResourceNotFound'));
 }

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { performance } from '../../platform/timers/index.ts';
-import { type ApiClient, forEach, isRefusal, pause } from '../client/index.ts';
+import { type ApiClient, forEach, ignoring, pause } from '../client/index.ts';
 import { CatchUp } from './catch-up.ts';
 import {
   CHECKPOINTS_IN_FLIGHT,
@@ -193,12 +193,9 @@ export class StreamFollower {
     const { streamArn } = this.#start;
     const newest = new Map<string, string>();
     await forEach(this.#unmarked(), MARKS_IN_FLIGHT, async (shardId) => {
-      try {
-        const sequence = await newestSequence(this.#host.client, { streamArn, shardId });
-        if (sequence !== undefined) newest.set(shardId, sequence);
-      } catch (error) {
-        if (!isRefusal(error, 'ResourceNotFound')) throw error;
-      }
+      const asked = newestSequence(this.#host.client, { streamArn, shardId });
+      const sequence = await asked.catch(ignoring('ResourceNotFound'));
+      if (sequence !== undefined) newest.set(shardId, sequence);
     });
     return newest;
   }

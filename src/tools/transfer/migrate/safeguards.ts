@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isRefusal, jsonIn, reasonOf } from '../../client/index.ts';
+import { ignoring, jsonIn, reasonOf } from '../../client/index.ts';
 import { type Members, membersOf, objectsOf } from '../../formats/index.ts';
 import { describedRecoveryDays, enableRecovery } from '../../tables/index.ts';
 import type { Safeguard } from '../portable.ts';
@@ -33,11 +33,9 @@ export async function ensureSafeguards(
 }
 
 /** A service that does not know the operation has no such setting. Any other failure leaves that open, and counts. */
-function orNothing(read: Promise<Members>): Promise<Members> {
-  return read.catch((error: unknown) => {
-    if (isRefusal(error, 'UnknownOperation', 'UnsupportedOperation', 'PolicyNotFound')) return {};
-    throw error;
-  });
+async function orNothing(read: Promise<Members>): Promise<Members> {
+  const lacking = ignoring('UnknownOperation', 'UnsupportedOperation', 'PolicyNotFound');
+  return (await read.catch(lacking)) ?? {};
 }
 
 async function copyPolicies(source: Table, target: Table): Promise<void> {
