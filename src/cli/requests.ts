@@ -7,8 +7,7 @@ import { asking, wholeNumber } from './arguments.ts';
 import { type Asked, ask } from './endpoint.ts';
 import { fail, notice } from './fail.ts';
 import type { CommandWithExample } from './help.ts';
-import { keyCell } from './status-load.ts';
-import { table } from './table.ts';
+import { clipped, table } from './table.ts';
 
 interface RequestsOptions
   extends Asked,
@@ -17,8 +16,10 @@ interface RequestsOptions
   readonly limit: number;
 }
 
+const NONE = 'no such request was slow, throttled or failed in the last hour';
+const UNNAMED = 'those for a missing table, and some invalid ones, are listed without a table';
 const UNKNOWN =
-  'no node has this request: it was fast and succeeded, is older than an hour or than a restart, or newer ones of its table have replaced it';
+  'no node that answered has this request: it was fast and succeeded, is older than an hour or than a restart, or newer ones of its table have replaced it';
 const HEAD = 'time,operation,table,access key,partition key,outcome,ms,cause,id'.split(',');
 
 export function addRequests(program: CommandWithExample): void {
@@ -27,7 +28,7 @@ export function addRequests(program: CommandWithExample): void {
     .example('flotilla requests --kind throttled')
     .argument('[id]', "a request id from the list, or from an SDK's error")
     .addOption(new Option('--kind <kind>', 'only requests of this kind').choices(TROUBLES))
-    .option('--table <name>', 'only requests for this table')
+    .option('--table <name>', 'only requests for this table, or for TABLE/INDEX')
     .option('--access-key <name>', 'only requests with the key of this name')
     .option('--limit <number>', 'at most this many', wholeNumber(1, REQUESTS_LIMIT_MAX), 50)
     .option('--json', 'print JSON')
@@ -37,8 +38,10 @@ export function addRequests(program: CommandWithExample): void {
 /** `flotilla requests`: lists troubled requests, or explains one. The exit code is 1 if the id is unknown, or the list lacks a node. */
 async function requests(id: string | undefined, options: RequestsOptions): Promise<void> {
   const { endpoint, json, kind = '', accessKey = '', limit } = options;
-  const filter = { id: id ?? '', kind, table: options.table ?? '', accessKey, limit: `${limit}` };
-  const query = new URLSearchParams(filter);
+  if (id === '') fail('the request id is empty');
+  const [name = '', index = ''] = options.table?.split('/') ?? [];
+  const filter = { kind, table: name, index, accessKey, limit: `${limit}` };
+  const query = new URLSearchParams(id ? { id } : filter);
   const { status, text } = await ask(endpoint, `/_flotilla/requests?${query}`);
   if (status === 404) fail(`${endpoint} runs an older release, or does not serve administration`);
   if (status !== 200) fail(`${endpoint} answers ${status}: ${text.trim()}`);
@@ -46,7 +49,7 @@ async function requests(id: string | undefined, options: RequestsOptions): Promi
   const [first] = found.requests;
   if (json) console.log(printable(text.trim()));
   else if (first) console.log(id ? explanation(first) : table(HEAD, found.requests.map(rowOf)));
-  else if (!id) console.log('no such request was slow, throttled or failed in the last hour');
+  else if (!id) console.log(name ? `${NONE}; ${UNNAMED}` : NONE);
   if (id && first) return;
   if (found.more > 0 && !json)
     notice(`${found.more} more requests are not shown: raise --limit, or choose a --table`);
@@ -60,8 +63,8 @@ async function requests(id: string | undefined, options: RequestsOptions): Promi
 
 function rowOf(request: ClusterRequest): string[] {
   const { at, operation, accessKey = '', key, outcome, ms, id } = request;
-  const who = [new Date(at).toISOString(), operation, placeOf(request), accessKey, keyCell(key)];
-  return [...who, outcome, `${ms}`, causeOf(request), id];
+  const who = [new Date(at).toISOString(), operation, placeOf(request), accessKey];
+  return [...who, clipped(keyText(key)), outcome, `${ms}`, causeOf(request), id];
 }
 
 function placeOf({ table: name = '', index }: ClusterRequest): string {

@@ -1,4 +1,4 @@
-import type { ClusterRequests, ClusterStatus, ShownKey } from '../cluster/node/index.ts';
+import type { ClusterRequests, ClusterStatus } from '../cluster/node/index.ts';
 import { keyText, namedHotKeys } from '../server/doctor/portable.ts';
 import { send } from './send.ts';
 import { clipped, table } from './table.ts';
@@ -41,13 +41,9 @@ export function hotKeys({ hotKeys: keys = [] }: Pick<ClusterRequests, 'hotKeys'>
     name,
     `${shard}`,
     `${perSecond}`,
-    keyCell(key) || `in Scan segment ${segment}`,
+    clipped(keyText(key)) || `in Scan segment ${segment}`,
   ]);
   return rows.length > 0
     ? [table(['hot key in table', 'shard', 'requests/s', 'partition key'], rows)]
     : [];
-}
-
-export function keyCell(key: ShownKey | undefined): string {
-  return clipped(keyText(key));
 }

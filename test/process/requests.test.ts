@@ -92,8 +92,16 @@ test("[O10] the id of an SDK's error is explained on any node, and only who may 
   expect((await asRoot('requests', '--table', 'other')).stdout).toMatch(/^no such request/);
   expect(await asRoot('requests', 'UNKNOWN')).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('no node has this request'),
+    stderr: expect.stringContaining('no node that answered has this request'),
   });
+
+  expect((await asRoot('requests', id, '--kind', 'slow')).stdout).toBe(stdout);
+  expect(await asRoot('requests', '')).toMatchObject({ code: 1, stdout: '' });
+  const Item = { ...Key, text: { S: 'x'.repeat(17_500_000) } };
+  const tooLarge = await sdk.putItem({ TableName: 'tickets', Item }).catch((error) => error);
+  expect((await asRoot('requests', tooLarge.$metadata.requestId)).stdout).toContain(
+    'with RequestEntityTooLargeException',
+  );
 
   const Keys = [{ pk: { S: `${TENANT}-absent` } }];
   const read = () => sdk.batchGetItem({ RequestItems: { tickets: { Keys } } });
@@ -121,6 +129,19 @@ test("[O10] the id of an SDK's error is explained on any node, and only who may 
     stdout: expect.stringContaining(id),
     stderr: expect.stringContaining('the requests of n3 are missing'),
   });
+
+  // Only the controller could say that a key is unknown, and it now lacks a majority.
+  await cluster.process(first).end('SIGKILL');
+  const stranger = new DynamoDB({
+    endpoint: endpointOf(second),
+    region: 'local',
+    credentials: { accessKeyId: 'unknown', secretAccessKey: 'unknown' },
+    maxAttempts: 1,
+  });
+  onTestFinished(() => stranger.destroy());
+  const undecided = await stranger.getItem({ TableName: 'tickets', Key }).catch((error) => error);
+  const asked = ['requests', undecided.$metadata.requestId, '--master-key', master];
+  expect((await run(second, asked)).stdout).toMatch(/leader +waiting for the controller's leader/);
 });
 
 test('[O10] a listener for administration that serves no items shows no keys either', async () => {

@@ -180,6 +180,8 @@ describe('[O10] the time of a request is attributed to', () => {
     const request = await explained(world, via, read);
     expect(request).toMatchObject({ table: 'indexed', index: 'byState', key: { v } });
     expectCause(request, 'index');
+    const { requests } = await listed(world, via, { table: 'indexed', index: 'byState' });
+    expect(requests.map(({ id }) => id)).toEqual([request.id]);
   });
 
   test('admission, if it waits behind others', async () => {
@@ -314,4 +316,46 @@ test('[O10] a cancelled transaction names the item whose condition has failed', 
   expect(
     await explained(world, via, sendApi(world, 'TransactWriteItems', transaction, via)),
   ).toMatchObject({ kind: 'failed', table: 'other', key: key('absent') });
+});
+
+describe('[O10] a batch or a transaction is listed under the table of its refused member', () => {
+  const good = [putOf('first'), putOf('last', 'third')] as const;
+  const bad = { TableName: 'other', Item: { pk: { N: '1' } } as never };
+  const around = (put: ReturnType<typeof putOf>) => [good[0], put, good[1]];
+  const gets = around(bad).map(({ TableName, Item: Key }) => ({ TableName, Key }));
+  const getsOf = (Keys: object[]) => ({
+    RequestItems: { tab: { Keys: [key('a')] }, other: { Keys }, third: { Keys: [key('a')] } },
+  });
+  const statementsOf = (table: string) => ({
+    TransactStatements: ['tab', table, 'third'].map((name) => ({
+      Statement: `INSERT INTO ${name} VALUE {'pk': 'a'}`,
+    })),
+  });
+  const denied = around(putOf('denied', 'other'));
+  const caller = callerWith('shop', EVERYTHING, deny('*', 'other'));
+
+  test.each([
+    ['a key of a batch of writes', 'BatchWriteItem', batchOf(...around(bad)), 'other'],
+    ['a key of a batch of reads', 'BatchGetItem', getsOf([bad.Item]), 'other'],
+    ['a duplicate', 'BatchGetItem', getsOf([key('a'), key('a')]), 'other'],
+    ['a key of a transaction', 'TransactWriteItems', transactionOf(...around(bad)), 'other'],
+    [
+      'a key of a read',
+      'TransactGetItems',
+      { TransactItems: gets.map((Get) => ({ Get })) },
+      'other',
+    ],
+    ['a denied batch', 'BatchWriteItem', batchOf(...denied), 'other'],
+    ['a denied transaction', 'TransactWriteItems', transactionOf(...denied), 'other'],
+    ['a denied statement', 'ExecuteTransaction', statementsOf('other'), 'other'],
+    ['a missing table', 'BatchWriteItem', batchOf(...around(putOf('a', 'missing'))), undefined],
+    ['the missing table of a statement', 'ExecuteTransaction', statementsOf('missing'), undefined],
+  ])('%s', async (name, operation, body, table) => {
+    const { world, via } = await cluster();
+    await createTable(world, 'third');
+    await world.run(3_000);
+    const sent = sendApi(world, operation, body, via, name.includes('denied') ? { caller } : {});
+    const request = await explained(world, via, sent);
+    expect([request.kind, request.table]).toEqual(['failed', table]);
+  });
 });

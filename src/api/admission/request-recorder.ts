@@ -43,7 +43,8 @@ export class RequestRecorder {
 
   /** Returns the id for a response that a transport gives without reading the request. */
   unread(response: Response): string {
-    if (!isThrottling(response)) return this.#nextId();
+    if (!isThrottling(response) && response.error !== 'RequestEntityTooLargeException')
+      return this.#nextId();
     return this.#keep(response, new Trace(this.#clock), { operation: '', ms: 0 }, false);
   }
 
@@ -56,7 +57,8 @@ export class RequestRecorder {
     const { error, requestId: id = this.#nextId() } = response;
     const named = trace.table ?? trace.guessedTable;
     const found = named === undefined ? undefined : this.#recent.tableOf(named);
-    const [table, index] = (found ?? response.table)?.split('/') ?? [];
+    const place = typeof named === 'string' ? found : (found ?? response.table);
+    const [table, index] = place?.split('/') ?? [];
     let reason = hasLeftOut && error === undefined ? trace.refusal : undefined;
     if (isThrottling(response)) reason = JSON.parse(utf8Text(response.body)).message;
     this.#recent.add({

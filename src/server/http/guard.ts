@@ -83,9 +83,9 @@ export function guarded(
     const verdict = request.verdict ?? authenticator.identify(request, takesPassword);
     if (verdict !== undefined) return decide(request, verdict);
     request.keepBody();
-    return authenticator
-      .identifyLater(request, takesPassword)
-      .then((later) => decide(request, later));
+    const later = authenticator.identifyLater(request, takesPassword);
+    const traced = request.trace?.during('controller', later) ?? later;
+    return traced.then((outcome) => decide(request, outcome));
   };
   if (always) return check;
   const pass: Answer = (request) => (isChecked(request, authentication) ? check : answer)(request);
@@ -103,7 +103,8 @@ export function guarded(
     const settled = authentication.settled?.();
     if (!settled) return pass(request);
     request.keepBody();
-    return settled.then((isSettled) => (isSettled ? pass(request) : refuse(UNSETTLED)));
+    const traced = request.trace?.during('controller', settled) ?? settled;
+    return traced.then((isSettled) => (isSettled ? pass(request) : refuse(UNSETTLED)));
   };
 }
 

@@ -75,6 +75,7 @@ export const batchExecuteStatement = operation(
     );
     refuseMixed(understood);
     refuseDuplicates(
+      call,
       understood.flatMap((one) =>
         !(one instanceof ApiError) && one.plan.kind === 'ready' ? [one.plan] : [],
       ),

@@ -109,7 +109,7 @@ export const batchGetItem = operation('BatchGetItem', input, async (parameters, 
         reads.push({ table, key, tableName, attributes, consistent, shown });
       }
     }
-    refuseDuplicates(reads);
+    refuseDuplicates(call, reads);
     call.route?.usesAll(reads, 'read');
     return run(call, parameters, reads);
   });

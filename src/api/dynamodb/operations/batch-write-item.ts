@@ -30,7 +30,7 @@ import { BatchTurns } from '../plan/batch-turns.ts';
 import { itemCollections } from '../plan/item-collections.ts';
 import { keyOfBatchItem, keyOfKey, refuseIndexKeys } from '../plan/key.ts';
 import { attemptOf } from '../plan/retry-token.ts';
-import { failureError, withTables } from '../plan/table.ts';
+import { checking, failureError, type Tables, withTables } from '../plan/table.ts';
 import { charge } from '../usage.ts';
 import { operation } from './operation.ts';
 import { returnConsumedCapacity, returnItemCollectionMetrics } from './parameters.ts';
@@ -130,7 +130,7 @@ export const batchWriteItem = operation('BatchWriteItem', input, async (paramete
 function checkedWrites(
   call: Call,
   plans: ReadonlyMap<string, readonly Planned[]>,
-  tables: ReadonlyMap<string, Table>,
+  tables: Tables,
 ): Write[] {
   const writes: Write[] = [];
   for (const [tableName, members] of plans) {
@@ -148,13 +148,12 @@ function checkedWrites(
       });
     }
   }
-  refuseDuplicates(writes);
-  if (
-    writes.some(
-      ({ operation: one }) => one.kind === 'put' && jsonLengthOf(one.item) > COMMAND_BYTES_MAX,
-    )
-  )
-    throw validationError(COMMAND_TOO_LARGE.message);
+  refuseDuplicates(call, writes);
+  for (const { tableName, operation: one } of writes) {
+    checking(call, tableName);
+    if (one.kind === 'put' && jsonLengthOf(one.item) > COMMAND_BYTES_MAX)
+      throw validationError(COMMAND_TOO_LARGE.message);
+  }
   return writes;
 }
 

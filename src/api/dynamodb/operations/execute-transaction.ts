@@ -1,4 +1,3 @@
-import type { Table } from '../../../state/controller/index.ts';
 import { sizeOfValue } from '../../../state/item/index.ts';
 import { authorizeStatement } from '../access/statements.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
@@ -8,7 +7,7 @@ import { ApiError, validationError } from '../errors.ts';
 import { requestOf, type StatementRequest } from '../partiql/requests.ts';
 import { BatchTurns } from '../plan/batch-turns.ts';
 import { attemptOf } from '../plan/retry-token.ts';
-import { tableNotFound, withTables } from '../plan/table.ts';
+import { type Tables, tableNotFound, withTables } from '../plan/table.ts';
 import { identityOf } from '../transactions/identity.ts';
 import {
   ACTIONS_MAX,
@@ -63,34 +62,30 @@ export const executeTransaction = operation(
     );
     refuseTooLarge(await turns.each(statements, sizeOf));
     const identity = await identityOf(call, attempt, parameters.ClientRequestToken, parsed, turns);
-    const names = new Set(parsed.map(({ request }) => request.target.table));
-    const run = async (tables: ReadonlyMap<string, Table>) => {
+    const names = parsed.map(({ request }) => request.target.table);
+    const run = async (tables: Tables) => {
       for (const { request, returnsOld } of parsed) {
         const table = tables.get(request.target.table);
         if (table) authorizeStatement(call, request, table, returnsOld);
       }
-      const members = await plan(parsed, tables, turns);
+      const members = allFitting(call, await plan(parsed, tables, turns), names);
       const gets = members.filter((one) => 'shown' in one);
       if (gets.length > 0) return runGets(call, gets, asked);
       const actions = members.filter((one) => 'action' in one);
       return (await runWrites(call, actions, identity, asked)).member('Responses', []).finish();
     };
-    return withTables(call, [...names], run, 'may be missing');
+    return withTables(call, names, run, 'may be missing');
   },
 );
 
-/** A table that is missing cancels the transaction, after all errors of the statements. Rejects with an ApiError. */
-async function plan(
-  parsed: readonly Parsed[],
-  tables: ReadonlyMap<string, Table>,
-  turns: BatchTurns,
-) {
+/** A table that is missing cancels the transaction only after all errors of the statements, and so its error is returned. Rejects with an ApiError. */
+async function plan(parsed: readonly Parsed[], tables: Tables, turns: BatchTurns) {
   const members = await turns.each(parsed, ({ request, returnsOld }, i) => {
     const table = tables.get(request.target.table);
     return table ? atPosition(i, () => planStatement(request, table, returnsOld)) : tableNotFound();
   });
   const reads = parsed.filter(({ request }) => isRead(request)).length;
-  if (reads === 0 || reads === parsed.length) return allFitting(members);
+  if (reads === 0 || reads === parsed.length) return members;
   throw validationError(
     'ExecuteTransaction API does not support both read and write operations in the same request.',
   );

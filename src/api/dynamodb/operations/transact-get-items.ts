@@ -44,8 +44,8 @@ export const transactGetItems = operation('TransactGetItems', input, (parameters
     placeholders.requireAllUsed();
     return { name: get.TableName, key, projection, nestedHeads };
   });
-  const names = new Set(parsed.map(({ name }) => name));
-  return withTables(call, [...names], (tables) => {
+  const names = parsed.map(({ name }) => name);
+  return withTables(call, names, (tables) => {
     const gets = parsed.map(({ name, key, projection, nestedHeads }) => {
       const table = tables.get(name) as Table;
       authorizeGet(call, 'GetItem', table, key, projection);
@@ -53,7 +53,7 @@ export const transactGetItems = operation('TransactGetItems', input, (parameters
       const shown: PlannedGet['shown'] = (item) => unlessEmpty(returnedItem(item, projection));
       return orKeyError(() => ({ table, key: keyOfKey(table, key), shown }));
     });
-    return runGets(call, allFitting(gets), parameters.ReturnConsumedCapacity);
+    return runGets(call, allFitting(call, gets, names), parameters.ReturnConsumedCapacity);
   });
 });
 

@@ -82,8 +82,8 @@ export const transactWriteItems = operation(
       parsed.map(meaningOf),
       turns,
     );
-    const names = new Set(parsed.map(({ tableName }) => tableName));
-    return withTables(call, [...names], async (tables) => {
+    const names = parsed.map(({ tableName }) => tableName);
+    return withTables(call, names, async (tables) => {
       for (const { tableName, attributes, action } of parsed) {
         authorizeWrite(
           call,
@@ -93,9 +93,8 @@ export const transactWriteItems = operation(
           action.kind === 'get' ? {} : action,
         );
       }
-      const actions = allFitting(
-        parsed.map((one) => planAction(one, tables.get(one.tableName) as Table)),
-      );
+      const planned = parsed.map((one) => planAction(one, tables.get(one.tableName) as Table));
+      const actions = allFitting(call, planned, names);
       const body = await runWrites(call, actions, identity, parameters.ReturnConsumedCapacity);
       const { ReturnItemCollectionMetrics: asked } = parameters;
       if (asked !== 'SIZE') return body.finish();

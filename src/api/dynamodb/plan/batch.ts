@@ -2,6 +2,7 @@ import { nameOf } from '../../../base/bytes/index.ts';
 import type { Failure, ItemAddress } from '../../../cluster/router/index.ts';
 import { SUPERSEDED } from '../../../cluster/router/index.ts';
 import { storageKey } from '../../../state/item/index.ts';
+import type { Call } from '../call.ts';
 import {
   type CapacityUse,
   type Cost,
@@ -10,15 +11,17 @@ import {
   sumOfCosts,
 } from '../encode/capacity.ts';
 import { validationError } from '../errors.ts';
-import { failureError, tableNotFound } from './table.ts';
+import { checking, failureError, tableNotFound } from './table.ts';
 
 /** No two members of a batch may name one item. Throws ValidationException. */
 export function refuseDuplicates(
+  call: Call,
   members: readonly ItemAddress[],
   message = 'Provided list of item keys contains duplicates',
 ): void {
   const seen = new Set<string>();
   for (const { table, key } of members) {
+    checking(call, table.spec.name);
     const text = nameOf(storageKey(table.id, key));
     if (seen.has(text)) throw validationError(message);
     seen.add(text);

@@ -76,27 +76,30 @@ function canRead(
 export async function withTables<T>(
   call: Call,
   names: readonly string[],
-  use: (tables: ReadonlyMap<string, Table>) => Promise<T>,
+  use: (tables: Tables) => Promise<T>,
   need: Need = 'all',
 ): Promise<T> {
-  const tables = await findTables(call, names, need);
+  const distinct = [...new Set(names)];
+  const tables = await findTables(call, distinct, need);
   try {
     return await use(tables);
   } catch (error) {
     if (!(error instanceof TableGoneError)) throw error;
     // It is not known which table is gone.
-    return use(await findTables(call, names, need, tables));
+    return use(await findTables(call, distinct, need, tables));
   }
 }
 
 type Need = 'all' | 'may be missing';
 
+export type Tables = Pick<ReadonlyMap<string, Table>, 'get'>;
+
 async function findTables(
   call: Call,
   names: readonly string[],
   need: Need,
-  gone?: ReadonlyMap<string, Table>,
-): Promise<ReadonlyMap<string, Table>> {
+  gone?: Tables,
+): Promise<Tables> {
   const tables = new Map<string, Table>();
   // The tables that this node's map lacks share one request to the controller.
   const all = await Promise.all(
@@ -104,11 +107,18 @@ async function findTables(
   );
   for (const [i, name] of names.entries()) {
     const found = all[i] as Table | Failure;
+    checking(call, name);
     const isMissing = 'kind' in found && found.kind === 'no-table';
     if (need === 'all' || !isMissing) tables.set(name, readable(call, found, nameOf(name)));
     else authorizeMissing(call, nameOf(name));
   }
-  return tables;
+  return { get: (name) => tables.get(checking(call, name)) };
+}
+
+/** Notes the table whose member of a batch or a transaction is being checked, so that a refusal is listed under it (O10). Returns the name. */
+export function checking({ trace }: Call, name: string): string {
+  if (trace) trace.guessedTable = nameOf(name);
+  return name;
 }
 
 /** PartiQL takes any text as a name. `table/index` has the entries of a global index, and the policies of the table would not guard it (Z2). */

@@ -19,7 +19,7 @@ import {
 import { ApiError, validationError } from '../errors.ts';
 import { BatchCapacity, refuseDuplicates } from '../plan/batch.ts';
 import { ResponseTurns } from '../plan/batch-turns.ts';
-import { failureError } from '../plan/table.ts';
+import { checking, failureError } from '../plan/table.ts';
 import { charge } from '../usage.ts';
 import { cancellation, errorFor } from './cancellation.ts';
 
@@ -27,6 +27,7 @@ import { cancellation, errorFor } from './cancellation.ts';
 
 export const ACTIONS_MAX = 100;
 export const TOKEN_LENGTH_MAX = 36;
+const DUPLICATES = 'Transaction request cannot include multiple operations on one item';
 
 export interface PlannedAction extends ItemAction {
   /** The error for a reason, where it is not the usual one. */
@@ -47,14 +48,17 @@ export function refuseTooLarge(sizes: readonly number[]): void {
 
 /** Returns the members if none is an error and no two have one item. Throws an ApiError otherwise. */
 export function allFitting<Member extends ItemAddress>(
+  call: Call,
   members: readonly (Member | ApiError)[],
+  tableNames: readonly string[],
 ): readonly Member[] {
   const fitting = members.filter((member): member is Member => !(member instanceof ApiError));
-  refuseDuplicates(fitting, 'Transaction request cannot include multiple operations on one item');
+  refuseDuplicates(call, fitting, DUPLICATES);
   if (fitting.length === members.length) return fitting;
   // DynamoDB stops at the first member that does not fit.
-  const first = members.find((member) => member instanceof ApiError);
-  throw cancellation(members.map((member) => (member === first ? first : undefined)));
+  const first = members.findIndex((member) => member instanceof ApiError);
+  checking(call, tableNames[first] as string);
+  throw cancellation(members.map((member, i) => (i === first ? (member as ApiError) : undefined)));
 }
 
 /** Commits the actions, and begins the response with their capacity. Rejects with an ApiError. */

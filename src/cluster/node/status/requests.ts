@@ -12,7 +12,7 @@ import { type HotKey, hotKeysOf } from './vitals.ts';
 
 /** All nodes together are asked for about this many requests at most. */
 const COLLECTED_MAX = 5_000;
-const FILTERS = ['id', 'kind', 'table', 'accessKey'] as const;
+const FILTERS = ['id', 'kind', 'table', 'index', 'accessKey'] as const;
 
 /** A member that is undefined excludes no request. */
 export type RequestFilter = Partial<Record<(typeof FILTERS)[number], string>> & { limit: number };
