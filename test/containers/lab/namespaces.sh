@@ -69,6 +69,8 @@ inside() {
 }
 
 up() {
+  # An interrupted `down` leaves files behind, among which a machine would not find its images.
+  [[ -e $RUN/lab.groups ]] || rm -rf "$RUN"
   mkdir -p "$RUN"/{home,tmp,bin}
   printf '#!/bin/sh\nexec node "%s/dist/cli/main.js" "$@"\n' "$PROJECT" >"$RUN/bin/flotilla" && chmod +x "$RUN/bin/flotilla"
   ln -sf "$self" "$RUN/bin/lab" && ln -sf "$WORK/helm3/bin/helm" "$RUN/bin/helm3"
