@@ -24,7 +24,7 @@ export class Trace {
   key: Uint8Array | undefined;
   /** Why a part was throttled. */
   refusal: string | undefined;
-  /** Stands in for `table` if the request was refused unparsed, or before it was sent. No table need have this name. */
+  /** Stands in for `table` if the request was refused unparsed, or before it was sent. The table may not exist. */
   guessedTable: string | undefined;
   /** The monotonic time at which the present step began. */
   since: number;

@@ -78,7 +78,7 @@ export const executeTransaction = operation(
   },
 );
 
-/** A table that is missing cancels the transaction only after all errors of the statements, and so its error is returned. Rejects with an ApiError. */
+/** Rejects with the ApiError of an invalid statement. The error for a missing table has a lower priority, and is returned as a member. */
 async function plan(parsed: readonly Parsed[], tables: Tables, turns: BatchTurns) {
   const members = await turns.each(parsed, ({ request, returnsOld }, i) => {
     const table = tables.get(request.target.table);
