@@ -95,7 +95,10 @@ test("[O10] the id of an SDK's error is explained on any node, and only who may 
     stderr: expect.stringContaining('no node that answered has this request'),
   });
 
-  expect((await asRoot('requests', id, '--kind', 'slow')).stdout).toBe(stdout);
+  // The time is computed from the request's age, so that it varies with the delay between the nodes.
+  const withoutTime = (text: string) => text.replace(/ at \S+Z\./, '');
+  const filtered = await asRoot('requests', id, '--kind', 'slow');
+  expect(withoutTime(filtered.stdout)).toBe(withoutTime(stdout));
   expect(await asRoot('requests', '')).toMatchObject({ code: 1, stdout: '' });
   const Item = { ...Key, text: { S: 'x'.repeat(17_500_000) } };
   const tooLarge = await sdk.putItem({ TableName: 'tickets', Item }).catch((error) => error);
