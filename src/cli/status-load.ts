@@ -41,7 +41,8 @@ export function hotKeys({ hotKeys: keys = [] }: Pick<ClusterRequests, 'hotKeys'>
     name,
     `${shard}`,
     `${perSecond}`,
-    clipped(keyText(key)) || `in Scan segment ${segment}`,
+    clipped(keyText(key)) ||
+      (segment === undefined ? 'hidden, since you may not scan' : `in Scan segment ${segment}`),
   ]);
   return rows.length > 0
     ? [table(['hot key in table', 'shard', 'requests/s', 'partition key'], rows)]

@@ -112,12 +112,14 @@ test("[O10] the id of an SDK's error is explained on any node, and only who may 
     for (let i = 0; i < 20; i++) await Promise.all(Array.from({ length: 20 }, read));
     return (await asRoot('status')).stdout.includes(`pk=${TENANT}-absent`);
   });
-  expect((await asWatcher('status')).stdout).toContain('in Scan segment');
+  expect((await asWatcher('status')).stdout).toContain('hidden, since you may not scan');
+  expect((await asRoot('status', '--json')).stdout).toContain('"segment"');
   expect((await asWatcher('requests', id)).stdout).toContain('Access key: shop\nIt was throttled');
   const texts = cluster.nodes.map((node) => cluster.process(node).stderr);
   for (const command of ['requests', 'status', 'events']) {
     const answer = await asWatcher(command, '--json');
     expect(answer.code).toBe(0);
+    expect(answer.stdout).not.toContain('"segment"');
     texts.push(answer.stdout);
   }
   await asRoot('doctor', '--bundle', inDirectory('bundle.json'));

@@ -2,11 +2,15 @@ import { expect, test } from 'vitest';
 import { segmentRange } from '../../src/api/dynamodb/plan/scan-segment.ts';
 import { utf8Text } from '../../src/base/bytes/index.ts';
 import { hotKeys } from '../../src/cli/status-load.ts';
+import type { MayScan, StatusPage } from '../../src/cluster/node/index.ts';
+import { hashAfter, hashToHex, overlapping } from '../../src/state/item/index.ts';
 import {
   callApi,
   createTable,
   formedWorld,
   get,
+  keyOf,
+  nodeOf,
   put,
   routerOf,
   sendApi,
@@ -78,4 +82,37 @@ test.each(['PutItem', 'Query'])('%s makes a key of a global index hot', async (o
   expect(hotKeys[0]?.perSecond).toBeLessThan(260);
   const scan = { TableName, IndexName, Segment: hotKeys[0]?.segment, TotalSegments: 1_000_000 };
   expect((await callApi(world, 'Scan', { ...scan, Limit: 1 })).Items).toMatchObject([{ v }]);
+});
+
+test('[O10] who may not scan a table learns no hash of its keys, not even by bisection', async () => {
+  const world = await formedWorld(1, { thresholds: { splitBytes: 5_000, mergeAfterMs: 1e12 } });
+  const [secret, open] = [await createTable(world, 'secret'), await createTable(world, 'open')];
+  for (const table of [secret, open])
+    for (let i = 0; i < 60; i++)
+      await world.settle(put(routerOf(world, 'n1'), table, `k${i}`, 'v'.repeat(1_000)));
+  await world.run(120_000);
+  const shardsOf = async (page: StatusPage, mayScan?: MayScan) =>
+    (await world.settle(nodeOf(world, 'n2').status(page, mayScan))).tables[0]?.shards ?? [];
+  const watched = (page: StatusPage) => shardsOf(page, (_, id) => id === open.id);
+  expect(await watched({ table: 'open' })).toEqual(await shardsOf({ table: 'open' }));
+
+  const table = 'secret';
+  const [exact, coarse] = [await shardsOf({ table }), await watched({ table })];
+  expect(coarse.map(({ id }) => id)).toEqual(exact.map(({ id }) => id));
+  for (const [i, { hashStart, hashEnd }] of coarse.entries()) {
+    expect(`${hashStart} ${hashEnd}`).toMatch(/^\w{3}0{13} (\w{3}0{13})?$/);
+    expect(overlapping(exact, { hashStart, hashEnd })).toContain(exact[i]);
+  }
+
+  const hashes = Array.from({ length: 60 }, (_, i) => hashToHex(keyOf(`k${i}`).hash));
+  const bounds = hashes.filter((hash) => exact.some(({ hashStart }) => hashStart === hash));
+  expect(bounds.length).toBeGreaterThan(2);
+  for (const hashEnd of bounds) {
+    const [below, above] = [
+      { table, hashEnd },
+      { table, hashEnd: hashAfter(hashEnd) },
+    ];
+    expect(await shardsOf(below)).not.toEqual(await shardsOf(above));
+    expect(await watched(below)).toEqual(await watched(above));
+  }
 });

@@ -76,6 +76,11 @@ test('the doctor names the partition keys of a table and an index whose shards c
   expect((await findings(async () => undefined)).at(-1)).toMatch(
     /key pk that is in the Scan segment \d+ of 1000000$/,
   );
+
+  const watched = await world.settle(nodeOf(world, 'n2').status({ holes: true }, () => false));
+  expect(watched.largePartitions).toHaveLength(2);
+  expect(JSON.stringify(watched)).not.toMatch(/"segment"|"hash(Start|End)":"\w{3}0*[1-9a-f]/);
+  expect(checkStatus(watched, ['shards']).at(-1)?.message).toMatch(/needs the right to scan$/);
 });
 
 test('a small neighbour stays with a large key until the shard is busy', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type ApiResponse, shownKey } from '../../src/api/dynamodb/index.ts';
+import { type ApiResponse, mayScanKeys, shownKey } from '../../src/api/dynamodb/index.ts';
 import type { Caller } from '../../src/api/policy/index.ts';
 import type { ClusterRequest } from '../../src/cluster/node/index.ts';
 import { RoutingTable } from '../../src/cluster/router/routing-table.ts';
@@ -43,8 +43,9 @@ async function cluster() {
 
 function listed(world: World, via: string, filter = {}, caller?: Caller) {
   return world.settle(
-    nodeOf(world, via).diagnostics.requests({ limit: 1_000, ...filter }, (...found) => {
-      const text = shownKey({ caller, source: undefined }, ...found);
+    nodeOf(world, via).diagnostics.requests({ limit: 1_000, ...filter }, (map, table, key) => {
+      const maySee = mayScanKeys({ caller, source: undefined }, map, table);
+      const text = maySee ? shownKey(map, table, key) : undefined;
       return text && JSON.parse(text);
     }),
   );

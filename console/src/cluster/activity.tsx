@@ -90,7 +90,7 @@ function HotKeys({ hotKeys }: Pick<ClusterRequests, 'hotKeys'>) {
         <Table
           label="Hot keys"
           rows={hotKeys}
-          rowKey={({ table, segment }) => `${table} ${segment}`}
+          rowKey={({ table, segment }, at) => `${table} ${segment ?? at}`}
           columns={[
             { header: 'Table', cell: ({ table }) => table },
             {
@@ -100,7 +100,9 @@ function HotKeys({ hotKeys }: Pick<ClusterRequests, 'hotKeys'>) {
                   <Key shown={key} />
                 ) : (
                   <span class="muted">
-                    In Scan segment {segment}. Its value needs the right to scan.
+                    {segment === undefined
+                      ? 'Its value needs the right to scan.'
+                      : `In Scan segment ${segment}`}
                   </span>
                 ),
             },

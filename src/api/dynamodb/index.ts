@@ -15,7 +15,7 @@
  */
 
 export { replicationGate } from './access/regions.ts';
-export { shownKey } from './access/shown-key.ts';
+export { mayScanKeys, shownKey } from './access/shown-key.ts';
 export { Trail } from './access/trail.ts';
 export { defaultArn, tableArn } from './arn.ts';
 export type { ApiContext } from './call.ts';

@@ -43,6 +43,7 @@ export type { BucketQuestion, BucketView } from './rpc/bucket-views.ts';
 export type { Absence } from './status/answers.ts';
 export type { CopyProgress } from './status/copies.ts';
 export type { ClusterEvent, ClusterEvents } from './status/events.ts';
+export type { MayScan } from './status/hidden-hashes.ts';
 export type { ClusterHistory } from './status/history.ts';
 export type { Hole } from './status/holes.ts';
 export type { LargePartition } from './status/large-partitions.ts';

@@ -8,6 +8,7 @@ import {
   type Consent,
   drainObstacle,
   forgetNodes,
+  type MayScan,
   type Node,
   type StatusPage,
 } from '../node/index.ts';
@@ -28,8 +29,8 @@ export class Administration {
     this.#random = random;
   }
 
-  status(page?: StatusPage): Promise<ClusterStatus> {
-    return this.#node.status(page);
+  status(page?: StatusPage, mayScan?: MayScan): Promise<ClusterStatus> {
+    return this.#node.status(page, mayScan);
   }
 
   async request(request: OperatorRequest): Promise<ControllerOutcome | undefined> {

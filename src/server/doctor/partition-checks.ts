@@ -31,8 +31,11 @@ export type Scan = (input: object) => Promise<ScanPage | undefined>;
 export function findingOfPartition(partition: NamedPartition): Finding {
   const { table, index, shard, group, items, bytes, segment, attributes, key } = partition;
   const owner = index === undefined ? table : `the index ${table}/${index}`;
-  const which =
-    key ?? `${attributes.join(', ')} that is in the Scan segment ${segment} of ${SEGMENTS}`;
+  const hint =
+    segment === undefined
+      ? 'whose value needs the right to scan'
+      : `that is in the Scan segment ${segment} of ${SEGMENTS}`;
+  const which = key ?? `${attributes.join(', ')} ${hint}`;
   const remedy =
     index === undefined
       ? 'Delete its old items, or spread them over several keys, such as by a suffix.'
@@ -46,6 +49,7 @@ export function findingOfPartition(partition: NamedPartition): Finding {
 /** Finds the value of the key, which the status does not reveal, among those of its segment. */
 export async function withKey(partition: LargePartition, scan: Scan): Promise<NamedPartition> {
   const { table, index, segment, attributes } = partition;
+  if (segment === undefined) return partition;
   const names = attributes.map((name, i) => [`#${i}`, name] as const);
   let start: object | undefined;
   for (let pages = 0; pages < PAGES_MAX; pages++) {

@@ -1,4 +1,5 @@
 import type { ClusterEvents, ClusterStatus } from '../../cluster/node/index.ts';
+import { COARSE_DIGITS } from '../../state/item/index.ts';
 
 export const LEFT_OUT = '(left out)';
 
@@ -13,8 +14,6 @@ const HARMLESS: ReadonlySet<string> = new Set(
     /\s+/,
   ),
 );
-/** A shard may begin at the hash of one key. So few digits of it confirm no guess. */
-const HASH_DIGITS = 3;
 
 /** Returns a status without anything from which a secret, or a key or value of an item could be learnt. */
 export function redactedStatus(status: ClusterStatus): ClusterStatus {
@@ -41,7 +40,7 @@ function redacted(value: unknown, name: string, parent: string): unknown {
     );
   }
   if (typeof value !== 'string' || value === '') return value;
-  if (name === 'hashStart' || name === 'hashEnd') return `${value.slice(0, HASH_DIGITS)}…`;
+  if (name === 'hashStart' || name === 'hashEnd') return `${value.slice(0, COARSE_DIGITS)}…`;
   return HARMLESS.has(name) || HARMLESS.has(`${parent}.${name}`) ? value : classOfError(value);
 }
 

@@ -2,7 +2,7 @@ import type { ApiRequest, ApiResponse } from '../../api/dynamodb/index.ts';
 import type { Place } from '../../api/policy/index.ts';
 import type { TestSettings } from '../../base/ports/index.ts';
 import type { BackupAdministration } from '../../cluster/backups/index.ts';
-import type { Node, StatusPage } from '../../cluster/node/index.ts';
+import type { MayScan, Node, StatusPage } from '../../cluster/node/index.ts';
 import type { RegionReceiver } from '../../cluster/regions/index.ts';
 import type { IndexCheck } from '../../cluster/service/index.ts';
 import type { ControllerOutcome } from '../../state/controller/index.ts';
@@ -103,7 +103,7 @@ export interface Administration {
   readonly hidesItems?: boolean;
   readonly compactor?: Pick<Node['compactor'], 'request'>;
   /** A document to be sent as JSON. */
-  status(page: StatusPage): Promise<unknown>;
+  status(page: StatusPage, mayScan: MayScan): Promise<unknown>;
   /** The samples of the last `ms`, of the nodes or of one table, as a document to be sent as JSON. */
   history?(ms: number, table?: string): Promise<unknown>;
   /** The metrics of the node itself, without those of HTTP and of the process. */

@@ -270,7 +270,7 @@ function administrationOf(
   audit: Audit | undefined,
 ): Administration {
   return {
-    status: (page) => administration.status(page),
+    status: (page, mayScan) => administration.status(page, mayScan),
     diagnostics: node.diagnostics,
     compactor: node.compactor,
     history: (ms, table) => node.history(ms, table),

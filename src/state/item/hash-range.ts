@@ -1,5 +1,5 @@
 import { firstNotBelow } from '../../base/collections/index.ts';
-import { boundKey, hashOfBound, isLongBound, parseBound } from './bound.ts';
+import { boundKey, hashAfter, hashOfBound, isLongBound, parseBound } from './bound.ts';
 import { tableEnd } from './key.ts';
 
 /**
@@ -42,8 +42,8 @@ export function keyBoundsOf(
 /** A range without users' data. Its bounds are hashes, which are equal if it lies within one partition key. */
 export interface ShownRange extends HashRange {
   /** Set if the range begins, or ends, among the entries of the partition key with that hash. */
-  readonly startsInKey?: true;
-  readonly endsInKey?: true;
+  readonly startsInKey?: true | undefined;
+  readonly endsInKey?: true | undefined;
 }
 
 /** Everything that leaves the cluster has its ranges in this form (I12). */
@@ -54,6 +54,17 @@ export function shownRange({ hashStart, hashEnd }: HashRange): ShownRange {
     ...(isLongBound(hashStart) && { startsInKey: true }),
     ...(isLongBound(hashEnd) && { endsInKey: true }),
   };
+}
+
+/** So few digits of a hash are shared by one in 4 096 keys. */
+export const COARSE_DIGITS = 3;
+
+/** The smallest range around this one whose bounds have only zeros after their first digits. */
+export function coarseRange({ hashStart, hashEnd, endsInKey }: ShownRange): HashRange {
+  const floor = (hash: string) => hash.slice(0, COARSE_DIGITS).padEnd(FIRST_HASH.length, '0');
+  const isCoarse = hashEnd === '' || (hashEnd === floor(hashEnd) && !endsInKey);
+  const last = hashEnd.slice(0, COARSE_DIGITS).padEnd(FIRST_HASH.length, 'f');
+  return { hashStart: floor(hashStart), hashEnd: isCoarse ? hashEnd : hashAfter(last) };
 }
 
 export function rangeText({ hashStart, hashEnd }: HashRange): string {

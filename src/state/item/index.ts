@@ -69,6 +69,8 @@ export type {
 export { mapPaths, namesIn, namesInUpdate, pathsOf } from './expression-paths.ts';
 export {
   ALL_HASHES,
+  COARSE_DIGITS,
+  coarseRange,
   contains,
   endsAfter,
   FIRST_HASH,

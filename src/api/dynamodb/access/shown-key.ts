@@ -6,20 +6,25 @@ import { ApiError } from '../errors.ts';
 import type { Asking } from './authorize.ts';
 import { authorizePage } from './items.ts';
 
-/**
- * The JSON of an encoded partition key of a table or global index. Undefined unless the caller could get it anyway, by a Scan that projects
- * only the keys (O10). A caller whom a condition limits to some partition keys may not scan, and so sees none.
- */
-export function shownKey(
-  { caller, source }: Pick<Call, 'caller' | 'source'>,
-  { tables }: ClusterMap,
-  id: TableId,
-  key: Uint8Array,
-): string | undefined {
+/** The base table, the index and the attributes of the partition key, by the id of a table or global index. */
+function partitionKeyOf({ tables }: ClusterMap, id: TableId) {
   const table = recordWith(tables, recordWith(tables, id)?.indexOf ?? id);
   const index = table?.spec.globalIndexes?.find((one) => one.table === id);
   const attributes = table?.id === id ? [table.spec.partitionKey] : (index?.partitionKey ?? []);
-  if (!table || attributes.length === 0 || key.length === 0) return undefined;
+  return { table, index, attributes };
+}
+
+/**
+ * Whether the caller could get the partition keys of a table or global index by a Scan that projects only them (O10). A caller whom a
+ * condition limits to some partition keys may not scan.
+ */
+export function mayScanKeys(
+  { caller, source }: Pick<Call, 'caller' | 'source'>,
+  map: ClusterMap,
+  id: TableId,
+): boolean {
+  const { table, index, attributes } = partitionKeyOf(map, id);
+  if (!table || attributes.length === 0) return false;
   const asking: Asking = {
     caller,
     source,
@@ -35,10 +40,17 @@ export function shownKey(
       index: index?.vector ? undefined : index?.name,
       projection: attributes.map(({ name }) => [name]),
     });
+    return true;
   } catch (error) {
-    if (error instanceof ApiError) return undefined;
+    if (error instanceof ApiError) return false;
     throw error;
   }
+}
+
+/** The JSON of an encoded partition key of a table or global index. */
+export function shownKey(map: ClusterMap, id: TableId, key: Uint8Array): string | undefined {
+  const { attributes } = partitionKeyOf(map, id);
+  if (attributes.length === 0 || key.length === 0) return undefined;
   const values = partitionValues(key, attributes.length);
   return attributeMapText(
     new Map(

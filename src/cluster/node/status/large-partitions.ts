@@ -16,7 +16,7 @@ export interface IndivisibleShard {
   readonly items: number;
   readonly bytes: number;
   /** See `HotKey`, which also says why the key is not given. */
-  readonly segment: number;
+  readonly segment: number | undefined;
 }
 
 /** The range is that of the shard. */

@@ -13,14 +13,16 @@ import {
   type ShardWeight,
   spreadBytes,
   type Table,
+  type TableId,
   THRESHOLDS,
   tablesToWeigh,
   type Weighing,
 } from '../../../state/controller/index.ts';
-import { FIRST_HASH, overlapping } from '../../../state/item/index.ts';
+import { coarseRange, FIRST_HASH, overlapping } from '../../../state/item/index.ts';
 import { fetchInventory, INVENTORY } from '../repair/inventory-parts.ts';
 import type { Rpc } from '../rpc/rpc.ts';
 import { briefStatus } from './brief.ts';
+import { type MayScan, withoutHashes } from './hidden-hashes.ts';
 import { holesIn, type MissingShards } from './holes.ts';
 import { type IndivisibleShard, largePartitionsIn } from './large-partitions.ts';
 import { type BriefRequest, type NodeStatus, namesOf, STATUS, withSeen } from './node-status.ts';
@@ -61,6 +63,7 @@ export async function collectStatus(
   page: StatusPage,
   clock: Clock,
   splitBytes = THRESHOLDS.splitBytes,
+  mayScan: MayScan = () => true,
 ): Promise<ClusterStatus> {
   const found = tablesFrom(map, page);
   const listed = found?.slice(0, page.limit);
@@ -74,11 +77,13 @@ export async function collectStatus(
     said,
     trips,
     new Pacer(clock),
-    within(listed ?? map.tables, page),
+    within(listed ?? map.tables, page, (table) => mayScan(map, table)),
+    mayScan,
   );
   const status = page.brief ? briefStatus(whole) : whole;
   const findings = page.holes && (await shardFindings(map, status, said, rpc, clock, splitBytes));
-  return { ...status, ...findings, ...(next !== undefined && { next }) };
+  const all = { ...status, ...findings, ...(next !== undefined && { next }) };
+  return withoutHashes(all, map, mayScan);
 }
 
 /** The status of some groups, and of the nodes that have their replicas. No other node is asked. */
@@ -167,13 +172,18 @@ function tablesFrom(
   return lookupOf(tables).after(after ?? '', (limit ?? tables.length) + 1);
 }
 
-/** The tables with only the shards that the page asks for. */
+/** The tables with only the shards that the page asks for. Exact answers would let a caller find a hidden bound by bisection. */
 function within(
   tables: readonly Table[],
   { hashStart = FIRST_HASH, hashEnd = '' }: StatusPage,
+  isExact: (table: TableId) => boolean,
 ): readonly Table[] {
   if (hashStart === FIRST_HASH && hashEnd === '') return tables;
-  return tables.map((one) => ({ ...one, shards: overlapping(one.shards, { hashStart, hashEnd }) }));
+  const range = { hashStart, hashEnd };
+  return tables.map((one) => ({
+    ...one,
+    shards: overlapping(one.shards, isExact(one.id) ? range : coarseRange(range)),
+  }));
 }
 
 /** The sizes and rates of groups and shards, as far as their leaders report them. */

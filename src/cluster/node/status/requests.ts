@@ -110,7 +110,10 @@ export async function collectRequests(
       key: key && show(map, key[0], fromHex(key[1])),
     })),
     more: up.reduce((sum, { response }) => sum + response.matches, 0) - chosen.length,
-    hotKeys: hotKeysOf(map, rates, ({ table, key }) => ({ key: show(map, table, fromHex(key)) })),
+    hotKeys: hotKeysOf(map, rates, (rate) => {
+      const key = show(map, rate.table, fromHex(rate.key));
+      return key ? { key } : { segment: undefined };
+    }),
     nodes: answers.map(({ name, state }) => ({ name, state })),
   };
 }

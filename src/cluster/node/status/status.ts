@@ -25,6 +25,7 @@ import type { NodeHealth } from '../hosting/health.ts';
 import type { OptionMistake } from '../members/option-mistakes.ts';
 import { type BackfillProgress, backfillsOf } from './backfills.ts';
 import { type CopyProgress, copiesIn, sum } from './copies.ts';
+import { type MayScan, withCoarseRange } from './hidden-hashes.ts';
 import { type Hole, type LostShards, lostShardsIn } from './holes.ts';
 import type { LargePartition } from './large-partitions.ts';
 import type { NodeStatus } from './node-status.ts';
@@ -186,8 +187,8 @@ export interface ClusterStatus {
       readonly hashStart: string;
       readonly hashEnd: string;
       /** See `ShownRange`. */
-      readonly startsInKey?: true;
-      readonly endsInKey?: true;
+      readonly startsInKey?: true | undefined;
+      readonly endsInKey?: true | undefined;
       readonly group: GroupId;
       /** The group that the shard is moving to. 0 while it does not move. */
       readonly movingTo: GroupId;
@@ -294,12 +295,14 @@ export async function clusterStatus(
   trips: ReadonlyMap<NodeName, RoundTrip>,
   pacer: Pacer,
   listed = map.tables,
+  mayScan: MayScan = () => true,
 ): Promise<ClusterStatus> {
   const said = await ReportIndex.in(reports, pacer);
   const groups = await pacer.map(map.groups, (record) => groupStatus(record, said, reports));
   const tables: TableStatus[] = [];
-  for (const { spec, status, shards: records } of listed) {
-    const shards = await pacer.map(records, (record) => shardStatus(record, said));
+  for (const { id, spec, status, shards: records } of listed) {
+    const exact = await pacer.map(records, (record) => shardStatus(record, said));
+    const shards = mayScan(map, id) ? exact : await pacer.map(exact, withCoarseRange);
     tables.push({ name: spec.name, status, shards });
   }
   const copies = copiesIn(

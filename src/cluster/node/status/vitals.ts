@@ -21,15 +21,12 @@ export interface NodeVitals extends Omit<Vitals, 'time' | 'hotKeys' | 'backfills
   readonly clock: { readonly offsetMs: number; readonly errorMs: number };
 }
 
-/**
- * A partition key with many requests. A reader of the status need not be allowed to read items, so that neither its value is given nor
- * its hash, by which a guess could be confirmed.
- */
+/** A partition key with many requests. Its value is not given, since a reader of the status need not be allowed to read items. */
 export interface HotKey {
   readonly table: string;
   readonly shard: ShardId;
-  /** A Scan of this one of 1 000 000 segments finds its items. */
-  readonly segment: number;
+  /** A Scan of this one of 1 000 000 segments finds its items. Undefined if the caller may not scan. */
+  readonly segment: number | undefined;
   readonly perSecond: number;
 }
 
@@ -52,7 +49,7 @@ export function segmentOf(hash: string): number {
   return Number(((BigInt(`0x${hash}`) + 1n) * SEGMENTS - 1n) >> 64n);
 }
 
-/** Adds up the rates of all nodes. `more` gives further members of a key. */
+/** Adds up the rates of all nodes. `more` adds or replaces members of a key. */
 export function hotKeysOf<Rate extends KeyRate>(
   { tables }: ClusterMap,
   rates: readonly Rate[],
@@ -69,10 +66,10 @@ export function hotKeysOf<Rate extends KeyRate>(
     const name = `${table.id} ${hash}`;
     const perSecond = Math.round(rate.perSecond) + (keys.get(name)?.perSecond ?? 0);
     keys.set(name, {
-      ...(keys.get(name) ?? more?.(rate)),
       table: table.spec.name,
       shard: shard.id,
       segment: segmentOf(hash),
+      ...(keys.get(name) ?? more?.(rate)),
       perSecond,
     });
   }
