@@ -43,11 +43,14 @@ async function cluster() {
 
 function listed(world: World, via: string, filter = {}, caller?: Caller) {
   return world.settle(
-    nodeOf(world, via).diagnostics.requests({ limit: 1_000, ...filter }, (map, table, key) => {
-      const maySee = mayScanKeys({ caller, source: undefined }, map, table);
-      const text = maySee ? shownKey(map, table, key) : undefined;
-      return text && JSON.parse(text);
-    }),
+    nodeOf(world, via).diagnostics.requests(
+      { limit: 1_000, ...filter },
+      (map, table) => mayScanKeys({ caller, source: undefined }, map, table),
+      (...found) => {
+        const text = shownKey(...found);
+        return text && JSON.parse(text);
+      },
+    ),
   );
 }
 
@@ -308,6 +311,34 @@ test('[O10] a long key of an index, which has only its hash, is left out', async
     );
   const { hotKeys } = await listed(world, third, {}, callerWith('viewer', allow('Scan')));
   expect(hotKeys.map((hot) => hot.key).sort()).toEqual([{ v: { S: short }, n }, undefined]);
+  const segmentsOf = (found: typeof hotKeys) => found.map(({ segment }) => typeof segment);
+  expect(segmentsOf(hotKeys)).toEqual(['number', 'number']);
+  const watched = await listed(world, third, {}, callerWith('watcher', allow('ListTables')));
+  expect(segmentsOf(watched.hotKeys)).toEqual(['undefined', 'undefined']);
+});
+
+test('[O10] the hashes of a vector index without a partition key need the right to scan its table', async () => {
+  const { world } = await cluster();
+  await callApi(world, 'UpdateTable', {
+    TableName: 'tab',
+    VectorIndexUpdates: [
+      {
+        Create: {
+          IndexName: 'byShape',
+          VectorAttribute: { AttributeName: 'shape' },
+          Dimensions: 2,
+          DistanceFunction: 'COSINE',
+          Projection: { ProjectionType: 'KEYS_ONLY' },
+        },
+      },
+    ],
+  });
+  await world.run(3_000);
+  const { map } = nodeOf(world, 'n1');
+  const id = map.tables.find(({ spec }) => spec.name === 'tab/byShape')?.id ?? 0;
+  const mayScan = (table: string) =>
+    mayScanKeys({ caller: callerWith(table, allow('Scan', table)), source: undefined }, map, id);
+  expect([mayScan('tab'), mayScan('other')]).toEqual([true, false]);
 });
 
 test('[O10] a cancelled transaction names the item whose condition has failed', async () => {

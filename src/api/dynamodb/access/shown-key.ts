@@ -24,7 +24,7 @@ export function mayScanKeys(
   id: TableId,
 ): boolean {
   const { table, index, attributes } = partitionKeyOf(map, id);
-  if (!table || attributes.length === 0) return false;
+  if (!table) return false;
   const asking: Asking = {
     caller,
     source,
@@ -38,7 +38,8 @@ export function mayScanKeys(
     authorizePage(asking, 'Scan', table, {
       // A vector index cannot be scanned, but its table has the same values.
       index: index?.vector ? undefined : index?.name,
-      projection: attributes.map(({ name }) => [name]),
+      // One without a partition key needs the right to whole items.
+      projection: attributes.length > 0 ? attributes.map(({ name }) => [name]) : undefined,
     });
     return true;
   } catch (error) {

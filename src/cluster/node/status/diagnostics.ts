@@ -11,6 +11,7 @@ import {
   type EventFilter,
   ownEvents,
 } from './events.ts';
+import type { MayScan } from './hidden-hashes.ts';
 import { type ClusterProfiles, collectProfiles, PROFILE } from './profiles.ts';
 import { collectRequests, type RequestFilter, type ShowKey, serveRequests } from './requests.ts';
 
@@ -52,8 +53,12 @@ export class Diagnostics {
     return collectEvents(this.#asker, nodes, filter);
   }
 
-  requests(filter: RequestFilter, show: ShowKey): ReturnType<typeof collectRequests> {
-    return collectRequests(this.#asker, this.#sources.map(), this.nodes(), filter, show);
+  requests(
+    filter: RequestFilter,
+    mayScan: MayScan,
+    show: ShowKey,
+  ): ReturnType<typeof collectRequests> {
+    return collectRequests(this.#asker, this.#sources.map(), this.nodes(), filter, mayScan, show);
   }
 
   profiles(): Promise<ClusterProfiles> {

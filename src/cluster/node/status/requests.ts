@@ -8,6 +8,7 @@ import { json } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
 import { type Absence, type Asker, askOne } from './answers.ts';
 import type { Clocks } from './events.ts';
+import { type MayScan, withoutHashes } from './hidden-hashes.ts';
 import { type HotKey, hotKeysOf } from './vitals.ts';
 
 /** All nodes together are asked for about this many requests at most. */
@@ -84,12 +85,13 @@ function ownRequests(options: NodeOptions, self: NodeName, filter: RequestFilter
   };
 }
 
-/** No partition key leaves this function except through `show`, which knows the rights of the caller (O10). */
+/** Partition keys and their segments are given only for the tables that the caller may scan (O10). */
 export async function collectRequests(
   asker: Asker & Clocks,
   map: ClusterMap,
   names: readonly NodeName[],
   filter: RequestFilter,
+  mayScan: MayScan,
   show: ShowKey,
 ): Promise<ClusterRequests> {
   const limit = Math.min(filter.limit, Math.ceil(COLLECTED_MAX / names.length));
@@ -104,16 +106,13 @@ export async function collectRequests(
   );
   const chosen = fairChoice(all, filter.limit);
   const rates = up.flatMap(({ response }) => response.hotKeys);
-  return {
-    requests: chosen.map(({ key, ...rest }) => ({
-      ...rest,
-      key: key && show(map, key[0], fromHex(key[1])),
-    })),
+  const shown = (table: TableId, key: string) =>
+    mayScan(map, table) ? show(map, table, fromHex(key)) : undefined;
+  const found = {
+    requests: chosen.map(({ key, ...rest }) => ({ ...rest, key: key && shown(...key) })),
     more: up.reduce((sum, { response }) => sum + response.matches, 0) - chosen.length,
-    hotKeys: hotKeysOf(map, rates, (rate) => {
-      const key = show(map, rate.table, fromHex(rate.key));
-      return key ? { key } : { segment: undefined };
-    }),
+    hotKeys: hotKeysOf(map, rates, ({ table, key }) => ({ key: shown(table, key) })),
     nodes: answers.map(({ name, state }) => ({ name, state })),
   };
+  return withoutHashes(found, map, mayScan);
 }

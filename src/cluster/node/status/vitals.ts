@@ -49,7 +49,7 @@ export function segmentOf(hash: string): number {
   return Number(((BigInt(`0x${hash}`) + 1n) * SEGMENTS - 1n) >> 64n);
 }
 
-/** Adds up the rates of all nodes. `more` adds or replaces members of a key. */
+/** Adds up the rates of all nodes. `more` gives further members of a key. */
 export function hotKeysOf<Rate extends KeyRate>(
   { tables }: ClusterMap,
   rates: readonly Rate[],
@@ -66,10 +66,10 @@ export function hotKeysOf<Rate extends KeyRate>(
     const name = `${table.id} ${hash}`;
     const perSecond = Math.round(rate.perSecond) + (keys.get(name)?.perSecond ?? 0);
     keys.set(name, {
+      ...(keys.get(name) ?? more?.(rate)),
       table: table.spec.name,
       shard: shard.id,
       segment: segmentOf(hash),
-      ...(keys.get(name) ?? more?.(rate)),
       perSecond,
     });
   }

@@ -21,8 +21,8 @@ export async function requests(
     return textReply(400, `the kinds are ${TROUBLES.join(', ')}\n`);
   const filter = { ...given, limit: Number(limit) };
   const maySee = mayScan(request, administration);
-  const found = await diagnostics.requests(filter, (map, tableId, key) => {
-    const text = maySee(map, tableId) ? shownKey(map, tableId, key) : undefined;
+  const found = await diagnostics.requests(filter, maySee, (map, tableId, key) => {
+    const text = shownKey(map, tableId, key);
     return text && JSON.parse(text);
   });
   return longJsonReply(200, found);
