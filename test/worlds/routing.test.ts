@@ -5,7 +5,7 @@ import type { ShardRecord } from '../../src/state/controller/index.ts';
 import { S, tableOf } from '../api/dynamodb/helpers.ts';
 import { type Application, FailoverWorld, processAddress } from '../support/failover-world.ts';
 import { ask, isEven, mapOf } from '../support/nodes.ts';
-import { allow, callerWith } from '../support/policies.ts';
+import { allow, callerWith, deny } from '../support/policies.ts';
 import { createTable, formedWorld, sendApi } from '../support/world.ts';
 
 const TableName = 'Calls';
@@ -249,3 +249,25 @@ test('[FO5] a hint comes with a failed condition, never with a refusal, and has 
   expect(await send('GetItem', {}, 'none')).toEqual(['AccessDeniedException', undefined]);
   expect(await send('DeleteItem', { Key: {} }, 'none')).toEqual(['ValidationException', undefined]);
 });
+
+const ONLY_A = { 'ForAllValues:StringEquals': { 'dynamodb:LeadingKeys': ['a'] } };
+const OF_B = { 'ForAnyValue:StringEquals': { 'dynamodb:LeadingKeys': ['b'] } };
+const NO_CAPACITY = { StringNotEquals: { 'dynamodb:ReturnConsumedCapacity': 'INDEXES' } };
+
+test.each([
+  ['may use only its own key', [allow('GetItem', TableName, ONLY_A)], true],
+  ['is denied another key', [allow('GetItem', TableName), deny('GetItem', TableName, OF_B)], true],
+  ['has a condition on something else', [allow('GetItem', TableName, NO_CAPACITY)], false],
+])(
+  '[FO5] the hint for a caller who %s shows no hash that it must not know',
+  async (_, statements, isLimited) => {
+    const world = await formedWorld(5);
+    await createTable(world, TableName);
+    const options = { caller: callerWith('tenant', ...statements), route: 'none' };
+    const sent = sendApi(world, 'GetItem', { TableName, Key: { pk: S('a') } }, 'n2', options);
+    const { headers } = await world.settle(sent);
+    const ranges = parseHint(headers?.[1] ?? '')?.routes.flatMap((route) => route.ranges);
+    const all = shardsOf(world).map(({ hashStart, hashEnd }) => [hashStart, hashEnd]);
+    expect(ranges?.sort()).toEqual(isLimited ? [['7fa09ea6c795411c', '7fa09ea6c795411d']] : all);
+  },
+);

@@ -10,6 +10,7 @@ import type { KeyAttribute, Table } from '../../state/controller/index.ts';
 export class RouteQuestion {
   readonly #version: string;
   readonly #table: string | undefined;
+  readonly #keyChecks: (() => boolean)[] = [];
   #key: UsedKey | undefined;
 
   constructor(header: string) {
@@ -35,8 +36,14 @@ export class RouteQuestion {
     if (meant) this.uses(meant.table, meant.key.hash, use);
   }
 
+  /** `check` tells whether a policy with conditions would also have allowed any other partition key. It runs only if a hint is due. */
+  addKeyCheck(check: () => boolean): void {
+    this.#keyChecks.push(check);
+  }
+
   /** Undefined if the client's route is right, or the request has used no key. */
   hintFrom({ hints }: Database): string | undefined {
-    return this.#key && hints?.hintFor(this.#key, this.#version);
+    const mayUseAllKeys = () => this.#keyChecks.every((check) => check());
+    return this.#key && hints?.hintFor(this.#key, this.#version, mayUseAllKeys);
   }
 }

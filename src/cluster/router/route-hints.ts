@@ -7,13 +7,15 @@ import {
   NO_ROUTE,
 } from '../../base/hints/index.ts';
 import type { GroupId, NodeName, TableId } from '../../state/controller/index.ts';
-import { hashOfBound } from '../../state/item/index.ts';
+import { hashAfter, hashOfBound, hashToHex } from '../../state/item/index.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import { lastPositionOf, type Route } from './routing-table.ts';
 import type { Hints, UsedKey } from './types.ts';
 
 /** The shards that are looked at for one hint. They are several times as many as fit into it, since some are left out. */
 const SHARDS_EXAMINED_MAX = 256;
+
+type HintedShard = Pick<Route['shard'], 'group' | 'hashStart' | 'hashEnd'>;
 
 /**
  * Tells clients where the keys of a table are served (FO5).
@@ -29,7 +31,7 @@ export class RouteHints implements Hints {
     this.#client = client;
   }
 
-  hintFor(key: UsedKey, version: string): string | undefined {
+  hintFor(key: UsedKey, version: string, mayUseAllKeys = () => true): string | undefined {
     const { routing, cluster, leaders } = this.#client;
     const routes = routing.routes(key.table);
     const position = lastPositionOf(routes, key.hash);
@@ -44,19 +46,22 @@ export class RouteHints implements Hints {
       const mayGuess = other === group || version === NO_ROUTE;
       return known ?? (mayGuess ? this.#likelyLeader(other) : undefined);
     };
-    return this.#write(key, outwardsFrom(position, routes), leaderOf);
+    // The bounds of shards are hashes of keys, which may be those of other tenants.
+    const hashStart = hashToHex(key.hash);
+    const own = { group, hashStart, hashEnd: hashAfter(hashStart) };
+    return this.#write(key, mayUseAllKeys() ? outwardsFrom(position, routes) : [own], leaderOf);
   }
 
   /** Takes as many of the shards as fit, but none for whose group `leaderOf` has no leader. */
   #write(
     { table, attributes }: UsedKey,
-    shards: readonly Route[],
+    shards: readonly HintedShard[],
     leaderOf: (group: GroupId) => NodeName | undefined,
   ): string | undefined {
     const key = attributes.map(({ name, type }) => ({ name, type }));
     const routes = new Map<GroupId, HintedRoute & { readonly ranges: HintedRange[] }>();
     let bytes = hintText({ id: table, key, routes: [] }).length;
-    for (const { shard } of shards) {
+    for (const shard of shards) {
       const { group } = shard;
       // Clients know only hashes, and refuse an empty range. They send a key that spans shards to the last of them.
       const range = [hashOfBound(shard.hashStart), hashOfBound(shard.hashEnd)] as const;
@@ -87,11 +92,11 @@ export class RouteHints implements Hints {
   }
 }
 
-function outwardsFrom(position: number, routes: readonly Route[]): Route[] {
+function outwardsFrom(position: number, routes: readonly Route[]): HintedShard[] {
   const count = Math.min(routes.length, SHARDS_EXAMINED_MAX);
   return Array.from({ length: count }, (_, i) => {
     const step = i % 2 === 0 ? -i / 2 : (i + 1) / 2;
-    return routes[(position + step + routes.length) % routes.length] as Route;
+    return (routes[(position + step + routes.length) % routes.length] as Route).shard;
   });
 }
 

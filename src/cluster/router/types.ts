@@ -248,7 +248,7 @@ export interface UsedKey {
 /** Tells clients where the keys of a table are served. */
 export interface Hints {
   /** Must be called when the request has ended. Returns the text of a hint, or undefined if the version of the client's route is right. */
-  hintFor(key: UsedKey, version: string): string | undefined;
+  hintFor(key: UsedKey, version: string, mayUseAllKeys: () => boolean): string | undefined;
 }
 
 /** Creates, changes and describes tables. */

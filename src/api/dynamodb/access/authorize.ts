@@ -25,7 +25,8 @@ export type Guarded = Pick<TableSpec, 'name' | 'tags' | 'policy'>;
 export type Asking = Pick<
   Call,
   'caller' | 'source' | 'access' | 'place' | 'returnConsumedCapacity' | 'budget' | 'trail'
->;
+> &
+  Partial<Pick<Call, 'route'>>;
 
 /**
  * Throws AccessDeniedException unless the caller may do the action to the table, or to its index. `factsOf` is called only if a
@@ -44,6 +45,12 @@ export function authorize(
   const rights = keptRights(call, caller, action, table, index);
   const verdict = typeof rights === 'string' ? rights : decide(call, rights, table, factsOf?.());
   if (verdict !== 'allowed') throw denial(call, caller, action, arnOf(table.name, index), verdict);
+  if (typeof rights === 'string') return;
+  call.route?.addKeyCheck(() => {
+    const facts = factsOf?.();
+    const furtherKeys = facts?.furtherKeys?.map((): typeof EVERY => EVERY);
+    return decide(call, rights, table, { ...facts, leadingKeys: EVERY, furtherKeys }) === 'allowed';
+  });
 }
 
 /** Authorizes an operation on a table itself, with the action that operations.ts declares. */
