@@ -350,9 +350,26 @@ test('[O10] a cancelled transaction names the item whose condition has failed', 
   ).toMatchObject({ kind: 'failed', table: 'other', key: key('absent') });
 });
 
+test('[O10] a refused Query is listed under its global index, or its table if that lacks it', async () => {
+  const { world, via } = await cluster();
+  await createIndexed(world, 'v');
+  const placeOf = async (IndexName: string) => {
+    const wrongKey = {
+      KeyConditionExpression: 'w = :w',
+      ExpressionAttributeValues: { ':w': { S: 'w' } },
+    };
+    const sent = sendApi(world, 'Query', { TableName: 'indexed', IndexName, ...wrongKey }, via);
+    const { table, index } = await explained(world, via, sent);
+    return [table, index];
+  };
+  expect(await placeOf('byState')).toEqual(['indexed', 'byState']);
+  expect(await placeOf('missing')).toEqual(['indexed', undefined]);
+});
+
 describe('[O10] a batch or a transaction is listed under the table of its refused member', () => {
   const good = [putOf('first'), putOf('last', 'third')] as const;
   const bad = { TableName: 'other', Item: { pk: { N: '1' } } as never };
+  const malformed = { TableName: 'other', Item: { pk: { N: 'x' } } as never };
   const around = (put: ReturnType<typeof putOf>) => [good[0], put, good[1]];
   const gets = around(bad).map(({ TableName, Item: Key }) => ({ TableName, Key }));
   const getsOf = (Keys: object[]) => ({
@@ -377,6 +394,14 @@ describe('[O10] a batch or a transaction is listed under the table of its refuse
       { TransactItems: gets.map((Get) => ({ Get })) },
       'other',
     ],
+    ['an item of a batch', 'BatchWriteItem', batchOf(...around(malformed)), 'other'],
+    [
+      'an item of a transaction',
+      'TransactWriteItems',
+      transactionOf(...around(malformed)),
+      'other',
+    ],
+    ['a value of a batch of reads', 'BatchGetItem', getsOf([malformed.Item]), 'other'],
     ['a denied batch', 'BatchWriteItem', batchOf(...denied), 'other'],
     ['a denied transaction', 'TransactWriteItems', transactionOf(...denied), 'other'],
     ['a denied statement', 'ExecuteTransaction', statementsOf('other'), 'other'],

@@ -23,7 +23,7 @@ import { ResponseTurns } from '../plan/batch-turns.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { type PlannedProjection, planProjection } from '../plan/projection.ts';
-import { withTables } from '../plan/table.ts';
+import { checking, withTables } from '../plan/table.ts';
 import { charge } from '../usage.ts';
 import { Sketch } from '../validate/violations.ts';
 import { operation } from './operation.ts';
@@ -89,6 +89,7 @@ export const batchGetItem = operation('BatchGetItem', input, async (parameters, 
   const plans = new Map<string, { keys: readonly Item[]; planned: PlannedProjection }>();
   let count = 0;
   for (const [tableName, request] of requests) {
+    checking(call, tableName);
     count += request.Keys.length;
     plans.set(tableName, { keys: request.Keys.map(acceptKey), planned: plan(request) });
   }

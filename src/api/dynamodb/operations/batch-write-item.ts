@@ -98,7 +98,7 @@ export const batchWriteItem = operation('BatchWriteItem', input, async (paramete
   const plans = new Map<string, readonly Planned[]>();
   let count = 0;
   for (const [tableName, requests] of parameters.RequestItems) {
-    plans.set(tableName, await turns.each(requests, plan));
+    plans.set(checking(call, tableName), await turns.each(requests, plan));
     count += requests.length;
   }
   if (count > WRITES_MAX) {

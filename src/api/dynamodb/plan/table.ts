@@ -50,12 +50,14 @@ export function withIndexedTable<T>(
   return withTable(
     call,
     name,
-    async (table) =>
-      use(
-        canRead(table, index)
-          ? table
-          : readable(call, await call.database.findTable(name, table.id), name, index),
-      ),
+    async (known) => {
+      const table = canRead(known, index)
+        ? known
+        : readable(call, await call.database.findTable(name, known.id), name, index);
+      if (call.trace && table.spec.globalIndexes?.some((one) => one.name === index))
+        call.trace.guessedTable = `${table.spec.name}/${index}`;
+      return use(table);
+    },
     index,
   );
 }
