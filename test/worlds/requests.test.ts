@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type ApiResponse, mayScanKeys, shownKey } from '../../src/api/dynamodb/index.ts';
+import { type ApiResponse, mayScanKeys } from '../../src/api/dynamodb/index.ts';
 import type { Caller } from '../../src/api/policy/index.ts';
 import type { ClusterRequest } from '../../src/cluster/node/index.ts';
 import { RoutingTable } from '../../src/cluster/router/routing-table.ts';
@@ -43,13 +43,8 @@ async function cluster() {
 
 function listed(world: World, via: string, filter = {}, caller?: Caller) {
   return world.settle(
-    nodeOf(world, via).diagnostics.requests(
-      { limit: 1_000, ...filter },
-      (map, table) => mayScanKeys({ caller, source: undefined }, map, table),
-      (...found) => {
-        const text = shownKey(...found);
-        return text && JSON.parse(text);
-      },
+    nodeOf(world, via).diagnostics.requests({ limit: 1_000, ...filter }, (map, table) =>
+      mayScanKeys({ caller, source: undefined }, map, table),
     ),
   );
 }

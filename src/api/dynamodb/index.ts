@@ -14,8 +14,8 @@
  * http/, and JSON depth, expression length, operators and nesting here.
  */
 
+export { mayScanKeys } from './access/may-scan-keys.ts';
 export { replicationGate } from './access/regions.ts';
-export { mayScanKeys, shownKey } from './access/shown-key.ts';
 export { Trail } from './access/trail.ts';
 export { defaultArn, tableArn } from './arn.ts';
 export type { ApiContext } from './call.ts';

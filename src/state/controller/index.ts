@@ -191,6 +191,7 @@ export { findShard, groupsInUse, successors, successorsIn, TAGS_MAX } from './ta
 export { hasLag } from './tables/clock-lags.ts';
 export {
   GLOBAL_INDEXES_MAX,
+  partitionKeyOf,
   VECTOR_INDEXES_MAX,
 } from './tables/indexes.ts';
 export { mayCutKeys } from './tables/resharding.ts';

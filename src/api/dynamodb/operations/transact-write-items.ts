@@ -8,7 +8,7 @@ import { refuseRepeated } from '../expression/placeholders.ts';
 import { BatchTurns } from '../plan/batch-turns.ts';
 import { itemCollections } from '../plan/item-collections.ts';
 import { attemptOf } from '../plan/retry-token.ts';
-import { checking, withTables } from '../plan/table.ts';
+import { withTables } from '../plan/table.ts';
 import { meaningOf, parseAction, planAction, transactWriteItem } from '../transactions/actions.ts';
 import { identityOf } from '../transactions/identity.ts';
 import {
@@ -71,11 +71,7 @@ export const transactWriteItems = operation(
   async (parameters, call) => {
     const attempt = attemptOf(call);
     const turns = new BatchTurns(call);
-    const parsed = await turns.each(parameters.TransactItems, (one) => {
-      const member = one.Put ?? one.Update ?? one.Delete ?? one.ConditionCheck;
-      if (member) checking(call, member.TableName);
-      return parseAction(one);
-    });
+    const parsed = await turns.each(parameters.TransactItems, (one) => parseAction(call, one));
     refuseTooLarge(parsed.map(({ size }) => size));
     const repeatedBytes = parsed.reduce((sum, one) => sum + one.repeatedBytes, 0);
     refuseRepeated(repeatedBytes, TRANSACTION_BYTES_MAX);

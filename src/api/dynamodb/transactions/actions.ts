@@ -10,6 +10,7 @@ import {
   TOO_DEEP,
   type Update,
 } from '../../../state/item/index.ts';
+import type { Call } from '../call.ts';
 import { accept, attributeMap, attributeValue, refuseFaulty } from '../decode/attributes.ts';
 import { map, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf, string } from '../decode/shape.ts';
@@ -25,6 +26,7 @@ import {
   refuseKeyUpdates,
   refuseNestedKeys,
 } from '../plan/key.ts';
+import { checking } from '../plan/table.ts';
 import { wordedForExpression } from '../plan/update-messages.ts';
 import { orKeyError } from './cancellation.ts';
 import type { PlannedAction } from './run.ts';
@@ -67,11 +69,12 @@ export interface ParsedAction {
 }
 
 /** Throws ValidationException. */
-export function parseAction(given: Given): ParsedAction {
+export function parseAction(call: Call, given: Given): ParsedAction {
   const [one, other] = Object.values(given).filter((member) => member !== undefined);
   if (!one || other)
     throw validationError('TransactItems can only contain one of Check, Put, Update or Delete');
-  const { TableName: tableName, ConditionExpression: expression } = one;
+  const tableName = checking(call, one.TableName);
+  const expression = one.ConditionExpression;
   const parsed = 'Item' in one ? one.Item : one.Key;
   checkParameters(one, ['UpdateExpression', 'ConditionExpression'], []);
   refuseFaulty(parsed);

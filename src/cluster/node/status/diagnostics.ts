@@ -13,7 +13,7 @@ import {
 } from './events.ts';
 import type { MayScan } from './hidden-hashes.ts';
 import { type ClusterProfiles, collectProfiles, PROFILE } from './profiles.ts';
-import { collectRequests, type RequestFilter, type ShowKey, serveRequests } from './requests.ts';
+import { collectRequests, type RequestFilter, serveRequests } from './requests.ts';
 
 interface Sources {
   readonly map: () => ClusterMap;
@@ -53,12 +53,8 @@ export class Diagnostics {
     return collectEvents(this.#asker, nodes, filter);
   }
 
-  requests(
-    filter: RequestFilter,
-    mayScan: MayScan,
-    show: ShowKey,
-  ): ReturnType<typeof collectRequests> {
-    return collectRequests(this.#asker, this.#sources.map(), this.nodes(), filter, mayScan, show);
+  requests(filter: RequestFilter, mayScan: MayScan): ReturnType<typeof collectRequests> {
+    return collectRequests(this.#asker, this.#sources.map(), this.nodes(), filter, mayScan);
   }
 
   profiles(): Promise<ClusterProfiles> {

@@ -2,7 +2,8 @@ import { fromHex, toHex } from '../../../base/bytes/index.ts';
 import type { Cause, KeptRequest, KeyRate } from '../../../base/monitor/index.ts';
 import { fairChoice, STEPS } from '../../../base/monitor/index.ts';
 import type { ClusterMap, NodeName, TableId } from '../../../state/controller/index.ts';
-import { lookupOf, recordWith } from '../../../state/controller/index.ts';
+import { lookupOf, partitionKeyOf, recordWith } from '../../../state/controller/index.ts';
+import { attributeMapText, decodeKeyValue, partitionValues } from '../../../state/item/index.ts';
 import type { NodeOptions } from '../options.ts';
 import { json } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
@@ -20,8 +21,6 @@ export type RequestFilter = Partial<Record<(typeof FILTERS)[number], string>> & 
 
 /** A partition key in the form of DynamoDB's JSON. */
 export type ShownKey = Readonly<Record<string, Readonly<Record<string, string>>>>;
-
-export type ShowKey = (map: ClusterMap, table: TableId, key: Uint8Array) => ShownKey | undefined;
 
 export interface ClusterRequest extends Omit<KeptRequest, 'key' | 'waits'> {
   readonly node: NodeName;
@@ -92,7 +91,6 @@ export async function collectRequests(
   names: readonly NodeName[],
   filter: RequestFilter,
   mayScan: MayScan,
-  show: ShowKey,
 ): Promise<ClusterRequests> {
   const limit = Math.min(filter.limit, Math.ceil(COLLECTED_MAX / names.length));
   const ask = async (name: NodeName) => {
@@ -107,7 +105,7 @@ export async function collectRequests(
   const chosen = fairChoice(all, filter.limit);
   const rates = up.flatMap(({ response }) => response.hotKeys);
   const shown = (table: TableId, key: string) =>
-    mayScan(map, table) ? show(map, table, fromHex(key)) : undefined;
+    mayScan(map, table) ? shownKey(map, table, fromHex(key)) : undefined;
   const found = {
     requests: chosen.map(({ key, ...rest }) => ({ ...rest, key: key && shown(...key) })),
     more: up.reduce((sum, { response }) => sum + response.matches, 0) - chosen.length,
@@ -115,4 +113,14 @@ export async function collectRequests(
     nodes: answers.map(({ name, state }) => ({ name, state })),
   };
   return withoutHashes(found, map, mayScan);
+}
+
+function shownKey(map: ClusterMap, id: TableId, key: Uint8Array): ShownKey | undefined {
+  const { attributes } = partitionKeyOf(map, id);
+  if (attributes.length === 0 || key.length === 0) return undefined;
+  const values = partitionValues(key, attributes.length);
+  const members = attributes.map(
+    ({ name, type }, i) => [name, decodeKeyValue(values[i] as Uint8Array, type)] as const,
+  );
+  return JSON.parse(attributeMapText(new Map(members)));
 }

@@ -1,4 +1,3 @@
-import { shownKey } from '../../../api/dynamodb/index.ts';
 import { REQUESTS_LIMIT_MAX, TROUBLES } from '../../../base/monitor/index.ts';
 import { longJsonReply } from '../long-json.ts';
 import { textReply } from '../replies.ts';
@@ -20,10 +19,5 @@ export async function requests(
   if (kind && !TROUBLES.some((one) => one === kind))
     return textReply(400, `the kinds are ${TROUBLES.join(', ')}\n`);
   const filter = { ...given, limit: Number(limit) };
-  const maySee = mayScan(request, administration);
-  const found = await diagnostics.requests(filter, maySee, (map, tableId, key) => {
-    const text = shownKey(map, tableId, key);
-    return text && JSON.parse(text);
-  });
-  return longJsonReply(200, found);
+  return longJsonReply(200, await diagnostics.requests(filter, mayScan(request, administration)));
 }

@@ -184,3 +184,11 @@ function withIndex(
 export function changed(tables: readonly Table[]): NonNullable<Change['tables']> {
   return tables.map((next) => ({ id: next.id, next }));
 }
+
+/** The base table, the index and the attributes of the partition key, by the id of a table or global index. */
+export function partitionKeyOf({ tables }: ClusterMap, id: TableId) {
+  const table = recordWith(tables, recordWith(tables, id)?.indexOf ?? id);
+  const index = table?.spec.globalIndexes?.find((one) => one.table === id);
+  const attributes = table?.id === id ? [table.spec.partitionKey] : (index?.partitionKey ?? []);
+  return { table, index, attributes };
+}
