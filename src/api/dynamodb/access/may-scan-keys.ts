@@ -29,7 +29,7 @@ export function mayScanKeys(
     authorizePage(asking, 'Scan', table, {
       // A vector index cannot be scanned, but its table has the same values.
       index: index?.vector ? undefined : index?.name,
-      // One without a partition key needs the right to whole items.
+      // An index without a partition key needs the right to whole items.
       projection: attributes.length > 0 ? attributes.map(({ name }) => [name]) : undefined,
     });
     return true;
