@@ -56,7 +56,7 @@ export function shownRange({ hashStart, hashEnd }: HashRange): ShownRange {
   };
 }
 
-/** So few digits of a hash are shared by one in 4 096 keys. */
+/** The number of leading hex digits that a coarse bound keeps. One in 4 096 keys has any given prefix of this length. */
 export const COARSE_DIGITS = 3;
 
 /** The smallest range around this one whose bounds have only zeros after their first digits. */

@@ -4,8 +4,8 @@ import type { Hole } from './holes.ts';
 import type { LargePartition } from './large-partitions.ts';
 import type { HotKey } from './vitals.ts';
 
-// A shard begins at the hash of a key, and a segment is part of one. Whoever knows a hash can find its key by guessing, so only a caller
-// who may scan a table for its keys gets these (O10).
+// Shard bounds and Scan segments are derived from hashes of partition keys, and can confirm a guessed key. Exact values therefore require
+// the right to scan the table (O10).
 
 /** Whether the caller may scan a table or global index for its partition keys. */
 export type MayScan = (map: ClusterMap, table: TableId) => boolean;
