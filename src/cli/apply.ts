@@ -11,8 +11,8 @@ import {
 } from '../tools/tables/index.ts';
 import { backfillLines } from './backup-status.ts';
 import { fetchRegion, fetchStatus } from './endpoint.ts';
+import { print, printJson, styled } from './print.ts';
 import { counted, timeText } from './progress.ts';
-import { styled } from './style.ts';
 import { type ClusterFlags, INTERRUPTED, Session } from './transfer/session.ts';
 
 const TABLES_IN_FLIGHT = 8;
@@ -41,7 +41,8 @@ export function apply(template: string, flags: ApplyFlags): Promise<void> {
     session.showProgress(() => 'waiting for tables that are being created, restored or deleted');
     const plans = await forEach(tables, TABLES_IN_FLIGHT, (table) => planOf(api, table, flags));
     session.endProgress();
-    console.log(flags.json ? JSON.stringify(jsonOf(plans), null, 2) : plans.map(textOf).join('\n'));
+    if (flags.json) printJson(jsonOf(plans), 2);
+    else print(...plans.flatMap(linesOf));
     refuseUnless(plans, flags, session);
     const pending = plans.filter(({ steps }) => steps.length > 0);
     if (pending.length === 0) return session.notice('there is nothing to do');
@@ -121,12 +122,12 @@ async function carryOutShown(
   session.endProgress();
 }
 
-function textOf({ table, steps }: Plan): string {
-  if (steps.length === 0) return styled('dim', `${table.name}: no change`);
+function linesOf({ table, steps }: Plan): string[] {
+  if (steps.length === 0) return [styled('dim', `${table.name}: no change`)];
   const lines = steps.map(({ text, loss }) =>
     loss ? styled('red', `  ! ${text}: ${loss.what}`) : `    ${text}`,
   );
-  return [`${table.name}:`, ...lines].join('\n');
+  return [`${table.name}:`, ...lines];
 }
 
 function jsonOf(plans: readonly Plan[]): object {

@@ -5,6 +5,7 @@ import type { ServerOptions } from '../server/startup/index.ts';
 import { wholeNumber } from './arguments.ts';
 import { fail } from './fail.ts';
 import type { CommandWithExample } from './help.ts';
+import { print, printError, printJson } from './print.ts';
 
 const MIB = 1024 * 1024;
 
@@ -87,16 +88,16 @@ async function verify(
   const [first, ...further] = logs.map((log) => {
     const faults = log.found.faults.filter((fault) => isLacked || fault !== lacking);
     if (faults.length > 0) process.exitCode = 1;
-    if (!json) print({ ...log.found, faults }, logs.length > 1 ? `${log.path}: ` : '');
+    if (!json) printVerdict({ ...log.found, faults }, logs.length > 1 ? `${log.path}: ` : '');
     return { ...(log.number > 1 && { process: log.number }), ...log.found, faults };
   });
-  if (json) console.log(JSON.stringify({ ...first, ...(further.length > 0 && { further }) }));
+  if (json) printJson({ ...first, ...(further.length > 0 && { further }) });
 }
 
-function print({ faults, first, last, lost, crashes }: Verification, prefix: string): void {
-  for (const fault of faults) console.error(`flotilla: ${prefix}${fault}`);
+function printVerdict({ faults, first, last, lost, crashes }: Verification, prefix: string): void {
+  for (const fault of faults) printError(`flotilla: ${prefix}${fault}`);
   if (faults.length > 0) return;
-  const say = (text: string) => console.log(prefix + text);
+  const say = (text: string) => print(prefix + text);
   say(`Records ${first} to ${last?.seq} are intact. The last hash is ${last?.hash}`);
   if (lost > 0) say(`Records that the node could not write: ${lost}`);
   if (crashes > 0) say(`Crashes, before which records may be missing: ${crashes}`);

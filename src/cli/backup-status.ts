@@ -8,8 +8,8 @@ import {
   waitText,
 } from '../server/doctor/index.ts';
 import type { BackupProgress, JobPace } from '../state/controller/index.ts';
+import { styled } from './print.ts';
 import { timeText } from './progress.ts';
-import { styled } from './style.ts';
 
 export function percent(share: number): string {
   return `${Math.floor(100 * share)} %`;

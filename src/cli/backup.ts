@@ -8,9 +8,9 @@ import type { BackupProgress } from '../state/controller/index.ts';
 import { paceText, percent, progressLines } from './backup-status.ts';
 import { answerTo } from './endpoint.ts';
 import { fail } from './fail.ts';
+import { print, printError, printJson, printPage, styled } from './print.ts';
 import { counted } from './progress.ts';
 import { send } from './send.ts';
-import { styled } from './style.ts';
 import { table } from './table.ts';
 
 const PATH = '/_flotilla/backups';
@@ -57,8 +57,8 @@ export function progressPrinter(): (text: string | (() => Promise<string>)) => v
   return (text) => {
     if (Date.now() - printedAt < 5_000) return;
     printedAt = Date.now();
-    if (typeof text === 'string') console.error(text);
-    else text().then(console.error, () => {});
+    if (typeof text === 'string') printError(text);
+    else text().then(printError, () => {});
   };
 }
 
@@ -88,13 +88,13 @@ export async function createBackup({
     const { backups } = await answerTo<BackupListing & CommandAnswer>(endpoint, PATH);
     if (!backups.some((one) => one.id === id)) fail(`the backup ${id} has been given up`);
   }
-  console.log(
+  print(
     json
       ? JSON.stringify({ id, name, time, isComplete: wait, leftOut })
       : `backup ${id} as of ${isoTime(time)} is ${wait ? (leftOut ? 'copied' : 'complete') : 'being copied'}`,
   );
   if (!leftOut) return;
-  for (const one of leftOut) console.error(`table ${one.name} is left out: ${one.reason}`);
+  for (const one of leftOut) printError(`table ${one.name} is left out: ${one.reason}`);
   fail(`the backup lacks ${counted(leftOut.length, 'table')}`);
 }
 
@@ -104,7 +104,7 @@ export async function listBackups({ endpoint, json }: Asking): Promise<void> {
     reason: __,
     ...listing
   } = await answerTo<BackupListing & CommandAnswer>(endpoint, PATH);
-  if (json) return console.log(JSON.stringify(listing));
+  if (json) return printJson(listing);
   const { backups, archives, damaged, locked = [], progress, store } = listing;
   const own = (isOwn: boolean) => (isOwn ? 'this' : 'other');
   const windowsText = (windows: readonly (readonly [number, number])[]) =>
@@ -149,12 +149,12 @@ export async function listBackups({ endpoint, json }: Asking): Promise<void> {
       ...damaged.map((problem) => styled('red', problem)),
     ].join('\n'),
   ];
-  console.log(sections.filter(Boolean).join('\n\n'));
+  printPage(sections.filter(Boolean).join('\n\n'));
 }
 
 export async function deleteBackup(id: string, { endpoint }: Asking): Promise<void> {
   const { deleted } = await askBackups(endpoint, { kind: 'delete', id });
-  console.log(`${deleted} ${id} is ${deleted === 'export' ? 'cancelled' : 'deleted'}`);
+  print(`${deleted} ${id} is ${deleted === 'export' ? 'cancelled' : 'deleted'}`);
 }
 
 export async function scheduleBackups({
@@ -172,7 +172,7 @@ export async function scheduleBackups({
     kind: 'schedule',
     schedule: off ? undefined : { ...(every && { everyMs: every }), ...(keep && { keep }) },
   });
-  console.log(
+  print(
     schedule
       ? `the cluster is backed up every ${schedule.everyMs / 1000} s, and keeps ${counted(schedule.keep, 'backup')}`
       : `the schedule ${off ? 'has ended' : 'is set'}`,

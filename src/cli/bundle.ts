@@ -9,6 +9,7 @@ import type {
 import { bundleOf, type Fetched } from '../server/doctor/index.ts';
 import { jsonIn } from '../tools/client/portable.ts';
 import { fail } from './fail.ts';
+import { printError } from './print.ts';
 import { send } from './send.ts';
 
 const TABLES_MAX = 1_000;
@@ -39,10 +40,10 @@ export async function writeBundle(file: string, endpoint: string, version: strin
   } catch (error) {
     fail(`cannot write the bundle: ${(error as Error).message}`);
   }
-  console.error(
+  printError(
     `wrote ${file}, which names nodes, addresses, tables and attributes, but has no secrets or items`,
   );
-  for (const line of bundle.missing) console.error(`it lacks, wholly or in part, ${line}`);
+  for (const line of bundle.missing) printError(`it lacks, wholly or in part, ${line}`);
   if (bundle.missing.length > 0) process.exitCode = 1;
   if ('failure' in status)
     fail(`there is no status: ${status.failure}. Try another node with --endpoint.`);

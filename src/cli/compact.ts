@@ -12,6 +12,7 @@ import { hostOf, type NodeName, nodesNamed } from '../state/controller/index.ts'
 import { forEach, pause } from '../tools/client/index.ts';
 import { type Asked, answerTo, fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
+import { print, printError, printJson, printPage } from './print.ts';
 import { table } from './table.ts';
 
 const PATH = '/_flotilla/compactions';
@@ -59,11 +60,14 @@ export async function compactNodes(names: readonly string[], options: Options): 
     node,
     ...(await planOf(endpoint, node)),
   }));
-  if (options.dryRun) console.log(json ? JSON.stringify(plans) : render(plans));
+  if (options.dryRun) {
+    if (json) printJson(plans);
+    else printPage(render(plans));
+  }
   const refusal = plans.find((plan) => plan.refusal)?.refusal;
   if (refusal) fail(`refused: ${refusal}`);
   if (options.dryRun) return;
-  const compaction = new Compaction(endpoint, json ? console.error : console.log);
+  const compaction = new Compaction(endpoint, json ? printError : print);
   const results = new Map<NodeName, Result>();
   const covered = new Map<NodeName, readonly number[]>();
   for (let now = status; ; now = await fetchStatus(endpoint, { limit: 0 })) {
@@ -74,7 +78,7 @@ export async function compactNodes(names: readonly string[], options: Options): 
     results.set(node, { ...result, bytesBefore: (results.get(node) ?? result).bytesBefore });
   }
   compaction.close();
-  if (json) console.log(JSON.stringify([...results.values()]));
+  if (json) printJson([...results.values()]);
 }
 
 /**
@@ -142,9 +146,9 @@ async function cancelAll(
   await forEach(running, NODES_IN_FLIGHT, async (node) => {
     await ask(endpoint, { kind: 'cancel-compaction', node });
   });
-  if (json) console.log(JSON.stringify(running.map((node) => ({ node }))));
-  else if (running.length === 0) console.log('no compaction is running');
-  else console.log(`the compaction of ${running.join(', ')} ends after its present step`);
+  if (json) printJson(running.map((node) => ({ node })));
+  else if (running.length === 0) print('no compaction is running');
+  else print(`the compaction of ${running.join(', ')} ends after its present step`);
 }
 
 /** Runs the compactions of one command. The first signal cancels the one in progress, and a second one exits at once. */
@@ -227,7 +231,7 @@ class Compaction {
 
   #exitIfInterrupted(): void {
     if (!this.#isInterrupted) return;
-    console.error('interrupted: all nodes have their data, and none is being compacted');
+    printError('interrupted: all nodes have their data, and none is being compacted');
     process.exit(INTERRUPTED);
   }
 }

@@ -25,8 +25,8 @@ import { writeBundle } from './bundle.ts';
 import { ask, fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
 import type { CommandWithExample } from './help.ts';
+import { print, printError, printJson, styled } from './print.ts';
 import { send } from './send.ts';
-import { styled } from './style.ts';
 
 interface DoctorOptions {
   readonly endpoint: string;
@@ -87,12 +87,12 @@ async function doctor(options: DoctorOptions): Promise<void> {
   const findings: CheckFinding[] = [];
   for await (const result of examine(options)) {
     findings.push(result);
-    if (!options.json) console.log(render(result));
+    if (!options.json) print(...render(result));
   }
   const healthy = isHealthy(findings, options.checks !== undefined);
-  if (options.json) console.log(JSON.stringify({ healthy, findings }));
+  if (options.json) printJson({ healthy, findings });
   else if (!healthy && isHealthy(findings, false))
-    console.error(
+    printError(
       'flotilla: a check in --checks passes only if it is ok. To accept warnings, leave out --checks, or read the states with --json.',
     );
   if (!healthy) process.exitCode = 1;
@@ -162,10 +162,10 @@ async function listIndexes(endpoint: string): Promise<readonly ListedIndex[] | F
   return problem(`${endpoint} answers ${status}: ${text}`, 'Try again, or ask another node.');
 }
 
-function render({ check, state, message, advice }: CheckFinding): string {
+function render({ check, state, message, advice }: CheckFinding): string[] {
   const line =
     styled(COLOURS[state], state.padEnd(STATE_WIDTH)) + check.padEnd(CHECK_WIDTH) + message;
-  return advice ? `${line}\n${' '.repeat(STATE_WIDTH + CHECK_WIDTH)}${advice}` : line;
+  return advice ? [line, ' '.repeat(STATE_WIDTH + CHECK_WIDTH) + advice] : [line];
 }
 
 function checkNames(text: string): readonly CheckName[] {

@@ -2,6 +2,7 @@ import type { ClusterStatus, StatusPage } from '../cluster/node/index.ts';
 import type { CommandAnswer, OperatorCommand } from '../server/http/index.ts';
 import { jsonIn, NODES_PATH, type NodeList } from '../tools/client/portable.ts';
 import { Failure } from './fail.ts';
+import { print } from './print.ts';
 import { send } from './send.ts';
 
 export const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
@@ -58,7 +59,7 @@ export async function command(
   done: string,
 ): Promise<void> {
   const { findings = [] } = await answerTo(endpoint, '/_flotilla/commands', wanted);
-  console.log([done, ...findings].join('\n'));
+  print(done, ...findings);
 }
 
 /** Returns the response if its outcome is `done`. Otherwise it rejects with the reason, by default after the outcome. */

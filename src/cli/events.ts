@@ -1,5 +1,4 @@
 import { setTimeout } from 'node:timers/promises';
-import { printable } from '../base/bytes/index.ts';
 import { EVENTS_LIMIT_MAX, eventText } from '../base/monitor/index.ts';
 import type { ClusterEvent, ClusterEvents } from '../cluster/node/index.ts';
 import { ABSENCES } from '../server/doctor/index.ts';
@@ -7,8 +6,8 @@ import { jsonIn } from '../tools/client/portable.ts';
 import { ask } from './endpoint.ts';
 import { EventFollower } from './event-follower.ts';
 import { fail, notice } from './fail.ts';
+import { print, printJson, styled } from './print.ts';
 import { send } from './send.ts';
-import { styled } from './style.ts';
 
 export interface EventsOptions {
   readonly endpoint: string;
@@ -36,8 +35,8 @@ export async function events(options: EventsOptions): Promise<void> {
   if (first.more > 0 && !isDocument)
     notice(`${first.more} older events are not shown: raise --limit`);
   const follower = new EventFollower(since === undefined ? undefined : askedAt - since);
-  if (isDocument) console.log(JSON.stringify(first));
-  else print(follower.take(first, askedAt), first, options);
+  if (isDocument) printJson(first);
+  else printEvents(follower.take(first, askedAt), first, options);
   const missing = missingIn(first);
   for (const line of missing) notice(line);
   if (follow) await keepFollowing(follower, missing, options);
@@ -60,7 +59,7 @@ async function keepFollowing(
     if (answer?.status === 400 || answer?.status === 403)
       fail(`${endpoint} answers ${answer.status}: ${answer.text.trim()}`);
     const found = answer && eventsIn(answer.status, answer.text);
-    if (found) print(follower.take(found, askedAt), found, options);
+    if (found) printEvents(follower.take(found, askedAt), found, options);
     const missing = found ? missingIn(found) : [`${endpoint} gives no events; trying again`];
     for (const line of missing) if (!before.includes(line)) notice(line);
     before = missing;
@@ -93,19 +92,20 @@ function missingIn({ nodes }: ClusterEvents): string[] {
   );
 }
 
-function print(
+function printEvents(
   shown: readonly ClusterEvent[],
   { nodes }: ClusterEvents,
   { json }: EventsOptions,
 ): void {
   const width = Math.max(...nodes.map(({ name }) => name.length));
-  for (const event of shown) console.log(json ? JSON.stringify(event) : render(event, width));
+  for (const event of shown) {
+    if (json) printJson(event);
+    else print(render(event, width));
+  }
 }
 
 function render(event: ClusterEvent, nodeWidth: number): string {
   const { time, node, level } = event;
-  // The text of an error may come from anywhere, and goes to a terminal.
-  const text = printable(eventText(event));
   const mark = styled(level === 'warning' ? 'yellow' : 'dim', level.padEnd(LEVEL_WIDTH));
-  return `${styled('dim', new Date(time).toISOString())}  ${node.padEnd(nodeWidth)}  ${mark}  ${text}`;
+  return `${styled('dim', new Date(time).toISOString())}  ${node.padEnd(nodeWidth)}  ${mark}  ${eventText(event)}`;
 }

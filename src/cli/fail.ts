@@ -1,3 +1,5 @@
+import { printError } from './print.ts';
+
 /** An expected failure of a command. Unless somebody catches it, the process ends as by {@link fail}. */
 export class Failure extends Error {}
 
@@ -12,7 +14,8 @@ export function exitCodeOf({ node }: { node: { lostDirectory: string | undefined
   return node.lostDirectory === undefined ? 0 : 1;
 }
 
-/** Tells the user something beside the output. */
+/** Tells the user something beside the output. Further lines, as of a stack trace, are indented, so that none passes for another message. */
 export function notice(message: string): void {
-  console.error(`flotilla: ${message}`);
+  const [first, ...rest] = message.split('\n');
+  printError(`flotilla: ${first}`, ...rest.map((line) => `  ${line}`));
 }

@@ -2,7 +2,7 @@ import { grouped } from '../base/collections/index.ts';
 import type { ClusterStatus } from '../cluster/node/index.ts';
 import type { GroupId, NodeName } from '../state/controller/index.ts';
 import { type Asked, command, fetchStatus } from './endpoint.ts';
-import { styled } from './style.ts';
+import { printJson, printPage, styled } from './print.ts';
 import { table } from './table.ts';
 
 /** A line of `flotilla groups list`, or an element of its output with `--json`. */
@@ -20,7 +20,8 @@ interface ListedGroup {
 /** `flotilla groups list` */
 export async function listGroups(options: Asked & { readonly json?: boolean }): Promise<void> {
   const groups = groupsOf(await fetchStatus(options.endpoint));
-  console.log(options.json ? JSON.stringify(groups) : render(groups));
+  if (options.json) printJson(groups);
+  else printPage(render(groups));
 }
 
 /** `flotilla groups join` */

@@ -13,6 +13,7 @@ import { jsonIn } from '../tools/client/index.ts';
 import { credentialsOf, readMasterKeys } from './credentials.ts';
 import { answerTo } from './endpoint.ts';
 import { fail } from './fail.ts';
+import { print, printError, printJson, printPage } from './print.ts';
 import { table } from './table.ts';
 import { readJsonText, readText } from './user-files.ts';
 
@@ -40,7 +41,7 @@ export async function writeMasterKey(
     fail(`can not write ${file}: ${(error as Error).message}`);
   }
   const { newest } = await readMasterKeys(file);
-  console.log(`${file} has the master key ${newest.id}: copy the file to every node`);
+  print(`${file} has the master key ${newest.id}: copy the file to every node`);
 }
 
 /** `flotilla keys create` */
@@ -65,7 +66,7 @@ export async function updateKey(name: string, options: KeyOptions): Promise<void
   const { policy, rate } = options;
   if (policy === undefined && rate === undefined) fail('give --policy, --rate or both');
   await change({ kind: 'update', name, policy: policy && policyOf(policy), rate }, options);
-  console.log(`the key ${name} is changed`);
+  print(`the key ${name} is changed`);
 }
 
 /** `flotilla keys rotate`. `grace` is in milliseconds. */
@@ -82,19 +83,19 @@ export function rotateKey(
 /** `flotilla keys revoke` */
 export async function revokeKey(name: string, options: KeyOptions): Promise<void> {
   await change({ kind: 'revoke', name }, options);
-  console.log(`the key ${name} is revoked`);
+  print(`the key ${name} is revoked`);
 }
 
 /** `flotilla keys allow-unsigned` */
 export async function allowUnsigned(options: KeyOptions): Promise<void> {
   await change({ kind: 'allow-unsigned' }, options);
-  console.log('the cluster serves everybody without a key');
+  print('the cluster serves everybody without a key');
 }
 
 /** `flotilla keys reseal` */
 export async function resealKeys(options: KeyOptions): Promise<void> {
   await change({ kind: 'reseal' }, options);
-  console.log('all secrets are encrypted with the newest master key');
+  print('all secrets are encrypted with the newest master key');
 }
 
 /** `flotilla keys list` */
@@ -111,7 +112,8 @@ export async function listKeys({ endpoint, json }: KeyOptions): Promise<void> {
     ]),
   );
   const head = ['key', 'id', 'expires', 'policy', 'rate', 'master key'];
-  console.log(json ? JSON.stringify(keys) : table(head, rows));
+  if (json) printJson(keys);
+  else printPage(table(head, rows));
 }
 
 /** `flotilla keys session`. It needs no cluster. `duration` is in milliseconds. */
@@ -125,7 +127,10 @@ export async function printSession(
   if (Buffer.byteLength(policy ?? '') > SESSION_POLICY_BYTES_MAX) {
     fail(`the policy of a session has at most ${SESSION_POLICY_BYTES_MAX} bytes`);
   }
-  print(openSession(key, { expiresAt: Date.now() + options.duration, policy }), options.json);
+  printCredentials(
+    openSession(key, { expiresAt: Date.now() + options.duration, policy }),
+    options.json,
+  );
 }
 
 /** What a node that lacks a change may still allow, for the changes that take rights away. */
@@ -138,7 +143,7 @@ const STILL_ACCEPTED: Partial<Record<KeyRequest['kind'], string>> = {
 async function change(request: KeyRequest, { endpoint, json }: KeyOptions): Promise<void> {
   const answer = await answerTo<KeyAnswer>(endpoint, PATH, request);
   const { credentials, unreached = [], unrecorded } = answer;
-  if (credentials) print(credentials, json);
+  if (credentials) printCredentials(credentials, json);
   const nodes = unreached.join(', ');
   const accepted = STILL_ACCEPTED[request.kind];
   const gaps = [
@@ -148,19 +153,19 @@ async function change(request: KeyRequest, { endpoint, json }: KeyOptions): Prom
     unrecorded && `a restore after a total loss could undo it: ${unrecorded}`,
   ].filter(Boolean);
   if (gaps.length > 0) fail(`the change is made, but ${gaps.join('; ')}`);
-  if (nodes)
-    console.error(`flotilla: these nodes learn of the change when they are back: ${nodes}`);
+  if (nodes) printError(`flotilla: these nodes learn of the change when they are back: ${nodes}`);
 }
 
 /** The plain form is for a shell to read. */
-function print(credentials: Credentials, asJson = false): void {
+function printCredentials(credentials: Credentials, asJson = false): void {
   const { accessKeyId, secretAccessKey, sessionToken } = credentials;
   const lines = [
     `export AWS_ACCESS_KEY_ID=${accessKeyId}`,
     `export AWS_SECRET_ACCESS_KEY=${secretAccessKey}`,
     sessionToken ? `export AWS_SESSION_TOKEN=${sessionToken}` : 'unset AWS_SESSION_TOKEN',
   ];
-  console.log(asJson ? JSON.stringify(credentials) : lines.join('\n'));
+  if (asJson) printJson(credentials);
+  else print(...lines);
 }
 
 /** The node checks the form. The parser's message would quote the secret. */

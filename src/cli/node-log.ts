@@ -1,15 +1,19 @@
 import { writeSync } from 'node:fs';
+import { isatty } from 'node:tty';
 import { type Logger, pino } from 'pino';
 import { eventText, type NodeEvent } from '../base/monitor/index.ts';
 import { limitExit } from '../platform/system/index.ts';
 import { SharedWatchdog } from '../platform/watchdog/index.ts';
+import { forTerminal } from './print.ts';
+
+const isTerminal = isatty(2);
 
 // Writes log lines to stderr. If a line cannot be written, because the disk is full or the terminal is gone, only this line is lost. The
 // default destination of pino throws in this case, and repeats a fatal line for ever.
 const STDERR = {
   write(line: string): void {
     try {
-      writeSync(2, line);
+      writeSync(2, isTerminal ? forTerminal(line) : line);
     } catch {}
   },
 };

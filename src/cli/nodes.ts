@@ -11,8 +11,8 @@ import {
 import { type Asked, command, fetchStatus, tryStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { hostColumn } from './host-column.ts';
+import { print, printJson, printPage, styled } from './print.ts';
 import { counted, progressText, resizingText } from './progress.ts';
-import { styled } from './style.ts';
 import { table } from './table.ts';
 
 const POLL_MS = 1_000;
@@ -36,7 +36,8 @@ interface ListedNode {
 /** `flotilla nodes list` */
 export async function listNodes(options: Asked & { readonly json?: boolean }): Promise<void> {
   const nodes = nodesOf(await fetchStatus(options.endpoint, { limit: 0 }));
-  console.log(options.json ? JSON.stringify(nodes) : render(nodes));
+  if (options.json) printJson(nodes);
+  else printPage(render(nodes));
 }
 
 /** `flotilla nodes drain` */
@@ -51,7 +52,7 @@ export async function drainNode(
   if (typeof status !== 'string') {
     const own = nodesNamed(nodesOf(status), node).map(({ name }) => name);
     const obstacle = drainObstacle(status, own);
-    if (obstacle !== undefined) console.log(`the drain waits, so do not stop ${node}: ${obstacle}`);
+    if (obstacle !== undefined) print(`the drain waits, so do not stop ${node}: ${obstacle}`);
   }
   if (wait) await followDrain(node, endpoint);
 }
@@ -72,11 +73,11 @@ async function followDrain(name: NodeName, endpoint: string): Promise<void> {
       return named.length > 1 ? `${node}: ${text}` : text;
     });
     const line = lines.join('\n');
-    if (line !== shown) console.log(line);
+    if (line !== shown) print(line);
     shown = line;
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
-  console.log(`node ${name} is empty and can be removed`);
+  print(`node ${name} is empty and can be removed`);
 }
 
 /** `flotilla nodes limit`. The limit is in MiB a second. */
@@ -114,7 +115,8 @@ export async function replicasOfNodes(
       `${replicas} replicas${shortage}`,
       ...(resizing ? [resizingText(resizing)] : []),
     ];
-    console.log(json ? JSON.stringify({ replicas, hosts, resizing }) : lines.join('\n'));
+    if (json) printJson({ replicas, hosts, resizing });
+    else print(...lines);
     return;
   }
   const done = `groups change to ${replicas} replicas${shortage}: flotilla status shows the progress`;

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { createReadStream, statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { utf8 } from '../base/bytes/index.ts';
@@ -24,6 +23,7 @@ import { credentialsOf } from './credentials.ts';
 import { type Asked, command } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { readPeers } from './peers-file.ts';
+import { print, printData, printError, printJson } from './print.ts';
 import { readText } from './user-files.ts';
 
 const RETRIES = { pauseMsFirst: 50, pauseMsMax: 2_000, waitMsMax: 30_000 };
@@ -61,7 +61,8 @@ export async function compare(
       ? 'the replicas agree'
       : `the replicas differ in ${different} ${different === 1 ? 'item' : 'items'}`,
   ];
-  console.log(options.json ? JSON.stringify({ items, different, keys: shown }) : lines.join('\n'));
+  if (options.json) printJson({ items, different, keys: shown });
+  else print(...lines);
   if (different > 0) process.exitCode = 1;
 }
 
@@ -70,12 +71,12 @@ async function listUnsent(table: string, region: string, options: CompareOptions
   const removed = peerClient(region, options.peers);
   const survivor = await ownClient(table, options);
   let count = 0;
-  for await (const write of unsentWrites(table, survivor, removed, console.error)) {
+  for await (const write of unsentWrites(table, survivor, removed, printError)) {
     count++;
-    if (!process.stdout.write(`${JSON.stringify(write)}\n`)) await once(process.stdout, 'drain');
+    await printData(`${JSON.stringify(write)}\n`);
   }
   for (const { api } of [survivor, removed]) api.close();
-  console.error(`writes of ${region} that ${survivor.region} lacks: ${count}`);
+  printError(`writes of ${region} that ${survivor.region} lacks: ${count}`);
 }
 
 /** `flotilla regions import` */
@@ -93,7 +94,7 @@ export async function importWrites(
     const survivor = await ownClient(table, options);
     const count = await importUnsent(table, survivor, writes);
     survivor.api.close();
-    console.log(`writes that are imported, unless their items have changed since: ${count}`);
+    print(`writes that are imported, unless their items have changed since: ${count}`);
   } catch (error) {
     giveUp(error);
   }

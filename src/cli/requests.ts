@@ -1,5 +1,4 @@
 import { Option } from 'commander';
-import { printable } from '../base/bytes/index.ts';
 import { REQUESTS_LIMIT_MAX, TROUBLES } from '../base/monitor/index.ts';
 import type { ClusterRequest, ClusterRequests } from '../cluster/node/index.ts';
 import { ABSENCES, causeOf, keyText, verdictOf } from '../server/doctor/portable.ts';
@@ -7,6 +6,7 @@ import { asking, wholeNumber } from './arguments.ts';
 import { type Asked, ask } from './endpoint.ts';
 import { fail, notice } from './fail.ts';
 import type { CommandWithExample } from './help.ts';
+import { print, printJson, printPage } from './print.ts';
 import { clipped, table } from './table.ts';
 
 interface RequestsOptions
@@ -47,9 +47,9 @@ async function requests(id: string | undefined, options: RequestsOptions): Promi
   if (status !== 200) fail(`${endpoint} answers ${status}: ${text.trim()}`);
   const found: ClusterRequests = JSON.parse(text);
   const [first] = found.requests;
-  if (json) console.log(printable(text.trim()));
-  else if (first) console.log(id ? explanation(first) : table(HEAD, found.requests.map(rowOf)));
-  else if (!id) console.log(name ? `${NONE}; ${UNNAMED}` : NONE);
+  if (json) printJson(found);
+  else if (first) printPage(id ? explanation(first) : table(HEAD, found.requests.map(rowOf)));
+  else if (!id) print(name ? `${NONE}; ${UNNAMED}` : NONE);
   if (id && first) return;
   if (found.more > 0 && !json)
     notice(`${found.more} more requests are not shown: raise --limit, or choose a --table`);

@@ -6,6 +6,7 @@ import { askBackups, awaitProgress, progressPrinter } from './backup.ts';
 import { backfillLines, paceOfAll, paceText, percent } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
+import { print, printError } from './print.ts';
 import { counted } from './progress.ts';
 import { send } from './send.ts';
 
@@ -38,18 +39,18 @@ export async function restore(
     withKeys,
   });
   const { source } = plan;
-  console.log(
+  print(
     `restoring ${counted(plan.tables.length, 'table')} as of ${timeText(plan.time)} from the ${'backup' in source ? `backup ${source.backup}` : `archive ${source.archive}`}`,
   );
-  for (const line of plan.warnings ?? []) console.error(`warning: ${line}`);
-  for (const line of plan.omissions) console.log(line);
+  for (const line of plan.warnings ?? []) printError(`warning: ${line}`);
+  for (const line of plan.omissions) print(line);
   const failIfIncomplete = () => {
     if (plan.omissions.length > 0)
       fail('the restore is incomplete: see above for what is left out');
   };
   if (withKeys)
     for (const line of (await askBackups(endpoint, { kind: 'restore-keys', source })).notes)
-      console.log(line);
+      print(line);
   const names = new Map<number, string>();
   for (const table of plan.tables) {
     const { id, notes } = await askBackups(endpoint, {
@@ -60,17 +61,17 @@ export async function restore(
       withTtl,
     });
     names.set(id, table + suffix);
-    for (const line of notes) console.log(line);
+    for (const line of notes) print(line);
   }
   if (!wait) {
     if (withKeys && plan.schedule)
-      console.log('the schedule of backups is left out: set it when the tables are restored');
+      print('the schedule of backups is left out: set it when the tables are restored');
     return failIfIncomplete();
   }
-  const print = progressPrinter();
+  const showProgress = progressPrinter();
   const { failures, schedule } = await awaitProgress(endpoint, ({ restores }) => {
     const own = restores.filter(({ id }) => names.has(id));
-    if (own.length > 0) print(() => progressText(endpoint, own));
+    if (own.length > 0) showProgress(() => progressText(endpoint, own));
     return own.length === 0;
   });
   const active = new Set(
@@ -82,7 +83,7 @@ export async function restore(
     active.has(name) && !failures.some(({ table }) => table === id) ? [] : name,
   );
   for (const name of failed)
-    console.error(
+    printError(
       `table ${name} was not restored: ${failures.findLast((one) => one.name === name)?.reason ?? 'it has been deleted'}`,
     );
   if (failed.length > 0)
@@ -90,12 +91,12 @@ export async function restore(
   // Only now, since a scheduled backup of an empty cluster would count for the retention.
   if (withKeys && plan.schedule && schedule) {
     // Another retention could delete backups at once.
-    console.log('the cluster keeps its present schedule of backups');
+    print('the cluster keeps its present schedule of backups');
   } else if (withKeys && plan.schedule) {
     await askBackups(endpoint, { kind: 'schedule', schedule: plan.schedule });
-    console.log('the schedule of backups is restored');
+    print('the schedule of backups is restored');
   }
-  console.log(`${counted(names.size, 'table')} restored`);
+  print(`${counted(names.size, 'table')} restored`);
   failIfIncomplete();
 }
 

@@ -1,5 +1,5 @@
 import type { ClusterStatus } from '../cluster/node/index.ts';
-import { styled } from './style.ts';
+import { styled } from './print.ts';
 
 type ShardStatus = ClusterStatus['tables'][number]['shards'][number];
 

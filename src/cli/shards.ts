@@ -3,6 +3,7 @@ import type { GroupId, ShardId } from '../state/controller/index.ts';
 import { forEach } from '../tools/client/index.ts';
 import { type Asked, command, fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
+import { printJson, printPage } from './print.ts';
 import { SHARD_HEAD, shardCells } from './shard-cells.ts';
 import { table } from './table.ts';
 
@@ -16,7 +17,8 @@ export async function listShards(
   options: Asked & { readonly table?: string; readonly json?: boolean },
 ): Promise<void> {
   const shards = await fetchShards(options.endpoint, options.table);
-  console.log(options.json ? JSON.stringify(shards) : render(shards));
+  if (options.json) printJson(shards);
+  else printPage(render(shards));
 }
 
 /** The shards of one table, or of all. */

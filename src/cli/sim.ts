@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { createWriteStream, type WriteStream } from 'node:fs';
+import { inspect } from 'node:util';
 import { nodeHost } from '../platform/system/index.ts';
 import {
   FAULTS,
@@ -12,6 +13,7 @@ import {
   runWorld,
 } from '../sim/index.ts';
 import { fail } from './fail.ts';
+import { print, printPage } from './print.ts';
 
 export interface SimFlags {
   readonly seed?: number;
@@ -39,13 +41,13 @@ export async function sim({ seed = randomInt(SEEDS), nodes, minutes, trace, ...f
     : undefined;
   const file = trace === undefined ? undefined : createWriteStream(trace);
   const began = performance.now();
-  console.log(`seed ${seed}: ${nodes} nodes, ${minutes} simulated minutes`);
+  print(`seed ${seed}: ${nodes} nodes, ${minutes} simulated minutes`);
   const only = `${flags.outside ? ' --outside' : ''}${flags.faults ? ` --faults ${flags.faults.join(',')}` : ''}`;
   const again = `to see it again: flotilla sim --seed ${seed} --nodes ${nodes} --minutes ${minutes}${only}`;
   // An error that was not caught would have ended a node. It does not say which one.
   process.once('unhandledRejection', (error) => {
-    console.log(error);
-    console.log(again);
+    printPage(inspect(error));
+    print(again);
     process.exit(EXIT_CODES.crash);
   });
   const options: RunOptions = {
@@ -56,7 +58,7 @@ export async function sim({ seed = randomInt(SEEDS), nodes, minutes, trace, ...f
     ...(faults && { faults }),
     onProgress: (simulatedMs) => {
       const seconds = (performance.now() - began) / 1000;
-      console.log(`  ${(simulatedMs / 1000).toFixed(0)} s simulated in ${seconds.toFixed(1)} s`);
+      print(`  ${(simulatedMs / 1000).toFixed(0)} s simulated in ${seconds.toFixed(1)} s`);
     },
     ...(file && {
       onEvent: (event) => write(file, event),
@@ -68,12 +70,10 @@ export async function sim({ seed = randomInt(SEEDS), nodes, minutes, trace, ...f
     : runWorld(options));
   const seconds = (performance.now() - began) / 1000;
   if (file) await new Promise<void>((resolve) => file.end(resolve));
-  print(report);
-  if (report.outcome !== 'clean') console.log(again);
-  console.log(`trace ${report.trace}`);
-  console.log(
-    `simulated seconds per real second: ${(report.simulatedMs / 1000 / seconds).toFixed(1)}`,
-  );
+  printReport(report);
+  if (report.outcome !== 'clean') print(again);
+  print(`trace ${report.trace}`);
+  print(`simulated seconds per real second: ${(report.simulatedMs / 1000 / seconds).toFixed(1)}`);
   process.exitCode = EXIT_CODES[report.outcome];
 }
 
@@ -81,7 +81,7 @@ function write(file: WriteStream, line: object): void {
   file.write(`${JSON.stringify(line)}\n`);
 }
 
-function print({
+function printReport({
   drawn,
   outcome,
   wrong,
@@ -91,19 +91,19 @@ function print({
   outcomes,
 }: Report | OutsideReport): void {
   for (const [option, value] of Object.entries(drawn)) {
-    console.log(`  ${option}: ${Array.isArray(value) ? value.join(', ') : value}`);
+    print(`  ${option}: ${Array.isArray(value) ? value.join(', ') : value}`);
   }
   const requests = [...outcomes].map(([ending, count]) => `${count} ${ending}`);
-  console.log(`requests: ${requests.join(', ') || 'none'}`);
+  print(`requests: ${requests.join(', ') || 'none'}`);
   for (const [what, count] of [...occurred].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    console.log(`  ${String(count).padStart(8)}  ${what}`);
+    print(`  ${String(count).padStart(8)}  ${what}`);
   }
-  console.log(`${outcome}, after ${events} events`);
+  print(`${outcome}, after ${events} events`);
   if (outcome === 'clean') return;
   for (const { event, at, what } of last) {
-    console.log(`  event ${event}, ${(at / 1000).toFixed(3)} s: ${what}`);
+    print(`  event ${event}, ${(at / 1000).toFixed(3)} s: ${what}`);
   }
-  for (const text of wrong) console.log(text);
+  for (const text of wrong) printPage(text);
 }
 
 function kindOf<Kind extends string>(name: string, kinds: readonly Kind[]): Kind {

@@ -1,6 +1,5 @@
 import { text as readAll } from 'node:stream/consumers';
-import { printable } from '../base/bytes/index.ts';
-import type { Item } from '../state/item/index.ts';
+import { type Item, sizeOfItem } from '../state/item/index.ts';
 import type { ApiClient } from '../tools/client/index.ts';
 import {
   exactJson,
@@ -11,12 +10,16 @@ import {
 } from '../tools/formats/index.ts';
 import { itemOf } from '../tools/transfer/index.ts';
 import { fail } from './fail.ts';
+import { printData, printPage } from './print.ts';
 import { counted } from './progress.ts';
 import { clipped, table } from './table.ts';
 import { type ClusterFlags, Session } from './transfer/session.ts';
 
 /** A longer result is printed as several grids, so that memory does not grow with it. */
 const GRID_ROWS_MAX = 1_000;
+const GRID_BYTES_MAX = 8 * 1024 * 1024;
+/** Items with different attributes leave most cells empty, and those are padded. */
+const GRID_CELLS_MAX = 100_000;
 
 interface SqlFlags extends ClusterFlags {
   readonly values?: string;
@@ -33,17 +36,29 @@ export async function sql(given: string, flags: SqlFlags): Promise<void> {
   await Session.onCluster(flags, async (api, session) => {
     let count = 0;
     let rows: Item[] = [];
+    let bytes = 0;
+    const columns = new Set<string>();
     const printGrid = async () => {
-      await print(`${count > rows.length ? '\n' : ''}${gridOf(rows)}\n`);
-      rows = [];
+      printPage(`${count > rows.length ? '\n' : ''}${gridOf([...columns], rows)}`);
+      // The next page waits for the reader.
+      await printData('');
+      [rows, bytes] = [[], 0];
+      columns.clear();
     };
     for await (const items of pagesOf(api, input, flags, session)) {
       if (format !== 'grid')
-        for await (const chunk of writeItems(items, { format })) await print(chunk);
+        for await (const chunk of writeItems(items, { format })) await printData(chunk);
       else
         for (const item of items) {
           count++;
-          if (rows.push(item) === GRID_ROWS_MAX) await printGrid();
+          rows.push(item);
+          bytes += sizeOfItem(item);
+          for (const name of item.keys()) columns.add(name);
+          const isFull =
+            rows.length === GRID_ROWS_MAX ||
+            bytes > GRID_BYTES_MAX ||
+            rows.length * columns.size > GRID_CELLS_MAX;
+          if (isFull) await printGrid();
         }
     }
     if (rows.length > 0) await printGrid();
@@ -84,23 +99,15 @@ function valuesOf(json: string | undefined): Members[] | undefined {
   }
 }
 
-function gridOf(items: readonly Item[]): string {
-  const columns = [...new Set(items.flatMap((item) => [...item.keys()]))];
+function gridOf(columns: readonly string[], items: readonly Item[]): string {
   const cellOf = (item: Item, name: string) => {
     const value = item.get(name);
     if (!value) return '';
-    const text = printable(
-      value.type === 'S' && value.value !== '' ? value.value : plainText(value),
-    );
+    const text = value.type === 'S' && value.value !== '' ? value.value : plainText(value);
     return process.stdout.isTTY ? clipped(text) : text;
   };
   return table(
-    columns.map(printable),
+    columns,
     items.map((item) => columns.map((name) => cellOf(item, name))),
   );
-}
-
-/** Resolves when the reader has taken it, which a pager may do much later. */
-function print(chunk: string | Uint8Array): Promise<unknown> {
-  return new Promise((written) => process.stdout.write(chunk, written));
 }

@@ -4,8 +4,8 @@ import type { ClusterStatus, ShardRange } from '../cluster/node/index.ts';
 import { groupsByNode, hasMajority, isBusy, missingVoters } from '../cluster/node/portable.ts';
 import { checkStatus } from '../server/doctor/index.ts';
 import { hostOf } from '../state/controller/index.ts';
+import { styled } from './print.ts';
 import { counted } from './progress.ts';
-import { styled } from './style.ts';
 import { table } from './table.ts';
 
 // The sections by which `flotilla status` sums up a large cluster.

@@ -6,11 +6,11 @@ import { REPLICAS } from '../state/controller/index.ts';
 import { backfillLines, backupLines } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
 import { hostColumn } from './host-column.ts';
+import { clearScreen, printJson, printPage, styled } from './print.ts';
 import { counted, progressText, resizingText } from './progress.ts';
 import { SHARD_HEAD, shardCells } from './shard-cells.ts';
 import { hotKeys, slowRequests, withHotKeys } from './status-load.ts';
 import { firstLines, groupCounts, places, tableSums, whatIsWrong } from './status-summary.ts';
-import { styled } from './style.ts';
 import { table } from './table.ts';
 
 export interface StatusOptions {
@@ -37,11 +37,12 @@ export async function status(options: StatusOptions): Promise<void> {
     const brief = options.json || options.all ? undefined : true;
     const cluster = await fetchStatus(options.endpoint, { limit, after, brief });
     const isSummed = brief && isLarge(cluster);
-    const shown = options.json
-      ? JSON.stringify(cluster)
+    const page = options.json
+      ? undefined
       : (isSummed ? renderLarge : render)(await withHotKeys(cluster, options.endpoint));
-    if (options.watch) process.stdout.write('\u001b[2J\u001b[H');
-    process.stdout.write(`${shown}\n`);
+    if (options.watch) clearScreen();
+    if (page === undefined) printJson(cluster);
+    else printPage(page);
     if (options.watch)
       await new Promise((resolve) => setTimeout(resolve, isSummed ? LARGE_WATCH_MS : WATCH_MS));
   } while (options.watch);

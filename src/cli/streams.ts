@@ -19,6 +19,7 @@ import {
 import { credentialsOf } from './credentials.ts';
 import type { Asked } from './endpoint.ts';
 import { fail, notice } from './fail.ts';
+import { printData } from './print.ts';
 import type { StackFlags } from './stack-trigger.ts';
 import { readJsonText, readText } from './user-files.ts';
 
@@ -64,7 +65,7 @@ export async function tail(
     timeoutMs: TIMEOUT_MS.most,
     handler({ Records }) {
       const lines = Records.map((record) => `${JSON.stringify(record)}\n`).join('');
-      return new Promise((written) => process.stdout.write(lines, written));
+      return printData(lines);
     },
   };
   const running = await start(options, () => {

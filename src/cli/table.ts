@@ -1,11 +1,14 @@
-import { stripVTControlCharacters } from 'node:util';
-import { styled } from './style.ts';
+import { printable } from '../base/bytes/index.ts';
+import { styled, widthOf } from './print.ts';
+
+/** A longer cell is whole, but does not widen its column, which would pad every other row to its length. */
+const PADDED_MAX = 100;
 
 /**
  * Formats a table. Each column is as wide as its widest cell, with two blanks between columns. Columns of numbers are aligned to the right.
  */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const width = (text: string) => stripVTControlCharacters(text).length;
+  const width = (text: string) => (widthOf(text) > PADDED_MAX ? 0 : widthOf(text));
   const widths = head.map((title, i) =>
     rows.reduce((widest, row) => Math.max(widest, width(row[i] ?? '')), width(title)),
   );
@@ -15,8 +18,9 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
   const line = (cells: readonly string[]) =>
     cells
       .map((cell, i) => {
-        const padding = ' '.repeat((widths[i] ?? 0) - width(cell));
-        return isNumber[i] ? padding + cell : cell + padding;
+        const padding = ' '.repeat(Math.max(0, (widths[i] ?? 0) - widthOf(cell)));
+        // A line break in a cell would pass for the end of the row.
+        return printable(isNumber[i] ? padding + cell : cell + padding);
       })
       .join('  ')
       .trimEnd();

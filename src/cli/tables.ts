@@ -1,7 +1,8 @@
-import { printable, sizeText } from '../base/bytes/index.ts';
+import { sizeText } from '../base/bytes/index.ts';
 import { type ApiClient, forEach, ignoring, isRefusal } from '../tools/client/index.ts';
 import { membersOf, objectsOf } from '../tools/formats/index.ts';
 import { keyOf, recoveryOf, timeToLiveOf } from '../tools/tables/index.ts';
+import { printJson, printPage } from './print.ts';
 import { table } from './table.ts';
 import { type ClusterFlags, Session } from './transfer/session.ts';
 
@@ -20,8 +21,8 @@ export async function listTables(flags: ClusterFlags): Promise<void> {
         .then((one) => one ?? { name }, ignoring('ResourceNotFound', 'TableNotFound')),
     );
     const tables = found.filter((one) => one !== undefined);
-    if (flags.json) console.log(JSON.stringify({ tables }, null, 2));
-    else console.log(tables.length > 0 ? table(HEAD, tables.map(cellsOf)) : 'there are no tables');
+    if (flags.json) printJson({ tables }, 2);
+    else printPage(tables.length > 0 ? table(HEAD, tables.map(cellsOf)) : 'there are no tables');
   });
 }
 
@@ -61,6 +62,6 @@ function cellsOf(one: Listed): string[] {
   const size = bytes === undefined ? undefined : sizeText(bytes);
   const recovery = recoveryDays && `${recoveryDays} d`;
   return [name, status, key, items, size, indexes?.join(', '), stream, timeToLive, recovery].map(
-    (cell) => (cell === undefined ? '?' : printable(`${cell ?? ''}`) || '-'),
+    (cell) => (cell === undefined ? '?' : `${cell ?? ''}` || '-'),
   );
 }

@@ -8,6 +8,7 @@ import { asking, wholeNumber } from './arguments.ts';
 import { answerTo } from './endpoint.ts';
 import { fail } from './fail.ts';
 import type { CommandWithExample } from './help.ts';
+import { print, printError, printJson } from './print.ts';
 
 interface Asked {
   readonly endpoint: string;
@@ -47,7 +48,7 @@ export function addTestCommands(program: CommandWithExample): void {
     .argument('<rule>', 'JSON, such as {"fault": "throttle", "times": 2}')
     .action(async (text: string, options: Asked) => {
       const rule = jsonIn(text) ?? fail('the rule is not JSON');
-      console.log(`${(await run(options, { kind: 'add-fault', rule })).id}`);
+      print(`${(await run(options, { kind: 'add-fault', rule })).id}`);
     });
   ofKey(test.command('remove-fault'))
     .description('remove a rule')
@@ -98,7 +99,7 @@ export function addTestCommands(program: CommandWithExample): void {
     .action(async (options: Asked & { readonly failIfDiscarded?: boolean }) => {
       const { failIfDiscarded } = options;
       const { discarded = [] } = await run(options, { kind: 'await-triggers', failIfDiscarded });
-      for (const one of discarded) console.error(`flotilla: warning: ${discardedText(one)}`);
+      for (const one of discarded) printError(`flotilla: warning: ${discardedText(one)}`);
     });
   ofKey(test.command('reset'))
     .description('bring --memory back to its first state')
@@ -117,15 +118,14 @@ export function addTestCommands(program: CommandWithExample): void {
 
 async function show(options: Asked & { readonly json?: boolean }): Promise<void> {
   const { faults, aheadMs, requests, droppedRequests } = await run(options);
-  if (options.json)
-    return console.log(JSON.stringify({ faults, aheadMs, requests, droppedRequests }));
-  if (faults.length === 0) console.log('there are no faults');
+  if (options.json) return printJson({ faults, aheadMs, requests, droppedRequests });
+  if (faults.length === 0) print('there are no faults');
   for (const { id, rule, hits } of faults)
-    console.log(`fault ${id}, ${hits} ${hits === 1 ? 'hit' : 'hits'}: ${JSON.stringify(rule)}`);
-  if (aheadMs > 0) console.log(`the clock is ahead by ${aheadMs / 1000} s`);
-  if (!requests) console.log('requests are not recorded');
-  if (droppedRequests > 0) console.log(`${droppedRequests} earlier requests are left out`);
-  for (const request of requests ?? []) console.log(lineOf(request));
+    print(`fault ${id}, ${hits} ${hits === 1 ? 'hit' : 'hits'}: ${JSON.stringify(rule)}`);
+  if (aheadMs > 0) print(`the clock is ahead by ${aheadMs / 1000} s`);
+  if (!requests) print('requests are not recorded');
+  if (droppedRequests > 0) print(`${droppedRequests} earlier requests are left out`);
+  for (const request of requests ?? []) print(lineOf(request));
 }
 
 /** One line for a person. */

@@ -1,5 +1,5 @@
-import { printable } from '../base/bytes/index.ts';
 import { forgetTrigger, type TriggerStatus, triggerStatuses } from '../tools/triggers/index.ts';
+import { print, printJson } from './print.ts';
 import { counted, timeText } from './progress.ts';
 import { table as grid } from './table.ts';
 import { type ClusterFlags, Session } from './transfer/session.ts';
@@ -14,16 +14,15 @@ export async function showTriggers(table: string | undefined, flags: StatusFlags
   await Session.onCluster(flags, async (api, session) => {
     const all = await triggerStatuses(api, checkpointTable, { table });
     const triggers = all.map(({ report, ...details }) => ({ ...report, ...details }));
-    if (flags.json) console.log(JSON.stringify({ triggers }, null, 2));
+    if (flags.json) printJson({ triggers }, 2);
     else if (all.length === 0)
-      console.log(`no trigger${table ? ` of ${table}` : ''} has checkpoints in ${checkpointTable}`);
+      print(`no trigger${table ? ` of ${table}` : ''} has checkpoints in ${checkpointTable}`);
     else {
       const head = ['TABLE', 'TRIGGER', 'STATE', 'LAG', 'HOLDER'];
-      console.log([grid(head, all.map(cellsOf)), ...all.flatMap(remarksOf)].join('\n'));
+      print(...grid(head, all.map(cellsOf)).split('\n'), ...all.flatMap(remarksOf));
     }
     for (const { report, trouble } of all)
-      if (trouble !== undefined)
-        session.fail(`the lag of ${printable(report.name)} is not known: ${trouble}`);
+      if (trouble !== undefined) session.fail(`the lag of ${report.name} is not known: ${trouble}`);
   });
 }
 
@@ -31,7 +30,7 @@ export async function showTriggers(table: string | undefined, flags: StatusFlags
 export async function forget(table: string, name: string, flags: StatusFlags): Promise<void> {
   await Session.onCluster(flags, async (api) => {
     await forgetTrigger(api, flags.checkpointTable, table, name);
-    console.log(`deleted the checkpoints of the trigger ${name} of ${table}`);
+    print(`deleted the checkpoints of the trigger ${name} of ${table}`);
   });
 }
 
@@ -39,9 +38,7 @@ function cellsOf({ report, holder = '?' }: TriggerStatus): string[] {
   const { table, name, isRunning, failures, lagSeconds } = report;
   const running = failures > 0 ? `failing (${failures} in a row)` : 'running';
   const lag = lagSeconds === null ? '?' : timeText(lagSeconds);
-  return [table, name, isRunning ? running : 'not running', lag, isRunning ? holder : '-'].map(
-    printable,
-  );
+  return [table, name, isRunning ? running : 'not running', lag, isRunning ? holder : '-'];
 }
 
 function remarksOf({
@@ -55,5 +52,5 @@ function remarksOf({
       `has given up ${counted(givenUp.records, 'record')}, the last ${ago(givenUp.seconds)}`,
     hasLost && 'records that it has not read may have expired',
   ];
-  return remarks.flatMap((remark) => (remark ? printable(`${name} of ${table}: ${remark}`) : []));
+  return remarks.flatMap((remark) => (remark ? `${name} of ${table}: ${remark}` : []));
 }

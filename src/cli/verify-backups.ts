@@ -14,6 +14,7 @@ import { EncryptedStore } from '../platform/object-store/index.ts';
 import { nodeClock, nodeRandom } from '../platform/system/index.ts';
 import type { MasterKeys } from '../server/auth/index.ts';
 import { fail } from './fail.ts';
+import { print } from './print.ts';
 import { counted } from './progress.ts';
 import { openForReading, type ReaderFlags } from './store-reader.ts';
 
@@ -70,7 +71,7 @@ async function verifyAll(
     // The retention of a schedule may delete a backup while it is read.
     const mayBeDeleted = problems.length > 0 && wanted.length === 0 && !isArchive;
     if (mayBeDeleted && !(await backupIds()).includes(name)) {
-      console.log(`backup ${name}: deleted meanwhile`);
+      print(`backup ${name}: deleted meanwhile`);
       continue;
     }
     const verdict =
@@ -79,7 +80,7 @@ async function verifyAll(
         : locked > 0
           ? 'NOT CHECKED'
           : `ok, ${counted(files, 'file')}, ${sizeText(bytes)}, ${counted(records, 'record')}`;
-    console.log(
+    print(
       [
         `${isArchive ? 'archive' : 'backup'} ${name}: ${verdict}`,
         ...problems,

@@ -9,10 +9,10 @@ import { largeMap, MadeUpNodes } from '../support/large-cluster.ts';
 async function printed(document: object, all = false): Promise<string> {
   const server = createServer((_, response) => response.end(JSON.stringify(document)));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  const write = vi.spyOn(console, 'log').mockReturnValue();
   try {
     await status({ endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, all });
-    return write.mock.calls.map(([text]) => String(text)).join('');
+    return write.mock.calls.map(([text]) => `${text}\n`).join('');
   } finally {
     write.mockRestore();
     server.close();

@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { InvalidArgumentError } from 'commander';
 import { nodeName, wholeNumber } from '../arguments.ts';
 import type { CommandWithExample } from '../help.ts';
+import { print, printError } from '../print.ts';
 import type { CertifiedNode, CreateOptions } from './create.ts';
 import { CERTIFICATE_DAYS } from './defaults.ts';
 
@@ -36,9 +37,9 @@ async function create(nodes: readonly CertifiedNode[], options: CreateOptions): 
   // No other command loads the library for X.509.
   const { createCertificates } = await import('./create.ts');
   try {
-    console.log((await createCertificates(nodes, options)).join('\n'));
+    print(...(await createCertificates(nodes, options)));
   } catch (error) {
-    console.error(`flotilla: ${error instanceof Error ? error.message : error}`);
+    printError(`flotilla: ${error instanceof Error ? error.message : error}`);
     process.exitCode = 1;
   }
 }

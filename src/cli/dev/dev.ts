@@ -21,7 +21,7 @@ import {
 } from '../../tools/tables/index.ts';
 import { fetchStatus } from '../endpoint.ts';
 import { fail } from '../fail.ts';
-import { styled } from '../style.ts';
+import { printError, printPage, styled } from '../print.ts';
 import { lineOf } from '../test-commands.ts';
 import { type ConsoleOptions, serveConsole } from './console-server.ts';
 import { DevSupervisor, type DevSupervisorOptions } from './dev-supervisor.ts';
@@ -88,7 +88,7 @@ export async function dev(
   if (options.replicationDelay !== undefined && !options.regions)
     fail('--replication-delay needs --regions');
   if (!isLoopback(options.host))
-    console.error(
+    printError(
       `flotilla: warning: everybody who reaches ${options.host} can read and delete all data, since dev requires no key`,
     );
   if (options.memory || options.regions) return devInOneProcess(options, stack);
@@ -112,7 +112,7 @@ export async function dev(
     welcome(endpoints, await serveConsole(supervisor, options), stack);
   } catch (error) {
     if (supervisor.isStopping) return;
-    console.error(`flotilla: ${(error as Error).message}`);
+    printError(...`flotilla: ${(error as Error).message}`.split('\n'));
     supervisor.failed = true;
     stop();
   }
@@ -216,7 +216,7 @@ async function whenReady(send: Send): Promise<void> {
 function welcome(urls: readonly string[], consoleUrl: string, stack: Stack | undefined): void {
   const [first] = urls;
   const endpoints = urls.map((url) => `  ${url}`).join('\n');
-  console.log(`
+  printPage(`
 ${styled(['bold', 'green'], 'ready')}: the DynamoDB API, on any of
 ${endpoints}
 
@@ -233,7 +233,7 @@ ${styled('bold', 'Open the console:')} ${styled(['bold', 'cyan'], consoleUrl)}
 
 Ctrl-C stops the cluster.`);
   if (stack?.obstacle)
-    console.error(`\nflotilla: WARNING: NOT ALL TRIGGERS RUN. Correct ${stack.obstacle}`);
+    printError('', `flotilla: WARNING: NOT ALL TRIGGERS RUN. Correct ${stack.obstacle}`);
 }
 
 function giveUp(error: unknown): never {

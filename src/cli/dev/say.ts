@@ -1,5 +1,5 @@
-import { styled } from '../style.ts';
+import { printPage, styled } from '../print.ts';
 
 export function say(text: string): void {
-  console.log(styled('dim', '· ') + text);
+  printPage(styled('dim', '· ') + text.replaceAll('\n', '\n  '));
 }

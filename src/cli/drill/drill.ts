@@ -17,6 +17,7 @@ import { prepareRuntime } from '../../platform/system/index.ts';
 import { StartError, storeInMemory } from '../../server/startup/index.ts';
 import { ALL_HASHES } from '../../state/item/index.ts';
 import { fail } from '../fail.ts';
+import { print } from '../print.ts';
 import { counted, timeText as durationText } from '../progress.ts';
 import { openForReading, type ReaderFlags } from '../store-reader.ts';
 import { ItemsDigest } from './digest.ts';
@@ -43,12 +44,12 @@ export async function drill(options: DrillOptions): Promise<void> {
     const masterKeys = keys?.all.map(({ id }) => id) ?? [];
     const { tables, problems } = await planDrill(cluster.backups, { ...options, masterKeys });
     if (options.maxAge !== undefined) problems.push(...tooOld(tables, beganAt - options.maxAge));
-    for (const problem of problems) console.log(`FAILED: ${problem}`);
+    for (const problem of problems) print(`FAILED: ${problem}`);
     let failures = problems.length;
     let heading = '';
     for (const table of tables) {
       const next = `${table.from} of the cluster ${table.clusterId}, as of ${timeText(table.time)}`;
-      if (next !== heading) console.log(next);
+      if (next !== heading) print(next);
       heading = next;
       const result = await checked(cluster, table).catch(reasonOf);
       if (typeof result === 'string') failures++;
@@ -56,13 +57,11 @@ export async function drill(options: DrillOptions): Promise<void> {
         typeof result === 'string'
           ? `FAILED: ${result}`
           : `ok, ${counted(result.items, 'item')}, checksum ${result.checksum}`;
-      console.log(`  table ${table.name}: ${verdict}`);
+      print(`  table ${table.name}: ${verdict}`);
     }
     await cluster.stop();
     if (failures > 0) fail(`the drill has found ${counted(failures, 'problem')}`);
-    console.log(
-      `the drill has passed in ${durationText(Math.round((Date.now() - beganAt) / 1000))}`,
-    );
+    print(`the drill has passed in ${durationText(Math.round((Date.now() - beganAt) / 1000))}`);
   } catch (error) {
     fail(reasonOf(error));
   }

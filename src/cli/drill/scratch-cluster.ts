@@ -11,6 +11,7 @@ import { recordWith } from '../../state/controller/index.ts';
 import type { ApiClient } from '../../tools/client/index.ts';
 import { localClient } from '../../tools/tables/index.ts';
 import { fail } from '../fail.ts';
+import { printError } from '../print.ts';
 import { ItemsDigest } from './digest.ts';
 
 const MEMORY_BYTES = 512 * 1024 * 1024;
@@ -66,7 +67,7 @@ export class ScratchCluster {
       backupStore,
       memoryLimit: MEMORY_BYTES,
       notice: () => {},
-      warn: (message) => console.error(`scratch cluster: ${message}`),
+      warn: (message) => printError(`scratch cluster: ${message}`),
       refuse: fail,
       fatal: (error) => fail(`the scratch cluster has failed: ${String(error)}`),
     });

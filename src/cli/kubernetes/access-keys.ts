@@ -1,5 +1,6 @@
 import type { KeyAnswer, KeyRequest } from '../../server/auth/index.ts';
 import { answerTo } from '../endpoint.ts';
+import { print } from '../print.ts';
 import type { Kubernetes } from './api.ts';
 import { encoded, fileIn, type Secret, type Strings } from './objects.ts';
 import type { Outcome } from './obstacle.ts';
@@ -51,7 +52,7 @@ export class AccessKeys {
       });
     } else if (present.policy !== policy || present.rate !== rate) {
       await this.#send({ kind: 'update', name, policy, rate });
-      console.log(`the key ${name} is changed`);
+      print(`the key ${name} is changed`);
     }
     const secret = await this.#api.get<Secret>('secrets', key.secret);
     const fresh = this.#unsaved.get(name);
@@ -70,7 +71,7 @@ export class AccessKeys {
     const object = { metadata: metadataOf(this.#plan, key.secret), data };
     if (secret) await this.#api.patch('secrets', key.secret, object);
     else await this.#api.create('secrets', object);
-    if (fresh) console.log(`the key ${name} is created, and the secret ${key.secret} has it`);
+    if (fresh) print(`the key ${name} is created, and the secret ${key.secret} has it`);
     return undefined;
   }
 
@@ -88,7 +89,7 @@ export class AccessKeys {
       return { text: `these nodes may still accept the key ${name}: ${unreached.join(', ')}` };
     if (unrecorded) return { text: `a restore could bring back the key ${name}: ${unrecorded}` };
     if (secret) await this.#api.delete('secrets', secret);
-    console.log(`the key ${name} is revoked`);
+    print(`the key ${name} is revoked`);
     return undefined;
   }
 

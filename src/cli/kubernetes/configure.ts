@@ -3,6 +3,7 @@ import { isIPv6 } from 'node:net';
 import { parse, stringify } from 'smol-toml';
 import { DEFAULT_MEMORY_LIMIT } from '../../base/budgets/index.ts';
 import { readProcessDirectories } from '../../server/startup/index.ts';
+import { print } from '../print.ts';
 import { readText } from '../user-files.ts';
 import { Kubernetes } from './api.ts';
 
@@ -64,13 +65,13 @@ async function zoneOf(options: ConfigureOptions): Promise<string | undefined> {
       );
       zone = (await api.get('nodes', machine))?.metadata.labels?.[label] || undefined;
     }
-    if (zone === undefined) console.log(`${machine ?? options.node} has no label ${label}`);
+    if (zone === undefined) print(`${machine ?? options.node} has no label ${label}`);
   } catch (error) {
     if (former === undefined) throw error;
-    console.log((error as Error).message);
+    print((error as Error).message);
   }
   zone ??= former;
-  console.log(`the zone ${zone === former ? 'stays' : 'is'} ${zone ?? 'default'}`);
+  print(`the zone ${zone === former ? 'stays' : 'is'} ${zone ?? 'default'}`);
   return zone;
 }
 

@@ -2,6 +2,7 @@
 
 import { jsonIn } from '../../tools/client/portable.ts';
 import { Failure } from '../fail.ts';
+import { print } from '../print.ts';
 import type { Kubernetes } from './api.ts';
 import { annotationOf, type Resource } from './objects.ts';
 import type { Obstacle } from './obstacle.ts';
@@ -45,7 +46,7 @@ export async function awaitPlan(
     if (obstacles.length === 0) return;
     const [now, text] = [performance.now(), obstacles.map((one) => one.text).join('; ')];
     if (text !== shown) {
-      console.log(text);
+      print(text);
       [shown, changedAt] = [text, now];
     }
     if (!obstacles.some(({ needsOperator }) => needsOperator)) calmAt = now;

@@ -8,6 +8,7 @@ import { duration } from '../arguments.ts';
 import { askBackups } from '../backup.ts';
 import { answerTo, ClusterRefusal, command, tryStatus } from '../endpoint.ts';
 import { Failure } from '../fail.ts';
+import { print } from '../print.ts';
 import { AccessKeys } from './access-keys.ts';
 import { type Kubernetes, Refusal } from './api.ts';
 import { hasHeldPods, releasePods } from './hold.ts';
@@ -39,7 +40,7 @@ export async function reconcile(api: Kubernetes, plan: Plan): Promise<void> {
     if (obstacles.length === 0) return;
     const texts = obstacles.map(({ text }) => text);
     if (!job.wasCurrent && began > deadline) throw new Failure(texts.join('; '));
-    for (const text of texts) if (!shown.includes(text)) console.log(text);
+    for (const text of texts) if (!shown.includes(text)) print(text);
     shown = texts;
     // A large or busy cluster is asked less often.
     await pause(Math.min(performance.now() - began, 10_000));
@@ -73,7 +74,7 @@ export class Reconciler {
       return [{ text: 'the StatefulSet gets its pods back' }];
     if (!set) return [{ text: `there is no StatefulSet ${plan.name}` }];
     if (!isCurrent && this.#wasCurrent) {
-      console.log('other values have been applied, and their job goes on');
+      print('other values have been applied, and their job goes on');
       return [];
     }
     if (!isCurrent) {
@@ -86,7 +87,7 @@ export class Reconciler {
       return [{ text: 'the pods wait for another upgrade: if that has failed, repeat it' }];
     const obstacles = await this.#steps(installation);
     await report(api, plan, set, obstacles);
-    if (obstacles.length === 0) console.log(`${plan.name} is as its values say`);
+    if (obstacles.length === 0) print(`${plan.name} is as its values say`);
     return obstacles;
   }
 
@@ -143,7 +144,7 @@ async function setSchedule({ endpoint, schedule }: Plan): Promise<void> {
   );
   if (present?.everyMs === wanted.everyMs && present.keep === wanted.keep) return;
   await askBackups(endpoint, { kind: 'schedule', schedule: wanted });
-  console.log(`the cluster is backed up every ${schedule.every}`);
+  print(`the cluster is backed up every ${schedule.every}`);
 }
 
 function obstacleOf(error: unknown): Obstacle {

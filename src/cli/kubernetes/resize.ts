@@ -4,6 +4,7 @@
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { countHosts, hostOf, REPLICAS } from '../../state/controller/index.ts';
 import { command } from '../endpoint.ts';
+import { print } from '../print.ts';
 import { progressText } from '../progress.ts';
 import { unless } from './api.ts';
 import { type Installation, ordinalOf, ordinals, sizeWith } from './installation.ts';
@@ -146,12 +147,10 @@ async function retirePods(installation: Installation, status: ClusterStatus): Pr
     const found = markOf(installation, ordinal);
     if (claim && found === 'empty' && plan.deleteDrainedClaims) {
       await api.delete('persistentvolumeclaims', claim);
-      console.log(
-        `the claim ${claim.metadata.name} is deleted, as storage.deleteDrainedClaims asks`,
-      );
+      print(`the claim ${claim.metadata.name} is deleted, as storage.deleteDrainedClaims asks`);
     } else if (claim && found !== 'empty' && found !== 'unused') {
       await mark(installation, ordinal, 'unused');
-      console.log(`${node} is no member, and its claim ${claim.metadata.name} is kept`);
+      print(`${node} is no member, and its claim ${claim.metadata.name} is kept`);
     }
   }
   return undefined;

@@ -7,6 +7,7 @@ import { newMasterKey } from '../../server/auth/index.ts';
 import { CERTIFICATE_DAYS, LOOPBACK } from '../certs/defaults.ts';
 import { hostsOf, issueAuthority, issueNode, type Pair } from '../certs/issue.ts';
 import { Failure } from '../fail.ts';
+import { print } from '../print.ts';
 import type { Kubernetes } from './api.ts';
 import { encoded, fileIn, type Secret } from './objects.ts';
 import { metadataOf, type Plan } from './plan.ts';
@@ -53,19 +54,19 @@ async function renew(
   const [cluster] = certificate ? clustersOf(certificate) : [];
   const issuer = authority && new X509Certificate(authority.cert).publicKey;
   if (!authority || !issuer || cluster === undefined || !certificate?.verify(issuer)) {
-    console.log(`the secret ${name} is not renewed here, since the key of its CA is elsewhere`);
+    print(`the secret ${name} is not renewed here, since the key of its CA is elsewhere`);
     return;
   }
   const [from, to] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
   const hosts = hostsOf(certificate);
   const isDue = to - Date.now() < RENEWAL_SHARE * (to - from);
   if (!isDue && wanted.every((host) => hosts.includes(host))) {
-    console.log(`the certificate in ${name} is valid until ${certificate.validTo}`);
+    print(`the certificate in ${name} is valid until ${certificate.validTo}`);
     return;
   }
   const files = await issue(authority, cluster, [...hosts, ...wanted]);
   await api.patch('secrets', name, { metadata: { resourceVersion }, data: encoded(files) });
-  console.log(`the certificate in ${name} is renewed`);
+  print(`the certificate in ${name} is renewed`);
 }
 
 async function issue(authority: Pair, cluster: string, all: readonly string[]) {
@@ -104,5 +105,5 @@ async function create(
 ): Promise<void> {
   const metadata = metadataOf(plan, name);
   await api.create<Secret>('secrets', { metadata, type, data: encoded(files) });
-  console.log(`the secret ${name} is created`);
+  print(`the secret ${name} is created`);
 }

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { jsonIn } from '../../tools/client/portable.ts';
 import { tryStatus } from '../endpoint.ts';
 import { Failure } from '../fail.ts';
+import { print } from '../print.ts';
 import { send } from '../send.ts';
 import type { Kubernetes } from './api.ts';
 import type { Plan } from './plan.ts';
@@ -49,7 +50,7 @@ export async function smokeTest(api: Kubernetes, plan: Plan): Promise<void> {
   } finally {
     await call('DeleteTable', { TableName });
   }
-  console.log(`an item was written and read through ${endpoint}`);
+  print(`an item was written and read through ${endpoint}`);
 }
 
 async function until(obstacle: () => Promise<string | undefined>): Promise<void> {

@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { Failure } from '../fail.ts';
+import { print } from '../print.ts';
 import { Refusal } from './api.ts';
 import { holdPods } from './hold.ts';
 import type { Installation } from './installation.ts';
@@ -38,7 +39,7 @@ export async function replaceClaimTemplates(installation: Installation): Promise
   await api.create<StatefulSet>('statefulsets', copy);
   // The fields would belong to this job otherwise, and a server-side apply could not change them.
   await api.patch('statefulsets', name, { metadata: { managedFields } });
-  console.log(`the StatefulSet ${name} has new claim templates`);
+  print(`the StatefulSet ${name} has new claim templates`);
 }
 
 /** Gives the claims of the pods the size, the labels and the annotations of their templates. No volume shrinks or changes its class. */
@@ -61,7 +62,7 @@ export async function updateClaims(installation: Installation): Promise<void> {
         const message = `${metadata.name} cannot grow to ${storage}. ${advice}. ${error.message}`;
         throw new Refusal(error.status, message);
       });
-      console.log(`the claim ${metadata.name} grows to ${storage}`);
+      print(`the claim ${metadata.name} grows to ${storage}`);
     }
   }
 }

@@ -1,3 +1,5 @@
+import { print } from '../print.ts';
+
 const POLL_MS = 500;
 
 export function pause(ms = POLL_MS): Promise<void> {
@@ -15,7 +17,7 @@ export async function waitOut(
   for (let shown: string | undefined; ; await pause()) {
     const found = await obstacle();
     if (found === undefined || performance.now() >= deadline) return found;
-    if (found !== shown) console.log(found);
+    if (found !== shown) print(found);
     shown = found;
   }
 }

@@ -2,6 +2,7 @@ import { sizeText } from '../../base/bytes/index.ts';
 import { timeText } from '../../cluster/backups/index.ts';
 import { Export, type ExportOptions } from '../../tools/transfer/index.ts';
 import { fail } from '../fail.ts';
+import { print, printData, printJson } from '../print.ts';
 import { counted } from '../progress.ts';
 import { type FilterFlags, filterOf } from './filter-flags.ts';
 import { type ClusterFlags, Session } from './session.ts';
@@ -57,6 +58,7 @@ export async function exportTable(table: string, flags: ExportFlags): Promise<vo
       isCompressed: gz !== undefined || extension === 'gz',
       delimiter: flags.delimiter ?? (extension === 'tsv' ? '\t' : undefined),
       isVerbatim: flags.verbatim,
+      print: printData,
       notice: session.notice,
     });
     const { status } = running;
@@ -72,9 +74,8 @@ export async function exportTable(table: string, flags: ExportFlags): Promise<vo
     const { items, bytes } = status;
     const times = period && { from: timeText(period.from), to: timeText(status.to ?? 0) };
     const what = `${counted(items, noun)}${times ? ` (--from ${times.from} --to ${times.to})` : ''}`;
-    if (flags.json)
-      console.log(JSON.stringify({ table, output, format, items, bytes, ...times }, null, 2));
-    else if (output !== undefined) console.log(`exported ${what} to ${output}, ${sizeText(bytes)}`);
+    if (flags.json) printJson({ table, output, format, items, bytes, ...times }, 2);
+    else if (output !== undefined) print(`exported ${what} to ${output}, ${sizeText(bytes)}`);
     // The next export begins where this one has ended.
     else if (times) session.notice(`exported ${what}`);
   });

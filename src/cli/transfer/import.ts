@@ -1,9 +1,10 @@
 import { appendFileSync, closeSync, openSync, statSync } from 'node:fs';
-import { printable, sizeText } from '../../base/bytes/index.ts';
+import { sizeText } from '../../base/bytes/index.ts';
 import { reasonOf } from '../../tools/client/index.ts';
 import { FormatError } from '../../tools/formats/index.ts';
 import { declareTables, Ignored } from '../../tools/tables/index.ts';
 import { Import, type ImportOptions, type Problem } from '../../tools/transfer/index.ts';
+import { print, printJson } from '../print.ts';
 import { counted, timeText } from '../progress.ts';
 import { type ClusterFlags, Session } from './session.ts';
 
@@ -88,7 +89,7 @@ export async function importFiles(paths: readonly string[], flags: ImportFlags):
     const result = await running.run();
     session.endProgress();
     if (reported !== undefined) closeSync(reported);
-    if (flags.json) console.log(JSON.stringify({ table, ...result, problems }, null, 2));
+    if (flags.json) printJson({ table, ...result, problems }, 2);
     const { outcome, rows, imported, bad, duplicates } = result;
     const left = [
       bad > 0 && counted(bad, 'bad row'),
@@ -109,7 +110,7 @@ export async function importFiles(paths: readonly string[], flags: ImportFlags):
       outcome === 'checked'
         ? `checked ${counted(rows, 'row')} for`
         : `imported ${counted(imported, 'item')} into`;
-    if (!flags.json) console.log(`${done} ${table}${left && `, without ${left}`}`);
+    if (!flags.json) print(`${done} ${table}${left && `, without ${left}`}`);
     if (outcome === 'partial') session.fail(`the table has refused ${counted(bad, 'row')}`);
   }, explain);
 }
@@ -117,8 +118,7 @@ export async function importFiles(paths: readonly string[], flags: ImportFlags):
 function typedJsonHint(columns: readonly string[]): string {
   const types = columns.map((name) => `${name}=DYNAMODB_JSON`).join();
   const quoted = /^[\w=,.-]+$/.test(types) ? types : `'${types.replaceAll("'", "'\\''")}'`;
-  const hint = `some cells look like lists, maps or sets from DynamoDB's console: to import them as such, add --types ${quoted}`;
-  return printable(hint);
+  return `some cells look like lists, maps or sets from DynamoDB's console: to import them as such, add --types ${quoted}`;
 }
 
 function openReport(report: string, paths: readonly string[]): number {

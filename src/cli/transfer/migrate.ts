@@ -5,6 +5,7 @@ import { Migration, type TableStatus } from '../../tools/transfer/index.ts';
 import type { Safeguard } from '../../tools/transfer/portable.ts';
 import { credentialsIn, credentialsOf } from '../credentials.ts';
 import { fail } from '../fail.ts';
+import { print, printJson } from '../print.ts';
 import { counted, timeText } from '../progress.ts';
 import { readText } from '../user-files.ts';
 import { INTERRUPTED, Session, type SessionFlags } from './session.ts';
@@ -55,19 +56,17 @@ export async function migrate(flags: MigrateFlags): Promise<void> {
       stop: session.stop,
       notice: session.notice,
     });
-    const printJson = () => console.log(JSON.stringify({ tables: migration.status }));
-    if (flags.json) session.every(JSON_MS, printJson);
+    const printStatus = () => printJson({ tables: migration.status });
+    if (flags.json) session.every(JSON_MS, printStatus);
     else session.showProgress(() => progressOf(migration.status));
     await migration.run().catch((error: unknown) => {
       if (finishes || error !== INTERRUPTED) throw error;
     });
     session.endProgress();
-    if (flags.json) printJson();
+    if (flags.json) printStatus();
     else
       for (const table of migration.status)
-        console.log(
-          [lineOf(table), ...table.examples.map((key) => `  ${JSON.stringify(key)}`)].join('\n'),
-        );
+        print(lineOf(table), ...table.examples.map((key) => `  ${JSON.stringify(key)}`));
     const has = (phase: TableStatus['phase']) =>
       migration.status.some((table) => table.phase === phase);
     if (has('changing'))

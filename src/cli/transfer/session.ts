@@ -3,6 +3,8 @@ import { dynamoDbRegionOf } from '../../platform/aws/index.ts';
 import { type ApiClient, type Endpoint, reasonOf } from '../../tools/client/index.ts';
 import { retryingClient } from '../../tools/transfer/index.ts';
 import type { Asked } from '../endpoint.ts';
+import { notice } from '../fail.ts';
+import { endProgressLine, printError, showProgressLine } from '../print.ts';
 import { trusted } from '../send.ts';
 import { readText } from '../user-files.ts';
 
@@ -33,7 +35,6 @@ export class Session {
   readonly #clients: ApiClient[] = [];
   readonly #told = new Set<string>();
   #timer: NodeJS.Timeout | undefined;
-  #hasProgressLine = false;
 
   constructor(flags: SessionFlags) {
     this.#flags = flags;
@@ -94,10 +95,7 @@ export class Session {
     });
   }
 
-  readonly notice = (message: string): void => {
-    this.#clearLine();
-    console.error(`flotilla: ${message}`);
-  };
+  readonly notice = (message: string): void => printError(`flotilla: ${message}`);
 
   readonly noticeOnce = (message: string): void => {
     if (this.#told.has(message) || this.#told.size >= NOTICES_REMEMBERED) return;
@@ -107,7 +105,7 @@ export class Session {
 
   fail(reason: string): void {
     this.endProgress();
-    this.notice(reason);
+    notice(reason);
     process.exitCode = 1;
   }
 
@@ -121,18 +119,12 @@ export class Session {
     this.every(isTTY ? TERMINAL_MS : LOG_MS, () => {
       const text = textOf();
       if (!isTTY) return this.notice(text);
-      process.stderr.write(`\r${text.slice(0, (process.stderr.columns || 80) - 1)}\x1b[K`);
-      this.#hasProgressLine = true;
+      showProgressLine(text);
     });
   }
 
   endProgress(): void {
     clearInterval(this.#timer);
-    this.#clearLine();
-  }
-
-  #clearLine(): void {
-    if (this.#hasProgressLine) process.stderr.write('\r\x1b[K');
-    this.#hasProgressLine = false;
+    endProgressLine();
   }
 }

@@ -1,7 +1,7 @@
-import { printable } from '../../base/bytes/index.ts';
 import { timeText } from '../../cluster/backups/index.ts';
 import { type ApiClient, reasonOf } from '../../tools/client/index.ts';
 import { Table, type UndoCounts, type UndoStep, undo } from '../../tools/transfer/index.ts';
+import { print, printJson } from '../print.ts';
 import { counted } from '../progress.ts';
 import { type FilterFlags, filterOf } from './filter-flags.ts';
 import { type ClusterFlags, Session } from './session.ts';
@@ -41,11 +41,12 @@ export async function undoChanges(name: string, flags: UndoFlags): Promise<void>
         const verb = isResumed ? 'resuming the undo of' : yes ? 'undoing' : 'a preview of undoing';
         session.notice(`${verb} the changes of ${name} from ${times.from} to ${times.to}`);
       },
-      onStep: (step) => console.log(json ? JSON.stringify(step) : lineOf(step)),
+      onStep: (step) => (json ? printJson(step) : print(lineOf(step))),
       notice: session.notice,
     });
     const summary = { table: name, ...times, isDone: yes === true, counts };
-    console.log(json ? JSON.stringify(summary) : summaryOf(counts, yes === true));
+    if (json) printJson(summary);
+    else print(summaryOf(counts, yes === true));
     const left = counts.conflict + counts.invalid;
     const exact = `--from ${times?.from} --to ${times?.to}`;
     if (yes && left > 0) session.fail(`${counted(left, 'item')} could not be put back`);
@@ -60,7 +61,7 @@ export async function undoChanges(name: string, flags: UndoFlags): Promise<void>
 
 function lineOf({ action, key, attributes, reason }: UndoStep): string {
   const detail = reason ?? attributes?.map((name) => JSON.stringify(name)).join(', ') ?? '';
-  return printable(`${action.padEnd(ACTION_WIDTH)}  ${JSON.stringify(key)}  ${detail}`.trimEnd());
+  return `${action.padEnd(ACTION_WIDTH)}  ${JSON.stringify(key)}  ${detail}`.trimEnd();
 }
 
 function summaryOf(counts: UndoCounts, isDone: boolean): string {

@@ -1,4 +1,3 @@
-import { printable } from '../../base/bytes/index.ts';
 import {
   type BackupStore,
   type BucketObject,
@@ -125,7 +124,7 @@ export class S3Store implements BackupStore {
 
   #call(verb: string, name: string, request: S3Request): Promise<Uint8Array | undefined> {
     // The owners of a bucket choose its keys, which must not break the lines of a log.
-    const what = `${verb} ${this.location}/${printable(name)}`;
+    const what = `${verb} ${this.location}/${name}`;
     return bounded(what, this.#options.limitMs ?? CALL_MS_MAX, (signal) =>
       this.#client.call(request, signal),
     );

@@ -1,4 +1,3 @@
-import { printable } from '../../base/bytes/index.ts';
 import {
   type AttributeValue,
   attributeMapText,
@@ -79,7 +78,7 @@ export function rowOf(line: number, typed: Members, keys: readonly KeyAttribute[
   const parsed = parseAttributeMap(typed);
   if (parsed.ok) return checkedRow(line, parsed.value, keys);
   const name = Object.keys(typed).find((one) => !parseAttributeValue(typed[one]).ok);
-  const reason = printable(parsed.problem.message.slice(0, PROBLEM_LENGTH_MAX));
+  const reason = parsed.problem.message.slice(0, PROBLEM_LENGTH_MAX);
   return { line, problem: name === undefined ? reason : `${shown(name)}: ${reason}` };
 }
 

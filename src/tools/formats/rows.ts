@@ -1,4 +1,3 @@
-import { printable } from '../../base/bytes/index.ts';
 import type { Item } from '../../state/item/index.ts';
 
 export type Bytes = AsyncIterable<Uint8Array>;
@@ -39,8 +38,8 @@ export class FormatError extends Error {
 
 const SHOWN_LENGTH_MAX = 60;
 
-/** A text of a file for a message: short, in quotes, and without control characters. */
+/** A text of a file for a message: short, and in quotes. */
 export function shown(text: string): string {
   const cut = text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text;
-  return printable(JSON.stringify(cut));
+  return JSON.stringify(cut);
 }

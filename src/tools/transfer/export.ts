@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto';
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { mkdir, open, rename, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { pipeline } from 'node:stream/promises';
 import { RealDate } from '../../platform/timers/index.ts';
 import {
   type AttributeType,
@@ -38,8 +37,9 @@ export interface ExportOptions {
   readonly format: ExportFormat;
   /** Whether the user has accepted that the format changes some types. Otherwise the first such attribute ends the export. */
   readonly mayLoseTypes: boolean;
-  /** Undefined: the standard output. */
+  /** Without it, the bytes go to `print`. */
   readonly output: string | undefined;
+  readonly print: (chunk: Uint8Array) => Promise<unknown>;
   readonly isCompressed: boolean;
   readonly segments: number;
   /** With it, the file has the records of an incremental export. The format must not be `csv` or `aws`. */
@@ -81,7 +81,7 @@ export class Export {
     const text =
       format === 'csv' ? this.#csvOf(table) : writeItems(items, { format, areChanges: !!period });
     const bytes = this.#counted(isCompressed ? gzip(text) : text);
-    if (output === undefined) await pipeline(bytes, process.stdout, { end: false });
+    if (output === undefined) for await (const chunk of bytes) await this.#options.print(chunk);
     else if (statSync(output, { throwIfNoEntry: false })?.isFile() === false)
       await save(output, bytes, false);
     else await writeAtomically(output, (path) => save(path, bytes, true));

@@ -284,13 +284,6 @@ test.each([
   expect(await rowsOf(`{"id":${key}}`, JSON_FILE)).toEqual([expect.stringMatching(problem)]);
 });
 
-test('a refused row shows its name and value without what could reverse the line', async () => {
-  const line = JSON.stringify({ Item: { id: { S: 'a' }, 'b\u202e': { N: '1\u202e\u009b' } } });
-  expect(await rowsOf(line, JSON_FILE)).toEqual([
-    expect.stringMatching(/"b\\u202e": .*1\\u202e\\u009b/),
-  ]);
-});
-
 test.each(['json', 'csv'] as const)('the file of DynamoDB Local is not taken for %s', (format) =>
   expect(rowsOf(Buffer.from('SQLite format 3\0\x10\0\xff', 'latin1'), { format })).rejects.toThrow(
     /SQLite.*DynamoDB Local.*flotilla migrate/,
