@@ -63,7 +63,7 @@ refused() {
 }
 field() { kubectl get statefulset flotilla --output "jsonpath={$1}"; }
 apply() { kubectl apply --validate=strict --warnings-as-errors --filename "$@" >/dev/null; }
-released() { git show 8ebdaa7e:deploy/kubernetes/flotilla.yaml | sed 's/^  replicas: 3/  replicas: 5/'; }
+released() { git show b620a746:deploy/kubernetes/flotilla.yaml; }
 
 kubectl create namespace flotilla
 kubectl label namespace flotilla pod-security.kubernetes.io/warn=restricted
@@ -73,13 +73,12 @@ render "$work/larger" flotilla --set storage.size=1.5Ti
 # kubectl applies by itself, like Argo CD, and then lets the server do it, like Flux.
 for way in --server-side=false --server-side; do
   released | apply - $way
-  refused 'StatefulSet "flotilla" is invalid' apply deploy/kubernetes $way
-  expect 'the StatefulSet of 0.7.0 keeps its size until it is prepared' 5 "$(field .spec.replicas)"
-  prepare "$work/lower"
+  kubectl scale statefulset flotilla --replicas 5 >/dev/null
   apply deploy/kubernetes $way
-  expect 'and afterwards' 5 "$(field .spec.replicas)"
+  expect 'the StatefulSet of the last release keeps its size' 5 "$(field .spec.replicas)"
   apply "$work/lower" $way
   expect 'a lower size is left to the job' 5 "$(field .spec.replicas)"
+  refused 'StatefulSet "flotilla" is invalid' apply "$work/larger" $way
   prepare "$work/larger"
   apply "$work/larger" $way
   expect 'the claim template grows' '5 1536Gi' "$(field .spec.replicas) $(field ..requests.storage)"

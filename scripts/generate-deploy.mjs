@@ -27,7 +27,7 @@ const rendered = execFileSync(
   { encoding: 'utf8' },
 );
 const advice = `# Runs in the namespace flotilla, which must exist. A new cluster gets three pods, and any other keeps its size.
-# If Kubernetes refuses the StatefulSet, as it does over that of 0.7.0, apply this file again a minute later (docs/kubernetes.md).
+# If Kubernetes refuses the StatefulSet, as it does if its claim templates change, apply this file again a minute later (docs/kubernetes.md).
 `;
 // The templates indent their lists, and Helm's `toYaml` does not. With this schema, an octal mode stays as it is written.
 const objects = parseAllDocuments(rendered.replace(/^(# Source: .*| *)\n/gm, ''), {

@@ -1,6 +1,6 @@
 # Generated from deploy/helm/flotilla by scripts/generate-deploy.mjs.
 # Runs in the namespace flotilla, which must exist. A new cluster gets three pods, and any other keeps its size.
-# If Kubernetes refuses the StatefulSet, as it does over that of 0.7.0, apply this file again a minute later (docs/kubernetes.md).
+# If Kubernetes refuses the StatefulSet, as it does if its claim templates change, apply this file again a minute later (docs/kubernetes.md).
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -251,7 +251,7 @@ spec:
       initContainers:
         # Only this container has a token. The containers of a pod share /dev/shm, and an emptyDir would stop `kubectl drain`.
         - name: configure
-          image: flotilla:0.8.0
+          image: flotilla:0.9.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -299,7 +299,7 @@ spec:
             - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
       containers:
         - name: flotilla
-          image: flotilla:0.8.0
+          image: flotilla:0.9.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -471,7 +471,7 @@ spec:
       serviceAccountName: flotilla-jobs
       containers:
         - name: reconcile
-          image: flotilla:0.8.0
+          image: flotilla:0.9.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -547,7 +547,7 @@ spec:
           serviceAccountName: flotilla-jobs
           containers:
             - name: renew
-              image: flotilla:0.8.0
+              image: flotilla:0.9.0
               imagePullPolicy: IfNotPresent
               terminationMessagePolicy: FallbackToLogsOnError
               securityContext:

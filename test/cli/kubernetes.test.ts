@@ -330,9 +330,8 @@ test('only a takeover gives Helm the fields of kubectl, and it loses no setting'
     controller,
   ];
   putSet(5, 'old');
-  mock.update('statefulsets', 'db', { metadata: { managedFields } });
-  const data = { 'flotilla.toml': 'http = "0.0.0.0:8000"\nprocesses = 4' };
-  mock.put('configmaps', { metadata: { name: 'db' }, data });
+  const template = { metadata: { annotations: { 'flotilla/settings': 'processes = 4' } } };
+  mock.update('statefulsets', 'db', { metadata: { managedFields }, spec: { template } });
   const owners = () => mock.get('statefulsets', 'db')?.metadata.managedFields;
   await hook();
   await expect(hook({}, { takeover: true })).rejects.toThrow('the settings processes');

@@ -42,7 +42,6 @@ export class Load {
       accessKeyId: value('ACCESS_KEY_ID'),
       secretAccessKey: value('SECRET_ACCESS_KEY'),
     };
-    // The chart of 0.7.0 has no ConfigMap with the CA.
     let ca = await secretFile('flotilla-tls', 'ca.crt');
     const timeouts = { requestTimeout: CLIENT_TIMEOUT_MS, socketTimeout: CLIENT_TIMEOUT_MS };
     const connect = () => {

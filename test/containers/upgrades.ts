@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import { FLOOR_LEVEL, NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { blockWith } from '../support/manual.ts';
 import { assertZones } from './chart.ts';
 import {
@@ -10,7 +10,6 @@ import {
   pods,
   statusVia,
   UPGRADE,
-  untilJobSays,
   untilReconciled,
   untilWhole,
 } from './kubernetes.ts';
@@ -24,27 +23,27 @@ import { INSTALL } from './updates.ts';
 const APPLY = 'kubectl apply --filename deploy/kubernetes';
 const FROM_MANIFEST = `kubectl create namespace flotilla && ${APPLY}`;
 
-/** Three pods of 0.7.0 get this release's manifest, and kubectl then changes their number. */
+const rendered = (size: number) =>
+  `helm template flotilla deploy/helm/flotilla --namespace flotilla --set size=${size} | kubectl apply --filename -`;
+
+/** Three pods of the last release get this release's manifest, and kubectl then changes their number. */
 export function manifest(): Promise<void> {
-  const rendered = (size: number) =>
-    `helm template flotilla deploy/helm/flotilla --namespace flotilla --set size=${size} | kubectl apply --filename -`;
-  const applyTwice = async () => {
-    const before = await pods();
-    assert.match((await attempt(APPLY)).text, /The StatefulSet "flotilla" is invalid/);
-    await untilJobSays('the StatefulSet gets its pods back');
-    assert.deepEqual(await pods(), before);
-    await sh(APPLY);
-  };
-  return upgrade('the manifest', FROM_MANIFEST, 3, applyTwice, async (load) => {
-    await task('helm template with four pods', load, () => resize(4, rendered(4)), { down: 0 });
-    await task('the manifest over four pods', load, () => resize(4, APPLY), { down: 0 });
-    await task('helm template with three pods', load, () => resize(3, rendered(3)));
-  });
+  return upgrade(
+    'the manifest',
+    FROM_MANIFEST,
+    3,
+    () => sh(APPLY),
+    async (load) => {
+      await task('helm template with four pods', load, () => resize(4, rendered(4)), { down: 0 });
+      await task('the manifest over four pods', load, () => resize(4, APPLY), { down: 0 });
+      await task('helm template with three pods', load, () => resize(3, rendered(3)));
+    },
+  );
 }
 
-/** The chart takes over a cluster of 0.7.0's manifest that its operator has scaled to four pods. */
+/** The chart takes over a cluster of the last release whose manifest was rendered for four pods. */
 export function takeover(): Promise<void> {
-  const scaled = `${FROM_MANIFEST} && kubectl --namespace flotilla scale statefulset flotilla --replicas 4`;
+  const scaled = `kubectl create namespace flotilla && ${rendered(4)}`;
   const command = `${blockWith('kubernetes.md', '--take-ownership').trim()} --timeout 14m`;
   return upgrade('the manifest, by Helm', scaled, 4, () => sh(command));
 }
@@ -62,7 +61,7 @@ export function release(): Promise<void> {
   );
 }
 
-/** Helm 3 computes its patches itself, and removes the size of the former revision whoever has set it since. */
+/** Helm 3 computes its patches itself. */
 export function releaseOfHelm3(): Promise<void> {
   const older = (command: string) => command.replace('helm', 'helm3');
   return upgrade('the chart, by Helm 3', older(INSTALL), 3, () => sh(older(UPGRADE)));
@@ -71,10 +70,9 @@ export function releaseOfHelm3(): Promise<void> {
 export const wayBack = () => goBack('helm');
 export const wayBackOfHelm3 = () => goBack('helm3');
 
-/** After each failure here, Helm compares with the revision of 0.7.0 again. */
 async function goBack(helm: string): Promise<void> {
   const own = (command: string) => command.replace(/^helm /m, `${helm} `);
-  const change = `${own(UPGRADE)} --set options.max-level=9`;
+  const change = `${own(UPGRADE)} --set options.max-level=${FLOOR_LEVEL}`;
   await clear();
   await sh(own(INSTALL), formerSources());
   await untilWhole(3);
@@ -84,16 +82,9 @@ async function goBack(helm: string): Promise<void> {
       assert.match((await attempt(`${change},drainSeconds=1`)).text, /the job keeps trying/);
       await sh(change);
     });
-    const upgraded = await pods();
-    const refuse = async () => {
-      assert.notEqual((await attempt(`${helm} rollback flotilla 1 --namespace flotilla`)).code, 0);
-      await sh(change);
-      assert.deepEqual(await pods(), upgraded);
-    };
-    await task('a refused rollback to 0.7.0, and an upgrade', load, refuse, { down: 0 });
-    await task("the manual's way back to 0.7.0", load, async () => {
-      await sh(own(blockWith('kubernetes.md', '--cascade=orphan')).replace('REVISION', '1'));
-      await k('rollout status statefulset flotilla --timeout 14m');
+    await task("the manual's way back", load, async () => {
+      await sh(own(blockWith('kubernetes.md', 'helm rollback flotilla')).replace('REVISION', '1'));
+      await untilReconciled();
       await untilWhole(3);
       const images = await k(
         "get pods flotilla-0 flotilla-1 flotilla-2 --output jsonpath='{..spec.containers[0].image}'",
@@ -105,7 +96,7 @@ async function goBack(helm: string): Promise<void> {
   }
 }
 
-/** `install` runs in the sources of 0.7.0. */
+/** `install` runs in the sources of the last release. */
 async function upgrade(
   from: string,
   install: string,
@@ -118,7 +109,7 @@ async function upgrade(
   await untilWhole(size);
   const load = await Load.start();
   try {
-    await task(`an upgrade of ${size} pods of 0.7.0 from ${from}`, load, async () => {
+    await task(`an upgrade of ${size} pods of the last release from ${from}`, load, async () => {
       await change();
       await untilReconciled();
       await untilWhole(size);

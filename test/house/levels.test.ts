@@ -6,7 +6,8 @@ import { LAST_RELEASED } from '../support/released.ts';
 test('[V5] the floor is the level of the last release, and every feature is above it', () => {
   expect(FLOOR_LEVEL).toBe(LAST_RELEASED);
   expect(NEWEST_LEVEL - FLOOR_LEVEL).toBeLessThanOrEqual(1);
-  expect(Object.entries(FEATURES).filter(([, [level]]) => level <= FLOOR_LEVEL)).toEqual([]);
+  const features = Object.entries<readonly [number, string]>(FEATURES);
+  expect(features.filter(([, [level]]) => level <= FLOOR_LEVEL)).toEqual([]);
 });
 
 test('[V5] no code compares the level of a map or a group with a number', () => {

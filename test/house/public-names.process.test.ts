@@ -39,9 +39,12 @@ test('the package has every public name that the previous release documents', ()
 
 test('[V1] no rule for applying an entry has joined a released level, or moved to another', async () => {
   type Table = Record<string, readonly [level: number, about: string]>;
-  const { FEATURES } = await releasedExports<{ FEATURES: Table }>(9, 'base/levels/index.js');
+  const released = await releasedExports<{ APPLY_RULES: Table }>(
+    LAST_RELEASED,
+    'state/rules/index.js',
+  );
   const moved = Object.entries(APPLY_RULES).filter(
-    ([name, [level]]) => level <= LAST_RELEASED && FEATURES[name]?.[0] !== level,
+    ([name, [level]]) => level <= LAST_RELEASED && released.APPLY_RULES[name]?.[0] !== level,
   );
   expect(moved).toEqual([]);
 });

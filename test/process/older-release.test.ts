@@ -3,35 +3,28 @@ import { expect, onTestFinished, test } from 'vitest';
 import { FLOOR_LEVEL, NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { itemsOf, levelOf } from '../fixtures/kept.ts';
 import { ask } from '../fixtures/writer.ts';
-import { RELEASED, releasedTree } from '../support/released.ts';
+import { RELEASED, type ReleasedLevel, releasedTree } from '../support/released.ts';
 import { makeSecrets } from '../support/secrets.ts';
 import { cases } from '../tiers.ts';
 import { type ClusterNode, ProcessCluster, until } from './processes.ts';
 
-const OLD_LEVEL = 8;
 const TableName = 'kept';
 const Item = { pk: { S: 'a' } };
 
-test.each(
-  cases<[string, string, string[]]>(
-    [['0.7.0 under a low --max-level', RELEASED[9], ['--max-level', `${OLD_LEVEL}`]]],
-    [['0.6.0', RELEASED[OLD_LEVEL], []]],
-  ),
-)(
+test.each(cases<[string, ReleasedLevel]>([['0.7.0', 9]], [['0.6.0', 8]]))(
   '[V5] a node that meets %s exits with one line and leaves it its directory, and the cluster is upgraded at once',
-  async (_, commit, flags) => {
-    const old = [process.execPath, join(releasedTree(commit), 'dist/cli/main.js')];
+  async (_, level) => {
+    const old = [process.execPath, join(releasedTree(RELEASED[level]), 'dist/cli/main.js')];
     const cluster = await ProcessCluster.create();
     onTestFinished(() => cluster.stop());
     const [first, second, third] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
     const startOld = async (...nodes: readonly ClusterNode[]) => {
-      cluster.nodeArguments = flags;
-      for (const node of nodes) cluster.startNode(node, undefined, old);
       cluster.nodeArguments = [];
+      for (const node of nodes) cluster.startNode(node, undefined, old);
       await cluster.ready();
     };
     await startOld(...cluster.nodes);
-    await until('the level has risen', async () => (await levelOf(third)) === OLD_LEVEL);
+    await until('the level has risen', async () => (await levelOf(third)) === level);
     await cluster.createTable(TableName);
     await ask(first, 'PutItem', { TableName, Item });
 

@@ -4,7 +4,6 @@ import { DynamoDB, type DynamoDBServiceException } from '@aws-sdk/client-dynamod
 import { expect, onTestFinished, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { policy } from '../support/policies.ts';
-import { RELEASED, releasedTree } from '../support/released.ts';
 import {
   type ClusterNode,
   call,
@@ -173,35 +172,4 @@ test('[O10] a key can neither command the terminal nor reverse a line', async ()
   const { stdout } = await run(node, ['requests', '--json', '--kind', 'failed']);
   expect(stdout).toContain(escaped);
   expect(JSON.parse(stdout).requests.at(-1).key).toEqual(Item);
-});
-
-test('[V2] beside 0.7.0, requests are listed and the older node is named', async () => {
-  const old = [process.execPath, join(releasedTree(RELEASED[9]), 'dist/cli/main.js')];
-  const cluster = await ProcessCluster.create();
-  onTestFinished(() => cluster.stop());
-  const [first, , third] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
-  for (const node of cluster.nodes)
-    cluster.startNode(node, undefined, node === third ? old : undefined);
-  await cluster.ready();
-  await cluster.createTable('tickets');
-  // So many writes at once are slow enough for laps, which the older node could not read.
-  const text = { S: 'x'.repeat(100_000) };
-  const writes = Array.from({ length: 90 }, (_, i) =>
-    call((cluster.nodes[i % 3] as ClusterNode).httpPort, 'PutItem', {
-      TableName: 'tickets',
-      Item: { pk: { S: `${i}` }, text },
-    }),
-  );
-  for (const { status } of await Promise.all(writes)) expect(status).toBe(200);
-  await call(first.httpPort, 'PutItem', FAILING);
-
-  expect(await run(first, ['requests'])).toMatchObject({
-    code: 1,
-    stdout: expect.stringContaining(`pk=${TENANT}`),
-    stderr: expect.stringContaining('the requests of n3 are missing: it runs an older release'),
-  });
-  expect((await run(third, ['requests'])).stderr).toContain('runs an older release');
-  for (const node of [first, third])
-    for (const program of [old, undefined])
-      expect((await run(node, ['status'], program)).code).toBe(0);
 });

@@ -15,22 +15,18 @@ afterEach(() => cluster.stop());
 /** The nodes count as being beyond loopback, although they listen only there. */
 const ADVERTISED = ['--advertise-http', 'database.test'];
 
-test('[V2] [A9] an open cluster of 0.7.0 needs only --insecure, and can go back with the variable', async () => {
+test('[V2] [A9] an open cluster of the last release is upgraded under load, and a node can go back', async () => {
   const old = [process.execPath, join(releasedTree(), 'dist/cli/main.js')];
   const present = [process.execPath, PROGRAM];
   cluster = await ProcessCluster.create();
   const [first] = cluster.nodes as [ClusterNode];
-  cluster.nodeArguments = ADVERTISED;
+  cluster.nodeArguments = [...ADVERTISED, '--insecure'];
   for (const node of cluster.nodes) cluster.startNode(node, undefined, old);
   await cluster.ready();
   await cluster.createTable(TABLE);
   const clients = new SdkClients(cluster.nodes);
   onTestFinished(() => clients.stop());
-  const refused = await new FlotillaProcess(cluster.argumentsOf(first)).finished;
-  expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('--insecure') });
-  for (const program of [present, old])
-    await replace(cluster, first, ['env', 'FLOTILLA_INSECURE=true', ...program], clients);
-  cluster.nodeArguments = [...ADVERTISED, '--insecure'];
+  for (const program of [present, old]) await replace(cluster, first, program, clients);
   for (const node of cluster.nodes) await replace(cluster, node, present, clients);
   await until('the level rises', async () => (await cluster.status()).level === NEWEST_LEVEL);
   await clients.goOn(50);
@@ -38,7 +34,7 @@ test('[V2] [A9] an open cluster of 0.7.0 needs only --insecure, and can go back 
   expect(clients.errors).toEqual([]);
 });
 
-test('[V2] [A12] [A13] a cluster of 0.7.0 with keys and TLS is upgraded with its old configuration, and stays protected', async () => {
+test('[V2] [A12] [A13] a cluster of the last release with keys and TLS is upgraded with its old configuration, and stays protected', async () => {
   const old = [process.execPath, join(releasedTree(), 'dist/cli/main.js')];
   const files = await makeCertificates();
   onTestFinished(files.remove);
@@ -103,10 +99,10 @@ test('[V2] [A12] [A13] a cluster of 0.7.0 with keys and TLS is upgraded with its
     cluster.startNode(node);
     await untilWritten(node);
   }
-  await until(
-    'the cluster requires keys',
-    async () => JSON.parse((await asRoot('status', '--json')).stdout || '{}').requiresKeys === true,
-  );
+  await until('the level has risen', async () => {
+    const { level, requiresKeys } = JSON.parse((await asRoot('status', '--json')).stdout || '{}');
+    return level === NEWEST_LEVEL && requiresKeys === true;
+  });
 
   await cluster.process(last).end('SIGTERM');
   expect(await asRoot('keys', 'revoke', 'late')).toMatchObject({

@@ -1,12 +1,11 @@
 import type { World, WorldOptions } from '../../src/sim/index.ts';
-import { LAST_RELEASED } from './released.ts';
 import { releasedSoftware } from './released-software.ts';
 
-/** The options of a world below the floor. It runs 0.7.0 under `--max-level`, which can run at every level before its own. */
+/** The options of a world below the floor. It runs 0.7.0 under `--max-level`, the last release that can run at every level up to its own. */
 export async function olderCluster(
   level: number,
 ): Promise<Pick<WorldOptions, 'beginsOld' | 'released'>> {
-  return { beginsOld: true, released: { ...(await releasedSoftware(LAST_RELEASED)), level } };
+  return { beginsOld: true, released: { ...(await releasedSoftware(9)), level } };
 }
 
 /** Kills all nodes, and starts these with the present build. By default they all start, and this waits for the newest level. */

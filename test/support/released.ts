@@ -16,6 +16,7 @@ export const RELEASED = {
   7: 'ef281ec2',
   8: 'b6578436',
   9: '8ebdaa7e',
+  10: 'b620a746',
 } as const;
 
 export type ReleasedLevel = keyof typeof RELEASED;

@@ -4,6 +4,8 @@ import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { WorldOptions } from '../../src/sim/index.ts';
 import { ask, forget, holds, isSettled, mapOf } from '../support/nodes.ts';
 import { olderCluster, upgradeAtOnce } from '../support/older-cluster.ts';
+import { LAST_RELEASED } from '../support/released.ts';
+import { releasedSoftware } from '../support/released-software.ts';
 import { Workload } from '../support/workload.ts';
 import { createTable, formedWorld, get, nodeOf, put, routerOf } from '../support/world.ts';
 
@@ -23,7 +25,7 @@ async function filled(level: number, options: Partial<WorldOptions> = {}) {
   return { world, table, expectItems };
 }
 
-describe.each([1, 4, 8])('a cluster of level %i', (level) => {
+describe.each([1, 4, 9])('a cluster of level %i', (level) => {
   test('[V1] [V5] that was killed under load shows no lower level than the floor, and loses nothing', async () => {
     const { world, table } = await filled(level);
     const workload = new Workload(world, table, { seed: 1, thinkMs: [5, 20], keys: 20 });
@@ -110,14 +112,13 @@ describe('a node that meets an older cluster', () => {
 });
 
 describe('a cluster that has risen to the floor', () => {
-  test('[V5] takes an absent node back while another one runs 0.7.0 again', async () => {
+  test('[V5] takes an absent node back while another one runs the last release', async () => {
     const older = await olderCluster(8);
     const { world, expectItems } = await filled(8, older);
     await upgradeAtOnce(world, 'n1', 'n2');
     await world.until(() => nodeOf(world, 'n2').isReady, 20_000);
     await world.stop('n2');
-    // It now runs without its --max-level.
-    Object.assign(older.released ?? {}, { level: FLOOR_LEVEL });
+    Object.assign(older.released ?? {}, await releasedSoftware(LAST_RELEASED));
     world.machine('n2').isOld = true;
     await world.start('n2');
     world.machine('n3').isOld = false;

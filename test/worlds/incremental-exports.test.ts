@@ -322,19 +322,6 @@ it('[P11, P23] filters full and incremental exports by the rules of Query', asyn
     );
 });
 
-it('[V2] exports no changes and undoes none while a node of the previous release may run', async () => {
-  const { one, world, archived } = await started(3, { nodes: 1, maxLevel: 9 });
-  await archived(1);
-  await world.run(2_000);
-  const filtered = { ...EXPORT, FilterSpecification: { ProjectionExpression: 'v' } };
-  for (const request of [incremental(await one.now()), filtered])
-    expect(await one.call('ExportTableToPointInTime', request)).toBe('ValidationException');
-  const Key = { pk: { S: 'new' } };
-  expect(await one.call('FlotillaReplaceItem', { TableName, Key, Item: Key })).toBe(
-    'UnknownOperationException',
-  );
-});
-
 it('[P24, Z3] replaces an item on all replicas only if all of it is as expected, and only for a caller who may read it', async () => {
   const { one, world } = await started(5, { nodes: 3 });
   await one.create(TableName, 1);

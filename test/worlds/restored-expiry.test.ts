@@ -1,18 +1,19 @@
 import { expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import type { RestorePlan } from '../../src/cluster/backups/index.ts';
 import { mislisted, unsettledExpiry } from '../../src/sim/check/expiry.ts';
+import type { WorldOptions } from '../../src/sim/index.ts';
 import { ruleLevel } from '../../src/state/rules/index.ts';
 import { BackupWorld } from '../support/backups.ts';
 import { mapOf } from '../support/nodes.ts';
+import { olderCluster, upgradeAtOnce } from '../support/older-cluster.ts';
 
 const NAMES = Array.from({ length: 12 }, (_, i) => `table-${i}`);
 const LIFE_MS = 40_000;
 
 /** Restores twelve tables at once with their time to live. Each has an item that is to expire, and one that stays. */
-async function restoredTogether(maxLevel?: number): Promise<BackupWorld> {
+async function restoredTogether(options: Partial<WorldOptions> = {}): Promise<BackupWorld> {
   const buggify = (site: string) => site === 'controller: reports are gathered';
-  const one = await BackupWorld.start(1, { groups: 2, maxLevel, buggify });
+  const one = await BackupWorld.start(1, { groups: 2, buggify, ...options });
   const { world, administration } = one;
   const until = { N: `${Math.ceil((world.time.wall + LIFE_MS) / 1000)}` };
   for (const TableName of NAMES) {
@@ -44,7 +45,7 @@ test('[X3] [C17] tables whose restores end in one batch all expire their items',
 });
 
 test('[X3] [V4] tables that share the id of their time to live are repaired as the level rises, also if one of them was deleted', async () => {
-  const one = await restoredTogether(ruleLevel('own-expiry-ids') - 1);
+  const one = await restoredTogether(await olderCluster(ruleLevel('own-expiry-ids') - 1));
   const { world } = one;
   const restored = mapOf(world).tables.filter(({ origin }) => origin);
   const idOf = (at: number) => restored[at]?.spec.timeToLive?.id;
@@ -52,6 +53,7 @@ test('[X3] [V4] tables that share the id of their time to live are repaired as t
   expect(sharing).toBeDefined();
   const { id } = restored.find(({ spec }) => spec.name === sharing) ?? {};
   await one.ok('DeleteTable', { TableName: sharing });
+  await upgradeAtOnce(world);
   // Writes with a time to live go on in the other tables, and must not meet a range tombstone (E14).
   const Item = { pk: { S: 'short-lived' }, until: { N: '0' } };
   for (let round = 1; round <= 10; round++) {
@@ -60,13 +62,6 @@ test('[X3] [V4] tables that share the id of their time to live are repaired as t
       if (spec.name !== sharing) await one.ok('PutItem', { TableName: spec.name, Item });
     await world.run(500);
   }
-  for (const machine of world.machines) {
-    await world.stop(machine.name);
-    machine.maxLevel = undefined;
-    await world.start(machine.name);
-    await world.until(() => world.isReady);
-  }
-  await world.until(() => mapOf(world).level === NEWEST_LEVEL);
   await expectExpiry(
     one,
     NAMES.filter((name) => `${name}-back` !== sharing),

@@ -1,7 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { PROBATION_MS } from '../../src/base/timing/index.ts';
-import { type ClusterClient, ControllerClient } from '../../src/cluster/router/index.ts';
-import { Administration } from '../../src/cluster/service/index.ts';
 import { checkStatus } from '../../src/server/doctor/index.ts';
 import { areCaughtUp } from '../../src/sim/check/contents.ts';
 import { misplaced } from '../../src/sim/check/placement.ts';
@@ -9,6 +7,7 @@ import { type Permission, TrustingOperator } from '../../src/sim/faults/trusting
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
 import { type GroupRecord, holdersOf } from '../../src/state/controller/index.ts';
 import { ask, holds, mapOf } from '../support/nodes.ts';
+import { LAST_RELEASED } from '../support/released.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 import { SMALL } from '../support/scenario.ts';
 import {
@@ -71,10 +70,13 @@ async function expectAllowed(
 }
 
 describe('when the product says that a host may stop, it may', () => {
-  test.each(['this build', '0.7.0'])(
+  test.each(['this build', 'the last release'])(
     '[O8] two of five hosts copy after their replacement, in %s',
     async (build) => {
-      const old = build === '0.7.0' && { released: await releasedSoftware(9), beginsOld: true };
+      const old = build !== 'this build' && {
+        released: await releasedSoftware(LAST_RELEASED),
+        beginsOld: true,
+      };
       const { world, operator } = await cluster(1, { nodes: 5, replicas: 5, ...old });
       await limitCopies(world, true);
       for (const name of ['n4', 'n5']) await replace(world, name);
@@ -234,34 +236,12 @@ describe('[R7] a drain waits for a host that turns out to be lost', () => {
   });
 });
 
-test('[R7] beside nodes of 0.7.0, a drain that would stop groups is refused', async () => {
-  const { world } = await cluster(10, { released: await releasedSoftware(9), beginsOld: true });
-  await world.stop('n1');
-  world.machine('n1').isOld = false;
-  await world.start('n1');
-  world.powerOff('n3');
-  await world.run(5_000);
-  const client = world.machine('n1').backups?.client as ClusterClient;
-  const administration = new Administration(
-    nodeOf(world, 'n1'),
-    new ControllerClient(client),
-    new SimRandom(10, 'tokens'),
-  );
-  const drain = (node: string) =>
-    world.settle(administration.request({ kind: 'drain-node', node }));
-  expect(await drain('n2')).toEqual({
-    kind: 'refused',
-    reason: 'no other host can take over, and groups need n2 until n3 has caught up',
-  });
-  expect(await drain('n3')).toMatchObject({ kind: 'done' });
-});
-
 test.each([
   ['three replicas', { nodes: 3 }],
   ['five replicas and several processes', { nodes: 5, replicas: 5, processes: [2, 1, 2] }],
-  ['an upgrade from 0.7.0', { nodes: 4, beginsOld: true }],
+  ['an upgrade from the last release', { nodes: 4, beginsOld: true }],
 ] as const)('[O8] [O9] a healthy cluster rolls without a needless wait: %s', async (_, options) => {
-  const released = 'beginsOld' in options ? await releasedSoftware(9) : undefined;
+  const released = 'beginsOld' in options ? await releasedSoftware(LAST_RELEASED) : undefined;
   const { world, operator } = await cluster(9, { ...options, released });
   for (const host of new Set(world.machines.map(({ first }) => first))) {
     const names = world.hostMates(host);

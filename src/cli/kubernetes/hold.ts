@@ -12,15 +12,12 @@ const HELD_FOR = 'flotilla/held-for';
 
 export async function holdPods({ api, plan, members, pods }: Installation): Promise<void> {
   const running = [...pods.values()].filter((pod) => !isDeleted(pod));
-  // An operator deletes the ConfigMap on the way back to 0.7.0, and may then turn round.
+  // The pods may have lost their ConfigMap together with their StatefulSet.
   if (!members && running.length > 0)
     await api.create('configmaps', { metadata: metadataOf(plan, plan.name) });
   const holder = members ?? (await api.get('configmaps', plan.name));
   if (!holder) return;
   const { name, uid } = holder.metadata;
-  // The ConfigMap of 0.7.0 was rendered. Its pods still need it, so no tool may delete it because it is rendered no longer.
-  const annotations = { ...plan.annotations, 'helm.sh/resource-policy': 'keep' };
-  await api.patch('configmaps', name, { metadata: { annotations } });
   const metadata = {
     annotations: { [HELD_FOR]: plan.id },
     ownerReferences: [{ apiVersion: 'v1', kind: 'ConfigMap', name, uid, controller: true }],

@@ -65,12 +65,10 @@ export async function provideSecrets(installation: Installation): Promise<void> 
 }
 
 /** A cluster that is taken over must not lose a setting such as its backup store unnoticed. */
-function checkNothingIsLost({ set, members }: Installation, settings: string): void {
-  const former =
-    set?.spec.template?.metadata?.annotations?.[SETTINGS] ?? members?.data?.['flotilla.toml'];
+function checkNothingIsLost({ set }: Installation, settings: string): void {
+  const former = parse(set?.spec.template?.metadata?.annotations?.[SETTINGS] ?? '');
   const wanted = parse(settings);
-  // The manifest of 0.7.0 has `http`, which each pod now sets itself.
-  const lost = Object.keys(parse(former ?? '')).filter((key) => !(key in wanted) && key !== 'http');
+  const lost = Object.keys(former).filter((key) => !(key in wanted));
   if (lost.length > 0)
     throw new Failure(
       `the pods have the settings ${lost.join(', ')}, which the values lack: set them there, or first remove them from the manifest`,

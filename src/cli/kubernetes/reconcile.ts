@@ -113,9 +113,6 @@ export class Reconciler {
     await step(() => setReplicas(plan, status));
     await step(() => this.#keys.reconcile());
     await step(() => this.#once('schedule', () => setSchedule(plan)));
-    // Only the pods of 0.7.0 have read their settings from there.
-    if (obstacles.length === 0 && installation.members?.data?.['flotilla.toml'])
-      await api.patch('configmaps', plan.name, { data: { 'flotilla.toml': null } });
     return obstacles;
   }
 

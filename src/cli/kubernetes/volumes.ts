@@ -14,7 +14,7 @@ const DELETION_MS = 120_000;
 
 /**
  * Replaces the StatefulSet with a copy that has the claim templates of the plan, unless it has them. The pods keep running, and are held
- * afterwards. The templates of 0.7.0 always differ, so no tool can apply this chart to its StatefulSet before this has happened.
+ * afterwards. No tool can apply other templates before this has happened.
  */
 export async function replaceClaimTemplates(installation: Installation): Promise<void> {
   const { api, plan, set } = installation;

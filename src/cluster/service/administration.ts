@@ -1,12 +1,9 @@
 import { toHex } from '../../base/bytes/index.ts';
-import { supports } from '../../base/levels/index.ts';
 import type { Random } from '../../base/ports/index.ts';
 import type { ControllerOutcome, NodeName, OperatorRequest } from '../../state/controller/index.ts';
-import { nodesNamed } from '../../state/controller/index.ts';
 import {
   type ClusterStatus,
   type Consent,
-  drainObstacle,
   forgetNodes,
   type MayScan,
   type Node,
@@ -33,19 +30,8 @@ export class Administration {
     return this.#node.status(page, mayScan);
   }
 
-  async request(request: OperatorRequest): Promise<ControllerOutcome | undefined> {
-    const danger =
-      request.kind === 'drain-node' ? await this.#dangerOfDrain(request.node) : undefined;
-    if (danger !== undefined) return { kind: 'refused', reason: danger };
+  request(request: OperatorRequest): Promise<ControllerOutcome | undefined> {
     return this.#controller.command({ ...this.#completed(request), request: this.#newToken() });
-  }
-
-  /** A leader of 0.7.0 would not wait for the missing voters, and its group would stop. */
-  async #dangerOfDrain(name: NodeName): Promise<string | undefined> {
-    const { level, nodes } = this.#node.map;
-    if (supports(level, 'guarded-drains')) return undefined;
-    const own = nodesNamed(nodes, name).flatMap((node) => (node.draining ? [] : node.name));
-    return drainObstacle(await this.#node.status({ limit: 0 }), own);
   }
 
   /** Adds what the controller's state does not have. */

@@ -24,5 +24,5 @@ export const STANDING = 14;
 export const PACE = 15;
 /** The nodes from which a lookout misses keep-alives (quiet-links.ts). */
 export const OVERDUE = 16;
-/** The streams that have used up their share of the sender's disk. It is sent only to peers that know the feature `full-streams`. */
+/** The streams for whose records the sender's disk has no more room. */
 export const FULL_STREAMS = 17;

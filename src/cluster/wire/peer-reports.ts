@@ -1,6 +1,5 @@
 import { type ByteReader, type ByteWriter, MalformedError } from '../../base/bytes/index.ts';
-import { supports } from '../../base/levels/index.ts';
-import { type Hello, newestLevelOf } from './hello.ts';
+import type { Hello } from './hello.ts';
 import {
   DISK_STATE,
   FULL_STREAMS,
@@ -110,11 +109,9 @@ export class PeerReports {
   }
 
   sendJournalRoom({ backlogBytes, fullStreams }: JournalRoom): void {
-    const peer = this.#peer();
-    if (!peer) return;
+    if (!this.#peer()) return;
     this.#send(JOURNAL_ROOM, (writer) => writer.varint(backlogBytes));
     if (fullStreams.length === 0 && !this.#hasSentFullStreams) return;
-    if (!supports(newestLevelOf(peer), 'full-streams')) return;
     this.#hasSentFullStreams = true;
     this.#send(FULL_STREAMS, (writer) => {
       writer.varint(fullStreams.length);

@@ -4,7 +4,6 @@ import {
   DEFAULT_PLACE,
   storedPolicy,
 } from '../../api/policy/index.ts';
-import { levelFor, supports } from '../../base/levels/index.ts';
 import { type Backups, isBackupFailure, recordEnded } from '../../cluster/backups/index.ts';
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { type ClusterClient, ControllerClient, nodesWithout } from '../../cluster/router/index.ts';
@@ -14,7 +13,6 @@ import {
   type ClusterMap,
   type Command,
   type EndedSecret,
-  endedBetween,
   type KeySettings,
   type NodeName,
   REVOKED,
@@ -102,13 +100,13 @@ export class KeyCommands {
     const after = await this.#client.refreshMap();
     const [unreached, unrecorded] = await Promise.all([
       after ? nodesWithout(after, this.#client) : before.nodes.map(({ name }) => name),
-      this.#record(after ? endedBy(request, before, after) : [], before),
+      this.#record(after ? endedBy(request, after) : []),
     ]);
     return { ...answer, unreached, ...(unrecorded !== undefined && { unrecorded }) };
   }
 
   /** Resolves with the reason if the store could not be written. */
-  async #record(ended: readonly EndedSecret[], { level }: ClusterMap): Promise<string | undefined> {
+  async #record(ended: readonly EndedSecret[]): Promise<string | undefined> {
     const { backups } = this.#surroundings;
     if (ended.length === 0 || !backups.hasStore) return undefined;
     try {
@@ -116,14 +114,12 @@ export class KeyCommands {
       return undefined;
     } catch (error) {
       if (!isBackupFailure(error)) throw error;
-      return supports(level, 'ended-secrets')
-        ? `${error.message}; the cluster keeps trying to record it`
-        : `${error.message}; below level ${levelFor('ended-secrets')} it is not recorded later, so repeat it after any restore of earlier keys`;
+      return `${error.message}; the cluster keeps trying to record it`;
     }
   }
 
   /** A node with `--auth` would make the cluster require keys again at once. */
-  async #allowUnsigned({ level }: ClusterMap): Promise<KeyAnswer> {
+  async #allowUnsigned(): Promise<KeyAnswer> {
     const nodes = await this.#surroundings.nodes();
     const namesOf = (hasAuth: boolean | undefined) =>
       nodes
@@ -132,13 +128,12 @@ export class KeyCommands {
     const [guarded, silent] = [namesOf(true), namesOf(undefined)];
     if (guarded) return refused(`first restart these nodes without --auth: ${guarded}`);
     if (silent) return refused(`these nodes do not respond, and may have --auth: ${silent}`);
-    if (!supports(level, 'required-keys')) return DONE;
     return this.#send({ kind: 'require-keys', request: this.#token(), isRequired: false });
   }
 
   async #change(request: KeyRequest, map: ClusterMap): Promise<KeyAnswer> {
     const { keys = [] } = map;
-    if (request.kind === 'allow-unsigned') return this.#allowUnsigned(map);
+    if (request.kind === 'allow-unsigned') return this.#allowUnsigned();
     if (request.kind === 'reseal') return this.#reseal(keys);
     const { name } = request;
     if (request.kind === 'create') {
@@ -244,12 +239,10 @@ function revokedIn({ endedSecrets = [] }: ClusterMap, name: string): EndedSecret
   return endedSecrets.filter((secret) => secret.name === name && secret.expiresAt === REVOKED);
 }
 
-/** The secrets that a request has ended. Below level 10, the cluster keeps no list of them, so that they follow from the two maps. */
-function endedBy(request: KeyRequest, before: ClusterMap, after: ClusterMap): EndedSecret[] {
+/** The ended secrets of the key that a request has revoked or rotated. */
+function endedBy(request: KeyRequest, { endedSecrets = [] }: ClusterMap): EndedSecret[] {
   if (request.kind !== 'revoke' && request.kind !== 'rotate') return [];
-  const old = before.keys?.find(({ name }) => name === request.name);
-  const next = after.keys?.find(({ id }) => id === old?.id);
-  return [...endedBetween(old, next), ...(next ? [] : revokedIn(after, request.name))];
+  return endedSecrets.filter(({ name }) => name === request.name);
 }
 
 /** The secrets that stay valid after a rotation. All of them do, since a rotation is repeated if its response was lost. */

@@ -9,7 +9,7 @@ export function keyText(key: ShownKey | undefined): string {
     .join(', ');
 }
 
-/** Adds the values to the hot keys of the status, whose rates also include the nodes of an older release. */
+/** Adds the values to the hot keys of the status, whose rates may also include nodes that have not listed their requests. */
 export function namedHotKeys(
   keys: ClusterRequests['hotKeys'],
   named: ClusterRequests,

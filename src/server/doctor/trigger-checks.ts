@@ -19,7 +19,7 @@ export function checkTriggers({ nodes }: ClusterStatus): readonly Finding[] {
     return [
       warning(
         "the controller's leader has not measured the triggers yet",
-        'A new leader needs some seconds, and one of 0.7.0 never does. flotilla streams status measures them now.',
+        'A new leader needs some seconds. flotilla streams status measures them now.',
       ),
     ];
   const fine =

@@ -63,10 +63,7 @@ export function requireKeys({ map }: ControllerState, command: Command<'require-
 }
 
 /** The secrets whose end a change of a key has set or brought forward. Without `next`, the key is revoked. */
-export function endedBetween(
-  old: KeySettings | undefined,
-  next: KeySettings | undefined,
-): EndedSecret[] {
+function endedBetween(old: KeySettings | undefined, next: KeySettings | undefined): EndedSecret[] {
   if (!old) return [];
   return old.secrets.flatMap(({ keyId, expiresAt: before }) => {
     const kept = next?.secrets.find((secret) => secret.keyId === keyId);

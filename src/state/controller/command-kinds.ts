@@ -87,7 +87,7 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'index-filled': { decide: decideReport },
   'put-key': { decide: putKey },
   'delete-key': { decide: deleteKey },
-  'require-keys': { decide: requireKeys, feature: 'required-keys' },
+  'require-keys': { decide: requireKeys },
   'segments-settled': { decide: decideReport },
   'expire-segments': { decide: expireSegments },
   'record-clock-lag': { decide: recordClockLag },

@@ -70,8 +70,6 @@ export function ownCall<Output>(table: Table, name: string, input: object): Prom
     .call<Output>(`Flotilla${name}`, input, 'TransactionConflict')
     .catch((error: unknown) => {
       if (!isRefusal(error, 'UnknownOperation')) throw error;
-      throw new Error(
-        'this needs a cluster of Flotilla whose upgrade to 0.8.0 or later is finished',
-      );
+      throw new Error('this needs a cluster of Flotilla 0.8.0 or later');
     });
 }

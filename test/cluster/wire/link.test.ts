@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { levelFor } from '../../../src/base/levels/index.ts';
+import { FLOOR_LEVEL } from '../../../src/base/levels/index.ts';
 import type { Connection } from '../../../src/base/ports/index.ts';
 import { FRAME_BODY_BYTES_MAX, NO_CLUSTER } from '../../../src/cluster/wire/frame.ts';
 import type { Hello, PeerRejection } from '../../../src/cluster/wire/hello.ts';
@@ -327,12 +327,10 @@ describe('[N2] large messages', () => {
 });
 
 describe('a link that neither side needs', () => {
-  const LEVEL = levelFor('full-streams');
-
-  async function idlePair(levelOfB = LEVEL) {
+  async function idlePair() {
     const time = new VirtualTime(nodeHost());
-    const a = new Side(time, 'a', CLUSTER, { levels: [1, LEVEL] });
-    const b = new Side(time, 'b', CLUSTER, { levels: [1, levelOfB] });
+    const a = new Side(time, 'a', CLUSTER, { levels: [1, FLOOR_LEVEL] });
+    const b = new Side(time, 'b', CLUSTER, { levels: [1, FLOOR_LEVEL] });
     const exchange = () => {
       for (let i = 0; i < 2; i++) {
         a.deliver(b);

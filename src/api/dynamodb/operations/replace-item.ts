@@ -1,9 +1,8 @@
-import { levelFor, supports } from '../../../base/levels/index.ts';
 import { MAX_ITEM_BYTES, sizeOfItem, storedFormOf } from '../../../state/item/index.ts';
 import { authorizeWrite } from '../access/items.ts';
 import { accept, attributeMap } from '../decode/attributes.ts';
 import { optional, structure } from '../decode/collections.ts';
-import { ApiError, validationError } from '../errors.ts';
+import { validationError } from '../errors.ts';
 import { keyOfKey, refuseIndexKeys } from '../plan/key.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { withTable } from '../plan/table.ts';
@@ -38,11 +37,6 @@ export const replaceItem = operation('FlotillaReplaceItem', input, (parameters, 
   const retry = attemptOf(call);
   return withTable(call, TableName, (table) => {
     authorizeWrite(call, item ? 'PutItem' : 'DeleteItem', table, item ?? key, change);
-    if (!supports(call.backups?.client.cluster.map.level ?? 0, 'undo'))
-      throw new ApiError(
-        'UnknownOperationException',
-        `This operation needs level ${levelFor('undo')}`,
-      );
     if (item) refuseIndexKeys(table, item);
     return write(call, { TableName }, table, keyOfKey(table, key), change, retry);
   });

@@ -18,9 +18,8 @@ export interface ExportPlan {
   /** The id of the table's archive, and the instant of the export in microseconds since the Unix epoch. */
   readonly archive: number;
   readonly stamp: number;
-  /** Set for an incremental export, from level 10 on. It has the changes from the timestamp `from` to `stamp`, both included. */
+  /** Set for an incremental export. It has the changes from the timestamp `from` to `stamp`, both included. */
   readonly changes?: { readonly from: number; readonly view: ExportView } | undefined;
-  /** Set only from level 10 on. */
   readonly filter?: ExportFilter | undefined;
   /** The members of `manifest-summary.json` that follow from the request. */
   readonly summary: { readonly tableArn: string } & Readonly<Record<string, unknown>>;

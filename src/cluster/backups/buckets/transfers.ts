@@ -1,5 +1,4 @@
 import { crc32c, utf8 } from '../../../base/bytes/index.ts';
-import { levelFor, supports } from '../../../base/levels/index.ts';
 import { olderThan } from '../../../base/ports/index.ts';
 import type {
   ClusterMap,
@@ -74,22 +73,6 @@ export class Transfers {
       const bucket = NamedBucket.find(backups, plan.bucket, plan.terms);
       if (bucket instanceof TransferError && bucket.code === NOT_IN_S3)
         throw new BackupRefusal('invalid', bucket.message);
-      // A node of an older build would take its share of the job, and send no header.
-      if (plan.terms && !supports(map.level, 'bucket-terms'))
-        throw new BackupRefusal(
-          'invalid',
-          `S3BucketOwner, S3SseAlgorithm and S3SseKmsKeyId need a cluster of level ${levelFor('bucket-terms')}: finish its upgrade`,
-        );
-      // It would write all items of its share.
-      if (
-        plan.kind === 'export' &&
-        (plan.changes ?? plan.filter) &&
-        !supports(map.level, 'partial-exports')
-      )
-        throw new BackupRefusal(
-          'invalid',
-          `Incremental and filtered exports need a cluster of level ${levelFor('partial-exports')}: finish its upgrade`,
-        );
       const job: TransferJob = {
         kind: this.#kind,
         id,

@@ -1,4 +1,3 @@
-import { supports } from '../../../base/levels/index.ts';
 import type { ClusterMap } from '../../../state/controller/index.ts';
 import { recordEnded } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
@@ -18,8 +17,7 @@ export class KeyReconciler extends JobBase {
     if (changed) return;
     const { map, monitor, leadsController } = this.node;
     const { backups, clock, controller, runner } = this.context;
-    const mayRequire = !map.requiresKeys && supports(map.level, 'required-keys');
-    if (mayRequire && monitor.host().access?.requiresKeys)
+    if (!map.requiresKeys && monitor.host().access?.requiresKeys)
       runner.begin('require', () => controller.command({ kind: 'require-keys', isRequired: true }));
     const { endedSecrets } = map;
     if (!leadsController || !endedSecrets || !backups.hasStore) return;

@@ -17,12 +17,7 @@ import { type DeltaCursor, type DeltaMessage, DeltaMessages } from './delta-mess
 
 type Asked =
   /** Maps can be large, so a request names the version that its node has, and the response has only what has changed since. */
-  | {
-      readonly request: ControllerRequest;
-      readonly known: MapVersion;
-      /** 0.7.0 responds with a delta only if this is set. */
-      readonly takesDelta: true;
-    }
+  | { readonly request: ControllerRequest; readonly known: MapVersion }
   /** The next message of a long delta. */
   | { readonly cursor: DeltaCursor };
 
@@ -99,29 +94,24 @@ export class ControllerRequests {
     const known = this.#fetched ?? map();
     const { number, digest } = known;
     const endsAt = clock.monotonic() + timeoutMs;
-    this.#send(
-      node,
-      { request, known: { number, digest }, takesDelta: true },
-      timeoutMs,
-      (answered) => {
-        if (answered.kind !== 'delta') return resolve(answered);
-        if (!answered.next) return resolve({ kind: 'map', map: withDelta(known, answered) });
-        this.#fetching ??= this.#fetch(node, known, answered).finally(() => {
-          this.#fetching = undefined;
-        });
-        // The map is seconds old when it is complete, so the request is repeated with it.
-        const timer = clock.after(Math.max(0, endsAt - clock.monotonic()), () =>
-          resolve(UNAVAILABLE),
-        );
-        void this.#fetching.then(() => {
-          timer.cancel();
-          const leftMs = Math.floor(endsAt - clock.monotonic());
-          const newest = Math.max(this.#fetched?.number ?? 0, map().number);
-          if (leftMs > 0 && newest > number) this.#askPeer(node, request, leftMs, resolve);
-          else resolve(UNAVAILABLE);
-        });
-      },
-    );
+    this.#send(node, { request, known: { number, digest } }, timeoutMs, (answered) => {
+      if (answered.kind !== 'delta') return resolve(answered);
+      if (!answered.next) return resolve({ kind: 'map', map: withDelta(known, answered) });
+      this.#fetching ??= this.#fetch(node, known, answered).finally(() => {
+        this.#fetching = undefined;
+      });
+      // The map is seconds old when it is complete, so the request is repeated with it.
+      const timer = clock.after(Math.max(0, endsAt - clock.monotonic()), () =>
+        resolve(UNAVAILABLE),
+      );
+      void this.#fetching.then(() => {
+        timer.cancel();
+        const leftMs = Math.floor(endsAt - clock.monotonic());
+        const newest = Math.max(this.#fetched?.number ?? 0, map().number);
+        if (leftMs > 0 && newest > number) this.#askPeer(node, request, leftMs, resolve);
+        else resolve(UNAVAILABLE);
+      });
+    });
   }
 
   async #fetch(node: NodeName, known: ClusterMap, first: DeltaMessage): Promise<void> {

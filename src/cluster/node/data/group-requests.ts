@@ -1,9 +1,8 @@
 import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
-import { supports } from '../../../base/levels/index.ts';
 import { STEPS, type Step, Trace } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import { ATTEMPT_MS } from '../../../base/timing/index.ts';
-import type { ClusterMap, NodeName } from '../../../state/controller/index.ts';
+import type { NodeName } from '../../../state/controller/index.ts';
 import {
   type AttemptId,
   type GroupReply,
@@ -39,13 +38,13 @@ export class GroupRequests {
   readonly #rpc: Rpc;
   #data: DataService | undefined;
 
-  constructor(rpc: Rpc, clock: Clock, map: () => ClusterMap) {
+  constructor(rpc: Rpc, clock: Clock) {
     this.#rpc = rpc;
     rpc.receive(GROUP, (payload, respond) => {
-      const trace = supports(map().level, 'request-traces') ? new Trace(clock) : undefined;
+      const trace = new Trace(clock);
       this.#handle(readGroupRequest(payload), trace, (reply) =>
         respond((writer) => {
-          for (let lap = trace?.last; lap; lap = lap.before)
+          for (let lap = trace.last; lap; lap = lap.before)
             writer.u8(LAP).text(lap.step).varint(Math.floor(lap.ms));
           writeGroupReply(writer, reply);
         }),

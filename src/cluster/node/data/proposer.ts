@@ -1,5 +1,4 @@
 import { readU32 } from '../../../base/bytes/index.ts';
-import { supports } from '../../../base/levels/index.ts';
 import { LAP_MIN_MS, type Trace } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import type { GroupId, NodeName } from '../../../state/controller/index.ts';
@@ -230,8 +229,7 @@ export class Proposer {
     const { replica } = held;
     const full = this.#options.fullNode(replica.group);
     setSessionTime(bytes, this.sessionTime(held));
-    const mayIndex = changesItems(command) && supports(held.machine.level, 'indexes-at-once');
-    if (mayIndex && this.#options.indexesAtOnce()) setIndexesAtOnce(bytes);
+    if (changesItems(command) && this.#options.indexesAtOnce()) setIndexesAtOnce(bytes);
     const settle = (result: ProposalResult) => {
       switch (result.kind) {
         case 'applied':

@@ -78,7 +78,6 @@ const SURVEY: PeerService<SurveyRequest, SurveyResponse> = {
 
 const STORE: PeerService<null, boolean> = {
   number: 27,
-  feature: 'store-handovers',
   route: 'direct',
   timeoutMs: 4 * TASK_POLL_MS,
   request: json(),

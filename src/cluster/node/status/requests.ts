@@ -49,7 +49,6 @@ interface OwnRequests {
 const REQUESTS: PeerService<RequestFilter, OwnRequests> = {
   number: 28,
   route: 'relayed',
-  feature: 'request-traces',
   timeoutMs: 2_000,
   request: json(),
   response: json(),

@@ -1,4 +1,4 @@
-import { type FeatureLevel, FLOOR_LEVEL, supports } from '../../../base/levels/index.ts';
+import type { FeatureLevel } from '../../../base/levels/index.ts';
 import type { LookupTrouble } from '../../../base/ports/index.ts';
 import {
   type BackupProgress,
@@ -133,7 +133,7 @@ export interface ClusterStatus {
     readonly learners: readonly NodeName[];
     /**
      * The sets of voters of which the leader needs a majority each, with those whose replicas are lost. It is reported only while the members
-     * change or a voter does not count, and not by builds before 0.8.0.
+     * change or a voter does not count.
      */
     readonly voterSets?: readonly (readonly Voter[])[];
     /** The voters after the change that is in progress. Undefined if the map has none. */
@@ -232,10 +232,7 @@ function groupStatus(
   // Any node may be the first to have a new map.
   const changing = record.changing || nodes.some((node) => said.of(node, id)?.changing);
   // A leader whose own map has no change names its voters only if one does not count.
-  const areAllNamed =
-    report && supports(reports.get(leader ?? '')?.level ?? FLOOR_LEVEL, 'voter-sets');
-  const plain = () =>
-    areAllNamed ? [report.voters.map((node) => ({ node, counts: true }))] : undefined;
+  const plain = () => report && [report.voters.map((node) => ({ node, counts: true }))];
   const voterSets = report?.voterSets ?? (changing ? plain() : undefined);
   return {
     id,

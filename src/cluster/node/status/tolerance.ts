@@ -37,7 +37,7 @@ export function quorumsIn({ nodes }: Pick<Status, 'nodes'>): (group: Group) => Q
       node,
       counts: voters.includes(node) ? works(node) : able.has(node),
     }));
-    // `voters` lacks those that the leader's map does not name, and builds before 0.8.0 report nothing else.
+    // `voters` lacks those that the leader's map does not name.
     const isSettled = !changing && voters.length === Object.keys(lag).length;
     const isCertain = leader !== '' && (voterSets !== undefined || isSettled);
     const sets = planned ? [...present, planned] : present;

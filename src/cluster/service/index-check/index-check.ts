@@ -42,7 +42,7 @@ export type SliceOutcome =
   | ({
       readonly kind: 'compared';
       readonly read: number;
-      /** The items that the index leaves out because of a type or a size, and the reason for one. Nodes of 0.7.0 do not count them. */
+      /** The items that the index leaves out because of a type or a size, and the reason for one. */
       readonly unfit?: number;
       readonly unfitReason?: string | undefined;
       /** `after` of the next slice, in hex. Undefined at the end. */
