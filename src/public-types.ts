@@ -137,12 +137,16 @@ export interface SdkRequest {
   readonly method: string;
   readonly path: string;
   readonly query?: Readonly<Record<string, string | readonly string[] | null>> | undefined;
+  readonly fragment?: string | undefined;
+  readonly username?: string | undefined;
+  readonly password?: string | undefined;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: unknown;
 }
 
 export interface SdkResponse {
   statusCode: number;
+  reason?: string;
   headers: Record<string, string>;
   body: unknown;
 }

@@ -1,5 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { once } from 'node:events';
 import http from 'node:http';
+import { Readable } from 'node:stream';
 import { DynamoDB, type DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
 import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type ClusterNode, startCluster } from '../../../src/index.ts';
@@ -134,6 +136,97 @@ describe.each([
       name: 'ResourceNotFoundException',
       $metadata,
     });
+  });
+
+  /** Makes a call that gets no response, and resolves when it has arrived. */
+  async function stuck(client: DynamoDB, options: object) {
+    const fault = await cluster.addFault({ fault: 'latency', ms: 600_000, times: 1 });
+    const outcome = client.getItem({ TableName, Key }, options).catch((error: unknown) => error);
+    await vi.waitUntil(() => fault.hits > 0, 30_000);
+    return { outcome, fault };
+  }
+
+  test.each([
+    [new RangeError('why'), { message: 'Request aborted', cause: new RangeError('why') }],
+    ['a text', { message: 'a text' }],
+  ])('an abort passes on its reason: %s', async (reason, error) => {
+    const aborting = new AbortController();
+    const options = { abortSignal: aborting.signal };
+    const { outcome } = await stuck(clientOf(way), options);
+    aborting.abort(reason);
+    const early = clientOf(way)
+      .getItem({ TableName, Key }, options)
+      .catch((one: unknown) => one);
+    for (const one of [outcome, early])
+      expect(await one).toMatchObject({ name: 'AbortError', ...error });
+  });
+
+  test('requestTimeout warns, and fails the call only with throwOnRequestTimeout', async () => {
+    const logger = { debug() {}, info() {}, error() {}, warn: vi.fn() };
+    const client = clientOf({
+      requestHandler: ('requestHandler' in way && cluster.clientConfig.requestHandler) || {},
+      logger,
+    });
+    const { outcome, fault } = await stuck(client, { requestTimeout: 5 });
+    await vi.waitUntil(() => logger.warn.mock.calls.length > 0, 30_000);
+    expect(logger.warn).toHaveBeenCalledWith(expect.stringContaining('5 ms requestTimeout'));
+    await fault.remove();
+    expect(await outcome).toHaveProperty('$metadata.httpStatusCode', 200);
+
+    const configure = (key: string, value: unknown) =>
+      Object(client.config.requestHandler).updateHttpClientConfig(key, value);
+    await cluster.addFault({ fault: 'latency', ms: 600_000 });
+    configure('throwOnRequestTimeout', true);
+    await expect(client.getItem({ TableName, Key }, { requestTimeout: 5 })).rejects.toMatchObject({
+      name: 'TimeoutError',
+      code: 'ETIMEDOUT',
+    });
+    configure('socketTimeout', 5);
+    await expect(client.getItem({ TableName, Key })).rejects.toThrow('5 ms of inactivity');
+  });
+
+  test('a middleware sees a response with its reason and a stream, and an invalid header is refused', async () => {
+    const client = clientOf(way);
+    const seen: unknown[] = [];
+    client.middlewareStack.add(
+      (next) => async (args) => {
+        if (seen.length > 0) Object(args.request).headers['x-note'] = 'a\nb';
+        const result = await next(args);
+        seen.push(result.response);
+        return result;
+      },
+      { step: 'deserialize', priority: 'low' },
+    );
+    await client.getItem({ TableName, Key });
+    expect(seen).toMatchObject([{ statusCode: 200, reason: 'OK', body: expect.any(Readable) }]);
+    expect(client.config.requestHandler.metadata).toEqual({ handlerProtocol: 'http/1.1' });
+    await expect(client.getItem({ TableName, Key })).rejects.toMatchObject({
+      code: 'ERR_INVALID_CHAR',
+    });
+  });
+
+  test('a query and a user that a middleware adds arrive in the same form', async () => {
+    const server = http.createServer(({ url, headers }, response) =>
+      response.end(JSON.stringify({ TableNames: [url, headers.authorization] })),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => server.close().closeAllConnections());
+    const client = clientOf({
+      ...way,
+      endpoint: `http://127.0.0.1:${Object(server.address()).port}`,
+    });
+    client.middlewareStack.add(
+      (next) => (args) => {
+        const query = { z: null, b: ["it's", ''], a: '*' };
+        Object.assign(Object(args.request), { query, username: 'me', headers: {} });
+        return next(args);
+      },
+      { step: 'deserialize', priority: 'low' },
+    );
+    expect((await client.listTables({})).TableNames).toEqual([
+      '/?a=%2A&b=it%27s&b=&z',
+      `Basic ${btoa('me:')}`,
+    ]);
   });
 
   test('hundreds of calls at once all succeed', async () => {
