@@ -1,16 +1,22 @@
 import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import { parse } from 'smol-toml';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { parse as parseYaml } from 'yaml';
 import { issueAuthority, issueNode } from '../../src/cli/certs/issue.ts';
+import { AccessKeys } from '../../src/cli/kubernetes/access-keys.ts';
 import { type ConfigureOptions, configure } from '../../src/cli/kubernetes/configure.ts';
 import { Installation } from '../../src/cli/kubernetes/installation.ts';
 import { bytesOf, type StatefulSet } from '../../src/cli/kubernetes/objects.ts';
-import type { Plan } from '../../src/cli/kubernetes/plan.ts';
+import { type Plan, policyOf } from '../../src/cli/kubernetes/plan.ts';
 import { type PrepareOptions, prepare } from '../../src/cli/kubernetes/prepare.ts';
 import { awaitPlan, report } from '../../src/cli/kubernetes/progress.ts';
-import { Reconciler } from '../../src/cli/kubernetes/reconcile.ts';
+import { Reconciler, setSchedule } from '../../src/cli/kubernetes/reconcile.ts';
 import { ensureSecrets } from '../../src/cli/kubernetes/secrets.ts';
 import { reasonToStay } from '../../src/cli/kubernetes/turn.ts';
 import { updateClaims } from '../../src/cli/kubernetes/volumes.ts';
@@ -414,4 +420,55 @@ test.each([
     })),
   };
   expect(reasonToStay(status as unknown as ClusterStatus, 'a')).toBe(reason);
+});
+
+/** A cluster that gives this answer to all requests, and lists those that change something. */
+async function clusterWith(answer: object) {
+  const changes: unknown[] = [];
+  const server = createServer((request, response) => {
+    void textOf(request).then((body) => {
+      if (body) changes.push(JSON.parse(body));
+      response.end(JSON.stringify({ outcome: 'done', ...answer }));
+    });
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  return { endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, changes };
+}
+
+const APP = { name: 'app', secret: 'app', policy: 'read-write' };
+
+test.each(['a quota has a conflict', 'another secret of its name appears'])(
+  'the only secret of a new key is saved although %s',
+  async (trouble) => {
+    const mock = await MockKubernetes.start();
+    const credentials = { accessKeyId: 'id', secretAccessKey: 'only' };
+    const { endpoint } = await clusterWith({ credentials });
+    mock.onCreate = ({ metadata }) => {
+      mock.onCreate = () => undefined;
+      return trouble.includes('quota') ? 'conflict' : void mock.put('secrets', { metadata });
+    };
+    await new AccessKeys(mock.connect(60_000), { ...PLAN, endpoint, keys: [APP] }).reconcile();
+    expect(mock.filesOf('app')).toMatchObject({ AWS_SECRET_ACCESS_KEY: 'only' });
+  },
+);
+
+test('a conflict that lasts is no success', async () => {
+  const { mock, api } = await setUp();
+  mock.onCreate = () => 'conflict';
+  await expect(api.create('secrets', { metadata: { name: 'a' } })).rejects.toThrow('refuses POST');
+});
+
+test('the retention of backups and the rate of a key stay unless the values name them', async () => {
+  const { mock, api } = await setUp();
+  const key = { name: 'app', policy: policyOf(APP), rate: 500, ids: [{ accessKeyId: 'id' }] };
+  mock.put('secrets', { metadata: { name: 'app' }, data: { AWS_ACCESS_KEY_ID: btoa('id') } });
+  const present = { keys: [key], schedule: { everyMs: DAY_MS, keep: 30 } };
+  const { endpoint, changes } = await clusterWith(present);
+  const { keep } = parseYaml(readFileSync('deploy/helm/flotilla/values.yaml', 'utf8')).backup
+    .schedule;
+  await new AccessKeys(api, { ...PLAN, endpoint, keys: [APP] }).reconcile();
+  for (const every of ['24h', '1h'])
+    await setSchedule({ ...PLAN, endpoint, schedule: { every, keep } });
+  expect(changes).toEqual([{ kind: 'schedule', schedule: { everyMs: DAY_MS / 24 } }]);
 });

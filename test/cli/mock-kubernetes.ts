@@ -62,6 +62,8 @@ export class MockKubernetes {
   failure: number | undefined;
   /** It is called after each change by a client, so that a test can play the controllers. */
   onChange: (kind: Kind) => void = () => {};
+  /** It is called before an object is made, and may refuse that as a quota does. */
+  onCreate: (object: Stored) => 'conflict' | undefined = () => undefined;
   readonly #objects = new Map<string, Stored>();
   #version = 0;
 
@@ -94,8 +96,8 @@ export class MockKubernetes {
     return ['KUBERNETES_SERVICE_HOST=127.0.0.1', `KUBERNETES_SERVICE_PORT=${this.port}`];
   }
 
-  /** A client in this process, which repeats no request. What it prints is dropped. */
-  connect(): Kubernetes {
+  /** A client in this process, which by default repeats no request. What it prints is dropped. */
+  connect(patienceMs = 0): Kubernetes {
     vi.stubEnv('KUBERNETES_SERVICE_HOST', '127.0.0.1');
     vi.stubEnv('KUBERNETES_SERVICE_PORT', `${this.port}`);
     vi.spyOn(console, 'log').mockImplementation(() => {});
@@ -103,7 +105,7 @@ export class MockKubernetes {
       vi.unstubAllEnvs();
       vi.restoreAllMocks();
     });
-    return new Kubernetes(this.directory, 0);
+    return new Kubernetes(this.directory, patienceMs);
   }
 
   /** Changes an object as a merge patch would. */
@@ -157,8 +159,11 @@ export class MockKubernetes {
       ];
     }
     const sent: Stored = JSON.parse(body || '{}');
+    if (name === undefined && this.onCreate(sent) === 'conflict') return failure(409);
     if (name === undefined)
-      return this.get(kind, sent.metadata.name) ? failure(409) : [201, this.put(kind, sent)];
+      return this.get(kind, sent.metadata.name)
+        ? failure(409, 'AlreadyExists')
+        : [201, this.put(kind, sent)];
     const present = this.get(kind, name);
     if (!present) return failure(404);
     if (method === 'DELETE') {
@@ -176,8 +181,8 @@ export class MockKubernetes {
   }
 }
 
-function failure(code: number): Reply {
-  return [code, { kind: 'Status', status: 'Failure', message: `failure ${code}`, code }];
+function failure(code: number, reason = code === 409 ? 'Conflict' : undefined): Reply {
+  return [code, { kind: 'Status', status: 'Failure', message: `failure ${code}`, reason, code }];
 }
 
 /** RFC 7386 */

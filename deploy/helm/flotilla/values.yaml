@@ -38,6 +38,7 @@ resources: {}
 
 # Access keys by their names. Each gets a secret NAME-key-KEY, or `secretName`, that a pod can take with `envFrom`.
 # A key that is left out here stays valid. `revoked: true` revokes it, and deletes its secret.
+# Without `rate`, a key keeps the rate that it has, and 0 lifts the limit.
 #   shop: {policy: read-write, rate: 1000}
 #   reports: {policy: {Version: '2012-10-17', Statement: [{Effect: Allow, Action: 'dynamodb:Scan', Resource: '*'}]}}
 accessKeys: {}
@@ -99,7 +100,8 @@ backup:
   # Backs up the whole cluster, such as every 24h. Without `every`, the cluster keeps the schedule that it has.
   schedule:
     every: ''
-    keep: 7
+    # Without it, the cluster keeps as many backups as before, and a first schedule keeps 7.
+    keep: null
   # Restores the newest backups into a scratch cluster, and checks them (docs/backup.md#drills).
   drill:
     enabled: false

@@ -42,7 +42,7 @@ export class AccessKeys {
     key: DeclaredKey,
     present: NonNullable<KeyAnswer['keys']>[number] | undefined,
   ): Promise<Outcome> {
-    const { name, rate = 0 } = key;
+    const { name, rate = present?.rate ?? 0 } = key;
     const policy = policyOf(key);
     if (!present) {
       const { credentials } = await this.#send({ kind: 'create', name, policy, rate });
@@ -69,8 +69,8 @@ export class AccessKeys {
       AWS_REGION: region,
     });
     const object = { metadata: metadataOf(this.#plan, key.secret), data };
-    if (secret) await this.#api.patch('secrets', key.secret, object);
-    else await this.#api.create('secrets', object);
+    if (secret || !(await this.#api.create('secrets', object)))
+      await this.#api.patch('secrets', key.secret, object);
     if (fresh) print(`the key ${name} is created, and the secret ${key.secret} has it`);
     return undefined;
   }

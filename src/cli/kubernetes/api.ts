@@ -17,10 +17,13 @@ const PASSING = [401, 403, 429, 500, 502, 503, 504];
 /** The server has understood a request, and has not carried it out. */
 export class Refusal extends Failure {
   readonly status: number;
+  /** The name of the cause, such as `AlreadyExists` or `Conflict`. */
+  readonly reason: string | undefined;
 
-  constructor(status: number, message: string) {
+  constructor(status: number, reason: string | undefined, message: string) {
     super(message);
     this.status = status;
+    this.reason = reason;
   }
 }
 
@@ -68,9 +71,15 @@ export class Kubernetes {
     return (await this.#request<{ items: One[] }>('GET', path)).items;
   }
 
-  /** Leaves an existing resource of that name as it is. */
-  async create<One extends Resource>(kind: Kind, resource: One): Promise<void> {
-    await unless(409, this.#request('POST', this.#path(kind), resource));
+  /** Resolves with false if there is a resource of that name, which is left as it is. It may be from an attempt whose response was lost. */
+  async create<One extends Resource>(kind: Kind, resource: One): Promise<boolean> {
+    try {
+      await this.#request('POST', this.#path(kind), resource);
+      return true;
+    } catch (error) {
+      if (error instanceof Refusal && error.reason === 'AlreadyExists') return false;
+      throw error;
+    }
   }
 
   /** Sends a JSON merge patch. If it has a `resourceVersion` that is outdated, the refusal has the status 409. */
@@ -100,7 +109,11 @@ export class Kubernetes {
       try {
         return await this.#attempt<Answer>(method, path, document);
       } catch (error) {
-        const isFinal = error instanceof Refusal && !PASSING.includes(error.status);
+        // A POST has no version that could be outdated. Its conflict is that of a quota which others use at the same time.
+        const isFinal =
+          error instanceof Refusal &&
+          !PASSING.includes(error.status) &&
+          !(method === 'POST' && error.reason === 'Conflict');
         if (isFinal || performance.now() >= deadline) throw error;
       }
       await pause();
@@ -129,9 +142,13 @@ export class Kubernetes {
         `Kubernetes does not answer at ${this.#origin}: ${error.message || error.code}`,
       );
     });
-    const answer: { message?: string } = Object(jsonIn(body.toString()));
+    const answer: { message?: string; reason?: string } = Object(jsonIn(body.toString()));
     if (status < 300) return answer as Answer;
-    throw new Refusal(status, `Kubernetes refuses ${method} ${path}: ${answer.message ?? status}`);
+    throw new Refusal(
+      status,
+      answer.reason,
+      `Kubernetes refuses ${method} ${path}: ${answer.message ?? status}`,
+    );
   }
 }
 

@@ -33,7 +33,7 @@ export async function writeMembers(installation: Installation, size: number): Pr
     uid: set?.metadata.uid,
   };
   const metadata = { ...metadataOf(plan, plan.name), ownerReferences: [owner] };
-  if (!members) return api.create<ConfigMap>('configmaps', { metadata, data });
+  if (!members) return void (await api.create<ConfigMap>('configmaps', { metadata, data }));
   const isOwned = members.metadata.ownerReferences?.[0]?.uid === owner.uid;
   if (!isOwned || !isDeepStrictEqual({ ...members.data, ...data }, members.data))
     await api.patch('configmaps', plan.name, { metadata, data });

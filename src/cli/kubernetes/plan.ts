@@ -41,7 +41,8 @@ export interface Plan {
   readonly keys: readonly DeclaredKey[];
   /** The region in the secrets of the keys. */
   readonly region: string;
-  readonly schedule?: { readonly every: string; readonly keep: number };
+  /** Without `keep`, the cluster keeps as many backups as before. */
+  readonly schedule?: { readonly every: string; readonly keep?: number | null };
 }
 
 export interface DeclaredKey {

@@ -132,16 +132,17 @@ async function setReplicas({ endpoint, replicas }: Plan, status: ClusterStatus):
   return { text: 'the number of replicas changes' };
 }
 
-async function setSchedule({ endpoint, schedule }: Plan): Promise<void> {
+export async function setSchedule({ endpoint, schedule }: Plan): Promise<void> {
   if (!schedule) return;
-  const wanted = { everyMs: duration(schedule.every), keep: schedule.keep };
+  const { every, keep } = schedule;
+  const wanted = { everyMs: duration(every), ...(keep && { keep }) };
   const { schedule: present } = await answerTo<BackupProgress & CommandAnswer>(
     endpoint,
     '/_flotilla/backups?progress=true',
   );
-  if (present?.everyMs === wanted.everyMs && present.keep === wanted.keep) return;
+  if (present?.everyMs === wanted.everyMs && present.keep === (keep ?? present.keep)) return;
   await askBackups(endpoint, { kind: 'schedule', schedule: wanted });
-  print(`the cluster is backed up every ${schedule.every}`);
+  print(`the cluster is backed up every ${every}`);
 }
 
 function obstacleOf(error: unknown): Obstacle {

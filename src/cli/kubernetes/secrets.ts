@@ -104,6 +104,6 @@ async function create(
   files: Readonly<Record<string, string>>,
 ): Promise<void> {
   const metadata = metadataOf(plan, name);
-  await api.create<Secret>('secrets', { metadata, type, data: encoded(files) });
-  print(`the secret ${name} is created`);
+  if (await api.create<Secret>('secrets', { metadata, type, data: encoded(files) }))
+    print(`the secret ${name} is created`);
 }

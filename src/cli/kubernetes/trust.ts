@@ -21,8 +21,8 @@ export async function publishAuthority(api: Kubernetes, plan: Plan): Promise<voi
   const ca = await fileOf(api, secret, 'ca.crt');
   const object = { metadata: metadataOf(plan, name), data: { 'ca.crt': ca } };
   const present = await api.get<ConfigMap>('configmaps', name);
-  if (!present) await api.create('configmaps', object);
-  else if (present.data?.['ca.crt'] !== ca) await api.patch('configmaps', name, object);
+  if (!present && (await api.create('configmaps', object))) return;
+  if (present?.data?.['ca.crt'] !== ca) await api.patch('configmaps', name, object);
 }
 
 async function fileOf(api: Kubernetes, secret: string, file: string): Promise<string> {

@@ -60,7 +60,7 @@ export async function updateClaims(installation: Installation): Promise<void> {
         if (!(error instanceof Refusal)) throw error;
         const advice = 'Set the former size, or replace the volumes one at a time';
         const message = `${metadata.name} cannot grow to ${storage}. ${advice}. ${error.message}`;
-        throw new Refusal(error.status, message);
+        throw new Refusal(error.status, error.reason, message);
       });
       print(`the claim ${metadata.name} grows to ${storage}`);
     }
