@@ -208,7 +208,12 @@ export function timeOr<const Word extends string = never>(
     const [, micros = ''] = /\.\d{3}(\d{1,3})/.exec(text) ?? [];
     const ms = Date.parse(text) + Number(`0.${micros}`);
     // Without a zone, the time would depend on the machine.
-    if (/^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) && ms >= 0) return ms;
+    if (/^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) && ms >= 0) {
+      // Date.parse takes 31 November for 1 December.
+      const day = text.slice(0, 'YYYY-MM-DD'.length);
+      if (new Date(day).toISOString().startsWith(day)) return ms;
+      throw new InvalidArgumentError(`There is no day ${day}.`);
+    }
     const forms = [...words, 'a time like 2026-01-31T12:00:00Z'].join(', ');
     throw new InvalidArgumentError(`It must be ${forms}, or how long ago, like 10m.`);
   };

@@ -1,7 +1,9 @@
 import { CommanderError } from 'commander';
+import { UNDECODABLE } from '../base/bytes/index.ts';
 import { Failure, fail } from './fail.ts';
 import { printError } from './print.ts';
 import { program } from './program.ts';
+import { clipped } from './table.ts';
 
 /** Runs the command that the arguments of the process name. */
 export async function run(): Promise<void> {
@@ -10,6 +12,9 @@ export async function run(): Promise<void> {
     if (error.code !== 'EPIPE') printError(`flotilla: the output is lost: ${error.message}`);
     process.exit(1);
   });
+  // Node.js has put this character in place of each byte that is not UTF-8, and it must not be stored or compared instead of a letter.
+  const misread = process.argv.slice(2).find((argument) => argument.includes(UNDECODABLE));
+  if (misread !== undefined) fail(`an argument is not in UTF-8: ${clipped(misread)}`);
   try {
     await program.parseAsync();
   } catch (error) {

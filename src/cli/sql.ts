@@ -1,19 +1,13 @@
-import { text as readAll } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import { type Item, sizeOfItem } from '../state/item/index.ts';
-import type { ApiClient } from '../tools/client/index.ts';
-import {
-  exactJson,
-  type Members,
-  plainText,
-  typedValue,
-  writeItems,
-} from '../tools/formats/index.ts';
+import { type ApiClient, isRead, isRefusal, isTransient, reasonOf } from '../tools/client/index.ts';
+import { type Members, plainText, writeItems } from '../tools/formats/index.ts';
 import { itemOf } from '../tools/transfer/index.ts';
-import { fail } from './fail.ts';
+import { Failure } from './fail.ts';
 import { printData, printPage } from './print.ts';
 import { counted } from './progress.ts';
 import { clipped, table } from './table.ts';
-import { type ClusterFlags, Session } from './transfer/session.ts';
+import { type ClusterFlags, INTERRUPTED, Session } from './transfer/session.ts';
 
 /** A longer result is printed as several grids, so that memory does not grow with it. */
 const GRID_ROWS_MAX = 1_000;
@@ -22,7 +16,7 @@ const GRID_BYTES_MAX = 8 * 1024 * 1024;
 const GRID_CELLS_MAX = 100_000;
 
 interface SqlFlags extends ClusterFlags {
-  readonly values?: string;
+  readonly values?: readonly Members[];
   readonly limit?: number;
   readonly consistent?: boolean;
   readonly format: 'grid' | 'jsonl' | 'dynamodb-json';
@@ -30,10 +24,18 @@ interface SqlFlags extends ClusterFlags {
 
 /** `flotilla sql`. Only items go to standard output. */
 export async function sql(given: string, flags: SqlFlags): Promise<void> {
-  const Statement = (given === '-' ? await readAll(process.stdin) : given).trim();
-  const input = { Statement, Parameters: valuesOf(flags.values), ConsistentRead: flags.consistent };
+  const Statement = (given === '-' ? await statementIn(process.stdin) : given).trim();
+  const input = {
+    Statement,
+    Parameters: flags.values?.length ? flags.values : undefined,
+    ConsistentRead: flags.consistent,
+  };
   const format = flags.json ? 'jsonl' : flags.format;
-  await Session.onCluster(flags, async (api, session) => {
+  const isSelect = isRead('ExecuteStatement', JSON.stringify(input));
+  let mayHaveWritten = false;
+  const work = async (api: ApiClient, session: Session) => {
+    session.stop.signal.throwIfAborted();
+    mayHaveWritten = !isSelect;
     let count = 0;
     let rows: Item[] = [];
     let bytes = 0;
@@ -62,8 +64,11 @@ export async function sql(given: string, flags: SqlFlags): Promise<void> {
         }
     }
     if (rows.length > 0) await printGrid();
-    if (format === 'grid')
-      session.notice(count > 0 || /^select\b/i.test(Statement) ? counted(count, 'item') : 'done');
+    if (format === 'grid') session.notice(count > 0 || isSelect ? counted(count, 'item') : 'done');
+  };
+  await Session.onCluster(flags, work, (error) => {
+    const isOpen = mayHaveWritten && (error === INTERRUPTED || isTransient(error));
+    return `${reasonOf(error)}${isOpen ? '; the write may or may not have taken effect' : ''}`;
   });
 }
 
@@ -79,7 +84,15 @@ async function* pagesOf(
   let NextToken: string | undefined;
   do {
     session.stop.signal.throwIfAborted();
-    const page: Page = await api.call<Page>('ExecuteStatement', { ...input, NextToken });
+    const page: Page = await api
+      .call<Page>('ExecuteStatement', { ...input, NextToken })
+      .catch((error: unknown) => {
+        // A token holds only for the table that has given it.
+        if (!NextToken || !isRefusal(error, 'Validation', 'ResourceNotFound')) throw error;
+        throw new Error(
+          `the result is incomplete, since the table may have been deleted or replaced: ${reasonOf(error)}`,
+        );
+      });
     const items = page.Items ?? [];
     NextToken = page.NextToken;
     yield items.slice(0, left).map(itemOf);
@@ -88,14 +101,12 @@ async function* pagesOf(
   if (left < 0 || NextToken) session.notice(`stopped at --limit ${limit}; there may be more items`);
 }
 
-function valuesOf(json: string | undefined): Members[] | undefined {
-  if (json === undefined) return undefined;
+async function statementIn(input: NodeJS.ReadableStream): Promise<string> {
+  const bytes = await buffer(input);
   try {
-    const values = exactJson(json);
-    if (!Array.isArray(values)) throw new Error('it must be a list, such as ["a", 7]');
-    return values.length > 0 ? values.map((value, i) => typedValue(value, `[${i}]`)) : undefined;
-  } catch (error) {
-    return fail(`--values: ${(error as Error).message}`);
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+  } catch {
+    throw new Failure('the statement is not in UTF-8: save it as UTF-8');
   }
 }
 

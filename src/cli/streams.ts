@@ -56,7 +56,7 @@ export async function tail(
   const { follow, from = follow ? 'latest' : 'oldest' } = flags;
   if (!follow && from === 'latest')
     fail('--from latest with --no-follow would print nothing: leave out one of them');
-  let hasLost = false;
+  let [hasLost, hasEnded] = [false, false];
   const options: TriggerOptions = {
     ...(await readingOptions(table, flags)),
     from,
@@ -68,13 +68,23 @@ export async function tail(
       return printData(lines);
     },
   };
-  const running = await start(options, () => {
+  const onLoss = () => {
     hasLost = true;
-  });
+  };
+  const onStreamEnd = () => {
+    if (!hasEnded && follow)
+      notice(`the stream of ${table} was disabled, or its table was deleted`);
+    hasEnded = true;
+  };
+  const running = await start(options, onLoss, onStreamEnd);
   if (flags.follow) notice(`following the changes of ${table}`);
   await (flags.follow ? interrupted() : running.caughtUp());
   await running.stop();
   if (hasLost) fail('the output lacks records that were deleted before they were read');
+  if (hasEnded && follow)
+    fail(
+      'the stream has ended meanwhile, so the output may lack changes, or have those of another table',
+    );
 }
 
 export async function trigger(table: string | undefined, flags: TriggerFlags): Promise<void> {
@@ -225,8 +235,8 @@ function destinationAt(place: string | undefined): TriggerOptions['onFailure'] {
   };
 }
 
-function start(options: TriggerOptions, onLoss?: () => void): Promise<Trigger> {
-  return startTrigger(options, onLoss).catch((error: Error) => fail(error.message));
+function start(...parameters: Parameters<typeof startTrigger>): Promise<Trigger> {
+  return startTrigger(...parameters).catch((error: Error) => fail(error.message));
 }
 
 /** Resolves at the first signal. A later one terminates the process at once. */

@@ -3,6 +3,7 @@ import { assignments, lazily, wholeNumber } from './arguments.ts';
 import type { CommandWithExample } from './help.ts';
 import { patienceOption } from './transfer/commands.ts';
 import { askingApi } from './transfer/endpoint-flags.ts';
+import { valueList } from './values.ts';
 
 /** The parts of a template that `apply` can do without. */
 const OPTIONAL: readonly string[] = [
@@ -59,7 +60,11 @@ export function addTableCommands(program: CommandWithExample): void {
     .description('run a statement of PartiQL, and print all pages of its result')
     .example(`flotilla sql 'SELECT * FROM orders'`)
     .argument('<statement>', 'SELECT, INSERT, UPDATE or DELETE; - reads it from standard input')
-    .option('--values <json>', 'the values for each ?, as a list in plain JSON')
+    .option(
+      '--values <json>',
+      'values for each ?: ["closed", 7] or [{"S": "closed"}, {"N": "7"}]',
+      valueList,
+    )
     .option('--limit <n>', 'print at most this many items', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option('--consistent', 'read consistently')
     .addOption(

@@ -18,7 +18,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
   {
     name: 'a client lets the SDK retry a write of any age',
     rule: 'FO1',
-    file: 'tools/failover/call.ts',
+    file: 'tools/client/write-age.ts',
     from: 'retry: REMEMBERED_MS.usual - TRANSIT_MS,',
     to: 'retry: Infinity,',
     test: ALL_FAULTS,
@@ -26,7 +26,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
   {
     name: 'a client measures the age of a write by the monotonic clock alone',
     rule: 'FO1',
-    file: 'tools/client/timers.ts',
+    file: 'tools/client/write-age.ts',
     from: ', to.wall - from.wall)',
     to: ')',
     test: { file, name: 'gives up a write whose response is lost' },

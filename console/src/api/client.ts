@@ -2,11 +2,11 @@ import {
   ApiClient,
   ApiRefusal,
   apiHeaders,
+  isRead,
   jsonIn,
   type Send,
   Unreachable,
 } from '../../../src/tools/client/portable.ts';
-import { mayChange } from './changes.ts';
 import { chosenKey } from './chosen-key.ts';
 import { hasCode, OutcomeUnknown } from './errors.ts';
 import { BROWSER } from './host.ts';
@@ -133,7 +133,8 @@ async function send(call: Call, signer: Signer | undefined): Promise<Reply> {
     ? signedHeaders({ ...call, url }, signer, Date.now() + clockOffsetMs)
     : call.headers;
   if (!headers) return { status: 400, text: JSON.stringify(EXPIRED) };
-  const isChange = !call.isRead && mayChange(method, call.headers['x-amz-target'], body);
+  const isChange =
+    !call.isRead && method !== 'GET' && !isRead(call.headers['x-amz-target'] ?? '', body);
   let response: Response;
   let text: string;
   try {

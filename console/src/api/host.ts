@@ -4,7 +4,12 @@ import type { Host } from '../../../src/tools/client/portable.ts';
 /** A browser has six connections to a node, and some must stay free for what the user does next. */
 export const CALLS_IN_FLIGHT = 4;
 
-export const BROWSER: Host = { now: () => performance.now(), pause, newId: newInvocationId };
+export const BROWSER: Host = {
+  now: () => performance.now(),
+  wall: Date.now,
+  pause,
+  newId: newInvocationId,
+};
 
 export function newInvocationId(): string {
   return bytesToHex(crypto.getRandomValues(new Uint8Array(16)));

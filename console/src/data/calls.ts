@@ -37,7 +37,9 @@ export async function writeAll(
   writes: readonly object[],
   signal?: AbortSignal,
 ): Promise<void> {
-  const writer = new BatchWriter(clientFor({ signal, isPatient: true }), table, CALLS_IN_FLIGHT);
+  const writer = new BatchWriter(clientFor({ signal, isPatient: true }), table, {
+    inFlightMax: CALLS_IN_FLIGHT,
+  });
   const [refused] = await writer.write(writes.map((write) => JSON.stringify(write)));
   if (refused) throw refused.refusal;
 }

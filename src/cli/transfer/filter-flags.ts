@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { jsonObject } from '../arguments.ts';
+import { valueMap } from '../values.ts';
 
 export interface FilterFlags {
   readonly key?: string;
@@ -17,7 +18,11 @@ export function filtering<C extends Command>(command: C): C {
       'only the changes whose new item, or deleted item, meets this condition',
     )
     .option('--names <json>', 'names in these expressions: {"#s": "status"}', jsonObject)
-    .option('--values <json>', 'values in these expressions: {":s": {"S": "closed"}}', jsonObject);
+    .option(
+      '--values <json>',
+      'values in these expressions: {":s": "closed"} or {":s": {"S": "closed"}}',
+      valueMap,
+    );
 }
 
 /** The `FilterSpecification`, which the cluster checks. Undefined without any of the options. */

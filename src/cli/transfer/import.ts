@@ -3,7 +3,12 @@ import { sizeText } from '../../base/bytes/index.ts';
 import { reasonOf } from '../../tools/client/index.ts';
 import { FormatError } from '../../tools/formats/index.ts';
 import { declareTables, Ignored } from '../../tools/tables/index.ts';
-import { Import, type ImportOptions, type Problem } from '../../tools/transfer/index.ts';
+import {
+  Import,
+  type ImportOptions,
+  type Problem,
+  TableReplaced,
+} from '../../tools/transfer/index.ts';
 import { print, printJson } from '../print.ts';
 import { counted, timeText } from '../progress.ts';
 import { type ClusterFlags, Session } from './session.ts';
@@ -52,7 +57,7 @@ export async function importFiles(paths: readonly string[], flags: ImportFlags):
   const explain = (error: unknown) => {
     const remedy =
       error instanceof FormatError && error.remedy ? `: ${REMEDIES[error.remedy]}` : '';
-    const hasWritten = running?.status.phase === 'writing';
+    const hasWritten = running?.status.phase === 'writing' && !(error instanceof TableReplaced);
     return `${reasonOf(error)}${remedy}${hasWritten ? '; the same command resumes the import' : ''}`;
   };
   await session.run(async () => {

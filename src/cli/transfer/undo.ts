@@ -1,6 +1,12 @@
 import { timeText } from '../../cluster/backups/index.ts';
 import { type ApiClient, reasonOf } from '../../tools/client/index.ts';
-import { Table, type UndoCounts, type UndoStep, undo } from '../../tools/transfer/index.ts';
+import {
+  Table,
+  TableReplaced,
+  type UndoCounts,
+  type UndoStep,
+  undo,
+} from '../../tools/transfer/index.ts';
 import { print, printJson } from '../print.ts';
 import { counted } from '../progress.ts';
 import { type FilterFlags, filterOf } from './filter-flags.ts';
@@ -35,11 +41,20 @@ export async function undoChanges(name: string, flags: UndoFlags): Promise<void>
     const counts = await undo(table, {
       period,
       asked: `--from ${from.text} --to ${to.text}`,
-      progressFile: yes ? state : undefined,
+      isPreview: !yes,
+      progressFile: state,
       onBegin(first, end, isResumed) {
         times = { from: timeText(first), to: timeText(end) };
-        const verb = isResumed ? 'resuming the undo of' : yes ? 'undoing' : 'a preview of undoing';
+        const verb = yes
+          ? isResumed
+            ? 'resuming the undo of'
+            : 'undoing'
+          : 'a preview of undoing';
         session.notice(`${verb} the changes of ${name} from ${times.from} to ${times.to}`);
+        if (isResumed)
+          session.notice(
+            `these are the times of an earlier run that has failed: to count them from now, delete ${state}`,
+          );
       },
       onStep: (step) => (json ? printJson(step) : print(lineOf(step))),
       notice: session.notice,
@@ -55,7 +70,9 @@ export async function undoChanges(name: string, flags: UndoFlags): Promise<void>
   };
   await Session.onCluster(flags, work, (error) => {
     const reason = reasonOf(error);
-    return yes && times ? `${reason}; the same command resumes` : reason;
+    return yes && times && !(error instanceof TableReplaced)
+      ? `${reason}; the same command resumes`
+      : reason;
   });
 }
 

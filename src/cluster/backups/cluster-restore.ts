@@ -5,7 +5,13 @@ import { BackupRefusal, type Backups, restoredSpec } from './backups.ts';
 import { readEnded, withEnds } from './ended-secrets.ts';
 import { Folder } from './folder.ts';
 import { archiveFolder, type ClusterSettings, type HeadSettings } from './format.ts';
-import { heldBack, type Omission, omissionLines, omittedFromArchive } from './omissions.ts';
+import {
+  checkpointsWarning,
+  heldBack,
+  type Omission,
+  omissionLines,
+  omittedFromArchive,
+} from './omissions.ts';
 import { type ClusterSource, findSource, type SourceRequest } from './restore-source.ts';
 import { isSameKey, type KeysOfSource, NO_KEY, rebound, renamed } from './restored-policy.ts';
 import { settingsAt } from './settings-history.ts';
@@ -64,7 +70,7 @@ export class ClusterRestore {
   async plan(request: PlanRequest): Promise<RestorePlan> {
     const map = await this.#backups.map();
     const catalogue = this.#backups.sources;
-    const { source, warnings } = await findSource(this.#backups, map, request);
+    const { source, warnings: ofSource = [] } = await findSource(this.#backups, map, request);
     const open = await this.#open(source);
     const { time, offered, settings } = open;
     const { tables = open.tables } = request;
@@ -77,11 +83,20 @@ export class ClusterRestore {
     for (const table of tables) existing(map, table, request.suffix, source, time);
     if (request.withKeys) this.#checkMasters(settings);
     const isLatest = request.time === 'latest';
+    const omitted = request.tables ? [] : open.omitted(isLatest);
+    const warnings = [
+      ...ofSource,
+      ...omitted.filter((one) => one.isCheckpoints).map(checkpointsWarning),
+    ];
     const omissions = request.tables
       ? []
       : [
           ...(isLatest ? open.heldBack : []),
-          ...(await omissionLines(catalogue, open, open.omitted(isLatest))),
+          ...(await omissionLines(
+            catalogue,
+            open,
+            omitted.filter((one) => !one.isCheckpoints),
+          )),
         ];
     return { source, time, tables, omissions, warnings, schedule: settings?.schedule };
   }

@@ -114,8 +114,9 @@ class Planner {
     const stamp = latestOffered(head, live, MILLISECOND) ?? 1;
     const contents = await this.#open({ archive, head: file, stamp }, from);
     if (!this.#request.tables) problems.push(...contents.heldBack);
-    for (const { name, reason, isUnarchived } of contents.omitted(true)) {
-      if (!this.#isWanted(name) || (isUnarchived && this.#has(clusterId, name))) continue;
+    for (const { name, reason, isUnarchived, isCheckpoints } of contents.omitted(true)) {
+      if (isCheckpoints || !this.#isWanted(name) || (isUnarchived && this.#has(clusterId, name)))
+        continue;
       problems.push(
         `${from} lacks table ${name}: ${reason}${isUnarchived ? ', and the newest backups lack it, too' : ''}`,
       );

@@ -257,6 +257,8 @@ export interface EndedArchive {
 export interface HeadSettings extends ClusterSettings {
   /** The names of the tables that have no point-in-time recovery. */
   readonly unarchived: readonly string[];
+  /** Those of them that have the key of a table of checkpoints. Heads of 0.8.0 do not say. */
+  readonly checkpointTables?: readonly string[] | undefined;
   /** The changes of `unarchived`, with a member for each name. */
   readonly earlierUnarchived?: readonly Undo[] | undefined;
   /** The changes of the keys and the schedule, as `flatSettings` has them. */

@@ -115,6 +115,7 @@ export {
   type SourceList,
   WHOLE_FILES_MAX,
 } from './merge.ts';
+export { checkpointTablesIn } from './omissions.ts';
 export type { ClusterSource } from './restore-source.ts';
 export { beyondRetention } from './retention.ts';
 export { runItemOf, storedItemIn } from './run-item.ts';

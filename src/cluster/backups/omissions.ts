@@ -1,4 +1,5 @@
 import { toMs } from '../../base/ports/index.ts';
+import type { Table } from '../../state/controller/index.ts';
 import type { Catalogue, NamedHead } from './catalogue.ts';
 import type { ArchivedTable, HeadSettings, Manifest } from './format.ts';
 import { offeredWindows, tablesAt, timeText } from './snapshots.ts';
@@ -10,6 +11,8 @@ export interface Omission {
   readonly reason: string;
   /** Set if the archive is not meant to have the table. */
   readonly isUnarchived?: boolean;
+  /** Set for the checkpoints of triggers. They are positions in streams, and no restored table has those streams. */
+  readonly isCheckpoints?: boolean;
   /** The command that restores the table to another time of the same archive. */
   readonly command?: string | undefined;
 }
@@ -22,7 +25,7 @@ const BEHIND_MS_MAX = 60_000;
  */
 export function omittedFromArchive(
   head: NamedHead,
-  { unarchived }: HeadSettings,
+  { unarchived, checkpointTables = ['flotilla-triggers'] }: HeadSettings,
   stamp: number,
   isLatest: boolean,
 ): Omission[] {
@@ -52,8 +55,24 @@ export function omittedFromArchive(
   }
   for (const name of unarchived)
     if (!omissions.has(name))
-      omissions.set(name, { name, reason: 'it has no point-in-time recovery', isUnarchived: true });
+      omissions.set(name, {
+        name,
+        reason: 'it has no point-in-time recovery',
+        isUnarchived: true,
+        isCheckpoints: checkpointTables.includes(name),
+      });
   return [...omissions.values()].filter(({ name }) => !restored.has(name));
+}
+
+/** The names of the tables that have the key of a table in which triggers keep their checkpoints. */
+export function checkpointTablesIn(tables: readonly Table[]): string[] {
+  return tables.flatMap(({ spec: { name, partitionKey, sortKey } }) =>
+    partitionKey.name === 'trigger' && sortKey?.name === 'entry' ? name : [],
+  );
+}
+
+export function checkpointsWarning({ name }: Omission): string {
+  return `table ${name} is not restored, since its checkpoints are positions in the old streams. Changes that a trigger had not got are not delivered. Each trigger begins anew by its --from: start those with latest before anything writes`;
 }
 
 /** Names the tables whose archives end first, if others extend much further. `--time latest` then omits the later changes. */

@@ -76,6 +76,7 @@ export function settingsAt(settings: HeadSettings, stamp: number): HeadSettings 
   return {
     keys: (Object.values(keys) as AccessKey[]).sort((a, b) => a.id - b.id),
     schedule: schedule as BackupSchedule | undefined,
+    checkpointTables: settings.checkpointTables,
     unarchived: Object.keys(
       undone(namesOf(settings.unarchived), settings.earlierUnarchived, stamp),
     ),

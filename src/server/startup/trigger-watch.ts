@@ -1,9 +1,9 @@
 import type { ApiRequest, ApiResponse } from '../../api/dynamodb/index.ts';
 import { derived } from '../../base/collections/index.ts';
 import type { TriggerReport, TriggerVitals } from '../../base/monitor/index.ts';
+import { checkpointTablesIn } from '../../cluster/backups/index.ts';
 import type { Node } from '../../cluster/node/index.ts';
 import { clearTimeout, performance, setTimeout } from '../../platform/timers/index.ts';
-import type { Table } from '../../state/controller/index.ts';
 import { clientOn, reasonOf, type Send } from '../../tools/client/index.ts';
 
 const TICK_MS = 1_000;
@@ -27,7 +27,7 @@ export function watchTriggers(
     const { status, body } = await handle({ target, body: Buffer.from(text) });
     return { status, text: Buffer.from(body).toString() };
   };
-  const tables = () => checkpointTablesIn(node.map.tables);
+  const tables = () => checkpointTablesOf(node.map.tables);
   let vitals: TriggerVitals = {};
   let dueAt = 0;
   const measure = async () => {
@@ -63,8 +63,4 @@ export function watchTriggers(
   };
 }
 
-const checkpointTablesIn = derived((tables: readonly Table[]) =>
-  tables.flatMap(({ spec: { name, partitionKey, sortKey } }) =>
-    partitionKey.name === 'trigger' && sortKey?.name === 'entry' ? name : [],
-  ),
-);
+const checkpointTablesOf = derived(checkpointTablesIn);

@@ -1,6 +1,14 @@
 import { attemptHeader } from './attempt-header.ts';
 import { Backoff, type Host, type Retries } from './backoff.ts';
-import { ApiRefusal, isRefusal, isTransient } from './errors.ts';
+import { ApiRefusal, isRefusal, isTransient, mayHaveRun } from './errors.ts';
+import {
+  AGE_MS_MAX,
+  elapsedMs,
+  isRead,
+  type Moment,
+  momentOf,
+  OutcomeUnknownError,
+} from './write-age.ts';
 
 const STREAM_OPERATIONS = ['ListStreams', 'DescribeStream', 'GetShardIterator', 'GetRecords'];
 /** The suffix after `LastEvaluated` and `ExclusiveStart` in the names of the members that lead to the next page. */
@@ -14,12 +22,16 @@ const CURSORS = {
 /** Their responses have no body. */
 const WITHOUT_OUTPUT = ['TagResource', 'UntagResource'];
 
-/** Sends one request. `target` is its X-Amz-Target, and both texts are JSON. A write takes effect once for each invocation id (S1). */
+/**
+ * Sends one request. `target` is its X-Amz-Target, and both texts are JSON. A write takes effect once for each invocation id (S1).
+ * `undecided` is when the first attempt was sent that has failed, and may have changed something nevertheless.
+ */
 export type Send = (
   target: string,
   text: string,
   invocationId?: string,
   attempt?: number,
+  undecided?: Moment,
 ) => Promise<{ readonly status: number; readonly text: string }>;
 
 export interface Transport {
@@ -42,7 +54,8 @@ export class ApiClient {
 
   /**
    * Repeats the call after transient errors, and after those in `alsoAfter`, which are named as for {@link isRefusal}. All attempts have
-   * one invocation id, so that a write whose response was lost does not undo a newer one. An input that is a string is taken as JSON.
+   * one invocation id, so that a write whose response was lost does not undo a newer one. When the cluster may have forgotten that id, the
+   * call fails with {@link OutcomeUnknownError} (FO1). An input that is a string is taken as JSON.
    */
   async call<Output = Readonly<Record<string, unknown>>>(
     operation: string,
@@ -54,13 +67,24 @@ export class ApiClient {
     const body = typeof input === 'string' ? input : JSON.stringify(input);
     const backoff = this.backoff();
     const invocationId = this.#host.newId();
+    let undecided: Moment | undefined;
     for (let attempt = 1; ; attempt++) {
+      const sent = momentOf(this.#host);
+      const ageMs = undecided ? elapsedMs(undecided, sent) : 0;
+      if (ageMs > AGE_MS_MAX.retry) throw new OutcomeUnknownError(ageMs);
       try {
-        const { status, text } = await this.#transport.send(target, body, invocationId, attempt);
+        const { status, text } = await this.#transport.send(
+          target,
+          body,
+          invocationId,
+          attempt,
+          undecided,
+        );
         const output = text === '' && WITHOUT_OUTPUT.includes(operation) ? {} : jsonIn(text);
         if (status === 200 && output !== undefined) return output as Output;
         throw new ApiRefusal(operation, status, output, attempt > 1);
       } catch (error) {
+        if (mayHaveRun(error) && !isRead(target, body)) undecided ??= sent;
         const passes = isTransient(error) || isRefusal(error, ...alsoAfter);
         if (!passes || !(await backoff.pause())) throw error;
         this.retries.onRetry?.(error as Error);
@@ -88,6 +112,11 @@ export class ApiClient {
     return names;
   }
 
+  /** A client on the same connections that repeats no call. */
+  once(): ApiClient {
+    return new ApiClient(this.#transport, { ...this.retries, attemptsMax: 1 }, this.#host);
+  }
+
   /** The pauses for something that takes several calls. */
   backoff(): Backoff {
     return new Backoff(this.retries, this.#host);
@@ -107,10 +136,11 @@ export function apiHeaders(
   invocationId?: string,
   attempt = 1,
   cluster?: string,
+  expires?: number,
 ): Record<string, string> {
   const id = invocationId === undefined ? {} : { 'amz-sdk-invocation-id': invocationId };
   const number = attempt > 1 ? attempt : undefined;
-  const text = attemptHeader(number, undefined, { cluster });
+  const text = attemptHeader(number, expires, { cluster });
   const retry = text !== '' && { 'amz-sdk-request': text };
   return { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': target, ...id, ...retry };
 }

@@ -4,6 +4,8 @@ import { backoffMs } from '../../base/budgets/index.ts';
 export interface Host {
   /** A monotonic time in milliseconds. */
   now(): number;
+  /** The time of day in milliseconds since the Unix epoch. */
+  wall(): number;
   /** Ends early, or rejects, if the signal is aborted. */
   pause(ms: number, signal?: AbortSignal): Promise<void>;
   /** Returns 16 random bytes in hexadecimal digits. */

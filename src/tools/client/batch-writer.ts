@@ -1,6 +1,7 @@
 import { Semaphore } from '../../base/budgets/index.ts';
 import type { ApiClient } from './api-client.ts';
 import { type ApiRefusal, isRefusal } from './errors.ts';
+import { OutcomeUnknownError } from './write-age.ts';
 
 const BATCH_WRITES_MAX = 25;
 /** In characters, each of which has at most three bytes. A request may have 16 MB. */
@@ -23,9 +24,16 @@ export class BatchWriter {
   readonly #client: ApiClient;
   readonly #name: string;
   readonly #inFlight: Semaphore;
+  readonly #isOnlyWriter: boolean;
   #failure: { readonly error: unknown } | undefined;
 
-  constructor(client: ApiClient, table: string, inFlightMax = BATCHES_IN_FLIGHT) {
+  /** If nobody else writes to the table, a batch can undo nothing, and is repeated however old it is. */
+  constructor(
+    client: ApiClient,
+    table: string,
+    { inFlightMax = BATCHES_IN_FLIGHT, isOnlyWriter = false } = {},
+  ) {
+    this.#isOnlyWriter = isOnlyWriter;
     this.#client = client;
     this.#name = table;
     this.#inFlight = new Semaphore(inFlightMax);
@@ -73,8 +81,14 @@ export class BatchWriter {
     for (let left = batch; ; ) {
       client.retries.stopping?.throwIfAborted();
       const input = `{"RequestItems":{${JSON.stringify(name)}:[${left.join(',')}]}}`;
-      const { UnprocessedItems } = await client.call<Output>('BatchWriteItem', input, ...CONFLICTS);
-      const unprocessed = Object.values(UnprocessedItems ?? {}).flat();
+      const output = await client
+        .call<Output>('BatchWriteItem', input, ...CONFLICTS)
+        .catch(async (error: unknown) => {
+          const mayRepeat = this.#isOnlyWriter && error instanceof OutcomeUnknownError;
+          if (!mayRepeat || !(await backoff.pause())) throw error;
+        });
+      if (!output) continue;
+      const unprocessed = Object.values(output.UnprocessedItems ?? {}).flat();
       if (unprocessed.length === 0) return;
       if (unprocessed.length < left.length) backoff = client.backoff();
       left = unprocessed.map((write) => JSON.stringify(write));

@@ -34,6 +34,7 @@ import { KeyRouter, type RoutePlan } from './routes/key-router.ts';
 import { isRouted } from './routes/request-keys.ts';
 import { Standby } from './standby.ts';
 import { pause, reasonOf } from './waiting.ts';
+import { AGE_MS_MAX, elapsedMs, momentOf, REMEMBERED_MS } from './write-age.ts';
 
 /** A cluster without authentication takes any key. */
 const ANY_KEY = { accessKeyId: 'local', secretAccessKey: 'local' };
@@ -61,9 +62,15 @@ export interface Endpoint {
 type Unsigned = Parameters<typeof signedHeaders>[0] & {
   readonly url: URL;
   readonly closes?: boolean;
+  readonly timeoutMs?: number;
 };
 
-const NODE: Host = { now: performance.now, pause, newId: () => randomBytes(16).toString('hex') };
+const NODE: Host = {
+  now: performance.now,
+  wall: RealDate.now,
+  pause,
+  newId: () => randomBytes(16).toString('hex'),
+};
 
 /** A client that runs on Node.js. */
 export function clientOn(transport: Transport, retries: Retries): ApiClient {
@@ -104,7 +111,7 @@ export function connect(options: Endpoint): Required<Transport> {
     if (userAgent) headers['user-agent'] = userAgent;
     if (plan?.header !== undefined) headers[ROUTE_HEADER] = plan.header;
     try {
-      const request = { ...unsigned, headers, timeoutMs, signal };
+      const request = { timeoutMs, ...unsigned, headers, signal };
       const response = await exchange({ ...request, agent: await agent });
       if (mayFailOver && listsNodes(response)) standby ??= standbyWith(credentials);
       const hint = response.headers[ROUTE_HEADER];
@@ -112,7 +119,9 @@ export function connect(options: Endpoint): Required<Transport> {
       return { status: response.status, text: new TextDecoder().decode(response.body) };
     } catch (error) {
       const reason = signal?.aborted ? 'it is silent or not ready' : reasonOf(error);
-      throw new Unreachable(`no node answers at ${unsigned.url.origin}: ${reason}`);
+      throw new Unreachable(`no node answers at ${unsigned.url.origin}: ${reason}`, {
+        cause: error,
+      });
     }
   };
   const standbyWith = (credentials: Credentials): Standby =>
@@ -121,16 +130,23 @@ export function connect(options: Endpoint): Required<Transport> {
       const probe = { method: 'GET', url, headers: {}, body: Buffer.alloc(0) };
       return sendSigned({ ...probe, closes }, credentials, probes, signal);
     });
-  const sendWith = (credentials: Credentials, ...[target, text, id, attempt]: Parameters<Send>) => {
+  const sendWith = (
+    credentials: Credentials,
+    ...[target, text, id, attempt, undecided]: Parameters<Send>
+  ) => {
     const connections = target.startsWith('DynamoDBStreams') ? streams : tables;
     const body = Buffer.from(text);
     const plan = standby && planOf(router, target, text);
     const sendTo = async (url: URL, signal?: AbortSignal, cluster?: string) => {
+      // A connection may take a minute to open. A retry must not arrive when its write is forgotten, so it ends and expires before (FO1).
+      const leftMs = undecided && REMEMBERED_MS.usual - elapsedMs(undecided, momentOf(NODE));
+      const sentAt = undecided && standby?.clusterTimeAt(undecided);
       const request = {
         method: 'POST',
         url,
-        headers: apiHeaders(target, id, attempt, cluster),
+        headers: apiHeaders(target, id, attempt, cluster, sentAt && sentAt + AGE_MS_MAX.retry),
         body,
+        timeoutMs: Math.max(1, Math.ceil(Math.min(timeoutMs, leftMs ?? timeoutMs))),
       };
       const response = await sendSigned(request, credentials, connections, signal, plan);
       if (response.status !== MISDIRECTED || cluster === undefined) return response;

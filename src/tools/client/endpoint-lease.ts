@@ -1,5 +1,6 @@
 import type { PoolMember } from './pool-member.ts';
-import { afterResponses, elapsedMs, type Moment, momentOf, type Timers } from './timers.ts';
+import { afterResponses, type Timers } from './timers.ts';
+import { elapsedMs, type Moment, momentOf } from './write-age.ts';
 
 /** A call that begins this long after the endpoint was switched to another cluster does not go to the old one (FO2). */
 const LEASE_MS = 1_000;

@@ -1,3 +1,5 @@
+import { isUnsent } from './unsent.ts';
+
 const THROTTLED = [
   'ThrottlingException',
   'LimitExceededException',
@@ -19,6 +21,8 @@ export class ApiRefusal extends Error {
   readonly reason: string;
   readonly body: Readonly<Record<string, unknown>>;
   readonly isTransient: boolean;
+  /** Whether it leaves open what has become of the request. */
+  readonly isServerError: boolean;
   /** Whether an earlier attempt of the call has failed, and may have taken effect nevertheless. */
   readonly wasRepeated: boolean;
 
@@ -31,11 +35,9 @@ export class ApiRefusal extends Error {
     this.operation = operation;
     this.reason = reason;
     this.body = Object(body);
+    this.isServerError = status >= 500 || name === 'InternalServerError';
     this.isTransient =
-      THROTTLED.includes(name) ||
-      status >= 500 ||
-      TRANSIENT_STATUSES.includes(status) ||
-      name === 'InternalServerError';
+      this.isServerError || THROTTLED.includes(name) || TRANSIENT_STATUSES.includes(status);
     this.wasRepeated = wasRepeated;
   }
 }
@@ -48,6 +50,12 @@ export function isRefusal(error: unknown, ...types: readonly string[]): boolean 
 /** For `catch`: these refusals give undefined, and any other error is thrown again. */
 export function ignoring(...types: readonly string[]): (error: unknown) => Promise<undefined> {
   return async (error) => (isRefusal(error, ...types) ? undefined : Promise.reject(error));
+}
+
+/** Whether the attempt that has failed with this error may have taken effect. */
+export function mayHaveRun(error: unknown): boolean {
+  if (error instanceof Unreachable) return !isUnsent(error);
+  return error instanceof ApiRefusal && error.isServerError;
 }
 
 /** Whether the same request may succeed a little later. */

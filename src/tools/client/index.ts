@@ -36,10 +36,8 @@ export { KeyRouter, type RoutePlan, type RouterOptions } from './routes/key-rout
 export {
   afterResponses,
   BACKGROUND_TIMERS,
-  elapsedMs,
-  type Moment,
-  momentOf,
   type Timers,
 } from './timers.ts';
 export { isUnsent } from './unsent.ts';
 export { pause, reasonOf, within } from './waiting.ts';
+export { AGE_MS_MAX, elapsedMs, type Moment, momentOf, REMEMBERED_MS } from './write-age.ts';

@@ -2,7 +2,8 @@ import { EndpointLease } from './endpoint-lease.ts';
 import { hrefOf, NODES_PATH, type NodeList, parseNodeList } from './node-list.ts';
 import { PENALTY, PoolMember, works } from './pool-member.ts';
 import { nextFounder, processesIn, RunningCluster } from './running-cluster.ts';
-import { afterResponses, elapsedMs, type Moment, momentOf, type Timers } from './timers.ts';
+import { afterResponses, type Timers } from './timers.ts';
+import { elapsedMs, type Moment, momentOf } from './write-age.ts';
 
 /** How often all members are probed while there are calls: as a rule, while one has failed or none has worked yet, and if none has ever listed nodes. */
 const REFRESH_MS = { usual: 5_000, troubled: 1_000, unsupported: 30_000 };

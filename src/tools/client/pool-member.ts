@@ -1,6 +1,6 @@
 import { derived } from '../../base/collections/index.ts';
 import { hrefOf, type ListedNode, type NodeList } from './node-list.ts';
-import type { Moment } from './timers.ts';
+import type { Moment } from './write-age.ts';
 
 /** A member gets only probes for this long after a failure. The time doubles while failures keep coming. */
 const PROBATION_MS_FIRST = 5_000;

@@ -2,6 +2,7 @@
 export { ApiClient, apiHeaders, jsonIn, type Send, type Transport } from './api-client.ts';
 export type { Host, Retries } from './backoff.ts';
 export { BatchWriter, deleteOf, putOf, type RefusedWrite } from './batch-writer.ts';
-export { ApiRefusal, ignoring, isRefusal, isTransient, Unreachable } from './errors.ts';
+export { ApiRefusal, ignoring, isRefusal, isTransient, mayHaveRun, Unreachable } from './errors.ts';
 export { forEach } from './for-each.ts';
 export { NODES_PATH, type NodeList } from './node-list.ts';
+export { isRead, OutcomeUnknownError } from './write-age.ts';

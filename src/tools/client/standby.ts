@@ -2,6 +2,7 @@ import { type Affinity, NodePool, type PoolOptions } from './node-pool.ts';
 import { type PoolMember, works } from './pool-member.ts';
 import { BACKGROUND_TIMERS, type Timers } from './timers.ts';
 import { watchedAttempt } from './watched-attempt.ts';
+import type { Moment } from './write-age.ts';
 
 /** Tools care for throughput and not for latency, so they leave their usual node only when it is clearly gone. They are less patient with others. */
 const SLACK_MS = 3_000;
@@ -27,6 +28,11 @@ export class Standby {
 
   close(): void {
     this.#pool.close();
+  }
+
+  /** A moment on the cluster's clock, if that is known. */
+  clusterTimeAt(moment: Moment): number | undefined {
+    return this.#pool.clusterTimeAt(moment);
   }
 
   /**

@@ -29,24 +29,6 @@ export const BACKGROUND_TIMERS: Timers = {
   },
 };
 
-/** A reading of both clocks. */
-export interface Moment {
-  readonly monotonic: number;
-  readonly wall: number;
-}
-
-export function momentOf(timers: Timers): Moment {
-  return { monotonic: timers.now(), wall: timers.wall() };
-}
-
-/**
- * The time between two moments, which errs on the long side. The monotonic clock stops while a machine is suspended, and the time of day
- * may be set back.
- */
-export function elapsedMs(from: Moment, to: Moment): number {
-  return Math.max(to.monotonic - from.monotonic, to.wall - from.wall);
-}
-
 /** Node.js reads its sockets before it runs a timer of this length that another timer has set. */
 const READ_MS = 2;
 

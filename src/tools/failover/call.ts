@@ -1,18 +1,6 @@
-import { TRANSIT_MS } from '../../base/timing/index.ts';
-import type { Affinity, Moment, PoolMember } from '../client/index.ts';
+import { type Affinity, AGE_MS_MAX, type Moment, type PoolMember } from '../client/index.ts';
 import { type OperationKind, operationKind } from './classify.ts';
 import { type SdkRequest, targetOf } from './sdk.ts';
-
-/** How long a cluster remembers the response to a write: as a rule, and under the highest load (S1). */
-export const REMEMBERED_MS = { usual: 150_000, least: 60_000 };
-/**
- * The age of a write up to which it is sent again (FO1). A copy is this client's own doing, so it must be safe under any load. A retry that
- * the SDK would also make alone is refused only when it would most likely count twice.
- */
-export const AGE_MS_MAX = {
-  copy: REMEMBERED_MS.least - TRANSIT_MS,
-  retry: REMEMBERED_MS.usual - TRANSIT_MS,
-};
 
 /** The SDK does not say when it gives up a call, so the oldest failed calls are forgotten above this number. */
 const FAILED_CALLS_MAX = 10_000;

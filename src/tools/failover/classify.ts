@@ -1,4 +1,4 @@
-import { isUnsent } from '../client/index.ts';
+import { isRead, isUnsent, OutcomeUnknownError } from '../client/index.ts';
 
 /**
  * - `batch`: a write that may succeed in part. A copy could apply what the response calls unprocessed, so only a failover makes one.
@@ -7,14 +7,13 @@ import { isUnsent } from '../client/index.ts';
  */
 export type OperationKind = 'read' | 'write' | 'batch' | 'other' | 'anonymous';
 
-const READ = /^(Get|BatchGet|TransactGet|Query|Scan|Search|Describe|List)/;
 const WRITE = /^((Put|Update|Delete)Item|TransactWriteItems|Execute(Statement|Transaction))$/;
 const BATCH = /^Batch(WriteItem|ExecuteStatement)$/;
 
 /** `target` is the header X-Amz-Target. */
 export function operationKind(target: string): OperationKind {
   const name = target.slice(target.indexOf('.') + 1);
-  if (READ.test(name)) return 'read';
+  if (isRead(name)) return 'read';
   if (WRITE.test(name)) return 'write';
   return BATCH.test(name) ? 'batch' : 'other';
 }
@@ -28,17 +27,6 @@ export function operationKind(target: string): OperationKind {
  */
 export type ErrorKind =
   'unsent' | 'lost' | 'server' | 'retryable' | 'rejected' | 'condition' | 'final';
-
-/** Ends an attempt of a write that is too old to be sent again (FO1). The SDK does not retry it. */
-export class OutcomeUnknownError extends Error {
-  override readonly name = 'OutcomeUnknownError';
-
-  constructor(ageMs: number) {
-    super(
-      `The write may or may not have taken effect. It was sent ${Math.round(ageMs / 1000)} s ago, so it could count twice if it were sent again`,
-    );
-  }
-}
 
 /** The SDK gives this name to the error of an aborted call, and does not retry it. */
 export function abortError(message: string, cause?: unknown): Error {

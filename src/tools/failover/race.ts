@@ -1,14 +1,16 @@
 import {
+  AGE_MS_MAX,
   afterResponses,
   elapsedMs,
   momentOf,
   type NodePool,
+  OutcomeUnknownError,
   PENALTY,
   type PoolMember,
   type Timers,
 } from '../client/index.ts';
-import { AGE_MS_MAX, type Call, retryAgeMsMax, type Sending } from './call.ts';
-import { abortError, type ErrorKind, errorKind, OutcomeUnknownError } from './classify.ts';
+import { type Call, retryAgeMsMax, type Sending } from './call.ts';
+import { abortError, type ErrorKind, errorKind } from './classify.ts';
 import type { HedgePolicy } from './hedge-policy.ts';
 import { AttemptAbort, type Outgoing } from './sdk.ts';
 

@@ -49,6 +49,7 @@ export async function* changePages(
       FilterSpecification,
     });
     input = { ...input, ExportToTime };
+    await (Records && NextToken === undefined ? table.checkSame() : table.checkSameIfDue());
     if (Records) {
       yield { records: Records, to: 1000 * ExportToTime, next: NextToken };
       if (NextToken === undefined) return;

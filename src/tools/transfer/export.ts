@@ -9,7 +9,7 @@ import {
   type Item,
   sizeOfItem,
 } from '../../state/item/index.ts';
-import type { ApiClient } from '../client/index.ts';
+import { type ApiClient, isTransient } from '../client/index.ts';
 import {
   type Bytes,
   type DataFile,
@@ -92,6 +92,15 @@ export class Export {
 
   async *#itemsOf(table: Table): AsyncGenerator<Item> {
     const { segments, eventual } = this.#options;
+    // Without a majority no table is described, and an eventual export does not wait for that.
+    let first: Table | undefined;
+    if (eventual)
+      Table.describe(this.#client.once(), table.name).then(
+        (found) => {
+          first = found;
+        },
+        () => {},
+      );
     for await (const page of pagesOf(table, startOfScan(segments), { ConsistentRead: !eventual })) {
       for (const typed of page.items) {
         const item = itemOf(typed);
@@ -100,6 +109,10 @@ export class Export {
         yield item;
       }
     }
+    await first?.checkSame().catch((error: unknown) => {
+      if (!isTransient(error)) throw error;
+      this.#options.notice(`the cluster cannot say whether ${table.name} is still the same table`);
+    });
   }
 
   async *#changesOf(table: Table, period: Period): AsyncGenerator<Item> {

@@ -5,7 +5,7 @@
  * In: clients, names of tables, and paths. Out: items in a table or a file, a `status` that can be read at any time, and a result.
  * Promised: memory does not grow with the data, but for a bit for each row of an import. An import writes nothing before it has
  * checked all rows (M3), and an export has its name only when it is whole (M5). An import or a migration that was interrupted in any
- * way resumes when it is started again (M4, M6). Every error has one line.
+ * way resumes when it is started again (M4, M6). Work whose table is deleted or replaced fails. Every error has one line.
  *
  * Begin with `import/import.ts`, `export.ts` or `migrate/table-migration.ts`.
  */
@@ -16,7 +16,7 @@ export { Migration } from './migrate/migration.ts';
 export type { TableStatus } from './migrate/table-migration.ts';
 export { compareReplicas } from './replica-comparison.ts';
 export { retryingClient } from './retrying-client.ts';
-export { itemOf, Table } from './table.ts';
+export { itemOf, Table, TableReplaced } from './table.ts';
 export { type UndoCounts, type UndoStep, undo } from './undo.ts';
 export {
   importUnsent,

@@ -49,6 +49,8 @@ export async function* pagesOf(
     const page = await next;
     table.client.retries.stopping?.throwIfAborted();
     read(page.next, page.segment);
+    // A caller may take the last page for the proof that it has seen the whole table.
+    await (reading.length > 0 ? table.checkSameIfDue() : table.checkSame());
     yield page;
   }
 }

@@ -7,7 +7,8 @@ import {
   storageKey,
 } from '../../state/item/index.ts';
 import { type ApiClient, forEach, pause } from '../client/index.ts';
-import { type Members, membersOf, objectsOf } from '../formats/index.ts';
+import { type Members, objectsOf } from '../formats/index.ts';
+import { Table } from './table.ts';
 
 /** The maximum number of keys that are kept to be read again. Further ones count as different at once. */
 const SUSPECTS_MAX = 100_000;
@@ -40,10 +41,10 @@ export async function compareReplicas(
   timeoutMs: number,
 ): Promise<Comparison> {
   const apis = [...regions.values()];
-  const [table] = await Promise.all(
+  const tables = await Promise.all(
     Array.from(regions.keys(), (region) => describedReplica(TableName, region, regions)),
   );
-  const names = objectsOf(table?.['KeySchema']).map(({ AttributeName }) => String(AttributeName));
+  const names = tables[0]?.keyNames ?? [];
   const scans = await Promise.all(
     Array.from(regions, async ([region, api]) => {
       const rest = scanned(api, TableName, names);
@@ -69,6 +70,7 @@ export async function compareReplicas(
     suspects = await stillDifferent(apis, TableName, suspects);
     if (suspects.length === 0 || performance.now() >= until) break;
   }
+  await Promise.all(tables.map((table) => table.checkSame()));
   const items = Object.fromEntries(scans.map(({ region, items: count }) => [region, count]));
   return { items, different: suspects.length + unchecked, keys: suspects };
 }
@@ -78,10 +80,9 @@ async function describedReplica(
   TableName: string,
   region: string,
   regions: ReadonlyMap<string, ApiClient>,
-): Promise<Members> {
-  const table = membersOf(
-    (await regions.get(region)?.call('DescribeTable', { TableName }))?.['Table'],
-  );
+): Promise<Table> {
+  const replica = await Table.describe(regions.get(region) as ApiClient, TableName);
+  const table = replica.description;
   const found = String(table['TableArn']).split(':')[3];
   if (found !== region) throw new Error(`the endpoint of ${region} leads to the region ${found}`);
   const listed = (names: readonly unknown[]) => names.toSorted().join(', ') || 'no other region';
@@ -89,7 +90,7 @@ async function describedReplica(
   const others = listed([...regions.keys()].filter((name) => name !== region));
   if (own !== others)
     throw new Error(`${TableName} in ${region} is replicated with ${own}, and not with ${others}`);
-  return table;
+  return replica;
 }
 
 async function* scanned(

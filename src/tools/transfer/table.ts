@@ -1,9 +1,21 @@
+import { performance } from '../../platform/timers/index.ts';
 import { type Item, parseAttributeMap } from '../../state/item/index.ts';
 import { type ApiClient, type ApiRefusal, ignoring, isRefusal, pause } from '../client/index.ts';
-import { type KeyAttribute, keysOfTable, keyText, type Members } from '../formats/index.ts';
+import {
+  type KeyAttribute,
+  keysOfTable,
+  keyText,
+  type Members,
+  membersOf,
+} from '../formats/index.ts';
 import { settledTable, timeToLiveOf } from '../tables/index.ts';
 
 const POLL_MS = 200;
+/** Long work asks this often whether its table is still the same. */
+const CHECK_MS = 1_000;
+
+/** The name no longer means the table with which the work has begun. */
+export class TableReplaced extends Error {}
 
 /** A table at an endpoint, as it was described. */
 export class Table {
@@ -12,6 +24,8 @@ export class Table {
   readonly description: Members;
   /** The key attributes of the table and of its indexes. */
   readonly keys: readonly KeyAttribute[];
+  #checkedAt = performance.now();
+  #lastCheck: Promise<void> | undefined;
 
   private constructor(client: ApiClient, name: string, description: Members) {
     this.client = client;
@@ -29,6 +43,12 @@ export class Table {
   /** For reads while the cluster cannot describe its tables, as without a majority. The keys of such a table are not known. */
   static undescribed(client: ApiClient, name: string): Table {
     return new Table(client, name, {});
+  }
+
+  /** Does not wait for the table to settle. Rejects if there is no such table. */
+  static async describe(client: ApiClient, TableName: string): Promise<Table> {
+    const { Table: description } = await client.call('DescribeTable', { TableName });
+    return new Table(client, TableName, membersOf(description));
   }
 
   static async create(client: ApiClient, input: Members): Promise<Table> {
@@ -55,6 +75,24 @@ export class Table {
   is(identity: string): boolean {
     const bare = (text: string) => text.replace(/"arn:[^"]*?:table\//, '"');
     return bare(identity) === bare(this.identity);
+  }
+
+  /** Rejects with {@link TableReplaced} unless the name still means this table. Everything that has ended before has then met this table. */
+  async checkSame(): Promise<void> {
+    if (Object.keys(this.description).length === 0) return;
+    const now = await Table.describe(this.client, this.name).catch(ignoring('ResourceNotFound'));
+    if (now?.is(this.identity) && now.description['TableStatus'] !== 'DELETING') return;
+    const fate = now && !now.is(this.identity) ? 'replaced by another one of its name' : 'deleted';
+    throw new TableReplaced(`the table ${this.name} has been ${fate} meanwhile`);
+  }
+
+  /** The same for each step of long work. Steps that follow each other closely share one check. */
+  async checkSameIfDue(): Promise<void> {
+    if (performance.now() - this.#checkedAt >= CHECK_MS) {
+      this.#checkedAt = performance.now();
+      this.#lastCheck = this.checkSame();
+    }
+    await this.#lastCheck;
   }
 
   get keyNames(): string[] {

@@ -29,63 +29,108 @@ export interface UndoOptions {
   readonly period: Period;
   /** The times as the user wrote them. A duration keeps its first meaning when the command is repeated. */
   readonly asked: string;
-  /** Undefined: nothing is written. */
-  readonly progressFile: string | undefined;
-  /** Called once with the exact times, before the first step. */
+  /** A preview writes nothing, and only reads the file. */
+  readonly isPreview: boolean;
+  readonly progressFile: string;
+  /** Called once with the exact times, before the first step. `isResumed` says that they are those of an earlier run. */
   readonly onBegin: (from: number, to: number, isResumed: boolean) => void;
   readonly onStep: (step: UndoStep) => void;
   readonly notice: (message: string) => void;
 }
 
-interface Progress extends Period {
-  readonly format: typeof FORMAT;
+/** A run that has begun to write, and has not put back all its items. */
+interface Run extends Period {
   readonly table: string;
   readonly asked: string;
   readonly next: string | undefined;
   readonly counts: UndoCounts;
+  /** It has left some items alone. Its repetition must not take them for changes of a later period, and undo them. */
+  readonly hasEnded?: boolean;
 }
+
+/** The last run, and those that have ended before it. */
+interface Saved extends Run {
+  readonly format: typeof FORMAT;
+  readonly others?: readonly Run[];
+}
+
+const NONE: UndoCounts = {
+  revert: 0,
+  recreate: 0,
+  delete: 0,
+  unchanged: 0,
+  conflict: 0,
+  invalid: 0,
+};
 
 /**
  * Puts back the items that changed in a period, each by one write whose condition is the whole item as the period has left it (P24). The
- * progress is saved before each page, whose items are found `unchanged` if it is repeated.
+ * progress is saved before each page, whose items are found `unchanged` if it is repeated. The times of a run stay in the file until it
+ * succeeds, and count for its preview too.
  */
 export async function undo(table: Table, options: UndoOptions): Promise<UndoCounts> {
-  const { asked, progressFile, onBegin, onStep, notice } = options;
-  const saved = await savedProgress(table, options);
-  const period: Period = saved ?? options.period;
-  const none = { revert: 0, recreate: 0, delete: 0, unchanged: 0, conflict: 0, invalid: 0 };
-  const counts = saved?.counts ?? none;
-  const identity = { format: FORMAT, table: table.identity, asked } as const;
-  let [next, hasBegun] = [saved?.next, false];
-  for await (const { records, to, ...page } of changePages(table, period, notice, next)) {
-    if (!hasBegun) onBegin(period.from, to, saved !== undefined);
+  const { isPreview, progressFile, onBegin, onStep, notice } = options;
+  const { own, others } = await savedRuns(table, options);
+  const { from, to, filter } = own ?? options.period;
+  const counts = { ...(own && !isPreview ? own.counts : NONE) };
+  let run: Run = {
+    from,
+    to,
+    filter,
+    table: table.identity,
+    asked: own?.asked ?? options.asked,
+    next: own?.next,
+    counts,
+  };
+  let hasBegun = false;
+  for await (const page of changePages(table, run, notice, run.next)) {
+    if (!hasBegun) onBegin(from, page.to, own !== undefined);
     hasBegun = true;
-    const progress: Progress = { ...period, ...identity, to, next, counts };
-    if (progressFile !== undefined) await replaceFile(progressFile, JSON.stringify(progress));
-    await forEach(records, IN_FLIGHT_MAX, async (record) => {
+    run = { ...run, to: page.to };
+    if (!isPreview) await saveRuns(progressFile, [run, ...others]);
+    await forEach(page.records, IN_FLIGHT_MAX, async (record) => {
       table.client.retries.stopping?.throwIfAborted();
-      const step = await (progressFile === undefined ? preview : putBack)(table, record);
+      await table.checkSameIfDue();
+      const step = await (isPreview ? preview : putBack)(table, record);
       counts[step.action]++;
       onStep(step);
     });
-    ({ next } = page);
+    run = { ...run, next: page.next };
   }
-  if (progressFile !== undefined) await rm(progressFile, { force: true });
+  await table.checkSame();
+  const failed =
+    counts.conflict + counts.invalid > 0 ? [{ ...run, counts: NONE, hasEnded: true }] : [];
+  if (!isPreview) await saveRuns(progressFile, [...failed, ...others]);
   return counts;
 }
 
-async function savedProgress(
+async function savedRuns(
   table: Table,
-  { progressFile, asked, period }: UndoOptions,
-): Promise<Progress | undefined> {
-  const saved =
-    progressFile === undefined ? undefined : await readSaved<Progress>(progressFile, FORMAT);
-  if (!saved) return undefined;
-  const isSameFilter = JSON.stringify(saved.filter) === JSON.stringify(period.filter);
-  if (table.is(saved.table) && saved.asked === asked && isSameFilter) return saved;
-  throw new Error(
-    `${progressFile} belongs to another undo, with ${saved.asked}, which has not ended: repeat that command, or delete the file`,
+  { progressFile, asked, period, isPreview, notice }: UndoOptions,
+): Promise<{ readonly own: Run | undefined; readonly others: readonly Run[] }> {
+  const saved = await readSaved<Saved>(progressFile, FORMAT);
+  if (!saved) return { own: undefined, others: [] };
+  const { format: _, others = [], ...last } = saved;
+  const runs = [last, ...others];
+  const micros = ({ from, to = 0 }: Period) =>
+    `${Math.round(from * 1000)} ${Math.round(to * 1000)}`;
+  const own = runs.find(
+    (run) =>
+      table.is(run.table) &&
+      JSON.stringify(run.filter) === JSON.stringify(period.filter) &&
+      (run.asked === asked || micros(run) === micros(period)),
   );
+  if (own !== last && !last.hasEnded) {
+    const obstacle = `${progressFile} belongs to another undo, with ${last.asked}, which has not ended: repeat that command, or delete the file`;
+    if (!isPreview) throw new Error(obstacle);
+    notice(obstacle);
+  }
+  return { own, others: runs.filter((run) => run !== own) };
+}
+
+function saveRuns(file: string, [last, ...others]: readonly Run[]): Promise<void> {
+  if (!last) return rm(file, { force: true });
+  return replaceFile(file, JSON.stringify({ format: FORMAT, ...last, others } satisfies Saved));
 }
 
 async function preview(table: Table, record: ChangeRecord): Promise<UndoStep> {

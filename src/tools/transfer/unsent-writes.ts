@@ -10,8 +10,9 @@ import {
   type RegionEndpoints,
   Unreachable,
 } from '../client/index.ts';
-import { type Members, membersOf, objectsOf } from '../formats/index.ts';
+import type { Members } from '../formats/index.ts';
 import { placeOf } from './replica-comparison.ts';
+import { Table } from './table.ts';
 
 const BATCH = { writes: 100, bytes: 1024 * 1024 };
 
@@ -57,10 +58,8 @@ export async function* unsentWrites(
     warn(
       `also removed: ${others.join(', ')}. Import all lists with one command, since an imported write beats those that are imported later.`,
     );
-  const { KeySchema } = membersOf(
-    (await survivor.api.call('DescribeTable', { TableName: table }))['Table'],
-  );
-  const names = objectsOf(KeySchema).map(({ AttributeName }) => String(AttributeName));
+  const described = await Table.describe(survivor.api, table);
+  const names = described.keyNames;
   const own = versionsIn(survivor, table, after);
   let known = (await own.next()).value;
   for await (const { Key, Item, timestamp, isExpiry } of versionsIn(removed, table, after)) {
@@ -78,6 +77,7 @@ export async function* unsentWrites(
     const time = new RealDate(toMs(timestamp)).toISOString();
     yield { table, action: Item ? 'put' : 'delete', time, Key, Item, Replaces, timestamp };
   }
+  await described.checkSame();
 }
 
 /** Reads the lists once, and resolves with a second pass that has only the newest write of each key. An older one would otherwise beat it by being imported first. */

@@ -40,6 +40,10 @@ export async function firstStart(
     if (typeof from !== 'string' && lineage.mayReach(shardId, from)) reportLoss(shardId);
   };
   if (stream?.isDisabled) notice(`the stream of ${table} is disabled, and gets no more records`);
+  if (from === 'latest' && checkpoints.isInTable && (await isRestored(client, table)))
+    notice(
+      `${table} was restored, and this trigger has no checkpoints: it gets no change from before now, since it begins at latest`,
+    );
   // These are left of a first start that has failed, or of progress that the user has deleted in part.
   await forEach([...progress.shards.keys()], CHECKPOINTS_IN_FLIGHT, (shardId) =>
     checkpoints.save(shardId, undefined),
@@ -60,6 +64,14 @@ export async function firstStart(
   const start = { streamArn };
   await checkpoints.saveStart(start);
   return start;
+}
+
+/** The key of a trigger needs no right to ask this. */
+function isRestored(client: ApiClient, TableName: string): Promise<boolean> {
+  return client.call<{ Table?: object }>('DescribeTable', { TableName }).then(
+    ({ Table = {} }) => 'RestoreSummary' in Table,
+    () => false,
+  );
 }
 
 /** Undefined: the shard has expired since it was listed. A refusal of GetRecords does not tell that from trimming, but a second attempt does. */

@@ -260,6 +260,7 @@ export class StreamFollower {
     const arns = await streamsOf(client, settings.table);
     const streamArn =
       arns.find((arn) => isLater(arn, this.#start.streamArn)) ?? (stream ? undefined : arns.at(-1));
+    if (hasEnded) settings.onStreamEnd?.();
     if (streamArn === undefined) this.#host.onCaughtUp(at);
     if (streamArn === undefined || !hasEnded) return;
     if (this.#start !== this.#host.afterReset)

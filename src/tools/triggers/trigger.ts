@@ -24,10 +24,14 @@ const PAUSE_MS_MAX = 5_000;
 /** The retry policy of a single API call. */
 const RETRIES = { pauseMsFirst: 100, pauseMsMax: 400, attemptsMax: 4 };
 
-/** See `startTrigger` in src/index.ts. `onLoss` is called when records may be lost. */
-export async function startTrigger(options: TriggerOptions, onLoss?: () => void): Promise<Trigger> {
+/** See `startTrigger` in src/index.ts. `onLoss` is called when records may be lost, and `onStreamEnd` as the settings say. */
+export async function startTrigger(
+  options: TriggerOptions,
+  onLoss?: () => void,
+  onStreamEnd?: () => void,
+): Promise<Trigger> {
   checkTriggerOptions(options);
-  return startCheckedTrigger(options, onLoss);
+  return started(triggerOn(options, { ...settingsOf(options), onStreamEnd }, onLoss));
 }
 
 /** For the options of a template, where Lambda accepts those that have no effect. */

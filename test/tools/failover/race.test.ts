@@ -8,7 +8,8 @@ import {
 import { RETRY_WINDOW_MS } from '../../../src/state/store/retries/idempotency-store.ts';
 import { type NodeList, NodePool, type Timers } from '../../../src/tools/client/index.ts';
 import { Standby } from '../../../src/tools/client/standby.ts';
-import { type Call, REMEMBERED_MS } from '../../../src/tools/failover/call.ts';
+import { REMEMBERED_MS } from '../../../src/tools/client/write-age.ts';
+import type { Call } from '../../../src/tools/failover/call.ts';
 import { errorKind, type OperationKind } from '../../../src/tools/failover/classify.ts';
 import { HedgePolicy } from '../../../src/tools/failover/hedge-policy.ts';
 import { type Routing, race } from '../../../src/tools/failover/race.ts';

@@ -242,3 +242,130 @@ test('[P23] a key that may not scan all attributes of a table gets none of its c
     });
   }
 });
+
+test('[P24] an undo that has left conflicts keeps its times, also after another undo', async () => {
+  const from = await archived('repeated', item('a', 'old'), item('b', 'old'));
+  await put('repeated', item('a', 'bad'), item('b', 'bad'));
+  let race: Promise<void> | undefined;
+  const proxy = await proxyTo(endpoint, async (operation) => {
+    if (operation === 'FlotillaReplaceItem') race ??= put('repeated', item('a', 'good'));
+    await race;
+    return 'pass' as const;
+  });
+  const shell = shellOf(proxy);
+  const command = `flotilla undo repeated --from ${from} --to now --yes`;
+  const conflict = { code: 1, stdout: expect.stringContaining('1 changed since and left alone') };
+  expect(await shell.run(command)).toMatchObject(conflict);
+  const other = `flotilla undo repeated --from ${await now()} --to now --yes`;
+  expect(await shell.run(other)).toMatchObject({ code: 0 });
+  expect(await shell.run(command)).toMatchObject(conflict);
+  expect([...(await itemsIn(client, 'repeated')).values()]).toEqual(
+    expect.arrayContaining([item('a', 'good'), item('b', 'old')]),
+  );
+});
+
+test('[P24] after a denied undo, the preview shows the period that --yes undoes', async () => {
+  const from = await archived('denied', item('a', 'old'));
+  await put('denied', item('a', 'bad'));
+  const proxy = await proxyTo(endpoint, (operation) =>
+    operation === 'FlotillaReplaceItem' ? { error: 'AccessDeniedException' } : 'pass',
+  );
+  const shell = shellOf();
+  const command = `flotilla undo denied --from ${from} --to now`;
+  expect(await shell.run(`${command} --yes --endpoint ${proxy}`)).toMatchObject({ code: 1 });
+  await put('denied', item('later', 'good'));
+  const step = 'revert     {"id":{"S":"a"}}  "v"';
+  const preview = await shell.run(command);
+  expect(linesOf(preview)).toEqual(['1 item to put back', step]);
+  expect(preview.stderr).toContain('delete flotilla-undo-denied.json');
+  const advised = /repeat the command with (.*)/.exec(preview.stderr)?.[1];
+  expect(linesOf(await shell.run(`flotilla undo denied ${advised}`))).toEqual([
+    '1 item put back',
+    step,
+  ]);
+  expect(existsSync(shell.path('flotilla-undo-denied.json'))).toBe(false);
+});
+
+/** Deletes a table, and makes an empty one of its name. */
+async function replace(TableName: string): Promise<void> {
+  const off = { PointInTimeRecoveryEnabled: false };
+  await client.call('UpdateContinuousBackups', {
+    TableName,
+    PointInTimeRecoverySpecification: off,
+  });
+  await client.call('DeleteTable', { TableName });
+  await until('the table is gone', async () => !(await client.tableNames()).includes(TableName));
+  await archived(TableName);
+}
+
+test.each([
+  ['import', 'import rows.jsonl --table T --overwrite', 'BatchWriteItem'],
+  ['export', 'export T --segments 1 --output out.json', 'Scan'],
+  ['eventual', 'export T --segments 1 --output out.json --eventual', 'Scan'],
+  ['undo', 'undo T --from FROM --to now --yes', 'FlotillaReplaceItem'],
+  ['sql', `sql 'SELECT * FROM "T"'`, 'ExecuteStatement'],
+])('%s fails if its table is replaced meanwhile', async (name, command, step) => {
+  const table = `replaced-${name}`;
+  const from = await archived(table);
+  await put(table, ...['a', 'b', 'c', 'd'].map((id) => item(id, 'x'.repeat(390_000))));
+  let replaced: Promise<void> | undefined;
+  const proxy = await proxyTo(endpoint, async (operation, input) => {
+    const isFirstPage =
+      /Scan|Statement/.test(step) && !(input['ExclusiveStartKey'] ?? input['NextToken']);
+    if (operation === step && !isFirstPage) replaced ??= replace(table);
+    await replaced;
+    return 'pass' as const;
+  });
+  const shell = shellOf(proxy);
+  const words = command.replace(/\bT\b/, table).replace('--from FROM', `--from ${from}`);
+  const result = await shell.run(`echo '{"id":"a"}' > rows.jsonl; flotilla ${words}`);
+  expect(result).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/been (deleted or )?replaced/),
+  });
+  expect(existsSync(shell.path('out.json'))).toBe(false);
+});
+
+test('streams tail says when its table is deleted, and does not end as if nothing were missing', async () => {
+  await archived('tailed');
+  const tail = shellOf().start('exec flotilla streams tail tailed');
+  await until('it follows', () => tail.stderr.includes('following'));
+  await replace('tailed');
+  await until('it has noticed', () => tail.stderr.includes('or its table was deleted'));
+  expect(await tail.end('SIGINT')).toMatchObject({ code: 1 });
+});
+
+test('a migration fails if its target is replaced meanwhile', async () => {
+  await archived('migrated', item('a', 'a'));
+  await using target = await startCluster({ nodes: 1 });
+  const to = clientOf(target.clientConfig);
+  const command = `exec flotilla migrate --from ${endpoint} --to ${target.endpoints[0]} --tables migrated`;
+  const migration = new Shell().start(command);
+  await until(
+    'the item is copied',
+    async () => (await itemsIn(to, 'migrated').catch(() => new Map())).size > 0,
+  );
+  await target.reset();
+  to.close();
+  expect(await migration.finished).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/migrated has been (deleted|replaced)/),
+  });
+});
+
+test('sql refuses text in Windows-1252, and takes typed values', async () => {
+  await archived('encoded');
+  const insert = `INSERT INTO encoded VALUE {\\047id\\047: \\047caf\\351\\047}`;
+  for (const command of [
+    `printf '${insert}' | flotilla sql -`,
+    `flotilla sql "$(printf '${insert}')"`,
+  ])
+    expect(await shellOf().run(command)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('is not in UTF-8'),
+    });
+  await shellOf().run(
+    `flotilla sql "INSERT INTO encoded VALUE {'id': ?, 'v': ?}" --values '["a", {"S":"paid"}]'`,
+  );
+  expect([...(await itemsIn(client, 'encoded')).values()]).toEqual([item('a', 'paid')]);
+});

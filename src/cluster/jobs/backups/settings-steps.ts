@@ -2,6 +2,7 @@ import { fromMs } from '../../../base/ports/index.ts';
 import type { ClusterMap } from '../../../state/controller/index.ts';
 import type { ArchiveIndex, Dated, HeadSettings, Undo } from '../../backups/index.ts';
 import {
+  checkpointTablesIn,
   commonSettings,
   commonSpec,
   flatSettings,
@@ -25,12 +26,11 @@ export class SettingsSteps {
 
   /** The keys, the schedule and the tables without archives, with their histories from the timestamp `earliest` on. */
   ofCluster(before: HeadSettings | undefined, map: ClusterMap, earliest: number): HeadSettings {
-    const unarchived = map.tables
-      .filter(
-        ({ archive, indexOf, status }) => !archive && indexOf === undefined && status === 'ACTIVE',
-      )
-      .map(({ spec }) => spec.name);
-    const present = settingsOf(map);
+    const tables = map.tables.filter(
+      ({ archive, indexOf, status }) => !archive && indexOf === undefined && status === 'ACTIVE',
+    );
+    const unarchived = tables.map(({ spec }) => spec.name);
+    const present = { ...settingsOf(map), checkpointTables: checkpointTablesIn(tables) };
     if (!before) return { ...present, unarchived };
     const [old, next] = [flatSettings(before), flatSettings(present)];
     const earlier = this.#undos(before.earlier, old, this.#changes.settings, next, commonSettings);

@@ -154,12 +154,10 @@ export class Import {
     // From the first write on, the table has items, and only this file lets the same command go on.
     await progress.save();
     const resumedAfter = progress.rows;
-    await this.#write(input, new BatchWriter(table.client, table.name), skipped, progress).catch(
-      async (error: unknown) => {
-        await progress.save();
-        throw error;
-      },
-    );
+    await this.#write(input, table, skipped, progress).catch(async (error: unknown) => {
+      await progress.save();
+      throw error;
+    });
     await progress.remove();
     if (this.#versions() !== versions)
       throw new Error('a file has changed while it was imported: import it again with --overwrite');
@@ -248,16 +246,13 @@ export class Import {
     }
   }
 
-  async #write(
-    input: Input,
-    writer: BatchWriter,
-    skipped: RowSet,
-    progress: Progress,
-  ): Promise<void> {
+  async #write(input: Input, table: Table, skipped: RowSet, progress: Progress): Promise<void> {
+    const writer = new BatchWriter(table.client, table.name);
     const groups: Group[] = [];
     let [writes, places]: [string[], Place[]] = [[], []];
     let [rows, length] = [0, 0];
-    const send = () => {
+    const send = async () => {
+      await table.checkSameIfDue();
       const written = writer.write(writes);
       // An error is thrown when it is the turn of its group.
       written.catch(() => {});
@@ -282,11 +277,12 @@ export class Import {
       writes.push(write);
       places.push(place);
       length += write.length;
-      if (writes.length === GROUP_ROWS_MAX || length >= GROUP_LENGTH_MAX) send();
+      if (writes.length === GROUP_ROWS_MAX || length >= GROUP_LENGTH_MAX) await send();
       if (groups.length === GROUPS_IN_FLIGHT) await settle(groups.shift() as Group);
     }
-    send();
+    await send();
     for (const group of groups) await settle(group);
+    await table.checkSame();
   }
 
   #report(kind: Problem['kind'], { file, line }: Place, reason: string): void {

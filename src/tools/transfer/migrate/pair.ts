@@ -26,7 +26,7 @@ export class Pair {
     this.source = source;
     this.target = target;
     this.indexes = indexes;
-    this.#writer = new BatchWriter(target.client, target.name);
+    this.#writer = new BatchWriter(target.client, target.name, { isOnlyWriter: true });
     this.#limit = limit;
   }
 
@@ -48,6 +48,8 @@ export class Pair {
       item ? putOf(JSON.stringify(item)) : deleteOf(key),
     );
     const entries = [...items];
+    // Items of another source must not reach the target, and another target must not lose its own.
+    await Promise.all([this.source.checkSameIfDue(), this.target.checkSameIfDue()]);
     for (const { at, refusal } of await this.#writer.write(writes)) {
       const [key, item] = entries[at] as [string, Members | undefined];
       await this.#turn

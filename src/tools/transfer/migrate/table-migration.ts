@@ -272,6 +272,7 @@ export class TableMigration {
   async copySettings(): Promise<void> {
     await this.#follower?.stop();
     await this.#pair.indexes.rebuildAll();
+    await this.#pair.target.checkSame();
     await this.#ensure('indexes');
     await completeSettings(this.#pair.source, this.#pair.target).catch(failSettings);
   }
@@ -363,6 +364,7 @@ export class TableMigration {
       if (saved.pass === pass)
         saved.pass = pass.kind === 'repair' ? this.#newPass('prune') : undefined;
     }
+    await this.#pair.target.checkSame();
     await this.#state.save();
     this.#phase = this.#follower ? 'following' : 'copied';
   }
@@ -408,7 +410,8 @@ export class TableMigration {
   }
 
   async #checkStream(): Promise<void> {
-    const { source } = this.#pair;
+    const { source, target } = this.#pair;
+    await target.checkSame();
     const now = await Table.find(source.client, source.name);
     if (!now?.is(source.identity)) throw new Error('the table of the source was deleted');
     if (this.#follower && streamOf(now) !== this.#stream)
