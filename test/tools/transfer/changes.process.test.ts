@@ -226,7 +226,8 @@ test('[P24] a killed undo resumes with its first times, and overwrites no write 
   expect(await itemsIn(client, 'resumed')).toEqual(
     new Map(expected.map((one) => [Object(one).id.S, one])),
   );
-  expect(existsSync(shell.path('flotilla-undo-resumed.json'))).toBe(false);
+  // The conflict has made it fail, so its times stay.
+  expect(existsSync(shell.path('flotilla-undo-resumed.json'))).toBe(true);
 });
 
 test('[P23] a key that may not scan all attributes of a table gets none of its changes', async () => {
