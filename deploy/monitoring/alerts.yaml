@@ -166,8 +166,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The stream of {{ $labels.table }} is using up its space on {{ $labels.instance }}.
-          description: Its table will be refused writes. Enlarge the disk, add nodes, or choose a smaller view.
+          summary: The records of streams are using up their space on {{ $labels.instance }}.
+          description: The table {{ $labels.table }} will be refused writes. Enlarge the disk, or add nodes.
 
       - alert: FlotillaTriggerBehind
         # The window bridges the time in which a new leader has yet to measure.

@@ -351,7 +351,7 @@ addStoreFlags(start.optionsGroup('Backups:'))
   .addOption(
     new Option(
       '--stream-size <MiB>',
-      'delete the oldest stream records of a group before their 24 hours are over if they exceed this size; the same on each node',
+      'delete the oldest stream records of a group before their 24 hours are over if they exceed this size or a disk runs short; the same on each node',
     ).argParser(wholeNumber(4, 1024 * 1024)),
   )
   .option(

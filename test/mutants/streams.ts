@@ -35,6 +35,22 @@ export const STREAM_MUTANTS: readonly Mutant[] = [
 /** These are looked for in worlds whose streams are trimmed by size. */
 export const STREAM_LOSS_MUTANTS: readonly Mutant[] = [
   {
+    name: 'streams: a full disk takes no deletes with records',
+    test: { file: 'test/worlds/freed-disks.test.ts', name: 'becomes writable again' },
+    rule: 'Y5',
+    file: 'cluster/node/hosting/disk-space-monitor.ts',
+    from: '    if (!this.#streams.isAnyFull) return false;',
+    to: '    if (this.isFull || !this.#streams.isAnyFull) return this.isFull;',
+  },
+  {
+    name: 'streams: deletes with old images use up the reserve',
+    test: { file: 'test/worlds/freed-disks.test.ts', name: 'becomes writable again' },
+    rule: 'L4',
+    file: 'cluster/node/hosting/disk-space-monitor.ts',
+    from: 'if (isDelete && hasOldImages && this.#options.states.reserve.isHalfUsed) return true;',
+    to: 'if (isDelete) return false;',
+  },
+  {
     name: 'streams: a parent keeps records that are older than what its child has lost',
     rule: 'Y5',
     file: 'api/dynamodb/streams/descendants.ts',

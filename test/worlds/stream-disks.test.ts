@@ -3,15 +3,21 @@ import { checkStatus } from '../../src/server/doctor/index.ts';
 import { isEven } from '../../src/sim/check/placement.ts';
 import type { World } from '../../src/sim/index.ts';
 import { type ClusterMap, isAtRest, withGroupBytes } from '../../src/state/controller/index.ts';
-import { journalBytesOn, StreamApi } from '../support/streams.ts';
+import {
+  journalBytesOn,
+  STREAM_OFF,
+  StreamApi,
+  streamOn,
+  tableWithKey,
+} from '../support/streams.ts';
 import { formedWorld, nodeOf } from '../support/world.ts';
 
 const TableName = 'tab';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-async function worldWithStream(groups: number, journalBytes = Number.POSITIVE_INFINITY, seed = 1) {
-  const world = await formedWorld(seed, {
+async function worldWithStream(groups: number, journalBytes = Number.POSITIVE_INFINITY) {
+  const world = await formedWorld(1, {
     groups,
     limits: { logSegmentBytes: 8 * MIB, memtableBytes: MIB, diskReserveBytes: 128 * KIB },
     thresholds: { journalBytes, journalBytesMin: 64 * KIB },
@@ -59,7 +65,7 @@ describe('a stream', () => {
     expect(journalBytesOn(world, small)).toSatisfy((n: number) => n > 2 * MIB && n < 3.2 * MIB);
     expect(await api.records(arn)).toHaveLength(written + 1);
     expect(notices(world, 'stream')).toEqual([
-      `writes to tab are refused, since its stream has used up its share of the disk of node ${small}`,
+      `writes to tab are refused, since the disk of node ${small} has no more room for the records of its stream`,
     ]);
     expect(await diskFindings(world)).toMatchObject([
       { state: 'problem', message: expect.stringMatching(`stream of tab has .* on ${small},`) },
@@ -90,7 +96,7 @@ describe('a stream', () => {
     await api.put(TableName, 'a');
   });
 
-  test('[Y5] [L4] leaves room for other tables, however many streams have used up their shares', async () => {
+  test('[Y5] [L4] leaves room for other tables, and for small streams beside full ones', async () => {
     const { world, api } = await worldWithStream(3);
     for (const { engine } of world.machines) engine.capacityBytes = 12 * MIB;
     await writeUntilRefused(world, api);
@@ -114,15 +120,68 @@ describe('a stream', () => {
     expect(await api.records(arn)).toHaveLength(written);
   });
 
-  test('[Y5] [L4] takes no deletes on a full disk, since their records would use up the reserve', async () => {
-    const { world, api } = await worldWithStream(1);
-    for (let i = 0; i < 20; i++) await api.put(TableName, `${i}`, ''.padEnd(10 * KIB));
-    for (const { engine } of world.machines) engine.capacityBytes = engine.bytes + 100 * KIB;
-    await world.run(7_000);
-    const Key = { pk: { S: '1' } };
-    expect(await api.call('DeleteItem', { TableName, Key })).toBe('ThrottlingException');
-    expect(refusals(world, 'stream-full')).toBe(1);
+  test.each(['is enabled again', 'is one of many'])(
+    '[Y5] [L4] that %s shares one limit with the others, so that tables without a stream go on',
+    async (how) => {
+      const { world, api } = await worldWithStream(1);
+      await api.ok('CreateTable', tableWithKey('plain'));
+      for (const { engine } of world.machines) engine.capacityBytes = 8 * MIB;
+      for (let i = 0; i < 6; i++) {
+        const table = how === 'is one of many' ? `table-${i}` : TableName;
+        if (table !== TableName) await api.create(table);
+        await writeUntilRefused(world, api, table);
+        if (table !== TableName) continue;
+        for (const change of [STREAM_OFF, streamOn()]) {
+          await api.ok('UpdateTable', { TableName, ...change });
+          await world.run(3_000);
+        }
+      }
+      for (let i = 0; i < 50; i++) {
+        await api.put('plain', `${i}`, ''.padEnd(10 * KIB));
+        await world.run(200);
+      }
+      expect([refusals(world, 'stream-full'), notices(world, 'disk full')]).toEqual([6, []]);
+      expect(await diskFindings(world)).toHaveLength(3);
+    },
+  );
+
+  test('[Y5] gives way to writes with a --stream-size that is larger than the disk', async () => {
+    const { world, api } = await worldWithStream(1, 1024 * MIB);
+    const [small = ''] = world.others(world.leader(1)?.name ?? '');
+    world.machine(small).engine.capacityBytes = 4 * MIB;
+    for (let i = 0; i < 400; i++) {
+      await api.put(TableName, 'a', `${i}`.padEnd(10 * KIB));
+      await world.run(50);
+    }
+    expect(journalBytesOn(world, small)).toSatisfy((n: number) => n > MIB && n < 2.5 * MIB);
+    expect(notices(world, 'stream')).toEqual([
+      `group 1 deletes stream records early, since the disk of node ${small} is filling up`,
+    ]);
+    expect(await diskFindings(world)).toEqual([]);
   });
+
+  test.each([
+    ['KEYS_ONLY', {}],
+    ['NEW_IMAGE', {}],
+    ['OLD_IMAGE', 'ThrottlingException'],
+  ])(
+    '[Y5] [L4] of %s has its deletes judged by their records when half of the reserve is gone',
+    async (view, outcome) => {
+      const { world, api } = await worldWithStream(1);
+      await api.ok('CreateTable', { ...tableWithKey('viewed'), ...streamOn(view) });
+      await world.run(3_000);
+      for (let i = 0; i < 20; i++) await api.put('viewed', `${i}`, ''.padEnd(10 * KIB));
+      const deleteWith = async (freeBytes: number, S: string) => {
+        for (const { engine } of world.machines) engine.capacityBytes = engine.bytes + 300 * KIB;
+        await world.run(7_000);
+        for (const { engine } of world.machines) engine.capacityBytes = engine.bytes + freeBytes;
+        await world.run(7_000);
+        return api.call('DeleteItem', { TableName: 'viewed', Key: { pk: { S } } });
+      };
+      expect(await deleteWith(110 * KIB, '1')).toEqual({});
+      expect(await deleteWith(50 * KIB, '2')).toEqual(outcome);
+    },
+  );
 
   test('[Y5] [L4] goes on while a majority has room, and the disk of one follower is full', async () => {
     const { world, api } = await worldWithStream(1);
@@ -164,8 +223,7 @@ describe('a stream', () => {
 
   // The smaller disks count as full during a flush, and the larger ones only as crowded.
   test.each([6, 8])('[Y5] throttles no burst of writes on disks of %d MiB', async (size) => {
-    // On the smaller disks, many seeds have a few throttled writes.
-    const { world, api } = await worldWithStream(1, 512 * KIB, size === 6 ? 2 : 1);
+    const { world, api } = await worldWithStream(1, 512 * KIB);
     for (const machine of world.machines) {
       machine.engine.capacityBytes = size * MIB;
       // Flushes are slow, so that records in memory claim the disk for long.

@@ -32,6 +32,7 @@ export {
   Monitor,
   type NodeProfile,
   type StreamSpace,
+  streamSpaceUsed,
   type Vitals,
 } from './monitor.ts';
 export {

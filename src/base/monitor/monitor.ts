@@ -61,6 +61,15 @@ export interface StreamSpace {
   readonly bytesMax: number;
   /** Set if the stream is disabled or its table is deleted. It then only takes space. */
   readonly isDisabled?: boolean;
+  /** The records of all streams on the node. 0.8.0 does not report them. */
+  readonly allBytes?: number;
+  /** Set if the node has `--stream-size`. */
+  readonly mayTrim?: boolean;
+}
+
+/** How far the records of all streams are towards the size at which this one's table is refused writes. That happens at 1. */
+export function streamSpaceUsed({ bytes, bytesMax, allBytes = bytes }: StreamSpace): number {
+  return allBytes / (allBytes + Math.max(0, bytesMax - bytes));
 }
 
 /** The measurements that a node reports to the others. */
@@ -78,7 +87,7 @@ export interface Vitals extends HostVitals, BackupVitals {
   readonly backfills?: readonly BackfillReport[];
   /** The regions in which tables have replicas. Undefined if there are none. */
   readonly regions?: readonly RegionReport[];
-  /** The largest streams that have used a quarter of their space. Undefined if there are none. */
+  /** The largest streams. Undefined until the records of all have used a quarter of their space. */
   readonly streamSpace?: readonly StreamSpace[];
   readonly triggers?: TriggerVitals;
   /** Undefined while the cache is empty. */

@@ -60,6 +60,7 @@ export class ScratchCluster {
       auth: true,
       masterKey,
       wrapNetwork: (network) => ({
+        resolve: (address, done) => network.resolve(address, done),
         watchName: (address) => network.watchName(address),
         connect: (address, handler) => network.connect(address, handler),
         listen: async (address) => ({ address, close: async () => {} }),

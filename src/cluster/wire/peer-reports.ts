@@ -22,10 +22,10 @@ export type Standing = (typeof STANDINGS)[number];
 
 /** What the disk of a node has left for journals (Y5). */
 export interface JournalRoom {
-  /** The size that the records for archives and regions may have in one group. */
+  /** The size that the records which may be trimmed early may have in one group. */
   readonly backlogBytes: number;
-  /** The ids of the streams that have used up their share. */
-  readonly fullStreams: readonly number[];
+  /** The ids of the streams for whose records there is no more room. */
+  readonly fullStreams: ReadonlySet<number>;
 }
 
 type ReportKind =
@@ -111,10 +111,10 @@ export class PeerReports {
   sendJournalRoom({ backlogBytes, fullStreams }: JournalRoom): void {
     if (!this.#peer()) return;
     this.#send(JOURNAL_ROOM, (writer) => writer.varint(backlogBytes));
-    if (fullStreams.length === 0 && !this.#hasSentFullStreams) return;
+    if (fullStreams.size === 0 && !this.#hasSentFullStreams) return;
     this.#hasSentFullStreams = true;
     this.#send(FULL_STREAMS, (writer) => {
-      writer.varint(fullStreams.length);
+      writer.varint(fullStreams.size);
       for (const id of fullStreams) writer.varint(id);
     });
   }
@@ -156,16 +156,16 @@ export class PeerReports {
       case JOURNAL_ROOM:
         this.#journalRoom = {
           backlogBytes: reader.varint(),
-          fullStreams: this.#journalRoom?.fullStreams ?? [],
+          fullStreams: this.#journalRoom?.fullStreams ?? new Set(),
         };
         break;
       case FULL_STREAMS: {
-        const { backlogBytes = Number.POSITIVE_INFINITY, fullStreams: before = [] } =
+        const { backlogBytes = Number.POSITIVE_INFINITY, fullStreams: before } =
           this.#journalRoom ?? {};
-        const fullStreams: number[] = [];
-        for (let left = reader.varint(); left > 0; left--) fullStreams.push(reader.varint());
+        const fullStreams = new Set<number>();
+        for (let left = reader.varint(); left > 0; left--) fullStreams.add(reader.varint());
         this.#journalRoom = { backlogBytes, fullStreams };
-        return before.length > 0 !== fullStreams.length > 0;
+        return Boolean(before?.size) !== fullStreams.size > 0;
       }
     }
     return canLead !== this.#canLead || isSick !== this.#isSick || diskState !== this.#diskState;

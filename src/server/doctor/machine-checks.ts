@@ -1,5 +1,5 @@
 import { sizeText } from '../../base/bytes/index.ts';
-import { validityTrouble } from '../../base/monitor/index.ts';
+import { streamSpaceUsed, validityTrouble } from '../../base/monitor/index.ts';
 import type { ClusterStatus, NodeVitals } from '../../cluster/node/index.ts';
 import { hostOf } from '../../state/controller/index.ts';
 import { type Finding, orOk, problem, skipped, unknown, warning } from './finding.ts';
@@ -14,8 +14,8 @@ const CLOCK_MS: Limits = [1_000, 60_000];
 const USED_SHARE: Limits = [0.8, 0.9];
 /** A compaction is advised if it halves the engine's file, and gains as much of the disk as lies between a warning and a problem. */
 const GAIN_SHARE = USED_SHARE[1] - USED_SHARE[0];
-/** The part of its share of a disk that a stream has used. */
-const STREAM_SHARE: Limits = [0.6, 0.99];
+/** The part of their space on a disk that the records of streams have used. */
+const STREAM_SPACE: Limits = [0.6, 0.99];
 const WRITE_MS: Limits = [25, 100];
 const PENDING_WRITE_MS: Limits = [1_000, 5_000];
 const SCRUB_MS: Limits = [30 * DAY_MS, Number.POSITIVE_INFINITY];
@@ -89,22 +89,26 @@ function roomOf({ name, disk, engine }: Measured): readonly Finding[] {
   return judged(used, USED_SHARE, message, 'Enlarge it, or add nodes.');
 }
 
+/** One finding for all records on a node. It names the largest stream, and the tables that are refused first. */
 function streamsOf({ name, streamSpace = [] }: Measured): readonly Finding[] {
-  return streamSpace.flatMap(({ table, bytes, bytesMax, isDisabled }) =>
-    isDisabled
-      ? judged(
-          bytes / bytesMax,
-          [STREAM_SHARE[0], Number.POSITIVE_INFINITY],
-          `a former stream of ${table} still has ${sizeText(bytes)} on ${name}`,
-          'Its records stay for 24 hours, even if the table is deleted. To free the space sooner, restart the nodes with --stream-size.',
-        )
-      : judged(
-          bytes / bytesMax,
-          STREAM_SHARE,
-          `the stream of ${table} has ${sizeText(bytes)} on ${name}, and the table is refused writes from ${sizeText(bytesMax)} on`,
-          'Records stay for 24 hours. Enlarge the disk, add nodes, or choose a smaller view. With --stream-size, the oldest records are deleted instead.',
-        ),
-  );
+  const [largest] = streamSpace.toSorted((a, b) => b.bytes - a.bytes);
+  if (!largest) return [];
+  const { table, bytes, allBytes = bytes, isDisabled, mayTrim } = largest;
+  const enabled = streamSpace.filter((stream) => !stream.isDisabled);
+  const [first] = enabled;
+  const refused = enabled.filter((stream) => stream.bytes >= stream.bytesMax);
+  const sizes = `${isDisabled ? 'a former' : 'the'} stream of ${table} has ${sizeText(bytes)} on ${name}, where all streams have ${sizeText(allBytes)}`;
+  const outlook =
+    refused.length > 0
+      ? `writes to ${refused.map((stream) => stream.table).join(', ')} are refused`
+      : first &&
+        `${first.table} is refused writes after ${sizeText(first.bytesMax - first.bytes)} more`;
+  const advice = mayTrim
+    ? 'The records are trimmed as far as they can be. Delete items, enlarge the disk, or add nodes.'
+    : 'Records stay for 24 hours, even if their stream is disabled. Enlarge the disk, or add nodes. With --stream-size, the oldest records are deleted instead.';
+  const limits: Limits = first ? STREAM_SPACE : [STREAM_SPACE[0], Number.POSITIVE_INFINITY];
+  const message = outlook ? `${sizes}: ${outlook}` : sizes;
+  return judged(streamSpaceUsed(first ?? largest), limits, message, advice);
 }
 
 /** A disk that is large enough needs no compaction, since new items take the free pages. */

@@ -6,7 +6,7 @@ const SMALL_MS = [5_000, 30_000] as const;
 const SPARE_BYTES = [80 * 1024, 640 * 1024] as const;
 
 export const UNEQUAL_DISKS = {
-  /** One member has a much smaller disk than the others. Streams may use up their share of it (Y5), and items may fill it. */
+  /** One member has a much smaller disk than the others. Streams may use up their space on it (Y5), and items may fill it. */
   'small-disk': ({ world, machine, random, until }) => {
     if (world.machines.some(({ engine }) => Number.isFinite(engine.capacityBytes))) return false;
     const { engine } = machine;

@@ -23,7 +23,7 @@ export interface JournalThresholds {
   /** The operator's limit for the journal of a group, beyond which even records of streams are deleted. Infinite without `--stream-size`. */
   readonly journalBytes: number;
   readonly journalMs: number;
-  /** The size that a stream, or a group's records for archives and regions, may have even on a nearly full disk. */
+  /** The size below which a group's journal is not trimmed early, even on a nearly full disk. */
   readonly journalBytesMin: number;
   /** The age at which a segment of a stream ends, if its table asks for that. */
   readonly rolloverMs: number;

@@ -139,6 +139,7 @@ export { type ChangeWatch, KeyFilter } from './shards/change-watch.ts';
 export {
   haveSameTaggedSettings,
   NO_SETTINGS,
+  type StreamSettings,
   type TaggedSettings,
 } from './shards/settings.ts';
 export { type Counts, isIncomplete, lacksIndexSizes, type Shard } from './shards/shards.ts';

@@ -12,6 +12,7 @@ import {
 import type { DataCommand } from './commands/kinds.ts';
 import { READ_BYTES_MAX } from './commands/prepare.ts';
 import { itemKey } from './keys.ts';
+import type { StreamSettings } from './shards/settings.ts';
 import type { Shards } from './shards/shards.ts';
 import { weightOf } from './stored-value.ts';
 
@@ -24,8 +25,8 @@ export interface WrittenItem {
   readonly globalIndexes: number;
   /** Whether a stream, an archive or a feed gets a record of the change. */
   readonly isJournaled: boolean;
-  /** The id of the stream that gets one. */
-  readonly stream: number | undefined;
+  /** The stream that gets one. */
+  readonly stream: StreamSettings | undefined;
 }
 
 /** The work for any item, as a number of bytes that take as long. */
@@ -66,7 +67,7 @@ function writtenItem(key: Uint8Array, action: Action, shards: Pick<Shards, 'at'>
     action,
     localIndexes,
     globalIndexes,
-    stream: settings?.stream?.id,
+    stream: settings?.stream,
     isJournaled:
       settings?.stream !== undefined ||
       settings?.archive !== undefined ||

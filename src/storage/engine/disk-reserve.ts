@@ -39,6 +39,11 @@ export class DiskReserve {
     return this.spareBytes < (this.#wasReached ? RESERVE_MARGIN * this.#bytes : 0);
   }
 
+  /** Whether less than half of the reserve is left. The rest is only for work that is sure to free space. */
+  get isHalfUsed(): boolean {
+    return this.spareBytes < -this.#bytes / 2;
+  }
+
   /**
    * Whether the reserve is reached, or would soon be if `bytes` more were taken. Memtables should then be flushed early: small ones need
    * less space to be kept for them, and their deletes free space.

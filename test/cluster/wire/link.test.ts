@@ -362,9 +362,9 @@ describe('a link that neither side needs', () => {
   test('[R13] [Y5] forgets the room for journals, whose changes it does not carry', async () => {
     const { a, b, exchange, idle } = await idlePair();
     b.link.need();
-    b.link.reports.sendJournalRoom({ backlogBytes: 0, fullStreams: [7] });
+    b.link.reports.sendJournalRoom({ backlogBytes: 0, fullStreams: new Set([7]) });
     exchange();
-    expect(a.link.reports.journalRoom).toEqual({ backlogBytes: 0, fullStreams: [7] });
+    expect(a.link.reports.journalRoom).toEqual({ backlogBytes: 0, fullStreams: new Set([7]) });
     await idle(4);
     a.link.need();
     expect(a.link.reports.journalRoom).toBeUndefined();

@@ -47,8 +47,8 @@ interface Budget {
 }
 
 /**
- * Deletes the records of streams from the groups that this node leads when they are a day old, and earlier only if a journal exceeds the
- * operator's limit (Y5). The records of archives and regions are deleted when they have arrived there, and earlier if their backlog is too
+ * Deletes the records of streams from the groups that this node leads when they are a day old, and earlier only if the operator has set a limit,
+ * and a journal exceeds that or its room on a disk (Y5). The records of archives and regions are deleted when they have arrived there, and earlier if their backlog is too
  * large or the disk is filling up (P6). Writes never wait for it.
  */
 export class JournalTrimmer extends JobBase {
@@ -255,7 +255,7 @@ export class JournalTrimmer extends JobBase {
     return [
       {
         bytes: Math.max(journalBytesMin, bytes),
-        isOfBacklog: true,
+        isOfBacklog: !isChosen,
         reason: `the disk of node ${node} is filling up`,
       },
       { bytes: limit, isOfBacklog: !isChosen, reason },

@@ -7,6 +7,7 @@ import {
   encodeResult,
   type GroupReply,
   isBulk,
+  type StreamSettings,
   setIndexesAtOnce,
   setSessionTime,
   usesReserve,
@@ -50,7 +51,7 @@ export interface ProposerOptions {
   /** See `DiskSpaceMonitor.fullNode`. */
   readonly fullNode: (group: GroupId) => NodeName | undefined;
   /** See `DiskSpaceMonitor.isStreamFull`. */
-  readonly isStreamFull: (group: GroupId, stream: number, isDelete: boolean) => boolean;
+  readonly isStreamFull: (group: GroupId, stream: StreamSettings, isDelete: boolean) => boolean;
   /** See `DiskSpaceMonitor.isNewlyFull`. */
   readonly isNewlyFull: () => boolean;
   /** See `DiskSpaceMonitor.hasMemberLowOnSpace`. */
@@ -197,7 +198,7 @@ export class Proposer {
     const { isStreamFull } = this.#options;
     if (command.kind === 'expire-items') {
       const [shard] = machine.shards(command.table);
-      const stream = shard?.settings.stream?.id;
+      const stream = shard?.settings.stream;
       return stream !== undefined && isStreamFull(replica.group, stream, true);
     }
     for (const { stream, action } of items) {

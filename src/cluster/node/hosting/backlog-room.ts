@@ -5,8 +5,8 @@ const SHRINK_SHARE = 1 / 4;
 const GROW_AFTER_TICKS = 300;
 
 /**
- * How large the backlog of one group may be on this node's disk: its records for archives and regions (P6). All backlogs together take no more
- * space than is still free, and the largest ones are trimmed first. They are trimmed further while writes wait for the disk, since a backlog
+ * How large the backlog of one group may be on this node's disk: its records for archives and regions (P6), and with `--stream-size` those of
+ * streams. All backlogs together take no more space than is still free, and the largest ones are trimmed first. They are trimmed further while writes wait for the disk, since a backlog
  * must not throttle its table.
  */
 export class BacklogRoom {

@@ -6,6 +6,7 @@ import {
   type NodeName,
   recordWith,
 } from '../../../state/controller/index.ts';
+import type { StreamSettings } from '../../../state/store/index.ts';
 import type { ReplicaStates } from '../../../storage/engine/index.ts';
 import type { WriteAheadLog } from '../../../storage/log/index.ts';
 import type { DiskState, Peers } from '../../wire/index.ts';
@@ -24,7 +25,7 @@ const ROOM_TICKS = 50;
 /** For this many ticks, a full disk may only be waiting for a flush and for trimmed journals. */
 const NEWLY_FULL_TICKS = 50;
 
-/** The size that a group's records for archives and regions may have, and the node whose disk allows no more. */
+/** The size that a group's backlog may have, and the node whose disk allows no more. */
 export interface BacklogBound {
   readonly bytes: number;
   readonly node: NodeName;
@@ -57,13 +58,16 @@ export class DiskSpaceMonitor {
   #followed: { readonly names: object; readonly version: number } | undefined;
   readonly #backlogRoom = new BacklogRoom();
   readonly #streams: FullStreams;
+  /** With `--stream-size`, the records of streams give way like those of archives, and count as backlog. */
+  readonly #mayTrimStreams: boolean;
   #roomBytes = Number.POSITIVE_INFINITY;
   #reportedRoomBytes = Number.POSITIVE_INFINITY;
   #onTightBacklog = () => {};
 
   constructor(options: DiskSpaceMonitorOptions) {
     this.#options = options;
-    this.#streams = new FullStreams(options);
+    this.#mayTrimStreams = Number.isFinite(options.node.thresholds?.journalBytes);
+    this.#streams = new FullStreams({ ...options, mayTrim: this.#mayTrimStreams });
   }
 
   /** Whether this node has no more than its reserve. */
@@ -113,16 +117,19 @@ export class DiskSpaceMonitor {
   }
 
   /**
-   * Whether the group must write no more records of a stream, which has used up its share of a member's disk (Y5). Deletes go on until the
-   * group has no room for other writes either. A disk that is full counts only then, since the group does without that member anyway.
+   * Whether the group must not write this record of a stream, since a member's disk has no room for it (Y5). A delete frees more than its
+   * record takes, unless that has the old image. Then it frees the space only a day later, and stops where a full disk says so. Other writes
+   * ignore a full disk here: either it refuses them anyway, or the group does without that member.
    */
-  isStreamFull(group: GroupId, stream: number, isDelete: boolean): boolean {
+  isStreamFull(group: GroupId, { id, hasOldImages }: StreamSettings, isDelete: boolean): boolean {
+    // A burst of large deletes could use up the rest of the reserve before the next tick.
+    if (isDelete && hasOldImages && this.#options.states.reserve.isHalfUsed) return true;
     if (!this.#streams.isAnyFull) return false;
-    const isFullOn = (name: NodeName) => this.#streams.on(name).includes(stream);
+    const isFullOn = (name: NodeName) => this.#streams.on(name).has(id);
     const full = this.fullNode(group);
-    if (full !== undefined) return isFullOn(full);
+    if (isDelete) return hasOldImages && full !== undefined && isFullOn(full);
     const record = recordWith(this.#options.replicas.roster.groups, group);
-    if (isDelete || !record) return false;
+    if (full !== undefined || !record) return false;
     return holdersOf(record).some((name) => isFullOn(name) && !this.isFullOn(name));
   }
 
@@ -216,20 +223,20 @@ export class DiskSpaceMonitor {
 
   #boundJournals(): void {
     const { replicas, peers } = this.#options;
-    const backlogged = [...replicas.allData()].filter(
-      ({ machine }) => machine.journal.backlogBytes,
-    );
-    const sizes = backlogged.map(({ machine }) => machine.journal.backlogBytes);
+    const sizeOf = ({ machine: { journal } }: DataReplica) =>
+      this.#mayTrimStreams ? journal.bytes : journal.backlogBytes;
+    const backlogged = [...replicas.allData()].filter(sizeOf);
+    const sizes = backlogged.map(sizeOf);
     const bytes = this.#backlogRoom.look(sizes, this.spareBytes, this.#announced !== 'roomy');
     this.#roomBytes = bytes;
-    const haveStreamsChanged = this.#streams.tick();
+    const haveStreamsChanged = this.#streams.tick(this.#announced === 'full');
     const isNews = Math.abs(bytes - this.#reportedRoomBytes) > ROOM_STEP * bytes;
     if (isNews || haveStreamsChanged || this.#ticks % ROOM_TICKS === 0) {
       this.#reportedRoomBytes = bytes;
       peers.sendJournalRoom({ backlogBytes: bytes, fullStreams: this.#streams.own });
     }
-    const isTight = ({ replica, machine }: DataReplica) =>
-      replica.isLeader && 2 * machine.journal.backlogBytes > this.backlogBound(replica.group).bytes;
+    const isTight = (held: DataReplica) =>
+      held.replica.isLeader && 2 * sizeOf(held) > this.backlogBound(held.replica.group).bytes;
     if (backlogged.some(isTight)) this.#onTightBacklog();
   }
 

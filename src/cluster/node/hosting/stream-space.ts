@@ -4,7 +4,6 @@ import {
   isOn,
   type NodeName,
   recordWith,
-  THRESHOLDS,
 } from '../../../state/controller/index.ts';
 import { consumerOf, type JournalView } from '../../../state/store/index.ts';
 import type { ReplicaStates } from '../../../storage/engine/index.ts';
@@ -12,38 +11,39 @@ import type { Peers } from '../../wire/index.ts';
 import type { NodeOptions } from '../options.ts';
 import type { Replicas } from './replicas.ts';
 
-/** A stream may take this fraction of the space that it has or that is free. The rest stays for the other tables. */
-const SHARE = 3 / 4;
+/** The records of all streams together may take this fraction of the space that they have or that is free. The rest stays for items. */
+const POOL = 4 / 5;
+/** A stream stops at this fraction of what the others leave of the pool, so that the largest ones are refused first. */
+const HEADROOM = 15 / 16;
 /** The full streams of a peer stay refused for ten minutes after it has left, since it would fill its disk when it catches up after a restart. */
 const AWAY_TICKS = 6_000;
-/** The status names the largest streams that have used this fraction of their space. */
+/** Once the records have used this fraction of their space, the status names the largest streams, and as many disabled ones. */
 const NOTABLE = { used: 1 / 4, streams: 10 };
+const NONE: ReadonlySet<number> = new Set();
 
-/** The records of one stream in all replicas of a node, and the size from which its table is refused writes. */
-export interface StreamUse {
+/** The records of one stream in all replicas of a node. */
+export interface StreamUse extends Pick<StreamSpace, 'bytes' | 'bytesMax'> {
   readonly stream: number;
-  readonly bytes: number;
-  readonly bytesMax: number;
+  readonly allBytes: number;
 }
 
 /**
- * Returns the streams that have used at least the fraction `used` of their space on a disk, the largest first (Y5).
+ * Returns the streams on a disk, the largest first, or none if the records of all have used less than the fraction `used` of their space (Y5).
  *
- * The limit follows the free space, like the dynamic thresholds of a switch's shared buffer. However many streams there are, they never fill the
- * disk, and a small one goes on while a large one is refused. Records of archives and regions count as free space, since they give way. A
- * stream may always have `bytesMin`.
+ * All streams share one pool, which follows the free space. As with the dynamic thresholds of a switch's shared buffer, the limit of each
+ * falls as the pool fills. For example, a lone stream on 100 GB stops at 75 GB, a second one at 4.7 GB, and all together never reach 80 GB.
+ * Records of archives and regions count as free space, since they give way.
  */
-export function streamsUsing(
+export function streamUses(
   used: number,
   journals: readonly JournalView[],
   freeBytes: number,
-  bytesMin: number,
 ): readonly StreamUse[] {
   const room = journals.reduce((sum, one) => sum + one.backlogBytes, Math.max(0, freeBytes));
-  const limitOf = (bytes: number) => Math.max(bytesMin, Math.floor(SHARE * (bytes + room)));
-  const all = journals.reduce((sum, one) => sum + one.bytes - one.backlogBytes, 0);
+  const allBytes = journals.reduce((sum, one) => sum + one.bytes - one.backlogBytes, 0);
+  const poolBytes = POOL * (allBytes + room);
   // This spares most ticks the visit of all segments.
-  if (all < used * limitOf(all)) return [];
+  if (allBytes < used * HEADROOM * poolBytes) return [];
   const sizes = new Map<number, number>();
   for (const journal of journals) {
     for (const segment of journal.segments()) {
@@ -51,25 +51,35 @@ export function streamsUsing(
       if (kind === 'stream') sizes.set(id, (sizes.get(id) ?? 0) + segment.bytes);
     }
   }
-  return Array.from(sizes, ([stream, bytes]) => ({ stream, bytes, bytesMax: limitOf(bytes) }))
-    .filter(({ bytes, bytesMax }) => bytes >= used * bytesMax)
-    .sort((a, b) => b.bytes - a.bytes || a.stream - b.stream);
+  return Array.from(sizes, ([stream, bytes]) => {
+    const bytesMax = Math.max(1, Math.floor(HEADROOM * (poolBytes - allBytes + bytes)));
+    return { stream, bytes, bytesMax, allBytes };
+  }).sort((a, b) => b.bytes - a.bytes || a.stream - b.stream);
+}
+
+function isFull({ bytes, bytesMax }: StreamUse): boolean {
+  return bytes >= bytesMax;
 }
 
 interface FullStreamsOptions {
-  readonly node: Pick<NodeOptions, 'identity' | 'monitor' | 'thresholds'>;
+  readonly node: Pick<NodeOptions, 'identity' | 'monitor'>;
   readonly states: ReplicaStates;
   readonly replicas: Replicas;
   readonly peers: Pick<Peers, 'diskState' | 'journalRoom'>;
   readonly map: () => ClusterMap;
+  /** Whether the operator would rather lose records than writes. */
+  readonly mayTrim: boolean;
 }
 
-/** Knows the streams that have used up their share of a disk, on this node and on its peers (Y5). */
+/**
+ * Knows the streams for whose records a disk has no more room, on this node and on its peers (Y5). A full disk takes only deletes, whose
+ * records may use half of its reserve. Until then it names no stream.
+ */
 export class FullStreams {
-  own: readonly number[] = [];
+  own: ReadonlySet<number> = NONE;
   readonly #options: FullStreamsOptions;
   /** The full streams that peers with free space have reported last, and the tick at which that report ends. */
-  readonly #last = new Map<NodeName, { readonly ids: readonly number[]; end: number }>();
+  readonly #last = new Map<NodeName, { readonly ids: ReadonlySet<number>; end: number }>();
   #hasPeerAny = false;
   #ticks = 0;
 
@@ -79,13 +89,13 @@ export class FullStreams {
   }
 
   get isAnyFull(): boolean {
-    return this.own.length > 0 || this.#hasPeerAny;
+    return this.own.size > 0 || this.#hasPeerAny;
   }
 
-  on(name: NodeName): readonly number[] {
+  on(name: NodeName): ReadonlySet<number> {
     if (name === this.#options.node.identity.name) return this.own;
     const last = this.#last.get(name);
-    const remembered = last && this.#ticks < last.end ? last.ids : [];
+    const remembered = last && this.#ticks < last.end ? last.ids : NONE;
     return this.#options.peers.journalRoom(name)?.fullStreams ?? remembered;
   }
 
@@ -96,43 +106,50 @@ export class FullStreams {
       const [ids, last] = [peers.journalRoom(name)?.fullStreams, this.#last.get(name)];
       if (!ids) {
         if (last) last.end = Math.min(last.end, this.#ticks + AWAY_TICKS);
-      } else if (ids.length === 0 || peers.diskState(name) === 'full') this.#last.delete(name);
+      } else if (ids.size === 0 || peers.diskState(name) === 'full') this.#last.delete(name);
       else this.#last.set(name, { ids, end: Number.POSITIVE_INFINITY });
     }
-    this.#hasPeerAny = names.some((name) => this.on(name) !== this.own && this.on(name).length > 0);
+    this.#hasPeerAny = names.some((name) => this.on(name) !== this.own && this.on(name).size > 0);
   }
 
   /** Returns whether this node's full streams are others than in the last tick. */
-  tick(): boolean {
+  tick(isDiskFull: boolean): boolean {
     this.#ticks++;
+    const { node, states, map } = this.#options;
     const before = this.own;
-    this.own = this.#using(1).map(({ stream }) => stream);
-    const added = this.own.filter((id) => !before.includes(id));
-    const { identity, monitor } = this.#options.node;
-    for (const id of added) {
-      const stream = recordWith(this.#options.map().streams ?? [], id);
+    const full = isDiskFull && !states.reserve.isHalfUsed ? [] : this.#uses(1).filter(isFull);
+    this.own = full.length > 0 ? new Set(full.map(({ stream }) => stream)) : NONE;
+    const added = full.filter(({ stream }) => !before.has(stream));
+    for (const { stream: id } of added) {
+      const stream = recordWith(map().streams ?? [], id);
       if (!stream || !isOn(stream)) continue;
       const table = stream.tableName;
-      const message = `writes to ${table} are refused, since its stream has used up its share of the disk of node ${identity.name}`;
-      monitor.events.record('stream-full', message, { subject: `stream ${id}`, fields: { table } });
+      const message = `writes to ${table} are refused, since the disk of node ${node.identity.name} has no more room for the records of its stream`;
+      node.monitor.events.record('stream-full', message, {
+        subject: `stream ${id}`,
+        fields: { table },
+      });
     }
-    return added.length > 0 || before.length !== this.own.length;
+    return added.length > 0 || before.size !== this.own.size;
   }
 
+  /** Records that are trimmed are worth a report only if they still keep a table from writing. */
   #notable(): StreamSpace[] {
-    return this.#using(NOTABLE.used)
-      .flatMap(({ stream, ...sizes }) => {
-        const record = recordWith(this.#options.map().streams ?? [], stream);
-        if (!record) return [];
-        return { table: record.tableName, ...sizes, ...(!isOn(record) && { isDisabled: true }) };
-      })
-      .slice(0, NOTABLE.streams);
+    const { map, mayTrim } = this.#options;
+    const uses = mayTrim ? this.#uses(1).filter(isFull) : this.#uses(NOTABLE.used);
+    const all = uses.flatMap(({ stream, ...sizes }): StreamSpace[] => {
+      const record = recordWith(map().streams ?? [], stream);
+      if (!record || sizes.bytes === 0) return [];
+      const flags = { ...(!isOn(record) && { isDisabled: true }), ...(mayTrim && { mayTrim }) };
+      return [{ table: record.tableName, ...sizes, ...flags }];
+    });
+    const kinds = Map.groupBy(all, ({ isDisabled }) => isDisabled);
+    return [...kinds.values()].flatMap((streams) => streams.slice(0, NOTABLE.streams));
   }
 
-  #using(used: number): readonly StreamUse[] {
-    const { node, replicas, states } = this.#options;
-    const bytesMin = node.thresholds?.journalBytesMin ?? THRESHOLDS.journalBytesMin;
+  #uses(used: number): readonly StreamUse[] {
+    const { replicas, states } = this.#options;
     const journals = Array.from(replicas.allData(), ({ machine }) => machine.journal);
-    return streamsUsing(used, journals, states.reserve.lastingBytes, bytesMin);
+    return streamUses(used, journals, states.reserve.lastingBytes);
   }
 }

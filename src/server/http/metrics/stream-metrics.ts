@@ -1,4 +1,5 @@
 import type { TriggerReport } from '../../../base/monitor/index.ts';
+import { streamSpaceUsed } from '../../../base/monitor/index.ts';
 import type { Node } from '../../../cluster/node/index.ts';
 import { THRESHOLDS } from '../../../state/controller/index.ts';
 import { gauge, type Metric } from './metric.ts';
@@ -42,11 +43,11 @@ export function streamMetrics(node: Node): readonly Metric[] {
     ),
     gauge(
       'flotilla_stream_space_used_ratio',
-      'How much of its share of this disk the stream of a `table` has used; only from 0.25 on. At 1, the table is refused writes.',
+      'How much of their space on this disk the records of all streams have used; only from 0.25 on, for the ten largest. At 1, the `table` is refused writes.',
       node.monitor
         .streamSpace()
         .filter(({ isDisabled }) => !isDisabled)
-        .map(({ table, bytes, bytesMax }) => ({ labels: { table }, value: bytes / bytesMax })),
+        .map((stream) => ({ labels: { table: stream.table }, value: streamSpaceUsed(stream) })),
     ),
   ];
 }

@@ -1,0 +1,70 @@
+import { expect, test } from 'vitest';
+import { SimRandom } from '../../src/sim/random.ts';
+import { seeds } from '../support/seeds.ts';
+import { StreamApi, streamOn, tableWithKey } from '../support/streams.ts';
+import { formedWorld } from '../support/world.ts';
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+const VIEWS = ['KEYS_ONLY', 'OLD_IMAGE', 'NEW_IMAGE', 'NEW_AND_OLD_IMAGES'];
+/** Stands for the day of the records. */
+const RETENTION_MS = 120_000;
+
+test.each(seeds(8))(
+  '[Y5] [L4] once the load stops, a disk that expiry or deletes can free becomes writable again, in world %i',
+  async (seed) => {
+    const random = new SimRandom(seed, 'disks');
+    const world = await formedWorld(seed, {
+      nodes: random.pick([1, 3]),
+      groups: random.pick([1, 2]),
+      limits: { logSegmentBytes: 8 * MIB, memtableBytes: MIB, diskReserveBytes: 512 * KIB },
+      thresholds: { journalMs: RETENTION_MS },
+    });
+    const api = new StreamApi(world);
+    const view = VIEWS[seed % VIEWS.length] as string;
+    const expires = random.once(2);
+    const TableName = 'items';
+    await api.ok('CreateTable', tableWithKey('plain'));
+    await api.ok('CreateTable', { ...tableWithKey(TableName), ...streamOn(view) });
+    const TimeToLiveSpecification = { AttributeName: 'ttl', Enabled: true };
+    if (expires) await api.ok('UpdateTimeToLive', { TableName, TimeToLiveSpecification });
+    await world.run(3_000);
+    const expiresAt = world.time.wall + 40_000;
+    for (const { engine } of world.machines) engine.capacityBytes = random.between(3, 4) * MIB;
+
+    const fill = async (table: string, itemBytes: number) => {
+      const ttl = { N: `${Math.floor(expiresAt / 1000)}` };
+      for (let count = 0, refusals = 0; ; await world.run(refusals > 0 ? 1_000 : 20)) {
+        const Item = { pk: { S: `${count}` }, v: { S: ''.padEnd(itemBytes) }, ttl };
+        const response: unknown = await api.call('PutItem', { TableName: table, Item });
+        refusals = response === 'ThrottlingException' ? refusals + 1 : 0;
+        if (refusals === 0) count++;
+        else if (refusals === 3) return count;
+      }
+    };
+    const count = await fill(TableName, random.between(5, 20) * KIB);
+    // The stream may have stopped its table before the disk was full.
+    await fill('plain', 10 * KIB);
+
+    expect(world.time.wall).toBeLessThan(expiresAt);
+    await world.run(expiresAt - world.time.wall);
+    const begunAt = world.time.wall;
+    const limitMs = view.includes('OLD') ? 20 * RETENTION_MS : RETENTION_MS / 2;
+    const repeat = async (operation: string, parameters: object) => {
+      while (typeof (await api.call(operation, parameters)) === 'string') {
+        expect(world.time.wall - begunAt, `${operation} with ${view}`).toBeLessThan(limitMs);
+        await world.run(2_000);
+      }
+    };
+    for (let i = 0; i < (expires ? 0 : count); i++) {
+      await repeat('DeleteItem', { TableName, Key: { pk: { S: `${i}` } } });
+      await world.run(20);
+    }
+    for (let i = 0; i < 20; i++)
+      await repeat('PutItem', {
+        TableName: 'plain',
+        Item: { pk: { S: `late ${i}` }, v: { S: ''.padEnd(10 * KIB) } },
+      });
+    expect(world.failures).toEqual([]);
+  },
+);
