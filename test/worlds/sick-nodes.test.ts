@@ -271,6 +271,25 @@ describe('while all nodes are on probation after a common pause', () => {
   });
 });
 
+// Several losses in a row silence a link for half a second, so that a leader changes in about one of these worlds in three (R11).
+describe.each([2, 4, 5])('when all links lose packets (seed %i)', (seed) => {
+  test.each([50, 200])(
+    '[R12] one in %i, no node becomes sick and no request fails',
+    async (lossOnceIn) => {
+      const { world, workload } = await underLoad(seed);
+      world.network.weather = { ...world.network.weather, lossOnceIn };
+      const sick = new Set<string>();
+      world.time.observe(() => {
+        for (const { name, node } of world.machines) if (node?.sickness) sick.add(name);
+      });
+      await world.run(70_000);
+      await workload.stop();
+      expect([[...sick], await workload.faults()]).toEqual([[], []]);
+      expect(workload.slowestOf(['n1', 'n2', 'n3'])).toBeLessThan(8_000);
+    },
+  );
+});
+
 describe('there is no election and no verdict', () => {
   test.each<[string, Partial<WorldOptions>, (world: World) => unknown]>([
     [
@@ -293,19 +312,6 @@ describe('there is no election and no verdict', () => {
     await world.run(15_000);
     expect([terms(world), verdicts(world)]).toEqual([before, []]);
   });
-
-  test.each([50, 200])(
-    '[R12] once all links are known to lose one packet in %i',
-    async (lossOnceIn) => {
-      const { world } = await underLoad(2);
-      world.network.weather = { ...world.network.weather, lossOnceIn };
-      // The first losses may hit one node by chance, whose probation has to end.
-      await world.run(40_000);
-      const before = terms(world);
-      await world.run(30_000);
-      expect([terms(world), verdicts(world)]).toEqual([before, []]);
-    },
-  );
 
   test('[R12] when large items fill links that are all equally thin', async () => {
     const world = await formedWorld(1);
