@@ -113,6 +113,28 @@ async function write({ one, world }: Scene, model: Map<string, Item>, random: Si
   while ((await one.scan(TableName)).some((text) => text.includes('ttl'))) await world.run(500);
 }
 
+/** The bound of a period, and the state before it. Most bounds are the very timestamp of a write, whose item the next period may delete. */
+async function mark({ one, world }: Scene, model: Map<string, Item>, random: SimRandom) {
+  const state = new Map(model);
+  const time = await one.now();
+  if (random.once(4)) return { time, state };
+  const [short, kept] = [`short ${time}`, `kept ${time}`].map((S) => ({
+    pk: { S },
+    sk: { N: '0' },
+  }));
+  const TransactItems = [short, kept].map((Item) => ({ Put: { TableName, Item } }));
+  await one.ok('TransactWriteItems', { TransactItems });
+  model.set(nameOf(kept), kept as Item);
+  await one.ok('DeleteItem', { TableName, Key: short });
+  await world.until(() => !one.backups.isInDoubt({ time: 0 }), 120_000);
+  const period = { TableName, ExportFromTime: time, ExportToTime: await one.now() };
+  for (;;) {
+    const { Records } = Object(await one.ok('FlotillaListChanges', period)) as { Records?: Line[] };
+    if (Records) return { time: Number(Records[0]?.Metadata?.WriteTimestampMicros.N) / 1e6, state };
+    await world.run(200);
+  }
+}
+
 it.each(seeds(6))(
   '[P23] a full export and the incremental ones after it equal the model, in world %i',
   async (seed) => {
@@ -136,12 +158,12 @@ it.each(seeds(6))(
     await write(scene, model, random);
     await one.ok('UpdateContinuousBackups', { TableName, ...ON });
     await world.run(3_000);
-    const marks = [{ time: await one.now(), state: new Map(model) }];
+    const marks = [await mark(scene, model, random)];
     const shards = () => mapOf(world).tables.flatMap((table) => table.shards).length;
     const shardsAtFirst = shards();
     while (marks.length <= PERIODS || shards() === shardsAtFirst || !(await hasMerged(scene))) {
       await write(scene, model, random);
-      marks.push({ time: await one.now(), state: new Map(model) });
+      marks.push(await mark(scene, model, random));
     }
     const markAt = (i: number) => marks[i] as (typeof marks)[number];
 
@@ -168,7 +190,7 @@ it.each(seeds(6))(
         if (NewImage) copy.set(nameOf(Keys), NewImage);
         else copy.delete(nameOf(Keys));
     }
-    expect(copy).toEqual(model);
+    expect(copy).toEqual(markAt(marks.length - 1).state);
     await exported(0, marks.length - 1);
 
     const Limit = random.pick([5, 20, 1_000]);

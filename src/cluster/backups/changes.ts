@@ -46,11 +46,15 @@ const STEP: SliceLimits = { items: 32, bytes: 512 * 1024 };
 const FILES_IN_A_SLICE = 4;
 
 /**
- * The timestamp of the state that the changes from `from` on begin with. A window has no state before its first timestamp, which therefore
- * stands for that.
+ * The timestamp of the state just before a time. A full export of that time has this state, and the changes from that time on begin with
+ * it, so that the two meet without a gap or an overlap. A window has no state before its first timestamp, which therefore stands for that.
  */
+export function stampBefore(index: ArchiveIndex, time: number): number {
+  return baseFor(index, time - 1) ? time - 1 : time;
+}
+
 function beginning(index: ArchiveIndex, from: number, stamp: number) {
-  const before = Math.min(baseFor(index, from - 1) ? from - 1 : from, stamp);
+  const before = Math.min(stampBefore(index, from), stamp);
   const base = baseFor(index, before);
   return base && stamp <= (base.until ?? stamp) ? { base, before } : undefined;
 }

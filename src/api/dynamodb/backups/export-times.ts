@@ -38,13 +38,13 @@ async function archiveOf(backups: Backups, map: ClusterMap, table: Table) {
 }
 
 /**
- * The next whole second (P13), which is at least `margin` above the timestamps of all writes that this node has acknowledged. It resolves
+ * The next whole second (P13), which is above the timestamps of all writes that this node has acknowledged. It resolves
  * after that second, so that a write which is sent after the response has a later timestamp.
  */
-async function present(backups: Backups, margin: 0 | 1): Promise<number> {
+async function present(backups: Backups): Promise<number> {
   // Timestamps are ahead of this node's time if a leader's clock is, or if the time has been set back.
   const { timestamps, clock } = backups.client;
-  const [now, least] = [backups.now(), timestamps.newest + margin];
+  const [now, least] = [backups.now(), timestamps.newest + 1];
   const stamp = nextSecond(Math.max(fromMs(now + 1), least));
   if (stamp > fromMs(now + AHEAD_MS_MAX)) return least;
   await wait(clock, toMs(stamp) + 1 - now);
@@ -59,7 +59,7 @@ export async function exportTimestamp(
   seconds: number | undefined,
 ): Promise<number> {
   const { offers } = await archiveOf(backups, map, table);
-  if (seconds === undefined) return present(backups, 0);
+  if (seconds === undefined) return present(backups);
   const stamp = Math.round(SECOND * seconds);
   if (offers(stamp)) return stamp;
   throw new ApiError(
@@ -78,7 +78,7 @@ export async function exportPeriod(
 ) {
   const { head, archived, offers } = await archiveOf(backups, map, table);
   const from = Math.round(SECOND * fromSeconds);
-  const to = toSeconds === undefined ? await present(backups, 1) : Math.round(SECOND * toSeconds);
+  const to = toSeconds === undefined ? await present(backups) : Math.round(SECOND * toSeconds);
   if (from >= to)
     throw new ApiError('InvalidExportTimeException', 'The period must begin before it ends');
   const stamp = to - 1;

@@ -15,7 +15,7 @@ export interface ExportPlan {
   /** The common key prefix of all exports with this prefix. It ends with a slash. */
   readonly prefix: string;
   readonly format: OutputFormat;
-  /** The id of the table's archive, and the instant of the export in microseconds since the Unix epoch. */
+  /** The id of the table's archive, and the instant of the export in microseconds since the Unix epoch. A full export ends just before it. */
   readonly archive: number;
   readonly stamp: number;
   /** Set for an incremental export. It has the changes from the timestamp `from` to `stamp`, both included. */

@@ -23,17 +23,20 @@ import {
 } from '../../../state/item/index.ts';
 import type { ExportedFile, ExportPlan, NamedBucket } from '../../backups/index.ts';
 import {
+  type ArchiveIndex,
   archiveFolder,
   bytesOfSource,
   callsOf,
   dataPrefixOf,
   exportFolderOf,
+  Folder,
   filesOfChanges,
   filesOfSource,
   hasChanges,
   hashOf,
   isRestorableTo,
   listIn,
+  stampBefore,
   TransferError,
 } from '../../backups/index.ts';
 import { type DataFile, exportRoutine } from './export-routine.ts';
@@ -73,7 +76,7 @@ export async function sourceOfExport(
     // The archive would reach the time of a wrong clock late or never, and with another state (P17).
     if (asked > Math.max(table.sealed, fromMs(backups.now())) + fromMs(CLOCK_ERROR_MS))
       throw new TransferError('InvalidExportTime', 'The clock was ahead when the export began');
-    if (table.sealed < asked) return undefined;
+    if (table.sealed < (changes ? asked : asked - 1)) return undefined;
   }
   const stamp = Math.min(asked, table.sealed);
   const { access } = backups.catalogue;
@@ -85,7 +88,10 @@ export async function sourceOfExport(
       'InvalidExportTime',
       'The archive of the table lacks the time of the export',
     );
-  return { folder: archiveFolder(head.archive), index: table.index, stamp };
+  const source = { folder: archiveFolder(head.archive), index: table.index, stamp };
+  if (changes) return source;
+  const index = await new Folder(access, source.folder).getDocument<ArchiveIndex>(table.index);
+  return { ...source, stamp: Math.min(stamp, stampBefore(index, asked)) };
 }
 
 /** The folder of an export in its bucket. */
