@@ -1,13 +1,8 @@
 import { invariant } from '../../base/invariant/index.ts';
-import type { RequestClass } from './classes.ts';
+import { IN_FLIGHT_MAX, type RequestClass } from './classes.ts';
 import { tableOf } from './queue-key.ts';
 import type { Arrival, Responder, Response } from './types.ts';
 
-/**
- * The maximum number of requests in flight, which is enough to fill the batches of log and network with small requests. More would only
- * make each other late.
- */
-export const IN_FLIGHT_MAX = 1024;
 /** Requests that begin within this time stop counting together, which saves a timer for each. */
 export const COHORT_MS = 250;
 /** The period in which responses are counted. */
@@ -109,8 +104,8 @@ export class ConcurrencyLimiter {
       cohort = { since: now, weight: 0, requests: 0 };
       this.#cohorts.push(cohort);
     }
-    const { weightMax, unitBytes } = this.#class;
-    const weight = Math.min(weightMax, 1 + Math.floor(request.body.length / unitBytes));
+    const { weightMin, weightMax, unitBytes } = this.#class;
+    const weight = Math.min(weightMax, weightMin + Math.floor(request.body.length / unitBytes));
     cohort.weight += weight;
     cohort.requests++;
     this.#countOpen(queue, weight);

@@ -72,7 +72,7 @@ export interface OperationTraits {
   /** Whether it can change something. For statements of PartiQL, only parsing tells whether one does. */
   readonly mayChange: boolean;
   /** The class under which it is admitted. Operations of the class `control` concern tables and the account, and all others items. */
-  readonly admission: 'single' | 'batch-read' | 'batch-write' | 'control';
+  readonly admission: 'single' | 'batch-read' | 'batch-write' | 'archive' | 'control';
   /** Whether its response may have 1 MB or more. */
   readonly hasLongResponse: boolean;
 }
@@ -219,7 +219,7 @@ export const OPERATIONS: readonly OperationEntry[] = [
 
 /** The operations that DynamoDB lacks, and that only Flotilla's own commands send. They need the rights of DynamoDB's actions. */
 export const OWN_OPERATIONS: readonly OperationEntry[] = [
-  built(listChanges, { ...READ_MANY, actions: ['ExportTableToPointInTime'] }),
+  built(listChanges, { ...READ_MANY, admission: 'archive', actions: ['ExportTableToPointInTime'] }),
   built(replaceItem, { ...WRITE, actions: ['PutItem', 'DeleteItem'] }),
 ];
 

@@ -1,11 +1,13 @@
 import {
   type BackupStore,
   CLOCK_SKEW_MS,
+  type FileCodec,
   fromMs,
   MissingKeyError,
   StoreError,
   toMs,
 } from '../../base/ports/index.ts';
+import type { WorkerPool } from '../../base/workers/index.ts';
 import {
   type BackupJob,
   backupsOf,
@@ -116,6 +118,8 @@ export class Backups {
   readonly client: ClusterClient;
   /** Every node that has a store has these. */
   readonly transferPorts: TransferPorts | undefined;
+  /** The workers of the node. The jobs set this when they start, which is before any request. */
+  workers!: Pick<WorkerPool<{ readonly codec: FileCodec }>, 'open'>;
   readonly #controller: ControllerClient;
   readonly #store: GuardedStore | undefined;
   readonly #catalogue: Catalogue | undefined;

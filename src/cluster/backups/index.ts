@@ -50,7 +50,8 @@ export type {
 } from './buckets/ports.ts';
 export { TRANSFER_RECORD_MS, type TransferDraft, Transfers } from './buckets/transfers.ts';
 export { Catalogue, type NamedHead } from './catalogue.ts';
-export { type ChangeFiles, changesOf, filesOfChanges, hasChanges } from './changes.ts';
+export { changePage, changePageRoutine } from './change-page.ts';
+export { type ChangeFiles, changesOf, filesOfChanges, hasChanges, stampBefore } from './changes.ts';
 export type { RestorePlan } from './cluster-restore.ts';
 export type { CutNote } from './cut.ts';
 export { isDoneIn } from './cut.ts';

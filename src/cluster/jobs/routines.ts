@@ -1,7 +1,7 @@
 import { InvariantError } from '../../base/invariant/index.ts';
 import { DiskError } from '../../base/ports/index.ts';
 import type { RoutineTable } from '../../base/workers/index.ts';
-import { DamagedError, TransferError } from '../backups/index.ts';
+import { changePageRoutine, DamagedError, TransferError } from '../backups/index.ts';
 import { copyRoutine } from './backups/copy-routine.ts';
 import { loadRoutine } from './backups/load-routine.ts';
 import { mergeRoutine } from './backups/merge-routine.ts';
@@ -12,6 +12,14 @@ import type { RoutineTools } from './routine-kit.ts';
 
 /** All that workers run. The errors are those that routines throw or catch. */
 export const ROUTINES: RoutineTable<RoutineTools> = {
-  routines: [copyRoutine, loadRoutine, mergeRoutine, exportRoutine, importRoutine, sortRoutine],
+  routines: [
+    copyRoutine,
+    loadRoutine,
+    mergeRoutine,
+    exportRoutine,
+    importRoutine,
+    sortRoutine,
+    changePageRoutine,
+  ],
   errors: [InvariantError, DamagedError, TransferError, DiskError],
 };

@@ -176,6 +176,7 @@ export function startJobs(
     },
     minimumRate: () => background.minimumRate,
   });
+  backups.workers = workers;
   const running = {
     ...options,
     clock: client.clock,

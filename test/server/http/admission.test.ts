@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { IN_FLIGHT_MAX } from '../../../src/api/admission/concurrency-limiter.ts';
+import { IN_FLIGHT_MAX } from '../../../src/api/admission/classes.ts';
 import { Admission, OVERLOADED } from '../../../src/api/admission/index.ts';
 import { STEP_REFUSALS, ThrottleDelay } from '../../../src/api/admission/throttle-delay.ts';
 import { budgetsOf } from '../../../src/base/budgets/index.ts';
@@ -607,4 +607,17 @@ test('[H2] a malformed request ends its connection after earlier answers, and la
     '400',
   ]);
   expect(calls).toBe(2);
+});
+
+test('[H6] two pages of changes are merged at a time, however long they take, and Scans go on', () => {
+  const node = new Node(0);
+  node.isStuck = true;
+  node.send(60, 'FlotillaListChanges');
+  node.run(3_000);
+  expect(node.stuck).toHaveLength(2);
+  node.stuck.shift()?.respond(OK);
+  node.run(10);
+  expect(node.stuck).toHaveLength(2);
+  node.send(10, 'Scan');
+  expect(node.stuck).toHaveLength(12);
 });

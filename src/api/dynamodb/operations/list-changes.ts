@@ -1,13 +1,10 @@
-import { compareBytes, fromHex, toHex, utf8 } from '../../../base/bytes/index.ts';
-import type { Backups } from '../../../cluster/backups/index.ts';
+import { fromHex, toHex } from '../../../base/bytes/index.ts';
 import {
   archiveFolder,
-  changesOf,
-  ExportRows,
+  changePage,
   filesOfChanges,
   SECOND,
 } from '../../../cluster/backups/index.ts';
-import { ALL_HASHES, changeText } from '../../../state/item/index.ts';
 import { authorizePage } from '../access/items.ts';
 import { authorizeStored, presentTable, responseOf } from '../backups/calls.ts';
 import { filterSpecification, planExportFilter } from '../backups/export-filter.ts';
@@ -19,11 +16,9 @@ import { tableName } from '../decode/table-name.ts';
 import { JsonBody } from '../encode/body.ts';
 import { operation } from './operation.ts';
 
-/** Each page reads a file of every run anew, so pages are larger than those of a Scan. One that has taken this long ends early. */
-const PAGE = { bytes: 4 * 1024 * 1024, changes: 5_000, ms: 15_000 };
+const RECORDS_MAX = 5_000;
 /** A page cannot end among the versions of one item. The tools wait for a minute. */
 const LIMIT_MS = 50_000;
-const TURN_MS = 5;
 
 const input = structure('FlotillaListChangesInput', {
   TableName: required(tableName()),
@@ -31,7 +26,7 @@ const input = structure('FlotillaListChangesInput', {
   ExportToTime: optional(timestamp()),
   FilterSpecification: optional(filterSpecification),
   /** A page ends soon after it has this many records. */
-  Limit: optional(integer({ min: 1, max: PAGE.changes })),
+  Limit: optional(integer({ min: 1, max: RECORDS_MAX })),
   NextToken: optional(string({ max: 8192, pattern: ['([0-9a-f]{2}){8,}', /^([\da-f]{2}){8,}$/] })),
 });
 
@@ -44,7 +39,7 @@ export const listChanges = operation('FlotillaListChanges', input, (given, call)
 );
 
 async function pageOf(given: Decoded<typeof input>, call: Call): Promise<Uint8Array> {
-  const { TableName: name, ExportFromTime, ExportToTime, Limit = PAGE.changes } = given;
+  const { TableName: name, ExportFromTime, ExportToTime, Limit = RECORDS_MAX } = given;
   const table = await presentTable(call, name);
   authorizeStored(call, name, table, undefined);
   const { backups } = call;
@@ -52,7 +47,7 @@ async function pageOf(given: Decoded<typeof input>, call: Call): Promise<Uint8Ar
   if (table) authorizePage(call, 'Scan', table, {});
   if (!backups?.hasStore || !table?.archive || table.status === 'DELETING')
     throw unavailable(name, table);
-  const rows = new ExportRows(planExportFilter(given.FilterSpecification, table));
+  const filter = planExportFilter(given.FilterSpecification, table);
   const map = await backups.map();
   const period = await exportPeriod(backups, map, table, ExportFromTime, ExportToTime);
   const { from, stamp, head, archived } = period;
@@ -62,35 +57,7 @@ async function pageOf(given: Decoded<typeof input>, call: Call): Promise<Uint8Ar
   const source = { folder: archiveFolder(head.archive), index: archived.index, stamp };
   const files = await filesOfChanges(backups.catalogue.access, source, from);
   const first = fromHex(given.NextToken ?? '');
-  const records: Uint8Array[] = [];
-  const isLate = pacer(call, backups);
-  const range = rows.within(ALL_HASHES) ?? ALL_HASHES;
-  let bytes = 0;
-  for await (const { changes, next } of changesOf(files, range, first, Limit)) {
-    for (const change of changes) {
-      const row = rows.ofChange(change, files.keyNames, 'NEW_AND_OLD_IMAGES');
-      if (!row) continue;
-      records.push(utf8(changeText(row.item)));
-      bytes += row.length;
-    }
-    const isFull = bytes >= PAGE.bytes || records.length >= Limit;
-    if (((await isLate()) || isFull) && compareBytes(next, first) > 0) {
-      body.member('NextToken', toHex(next));
-      break;
-    }
-  }
+  const { records, next } = await changePage(backups, files, { first, limit: Limit, filter });
+  if (next) body.member('NextToken', toHex(next));
   return body.rawList('Records', records).finish();
-}
-
-/** Returns a function that lets the node do its other work, and says whether the page has used up its time. */
-function pacer({ database }: Call, { client: { clock } }: Backups): () => Promise<boolean> {
-  const begunAt = clock.monotonic();
-  let pausedAt = begunAt;
-  return async () => {
-    if (clock.monotonic() - pausedAt >= TURN_MS) {
-      await database.nextTurn();
-      pausedAt = clock.monotonic();
-    }
-    return pausedAt - begunAt >= PAGE.ms;
-  };
 }
