@@ -78,6 +78,8 @@ export class SimNetwork {
   readonly #limits = new Map<string, { readonly bytesPerMs: number; freeAt: number }>();
   /** The host names that lead to a machine with another name. */
   readonly hosts = new Map<string, string>();
+  /** The host names that stand for several machines. A connection goes to the one that `aliases` gives for the name. */
+  readonly pools = new Map<string, readonly string[]>();
   readonly nameServer = new NameServer((host) => this.#machineOf(host));
   /** Further spellings of host names, which lead to the same listeners. */
   readonly aliases = new Map<string, string>();
@@ -118,6 +120,11 @@ export class SimNetwork {
     return {
       listen: (address, accept) => this.#listen(process, address, accept),
       connect: (address, handler) => this.#connect(machine, process, names, address, handler),
+      resolve: (address, done) =>
+        names.resolve(hostIn(address), (found) => {
+          const hosts = found.length > 0 ? (this.pools.get(hostIn(address)) ?? found) : [];
+          done(hosts.map((host) => `${host}:${portIn(address)}`));
+        }),
       watchName: (address) => names.watch(hostIn(address)),
     };
   }

@@ -136,6 +136,37 @@ describe('one configuration for life', () => {
       await world.until(() => /another data directory/.test(nodeOf(world, 'n1').waiting ?? ''));
   });
 
+  test('[C7] two emptied hosts ask every address of a name, and wait for the third', async () => {
+    const world = makeWorld(12, { firstNodes: 1 });
+    world.network.aliases.set('all', 'n2');
+    world.network.pools.set('all', ['n1', 'n2', 'n3']);
+    await world.start();
+    await world.start('n2', 'n3');
+    await world.until(() => isWhole(world) && mapOf(world).nodes.length === 3);
+    const { clusterId } = mapOf(world);
+    world.powerOff('n3');
+    for (const name of ['n1', 'n2']) empty(world, name);
+    const options = { replaceSelf: true, join: ['all:7000'] };
+    for (const name of ['n1', 'n2'])
+      await world.settle(world.machine(name).start(world.list, options));
+    await world.run(10_000);
+    expect([isMember(world, 'n1'), isMember(world, 'n2')]).toEqual([false, false]);
+    expect(nodeOf(world, 'n1').waiting).toContain('an answer from n3:7000');
+    await world.start('n3');
+    await world.run(10_000);
+    expect(nodeOf(world, 'n1').waiting).toContain('n3 refuses this node');
+    expect(nodeOf(world, 'n3').map.clusterId).toBe(clusterId);
+  });
+
+  test('[C7] empty hosts form a cluster when every address of their name has answered', async () => {
+    const world = makeWorld(12, { firstNodes: 1 });
+    world.network.aliases.set('all', 'n1');
+    world.network.pools.set('all', ['n1', 'n2', 'n3']);
+    const options = { replaceSelf: true, join: ['all:7000'] };
+    for (const machine of world.machines) await world.settle(machine.start(world.list, options));
+    await world.until(() => isWhole(world) && mapOf(world).nodes.length === 3);
+  });
+
   test('[C7] an emptied node waits for its removal, and then joins', async () => {
     const world = makeWorld(4, { nodes: 4 });
     await world.start();

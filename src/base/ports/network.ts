@@ -46,6 +46,8 @@ export interface Network {
   listen(address: string, accept: (connection: Connection) => ConnectionHandler): Promise<Listener>;
   /** Starts to connect. `onOpen` or `onClose` follows, never within this call. While a lookup is in trouble, it uses the last known address. */
   connect(address: string, handler: ConnectionHandler): Connection;
+  /** Looks up all addresses for which the host name of an address stands, with its port. They are none if no lookup has ever succeeded. */
+  resolve(address: string, done: (addresses: readonly string[]) => void): void;
   /** Returns the trouble with the host name of an address, if any. It starts a lookup if there was none yet, or one was in trouble a while ago. */
   watchName(address: string): LookupTrouble | undefined;
 }

@@ -28,7 +28,10 @@ export class Calls {
   }
 
   /** For each address, the one of these processes that is known to be there. */
-  found(processes: readonly Hello[]): ReadonlyMap<string, Hello | undefined> {
+  found(
+    addresses: readonly string[],
+    processes: readonly Hello[],
+  ): ReadonlyMap<string, Hello | undefined> {
     const byName = new Map(processes.map((one) => [one.name, one]));
     const byPlace = new Map(processes.map((one) => [one.peer, one]));
     const behind = (address: string) => {
@@ -36,7 +39,7 @@ export class Calls {
       const named = answer && byName.get(answer.name);
       return byPlace.get(address) ?? (named?.run === answer?.run ? named : undefined);
     };
-    return new Map(this.#addresses.map((address) => [address, behind(address)]));
+    return new Map(addresses.map((address) => [address, behind(address)]));
   }
 
   /** The next addresses behind which there may be a node that is not connected. */

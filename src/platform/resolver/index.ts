@@ -37,6 +37,13 @@ export const lookup = lookupThat((code) => code !== 'ENOTFOUND');
 /** For connections between nodes, whose handshake shows who has answered. */
 export const peerLookup = lookupThat(() => true);
 
+/** Calls back with the IP addresses of a host, or with the last known ones. Those of IPv6 are in brackets. */
+export function resolveHost(host: string, done: (addresses: readonly string[]) => void): void {
+  names.resolve(host, (all) =>
+    done(all.map(({ address, family }) => (family === 6 ? `[${address}]` : address))),
+  );
+}
+
 /** See `Network.watchName`. */
 export function watchName(host: string): LookupTrouble | undefined {
   return isIP(host) ? undefined : names.watch(host);

@@ -1,7 +1,7 @@
 import net from 'node:net';
 import { hostIn } from '../../base/addresses/index.ts';
 import type { Connection, ConnectionHandler, Listener, Network } from '../../base/ports/index.ts';
-import { peerLookup, watchName } from '../resolver/index.ts';
+import { peerLookup, resolveHost, watchName } from '../resolver/index.ts';
 
 /** All connections that this process has dialed read into one buffer. A stream would allocate one for each read. */
 const RECEIVED = new Uint8Array(256 * 1024);
@@ -21,6 +21,11 @@ export const nodeNetwork: Network = {
     attach(socket, handler);
     socket.on('connect', () => handler.onOpen());
     return connectionOver(socket);
+  },
+
+  resolve(address, done) {
+    const { host, port } = splitAddress(address);
+    resolveHost(host, (hosts) => done(hosts.map((one) => `${one}:${port}`)));
   },
 
   watchName: (address) => watchName(hostIn(address).replace(/^\[(.*)\]$/, '$1')),

@@ -36,6 +36,7 @@ export class Isolation {
         this.#admit(connection);
         return connection;
       },
+      resolve: (address, done) => network.resolve(address, done),
       watchName: (address) => network.watchName(address),
     };
   }

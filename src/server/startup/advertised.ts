@@ -21,6 +21,7 @@ export function behindAdvertised(network: Network, { advertised }: Advertising):
   return {
     listen: (address, accept) => network.listen(behind.get(address) ?? address, accept),
     connect: (address, handler) => network.connect(dialed(behind.get(address)) ?? address, handler),
+    resolve: (address, done) => network.resolve(address, done),
     watchName: (address) => network.watchName(dialed(behind.get(address)) ?? address),
   };
 }

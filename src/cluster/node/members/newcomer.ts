@@ -11,6 +11,7 @@ import {
   type Ticket,
 } from '../../wire/index.ts';
 import type { NodeOptions } from '../options.ts';
+import { JoinAddresses } from './join-addresses.ts';
 
 type Ways = Pick<NodeOptions, 'initialCluster' | 'join' | 'replaceSelf' | 'peer'>;
 
@@ -34,7 +35,14 @@ export function addressesToJoin({ initialCluster, join = [] }: Ways): readonly s
 export interface NewcomerOptions {
   readonly node: Pick<
     NodeOptions,
-    'clock' | 'peer' | 'replaceSelf' | 'processOf' | 'processes' | 'isSameAddress'
+    | 'clock'
+    | 'network'
+    | 'peer'
+    | 'join'
+    | 'replaceSelf'
+    | 'processOf'
+    | 'processes'
+    | 'isSameAddress'
   >;
   /** The other nodes of {@link listToForm}. Undefined if this node can only join. */
   readonly listed: readonly PeerAddress[] | undefined;
@@ -51,6 +59,7 @@ export interface NewcomerOptions {
  */
 export class Newcomer {
   readonly #options: NewcomerOptions;
+  readonly #addresses: JoinAddresses;
   #hasMetMember = false;
   #isTurnedAway = false;
   #refusal: { readonly text: string; readonly weight: number; readonly at: number } | undefined;
@@ -60,6 +69,7 @@ export class Newcomer {
 
   constructor(options: NewcomerOptions) {
     this.#options = options;
+    this.#addresses = new JoinAddresses(options.node, options.peers);
   }
 
   get mayForm(): boolean {
@@ -85,7 +95,7 @@ export class Newcomer {
 
   /** The addresses of `--join` at which no node is connected. */
   get silent(): readonly string[] {
-    return [...this.#options.peers.called()].flatMap(([address, hello]) => (hello ? [] : address));
+    return [...this.#addresses.answers()].flatMap(([address, hello]) => (hello ? [] : address));
   }
 
   /**
@@ -106,7 +116,7 @@ export class Newcomer {
   /** The addresses of `--join` that have led to this node, and may stand for other hosts, too. */
   get #ambiguous(): readonly string[] {
     const { peer, isSameAddress = Object.is } = this.#options.node;
-    return [...this.#options.peers.called()].flatMap(([address, hello]) =>
+    return [...this.#addresses.answers()].flatMap(([address, hello]) =>
       hello === 'self' && !isSameAddress(peer, address) ? address : [],
     );
   }
@@ -114,6 +124,7 @@ export class Newcomer {
   /** Must be called at the start, and then about once a second until the node belongs to a cluster. */
   tick(): void {
     const { peers, node, listed = [] } = this.#options;
+    if (this.mayForm) this.#addresses.lookUp();
     if (this.mayForm && this.#asked().some((one) => one && !peers.lacksCluster(one.name)))
       this.#onMember();
     // The listed nodes are dialed by their names, and a call that crossed such a dial would replace its connection.
@@ -159,15 +170,18 @@ export class Newcomer {
     const asked = this.#asked();
     const isEmpty = (one: Hello | undefined): one is Hello =>
       one !== undefined && peers.hello(one.name)?.run === one.run && peers.lacksCluster(one.name);
-    if (this.solitude !== undefined || !asked.every(isEmpty)) return false;
+    if (!this.#addresses.areKnown || this.solitude !== undefined || !asked.every(isEmpty))
+      return false;
     const responses = await Promise.all(asked.map(({ name }) => responds(name)));
-    return !responses.includes(false) && asked.every(isEmpty) && this.mayForm;
+    // A name may have got a further address meanwhile.
+    const isComplete = this.#asked().length === asked.length;
+    return !responses.includes(false) && asked.every(isEmpty) && isComplete && this.mayForm;
   }
 
   /** The hellos of the other nodes that the options name, with undefined for each that is not connected. */
   #asked(): readonly (Hello | undefined)[] {
     const { peers, listed = [] } = this.#options;
-    const called = [...peers.called().values()].filter((one) => one !== 'self');
+    const called = [...this.#addresses.answers().values()].filter((one) => one !== 'self');
     return [...new Set([...listed.map(({ name }) => peers.hello(name)), ...called])];
   }
 

@@ -106,6 +106,10 @@ export class TlsNetwork implements Network {
     return connectionOver(socket);
   }
 
+  resolve(address: string, done: (addresses: readonly string[]) => void): void {
+    nodeNetwork.resolve(address, done);
+  }
+
   watchName(address: string): LookupTrouble | undefined {
     return nodeNetwork.watchName(address);
   }
