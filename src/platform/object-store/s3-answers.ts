@@ -21,9 +21,6 @@ const DENIALS = [
   'InvalidToken',
   'InvalidURI',
   'KeyTooLongError',
-  'KMS.DisabledException',
-  'KMS.KMSInvalidStateException',
-  'KMS.NotFoundException',
   'MethodNotAllowed',
   'NotImplemented',
   'NotSignedUp',
@@ -33,6 +30,9 @@ const DENIALS = [
   'XMinioInvalidObjectName',
   'XMinioInvalidResourceName',
 ];
+
+/** S3 and MinIO pass on the errors of their key services. All but these few are about the key or the rights to it. */
+const OF_KMS = /^KMS[.:](?!.*(?:Throttl|Internal|Timeout|Unavailable|LimitExceeded))/i;
 
 const REFUSALS = new Map<string | undefined, StoreFailure>([
   ...DENIALS.map((code) => [code, 'denied'] as const),
@@ -75,7 +75,8 @@ export class S3Fault {
       .join(': ')
       .replace(/[^ -~]/g, ' ')
       .slice(0, 300);
-    const refusal = REFUSALS.get(code);
+    const refusal =
+      REFUSALS.get(code) ?? (this.#status < 500 && OF_KMS.test(code) ? 'denied' : undefined);
     return new StoreError(
       `the service answers ${this.#status}${said && ` ${said}`}`,
       refusal,

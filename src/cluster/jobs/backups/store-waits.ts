@@ -1,5 +1,6 @@
 import type { StoreWait } from '../../../base/monitor/index.ts';
 import { type Clock, MissingKeyError, StoreError } from '../../../base/ports/index.ts';
+import { WorkerLostError } from '../../../base/workers/index.ts';
 import type { LocalNode } from '../local-node.ts';
 
 /** A call to a store or a bucket that takes this long is reported, and no longer counts as a sign of life. */
@@ -45,7 +46,8 @@ export class StoreWaits {
   }
 
   failed(waiter: Waiter, error: unknown): void {
-    if (error instanceof StoreError || error instanceof MissingKeyError)
+    const hasDied = error instanceof WorkerLostError && !error.hasStarved;
+    if (hasDied || error instanceof StoreError || error instanceof MissingKeyError)
       this.note(waiter, error.message);
   }
 

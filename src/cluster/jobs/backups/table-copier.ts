@@ -3,7 +3,12 @@ import { firstNotBelow } from '../../../base/collections/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import { Pipeline, WorkerLostError } from '../../../base/workers/index.ts';
 import type { Table, TableCopy, TableId } from '../../../state/controller/index.ts';
-import { copiedRanges, lookupOf, recordWith } from '../../../state/controller/index.ts';
+import {
+  copiedRanges,
+  copiesOfCut,
+  lookupOf,
+  recordWith,
+} from '../../../state/controller/index.ts';
 import {
   endsAfter,
   type HashRange,
@@ -26,6 +31,7 @@ import { type RangeScan, RangeScanner, type RangeWork, scansMaxOf } from '../ran
 import { SLICES_IN_FLIGHT } from '../routine-kit.ts';
 import { ScanVerifier } from '../scan-verifier.ts';
 import { servedHere } from '../served-shard.ts';
+import { WorkerDeaths } from '../worker-deaths.ts';
 import { BackupDeadline, type CopyWork, type ShardLeft } from './backup-deadline.ts';
 import { copyRoutine } from './copy-routine.ts';
 import { StoreWaits, type Waiter } from './store-waits.ts';
@@ -38,6 +44,7 @@ const SLICE = { items: 500, bytes: 512 * 1024 };
 /** Copies the shards that this node leads to the backup store, for backups and for the bases of archives. */
 export class TableCopier extends JobBase {
   readonly #scanner: RangeScanner;
+  readonly #deaths = new WorkerDeaths();
   readonly #deadline: BackupDeadline;
   readonly #waits = new StoreWaits(this.node, this.context.clock);
 
@@ -56,6 +63,7 @@ export class TableCopier extends JobBase {
       if (this.#deadline.needsSample)
         this.context.runner.begin('sample', () => this.#deadline.sample(workOfFirstSlice));
       this.#deadline.plan();
+      this.#deaths.keepOnly((id) => backups.jobs.some(({ cut }) => cut === id));
     }
     for (const table of changed ?? lookupOf(tables).changing()) {
       for (const copy of table.copies ?? []) {
@@ -67,7 +75,12 @@ export class TableCopier extends JobBase {
           table: table.id,
           done: () => this.#done(table.id, copy.id),
           open: (shard, range) => this.#open(table, copy, shard, range),
-          failed: (error) => {
+          failed: async (error) => {
+            const at = JSON.stringify(
+              copiesOfCut(this.node.map, copy.id).map((one) => copiedRanges(one.copy)),
+            );
+            const reason = copy.kind === 'backup' && this.#deaths.reasonToEnd(copy.id, at, error);
+            if (reason) return void (await this.#giveUp(copy.id, reason));
             // A copy that has starved continues at once, and needs its rate all the more.
             if (!(error instanceof WorkerLostError)) this.#deadline.failed();
             throw error;

@@ -17,6 +17,7 @@ import { type RangeScan, RangeScanner, type RangeWork, scansMaxOf } from '../ran
 import { SLICES_IN_FLIGHT } from '../routine-kit.ts';
 import { servedHere } from '../served-shard.ts';
 import { isConfigured } from '../shards/shard-steps.ts';
+import { WorkerDeaths } from '../worker-deaths.ts';
 import { type Batch, type LoadPlace, loadRoutine } from './load-routine.ts';
 import { StoreWaits, type Waiter } from './store-waits.ts';
 
@@ -40,6 +41,7 @@ export class TableLoader extends JobBase {
     scansMaxOf(this.context.machine, this.#loadBytes),
   );
   readonly #waits = new StoreWaits(this.node, this.context.clock);
+  readonly #deaths = new WorkerDeaths();
   /** These lists have the parts of all shards, so that they are read only once for each table. */
   readonly #sources = new Map<TableId, Promise<Source>>();
 
@@ -47,6 +49,7 @@ export class TableLoader extends JobBase {
     const { backups, tables } = this.node.map;
     if (!backups) return;
     for (const id of this.#sources.keys()) if (!this.table(id)?.restore) this.#sources.delete(id);
+    this.#deaths.keepOnly((id) => this.table(Number(id))?.restore !== undefined);
     for (const { id, restore } of changed ?? lookupOf(tables).changing()) {
       if (!restore?.source) continue;
       const old = recordWith(before, id);
@@ -61,21 +64,25 @@ export class TableLoader extends JobBase {
     }
   }
 
-  /** Only a file that is lost or altered is final. A store or a master key that this node lacks may still come (P21). */
+  /** Only a file that is lost or altered, or that kills each worker, is final. A store or a master key that this node lacks may still come (P21). */
   async #giveUp(table: TableId, error: unknown): Promise<void> {
-    if (!(error instanceof DamagedError)) throw error;
     const { map, clusterClock } = this.node;
     const { spec, restore, origin } = recordWith(map.tables, table) ?? {};
+    const reason =
+      error instanceof DamagedError
+        ? error.message
+        : this.#deaths.reasonToEnd(table, JSON.stringify(restore?.loaded), error);
+    if (reason === undefined) throw error;
     if (!restore) return;
     this.context.events.record(
       origin ? 'restore-failed' : 'import-failed',
       `the ${origin ? 'restore' : 'import'} of table ${spec?.name} has failed, and the table is deleted`,
-      { detail: error.message },
+      { detail: reason },
     );
     await this.context.controller.command({
       kind: 'restore-failed',
       table,
-      reason: error.message,
+      reason,
       time: clusterClock.now(),
     });
   }

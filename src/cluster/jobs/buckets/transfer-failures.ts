@@ -6,6 +6,7 @@ import {
 } from '../../../state/controller/index.ts';
 import { DamagedError, TransferError } from '../../backups/index.ts';
 import type { LocalNode } from '../local-node.ts';
+import { WorkerDeaths } from '../worker-deaths.ts';
 import { ABSENCE_MS } from './share-leases.ts';
 
 /** Errors of the stores are final if they keep a job from any checkpoint for this long. An export would otherwise keep old archives for ever. */
@@ -19,6 +20,7 @@ export class TransferFailures {
   readonly #clock: Clock;
   /** For each job whose last attempt has failed: its checkpoints, and when it first failed there. */
   readonly #stuck = new Map<string, { readonly at: string; readonly since: number }>();
+  readonly #deaths = new WorkerDeaths();
 
   constructor(node: LocalNode, clock: Clock) {
     this.#node = node;
@@ -26,8 +28,9 @@ export class TransferFailures {
   }
 
   keepOnly(jobs: readonly TransferJob[]): void {
-    for (const id of this.#stuck.keys())
-      if (!jobs.some((job) => job.id === id)) this.#stuck.delete(id);
+    const isWanted = (id: unknown) => jobs.some((job) => job.id === id);
+    for (const id of this.#stuck.keys()) if (!isWanted(id)) this.#stuck.delete(id);
+    this.#deaths.keepOnly(isWanted);
   }
 
   /** Undefined if a retry may succeed. */
@@ -37,6 +40,9 @@ export class TransferFailures {
       return new TransferError('BackupStoreDamaged', error.message);
     if (error instanceof MissingKeyError)
       return new TransferError('MasterKeyMissing', error.message);
+    const at = (job.sharing?.shares ?? [job]).map(({ checkpoint }) => checkpoint?.name).join('');
+    const reason = this.#deaths.reasonToEnd(job.id, at, error);
+    if (reason !== undefined) return new TransferError('WorkerFailed', reason);
     if (!(error instanceof StoreError)) return undefined;
     // A directory that rejects a call may only be unmounted, so the job keeps retrying.
     if (error.s3Code) {
@@ -44,7 +50,6 @@ export class TransferFailures {
       return new TransferError(code, `The backup store refuses: ${error.s3Code}`, error);
     }
     const now = this.#clock.monotonic();
-    const at = (job.sharing?.shares ?? [job]).map(({ checkpoint }) => checkpoint?.name).join('');
     const known = this.#stuck.get(job.id);
     const since = known?.at === at ? known.since : now;
     this.#stuck.set(job.id, { at, since });
