@@ -7,6 +7,7 @@ import {
   visibleStatus,
 } from '../../state/controller/index.ts';
 import type { ItemKey } from '../../state/item/index.ts';
+import { PUT_JSON_BYTES_MAX } from '../../state/item/index.ts';
 import type { GroupReply } from '../../state/store/index.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import type { GroupSessions } from './group-session.ts';
@@ -39,7 +40,7 @@ export const CONFLICT: Failure = {
  * DynamoDB allows 2 MB of expression values. This has room for them and an item, and an entry of
  * this size fits into a segment of the log.
  */
-export const COMMAND_BYTES_MAX = 3 * 1024 * 1024;
+export const COMMAND_BYTES_MAX = PUT_JSON_BYTES_MAX;
 /** A write may have this much more for its header and key, so that every item whose JSON is within the limit can be put. */
 export const WRITE_OVERHEAD_BYTES = 8 * 1024;
 export const COMMAND_TOO_LARGE = {

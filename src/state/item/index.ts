@@ -168,6 +168,7 @@ export {
   MAX_KEY_NAME_BYTES,
   MAX_PARTITION_KEY_BYTES,
   MAX_SORT_KEY_BYTES,
+  PUT_JSON_BYTES_MAX,
   sizeOfItem,
   sizeOfValue,
 } from './size.ts';

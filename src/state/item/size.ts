@@ -4,6 +4,8 @@ import type { AttributeValue, Item } from './value.ts';
 
 /** The maximum size of an item in bytes, as {@link sizeOfItem} counts it. */
 export const MAX_ITEM_BYTES = 409_600;
+/** The JSON of an item that is put. A number such as 1E125 counts as 2 bytes, and has all its digits there. */
+export const PUT_JSON_BYTES_MAX = 3 * 1024 * 1024;
 /**
  * The maximum sizes of a partition key and a sort key in bytes. Strings count in UTF-8, numbers as in {@link sizeOfValue}, and
  * binaries by their length.
@@ -38,12 +40,12 @@ export function sizeOfAsciiItem(item: Item): number {
   return measureItem(item, unitLength);
 }
 
-/** Whether the item is within {@link MAX_ITEM_BYTES}. Stops at the value that exceeds the limit. */
-export function fitsItemLimit(item: Item): boolean {
+/** Whether the item is within a size. Stops at the value that exceeds the limit. */
+export function fitsItemLimit(item: Item, bytesMax = MAX_ITEM_BYTES): boolean {
   // Nearly all items are far below the limit, and counting characters is enough to show this.
   return (
-    measureItem(item, mostBytes, MAX_ITEM_BYTES) <= MAX_ITEM_BYTES ||
-    measureItem(item, byteLengthUtf8, MAX_ITEM_BYTES) <= MAX_ITEM_BYTES
+    measureItem(item, mostBytes, bytesMax) <= bytesMax ||
+    measureItem(item, byteLengthUtf8, bytesMax) <= bytesMax
   );
 }
 

@@ -5,15 +5,18 @@ import {
   fitsItemLimit,
   type Item,
   ItemView,
+  jsonLengthOf,
   type KeyType,
   lengthOfList,
   MAX_ITEM_BYTES,
   MAX_PARTITION_KEY_BYTES,
   MAX_SORT_KEY_BYTES,
+  PUT_JSON_BYTES_MAX,
   parseAttributeMap,
   parseAttributeValue,
   sizeOfItem,
   sizeOfValue,
+  storedFormOf,
   vectorRulesOf,
 } from '../../state/item/index.ts';
 import { type Members, objectsOf } from './members.ts';
@@ -21,6 +24,8 @@ import { type Row, shown } from './rows.ts';
 import { vectorIndexesOf } from './vector-indexes.ts';
 
 const PROBLEM_LENGTH_MAX = 200;
+/** No value has a hundred times its size as JSON, so that an item of this size is within both limits. */
+const SMALL_ITEM_BYTES = PUT_JSON_BYTES_MAX / 100;
 
 export interface KeyAttribute {
   readonly name: string;
@@ -94,9 +99,13 @@ function problemOf(item: Item, keys: readonly KeyAttribute[]): string | undefine
     const role = key.dimensions ? 'vector' : key.isOfIndex ? 'index key' : 'key';
     if (problem) return `the ${role} ${shown(key.name)} ${problem}`;
   }
-  if (item instanceof ItemView ? item.stored.size <= MAX_ITEM_BYTES : fitsItemLimit(item))
-    return undefined;
-  return `the item has ${sizeOfItem(item)} bytes, and the limit is ${MAX_ITEM_BYTES}`;
+  if (!(item instanceof ItemView) && fitsItemLimit(item, SMALL_ITEM_BYTES)) return undefined;
+  const size = item instanceof ItemView ? item.stored.size : sizeOfItem(item);
+  if (size > MAX_ITEM_BYTES)
+    return `the item has ${size} bytes, and the limit is ${MAX_ITEM_BYTES}`;
+  const length = jsonLengthOf(storedFormOf(item));
+  if (length <= PUT_JSON_BYTES_MAX) return undefined;
+  return `the item has ${length} bytes as JSON with all digits of its numbers, and the limit is ${PUT_JSON_BYTES_MAX}`;
 }
 
 function keyProblemOf(value: AttributeValue | undefined, key: KeyAttribute): string | undefined {

@@ -128,6 +128,10 @@ test('[M3] each bad line is named, and the next one is read', async () => {
       `{"id":"a","t":"${'x'.repeat(409_597)}"}`,
       'the item has 409601 bytes, and the limit is 409600',
     ],
+    [
+      `{"id":"a","l":[${'1E125,'.repeat(24_000)}1]}`,
+      'the item has 3240038 bytes as JSON with all digits of its numbers, and the limit is 3145728',
+    ],
     [`{"id":"a","l":${'['.repeat(100_000)}1`, 'the value has too many levels'],
     ['7', 'expected an object'],
   ];
