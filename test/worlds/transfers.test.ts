@@ -3,9 +3,10 @@ import { type ApiRequest, defaultArn } from '../../src/api/dynamodb/index.ts';
 import { StoreError } from '../../src/base/ports/index.ts';
 import { transfersOf } from '../../src/state/controller/index.ts';
 import { forget, mapOf } from '../support/nodes.ts';
-import { callerWith } from '../support/policies.ts';
+import { allow, callerWith } from '../support/policies.ts';
 import { comparable, importOf, line, lines, started } from '../support/transfers.ts';
 import { vectorIndex } from '../support/vectors.ts';
+import { statusOf } from '../support/world.ts';
 
 // The simulator's files are lines of DynamoDB's JSON. test/server/library/buckets.process.test.ts has the real formats.
 
@@ -437,4 +438,26 @@ it('gives an import the rules of a vector index, so that a row with a key of ano
     ErrorCount: 1,
   });
   expect(await one.scan('copy')).toEqual(comparable(row('good', { S: 'a' })));
+});
+
+it('[O10] shows the bad rows of an import only to callers who may read them', async () => {
+  const { one, world, begin, ended, put } = await started(1);
+  await put('in/ada@example.com', 'no item\n');
+  const ImportArn = await begin('Import', importOf('in/'));
+  expect((await ended(ImportArn))['FailureMessage']).toContain('ada@example.com');
+  expect((await statusOf(world, 'n1')).backups?.transferFailures).toMatchObject([
+    { reason: '1 of 1 rows failed validation and were not imported' },
+  ]);
+  const describing = { Effect: 'Allow', Action: 'dynamodb:DescribeImport', Resource: '*' };
+  const isShown = async (...statements: object[]) => {
+    const caller = callerWith('app', describing, ...statements);
+    const response = await one.call('DescribeImport', { ImportArn }, { caller });
+    expect(response).toMatchObject({ ImportTableDescription: { ErrorCount: 1 } });
+    return JSON.stringify(response).includes('ada@');
+  };
+  const tenant = { 'ForAllValues:StringEquals': { 'dynamodb:LeadingKeys': ['a'] } };
+  expect([await isShown(), await isShown(allow('Scan', 'copy', tenant))]).toEqual([false, false]);
+  expect(await isShown(allow('Scan', 'copy'))).toBe(true);
+  const reading = { Effect: 'Allow', Action: 's3:GetObject', Resource: 'arn:aws:s3:::exchange/*' };
+  expect(await isShown(reading)).toBe(true);
 });

@@ -63,7 +63,7 @@ export {
 } from './backups/backups.ts';
 export { claimOf, isSamePlace, storeIdOf } from './backups/store-claims.ts';
 export { hasShareFor } from './backups/transfer-shares.ts';
-export { BAD_ROWS, TOO_MANY_TRANSFERS, transfersOf } from './backups/transfers.ts';
+export { BAD_ROWS, TOO_MANY_TRANSFERS, transfersOf, withoutRows } from './backups/transfers.ts';
 export { isReport, outcomeAt } from './batches.ts';
 export type { ControllerState } from './change.ts';
 export { CALL_SUPERSEDED } from './change.ts';

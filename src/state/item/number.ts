@@ -105,7 +105,7 @@ export function compareNumbers(a: string, b: string): number {
 /** Returns the decimal of a canonical text. Throws for any other text. */
 export function decimalOf(canonical: string): Decimal {
   const decimal = scanDecimal(canonical);
-  if (!decimal) throw new InvariantError(`not a canonical number: ${canonical}`);
+  if (!decimal) throw new InvariantError('a number is not canonical');
   return decimal;
 }
 

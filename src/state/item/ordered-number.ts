@@ -58,5 +58,5 @@ export function decodeOrderedNumber(bytes: Uint8Array): string {
 }
 
 function malformed(bytes: Uint8Array): Error {
-  return new InvariantError(`not an ordered number: ${bytes.join(' ')}`);
+  return new InvariantError(`${bytes.length} bytes are no ordered number`);
 }

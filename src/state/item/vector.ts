@@ -127,7 +127,7 @@ export function withListedVector({ attribute, dimensions }: VectorSettings, entr
 
 function numberOf(float: number): AttributeValue {
   const number = parseNumber(String(shortestDecimal(float)));
-  if (!number.ok) throw new InvariantError(`a vector has the element ${float}`);
+  if (!number.ok) throw new InvariantError('an element of a vector is no valid number');
   return { type: 'N', value: number.canonical };
 }
 

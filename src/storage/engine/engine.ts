@@ -153,9 +153,12 @@ export class EngineDamagedError extends Error {
   }
 }
 
+/** The first bytes of a key name its replica, its kind and its table. The rest may be users' data. */
+const SHOWN_KEY_BYTES = 9;
+
 /** Describes damage in one line. */
 export function damageText({ file, key, reason }: EngineDamage): string {
-  return `${file} is damaged at key ${toHex(key)}: ${reason}`;
+  return `${file} is damaged at key ${toHex(key.subarray(0, SHOWN_KEY_BYTES))}: ${reason}`;
 }
 
 /** A put, or, with `value: undefined`, a delete. A delete of a key that does not exist has no effect. */

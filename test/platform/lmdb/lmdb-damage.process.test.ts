@@ -74,7 +74,7 @@ describe('damage in the file of LMDB', () => {
     const engine = await openLmdb(directory);
     expect(() => engine.get(keyOf(777))).toThrow(EngineDamagedError);
     expect(() => engine.get(keyOf(777))).toThrow(
-      `${file} is damaged at key ${toHex(keyOf(777))}: a record of `,
+      `${file} is damaged at key ${toHex(keyOf(777).subarray(0, 9))}: a record of `,
     );
     const snapshot = engine.snapshot();
     const range = snapshot.range({ from: keyOf(776), to: keyOf(779) });
@@ -93,7 +93,9 @@ describe('damage in the file of LMDB', () => {
     await engine.close();
     // An environment that is known to be damaged is not opened again.
     const again = openLmdb(directory);
-    await expect(again).rejects.toThrow(`${file} is damaged at key ${toHex(keyOf(777))}: `);
+    await expect(again).rejects.toThrow(
+      `${file} is damaged at key ${toHex(keyOf(777).subarray(0, 9))}: `,
+    );
   });
 
   it('[F4] a flipped bit in a key is found, though reads of the key only miss it', async () => {

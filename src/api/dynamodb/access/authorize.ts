@@ -184,6 +184,17 @@ export function authorizeBucket(
   );
 }
 
+/** Whether a check passes that throws its denial. */
+export function isAuthorized(check: () => void): boolean {
+  try {
+    check();
+    return true;
+  } catch (error) {
+    if (error instanceof ApiError) return false;
+    throw error;
+  }
+}
+
 /** Asks without refusing the request, and without the facts of any item. */
 export function isAllowed(
   call: Call,

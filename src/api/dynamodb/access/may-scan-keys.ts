@@ -1,8 +1,7 @@
 import { type ClusterMap, partitionKeyOf, type TableId } from '../../../state/controller/index.ts';
 import { DEFAULT_PLACE, EvaluationBudget } from '../../policy/index.ts';
 import type { Call } from '../call.ts';
-import { ApiError } from '../errors.ts';
-import type { Asking } from './authorize.ts';
+import { type Asking, isAuthorized } from './authorize.ts';
 import { authorizePage } from './items.ts';
 
 /**
@@ -25,16 +24,12 @@ export function mayScanKeys(
     budget: new EvaluationBudget(),
     trail: undefined,
   };
-  try {
+  return isAuthorized(() =>
     authorizePage(asking, 'Scan', table, {
       // A vector index cannot be scanned, but its table has the same values.
       index: index?.vector ? undefined : index?.name,
       // An index without a partition key needs the right to whole items.
       projection: attributes.length > 0 ? attributes.map(({ name }) => [name]) : undefined,
-    });
-    return true;
-  } catch (error) {
-    if (error instanceof ApiError) return false;
-    throw error;
-  }
+    }),
+  );
 }

@@ -1,16 +1,22 @@
 import { isListedPrefix } from '../../../base/ports/index.ts';
 import type { ImportPlan, Transfer } from '../../../cluster/backups/index.ts';
 import { newUuid } from '../../../cluster/router/index.ts';
-import { BAD_ROWS, type KeyAttribute, type TableSpec } from '../../../state/controller/index.ts';
+import {
+  BAD_ROWS,
+  type KeyAttribute,
+  type TableSpec,
+  withoutRows,
+} from '../../../state/controller/index.ts';
 import {
   MAX_PARTITION_KEY_BYTES,
   MAX_SORT_KEY_BYTES,
   vectorRulesOf,
 } from '../../../state/item/index.ts';
 import type { Place } from '../../policy/index.ts';
-import { authorizeBucket, authorizeItems } from '../access/authorize.ts';
+import { authorizeBucket, authorizeItems, isAuthorized } from '../access/authorize.ts';
+import { authorizePage } from '../access/items.ts';
 import { tableArn } from '../arn.ts';
-import { backupOperation } from '../backups/calls.ts';
+import { backupOperation, presentTable } from '../backups/calls.ts';
 import {
   beginTransfer,
   describedTransfer,
@@ -21,6 +27,7 @@ import {
   statusOf,
   transferArn,
 } from '../backups/transfer-calls.ts';
+import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf, string } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
@@ -106,12 +113,12 @@ export const importTable = backupOperation('ImportTable', input, async (given, c
 export const describeImport = backupOperation(
   'DescribeImport',
   structure('DescribeImportInput', { ImportArn: shared.arn }),
-  async ({ ImportArn }, call) => ({
-    ImportTableDescription: describe(
-      call.place,
-      await describedTransfer(call, 'import', ImportArn),
-    ),
-  }),
+  async ({ ImportArn }, call) => {
+    const transfer = await describedTransfer(call, 'import', ImportArn);
+    return {
+      ImportTableDescription: describe(call.place, transfer, await mayReadRows(call, transfer)),
+    };
+  },
 );
 
 export const listImports = backupOperation(
@@ -126,6 +133,18 @@ export const listImports = backupOperation(
     return { ImportSummaryList: page.map((one) => summarize(call.place, one)), NextToken };
   },
 );
+
+/** A caller may see the bad rows of an import if it could read them from the bucket, or scan the table for which they were meant. */
+async function mayReadRows(call: Call, { job, request }: Transfer): Promise<boolean> {
+  if (!call.caller || !request || job.end?.failure?.code !== BAD_ROWS) return !call.caller;
+  const { bucket, prefix } = request.plan;
+  const table = await presentTable(call, job.tableName);
+  const unaudited = { ...call, trail: undefined };
+  return (
+    isAuthorized(() => authorizeBucket(unaudited, 's3:GetObject', bucket, prefix)) ||
+    (table?.uuid === job.uuid && isAuthorized(() => authorizePage(unaudited, 'Scan', table, {})))
+  );
+}
 
 function planImport(parameters: Parameters, spec: TableSpec): ImportPlan {
   const {
@@ -186,7 +205,7 @@ function summarize(place: Place, { job, request }: Transfer): object {
 }
 
 /** Items count as imported once the table is ACTIVE with them. */
-function describe(place: Place, transfer: Transfer): object {
+function describe(place: Place, transfer: Transfer, mayRead = false): object {
   const { job, request } = transfer;
   const { items, bytes, errors } = job.counts;
   const failure = job.end?.failure;
@@ -200,6 +219,8 @@ function describe(place: Place, transfer: Transfer): object {
     ProcessedItemCount: items,
     ImportedItemCount: hasTable ? items - errors : 0,
     ...describeFailure(job),
-    ...(failure?.code === BAD_ROWS && { FailureMessage: `${SOME_FAILED} ${failure.message}` }),
+    ...(failure?.code === BAD_ROWS && {
+      FailureMessage: `${SOME_FAILED} ${mayRead ? failure.message : withoutRows(failure.message)}`,
+    }),
   };
 }

@@ -4,7 +4,7 @@ import { lookupOf } from '../tables/table-lookup.ts';
 import type { ClusterMap, TableId } from '../types.ts';
 import type { BackupState, TransferFailure, TransferJob } from './backup-types.ts';
 import { backupsOf, copiedBytes, copiedRanges, copiesOfCut } from './backups.ts';
-import { transfersOf } from './transfers.ts';
+import { transfersOf, withoutRows } from './transfers.ts';
 
 /** The average since the present phase of a job began, and the time that the rest of the phase takes at that rate. */
 export interface JobPace {
@@ -73,7 +73,8 @@ export function backupProgressOf(map: ClusterMap, now: number): BackupProgress {
         pace: paceOf(done, createdAt, now, 'bytesPerSecond', bytes),
       };
     });
-  const { jobs: all, failures: transferFailures } = transfersOf(map);
+  const { jobs: all, failures: failed } = transfersOf(map);
+  const transferFailures = failed.map((one) => ({ ...one, reason: withoutRows(one.reason) }));
   const transfers = all.flatMap((job) => (job.end ? [] : progressOf(job, map, now)));
   return { schedule, failures, backups, restores, transfers, transferFailures };
 }

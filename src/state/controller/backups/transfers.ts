@@ -159,6 +159,11 @@ function endOf(
   return { status: 'FAILED', failure: { code: BAD_ROWS, message } };
 }
 
+/** A failure's message without the bad rows that it quotes, for callers who may not read the table. */
+export function withoutRows(message: string): string {
+  return /^\d+ of \d+ rows failed validation and were not imported/.exec(message)?.[0] ?? message;
+}
+
 export function withJob(transfers: TransferState, next: TransferJob): TransferState {
   return { ...transfers, jobs: transfers.jobs.map((job) => (job.id === next.id ? next : job)) };
 }
