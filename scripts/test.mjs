@@ -29,6 +29,16 @@ const containers = {
   name: 'real engines and kubelets',
   args: ['test/containers/main.ts'],
 };
+// A random world finds the first one, and a directed test the second.
+const mutants = {
+  name: 'one mutant of each kind',
+  args: [
+    'test/mutants/main.ts',
+    '--only=a shard is served on after its fence',
+    '--only=a group goes while it holds a shard',
+  ],
+};
+if (TIER !== 'quick') foreground.push(mutants);
 if (TIER === 'release') foreground.push(clients, containers);
 const steps = [...foreground, simulations];
 

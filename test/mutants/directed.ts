@@ -1,4 +1,7 @@
 import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { JsonTestResults } from 'vitest/node';
 import type { Mutant } from './mutant.ts';
@@ -11,11 +14,13 @@ export async function failureOf(
   { file, name }: NonNullable<Mutant['test']>,
   build: string,
 ): Promise<string | undefined> {
-  const args = [VITEST, 'run', '--config', CONFIG, '--reporter', 'json', file, '-t', name];
+  const report = join(tmpdir(), `flotilla-mutant-${randomUUID()}.json`);
+  const reporting = ['--reporter=json', `--outputFile=${report}`];
+  const args = [VITEST, 'run', '--config', CONFIG, ...reporting, file, '-t', name];
   const env = { ...process.env, MUTANT_BUILD: build };
-  const output = await new Promise<string>((resolve) => {
-    execFile(process.execPath, args, { env }, (_, stdout) => resolve(stdout));
-  });
+  await new Promise((resolve) => execFile(process.execPath, args, { env }, resolve));
+  const output = readFileSync(report, 'utf8');
+  rmSync(report);
   const { testResults, numPassedTests, numFailedTests } = JSON.parse(output) as JsonTestResults;
   if (numPassedTests + numFailedTests === 0)
     throw new Error(`no test "${name}" has run in ${file}: ${testResults[0]?.message}`);

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { FLOOR_LEVEL, NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { WorldOptions } from '../../src/sim/index.ts';
+import { nextSteps } from '../../src/state/controller/placement/spread.ts';
 import { ask, forget, holds, isSettled, mapOf } from '../support/nodes.ts';
 import { olderCluster, upgradeAtOnce } from '../support/older-cluster.ts';
 import { LAST_RELEASED } from '../support/released.ts';
@@ -151,7 +152,14 @@ test('[V5] a group that has its majority rises to the floor although the control
 test('[V1] [C5] the present build finishes the drain by which a cluster of level 3 removes a group', async () => {
   const { world, expectItems } = await filled(3, { nodes: 4 });
   await ask(world, { kind: 'drain-node', node: 'n4' });
-  expect(mapOf(world).groups.filter(({ retiring }) => retiring)).toHaveLength(1);
+  const draining = mapOf(world);
+  const retiring = draining.groups.flatMap(({ id, retiring }) => (retiring ? id : []));
+  expect(retiring).toHaveLength(1);
+  // The shard may well have left before the present build plans for the first time.
+  expect(draining.tables[0]?.shards.map(({ group }) => group)).toContain(retiring[0]);
+  expect(nextSteps(draining, { down: [], dead: [] }).map(({ kind }) => kind)).not.toContain(
+    'drop-group',
+  );
   await upgradeAtOnce(world);
   await world.until(() => !holds(world, 'n4') && isSettled(world), 60_000);
   expect(mapOf(world).groups.map(({ id }) => id)).toEqual([0, 1, 2, 3]);
