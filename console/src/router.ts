@@ -11,7 +11,25 @@ export interface Route {
 export type Query = Readonly<Record<string, string | undefined>>;
 
 const route = new Store(routeOf(location.hash));
-addEventListener('hashchange', () => route.set(routeOf(location.hash)));
+/** The questions of the work that ends if its screen is left. */
+const questions = new Set<{ readonly text: string }>();
+addEventListener('hashchange', ({ oldURL }) => {
+  if (mayGoTo(location.hash)) route.set(routeOf(location.hash));
+  else history.pushState(null, '', oldURL);
+});
+
+/** Until the signal is aborted, the user has to confirm before the screen or the page is left. */
+export function askBeforeLeaving(text: string, signal: AbortSignal): void {
+  const question = { text };
+  questions.add(question);
+  signal.addEventListener('abort', () => questions.delete(question));
+  addEventListener('beforeunload', (event) => event.preventDefault(), { signal });
+}
+
+function mayGoTo(hash: string): boolean {
+  const stays = href(routeOf(hash).path) === href(route.value.path);
+  return stays || [...questions].every(({ text }) => confirm(text));
+}
 
 export function useRoute(): Route {
   return useStore(route);
@@ -25,6 +43,7 @@ export function href(path: readonly string[], query: Query = {}): string {
 
 /** Goes to the result of {@link href}. With `replace`, the back button skips the present URL. */
 export function navigate(to: string, { replace = false } = {}): void {
+  if (!mayGoTo(to)) return;
   if (replace || to === location.hash) history.replaceState(null, '', to);
   else history.pushState(null, '', to);
   route.set(routeOf(to));

@@ -17,7 +17,7 @@ interface RequestsOptions
 }
 
 const NONE = 'no such request was slow, throttled or failed in the last hour';
-const UNNAMED = 'those for a missing table, and some invalid ones, are listed without a table';
+const UNNAMED = 'some invalid ones are listed without a table';
 const UNKNOWN =
   'no node that answered has this request: it was fast and succeeded, is older than an hour or than a restart, or newer ones of its table have replaced it';
 const HEAD = 'time,operation,table,access key,partition key,outcome,ms,cause,id'.split(',');
@@ -67,7 +67,7 @@ function rowOf(request: ClusterRequest): string[] {
   return [...who, clipped(keyText(key)), outcome, `${ms}`, causeOf(request), id];
 }
 
-function placeOf({ table: name = '', index }: ClusterRequest): string {
+function placeOf({ missingTable = '', table: name = missingTable, index }: ClusterRequest): string {
   return index === undefined ? name : `${name}/${index}`;
 }
 
@@ -75,7 +75,7 @@ function explanation(request: ClusterRequest): string {
   const { operation, node, at, accessKey, key, waits } = request;
   const facts = [
     `${operation || 'An unread request'} was answered by node ${node} at ${new Date(at).toISOString()}.`,
-    request.table && `Table: ${placeOf(request)}`,
+    placeOf(request) && `Table: ${placeOf(request)}`,
     accessKey && `Access key: ${accessKey}`,
     key && `Partition key: ${keyText(key)}`,
     verdictOf(request),

@@ -43,6 +43,15 @@ export class Site {
     return site;
   }
 
+  async kill(): Promise<void> {
+    await this.cluster.process(this.#node).end('SIGKILL');
+  }
+
+  async restart(): Promise<void> {
+    this.cluster.startNode(this.#node);
+    await this.cluster.ready();
+  }
+
   /** Restarts the node with `--auth`. */
   async protect(...more: string[]): Promise<void> {
     await Promise.all([

@@ -17,7 +17,7 @@ const TITLES: Readonly<Record<string, string>> = {
   Unreachable: 'The node does not respond',
   InternalServerError: 'The cluster could not answer',
   unavailable: 'The cluster could not answer',
-  ThrottlingException: 'The cluster is busy',
+  ThrottlingException: 'The cluster cannot take this now',
   ProvisionedThroughputExceededException: 'The table is at its throughput limit',
   ResourceNotFoundException: 'Not found',
   ValidationException: 'The request is not valid',

@@ -135,7 +135,7 @@ function Requests({ requests, more }: ClusterRequests) {
   return (
     <Card
       title="Slow, throttled and failed requests"
-      description="The newest request of the last hour is first. Each table has its share of this list."
+      description="The newest request of the last hour is first. Each table and each error has its share of this list."
       footer={
         more > 0 && (
           <span class="muted">
@@ -150,58 +150,68 @@ function Requests({ requests, more }: ClusterRequests) {
           A request appears here when it fails, is throttled, or takes 500 ms or more.
         </EmptyState>
       ) : (
-        <Table
-          label="Requests"
-          rows={requests.toReversed()}
-          rowKey={({ id }) => id}
-          columns={[
-            { header: 'Time', cell: ({ at }) => formatClock(at) },
-            {
-              header: 'Request',
-              cell: ({ operation, table }) => (
-                <>
-                  <div>{operation || 'Unknown'}</div>
-                  {table && (
-                    <a href={href(['tables', table])} title={table}>
-                      {cut(table)}
-                    </a>
-                  )}
-                </>
-              ),
-            },
-            {
-              header: 'Access key and partition key',
-              cell: ({ accessKey, key }) => (
-                <>
-                  <div>{accessKey}</div>
-                  {key && <Key shown={key} />}
-                </>
-              ),
-            },
-            { header: 'Duration', align: 'end', cell: ({ ms }) => formatMs(ms) },
-            {
-              header: 'Cause',
-              cell: (one) => (
-                <>
-                  <Badge tone={one.kind === 'failed' ? 'bad' : 'warning'}>
-                    {one.kind === 'failed' ? one.outcome.replace(/Exception$/, '') : one.kind}
-                  </Badge>
-                  <div title={one.reason}>{cut(causeOf(one))}</div>
-                </>
-              ),
-            },
-            {
-              header: 'Explanation',
-              hideHeader: true,
-              align: 'end',
-              cell: (one) => (
-                <Button small onClick={() => setShown(one)}>
-                  Explain
-                </Button>
-              ),
-            },
-          ]}
-        />
+        <div class="requests">
+          <Table
+            label="Requests"
+            rows={requests.toReversed()}
+            rowKey={({ id }) => id}
+            columns={[
+              {
+                header: 'Time',
+                cell: ({ at, ms }) => (
+                  <>
+                    <div>{formatClock(at)}</div>
+                    <div class="muted">{formatMs(ms)}</div>
+                  </>
+                ),
+              },
+              {
+                header: 'Request',
+                cell: ({ operation, table, missingTable }) => (
+                  <>
+                    <div>{operation || 'Unknown'}</div>
+                    {missingTable && <span title={missingTable}>{cut(missingTable)}</span>}
+                    {table && (
+                      <a href={href(['tables', table])} title={table}>
+                        {cut(table)}
+                      </a>
+                    )}
+                  </>
+                ),
+              },
+              {
+                header: 'Access and partition key',
+                cell: ({ accessKey, key }) => (
+                  <>
+                    <div title={accessKey}>{cut(accessKey ?? '')}</div>
+                    {key && <Key shown={key} />}
+                  </>
+                ),
+              },
+              {
+                header: 'Cause',
+                cell: (one) => (
+                  <>
+                    <Badge tone={one.kind === 'failed' ? 'bad' : 'warning'}>
+                      {one.kind === 'failed' ? one.outcome.replace(/Exception$/, '') : one.kind}
+                    </Badge>
+                    <div>{causeOf(one)}</div>
+                  </>
+                ),
+              },
+              {
+                header: 'Explanation',
+                hideHeader: true,
+                align: 'end',
+                cell: (one) => (
+                  <Button small onClick={() => setShown(one)}>
+                    Explain
+                  </Button>
+                ),
+              },
+            ]}
+          />
+        </div>
       )}
       {shown && <Explanation request={shown} onClose={() => setShown(undefined)} />}
     </Card>
@@ -209,7 +219,17 @@ function Requests({ requests, more }: ClusterRequests) {
 }
 
 function Explanation({ request, onClose }: { request: ClusterRequest; onClose(): void }) {
-  const { id, operation, table, index, node, at, key, waits } = request;
+  const {
+    id,
+    operation,
+    missingTable,
+    table = missingTable,
+    index,
+    node,
+    at,
+    key,
+    waits,
+  } = request;
   return (
     <Dialog
       title={`${operation || 'Request'}${table ? ` on ${table}` : ''}${index ? `/${index}` : ''}`}

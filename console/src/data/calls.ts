@@ -9,6 +9,21 @@ export async function describeTable(name: string, signal?: AbortSignal): Promise
   return (await dynamodb<Output>('DescribeTable', { TableName: name }, { signal })).Table;
 }
 
+/** Throws if the name of the table now means another one. */
+export async function checkSameTable(table: TableDescription, signal: AbortSignal): Promise<void> {
+  const { TableName } = table;
+  type Output = { Table: TableDescription };
+  const { Table } = await dynamodb<Output>(
+    'DescribeTable',
+    { TableName },
+    { signal, isPatient: true },
+  );
+  if (Table.CreationDateTime !== table.CreationDateTime)
+    throw new Error(
+      `The table ${TableName} has been replaced by another one of its name. Load this page again.`,
+    );
+}
+
 /** Reads an item consistently. */
 export async function getItem(
   table: string,

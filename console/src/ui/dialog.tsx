@@ -1,9 +1,9 @@
 import type { ComponentChildren } from 'preact';
-import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Button } from './button.tsx';
 import { TextField } from './field.tsx';
 import { useAction } from './hooks.ts';
-import { ErrorNotice } from './states.tsx';
+import { ErrorNotice, Notice } from './states.tsx';
 
 /** A modal dialog that is open for as long as it is rendered. The focus then returns to where it was. */
 export function Dialog(props: {
@@ -54,7 +54,10 @@ export function Dialog(props: {
   );
 }
 
-/** Says what will happen, or asks for details, and then does it. It closes after success, and shows the error otherwise. */
+/**
+ * Says what will happen, or asks for details, and then does it. It closes after success, and shows the error otherwise.
+ * A request that was sent cannot be called back, so Cancel then only aborts the signal, and the dialog stays to say so.
+ */
 export function ConfirmDialog(props: {
   title: string;
   /** The text of the button, such as "Delete table". */
@@ -63,17 +66,33 @@ export function ConfirmDialog(props: {
   disabled?: boolean;
   /** The user must type this text first. */
   typeToConfirm?: string;
-  onConfirm(): Promise<unknown>;
+  /** Nothing may be sent once the signal is aborted. */
+  onConfirm(signal: AbortSignal): Promise<unknown>;
   onClose(): void;
   children: ComponentChildren;
 }) {
   const { typeToConfirm, onClose } = props;
   const [typed, setTyped] = useState('');
-  const confirm = useAction(() => props.onConfirm().then(onClose));
+  const [isCancelled, setCancelled] = useState(false);
+  const stopper = useRef<AbortController>(undefined);
+  useEffect(() => () => stopper.current?.abort(), []);
+  const confirm = useAction(() => {
+    stopper.current = new AbortController();
+    const { signal } = stopper.current;
+    setCancelled(false);
+    return props.onConfirm(signal).then(onClose, (error: unknown) => {
+      if (error !== signal.reason) throw error;
+    });
+  });
+  const cancel = () => {
+    if (!confirm.isBusy || isCancelled) return onClose();
+    stopper.current?.abort();
+    setCancelled(true);
+  };
   const isBlocked = props.disabled === true || typed !== (typeToConfirm ?? '');
   const footer = (
     <>
-      <Button onClick={onClose}>Cancel</Button>
+      <Button onClick={cancel}>{isCancelled ? 'Close' : 'Cancel'}</Button>
       <Button
         type="submit"
         variant={props.danger ? 'danger' : 'primary'}
@@ -85,10 +104,15 @@ export function ConfirmDialog(props: {
     </>
   );
   return (
-    <Dialog title={props.title} footer={footer} onSubmit={confirm.run} onClose={onClose}>
+    <Dialog title={props.title} footer={footer} onSubmit={confirm.run} onClose={cancel}>
       {props.children}
       {typeToConfirm !== undefined && (
         <TextField label={`Type ${typeToConfirm} to confirm`} value={typed} onChange={setTyped} />
+      )}
+      {isCancelled && confirm.error === undefined && (
+        <Notice tone="warning" title="Nothing more is sent">
+          What was sent before you cancelled may still take effect, wholly or in part.
+        </Notice>
       )}
       <ErrorNotice error={confirm.error} />
     </Dialog>

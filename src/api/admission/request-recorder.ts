@@ -6,7 +6,8 @@ import {
   SLOW_MS,
   Trace,
 } from '../../base/monitor/index.ts';
-import { operationOf } from '../dynamodb/index.ts';
+import { isTableName, operationOf } from '../dynamodb/index.ts';
+import { brokenRule } from './broken-rule.ts';
 import { OVERLOADED } from './lane.ts';
 import { tableNameIn } from './queue-key.ts';
 import { isThrottling } from './throttle-delay.ts';
@@ -58,7 +59,10 @@ export class RequestRecorder {
     const named = trace.table ?? trace.guessedTable;
     const found = named === undefined ? undefined : this.#recent.tableOf(named);
     const place = typeof named === 'string' ? found : (found ?? response.table);
-    const [table, index] = place?.split('/') ?? [];
+    // A statement may have any text in the place of a name.
+    const { missingTable = '' } = trace;
+    const isMissing = error?.endsWith('NotFoundException') && isTableName(missingTable);
+    const [table, index] = (isMissing ? undefined : place)?.split('/') ?? [];
     let reason = hasLeftOut && error === undefined ? trace.refusal : undefined;
     if (isThrottling(response)) reason = JSON.parse(utf8Text(response.body)).message;
     this.#recent.add({
@@ -67,6 +71,8 @@ export class RequestRecorder {
       operation,
       outcome: error ?? 'success',
       reason,
+      rule: error === 'ValidationException' ? brokenRule(response.body) : undefined,
+      missingTable: isMissing ? missingTable : undefined,
       accessKey,
       table,
       index,

@@ -20,6 +20,10 @@ export interface KeptRequest {
   readonly outcome: string;
   /** Why it was throttled. Other messages are not kept, since they may quote items (SEC-T3). */
   readonly reason?: string | undefined;
+  /** The kind of rule that an invalid request has broken. It is one of some fixed texts. */
+  readonly rule?: string | undefined;
+  /** The table that was not found. It has no share of its own, since a client can make up any number of names. */
+  readonly missingTable?: string | undefined;
   /** The name of the key. */
   readonly accessKey?: string | undefined;
   readonly table?: string | undefined;
@@ -37,8 +41,8 @@ export interface KeptRequest {
 export type SlowRequest = Pick<KeptRequest, 'operation' | 'table' | 'outcome' | 'ms' | 'at'>;
 
 /**
- * Keeps the troubled requests of the last hour. Each table has a share for each kind of trouble, and room is made in the largest shares. A
- * busy table therefore has all the room that others do not need, and never pushes out the requests of a quiet one.
+ * Keeps the troubled requests of the last hour. Each table has a share for each kind of trouble and each error, and room is made in the largest
+ * shares. A busy table therefore has all the room that others do not need, and never pushes out the requests of a quiet one.
  */
 export class RecentRequests {
   /** The name of a table, or `TABLE/INDEX`, by its id or its name. Undefined if the map lacks it. It is set when the node is assembled. */
@@ -106,8 +110,8 @@ export function fairChoice<Request extends Shared & Pick<KeptRequest, 'at'>>(
     .sort((a, b) => a.at - b.at);
 }
 
-type Shared = Pick<KeptRequest, 'kind' | 'table' | 'accessKey'>;
+type Shared = Pick<KeptRequest, 'kind' | 'outcome' | 'table' | 'accessKey'>;
 
-function shareOf({ kind, table, accessKey }: Shared): string {
-  return table === undefined ? `${kind}  ${accessKey}` : `${kind} ${table}`;
+function shareOf({ kind, outcome, table, accessKey }: Shared): string {
+  return `${kind} ${outcome} ${table ?? ` ${accessKey}`}`;
 }

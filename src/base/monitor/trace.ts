@@ -26,6 +26,8 @@ export class Trace {
   refusal: string | undefined;
   /** Stands in for `table` if the request was refused unparsed, or before it was sent. The table may not exist. */
   guessedTable: string | undefined;
+  /** The name of a table that was not found, as the client has written it. */
+  missingTable: string | undefined;
   /** The monotonic time at which the present step began. */
   since: number;
   readonly #clock: Pick<Clock, 'monotonic'>;

@@ -21,14 +21,32 @@ export function namedHotKeys(
   }));
 }
 
-/** Why it was throttled, or else what it has waited for longest. */
-export function causeOf({ reason, waits: [longest] }: ClusterRequest): string {
-  return reason?.split(/[.:] /)[0] ?? (longest ? `${longest.cause} ${longest.ms} ms` : '');
+/** The errors that a wait can cause. A request with any other one would have failed without waiting, too. */
+const AFTER_WAITS = ['InternalServerError', 'TransactionConflictException'];
+
+/** Why it was throttled or refused, or else what it has waited for longest, if that can be its trouble. */
+export function causeOf(request: ClusterRequest): string {
+  const {
+    kind,
+    outcome,
+    reason,
+    waits: [longest],
+  } = request;
+  const isByWait = longest && (kind !== 'failed' || AFTER_WAITS.includes(outcome));
+  const wait = isByWait ? `${longest.cause} ${longest.ms} ms` : '';
+  return reason?.split(/[.:] /)[0] ?? mistakeOf(request) ?? wait;
 }
 
-export function verdictOf({ kind, outcome, reason, ms }: ClusterRequest): string {
+function mistakeOf({ rule, missingTable }: ClusterRequest): string | undefined {
+  return missingTable === undefined ? rule : 'the table does not exist';
+}
+
+export function verdictOf(request: ClusterRequest): string {
+  const { kind, outcome, reason, ms } = request;
+  const mistake = mistakeOf(request);
   if (kind === 'slow') return `It succeeded after ${ms} ms.`;
-  if (kind === 'failed') return `It failed after ${ms} ms with ${outcome}.`;
+  if (kind === 'failed')
+    return `It failed after ${ms} ms with ${outcome}${mistake ? `: ${mistake}` : ''}.`;
   return outcome === 'success'
     ? `It ended after ${ms} ms, and some of its items were throttled: ${reason}`
     : `It was throttled after ${ms} ms with ${outcome}: ${reason}`;

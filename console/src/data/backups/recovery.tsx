@@ -111,6 +111,12 @@ function RestoreToTime(props: { table: string; fromMs: number; toMs: number; onC
       onClose={props.onClose}
     >
       <Segmented label="State to restore" options={MOMENTS} value={moment} onChange={setMoment} />
+      {moment === 'latest' && (
+        <p class="field-hint">
+          This is the newest state in the archive, which is now that of {formatTime(toMs)}. The new
+          table lacks the changes that are not archived yet.
+        </p>
+      )}
       {moment === 'time' && (
         <TextField
           label={`Time in ${Intl.DateTimeFormat().resolvedOptions().timeZone}`}

@@ -113,9 +113,9 @@ export function ItemEditor(props: {
       return write(createRequest(place, item), item, 'Created the item');
     return write(updateRequest(place, loaded, item, accepted?.current), item, 'Saved the item');
   });
-  const remove = async () => {
+  const remove = async (signal: AbortSignal) => {
     // A condition can name only the attributes that were loaded, and would miss one that was added since.
-    const current = await getItem(place.table, keyOf(loaded));
+    const current = await getItem(place.table, keyOf(loaded), signal);
     if (current && changedNames(loaded, current).length > 0) setConflict({ current });
     else await write(deleteRequest(place, loaded), loaded, 'Deleted the item');
   };

@@ -53,11 +53,12 @@ export function ItemsTab({ table, reload }: TableProps) {
     else setRuns((count) => count + 1);
     reload();
   };
-  const deleteSelected = async () => {
+  const deleteSelected = async (signal: AbortSignal) => {
     const keys = selected.map((item) => toWire(picked(item, tableKey)));
     await writeAll(
       table.TableName,
       keys.map((Key) => ({ DeleteRequest: { Key } })),
+      signal,
     );
     pager.edit((held) => held.filter((item) => !selection.items.has(item)));
     toast(`Deleted ${counted(keys.length, 'item')}`);

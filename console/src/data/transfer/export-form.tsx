@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import { type WriteOptions, writeItems } from '../../../../src/tools/formats/portable.ts';
 import { counted } from '../../format.ts';
 import { Button, ErrorNotice, Notice, SelectField } from '../../ui/index.ts';
+import { checkSameTable } from '../calls.ts';
 import type { Request } from '../code/snippets.ts';
 import { type PageOfItems, readPage } from '../items/pages.ts';
 import { keyNamesOf, type TableDescription } from '../tables/description.ts';
@@ -18,7 +19,7 @@ const FORMATS: Readonly<Record<Format, { name: string; extension: string; hint: 
   csv: {
     name: 'CSV',
     extension: 'csv',
-    hint: 'For spreadsheets. Maps, lists and sets become text.',
+    hint: 'For spreadsheets. Maps, lists and sets become text. Text that looks like a formula, number or date gets an apostrophe in front, which an import removes.',
   },
   ion: { name: 'Ion', extension: 'ion', hint: 'Keeps every type.' },
 };
@@ -30,7 +31,7 @@ const DOWNLOAD_START_MS = 60_000;
 export function ExportForm(props: { table: TableDescription; request(): Request }) {
   const { table } = props;
   const [format, setFormat] = useState<Format>('dynamodb-json');
-  const job = useJob(async (signal, onCount) => {
+  const job = useJob('export', async (signal, onCount) => {
     const items = () => allItems(props.request(), signal, onCount);
     const columns = format === 'csv' ? await namesIn(items(), keyNamesOf(table)) : [];
     const chunks =
@@ -40,6 +41,7 @@ export function ExportForm(props: { table: TableDescription; request(): Request 
     // The browser may keep a blob on its disk, which it cannot do with an array.
     const parts: Blob[] = [];
     for await (const chunk of chunks) parts.push(new Blob([chunk as Uint8Array<ArrayBuffer>]));
+    await checkSameTable(table, signal);
     download(new Blob(parts), `${table.TableName}.${FORMATS[format].extension}`);
   });
   return (

@@ -13,7 +13,7 @@ import {
   SelectField,
   useLoad,
 } from '../../ui/index.ts';
-import { hasItems, writeAll } from '../calls.ts';
+import { checkSameTable, hasItems, writeAll } from '../calls.ts';
 import { ItemGrid } from '../items/grid.tsx';
 import { keyNamesOf, keyRulesOf, type TableProps } from '../tables/description.ts';
 import { type Checked, type Choices, checkFile, importFile } from './import.ts';
@@ -81,19 +81,25 @@ function FileImport({ table, reload, file }: TableProps & { file: File }) {
   const [overwrites, setOverwrites] = useState(false);
   const [allowsPartial, setAllowsPartial] = useState(false);
   // A table that cannot be scanned may have items.
-  const isFilled = useLoad(
-    (signal) => hasItems(table.TableName, signal).catch(() => true),
-    [],
-  ).data;
+  const mayHaveItems = (signal: AbortSignal) => hasItems(table.TableName, signal).catch(() => true);
+  const { data: isFilled, reload: checkAgain } = useLoad(mayHaveItems, []);
   const { encoding, decimal, types = new Map<string, ColumnType>() } = choices;
   const { data: checked, error } = useLoad(
     (signal) => checkFile(file, choices, signal, setRows),
     [encoding, decimal, ...[...types].flat()],
   );
-  const job = useJob(async (signal, onCount) => {
+  const job = useJob('import', async (signal, onCount) => {
     if (!checked) return;
+    await checkSameTable(table, signal);
+    if (!overwrites && (await mayHaveItems(signal))) {
+      checkAgain();
+      throw new Error(
+        'The table has got items since the file was chosen. To import it, confirm that they may be replaced.',
+      );
+    }
     const write = (requests: readonly object[]) => writeAll(table.TableName, requests, signal);
     await importFile(file, checked.options, signal, write, onCount).finally(reload);
+    await checkSameTable(table, signal);
   });
   const setTypes = (names: readonly string[], type: ColumnType) =>
     setChoices({

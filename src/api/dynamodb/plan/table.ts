@@ -138,6 +138,7 @@ function readable(call: Call, found: Table | Failure, name: string, index?: stri
   if ('spec' in found) return noted(call, found);
   if (found.kind !== 'no-table') throw failureError(found);
   authorizeMissing(call, name, index);
+  if (call.trace) call.trace.missingTable = name;
   throw tableNotFound();
 }
 
@@ -151,6 +152,7 @@ export async function describedTable(call: Call, name: string, facts?: Facts): P
   if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
   authorizeTable(call, 'spec' in found ? found.spec : { name, tags: [] }, facts);
   if ('spec' in found) return noted(call, found);
+  if (call.trace) call.trace.missingTable = name;
   throw tableNotFound(name);
 }
 

@@ -66,7 +66,13 @@ export function serveRequests(rpc: Rpc, options: NodeOptions, map: () => Cluster
 function ownRequests(options: NodeOptions, self: NodeName, filter: RequestFilter): OwnRequests {
   const { requests, hotKeys } = options.monitor;
   const given = FILTERS.filter((name) => filter[name]);
-  const found = requests.all().filter((one) => given.every((name) => one[name] === filter[name]));
+  const found = requests
+    .all()
+    .filter((one) =>
+      given.every(
+        (name) => (name === 'table' ? (one.table ?? one.missingTable) : one[name]) === filter[name],
+      ),
+    );
   return {
     matches: found.length,
     requests: fairChoice(found, filter.limit).map(({ key, waits, at, ...rest }) => ({
