@@ -33,12 +33,12 @@ export async function fetchStatus(endpoint: string, page: StatusPage = {}): Prom
   return answer as ClusterStatus;
 }
 
-/** The region of the cluster, which any key may ask for. */
-export async function fetchRegion(endpoint: string): Promise<string> {
+/** The region and the account of the cluster, which any key may ask for. */
+export async function fetchPlace(endpoint: string): Promise<Pick<NodeList, 'region' | 'account'>> {
   const { status, text } = await ask(endpoint, NODES_PATH);
-  const { region }: Partial<NodeList> = Object(jsonIn(text));
+  const { region, account }: Partial<NodeList> = Object(jsonIn(text));
   if (status >= 300 || !region) throw new Failure(`${endpoint} answers ${status}: ${text}`);
-  return region;
+  return { region, account };
 }
 
 /** Resolves with the reason if there is no status, or if the node has no map of a cluster. */

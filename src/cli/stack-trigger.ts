@@ -1,13 +1,17 @@
 import type { TriggerOptions } from '../public-types.ts';
-import { reasonOf } from '../tools/client/index.ts';
+import { clientOn, connect, reasonOf } from '../tools/client/index.ts';
 import { Stack } from '../tools/stack/index.ts';
+import { deploymentOf } from '../tools/tables/index.ts';
 import { credentialsIn } from './credentials.ts';
-import { type Asked, fetchRegion } from './endpoint.ts';
+import { type Asked, fetchPlace } from './endpoint.ts';
 import { fail, notice } from './fail.ts';
 import { trusted } from './send.ts';
 
+const RETRIES = { pauseMsFirst: 100, pauseMsMax: 1_000, waitMsMax: 30_000 };
+
 export interface StackFlags extends Asked {
   readonly name?: string;
+  readonly stack?: string;
   readonly checkpointTable: string;
   readonly parameters?: Readonly<Record<string, string>>;
   readonly functions?: readonly string[];
@@ -20,10 +24,10 @@ export async function startStack(
   flags: StackFlags,
   onFailure: TriggerOptions['onFailure'],
 ): Promise<Stack> {
-  const { endpoint, name, checkpointTable, parameters, functions, functionUrls, tlsCa } = flags;
+  const { endpoint, checkpointTable, functions, functionUrls, tlsCa, name = flags.stack } = flags;
   if (name === undefined)
     fail(
-      'add --name with the name of this service, under which its triggers keep their checkpoints',
+      'add --stack, or --name with the name of this service, under which its triggers keep their checkpoints',
     );
   const isSecure = endpoint.startsWith('https:');
   const { credentials, ca } = await trusted();
@@ -31,20 +35,19 @@ export async function startStack(
     notice(
       'handlers do not get the master key: give them a key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
     );
-  const region = await fetchRegion(endpoint);
-  const remote = {
-    name,
-    functions,
-    caFile: isSecure ? tlsCa : undefined,
-    options: { credentials, ca: isSecure ? ca : undefined, checkpointTable, onFailure },
-  };
-  const stack = await Stack.of(
-    { template, parameters, functionUrls, region, remote },
-    notice,
-  ).catch((error: unknown) => fail(reasonOf(error)));
+  const place = await fetchPlace(endpoint);
+  const options = { credentials, ca: isSecure ? ca : undefined, checkpointTable, onFailure };
+  const api = clientOn(connect({ endpoint, credentials, ca: options.ca }), RETRIES);
+  const remote = { name, functions, caFile: isSecure ? tlsCa : undefined, options, api };
+  const stack = await deploymentOf(api, { template, parameters: flags.parameters, ...place }, flags)
+    .then(({ parameters }) =>
+      Stack.of({ template, parameters, functionUrls, ...place, remote }, notice),
+    )
+    .catch((error: unknown) => fail(reasonOf(error)));
   await stack.start(endpoint).catch(async (error: Error) => {
     await stack.stop();
     fail(error.message);
   });
+  api.close();
   return stack;
 }

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { duration, lazily, names, pause, timeOr, wholeNumber } from './arguments.ts';
 import type { CommandWithExample } from './help.ts';
-import { FUNCTION_URLS, PARAMETERS, patient } from './table-commands.ts';
+import { FUNCTION_URLS, PARAMETERS, patient, STACK } from './table-commands.ts';
 import { askingApi } from './transfer/endpoint-flags.ts';
 
 const CHECKPOINT_TABLE = [
@@ -34,6 +34,7 @@ export function addStreamsCommands(program: CommandWithExample): void {
         'run the triggers of this template, with its settings',
       ).conflicts(SET_BY_TEMPLATE),
     )
+    .option(...STACK)
     .option(...PARAMETERS)
     .option('--functions <list>', 'run only these functions of the template', names)
     .option(...FUNCTION_URLS)

@@ -97,8 +97,8 @@ export async function trigger(table: string | undefined, flags: TriggerFlags): P
     return stack.stop();
   }
   if (table === undefined) fail('name a table, or a template with --template');
-  if (flags.parameters ?? flags.functions ?? flags.functionUrls)
-    fail('--parameters, --functions and --function-urls need --template');
+  if (flags.stack ?? flags.parameters ?? flags.functions ?? flags.functionUrls)
+    fail('--stack, --parameters, --functions and --function-urls need --template');
   const { url, handler: file, checkpointTable, batchSize, maxRetries, bisect } = flags;
   if (!url && file === undefined) fail('name the handler with --handler FILE or --url URL');
   const { name = failWithoutName(flags) } = flags;

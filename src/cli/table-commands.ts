@@ -18,12 +18,27 @@ const OPTIONAL: readonly string[] = [
 /** For `apply` and `dev`. */
 export const ALLOW_DELETE = [
   '--allow-delete <list>',
-  'let the template delete these: TABLE, TABLE/INDEX, TABLE:stream, TABLE:recovery, TABLE:policy or TABLE:ttl',
+  'let the template delete these: TABLE, TABLE/INDEX, or TABLE: with stream, recovery, policy, ttl, protection or encryption',
   (text: string, before: readonly string[] = []) => {
     const names = text.split(',');
-    if (names.every((name) => /^[\w.-]+(\/[\w.-]+|:(stream|recovery|policy|ttl))?$/.test(name)))
+    if (
+      names.every((name) =>
+        /^[\w.-]+(\/[\w.-]+|:(stream|recovery|policy|ttl|protection|encryption))?$/.test(name),
+      )
+    )
       return [...before, ...names];
     throw new InvalidArgumentError('It must be like orders/byState,orders:stream.');
+  },
+] as const;
+
+export const STACK = [
+  '--stack <name>',
+  'name of this deployment of the template, which owns its tables (default: that of a serverless.yml)',
+  (text: string) => {
+    if (/^[a-z][a-z\d-]{0,127}$/i.test(text)) return text;
+    throw new InvalidArgumentError(
+      'It must be a letter, and up to 127 letters, digits and hyphens.',
+    );
   },
 ] as const;
 
@@ -43,10 +58,14 @@ export const FUNCTION_URLS = [
 export function addTableCommands(program: CommandWithExample): void {
   patient(program.command('apply'))
     .description('create and change tables until they are as a template declares them')
-    .example('flotilla apply template.yaml --parameters Stage=prod')
+    .example('flotilla apply template.yaml --stack shop-prod --parameters Stage=prod')
     .argument('<template>', 'a file as for dev --template or dev --tables')
+    .option(...STACK)
     .option(...PARAMETERS)
     .option('--dry-run', 'only print the plan')
+    .option('--adopt', "take those of the template's tables that exist and belong to no stack")
+    .option('--overwrite <list>', 'undo what others have set: TABLE:SETTING or TABLE/INDEX', listed)
+    .option('--keep <list>', 'leave what others have set, although the template changes it', listed)
     .option(...ALLOW_DELETE)
     .option('--without <list>', `leave these out: ${OPTIONAL.join(',')}`, optional)
     .option('--json', 'print the plan as JSON')
@@ -79,6 +98,10 @@ export function addTableCommands(program: CommandWithExample): void {
 /** Adds the options of a command that calls the API through a `Session`. */
 export function patient<C extends Command>(command: C): C {
   return askingApi(command).addOption(patienceOption());
+}
+
+function listed(text: string, before: readonly string[] = []): string[] {
+  return [...before, ...text.split(',')];
 }
 
 function optional(text: string, before: readonly string[] = []): string[] {

@@ -3,15 +3,15 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { type Cluster, startCluster } from '../../src/index.ts';
+import { type Cluster, startCluster, startTrigger } from '../../src/index.ts';
 import { FlotillaProcess, until } from '../process/processes.ts';
-import { functionOf, projectWith, tableOf } from '../tools/stack/project.ts';
+import { functionOf, projectWith, STREAM, tableOf } from '../tools/stack/project.ts';
 
 let cluster: Cluster;
 let client: DynamoDB;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 1 });
+  cluster = await startCluster({ nodes: 1, account: '123456789012' });
   client = new DynamoDB(cluster.clientConfig);
 });
 afterAll(() => cluster.stop());
@@ -23,6 +23,8 @@ function flotilla(...args: readonly string[]): FlotillaProcess {
 }
 
 const run = (...args: readonly string[]) => flotilla(...args).finished;
+const apply = (template: string, stack = 'shop', ...args: readonly string[]) =>
+  run('apply', template, '--stack', stack, ...args);
 
 function templateWith(Resources: object, files = {}): string {
   return join(projectWith({ ...files, 'template.json': { Resources } }), 'template.json');
@@ -34,7 +36,7 @@ function tableWith(name: string, more: object) {
 }
 
 test('apply changes no table unless it may change all, and tables shows the result', async () => {
-  expect(await run('apply', templateWith({ A: tableOf('first') }))).toMatchObject({
+  expect(await apply(templateWith({ A: tableOf('first') }))).toMatchObject({
     code: 0,
     stdout: 'first:\n    create the table\n',
   });
@@ -42,14 +44,14 @@ test('apply changes no table unless it may change all, and tables shows the resu
     B: tableOf('second'),
     A: tableWith('first', { StreamSpecification: undefined }),
   });
-  const refused = await run('apply', next);
+  const refused = await apply(next);
   expect(refused).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('add --allow-delete first:stream'),
   });
   expect((await client.listTables({})).TableNames).not.toContain('second');
-  expect((await run('apply', next, '--allow-delete', 'first:stream')).code).toBe(0);
-  expect((await run('apply', next)).stdout).toBe('second: no change\nfirst: no change\n');
+  expect((await apply(next, 'shop', '--allow-delete', 'first:stream')).code).toBe(0);
+  expect((await apply(next)).stdout).toBe('second: no change\nfirst: no change\n');
   expect((await run('tables')).stdout).toMatch(
     /^first +ACTIVE +id:S +0 .* - +- +- +-\nsecond .* NEW_IMAGE/m,
   );
@@ -57,8 +59,7 @@ test('apply changes no table unless it may change all, and tables shows the resu
 
 test('apply refuses a policy that it cannot evaluate', async () => {
   const ResourcePolicy = { PolicyDocument: { 'Fn::GetAtt': 'Role.Arn' } };
-  const { code, stderr } = await run(
-    'apply',
+  const { code, stderr } = await apply(
     templateWith({ A: tableWith('guarded', { ResourcePolicy }) }),
   );
   expect([code, stderr]).toEqual([1, expect.stringContaining('add --without policy')]);
@@ -101,7 +102,7 @@ test("a template's TypeScript runs with its filter, and resumes from the checkpo
     Metadata: { BuildMethod: 'esbuild', BuildProperties: { EntryPoints: ['app.ts'] } },
   };
   const template = templateWith({ Orders: tableOf('orders'), Bill }, { 'app.ts': code });
-  await run('apply', template);
+  await apply(template);
   const start = () => flotilla('streams', 'trigger', '--template', template, '--name', 'shop');
   for (const [ids, expected] of [
     ['a', 'a'],
@@ -136,4 +137,138 @@ test.each([
     code: 1,
     stderr: expect.stringContaining(advice),
   });
+});
+
+const tableNames = async () => (await client.listTables({})).TableNames;
+const named = (text: string) =>
+  tableWith('', { TableName: { 'Fn::Sub': text.replaceAll('%', '$') } });
+
+test('the names of tables have their stack and the account, and another stack gets none of them', async () => {
+  const template = templateWith({
+    Carts: tableOf(),
+    A: named('%{AWS::StackName}-users'),
+    B: named('logs-%{AWS::AccountId}'),
+  });
+  expect((await run('apply', template)).stderr).toContain('add --stack');
+  expect((await apply(template, 'prod')).code).toBe(0);
+  expect(await tableNames()).toEqual(
+    expect.arrayContaining(['prod-Carts', 'prod-users', 'logs-123456789012']),
+  );
+  expect(await apply(template, 'staging')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('logs-123456789012: it belongs to the stack prod'),
+  });
+  expect(await tableNames()).not.toContain('staging-Carts');
+});
+
+test('tables that were named without a stack keep their names after one adoption', async () => {
+  const template = templateWith({
+    Old: tableOf(),
+    A: named('%{AWS::StackName}-%{AWS::AccountId}'),
+  });
+  for (const name of ['Old', 'local-000000000000'])
+    await client.createTable({
+      ...tableOf(name).Properties,
+      StreamSpecification: undefined,
+      BillingMode: 'PAY_PER_REQUEST',
+    } as never);
+  expect(await apply(template, 'old')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('give --adopt'),
+  });
+  expect((await apply(template, 'old', '--adopt')).code).toBe(0);
+  expect((await apply(template, 'old')).stdout).toBe(
+    'Old: no change\nlocal-000000000000: no change\n',
+  );
+  expect((await apply(template, 'new')).stdout).toMatch(/^new-Old:\n.*\nnew-123456789012:\n/);
+});
+
+test('an invalid index in the second table fails the dry run, and the first table is not created', async () => {
+  const GlobalSecondaryIndexes = [
+    {
+      IndexName: 'byX',
+      KeySchema: [{ AttributeName: 'x', KeyType: 'HASH' }],
+      Projection: { ProjectionType: 'ALL' },
+    },
+  ];
+  const template = templateWith({
+    A: tableOf('valid'),
+    B: tableWith('invalid', { GlobalSecondaryIndexes }),
+  });
+  for (const more of [['--dry-run'], []])
+    expect(await apply(template, 'shop', ...more)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('the table invalid cannot be as it is declared'),
+    });
+  expect(await tableNames()).not.toContain('valid');
+});
+
+const LOGGER = `exports.handler = async ({ Records }) => {
+  for (const { dynamodb } of Records) require('node:fs').appendFileSync(process.env.LOG, process.env.TABLE + dynamodb.Keys.id.S);
+};`;
+
+async function expectLog(log: string, expected: string, ...args: readonly string[]): Promise<void> {
+  const trigger = flotilla('streams', 'trigger', ...args);
+  await until('the handler has run', () => readFileSync(log, 'utf8').length >= expected.length);
+  expect((await trigger.end('SIGTERM')).code).toBe(0);
+  expect(readFileSync(log, 'utf8')).toBe(expected);
+}
+
+test("a trigger on another stack's stream runs, or the command fails", async () => {
+  const log = join(projectWith({ log: '' }), 'log');
+  const Outputs = {
+    Stream: { Value: STREAM, Export: { Name: 'data:stream' } },
+    Name: { Value: { Ref: 'Orders' } },
+  };
+  const data = join(projectWith({ data: { Resources: { Orders: tableOf() }, Outputs } }), 'data');
+  const TABLE = { 'Fn::GetStackOutput': { StackName: 'data', OutputName: 'Name' } };
+  const properties = { Environment: { Variables: { LOG: log, TABLE } } };
+  const Bill = functionOf(properties, { Stream: { 'Fn::ImportValue': 'data:stream' } });
+  const args = ['--template', templateWith({ Bill }, { 'app.js': LOGGER }), '--stack', 'work'];
+  expect(await run('streams', 'trigger', ...args)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('give import:data:stream in the parameters'),
+  });
+  await apply(data, 'data');
+  await client.putItem({ TableName: 'data-Orders', Item: { id: { S: '/a' } } });
+  await expectLog(log, 'data-Orders/a', ...args);
+  await client.putItem({ TableName: 'data-Orders', Item: { id: { S: '/b' } } });
+  const { Table } = await client.describeTable({ TableName: 'data-Orders' });
+  await expectLog(
+    log,
+    'data-Orders/adata-Orders/b',
+    ...args,
+    '--parameters',
+    `import:data:stream=${Table?.LatestStreamArn}`,
+  );
+});
+
+test('checkpoints that are named by the position of an event carry over when it moves', async () => {
+  const log = join(projectWith({ log: '' }), 'log');
+  const stream = { type: 'dynamodb', arn: STREAM, startingPosition: 'LATEST' };
+  const service = {
+    service: 'mail',
+    provider: { environment: { LOG: log, TABLE: '' } },
+    functions: {
+      send: { handler: 'app.handler', events: [{ schedule: 'rate(1 hour)' }, { stream }] },
+    },
+    resources: { Resources: { Orders: tableOf('letters') } },
+  };
+  const template = join(
+    projectWith({ 'serverless.yml': service, 'app.js': LOGGER }),
+    'serverless.yml',
+  );
+  expect((await run('apply', template)).code).toBe(0);
+  const { endpoint } = cluster.clientConfig;
+  await (
+    await startTrigger({
+      endpoint,
+      table: 'letters',
+      name: 'mail.send.1',
+      from: 'latest',
+      handler() {},
+    })
+  ).stop();
+  await client.putItem({ TableName: 'letters', Item: { id: { S: 'a' } } });
+  await expectLog(log, 'a', '--template', template, '--name', 'mail');
 });

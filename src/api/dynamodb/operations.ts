@@ -11,6 +11,7 @@ import {
 import { batchExecuteStatement } from './operations/batch-execute-statement.ts';
 import { batchGetItem } from './operations/batch-get-item.ts';
 import { batchWriteItem } from './operations/batch-write-item.ts';
+import { checkTable } from './operations/check-table.ts';
 import {
   describeContinuousBackups,
   restoreTableToPointInTime,
@@ -219,6 +220,7 @@ export const OPERATIONS: readonly OperationEntry[] = [
 
 /** The operations that DynamoDB lacks, and that only Flotilla's own commands send. They need the rights of DynamoDB's actions. */
 export const OWN_OPERATIONS: readonly OperationEntry[] = [
+  built(checkTable, { ...DESCRIBE, actions: ['DescribeTable'] }),
   built(listChanges, { ...READ_MANY, admission: 'archive', actions: ['ExportTableToPointInTime'] }),
   built(replaceItem, { ...WRITE, actions: ['PutItem', 'DeleteItem'] }),
 ];

@@ -7,7 +7,7 @@
  * been authenticated.
  */
 export type { AdminAction, BackupAction, BucketAction, DynamoDbAction } from './actions.ts';
-export { REPLICATE } from './actions.ts';
+export { DYNAMODB_ACTIONS, REPLICATE } from './actions.ts';
 export { type Caller, LOCAL_IDENTITY, principalArn, ROOT, type Source } from './caller.ts';
 export { EVERY, type Facts, type Values } from './condition-keys.ts';
 export { accountMistake, checkPolicy, policyMistake, storedPolicy } from './document.ts';

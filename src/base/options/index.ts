@@ -21,7 +21,7 @@ export function checkOptionNames(owner: string, options: unknown, known: object)
 }
 
 /** A name is near if few letters differ, or if one name is a part of the other, as `timeout` is of `timeoutMs`. */
-function nearestTo(unknown: string, names: readonly string[]): string | undefined {
+export function nearestTo(unknown: string, names: readonly string[]): string | undefined {
   const given = unknown.toLowerCase();
   const near = names.flatMap((name) => {
     const own = name.toLowerCase();
@@ -34,7 +34,7 @@ function nearestTo(unknown: string, names: readonly string[]): string | undefine
 }
 
 /** Levenshtein's distance. */
-function editDistance(a: string, b: string): number {
+export function editDistance(a: string, b: string): number {
   let above = Array.from({ length: b.length + 1 }, (_, j) => j);
   for (let i = 0; i < a.length; i++) {
     const row = [i + 1];

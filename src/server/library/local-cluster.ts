@@ -63,7 +63,7 @@ export class LocalCluster {
   readonly #place: Place;
   readonly #controls: TestControls;
   readonly #logRequest: LocalOptions['logRequest'];
-  readonly #allowDelete: LocalOptions['allowDelete'];
+  readonly #ofTables: Pick<LocalOptions, 'allowDelete'> & { readonly memory: boolean };
   readonly #owner: LocalOptions['owner'];
   readonly #strict: ClusterOptions['strict'];
   #hasTables = false;
@@ -122,7 +122,7 @@ export class LocalCluster {
     this.#strict = strict;
     this.#logRequest = logRequest;
     this.#owner = owner;
-    this.#allowDelete = allowDelete;
+    this.#ofTables = { allowDelete, memory: directory === undefined };
     const shared = {
       tests,
       localKeys: policies && localKeysOf(policies),
@@ -278,7 +278,7 @@ export class LocalCluster {
   #createTables(): Promise<string[]> {
     return createTables(this.#apis(), this.#tables, this.#notice, {
       recoveryDaysIn: (table) => this.#members[0]?.recoveryDaysIn(table),
-      allowDelete: this.#allowDelete,
+      ...this.#ofTables,
     });
   }
 

@@ -18,6 +18,8 @@ export interface ListedNode {
 export interface NodeList {
   readonly cluster: string;
   readonly region: string;
+  /** The account in the node's ARNs. Nodes of 0.8.0 do not tell it. */
+  readonly account?: string | undefined;
   readonly level: number;
   /** The name of the machine that responds, as in `nodes`. */
   readonly node: string;

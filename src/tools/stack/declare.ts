@@ -2,10 +2,14 @@ import { dirname } from 'node:path';
 import { reasonOf } from '../client/index.ts';
 import { type Members, membersOf } from '../formats/index.ts';
 import {
+  attempt,
   type DeclaredTable,
   declareTables,
+  type Exports,
   errorAt,
+  exportsOn,
   Ignored,
+  located,
   merged,
   parametersOf,
   REPLICA_TYPE,
@@ -15,9 +19,9 @@ import {
 } from '../tables/index.ts';
 import type { Layer } from '../triggers/index.ts';
 import { type Code, codeOf, layerOf } from './code.ts';
-import { type Mapping, mappingOf } from './mapping.ts';
+import { checkMapping, type Mapping, mappingOf } from './mapping.ts';
 import { Properties } from './properties.ts';
-import { FUNCTION_TYPE, LAYER_TYPE, References } from './references.ts';
+import { FUNCTION_TYPE, LAYER_TYPE, NoStream, References } from './references.ts';
 import { chosenFor, type Remote } from './remote.ts';
 import { functionsOfService, SERVICE_NAME } from './serverless.ts';
 
@@ -34,6 +38,8 @@ export interface DeclaredFunction {
   readonly timeoutMs: number;
   readonly environment: Readonly<Record<string, string>>;
   readonly mappings: readonly Mapping[];
+  /** Set if it is in a `serverless.yml`, where the id of a mapping ends with the position of its event. */
+  readonly isOfService?: true;
 }
 
 interface Declaration {
@@ -65,9 +71,16 @@ export async function declareFunctions({
   const parameters = parametersOf(given);
   const template = await readTemplate(file, parameters);
   const tables = await declareTables(
-    { template: file, tables: given.tables, parameters },
+    { template: file, tables: given.tables, parameters, mayBeEmpty: remote !== undefined },
     () => {},
   );
+  const imports = remote && /Fn::(ImportValue|GetStackOutput)/.test(JSON.stringify(template));
+  const exports: Exports = imports
+    ? await exportsOn(remote.api)
+    : (name) =>
+        tables.flatMap(({ name: table, exports }) =>
+          exports?.[name] ? { table, attribute: exports[name] } : [],
+        );
   const ignored = new Ignored();
   try {
     const { body, service } = template;
@@ -76,15 +89,17 @@ export async function declareFunctions({
       body['Resources'],
     );
     const whole = { ...body, Resources };
-    const references = new References(whole, template.parameters);
-    const reader = new Reader({ ...template, body: whole }, references, tables, ignored);
-    const functions = reader.functions(dirname(file), functionUrls);
+    const references = new References(whole, template.parameters, exports, remote && given.account);
+    const reader = new Reader({ ...template, body: whole }, references, tables, ignored, remote);
+    const read = reader.functions(dirname(file), functionUrls);
+    references.intrinsics.expansion.add();
+    const functions = read.map((one) => (service ? { ...one, isOfService: true as const } : one));
     return {
       functions: remote ? chosenFor(remote, functions, ignored) : functions,
       ignored: ignored.list(),
     };
   } catch (error) {
-    throw errorAt(file, error);
+    throw await located(error, [file, ...(template.files ?? [])]);
   }
 }
 
@@ -97,6 +112,7 @@ class Reader {
   readonly #references: References;
   readonly #tables: readonly DeclaredTable[];
   readonly #ignored: Ignored;
+  readonly #remote: Remote | undefined;
   /** Keyed by the logical ids of their functions. */
   readonly #sources = new Map<string, Source[]>();
 
@@ -105,7 +121,9 @@ class Reader {
     references: References,
     tables: readonly DeclaredTable[],
     ignored: Ignored,
+    remote: Remote | undefined,
   ) {
+    this.#remote = remote;
     this.#resources = membersOf(body['Resources']);
     this.#globals = body['Globals'];
     this.#origins = origins;
@@ -155,27 +173,50 @@ class Reader {
 
   /** `resource` is the one that has the mapping. */
   #note(id: string, resource: string, arn: unknown, settings: Members, target: () => string): void {
-    let table: string;
+    checkMapping(settings, ['Resources', resource]);
+    const properties = new Properties(settings, this.#references.intrinsics);
+    let table: string | undefined;
     let functionId: string;
     try {
       // The condition comes second, since that of a mapping for a queue need not be known.
       table = this.#references.tableOfStream(arn);
       functionId = target();
     } catch (error) {
+      // Only the mapping of a queue has no starting position.
+      const mayBeStream = id !== resource || 'StartingPosition' in settings || table !== undefined;
+      if (
+        this.#remote &&
+        mayBeStream &&
+        !(error instanceof NoStream) &&
+        this.#isWanted(resource, properties, target)
+      )
+        throw new Error(
+          `the trigger ${id} cannot run: ${reasonOf(error)}. Correct that, or name the other functions with --functions`,
+        );
       this.#ignored.add('trigger', `${id}: ${reasonOf(error)}`);
       return;
     }
-    const properties = new Properties(settings, this.#references.intrinsics);
     const isOn = this.#exists(resource) && this.#exists(functionId) && properties.flag('Enabled');
     const input = this.#tables.find(({ name }) => name === table)?.input;
     if (isOn === false) this.#ignored.add('disabled trigger', id);
-    else if (!input) this.#ignored.add('trigger', `${id}: the template has no table ${table}`);
-    else if (!input['StreamSpecification'])
+    else if (!input && !this.#remote)
+      this.#ignored.add('trigger', `${id}: the template has no table ${table}`);
+    else if (input && !input['StreamSpecification'])
       throw new Error(`the table ${table} has no StreamSpecification with a StreamViewType`);
     else {
       const others = this.#sources.get(functionId) ?? [];
       this.#sources.set(functionId, [...others, { id, table, properties }]);
     }
+  }
+
+  /** Whether a mapping is on, and its function is among those that are to run. */
+  #isWanted(resource: string, properties: Properties, target: () => string): boolean {
+    const label = attempt(() => this.#labelOf(target())) ?? '';
+    return (
+      (this.#remote?.functions?.includes(label) ?? true) &&
+      this.#exists(resource) &&
+      properties.flag('Enabled') !== false
+    );
   }
 
   #function(id: string, base: string, url: URL | undefined): DeclaredFunction | undefined {
@@ -274,9 +315,10 @@ class Reader {
     try {
       return read();
     } catch (error) {
-      const located = errorAt(this.#labelOf(id), error);
-      if (!this.#skippable.has(id)) throw located;
-      return void this.#ignored.add('unreadable resource', located.message);
+      const placed = errorAt(this.#labelOf(id), error);
+      if (!this.#skippable.has(id) || this.#remote?.functions?.includes(this.#labelOf(id)))
+        throw placed;
+      return void this.#ignored.add('unreadable resource', placed.message);
     }
   }
 

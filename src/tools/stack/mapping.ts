@@ -1,8 +1,13 @@
 import type { TriggerOptions } from '../../public-types.ts';
-import { membersOf, objectsOf } from '../formats/index.ts';
-import { errorAt } from '../tables/index.ts';
+import { type Members, membersOf, objectsOf } from '../formats/index.ts';
+import { errorAt, isMisspelled, unknown } from '../tables/index.ts';
 import { compileFilters } from '../triggers/index.ts';
 import type { Properties } from './properties.ts';
+
+const SETTINGS =
+  `StartingPosition MaximumRetryAttempts MaximumRecordAgeInSeconds FunctionResponseTypes FilterCriteria BatchSize MaximumBatchingWindowInSeconds BisectBatchOnFunctionError Enabled DestinationConfig`.split(
+    ' ',
+  );
 
 /** An event source mapping of Lambda: how the records of a table's stream reach a function. */
 export interface Mapping {
@@ -11,6 +16,12 @@ export interface Mapping {
   readonly options: Omit<TriggerOptions, 'endpoint' | 'handler'>;
   /** Without this, Lambda takes a result with `batchItemFailures` for a success. */
   readonly reportsFailures: boolean;
+}
+
+/** Throws if a setting is misspelled, and would therefore be ignored. */
+export function checkMapping(settings: Members, path: readonly string[], known = SETTINGS): void {
+  const name = Object.keys(settings).find((one) => isMisspelled(one, known));
+  if (name !== undefined) throw unknown(name, known, [...path, name], 'setting of a trigger');
 }
 
 /** Reads the properties that `AWS::Lambda::EventSourceMapping` and SAM's event `DynamoDB` have in common. */

@@ -48,6 +48,10 @@ export class Progress {
     };
   }
 
+  has(name: string): boolean {
+    return this.#saved.triggers[name]?.start !== undefined;
+  }
+
   /** Forgets all checkpoints. No trigger may be running. */
   clear(): Promise<void> {
     for (const name of Object.keys(this.#saved.triggers)) delete this.#saved.triggers[name];

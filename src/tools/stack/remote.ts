@@ -1,4 +1,5 @@
 import type { TriggerOptions } from '../../public-types.ts';
+import type { ApiClient } from '../client/index.ts';
 import type { Ignored } from '../tables/index.ts';
 import type { Mapping } from './mapping.ts';
 
@@ -13,6 +14,8 @@ export interface Remote {
   readonly functions: readonly string[] | undefined;
   /** The file of `options.ca`, for the handlers. */
   readonly caFile: string | undefined;
+  /** Finds exports and checkpoints, until the triggers have started. */
+  readonly api: ApiClient;
   readonly options: Pick<TriggerOptions, 'credentials' | 'ca' | 'checkpointTable' | 'onFailure'>;
 }
 
@@ -23,7 +26,9 @@ export function chosenFor<Of extends { label: string; mappings: readonly Mapping
   ignored: Ignored,
 ): Of[] {
   const known = declared.map(({ label }) => label);
-  const missing = ignored.list(/^(function that cannot run|unreadable resource|macro)$/);
+  const missing = ignored.list(
+    /^(function that cannot run|unreadable resource|unreadable function|macro)$/,
+  );
   if (!labels && missing.length > 0)
     throw new Error(
       `${missing.join('; ')}. To run only other functions, name them with --functions`,

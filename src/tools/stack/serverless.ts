@@ -1,5 +1,13 @@
 import { isMembers, type Members, membersOf } from '../formats/index.ts';
-import { type Ignored, merged, sectionOf, type Template, UNRESOLVED } from '../tables/index.ts';
+import {
+  type Ignored,
+  merged,
+  sectionOf,
+  type Template,
+  UNRESOLVED,
+  unknown,
+} from '../tables/index.ts';
+import { checkMapping } from './mapping.ts';
 
 /** The settings of a `stream` event, and their names in SAM. */
 const OF_STREAM: Readonly<Record<string, string>> = {
@@ -93,10 +101,18 @@ function variablesOf(environments: readonly unknown[], owner: string, ignored: I
 function eventOf(event: unknown): Members {
   const { stream, [UNRESOLVED]: reason } = membersOf(event);
   if (reason !== undefined) return { Type: 'DynamoDB', Properties: { Stream: event } };
+  checkMapping(membersOf(event), ['events'], ['stream']);
   if (stream === undefined) return { Type: Object.keys(membersOf(event))[0] ?? event };
   const isLong = isMembers(stream) && !(UNRESOLVED in stream);
   const { type = 'dynamodb', filterPatterns, ...settings } = isLong ? stream : { arn: stream };
+  if (type !== 'dynamodb' && type !== 'kinesis')
+    throw unknown(String(type), ['dynamodb', 'kinesis'], ['stream', 'type'], 'type of stream');
   if (type !== 'dynamodb') return { Type: type };
+  checkMapping(
+    settings,
+    ['events', 'stream'],
+    [...Object.keys(OF_STREAM), 'filterPatterns', 'destinations'],
+  );
   const renamed = Object.entries(settings).map(([name, value]) => [OF_STREAM[name] ?? name, value]);
   const Filters = [filterPatterns ?? []].flat().map((pattern) => ({
     Pattern: unresolvedIn(pattern) ?? JSON.stringify(pattern),

@@ -1,6 +1,8 @@
 import { join } from 'node:path';
 import { within } from '../client/index.ts';
 import { errorAt } from '../tables/index.ts';
+import { hasStarted } from '../triggers/index.ts';
+import { withCheckpointNames } from './checkpoint-names.ts';
 import { type DeclaredFunction, declareFunctions } from './declare.ts';
 import { Discards } from './discards.ts';
 import { Progress } from './progress.ts';
@@ -42,13 +44,23 @@ export class Stack {
   /** Resolves when each trigger runs, or waits for its handler to be corrected. `directory` keeps the checkpoints. */
   async start(endpoint: string, directory?: string): Promise<void> {
     const progress = await Progress.open(directory && join(directory, 'triggers.json'));
+    const { remote } = this.#host;
+    const isSaved = async (table: string, id: string) =>
+      remote
+        ? hasStarted(
+            remote.api,
+            String(remote.options.checkpointTable),
+            `${table}/${remote.name}.${id}`,
+          )
+        : progress.has(`${table}/${id}`);
+    const named = await Promise.all(this.#declared.map((one) => withCheckpointNames(one, isSaved)));
     if (this.#stopped) return;
     this.#progress = progress;
     const host = { ...this.#host, endpoint, progress, discards: this.discards };
     process.on('exit', this.#abandon);
     // A cluster in memory is new, and clients may have written to it already.
-    const isNew = directory === undefined && !this.#host.remote;
-    const declared = isNew ? this.#declared.map(fromOldest) : this.#declared;
+    const isNew = directory === undefined && !remote;
+    const declared = isNew ? named.map(fromOldest) : named;
     this.#running = declared.map((one) => new RunningFunction(one, host));
     await Promise.all(
       this.#running.map((one, i) =>

@@ -1,26 +1,17 @@
 import { type ApiClient, ApiRefusal, isRefusal, pause } from '../client/index.ts';
 import type { DeclaredTable } from './declare.ts';
 import { errorAt } from './error-at.ts';
-import { liveTable, POLL_MS } from './live-table.ts';
-import { obstacleOf, planTable } from './plan.ts';
-import type { Step } from './step.ts';
+import { describeTable, liveSettings, liveTable, POLL_MS } from './live-table.ts';
+import { type ApplyOptions, planTable, type TablePlan } from './plan.ts';
+import { kindOf, planSettings, type Settings } from './settings.ts';
+import { isShown, type Step } from './step.ts';
 
 const POLL_MS_MAX = 2_000;
 
-export interface ApplyOptions {
-  /** The names of the losses that the user accepts. */
-  readonly allowDelete?: readonly string[] | undefined;
-  /** The settings that are left as they are. */
-  readonly without?: readonly string[] | undefined;
-}
-
-export interface Plan {
+export interface Plan extends TablePlan {
   readonly table: DeclaredTable;
-  readonly steps: readonly Step[];
   /** The names of the losses that the user has not accepted. */
   readonly unallowed: readonly string[];
-  /** Why the steps cannot be taken at all. */
-  readonly obstacle: string | undefined;
 }
 
 /** A step that the cluster has refused, or that had no effect. */
@@ -37,34 +28,64 @@ export class StepFailure extends Error {
 export async function planOf(
   api: ApiClient,
   table: DeclaredTable,
-  { allowDelete = [], without = [] }: ApplyOptions,
+  options: ApplyOptions,
 ): Promise<Plan> {
-  const live = await liveTable(api, table, without).catch((error: unknown) => {
-    throw errorAt(`the table ${table.name} cannot be read`, error);
+  const { allowDelete = [], without = [] } = options;
+  const live = await liveTable(api, table.name, table.timeToLive, without).catch(
+    (error: unknown) => {
+      throw errorAt(`the table ${table.name} cannot be read`, error);
+    },
+  );
+  const plan = planTable(table, live, options);
+  const losses = new Set(plan.steps.flatMap(({ loss }) => loss?.name ?? []));
+  return { ...plan, table, unallowed: [...losses].filter((name) => !allowDelete.includes(name)) };
+}
+
+/** Rejects if the cluster would refuse the resulting table or one of the steps, and changes nothing. */
+export async function checkPlan(api: ApiClient, { table, steps, result }: Plan): Promise<void> {
+  const taken = steps.filter(({ call }) => call);
+  const Calls = taken.map(({ call: [Operation, input] = ['', {}], facts }) => {
+    const { Tags, TagKeys, ResourcePolicy, Policy = ResourcePolicy, SSESpecification } = input;
+    return { Operation, Tags, TagKeys, Policy, SSESpecification, ...facts };
   });
-  const steps = planTable(table, live, without);
-  const losses = new Set(steps.flatMap(({ loss }) => loss?.name ?? []));
-  const unallowed = [...losses].filter((name) => !allowDelete.includes(name));
-  return { table, steps, unallowed, obstacle: obstacleOf(table, live) };
+  const { Call, Reason } = await api
+    .call('FlotillaCheckTable', { ...result, Calls })
+    .catch((error: unknown) => {
+      if (!isRefusal(error, 'UnknownOperation'))
+        throw errorAt(`the table ${table.name} cannot be as it is declared`, error);
+      throw new Error('this needs nodes of Flotilla 0.9.0 or later, which can check a plan');
+    });
+  const refused = taken[Number(Call)];
+  if (refused) throw new StepFailure(table.name, refused, new Error(String(Reason)));
 }
 
 /**
- * Rejects if the plan deletes something, and the definition that is to replace it is not valid. CreateTable checks its input before it
- * finds that the table exists.
+ * Gives a table these settings at any endpoint, and leaves the others. It may be repeated. A longer period of recovery stays, since a shorter
+ * one would delete the table's history, and so does a stream of another view.
  */
-export async function checkDefinition(api: ApiClient, { table, steps }: Plan): Promise<void> {
-  if (!steps.some(({ loss }) => loss)) return;
-  const create = steps.find(({ call }) => call?.[0] === 'CreateTable');
-  await api.call('CreateTable', create?.call?.[1] ?? table.input).catch((error: unknown) => {
-    // A key that may not create tables can still change indexes.
-    if (isRefusal(error, 'ResourceInUse') || (!create && isRefusal(error, 'AccessDenied'))) return;
-    throw errorAt(`the table ${table.name} could not be created as it is declared`, error);
-  });
+export async function setSettings(api: ApiClient, name: string, wanted: Settings): Promise<void> {
+  const plan = async () => {
+    const description = await describeTable(api, name);
+    if (!description) throw new Error(`the table ${name} is gone`);
+    const present = await liveSettings(api, description, [
+      'stream',
+      ...Object.keys(wanted).map(kindOf),
+    ]);
+    const kept = present['stream'] && { stream: present['stream'] };
+    const steps = planSettings(description, present, { ...wanted, ...kept });
+    return steps.filter(({ setting, loss }) => !(setting === 'recovery' && loss));
+  };
+  for (const { text, call } of await plan())
+    await api.call(...(call as [string, object]), 'ResourceInUse').catch(async (error: unknown) => {
+      // A call that is repeated after an error is refused if the first one took effect.
+      if (!(error instanceof ApiRefusal) || (await plan()).some((step) => step.text === text))
+        throw error;
+    });
 }
 
 /**
- * Takes the steps of a table's plan, and resolves when the table is as it is declared. The plan is made anew after each step, so that no progress
- * has to be kept, and no step rests on what the table was an hour ago. `onStep` is called when a step begins.
+ * Takes the steps of a table's plan, and resolves when the table is as it is declared. The plan is made anew after each step, so that
+ * no step rests on what the table was an hour ago. `onStep` is called when a step begins.
  */
 export async function carryOut(
   api: ApiClient,
@@ -79,13 +100,19 @@ export async function carryOut(
   let awaited: string | undefined;
   for (let pauseMs = POLL_MS / 20; ; ) {
     stopping?.throwIfAborted();
-    const { steps, unallowed, obstacle } = await planOf(api, table, { ...options, allowDelete });
+    const { steps, drift, unallowed, obstacle } = await planOf(api, table, {
+      ...options,
+      allowDelete,
+    });
     const [step] = steps;
+    const isOvertaken = step?.role === 'begin' && awaited !== undefined;
+    if (isOvertaken || obstacle || unallowed.length > 0 || drift.some((one) => one.isConflict))
+      throw new Error(
+        `somebody else has changed the table ${table.name} since the plan was made: try again`,
+      );
     if (!step) return;
-    if (obstacle !== undefined || unallowed.length > 0)
-      throw new Error(`the table ${table.name} has changed since the plan was made: try again`);
     if (taken.has(step.text)) throw new StepFailure(table.name, step, taken.get(step.text));
-    if (step.text !== awaited) onStep(step);
+    if (step.text !== awaited && isShown(step)) onStep(step);
     awaited = step.text;
     if (!step.call) {
       pauseMs = Math.min(POLL_MS_MAX, 1.5 * pauseMs);
@@ -96,6 +123,7 @@ export async function carryOut(
     const isCreation = operation === 'CreateTable';
     try {
       await api.call(operation, input, ...(isCreation ? [] : ['ResourceInUse']));
+      if (step.role === 'end') return;
       taken.set(step.text, new Error('the cluster has accepted that, but does not show it'));
       // An application may write to the new table at once, and expects these items to expire.
       if (isCreation) allowDelete.push(`${table.name}:ttl`);

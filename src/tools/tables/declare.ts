@@ -1,17 +1,26 @@
 import { dirname } from 'node:path';
 import { isMembers, type Members, membersOf, objectsOf } from '../formats/index.ts';
-import { type Definition, definitionOf, type Extra, type Policies } from './definition.ts';
+import {
+  type Definition,
+  definitionOf,
+  type Extra,
+  PROVENANCE,
+  type Provenance,
+  REPORTED,
+} from './definition.ts';
 import { readDocuments } from './documents.ts';
-import { errorAt } from './error-at.ts';
 import { Ignored } from './ignored.ts';
 import { placeOfItems, typedItems } from './items.ts';
+import { located } from './mistake.ts';
 import { expanded } from './nested-stacks.ts';
+import { isOfRecord } from './record.ts';
+import { checkInput } from './reference.ts';
 import type { DeclaredReplica } from './replica-definitions.ts';
 import { isService, templateOfService } from './service.ts';
 import { isTemplate, type Template, tablesOfTemplate } from './template.ts';
 import { isModel, SAMPLE_ITEMS, tablesOfModel } from './workbench.ts';
 
-export interface DeclaredTable {
+export interface DeclaredTable extends Provenance {
   readonly name: string;
   /** The input of CreateTable. */
   readonly input: Members;
@@ -23,7 +32,6 @@ export interface DeclaredTable {
   readonly replicas?: readonly DeclaredReplica[];
   /** Its replicas in the regions of other clusters. */
   readonly elsewhere?: readonly DeclaredReplica[];
-  readonly policies?: Policies;
   /** Set if it comes from the option `template`. A local cluster changes only such a table if it exists. */
   readonly isOfTemplate?: true;
   /** Typed items, in the JSON of the API. */
@@ -35,7 +43,7 @@ export interface DeclaredTable {
 type Parameters = Readonly<Record<string, string>>;
 
 /** See `ClusterOptions`. */
-interface Declaration {
+export interface Declaration {
   readonly tables?: unknown;
   /** The file of `flotilla dev --template`, whose tables are added. */
   readonly template?: string | undefined;
@@ -48,6 +56,8 @@ interface Declaration {
   readonly account?: string | undefined;
   /** By default, these are the policies. */
   readonly extras?: readonly Extra[] | undefined;
+  /** Whether the template may have no table. */
+  readonly mayBeEmpty?: boolean;
 }
 
 interface Reading {
@@ -55,9 +65,15 @@ interface Reading {
   readonly parameters: Parameters;
   /** Whether the parameters are meant for another file, so that this one need not have them. */
   readonly isSecond?: boolean;
+  /** Gets the files that the first one includes. */
+  readonly files: string[];
 }
 
-type Found = Definition & { readonly samples: unknown; readonly file: string | undefined };
+type Found = Definition & {
+  readonly samples: unknown;
+  readonly file: string | undefined;
+  readonly provenance: Provenance | undefined;
+};
 
 /** The parameters with the region and the account of the cluster. The default region leaves a service its own. */
 export function parametersOf({ parameters, region = 'local', account }: Declaration): Parameters {
@@ -74,28 +90,53 @@ export async function declareTables(
   notice: (message: string) => void,
   ignored = new Ignored(),
 ): Promise<DeclaredTable[]> {
-  const { tables = [], template, items = {}, regions, extras = ['policy'] } = declaration;
+  const {
+    tables = [],
+    template,
+    items = {},
+    regions,
+    extras = ['policy'],
+    mayBeEmpty,
+  } = declaration;
   const parameters = parametersOf(declaration);
   const inputs = new Map<string, Found>();
   for (const source of new Set([template ?? tables, tables])) {
     const isFile = typeof source === 'string';
     const documents = isFile ? await documentsIn(source) : [source];
     const isSecond = template !== undefined && source !== template;
-    const reading = { directory: isFile ? dirname(source) : '.', parameters, isSecond };
+    const files = isFile ? [source] : [];
+    const reading = { directory: isFile ? dirname(source) : '.', parameters, isSecond, files };
     try {
-      const found = await tablesIn(documents, reading, ignored, regions !== undefined, extras);
-      for (const [i, { [SAMPLE_ITEMS]: samples, ...table }] of found.entries()) {
+      const found = await tablesIn(documents, reading, ignored, regions, extras);
+      for (const [
+        i,
+        { [SAMPLE_ITEMS]: samples, [PROVENANCE]: provenance, ...table },
+      ] of found.entries()) {
         const definition = definitionOf(table, regions, extras);
         const name = definition.input['TableName'];
         if (typeof name !== 'string') throw new Error(`table ${i + 1} has no TableName`);
         if (inputs.has(name)) throw new Error(`there are two tables of the name ${name}`);
-        inputs.set(name, { ...definition, samples, file: isFile ? source : undefined });
+        const reserved = objectsOf(definition.input['Tags']).find(({ Key }) =>
+          isOfRecord(String(Key)),
+        );
+        if (reserved) throw new Error(`the tag ${reserved['Key']} of ${name} is reserved`);
+        inputs.set(name, {
+          ...definition,
+          samples,
+          file: files[0],
+          provenance: provenance as Provenance | undefined,
+        });
         for (const setting of definition.ignored) ignored.add(setting, name);
       }
-      if (isFile && found.length === 0 && source === (declaration.tables ?? template))
+      if (
+        isFile &&
+        found.length === 0 &&
+        !mayBeEmpty &&
+        source === (declaration.tables ?? template)
+      )
         throw new Error(['there is no table in it', ...ignored.list()].join('; ignored: '));
     } catch (error) {
-      throw errorAt(isFile ? source : 'tables', error);
+      throw await located(error, files);
     }
   }
   const parts = ignored.list();
@@ -110,11 +151,12 @@ export async function readTemplate(file: string, parameters: Parameters): Promis
     const template = await templateIn(membersOf(document), {
       directory: dirname(file),
       parameters,
+      files: [],
     });
     if (template && others.length === 0) return template;
     throw new Error('expected one template of CloudFormation or SAM, or a serverless.yml');
   } catch (error) {
-    throw errorAt(file, error);
+    throw await located(error, [file]);
   }
 }
 
@@ -148,24 +190,27 @@ async function tablesIn(
   document: unknown,
   reading: Reading,
   ignored: Ignored,
-  hasRegions: boolean,
+  regions: readonly string[] | undefined,
   extras: readonly Extra[],
 ): Promise<Members[]> {
   if (Array.isArray(document)) {
     const tables: Members[] = [];
     for (const one of document)
-      tables.push(...(await tablesIn(one, reading, ignored, hasRegions, extras)));
+      tables.push(...(await tablesIn(one, reading, ignored, regions, extras)));
     return tables;
   }
   if (!isMembers(document)) {
     throw new Error('expected the input of CreateTable, a list of them, or a template');
   }
   const template = 'TableName' in document ? undefined : await templateIn(document, reading);
-  if (template) return tablesOfTemplate(template, ignored, hasRegions, extras);
+  reading.files.push(...(template?.files ?? []));
+  if (template) return tablesOfTemplate(template, ignored, regions, extras);
   if (isModel(document)) return tablesOfModel(document);
   // These are the outputs of DescribeTable and CreateTable.
   const described = document['Table'] ?? document['TableDescription'];
-  return [isMembers(described) ? described : document];
+  if (isMembers(described)) return [described];
+  if ('TableName' in document && !REPORTED.some((name) => name in document)) checkInput(document);
+  return [document];
 }
 
 function withItems(
@@ -183,7 +228,8 @@ function withItems(
     );
   }
   return [...inputs].map(([name, found]) => {
-    const { input, timeToLive, recoveryDays, replicas, elsewhere, policies, samples, file } = found;
+    const { input, timeToLive, recoveryDays, replicas, elsewhere, provenance, samples, file } =
+      found;
     const keyNames = objectsOf(input['KeySchema']).map((key) => String(key['AttributeName']));
     // Without a key, CreateTable will say what is wrong.
     const list = keyNames.length > 0 ? (lists.get(name) ?? samples ?? []) : [];
@@ -195,7 +241,7 @@ function withItems(
       ...(recoveryDays !== undefined && { recoveryDays }),
       ...(replicas.length > 0 && { replicas }),
       ...(elsewhere.length > 0 && { elsewhere }),
-      ...(policies && { policies }),
+      ...provenance,
       ...(template !== undefined && file === template && { isOfTemplate: true as const }),
       items: typedItems(list, keyNames, name, itemsFile),
       ...(itemsFile !== undefined && { itemsFile }),

@@ -28,19 +28,30 @@ export const TIME_TO_LIVE = 'TimeToLiveSpecification';
 /** The regions of a global table, in CloudFormation and in descriptions. Each takes a call of UpdateTable. */
 export const REPLICAS = 'Replicas';
 
-/** The texts of the policies of a template's table, as {@link Policies}. Each takes a call of PutResourcePolicy. */
-export const POLICIES = 'ResourcePolicies';
+/** The member that has the {@link Provenance} of a template's table. */
+export const PROVENANCE = 'Flotilla::Provenance';
+
+/** What a template says of a table besides its input of CreateTable. */
+export interface Provenance {
+  /** The logical id of its resource. */
+  readonly id?: string;
+  readonly policies?: Policies;
+  /** Set if its `UpdateReplacePolicy` keeps the old table when it is replaced. */
+  readonly isRetained?: true;
+  /** For each name under which other stacks can import the table, the attribute that they get: `Ref`, `Arn` or `StreamArn`. */
+  readonly exports?: Readonly<Record<string, string>>;
+}
 
 export interface Policies {
   readonly table?: string | undefined;
   readonly stream?: string | undefined;
 }
 
-/** The settings that often refer to things in AWS. They are listed as ignored, unless the caller asks for them. */
-export type Extra = 'policy' | 'encryption' | 'replicas';
+/** The settings that often refer to things in AWS. They are listed as ignored, unless the caller asks for them. With `place`, a global table needs a replica in the cluster's region. */
+export type Extra = 'policy' | 'encryption' | 'replicas' | 'place';
 
 /** The members of a description that report the state of a table, and are not settings. */
-const REPORTED = [
+export const REPORTED = [
   'TableStatus',
   'CreationDateTime',
   'TableSizeBytes',
@@ -54,8 +65,10 @@ const REPORTED = [
 ];
 
 /** YAML and CloudFormation give numbers and Booleans as text. */
-const NUMBER_NAME = /Units(PerSecond)?$|^Dimensions$|InDays$/;
-const BOOLEAN_NAME = /Enabled$/;
+export const NUMBER_NAME = /Units(PerSecond)?$|^Dimensions$|InDays$/;
+export const BOOLEAN_NAME = /Enabled$/;
+export const INTEGER = /^-?\d+(\.0*)?$/;
+const TEXT_NAME = /Name$|^(Key|Value|NonKeyAttributes)$/;
 const BOOLEANS = new Map([
   ['true', true],
   ['yes', true],
@@ -74,7 +87,6 @@ export interface Definition {
   readonly replicas: readonly DeclaredReplica[];
   /** The replicas in other regions than those of the cluster, if the caller has asked for them. */
   readonly elsewhere: readonly DeclaredReplica[];
-  readonly policies: Policies | undefined;
   /** The names of the settings that have no effect. */
   readonly ignored: readonly string[];
 }
@@ -92,7 +104,7 @@ export function definitionOf(
   const replicas = regions.flatMap((name) => named.find(({ region }) => region === name) ?? []);
   const own = replicas.find(({ region }) => region === regions[0]);
   const isAlone = replicas.every((replica) => replica === own);
-  const used = [TIME_TO_LIVE, RECOVERY, POLICIES, ...(regions.length > 0 ? [REPLICAS] : [])];
+  const used = [TIME_TO_LIVE, RECOVERY, ...(regions.length > 0 ? [REPLICAS] : [])];
   const ignored = Object.keys(table).filter(
     (name) =>
       !CREATE_TABLE_MEMBERS.includes(name) && !REPORTED.includes(name) && !used.includes(name),
@@ -114,11 +126,12 @@ export function definitionOf(
       )?.recoveryDays,
     replicas: isAlone ? [] : replicas,
     elsewhere,
-    policies: table[POLICIES] as Policies | undefined,
     ignored: [
       ...ignored,
       ...(elsewhere === absent ? [] : absent).map(({ region }) => `the replica in ${region}`),
-      ...(isAlone && own && hasMembers(own.overrides) ? ['the overrides of the only replica'] : []),
+      ...(elsewhere.length > 0 && own && hasMembers(own.overrides)
+        ? ['the overrides of this replica']
+        : []),
     ],
   };
 }
@@ -161,7 +174,8 @@ function typed(value: unknown, name: string): unknown {
     return value.length === 0 ? undefined : value.map((one) => typed(one, name));
   }
   if (isMembers(value)) return mapMembers(value, typed);
-  if (typeof value !== 'string') return value ?? undefined;
-  if (NUMBER_NAME.test(name) && /^-?\d+(\.0*)?$/.test(value)) return Number(value);
+  if (value === null || value === undefined) return undefined;
+  if (typeof value !== 'string') return TEXT_NAME.test(name) ? String(value) : value;
+  if (NUMBER_NAME.test(name) && INTEGER.test(value)) return Number(value);
   return BOOLEAN_NAME.test(name) ? (BOOLEANS.get(value.toLowerCase()) ?? value) : value;
 }

@@ -1,9 +1,11 @@
 import type { CollectionTag, ScalarTag } from 'yaml';
 import { UNDECODABLE } from '../../base/bytes/index.ts';
+import { nearestTo } from '../../base/options/index.ts';
 import { checkDecoded, checkJson, readUserFile } from '../../platform/system/index.ts';
 import { exactJson } from '../formats/index.ts';
 import { errorAt } from './error-at.ts';
-import { booleanText } from './intrinsics.ts';
+import { Expansion } from './expansion.ts';
+import { booleanText, UNRESOLVED } from './intrinsics.ts';
 import { keepDigits } from './yaml-numbers.ts';
 
 /** The functions of CloudFormation that have a short tag, such as `!Sub` for `Fn::Sub`. */
@@ -51,7 +53,18 @@ async function readYaml(
   schema: Schema,
   warn: Warn | undefined,
 ): Promise<unknown[]> {
-  const { isMap, isPair, LineCounter, parseAllDocuments, visit, YAMLMap } = await import('yaml');
+  const {
+    isAlias,
+    isCollection,
+    isMap,
+    isNode,
+    isPair,
+    isScalar,
+    LineCounter,
+    parseAllDocuments,
+    visit,
+    YAMLMap,
+  } = await import('yaml');
   const tags = SHORT_TAGS.flatMap(([tag, name]): (ScalarTag | CollectionTag)[] => {
     const resolve = (argument: unknown) => {
       const call = new YAMLMap();
@@ -67,7 +80,27 @@ async function readYaml(
   const lineCounter = new LineCounter();
   const options = { schema, lineCounter, merge: true, logLevel: 'error' } as const;
   const documents = parseAllDocuments(text, { ...options, customTags: ['null', ...tags] });
+  const expansion = new Expansion();
+  /** The characters and values that each anchor stands for. An anchor that contains its own alias has no end. */
+  const anchors = new Map<string, readonly [number, number]>();
+  const sizeOf = (node: unknown): readonly [number, number] => {
+    if (isAlias(node)) expansion.add(...(anchors.get(node.source) ?? []));
+    if (isAlias(node)) return anchors.get(node.source) ?? [0, 1];
+    const anchor = isNode(node) ? node.anchor : undefined;
+    if (anchor) anchors.set(anchor, [0, Number.POSITIVE_INFINITY]);
+    const parts = isPair(node) ? [node.key, node.value] : isCollection(node) ? node.items : [];
+    const own = [isScalar(node) ? (node.source?.length ?? 0) : 0, Number(!isPair(node))] as const;
+    const size = parts.map(sizeOf).reduce((a, b) => [a[0] + b[0], a[1] + b[1]], own);
+    if (anchor) anchors.set(anchor, size);
+    return size;
+  };
+  const known = SHORT_TAGS.map(([tag]) => tag);
   const values = documents.map((document): unknown => {
+    try {
+      sizeOf(document.contents);
+    } catch (error) {
+      throw errorAt(file, error);
+    }
     try {
       // CloudFormation takes the last of two equal keys, and turns the Booleans of YAML 1.1 into "true" and "false".
       const isTemplate = schema === 'failsafe' && document.has('Resources');
@@ -93,10 +126,19 @@ async function readYaml(
           warn?.(`${file}: line ${line}, column ${col}: ${warning}`);
         },
       });
-      const value: unknown = document.toJS();
-      // An alias may lead in a circle.
-      JSON.stringify(value);
-      return value;
+      // The parser drops a tag that it does not know, so that `!Rf Stage` would be the text "Stage".
+      visit(warn ? null : document, {
+        Value(role, { tag, range, anchor }) {
+          if (role === 'key' || !tag?.startsWith('!') || tag === '!' || known.includes(tag)) return;
+          const { line } = lineCounter.linePos(range?.[0] ?? 0);
+          const advice = nearestTo(tag, known)?.replace(/.*/, ': did you mean $&?') ?? '';
+          const call = document.createNode({
+            [UNRESOLVED]: `line ${line}: ${tag} is no function${advice}`,
+          });
+          return Object.assign(call, anchor && { anchor });
+        },
+      });
+      return document.toJS({ maxAliasCount: -1 });
     } catch (error) {
       // The further lines quote the file.
       const [reason = ''] = (error as Error).message.split('\n');

@@ -1,4 +1,12 @@
+import { nearestTo } from '../../base/options/index.ts';
 import { isMembers, type Members, mapMembers, membersOf } from '../formats/index.ts';
+import { Expansion } from './expansion.ts';
+import { checkParameter } from './parameters.ts';
+
+/** Given like a pseudo parameter: what the names of tables begin with if the template has none for them. */
+export const TABLE_PREFIX = 'AWS::TablePrefix';
+/** What another stack exports is given, and asked of {@link Attributes}, under its name after this. */
+export const IMPORT = 'import:';
 
 /** The pseudo parameters. Region and account are those of Flotilla's ARNs. */
 const PSEUDO_PARAMETERS = new Map([
@@ -10,6 +18,7 @@ const PSEUDO_PARAMETERS = new Map([
     'arn:aws:cloudformation:local:000000000000:stack/local/00000000-0000-0000-0000-000000000000',
   ],
   ['AWS::StackName', 'local'],
+  [TABLE_PREFIX, ''],
   ['AWS::URLSuffix', 'amazonaws.com'],
 ]);
 export const TABLE_TYPE = /^AWS::(DynamoDB::(Global)?Table|Serverless::SimpleTable)$/;
@@ -27,11 +36,6 @@ export function isCall(value: Members): boolean {
   return others.length === 0 && /^(Ref$|Condition$|Fn::)/.test(name);
 }
 
-/** The name of a table that has none in the template: the logical id of its resource, with the three characters that a name needs. */
-export function nameFor(id: string): string {
-  return id.padEnd(3, '_');
-}
-
 /** Returns `true` or `false` for a Boolean of YAML 1.1, and any other text as it is. */
 export function booleanText(text: string): string {
   if (/^(True|TRUE|[Yy]es|YES|[Oo]n|ON)$/.test(text)) return 'true';
@@ -40,25 +44,44 @@ export function booleanText(text: string): string {
 
 /** Evaluates the intrinsic functions of a CloudFormation template, as far as that is possible without AWS. */
 export class Intrinsics {
+  readonly expansion: Expansion;
   readonly #template: Members;
   readonly #given: ReadonlyMap<string, string>;
   readonly #attributes: Attributes | undefined;
   #depth = 0;
 
-  /** `given` has values of parameters and pseudo parameters. Throws if the template lacks one of them. */
-  constructor(template: Members, given: Readonly<Record<string, string>>, attributes?: Attributes) {
+  /** `given` has values of parameters and pseudo parameters. */
+  constructor(
+    template: Members,
+    given: Readonly<Record<string, string>>,
+    attributes?: Attributes,
+    expansion = new Expansion(),
+  ) {
     this.#template = template;
     this.#attributes = attributes;
     this.#given = new Map(Object.entries(given));
+    this.expansion = expansion;
+  }
+
+  /** Throws if the template lacks a parameter that is given, or does not allow its value. */
+  checkGiven(): void {
+    const known = Object.keys(membersOf(this.#template['Parameters']));
     for (const name of this.#given.keys()) {
-      if (!PSEUDO_PARAMETERS.has(name) && this.#entry('Parameters', name) === undefined) {
-        throw new Error(`the template has no parameter ${name}`);
-      }
+      if (PSEUDO_PARAMETERS.has(name) || name.startsWith(IMPORT)) continue;
+      const advice = nearestTo(name, known)?.replace(/.*/, ': did you mean $&?') ?? '';
+      if (!known.includes(name)) throw new Error(`the template has no parameter ${name}${advice}`);
+      this.#ref(name);
     }
+  }
+
+  /** The name of a table that has none in the template. It has the three characters that a name needs. */
+  nameFor(id: string): string {
+    return `${this.#ref(TABLE_PREFIX)}${id}`.padEnd(3, '_');
   }
 
   /** Returns the value with all its functions evaluated, or undefined for `AWS::NoValue`. Throws if only AWS could know it. */
   evaluate(value: unknown): unknown {
+    this.expansion.add(typeof value === 'string' ? value.length : 0);
     if (Array.isArray(value)) {
       return value.map((one) => this.evaluate(one)).filter((one) => one !== undefined);
     }
@@ -108,8 +131,8 @@ export class Intrinsics {
         return this.#substitute(this.#text(first), membersOf(second));
       case 'Fn::Join':
         return this.#list(second)
-          .map((one) => this.#text(one))
-          .join(this.#text(first));
+          .map((one, i) => (i > 0 ? this.#text(first) : '') + this.#text(one))
+          .join('');
       case 'Fn::Split':
         return this.#text(second).split(this.#text(first));
       case 'Fn::Length':
@@ -129,11 +152,23 @@ export class Intrinsics {
           throw new Error(`${name} cannot be evaluated without AWS: ${path}`);
         return value;
       }
+      case 'Fn::ImportValue':
+        return this.#imported(name, this.#text(argument));
+      case 'Fn::GetStackOutput': {
+        const { StackName, OutputName } = membersOf(argument);
+        return this.#imported(name, `${this.#text(StackName)}.${this.#text(OutputName)}`);
+      }
       case UNRESOLVED:
         throw new Error(String(first));
       default:
         throw new Error(`${name} cannot be evaluated without AWS`);
     }
+  }
+
+  #imported(call: string, name: string): string {
+    const value = this.#given.get(IMPORT + name) ?? this.#attributes?.(IMPORT + name, undefined);
+    if (value !== undefined) return value;
+    throw new Error(`${call} cannot be evaluated: give ${IMPORT}${name} in the parameters`);
   }
 
   #ref(name: string): unknown {
@@ -156,9 +191,12 @@ export class Intrinsics {
     const text = this.#text(value);
     // A user may spell a Boolean as the template does.
     const choices = [AllowedValues ?? Default].flat();
-    if (choices.every((one) => one === 'true' || one === 'false') && Type === 'String')
-      return booleanText(text);
-    return /List/.test(String(Type)) ? text.split(',').map((one) => one.trim()) : text;
+    const isBoolean =
+      choices.every((one) => one === 'true' || one === 'false') && Type === 'String';
+    const list = /List/.test(String(Type)) ? text.split(',').map((one) => one.trim()) : undefined;
+    for (const one of list ?? [text])
+      checkParameter(name, membersOf(parameter), one, booleanText(one));
+    return isBoolean ? booleanText(text) : (list ?? text);
   }
 
   /** A parameter that is given as `yes` matches the template's own `yes`, which has been read as `true`. */
@@ -188,7 +226,7 @@ export class Intrinsics {
     const name = this.#deeper(`the name of ${id}`, () =>
       this.evaluate(membersOf(Properties)['TableName']),
     );
-    return name === undefined ? nameFor(id) : this.#text(name);
+    return name === undefined ? this.nameFor(id) : this.#text(name);
   }
 
   #deeper<T>(what: string, evaluate: () => T): T {
@@ -213,6 +251,7 @@ export class Intrinsics {
 
   #text(value: unknown): string {
     const result = this.evaluate(value);
+    if (typeof result === 'string') this.expansion.add(result.length, 0);
     if (['string', 'number', 'boolean'].includes(typeof result)) return String(result);
     throw new Error(`expected a string, found ${JSON.stringify(result) ?? 'nothing'}`);
   }

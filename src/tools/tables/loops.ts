@@ -1,4 +1,5 @@
 import { isMembers, type Members, mapMembers } from '../formats/index.ts';
+import type { Expansion } from './expansion.ts';
 import { type Intrinsics, UNRESOLVED } from './intrinsics.ts';
 
 const LOOP = 'Fn::ForEach::';
@@ -18,6 +19,7 @@ export function withoutLoops(value: unknown, intrinsics: Intrinsics): unknown {
       }
       return made;
     } catch (error) {
+      intrinsics.expansion.add();
       return [[name, { [UNRESOLVED]: (error as Error).message }]];
     }
   });
@@ -30,17 +32,24 @@ function iterationsOf(loop: unknown, intrinsics: Intrinsics): Members[] {
   if (typeof identifier !== 'string' || !Array.isArray(elements) || !isMembers(fragment))
     throw new Error('expected an identifier, a list and an object');
   return elements.map(
-    (element) => withoutLoops(bound(fragment, identifier, String(element)), intrinsics) as Members,
+    (element) =>
+      withoutLoops(
+        bound(fragment, identifier, String(element), intrinsics.expansion),
+        intrinsics,
+      ) as Members,
   );
 }
 
 /** Replaces the identifier in keys, `Ref` and `Fn::Sub`. The form `&{…}` keeps only letters and digits. */
-function bound(value: unknown, identifier: string, element: string): unknown {
-  const inner = (one: unknown) => bound(one, identifier, element);
-  const filled = (text: string) =>
-    text
+function bound(value: unknown, identifier: string, element: string, expansion: Expansion): unknown {
+  expansion.add(typeof value === 'string' ? value.length : 0, 2);
+  const inner = (one: unknown) => bound(one, identifier, element, expansion);
+  const filled = (text: string) => {
+    expansion.add(text.length + (text.split(`{${identifier}}`).length - 1) * element.length, 0);
+    return text
       .replaceAll(`\${${identifier}}`, () => element)
       .replaceAll(`&{${identifier}}`, element.replace(/[^a-z\d]/gi, ''));
+  };
   if (Array.isArray(value)) return value.map(inner);
   if (!isMembers(value)) return value;
   if (value['Ref'] === identifier) return element;

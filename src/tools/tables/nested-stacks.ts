@@ -3,6 +3,7 @@
 import { dirname, resolve } from 'node:path';
 import { isMembers, type Members, mapMembers, membersOf } from '../formats/index.ts';
 import { readDocuments } from './documents.ts';
+import { Expansion } from './expansion.ts';
 import { Intrinsics, memberOf, UNRESOLVED } from './intrinsics.ts';
 import { withoutLoops } from './loops.ts';
 import type { Origin, Template } from './template.ts';
@@ -10,20 +11,26 @@ import type { Origin, Template } from './template.ts';
 const STACK_TYPE = /^AWS::(CloudFormation::Stack|Serverless::Application)$/;
 const SECTIONS = ['Parameters', 'Mappings', 'Conditions', 'Resources'];
 const STACK_NAME = 'AWS::StackName';
+/** Reading a file takes as long as expanding this many values. */
+const VALUES_OF_FILE = 1_000;
 
 /** Expands the loops and the local nested stacks of a template in `directory`. `parents` are the files that include it. */
 export async function expanded(
   template: Template,
   directory: string,
   parents: readonly string[] = [],
+  expansion = new Expansion(),
 ): Promise<Template> {
   const { body: written, parameters } = template;
-  const body = { ...membersOf(withoutLoops(written, new Intrinsics(written, parameters))) };
+  const body = {
+    ...membersOf(withoutLoops(written, new Intrinsics(written, parameters, undefined, expansion))),
+  };
   const add = (section: string, members: unknown) => {
     body[section] = { ...membersOf(body[section]), ...membersOf(members) };
   };
-  const intrinsics = new Intrinsics(body, parameters);
+  const intrinsics = new Intrinsics(body, parameters, undefined, expansion);
   const origins = new Map<string, Origin>();
+  const files = [...(template.files ?? [])];
   for (const [id, resource] of Object.entries(membersOf(body['Resources']))) {
     if (!memberOf(written['Resources'], id))
       origins.set(id, { directory, globals: body['Globals'] });
@@ -38,6 +45,7 @@ export async function expanded(
       const file = resolve(directory, path);
       const passed = intrinsics.members(Parameters);
       const child = await childIn(file, passed, intrinsics, parents);
+      files.push(file, ...(child.files ?? []));
       const scoped = (value: unknown) => withPrefix(value, `${id}-`);
       for (const section of SECTIONS) {
         for (const [name, value] of Object.entries(membersOf(child.body[section]))) {
@@ -55,10 +63,11 @@ export async function expanded(
       add('Parameters', { [`${id}-${STACK_NAME}`]: { Default } });
       add('Resources', { [id]: { Outputs: scoped(child.body['Outputs']) } });
     } catch (error) {
+      expansion.add();
       add('Resources', { [id]: { Type, [UNRESOLVED]: (error as Error).message } });
     }
   }
-  return { ...template, body, origins };
+  return { ...template, body, origins, files };
 }
 
 /** The child's own loops and stacks may depend on the values that it is passed. */
@@ -70,6 +79,7 @@ async function childIn(
 ): Promise<Template> {
   if (parents.includes(file)) throw new Error(`${file} includes itself`);
   const body = membersOf((await readDocuments(file))[0]);
+  parent.expansion.add(JSON.stringify(body).length, VALUES_OF_FILE);
   if (!isMembers(body['Resources'])) throw new Error(`${file} has no Resources`);
   const Parameters = mapMembers(membersOf(body['Parameters']), (parameter, name) => {
     try {
@@ -81,7 +91,12 @@ async function childIn(
   const parameters = Object.fromEntries(
     ['AWS::Region', 'AWS::AccountId'].map((Ref) => [Ref, String(parent.evaluate({ Ref }))]),
   );
-  return expanded({ body: { ...body, Parameters }, parameters }, dirname(file), [...parents, file]);
+  return expanded(
+    { body: { ...body, Parameters }, parameters },
+    dirname(file),
+    [...parents, file],
+    parent.expansion,
+  );
 }
 
 /** Puts the prefix before each name of a parameter, mapping, condition or resource that the value refers to. */

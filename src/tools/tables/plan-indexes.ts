@@ -53,6 +53,62 @@ export function fixedDifference(wanted: Members, live: Members): string | undefi
   return local(wanted) === local(live) ? undefined : 'its local indexes change';
 }
 
+/** The settings `throughput`, `/INDEX` and `/INDEX:throughput` of an input of CreateTable. */
+export function indexSettingsOf(input: Members): Record<string, string | undefined> {
+  const unitsOf = ({ ProvisionedThroughput, OnDemandThroughput }: Members) => {
+    const units = { ...membersOf(ProvisionedThroughput), ...membersOf(OnDemandThroughput) };
+    const names = Object.keys({ ...UNITS.ProvisionedThroughput, ...UNITS.OnDemandThroughput });
+    const set = names.filter((name) => Number(units[name]) > 0);
+    return set.map((name) => `${name} ${units[name]}`).join(', ') || undefined;
+  };
+  const ofIndexes = indexesOf(input).flatMap(({ name, shape, members }) => [
+    [`/${name}`, shape],
+    [`/${name}:throughput`, unitsOf(members)],
+  ]);
+  return { throughput: unitsOf(input), ...Object.fromEntries(ofIndexes) };
+}
+
+/** The input `wanted`, with those of the settings above that stay taken from the input `live`. */
+export function keeping(wanted: Members, live: Members, stays: (name: string) => boolean): Members {
+  const unitsOf = ({ ProvisionedThroughput, OnDemandThroughput }: Members) => ({
+    ProvisionedThroughput,
+    OnDemandThroughput,
+  });
+  const [declared, present] = [indexesOf(wanted), indexesOf(live)];
+  const foreign = present.filter(({ name }) => stays(`/${name}`));
+  const indexes = [...declared.filter(({ name }) => !stays(`/${name}`)), ...foreign].map(
+    (index) => {
+      const list = stays(`/${index.name}:throughput`) ? present : declared;
+      const { members } = list.find(({ name }) => name === index.name) ?? index;
+      return { ...index, members: { ...index.members, ...unitsOf(members) } };
+    },
+  );
+  const lists = KINDS.map((kind) => {
+    const list = indexes.filter((index) => index.kind === kind).map(({ members }) => members);
+    return [kind.list, list.length > 0 ? list : undefined];
+  });
+  const namesIn = (owners: readonly Members[]) =>
+    new Set(
+      owners
+        .flatMap((one) => objectsOf(one['KeySchema'] ?? one['SearchSchema']))
+        .map((key) => key['AttributeName']),
+    );
+  const used = namesIn([
+    wanted,
+    ...objectsOf(wanted['LocalSecondaryIndexes']),
+    ...indexes.map(({ members }) => members),
+  ]);
+  // An attribute that the template defines and never uses stays, so that the definition is refused.
+  const unused = namesIn(declared.map(({ members }) => members)).difference(used);
+  const added = namesIn(foreign.map(({ members }) => members)).difference(typesOf(wanted));
+  const AttributeDefinitions = [
+    ...objectsOf(wanted['AttributeDefinitions']).filter((one) => !unused.has(one['AttributeName'])),
+    ...objectsOf(live['AttributeDefinitions']).filter((one) => added.has(one['AttributeName'])),
+  ];
+  const billing = stays('throughput') && { BillingMode: live['BillingMode'], ...unitsOf(live) };
+  return { ...wanted, ...billing, ...Object.fromEntries(lists), AttributeDefinitions };
+}
+
 export function planIndexes(wanted: Members, live: Members): Step[] {
   const declared = indexesOf(wanted);
   const present = indexesOf(live).filter(({ members }) => members['IndexStatus'] !== 'DELETING');

@@ -1,205 +1,131 @@
-import { isDeepStrictEqual } from 'node:util';
-import { jsonIn } from '../client/index.ts';
-import { type Members, membersOf, objectsOf } from '../formats/index.ts';
+import { type Members, objectsOf } from '../formats/index.ts';
 import type { DeclaredTable } from './declare.ts';
-import type { Policies } from './definition.ts';
-import { type LiveTable, tagsIn } from './live-table.ts';
-import { fixedDifference, planIndexes } from './plan-indexes.ts';
-import { RECOVERY } from './recovery.ts';
+import { type Choices, compare, type Drift } from './drift.ts';
+import { inputOf, type LiveTable } from './live-table.ts';
+import { fixedDifference, keeping, planIndexes } from './plan-indexes.ts';
+import { entriesFor, entryOf, NO_RECORD, tagsOfRecord } from './record.ts';
+import { lostPolicy, planSettings, settingsOf, TAG } from './settings.ts';
 import { type Step, update } from './step.ts';
 
-/** The steps that make a table what is declared, in their order. There are none if it is that already. */
+/** The name of the entry that says which template is being applied. A run that finds another one there has been overtaken. */
+const RUN = 'run';
+
+export interface ApplyOptions extends Choices {
+  readonly stack: string;
+  /** Whether the stack may take a table that has no owner. */
+  readonly adopt?: boolean | undefined;
+  /** The names of the losses that the user accepts. */
+  readonly allowDelete?: readonly string[] | undefined;
+}
+
+export interface TablePlan {
+  /** In their order. There are none if the table is as it is declared, apart from its drift. */
+  readonly steps: readonly Step[];
+  readonly drift: readonly Drift[];
+  /** The table after the steps, as an input of CreateTable. */
+  readonly result: Members;
+  /** Why the steps cannot be taken at all. */
+  readonly obstacle?: string | undefined;
+}
+
 export function planTable(
   table: DeclaredTable,
   live: LiveTable | undefined,
-  omitted: readonly string[],
-): Step[] {
-  const { name: TableName, input } = table;
-  if (!live) {
-    const created: LiveTable = {
-      description: input,
-      hasItems: false,
-      recoveryDays: omitted.includes('recovery') ? undefined : 0,
-      policies: omitted.includes('policy') ? undefined : { table: policyIn(input) },
-    };
-    const Tags = omitted.includes('tags') ? undefined : input['Tags'];
-    const create: Step = {
-      text: 'create the table',
-      call: ['CreateTable', { ...input, Tags }],
-      ...(membersOf(input['SSESpecification'])['Enabled'] === true && { setting: 'encryption' }),
-    };
-    return [create, ...planSafeguards(table, created), ...planReplicas(table, created)];
+  options: ApplyOptions,
+): TablePlan {
+  if (!live) return planCreation(table, options);
+  const { description, settings, record } = live;
+  const { stack, adopt } = options;
+  if (record.stack === undefined ? !adopt : record.stack !== stack) {
+    const obstacle = record.stack
+      ? `it belongs to the stack ${record.stack}. Give this stack's table another name`
+      : `it exists, and belongs to no stack. If it is the table of ${stack}, add --adopt once`;
+    return { steps: [], drift: [], result: table.input, obstacle };
   }
-  const { description } = live;
-  const reason = fixedDifference(input, description);
-  if (reason === undefined)
-    return [
-      ...planSettings(input, description),
-      ...planStream(table, live),
-      ...planTags(input, live),
-      ...planSafeguards(table, live),
-      // These take long, and a policy must not wait for them.
-      ...planIndexes(input, description),
-      ...planReplicas(table, live),
-    ];
-  const remove: Step = {
-    text: `delete the table, since ${reason}`,
-    call: ['DeleteTable', { TableName }],
-    loss: { name: TableName, what: `all its items are lost, now ${description['ItemCount']}` },
-  };
-  const [create, ...rest] = planTable(table, undefined, omitted);
-  const loss = lostPolicy(table, live, viewOf(input) ? ['table', 'stream'] : ['table']);
-  return [remove, { ...(create as Step), loss }, ...rest];
-}
-
-/** A table or a stream that is replaced loses its policy. If the policies were not read, it may have one. */
-function lostPolicy(
-  { name, input, policies }: DeclaredTable,
-  { policies: present }: LiveTable,
-  replaced: readonly (keyof Policies)[],
-): Step['loss'] {
-  const declared = { table: policyIn(input), ...policies };
-  if (present && replaced.every((of) => !present[of] || declared[of])) return undefined;
-  return { name: `${name}:policy`, what: 'what an old policy denies may then be allowed' };
-}
-
-/** Why no plan can make the table what is declared, if that is so. */
-export function obstacleOf(
-  { input }: DeclaredTable,
-  live: LiveTable | undefined,
-): string | undefined {
-  const reason = live && fixedDifference(input, live.description);
-  if (!live || reason === undefined) return undefined;
-  const { DeletionProtectionEnabled, Replicas } = live.description;
-  const start = `it would have to be deleted, since ${reason}, but it`;
-  if (DeletionProtectionEnabled) return `${start} is protected against deletion`;
-  return objectsOf(Replicas).length > 0 ? `${start} has replicas in other regions` : undefined;
-}
-
-/** A protection that the template does not mention stays. */
-function planSettings(wanted: Members, live: Members): Step[] {
-  const steps: Step[] = [];
-  const { DeletionProtectionEnabled, TableClass = 'STANDARD', SSESpecification } = wanted;
-  const isProtected = live['DeletionProtectionEnabled'] ?? false;
-  if ((DeletionProtectionEnabled ?? isProtected) !== isProtected) {
-    const text = `turn ${isProtected ? 'off' : 'on'} the protection against deletion`;
-    steps.push(update(wanted, text, { DeletionProtectionEnabled }));
+  // A table gets a stream with its first replica, and cannot end it.
+  const isImplied = objectsOf(description['Replicas']).length > 0 && !settingsOf(table)['stream'];
+  const present = isImplied ? { ...settings, stream: undefined } : settings;
+  const { wanted, drift, during, after } = compare(table, present, record, options);
+  const reason = fixedDifference(table.input, description);
+  if (reason !== undefined) {
+    const { steps, result } = planCreation(table, options);
+    const remove: Step = {
+      text: `delete the table, since ${reason}`,
+      call: ['DeleteTable', { TableName: table.name }],
+      loss: { name: table.name, what: `all its items are lost, now ${description['ItemCount']}` },
+    };
+    const create = { ...(steps[0] as Step), loss: lostPolicy(table.name, settings, wanted, 2) };
+    const guard = guardOf(table, description);
+    const obstacle = guard && `it would have to be deleted, since ${reason}, but ${guard}`;
+    return { steps: [remove, create, ...steps.slice(1)], drift: [], result, obstacle };
   }
-  if (TableClass !== (membersOf(live['TableClassSummary'])['TableClass'] ?? 'STANDARD'))
-    steps.push(update(wanted, `change the class to ${TableClass}`, { TableClass }));
-  if (membersOf(SSESpecification)['Enabled'] === true && !live['SSEDescription'])
-    steps.push(
-      update(wanted, 'turn on encryption', { SSESpecification }, { setting: 'encryption' }),
-    );
-  return steps;
-}
-
-function viewOf({ StreamSpecification }: Members): unknown {
-  return membersOf(StreamSpecification)['StreamViewType'];
-}
-
-function planStream(table: DeclaredTable, live: LiveTable): Step[] {
-  const [wanted, { description }] = [table.input, live];
-  const [view, present] = [viewOf(wanted), viewOf(description)];
-  // A table gets a stream with its first replica.
-  if (view === present || (view === undefined && objectsOf(description['Replicas']).length > 0))
-    return [];
-  const steps: Step[] = [];
-  const change = (text: string, StreamSpecification: unknown, loss: Step['loss']) =>
-    steps.push(update(wanted, text, { StreamSpecification }, { loss }));
-  const what = `its consumers miss the writes ${view ? 'until the new one begins' : 'from then on'}`;
-  const missed = { name: `${table.name}:stream`, what };
-  if (present) change(`end the stream of ${present}`, { StreamEnabled: false }, missed);
-  const loss = present ? lostPolicy(table, live, ['stream']) : undefined;
-  if (view) change(`begin a stream of ${view}`, wanted['StreamSpecification'], loss);
-  return steps;
-}
-
-/** Tags with the prefixes of AWS and Flotilla are settings that an operator has made, and stay. */
-function planTags(wanted: Members, { tags, description }: LiveTable): Step[] {
-  if (!tags) return [];
-  const ResourceArn = description['TableArn'];
-  const declared = tagsIn(wanted['Tags']);
-  const set = [...declared].filter(([key, value]) => tags.get(key) !== value);
-  const TagKeys = [...tags.keys()].filter(
-    (key) => !declared.has(key) && !/^(aws|flotilla):/.test(key),
-  );
-  const Tags = set.map(([Key, Value]) => ({ Key, Value }));
-  const steps: Step[] = [];
-  const add = (text: string, operation: string, input: Members) =>
-    steps.push({ text, call: [operation, { ResourceArn, ...input }], setting: 'tags' });
-  if (TagKeys.length > 0)
-    add(`remove the tags ${TagKeys.join(', ')}`, 'UntagResource', { TagKeys });
-  if (set.length > 0)
-    add(`set the tags ${set.map((tag) => tag.join('=')).join(', ')}`, 'TagResource', { Tags });
-  return steps;
-}
-
-/** Recovery comes before expiry, so that it has the items that expire. The table's policy may forbid what follows it. */
-function planSafeguards(table: DeclaredTable, live: LiveTable): Step[] {
-  return [...planRecovery(table, live), ...planExpiry(table, live), ...planPolicies(table, live)];
-}
-
-function planRecovery(
-  { name: TableName, recoveryDays: days = 0 }: DeclaredTable,
-  { recoveryDays: present = days }: LiveTable,
-): Step[] {
-  if (days === present) return [];
-  const specification = {
-    PointInTimeRecoveryEnabled: days > 0,
-    RecoveryPeriodInDays: days > 0 ? days : undefined,
-  };
-  const text = days > 0 ? `keep ${days} days for` : 'turn off';
-  const what = `its history${days > 0 ? ' beyond that' : ''} is lost`;
-  const call = ['UpdateContinuousBackups', { TableName, [RECOVERY]: specification }] as const;
-  const loss = days < present ? { name: `${TableName}:recovery`, what } : undefined;
-  return [{ text: `${text} point-in-time recovery`, call, loss, setting: 'recovery' }];
-}
-
-function planExpiry({ name: TableName, timeToLive }: DeclaredTable, live: LiveTable): Step[] {
-  if (timeToLive === live.timeToLive) return [];
-  const what = 'items whose time has passed are deleted at once';
-  const step = (AttributeName: string, Enabled: boolean): Step => ({
-    text: `turn ${Enabled ? 'on' : 'off'} expiry by the attribute ${AttributeName}`,
-    call: ['UpdateTimeToLive', { TableName, TimeToLiveSpecification: { AttributeName, Enabled } }],
-    loss: Enabled && live.hasItems ? { name: `${TableName}:ttl`, what } : undefined,
-  });
-  const off = live.timeToLive === undefined ? [] : [step(live.timeToLive, false)];
-  return timeToLive === undefined ? off : [...off, step(timeToLive, true)];
-}
-
-function policyIn({ ResourcePolicy }: Members): string | undefined {
-  return ResourcePolicy as string | undefined;
-}
-
-function planPolicies({ name, input, policies }: DeclaredTable, live: LiveTable): Step[] {
-  const { policies: present, description } = live;
-  if (!present) return [];
-  const steps = (of: string, ResourceArn: unknown, Policy?: string, old?: string): Step[] => {
-    if (Policy === old || (Policy && old && isDeepStrictEqual(jsonIn(Policy), jsonIn(old))))
-      return [];
-    const setting = 'policy';
-    if (Policy !== undefined) {
-      const text = `${old === undefined ? 'set' : 'replace'} the policy of the ${of}`;
-      return [{ text, call: ['PutResourcePolicy', { ResourceArn, Policy }], setting }];
-    }
-    const loss = { name: `${name}:policy`, what: 'what it denies may then be allowed' };
-    const text = `delete the policy of the ${of}`;
-    return [{ text, call: ['DeleteResourcePolicy', { ResourceArn }], loss, setting }];
-  };
-  // A new stream has no policy.
-  const ofStream = viewOf(input) === viewOf(description) ? present.stream : undefined;
-  return [
-    ...(viewOf(input)
-      ? steps('stream', description['LatestStreamArn'], policies?.stream, ofStream)
-      : []),
-    ...steps('table', description['TableArn'], policies?.table ?? policyIn(input), present.table),
+  const input = keeping(table.input, inputOf(description), (name) => !(name in wanted));
+  const changes = [
+    ...planSettings(description, present, wanted, live.hasItems),
+    // These take long, and a policy must not wait for them.
+    ...planIndexes(input, description),
+    ...planReplicas(table, description),
   ];
+  const write = (
+    text: string,
+    entries: Iterable<string>,
+    role: NonNullable<Step['role']>,
+  ): Step => {
+    const Tags = tagsOfRecord(stack, entries, record);
+    return { text, call: ['TagResource', { ResourceArn: description['TableArn'], Tags }], role };
+  };
+  const needed = changes.some(({ call }) => call) ? [...during, entryOf(RUN, after.join())] : [];
+  const noted = [...record.entries.difference(new Set(entriesFor(record, RUN))), ...needed];
+  const isNoted = record.stack !== undefined && needed.every((entry) => record.entries.has(entry));
+  const first = record.stack
+    ? write('note the changes in its tags', noted, 'begin')
+    : write(`adopt the table for the stack ${stack}`, noted, 'adopt');
+  const isDone = needed.length + record.entries.symmetricDifference(new Set(after)).size === 0;
+  const last = isDone ? [] : [write('record the template in its tags', after, 'end')];
+  const Tags = Object.entries({ ...settings, ...wanted }).flatMap(([name, Value]) =>
+    name.startsWith(TAG) && Value !== undefined ? { Key: name.slice(TAG.length), Value } : [],
+  );
+  return {
+    steps: [...(isNoted ? [] : [first]), ...changes, ...last],
+    drift,
+    result: { ...input, Tags: [...Tags, ...tagsOfRecord(stack, [...noted, ...after], record)] },
+  };
+}
+
+function planCreation(table: DeclaredTable, options: ApplyOptions): TablePlan {
+  const { stack, without = [] } = options;
+  const Tags = without.includes('tags') ? [] : objectsOf(table.input['Tags']);
+  const created = settingsOf({ input: { ...table.input, Tags }, timeToLive: undefined });
+  const { wanted, during, after } = compare(table, created, NO_RECORD, { without });
+  const changes = [
+    ...planSettings(table.input, created, wanted, false),
+    ...planReplicas(table, {}),
+  ];
+  const entries = changes.length > 0 ? [...after, ...during, entryOf(RUN, after.join())] : after;
+  const result = { ...table.input, Tags: [...Tags, ...tagsOfRecord(stack, entries)] };
+  const create: Step = {
+    text: 'create the table',
+    call: ['CreateTable', result],
+    ...(created['encryption'] && { setting: 'encryption' }),
+  };
+  const call = ['TagResource', { Tags: tagsOfRecord(stack, after) }] as const;
+  const last: Step = { text: 'record the template in its tags', call, role: 'end' };
+  return { steps: [create, ...changes, ...(changes.length > 0 ? [last] : [])], drift: [], result };
+}
+
+/** What keeps a table from being replaced, whatever the user allows. */
+function guardOf({ isRetained }: DeclaredTable, description: Members): string | undefined {
+  if (isRetained)
+    return 'its UpdateReplacePolicy is Retain. Give the new table another name, so that the old one stays, or change that policy to Delete';
+  if (description['DeletionProtectionEnabled']) return 'it is protected against deletion';
+  return objectsOf(description['Replicas']).length > 0
+    ? 'it has replicas in other regions'
+    : undefined;
 }
 
 /** Replicas are only added. A region that is left out of the template keeps its table. */
-function planReplicas({ input, elsewhere = [] }: DeclaredTable, live: LiveTable): Step[] {
-  const replicas = objectsOf(live.description['Replicas']);
+function planReplicas({ input, elsewhere = [] }: DeclaredTable, description: Members): Step[] {
+  const replicas = objectsOf(description['Replicas']);
   return elsewhere.flatMap(({ region: RegionName, overrides }) => {
     const present = replicas.find((one) => one['RegionName'] === RegionName);
     if (present?.['ReplicaStatus'] === 'CREATING')
@@ -207,6 +133,11 @@ function planReplicas({ input, elsewhere = [] }: DeclaredTable, live: LiveTable)
     if (present) return [];
     const ReplicaUpdates = [{ Create: { RegionName, ...overrides } }];
     const text = `add a replica in ${RegionName}`;
-    return update(input, text, { ReplicaUpdates }, { setting: 'replicas' });
+    return update(
+      input,
+      text,
+      { ReplicaUpdates },
+      { setting: 'replicas', facts: { Region: RegionName } },
+    );
   });
 }

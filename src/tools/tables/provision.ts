@@ -1,11 +1,11 @@
 import { type ApiClient, type ApiRefusal, forEach, isRefusal, pause } from '../client/index.ts';
 import { type Members, membersOf, objectsOf, vectorIndexesOf } from '../formats/index.ts';
-import { carryOut, checkDefinition, planOf, StepFailure } from './apply.ts';
+import { carryOut, checkPlan, planOf, StepFailure, setSettings } from './apply.ts';
 import type { DeclaredTable } from './declare.ts';
 import { errorAt } from './error-at.ts';
 import { faultyPathIn, placeOfItems } from './items.ts';
-import { describeTable, timeToLiveOf } from './live-table.ts';
-import { enableRecovery } from './recovery.ts';
+import { describeTable } from './live-table.ts';
+import { planTable } from './plan.ts';
 
 /** Why a node reports that it is not ready until {@link createTables} is done. */
 export const TABLES_PENDING = 'the tables are being created';
@@ -14,11 +14,15 @@ const TABLES_IN_FLIGHT = 16;
 /** The maximum number of items in flight for each table. */
 const ITEMS_IN_FLIGHT = 64;
 const RECOVERY_POLL_MS = 2;
+/** A local cluster has one stack, which takes any table without an owner. Its template decides all conflicts. */
+const LOCAL = { stack: 'local', adopt: true, overwrite: true } as const;
 
 interface LocalOptions {
   /** Tells the period of a table's recovery as the first node knows it, if the caller can see that. */
   readonly recoveryDaysIn?: (table: string) => number | undefined;
   readonly allowDelete?: readonly string[] | undefined;
+  /** Tables in memory never meet a changed template, and so need no record. */
+  readonly memory?: boolean | undefined;
 }
 
 /**
@@ -29,13 +33,15 @@ export async function createTables(
   nodes: readonly ApiClient[],
   tables: readonly DeclaredTable[],
   notice: (message: string) => void,
-  { recoveryDaysIn = () => undefined, allowDelete }: LocalOptions = {},
+  { recoveryDaysIn = () => undefined, allowDelete, memory }: LocalOptions = {},
 ): Promise<string[]> {
   const [api, ...others] = nodes;
   const existing: string[] = [];
   if (!api || tables.length === 0) return existing;
+  const hasRecord = (table: DeclaredTable) => table.isOfTemplate && !memory;
   await forEach(tables, TABLES_IN_FLIGHT, async (table) => {
-    const { name, input } = table;
+    const { name, timeToLive: ttl } = table;
+    const input = hasRecord(table) ? planTable(table, undefined, LOCAL).result : table.input;
     const isNew = await create(api, input).catch((error: unknown) => {
       throw errorAt(`the table ${name} cannot be created`, error);
     });
@@ -45,7 +51,12 @@ export async function createTables(
       return;
     }
     // Items that expired while the indexes are awaited would never be found there.
-    const prepared = seed(api, others, table).then(() => enableTimeToLive(api, table));
+    const prepared = seed(api, others, table).then(async () => {
+      if (ttl === undefined) return;
+      await setSettings(api, name, { ttl }).catch((error: unknown) => {
+        throw errorAt(`the table ${name} cannot get its time to live`, error);
+      });
+    });
     await prepared.catch(async (error: unknown) => {
       // The next start would find the table and leave it half filled.
       await remove(api, name).catch(() => {});
@@ -55,8 +66,16 @@ export async function createTables(
   // This comes after the items, so that the earliest time that can be restored has them.
   await forEach(tables, TABLES_IN_FLIGHT, (table) => startRecovery(api, table, recoveryDaysIn));
   await forEach(tables, TABLES_IN_FLIGHT, async (table) => {
-    const isOld = existing.includes(table.name);
-    if (isOld || table.policies) await bringUpToDate(nodes, table, isOld, notice, allowDelete);
+    const { name, policies } = table;
+    if (existing.includes(name) || hasRecord(table))
+      await bringUpToDate(nodes, table, existing.includes(name), notice, allowDelete);
+    else if (policies)
+      await setSettings(api, name, {
+        policy: policies.table,
+        'stream-policy': policies.stream,
+      }).catch((error: unknown) =>
+        notice(`${errorAt(name, error).message}; the policies of this table are ignored`),
+      );
   });
   await learnMap(others);
   return existing;
@@ -72,29 +91,30 @@ async function bringUpToDate(
 ): Promise<void> {
   const api = first as ApiClient;
   const { name, isOfTemplate } = table;
-  const plan = await planOf(api, table, { allowDelete });
-  const changes = plan.steps.flatMap(({ text, call }) => (call ? text : []));
-  if (changes.length === 0) return;
-  const { obstacle, unallowed } = plan;
+  const options = { ...LOCAL, allowDelete, without: ['encryption'] };
+  const plan = await planOf(api, table, options);
+  const { obstacle, unallowed, drift } = plan;
+  const changes = plan.steps.flatMap(({ text, call, role }) => (call && !role ? text : []));
   const leave = (reason: string) => notice(`the table ${name} is left as it is: ${reason}`);
-  if (isOld && !isOfTemplate) return leave(`flotilla apply would ${changes.join('; ')}`);
+  const kept = drift.map((one) => `keep ${one.name}, where ${one.text}`);
+  if (!isOfTemplate && changes.length + kept.length > 0)
+    leave(`flotilla apply would ${[...changes, ...kept].join('; ')}`);
+  if (!isOfTemplate) return;
+  for (const text of kept) notice(`${name}: ${text}`);
   if (obstacle !== undefined) return leave(obstacle);
   if (unallowed.length > 0)
     return leave(
-      `to ${changes.join('; ')}, give --allow-delete ${unallowed.join(',')} to flotilla dev or flotilla apply`,
+      `to ${changes.join('; ')}, give --allow-delete ${unallowed.join(',')} to flotilla dev`,
     );
-  await checkDefinition(api, plan);
-  const without: string[] = [];
-  const run = () =>
-    carryOut(api, table, { allowDelete, without }, ({ text, call }) => {
-      if (isOld && call) notice(`${name}: ${text}`);
-    });
-  await run().catch((error: unknown) => {
+  await checkPlan(api, plan).catch(async (error: unknown) => {
     // A template that is written for AWS may name roles and services.
     if (!(error instanceof StepFailure) || error.step.setting !== 'policy') throw error;
     notice(`${error.message}; the policies of this table are ignored`);
-    without.push('policy');
-    return run();
+    options.without.push('policy');
+    await checkPlan(api, await planOf(api, table, options));
+  });
+  await carryOut(api, table, options, ({ text }) => {
+    if (isOld && changes.includes(text)) notice(`${name}: ${text}`);
   });
   if (plan.steps.some(({ call }) => call?.[0] === 'CreateTable')) await seed(api, others, table);
 }
@@ -128,21 +148,6 @@ async function create(api: ApiClient, input: Members): Promise<boolean> {
   }
 }
 
-async function enableTimeToLive(
-  api: ApiClient,
-  { name, timeToLive }: DeclaredTable,
-): Promise<void> {
-  if (timeToLive === undefined) return;
-  const TimeToLiveSpecification = { AttributeName: timeToLive, Enabled: true };
-  try {
-    await api.call('UpdateTimeToLive', { TableName: name, TimeToLiveSpecification });
-  } catch (error) {
-    // A call that is repeated after an error is refused if the first one took effect.
-    if ((await timeToLiveOf(api, name)) === timeToLive) return;
-    throw errorAt(`the table ${name} cannot get its time to live`, error);
-  }
-}
-
 /** The response waits about a second for the first time that can be restored. Each reset need only wait until recovery is on. */
 async function startRecovery(
   api: ApiClient,
@@ -151,7 +156,7 @@ async function startRecovery(
 ): Promise<void> {
   if (recoveryDays === undefined) return;
   let hasEnded = false;
-  const call = enableRecovery(api, name, recoveryDays).finally(() => {
+  const call = setSettings(api, name, { recovery: `${recoveryDays}` }).finally(() => {
     hasEnded = true;
   });
   call.catch(() => {});

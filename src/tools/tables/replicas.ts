@@ -1,9 +1,10 @@
 import { type ApiClient, type ApiRefusal, forEach, isRefusal } from '../client/index.ts';
 import { membersOf, objectsOf } from '../formats/index.ts';
+import { setSettings } from './apply.ts';
 import type { DeclaredTable } from './declare.ts';
 import { errorAt } from './error-at.ts';
-import { enableRecovery } from './recovery.ts';
 import { type DeclaredReplica, hasMembers } from './replica-definitions.ts';
+import { settingsOf } from './settings.ts';
 
 const TABLES_IN_FLIGHT = 8;
 const BUSY = 'ResourceInUse';
@@ -28,11 +29,12 @@ export async function createReplicas(
     for (const replica of others) {
       const there = apis.get(replica.region) as ApiClient;
       const isNew = await createReplica(api, name, replica).catch(failed(replica.region));
-      if (replica.recoveryDays !== undefined)
-        await enableRecovery(there, name, replica.recoveryDays).catch(failed(replica.region));
-      if (!isNew) continue;
-      await setRegional(there, name, replica).catch(failed(replica.region));
-      created += 1;
+      const { regional: input, recoveryDays = 0 } = replica;
+      const all = settingsOf({ input: isNew ? input : {}, timeToLive: undefined, recoveryDays });
+      const set = Object.entries(all).filter(([, value]) => value !== undefined);
+      if (set.length > 0)
+        await setSettings(there, name, Object.fromEntries(set)).catch(failed(replica.region));
+      if (isNew) created += 1;
     }
     if (!own || created < others.length || !hasMembers(own.overrides)) return;
     const Update = { RegionName: own.region, ...own.overrides };
@@ -70,18 +72,4 @@ async function createReplica(
   while ((await status()) !== 'ACTIVE')
     if (!(await backoff.pause())) throw new Error('it does not become active');
   return isNew;
-}
-
-async function setRegional(
-  api: ApiClient,
-  TableName: string,
-  { regional }: DeclaredReplica,
-): Promise<void> {
-  const { Tags, DeletionProtectionEnabled } = regional;
-  if (Tags !== undefined) {
-    const { TableArn } = membersOf((await api.call('DescribeTable', { TableName }))['Table']);
-    await api.call('TagResource', { ResourceArn: TableArn, Tags });
-  }
-  if (DeletionProtectionEnabled)
-    await api.call('UpdateTable', { TableName, DeletionProtectionEnabled }, BUSY);
 }

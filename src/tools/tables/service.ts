@@ -4,6 +4,7 @@ import { parseEnv } from 'node:util';
 import { readUserFile } from '../../platform/system/index.ts';
 import { isMembers, type Members, mapMembers, membersOf } from '../formats/index.ts';
 import { errorAt } from './error-at.ts';
+import { Expansion } from './expansion.ts';
 import { isCall, memberOf, UNRESOLVED } from './intrinsics.ts';
 import type { Template } from './template.ts';
 import { Variables } from './variables.ts';
@@ -42,6 +43,7 @@ export async function templateOfService(
       ),
     },
     service: { configuration: service, prefix },
+    files: variables.files,
   };
 }
 
@@ -91,6 +93,7 @@ async function environmentOf(
 /** Replaces `$A`, `${A}` and `${A:-default}`, as dotenv-expand does for the framework. A backslash escapes the dollar. */
 function expandedDotenv(written: Members): Members {
   const pattern = /\\\$|\$([A-Za-z_]\w*)|\$\{(\w+)(?::?-((?:[^{}]|\{[^{}]*\})*))?\}/g;
+  const expansion = new Expansion();
   const expand = (text: unknown, trail: readonly string[]): string =>
     String(text ?? '').replace(
       pattern,
@@ -100,6 +103,7 @@ function expandedDotenv(written: Members): Members {
         // A dollar before an unknown name is more likely part of a password.
         if (bare && (process.env[name] ?? memberOf(written, name)) === undefined) return all;
         const own = trail.includes(name) ? '' : memberOf(written, name);
+        expansion.add(String(own).length, 2);
         return (process.env[name] ?? expand(own, [...trail, name])) || expand(otherwise, trail);
       },
     );

@@ -10,6 +10,14 @@ export interface Step {
   readonly loss?: { readonly name: string; readonly what: string } | undefined;
   /** The value of `--without` that leaves the step out. */
   readonly setting?: string;
+  /** Further members of its call in FlotillaCheckTable. */
+  readonly facts?: Members;
+  /** Set if it only writes the table's record, before or after the changes. Of these steps, only an adoption is shown. */
+  readonly role?: 'adopt' | 'begin' | 'end';
+}
+
+export function isShown({ role }: Step): boolean {
+  return role === undefined || role === 'adopt';
 }
 
 /** A step that calls UpdateTable. */

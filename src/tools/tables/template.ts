@@ -2,14 +2,16 @@ import { type Members, mapMembers, membersOf, objectsOf } from '../formats/index
 import {
   CREATE_TABLE_MEMBERS,
   type Extra,
-  POLICIES,
+  PROVENANCE,
   REPLICAS,
   TIME_TO_LIVE,
 } from './definition.ts';
 import { errorAt } from './error-at.ts';
 import type { Ignored } from './ignored.ts';
-import { Intrinsics, nameFor, UNRESOLVED } from './intrinsics.ts';
+import { Intrinsics, UNRESOLVED } from './intrinsics.ts';
+import { attempt, Mistake } from './mistake.ts';
 import { RECOVERY } from './recovery.ts';
+import { checkTemplate } from './reference.ts';
 import { hasMembers, REPLICA_MEMBERS } from './replica-definitions.ts';
 
 export interface Template {
@@ -21,6 +23,8 @@ export interface Template {
   readonly service?: { readonly configuration: Members; readonly prefix: string };
   /** For each resource that a loop or a nested stack has added. If one of these cannot be read, it is listed, and the rest still runs. */
   readonly origins?: ReadonlyMap<string, Origin>;
+  /** The files that it includes. */
+  readonly files?: readonly string[];
 }
 
 /** The directory and the `Globals` of the template in which a resource was written. */
@@ -35,37 +39,46 @@ export const REPLICA_TYPE = 'Custom::DynamoDBReplica';
 /** For each type of resource that is a table, how its evaluated properties become an input of CreateTable. */
 const TYPES = new Map<unknown, (properties: Members) => Members>([
   ['AWS::DynamoDB::Table', ofTable],
-  // It has autoscaling instead of a throughput, which is closest to a table on demand.
-  ['AWS::DynamoDB::GlobalTable', (table) => ofTable({ ...table, BillingMode: 'PAY_PER_REQUEST' })],
+  ['AWS::DynamoDB::GlobalTable', ofTable],
   ['AWS::Serverless::SimpleTable', ofSimpleTable],
 ]);
 
-const SIMPLE_TYPES = new Map<unknown, string>([
-  ['String', 'S'],
-  ['Number', 'N'],
-  ['Binary', 'B'],
-]);
+/** The members of a global table that ask for a kind of replication which Flotilla lacks. */
+const OTHER_REPLICATION = [
+  'MultiRegionConsistency',
+  'GlobalTableWitnesses',
+  'GlobalTableSourceArn',
+];
 
 export function isTemplate(document: Members): boolean {
   return 'Resources' in document || 'AWSTemplateFormatVersion' in document;
 }
 
-/** The tables of a CloudFormation template as inputs of CreateTable. A table without a name gets the logical id of its resource. */
+/** The tables of a CloudFormation template as inputs of CreateTable. `regions` are those of the cluster, with its own first. */
 export function tablesOfTemplate(
-  { body, parameters, origins }: Template,
+  { body, parameters, origins, service }: Template,
   ignored: Ignored,
-  hasRegions = false,
+  regions?: readonly string[],
   extras: readonly Extra[] = [],
 ): Members[] {
   const intrinsics = new Intrinsics(body, parameters);
+  checkTemplate(body, intrinsics, service !== undefined);
+  const exports = exportsIn(body, parameters, intrinsics);
   const custom = customReplicas(body, intrinsics, ignored);
   const names = new Set<unknown>();
   const rank = (id: string) => (origins?.has(id) ? 1 : 0);
   const resources = Object.entries(membersOf(body['Resources']));
   // The template's own tables have the first claim to a name.
   resources.sort(([a], [b]) => rank(a) - rank(b));
-  return resources.flatMap(([id, resource]) => {
-    const { Type, Condition, Properties, [UNRESOLVED]: reason } = membersOf(resource);
+  const tables = resources.flatMap(([id, resource]) => {
+    const {
+      Type,
+      Condition,
+      Properties,
+      UpdateReplacePolicy,
+      IgnoreGlobals,
+      [UNRESOLVED]: reason,
+    } = membersOf(resource);
     if (reason !== undefined) ignored.add('unreadable resource', `${id}: ${reason}`);
     else if (id.startsWith('Fn::')) ignored.add('macro', id);
     const convert = TYPES.get(Type);
@@ -75,25 +88,153 @@ export function tablesOfTemplate(
         ignored.add('table whose condition is false', id);
         return [];
       }
-      const all = intrinsics.members(Properties);
-      const { [REPLICAS]: replicas, ...others } = all;
-      const table = convert(evaluated(hasRegions ? others : all, intrinsics, id, ignored, extras));
-      const TableName = table['TableName'] ?? nameFor(id);
+      const globals = origins?.get(id) ? origins.get(id)?.globals : body['Globals'];
+      const hasGlobals =
+        Type === 'AWS::Serverless::SimpleTable' &&
+        !/\*|SSESpecification/.test(String(IgnoreGlobals));
+      const shared = membersOf(hasGlobals && membersOf(globals)['SimpleTable']);
+      const { [REPLICAS]: replicas, ...own } = {
+        ...shared,
+        ...intrinsics.members(Properties),
+      } as Members;
+      const all =
+        Type === 'AWS::DynamoDB::GlobalTable'
+          ? ofGlobalTable(id, own, listed(replicas, intrinsics), intrinsics, regions, extras)
+          : own;
+      const { policies, ...properties } = evaluated(all, intrinsics, id, ignored, extras);
+      const table = convert(properties);
+      const TableName = table['TableName'] ?? intrinsics.nameFor(id);
       if (origins?.has(id) && names.has(TableName))
         throw new Error(`another table has the name ${TableName}`);
       names.add(TableName);
       const named = [
-        ...(hasRegions ? replicasOf(replicas, intrinsics, id, ignored) : []),
+        ...(regions ? replicasOf(replicas, intrinsics, id, ignored) : []),
         ...custom.filter((one) => one['TableName'] === TableName),
       ];
-      const recovery = hasRegions ? {} : recoveryOfReplicas(replicas, intrinsics);
-      return [{ ...recovery, ...table, [REPLICAS]: named, TableName }];
+      if (!regions && replicas) ignored.add(REPLICAS, String(TableName));
+      const provenance = {
+        id,
+        ...(policies !== undefined && { policies }),
+        ...((intrinsics.evaluate(UpdateReplacePolicy) ?? 'Delete') !== 'Delete' && {
+          isRetained: true,
+        }),
+        ...(exports.has(id) && { exports: exports.get(id) }),
+      };
+      // The parameter AWS::Region may let another region's replica stand for this cluster.
+      const here = regions?.includes(String(all['Region'])) ? undefined : all['Region'];
+      const others = named.filter(({ Region }) => Region !== here);
+      return [{ ...table, [REPLICAS]: others, TableName, [PROVENANCE]: provenance }];
     } catch (error) {
-      if (!origins?.has(id)) throw errorAt(`the resource ${id}`, error);
+      intrinsics.expansion.add();
+      if (!origins?.has(id) || error instanceof Mistake) throw errorAt(`the resource ${id}`, error);
       ignored.add('unreadable resource', errorAt(id, error).message);
       return [];
     }
   });
+  intrinsics.expansion.add();
+  return tables;
+}
+
+/** The `exports` of each table, by its logical id. An output is also exported as `STACK.OUTPUT`. */
+function exportsIn(body: Members, parameters: Template['parameters'], intrinsics: Intrinsics) {
+  const marking = new Intrinsics(
+    body,
+    parameters,
+    (id, attribute = 'Ref') => `\0${id}\0${attribute}`,
+    intrinsics.expansion,
+  );
+  const exports = new Map<string, Record<string, string>>();
+  for (const owner of [body, ...Object.values(membersOf(body['Resources']))])
+    for (const [key, output] of Object.entries(membersOf(membersOf(owner)['Outputs']))) {
+      const { Condition, Value, Export } = membersOf(output);
+      const value = attempt(
+        () => (Condition === undefined || intrinsics.holds(Condition)) && marking.evaluate(Value),
+      );
+      const [, id, attribute] = /^\0([^\0]+)\0(Ref|Arn|StreamArn)$/.exec(String(value)) ?? [];
+      if (!id || !attribute) continue;
+      const ofStack = owner === body ? { 'Fn::Sub': `\${AWS::StackName}.${key}` } : undefined;
+      for (const expression of [membersOf(Export)['Name'], ofStack]) {
+        const name = attempt(() => intrinsics.evaluate(expression));
+        if (typeof name === 'string') exports.set(id, { ...exports.get(id), [name]: attribute });
+      }
+    }
+  return exports;
+}
+
+/**
+ * The properties that a global table has in this region, as those of an ordinary table, with the `Region` of the replica that they are from.
+ * A local cluster lets any replica stand for its own. Autoscaling is closest to a table on demand.
+ */
+function ofGlobalTable(
+  id: string,
+  table: Members,
+  replicas: readonly Members[],
+  intrinsics: Intrinsics,
+  regions: readonly string[] | undefined,
+  extras: readonly Extra[],
+): Members {
+  const path = ['Resources', id, 'Properties'];
+  const isDeployed = extras.includes('place');
+  const other = OTHER_REPLICATION.find(
+    (name) => (intrinsics.evaluate(table[name]) ?? 'EVENTUAL') !== 'EVENTUAL',
+  );
+  if (other && (!isDeployed || extras.includes('replicas')))
+    throw new Mistake(
+      [...path, other],
+      `${other} is not supported: replicas in other regions are eventually consistent`,
+    );
+  const names = replicas.map(({ Region }) => attempt(() => intrinsics.evaluate(Region)));
+  const here = [regions?.[0], intrinsics.evaluate({ Ref: 'AWS::Region' })].find(
+    (name) => name && names.includes(name),
+  );
+  if (isDeployed && here === undefined)
+    throw new Mistake(
+      [...path, REPLICAS],
+      `none of its Replicas is in ${regions?.[0]}, the region of this cluster. Add one, or give AWS::Region=${names[0] ?? 'NAME'} in the parameters to let that one stand for it`,
+    );
+  const recovering = replicas.find((one) =>
+    /^(true|yes)$/i.test(
+      String(intrinsics.evaluate(intrinsics.members(one[RECOVERY])['PointInTimeRecoveryEnabled'])),
+    ),
+  );
+  const own =
+    (here === undefined ? (recovering ?? replicas[0]) : replicas[names.indexOf(here)]) ?? {};
+  // Between regions, the class and the reads are overrides of a replica.
+  const isAlone = !names.some(
+    (name) =>
+      name !== here && (isDeployed ? extras.includes('replicas') : regions?.includes(String(name))),
+  );
+  const withMaximum = (
+    {
+      ReadOnDemandThroughputSettings: reads,
+      WriteOnDemandThroughputSettings: writes,
+      ...owner
+    }: Members,
+    regional: Members = {},
+  ) => {
+    const settings = [reads, isAlone && regional['ReadOnDemandThroughputSettings'], writes];
+    const maximum = Object.assign({}, ...settings.map((one) => intrinsics.members(one)));
+    return { ...owner, OnDemandThroughput: hasMembers(maximum) ? maximum : undefined };
+  };
+  const ofReplica = (name: unknown) =>
+    listed(own['GlobalSecondaryIndexes'], intrinsics).find(
+      ({ IndexName }) => intrinsics.evaluate(IndexName) === intrinsics.evaluate(name),
+    );
+  const { Tags, DeletionProtectionEnabled, ResourcePolicy, ReplicaStreamSpecification } = own;
+  return {
+    ...withMaximum(table, own),
+    ...{ Tags, DeletionProtectionEnabled, ResourcePolicy, Region: isDeployed ? here : undefined },
+    BillingMode: 'PAY_PER_REQUEST',
+    TableClass: isAlone ? own['TableClass'] : undefined,
+    [RECOVERY]: (regions ? own : recovering)?.[RECOVERY],
+    StreamSpecification: {
+      ...intrinsics.members(ReplicaStreamSpecification),
+      ...intrinsics.members(table['StreamSpecification']),
+    },
+    GlobalSecondaryIndexes: listed(table['GlobalSecondaryIndexes'], intrinsics)
+      .filter(hasMembers)
+      .map((index) => withMaximum(index, ofReplica(index['IndexName']))),
+  };
 }
 
 function customReplicas(body: Members, intrinsics: Intrinsics, ignored: Ignored): Members[] {
@@ -118,7 +259,7 @@ function evaluated(
   id: string,
   ignored: Ignored,
   extras: readonly Extra[],
-) {
+): Members {
   const unused: string[] = [];
   const policies: Record<string, string> = {};
   const readPolicy = (of: string, label: string, value: unknown) => {
@@ -127,10 +268,13 @@ function evaluated(
     else if (text !== '') policies[of] = text;
   };
   const result = mapMembers(properties, (value, name) => {
+    if (value === undefined || name === 'Region' || OTHER_REPLICATION.includes(name))
+      return undefined;
     const isUsed = [...CREATE_TABLE_MEMBERS, TIME_TO_LIVE, RECOVERY, 'PrimaryKey'].includes(name);
     try {
       if (name === 'StreamSpecification') {
-        const { StreamViewType, ResourcePolicy } = intrinsics.members(value);
+        const { StreamViewType, ResourcePolicy, Tags } = intrinsics.members(value);
+        if (Tags) unused.push("a stream's Tags");
         if (ResourcePolicy) readPolicy('stream', 'ResourcePolicy of a stream', ResourcePolicy);
         return intrinsics.evaluate({ StreamViewType });
       }
@@ -147,7 +291,7 @@ function evaluated(
     return undefined;
   });
   for (const name of unused) ignored.add(name, String(result['TableName'] ?? id));
-  return hasMembers(policies) ? { ...result, [POLICIES]: policies } : result;
+  return hasMembers(policies) ? { ...result, policies } : result;
 }
 
 /** The text is empty if a condition leaves the policy out. Undefined: only AWS can evaluate it. */
@@ -173,6 +317,7 @@ function replicasOf(
     mapMembers(settings, (value, name) => {
       try {
         if (name === 'GlobalSecondaryIndexes') return listed(value, intrinsics).map(used);
+        if (name === 'ResourcePolicy' || name === 'ReplicaStreamSpecification') return undefined;
         if (name === 'IndexName' || REPLICA_MEMBERS.includes(name))
           return intrinsics.evaluate(value) ?? undefined;
       } catch (error) {
@@ -186,17 +331,9 @@ function replicasOf(
     .filter(({ Region }) => Region !== undefined);
 }
 
-/** A global table has its recovery only in its replicas. Without regions, the one table stands for all of them. */
-function recoveryOfReplicas(replicas: unknown, intrinsics: Intrinsics): Members {
-  // Replicas that say nothing of recovery need not be readable.
-  if (!JSON.stringify(replicas)?.includes(RECOVERY)) return {};
-  const specification = listed(replicas, intrinsics)
-    .map((replica) => membersOf(intrinsics.evaluate(replica[RECOVERY])))
-    .find((one) => /^(true|yes)$/i.test(String(one['PointInTimeRecoveryEnabled'])));
-  return specification ? { [RECOVERY]: specification } : {};
-}
-
 function listed(list: unknown, intrinsics: Intrinsics): Members[] {
+  const choice = membersOf(list)['Fn::If'];
+  if (Array.isArray(choice)) return listed(choice[intrinsics.holds(choice[0]) ? 1 : 2], intrinsics);
   return objectsOf(Array.isArray(list) ? list : intrinsics.evaluate(list)).map((one) =>
     intrinsics.members(one),
   );
@@ -210,8 +347,7 @@ function ofTable(table: Members): Members {
 
 function ofSimpleTable({ PrimaryKey, Tags, ...table }: Members): Members {
   const { Name = 'id', Type = 'String' } = membersOf(PrimaryKey);
-  const AttributeType = SIMPLE_TYPES.get(Type);
-  if (!AttributeType) throw new Error('PrimaryKey: the Type must be String, Number or Binary');
+  const AttributeType = String(Type).charAt(0);
   return {
     ...table,
     KeySchema: [{ AttributeName: Name, KeyType: 'HASH' }],

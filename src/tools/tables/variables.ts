@@ -3,11 +3,15 @@ import { resolve } from 'node:path';
 import { readUserFile } from '../../platform/system/index.ts';
 import { isMembers, type Members } from '../formats/index.ts';
 import { readDocuments } from './documents.ts';
+import { Expansion } from './expansion.ts';
 import { memberOf, UNRESOLVED } from './intrinsics.ts';
 
 /** A variable begins with the name of its source. `${AWS::Region}` and `${Table.Arn}` are CloudFormation's. */
 const START = /(\\?)\$\{(?=\s*[a-z][a-zA-Z0-9]*[(:])/g;
 const SOURCE = /^([a-z][a-zA-Z0-9]*)(?=[(:])(?:\((.*)\))?(?::(.*))?$/s;
+const DOCUMENT = /\.(ya?ml|json)$/i;
+/** Resolving a variable takes as long as expanding this many values. */
+const VALUES_OF_VARIABLE = 20;
 const BOOLEANS: Members = { true: true, 1: true, false: false, 0: false };
 
 /** The texts that are being resolved. One that comes again depends on itself. */
@@ -22,6 +26,7 @@ export class Variables {
   readonly #given: Members;
   readonly #environment: Members;
   readonly #files = new Map<string, Promise<unknown>>();
+  readonly #expansion = new Expansion();
 
   /** `given` has the options and parameters by their names, and the values of other sources under names such as `ssm:/path`. */
   constructor(root: Members, directory: string, given: Members, environment: Members) {
@@ -31,8 +36,14 @@ export class Variables {
     this.#environment = environment;
   }
 
-  /** Never rejects. A text that cannot be resolved becomes a call of {@link UNRESOLVED}, which is an error only where it is used. */
+  /** The files of YAML and JSON that variables have read. */
+  get files(): string[] {
+    return [...this.#files.keys()].filter((file) => DOCUMENT.test(file) && existsSync(file));
+  }
+
+  /** Rejects only if the result is too large. A text that cannot be resolved becomes a call of {@link UNRESOLVED}, which is an error only where it is used. */
   async resolved(value: unknown, trail: Trail = []): Promise<unknown> {
+    this.#expansion.add(0, 3);
     if (Array.isArray(value)) return Promise.all(value.map((one) => this.resolved(one, trail)));
     if (isMembers(value)) {
       const entries = Object.entries(value).map(async ([name, one]) => [
@@ -47,6 +58,7 @@ export class Variables {
       const found = await this.#expand(value, []);
       return typeof found === 'string' ? found : await this.resolved(found, inner);
     } catch (error) {
+      this.#expansion.add();
       return { [UNRESOLVED]: (error as Error).message };
     }
   }
@@ -54,6 +66,7 @@ export class Variables {
   /** If the text is one variable, the result may be an object, whose members are not resolved: they may refer to each other. */
   async #expand(text: unknown, outer: Trail): Promise<unknown> {
     if (typeof text !== 'string') return text;
+    this.#expansion.add(text.length, 0);
     let [result, at] = ['', 0];
     for (const { index, 0: opening, 1: isEscaped } of text.matchAll(START)) {
       if (index < at) continue;
@@ -62,9 +75,11 @@ export class Variables {
       if (isEscaped) continue;
       const { sources, end } = sourcesAt(text, at);
       const variable = text.slice(index, end);
+      this.#expansion.add(0, VALUES_OF_VARIABLE);
       const value = await this.#first(sources, variable, longer(outer, text));
       if (variable === text) return value;
       if (typeof value === 'object') throw new Error(`${variable} is no text`);
+      this.#expansion.add(String(value).length, 0);
       [result, at] = [result + String(value), end];
     }
     return result + text.slice(at);
@@ -151,7 +166,7 @@ async function contentOf(file: string): Promise<unknown> {
   if (!existsSync(file)) return undefined;
   // It might ask AWS for secrets.
   if (/\.[cm]?[jt]s$/.test(file)) throw new Error(`${file} is a program, which is not run`);
-  if (!/\.(ya?ml|json)$/i.test(file)) return readUserFile(file);
+  if (!DOCUMENT.test(file)) return readUserFile(file);
   return (await readDocuments(file, 'core'))[0];
 }
 

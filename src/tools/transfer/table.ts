@@ -117,17 +117,7 @@ export class Table {
 
   /** The attribute by which items expire. */
   timeToLive(): Promise<string | undefined> {
-    return timeToLiveOf(this.client, this.name).catch(ignoring('UnknownOperation'));
-  }
-
-  async enableTimeToLive(AttributeName: string): Promise<void> {
-    const TimeToLiveSpecification = { AttributeName, Enabled: true };
-    await this.call('UpdateTimeToLive', { TimeToLiveSpecification }).catch(
-      async (error: unknown) => {
-        // It is refused if an earlier call took effect.
-        if ((await this.timeToLive()) !== AttributeName) throw error;
-      },
-    );
+    return timeToLiveOf(this.client, this.name);
   }
 }
 

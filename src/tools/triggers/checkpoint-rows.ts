@@ -6,7 +6,7 @@
 //     a shard id  `state`: a `Position` in JSON; `term`
 
 import { performance } from '../../platform/timers/index.ts';
-import { type ApiClient, forEach, isRefusal, jsonIn, pause } from '../client/index.ts';
+import { type ApiClient, forEach, ignoring, isRefusal, jsonIn, pause } from '../client/index.ts';
 import { CHECKPOINTS_IN_FLIGHT, type Position, type Progress, type Start } from './checkpoints.ts';
 import type { SavedHealth } from './health.ts';
 
@@ -73,6 +73,19 @@ export async function leaseOf(
 ): Promise<Row | undefined> {
   const input = { TableName, Key: keyOf(trigger, LEASE), ConsistentRead: true };
   return (await client.call<{ readonly Item?: Row }>('GetItem', input)).Item;
+}
+
+/** Whether a trigger has started, as far as the key may know. */
+export async function hasStarted(
+  client: ApiClient,
+  TableName: string,
+  trigger: string,
+): Promise<boolean> {
+  const input = { TableName, Key: keyOf(trigger, START), ConsistentRead: true };
+  const output = await client
+    .call('GetItem', input)
+    .catch(ignoring('ResourceNotFound', 'AccessDenied'));
+  return output?.['Item'] !== undefined;
 }
 
 /** The cluster shows the keys of these rows to those who may only watch, so an item of an application must not pass for one. */

@@ -10,7 +10,7 @@
  * reads one, and `delivery.ts` calls the handler. `status.ts` measures triggers from outside, which a node does, too.
  */
 export { trusting } from './authority.ts';
-export { forgetTrigger } from './checkpoint-rows.ts';
+export { forgetTrigger, hasStarted } from './checkpoint-rows.ts';
 export { type Checkpoints, checkpointsInMemory, type Position, type Start } from './checkpoints.ts';
 export { type Deployment, inLayers, isLooseCommonJs, type Layer } from './deployment.ts';
 export { compileFilters, patternsIn } from './filters.ts';

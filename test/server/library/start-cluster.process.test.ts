@@ -228,7 +228,7 @@ test('a directory keeps its tables and items, and a table that differs is report
   await started({ ...options, tables, notice });
   expect(notices).toEqual([
     expect.stringMatching(
-      /^the table Ships is left as it is: flotilla apply would build the index other; delete/,
+      /^the table Ships is left as it is: flotilla apply would build the index other; keep Ships\/byPort/,
     ),
   ]);
 });

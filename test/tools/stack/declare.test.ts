@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { withCheckpointNames } from '../../../src/tools/stack/checkpoint-names.ts';
 import { declareFunctions } from '../../../src/tools/stack/index.ts';
 import { functionOf, projectWith, STREAM, tableOf } from './project.ts';
 
@@ -91,7 +92,7 @@ test('SAM: globals, events and the entry points of esbuild', async () => {
     'AWS::SQS::Queue (Queue)',
     'event Api (Web)',
     'disabled trigger (Off.Changes, Absent.Changes)',
-    'trigger (Foreign.Changes: Fn::ImportValue cannot be evaluated without AWS)',
+    'trigger (Foreign.Changes: Fn::ImportValue cannot be evaluated: give import:shared in the parameters)',
     'variable QUEUE (Bill: Queue has a value only in AWS)',
     'Role (Bill)',
     'DestinationConfig (Bill.Changes)',
@@ -193,6 +194,7 @@ test.each([
   [{ Events: { A: { Type: 'dynamodb', Properties: { Stream: STREAM } } } }, {}, 'not dynamodb'],
   [{ Timeout: IN_AWS }, {}, 'Bill: Timeout: Fn::ImportValue cannot be evaluated'],
   [{}, { BatchSize: 0 }, 'BatchSize must be a whole number from 1 to 10000, not 0'],
+  [{}, { FilterCritera: {} }, 'did you mean FilterCriteria?'],
   [{}, { Enabled: 'maybe' }, 'Enabled must be true or false'],
   [{}, { StartingPosition: 'AT_TIMESTAMP' }, 'must be TRIM_HORIZON or LATEST'],
   [{}, { FilterCriteria: { Filters: [{ Pattern: { a: 1 } }] } }, 'a Pattern as JSON text'],
@@ -203,3 +205,26 @@ test.each([
   const template = withOrders({ Plain, Bill: functionOf(properties, event) });
   await expect(read(template)).rejects.toThrow(message);
 });
+
+test.each([
+  [[], 'send.stream'],
+  [['send.2'], 'send.2'],
+  [['send.7'], 'send.7'],
+  [['send.1', 'send.2'], 'send.2'],
+  [['send.1', 'send.3'], 'it is not known which'],
+])(
+  'with the checkpoints %j, the second event of a service gets: %s',
+  async (saved: string[], expected) => {
+    const events = [{ schedule: 'rate(1 hour)' }, { stream: { type: 'dynamodb', arn: STREAM } }];
+    const service = {
+      service: 'shop',
+      functions: { send: { handler: 'app.send', events } },
+      resources: withOrders({}),
+    };
+    const { functions } = await read(service, { 'app.js': '' });
+    const named = functions.map((one) =>
+      withCheckpointNames(one, async (_, id) => saved.includes(id)),
+    );
+    expect(await named[0]?.then(({ mappings }) => mappings[0]?.id, String)).toContain(expected);
+  },
+);

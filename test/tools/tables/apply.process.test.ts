@@ -1,16 +1,20 @@
 // Plans and their steps, against the real API of a cluster in this process.
 import { join } from 'node:path';
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, startCluster } from '../../../src/index.ts';
+import { SimRandom } from '../../../src/sim/index.ts';
 import { type ApiClient, connect, type Send } from '../../../src/tools/client/index.ts';
 import {
   carryOut,
-  checkDefinition,
+  checkPlan,
   type DeclaredTable,
   declareTables,
+  isShown,
   localClient,
   planOf,
 } from '../../../src/tools/tables/index.ts';
+import { seeds } from '../../support/seeds.ts';
 import { vectorIndex, vectorTable } from '../../support/vectors.ts';
 import { projectWith } from '../stack/project.ts';
 
@@ -18,6 +22,7 @@ let cluster: Cluster;
 let send: Send;
 let api: ApiClient;
 let count = 0;
+const stack = 'shop';
 
 beforeAll(async () => {
   cluster = await startCluster({ nodes: 1 });
@@ -69,15 +74,15 @@ const vectors = (change = {}) => {
   return rest;
 };
 
-function templateOf(TableName: string, properties: object): string {
+function templateOf(TableName: string, properties: object, attributes = {}): string {
   const Properties = { TableName, KeySchema: key('id'), ...typed({ id: 'S' }), ...properties };
-  const Resources = { Table: { Type: 'AWS::DynamoDB::Table', Properties } };
+  const Resources = { Table: { Type: 'AWS::DynamoDB::Table', Properties, ...attributes } };
   return join(projectWith({ 'template.json': { Resources } }), 'template.json');
 }
 
-async function declared(name: string, properties: object): Promise<DeclaredTable> {
+async function declared(name: string, properties: object, attributes = {}): Promise<DeclaredTable> {
   return (
-    await declareTables({ template: templateOf(name, properties) }, () => {})
+    await declareTables({ template: templateOf(name, properties, attributes) }, () => {})
   )[0] as DeclaredTable;
 }
 
@@ -85,7 +90,7 @@ async function declared(name: string, properties: object): Promise<DeclaredTable
 async function change(before: object, after: object): Promise<DeclaredTable> {
   const TableName = `table${++count}`;
   const first = await declared(TableName, before);
-  await carryOut(api, first, {}, () => {});
+  await carryOut(api, first, { stack }, () => {});
   const [{ AttributeName = '' } = {}] = first.input['KeySchema'] as { AttributeName?: string }[];
   await api.call('PutItem', { TableName, Item: { [AttributeName]: { S: 'x' }, a: { S: 'y' } } });
   return declared(TableName, after);
@@ -173,7 +178,7 @@ test.each<[string, object, object, string[], string[]]>([
     'tags',
     tags({ a: '1', b: '1', 'flotilla:x': '1' }),
     tags({ b: '2' }),
-    ['remove the tags a', 'set the tags b=2'],
+    ['remove the tags a, flotilla:x', 'set the tags b=2'],
     [],
   ],
   [
@@ -187,24 +192,30 @@ test.each<[string, object, object, string[], string[]]>([
     'a removed policy',
     { ResourcePolicy: policy('dynamodb:Query'), DeletionProtectionEnabled: true },
     {},
-    ['delete the policy of the table'],
-    [':policy'],
+    ['turn off the protection against deletion', 'delete the policy of the table'],
+    [':protection', ':policy'],
   ],
+  ['removed expiry', expiry('t'), {}, ['turn off expiry by the attribute t'], [':ttl']],
 ])(
   '%s takes the steps of its plan, and none the second time',
   async (_, before, after, steps, losses) => {
     const table = await change(before, after);
     const allowDelete = losses.map((suffix) => table.name + suffix);
-    const plan = await planOf(api, table, {});
-    expect(plan.steps.map(({ text }) => text)).toEqual(steps);
+    const plan = await planOf(api, table, { stack });
+    expect(plan.steps.filter(isShown).map(({ text }) => text)).toEqual(steps);
     expect(plan.unallowed).toEqual(allowDelete);
     if (losses.length > 0)
-      await expect(carryOut(api, table, {}, () => {})).rejects.toThrow('has changed');
-    await checkDefinition(api, plan);
+      await expect(carryOut(api, table, { stack }, () => {})).rejects.toThrow('has changed');
+    await checkPlan(api, plan);
     const taken: string[] = [];
-    await carryOut(api, table, { allowDelete }, ({ text, call }) => call && taken.push(text));
+    await carryOut(
+      api,
+      table,
+      { stack, allowDelete },
+      ({ text, call }) => call && taken.push(text),
+    );
     expect(taken).toEqual(steps);
-    expect((await planOf(api, table, {})).steps).toEqual([]);
+    expect((await planOf(api, table, { stack })).steps).toEqual([]);
     expect(await itemsIn(table.name)).toBe(losses[0] === '' ? 0 : 1);
   },
 );
@@ -219,25 +230,25 @@ test('a run that is cut off after any change resumes, and makes each change once
     },
   );
   const allowDelete = [`${table.name}/one`, `${table.name}:stream`];
-  const { steps } = await planOf(api, table, {});
+  const { steps } = await planOf(api, table, { stack });
   const cut = localClient(async (target, ...rest) => {
     const response = await send(target, ...rest);
     if (/\.(Update|Tag)/.test(target)) throw new Error('killed');
     return response;
   });
   for (const _ of steps)
-    await expect(carryOut(cut, table, { allowDelete }, () => {})).rejects.toThrow('killed');
-  await carryOut(cut, table, {}, () => {});
+    await expect(carryOut(cut, table, { stack, allowDelete }, () => {})).rejects.toThrow('killed');
+  await carryOut(cut, table, { stack }, () => {});
   expect([await itemsIn(table.name, 'one'), await itemsIn(table.name, 'two')]).toEqual([1, 1]);
 });
 
 test('nothing is deleted for a definition that is not valid, or in a protected table', async () => {
   const table = await change(indexed(index('one')), indexed(index('one', 'a', 'INCLUDE')));
-  await expect(checkDefinition(api, await planOf(api, table, {}))).rejects.toThrow(
-    'could not be created as it is declared',
+  await expect(checkPlan(api, await planOf(api, table, { stack }))).rejects.toThrow(
+    'cannot be as it is declared',
   );
   const other = await change({ DeletionProtectionEnabled: true }, typed({ id: 'N' }));
-  expect((await planOf(api, other, {})).obstacle).toContain('protected against deletion');
+  expect((await planOf(api, other, { stack })).obstacle).toContain('protected against deletion');
 });
 
 test('a table or a stream that is replaced loses its policy only with consent', async () => {
@@ -252,8 +263,8 @@ test('a table or a stream that is replaced loses its policy only with consent', 
   ] as const) {
     const table = await change(before, after);
     const allowDelete = losses.map((suffix) => table.name + suffix);
-    expect((await planOf(api, table, { without })).unallowed).toEqual(allowDelete);
-    await carryOut(api, table, { allowDelete, without }, () => {});
+    expect((await planOf(api, table, { stack, without })).unallowed).toEqual(allowDelete);
+    await carryOut(api, table, { stack, allowDelete, without }, () => {});
   }
 });
 
@@ -262,12 +273,20 @@ test('a replica is added in another region', async () => {
   const both = await startCluster({ nodes: 1, regions });
   onTestFinished(both.stop);
   const first = localClient(connect({ endpoint: both.clientConfig.endpoint }).send);
-  const template = templateOf('global', { Replicas: regions.map((Region) => ({ Region })) });
+  const template = templateOf(
+    'global',
+    { Replicas: regions.map((Region) => ({ Region })) },
+    { Type: 'AWS::DynamoDB::GlobalTable' },
+  );
   const [table] = await declareTables(
     { template, regions: ['eu-west-1'], extras: ['replicas'] },
     () => {},
   );
-  await carryOut(first, table as DeclaredTable, {}, () => {});
+  await checkPlan(first, await planOf(first, table as DeclaredTable, { stack }));
+  await expect(
+    checkPlan(api, await planOf(api, table as DeclaredTable, { stack })),
+  ).rejects.toThrow('cannot add a replica in us-east-1');
+  await carryOut(first, table as DeclaredTable, { stack }, () => {});
   expect(await first.call('DescribeTable', { TableName: 'global' })).toMatchObject({
     Table: {
       Replicas: expect.arrayContaining([
@@ -293,3 +312,288 @@ test('a local cluster brings the tables of its template up to date, and deletes 
   expect(await noticesOf(indexed(index('one')))).toEqual(['ships: build the index one']);
   expect(await noticesOf({})).toEqual([expect.stringContaining('give --allow-delete ships/one')]);
 });
+
+const arnOf = (name: string) => `arn:aws:dynamodb:local:000000000000:table/${name}`;
+const policyText = (action: string) => JSON.stringify(policy(action).PolicyDocument);
+const putPolicy = (name: string, action: string) =>
+  api.call('PutResourcePolicy', { ResourceArn: arnOf(name), Policy: policyText(action) });
+const shownIn = async (table: DeclaredTable, more = {}) => {
+  const { steps, drift } = await planOf(api, table, { stack, ...more });
+  return [
+    ...steps.filter(isShown).map(({ text }) => text),
+    ...drift.map(
+      ({ name, isConflict }) => `${isConflict ? '?' : '~'}${name.slice(table.name.length)}`,
+    ),
+  ];
+};
+/** A client whose process is killed after this many changes. */
+const killedAfter = (changes: number) =>
+  localClient(async (target, ...rest) => {
+    const response = await send(target, ...rest);
+    if (/\.(Create|Delete|Update|Tag|Untag|Put)/.test(target) && --changes === 0)
+      throw new Error('killed');
+    return response;
+  });
+
+test('what others have set stays, and is shown as drift, while the template changes the rest', async () => {
+  const before = { ...tags({ a: '1' }), ...expiry('t'), ResourcePolicy: policy('dynamodb:Query') };
+  const table = await change(before, { ...before, ...tags({ b: '1' }), ...indexed(index('one')) });
+  const TableName = table.name;
+  await api.call('TagResource', { ResourceArn: arnOf(TableName), ...tags({ cost: 'ops' }) });
+  await putPolicy(TableName, 'dynamodb:GetItem');
+  await api.call('UpdateContinuousBackups', { TableName, ...recovery(9) });
+  await api.call('UpdateTimeToLive', {
+    TableName,
+    TimeToLiveSpecification: { AttributeName: 't', Enabled: false },
+  });
+  await api.call('UpdateTable', {
+    TableName,
+    ...typed({ z: 'N' }),
+    GlobalSecondaryIndexUpdates: [{ Create: index('ops', 'z') }],
+  });
+  await checkPlan(api, await planOf(api, table, { stack }));
+  await carryOut(api, table, { stack }, () => {});
+  expect((await shownIn(table)).sort()).toEqual([
+    '~/ops',
+    '~:policy',
+    '~:recovery',
+    '~:tag:cost',
+    '~:ttl',
+  ]);
+  expect(await api.call('GetResourcePolicy', { ResourceArn: arnOf(TableName) })).toMatchObject({
+    Policy: policyText('dynamodb:GetItem'),
+  });
+  expect(await itemsIn(TableName, 'one')).toBe(1);
+  const overwrite = [`${TableName}:ttl`, `${TableName}/ops`];
+  expect((await planOf(api, table, { stack, overwrite })).unallowed).toEqual(overwrite);
+});
+
+test('a setting that both have changed needs a decision, and only once', async () => {
+  const guarded = (action: string) => ({ ResourcePolicy: policy(`dynamodb:${action}`) });
+  const table = await change(guarded('Query'), guarded('BatchGetItem'));
+  const names = [`${table.name}:policy`];
+  await putPolicy(table.name, 'dynamodb:GetItem');
+  expect(await shownIn(table)).toEqual(['?:policy']);
+  await expect(carryOut(api, table, { stack }, () => {})).rejects.toThrow('somebody else');
+  await carryOut(api, table, { stack, keep: names }, () => {});
+  expect(await shownIn(table)).toEqual(['~:policy']);
+  await carryOut(api, table, { stack, overwrite: names }, () => {});
+  expect(await shownIn(table)).toEqual([]);
+});
+
+test('a stream that is replaced loses the policy of an operator only with consent', async () => {
+  const table = await change(
+    stream('KEYS_ONLY'),
+    stream('NEW_IMAGE', { ResourcePolicy: policy('dynamodb:GetRecords') }),
+  );
+  const { Table } = await api.call<{ Table: { LatestStreamArn: string } }>('DescribeTable', {
+    TableName: table.name,
+  });
+  await api.call('PutResourcePolicy', {
+    ResourceArn: Table.LatestStreamArn,
+    Policy: policyText('dynamodb:DescribeStream'),
+  });
+  const keep = [`${table.name}:stream-policy`];
+  expect((await planOf(api, table, { stack, keep })).unallowed).toContain(`${table.name}:policy`);
+});
+
+test('a run that is killed at any point can be rolled back, and leaves no drift', async () => {
+  const before = { ...indexed(index('one')), ...stream('KEYS_ONLY'), ...tags({ a: '1' }) };
+  const after = {
+    ...indexed(index('one', 'a', 'KEYS_ONLY')),
+    ...stream('NEW_IMAGE'),
+    ...tags({ b: '1' }),
+  };
+  const next = await change(before, after);
+  const first = await declared(next.name, before);
+  const options = { stack, allowDelete: [`${next.name}/one`, `${next.name}:stream`] };
+  const { steps } = await planOf(api, next, options);
+  for (let changes = 1; changes <= steps.length; changes++) {
+    await expect(carryOut(killedAfter(changes), next, options, () => {})).rejects.toThrow('killed');
+    await carryOut(api, first, options, () => {});
+    expect(await planOf(api, first, options)).toMatchObject({ steps: [], drift: [] });
+  }
+});
+
+test('a run that another one has overtaken stops, and does not undo it', async () => {
+  const table = await change({}, { ...tags({ a: '1' }), ...stream('KEYS_ONLY') });
+  const later = await declared(table.name, { ...tags({ a: '2' }), ...stream('KEYS_ONLY') });
+  const slow = localClient(async (target, ...rest) => {
+    const response = await send(target, ...rest);
+    if (target.endsWith('.UpdateTable')) await carryOut(api, later, { stack }, () => {});
+    return response;
+  });
+  await expect(carryOut(slow, table, { stack }, () => {})).rejects.toThrow('somebody else');
+  expect(await planOf(api, later, { stack })).toMatchObject({ steps: [], drift: [] });
+});
+
+test('a table is refused to another stack, and adopted only on request', async () => {
+  const table = await change({}, tags({ a: '1' }));
+  expect((await planOf(api, table, { stack: 'other', adopt: true })).obstacle).toContain(
+    'belongs to the stack shop',
+  );
+  const free = await declared('free', tags({ a: '1' }));
+  await api.call('CreateTable', { ...free.input, ...tags({ b: '1' }) });
+  expect((await planOf(api, free, { stack })).obstacle).toContain('add --adopt');
+  expect(await shownIn(free, { adopt: true })).toEqual([
+    'adopt the table for the stack shop',
+    'set the tags a=1',
+    '~:tag:b',
+  ]);
+  await carryOut(api, free, { stack, adopt: true }, () => {});
+  expect(await shownIn(free)).toEqual(['~:tag:b']);
+});
+
+test('a table that is to be retained is never replaced', async () => {
+  const { name } = await change({}, {});
+  const table = await declared(name, typed({ id: 'N' }), { UpdateReplacePolicy: 'Retain' });
+  expect((await planOf(api, table, { stack, allowDelete: [name] })).obstacle).toContain('Retain');
+});
+
+test('the record of many settings takes several tags, which count towards the limit', async () => {
+  const many = (length: number) =>
+    tags(Object.fromEntries(Array.from({ length }, (_, i) => [`k${i}`, 'v'])));
+  const table = await change(many(40), many(2));
+  await carryOut(api, table, { stack }, () => {});
+  expect(await planOf(api, table, { stack })).toMatchObject({ steps: [], drift: [] });
+  const full = await planOf(api, await declared(table.name, many(50)), { stack });
+  await expect(checkPlan(api, full)).rejects.toThrow('can have 50 tags');
+});
+
+/** For each property, its values, each with what the cluster then shows. The first is the property's absence. */
+const EDITS: Record<string, readonly (readonly [properties: object, shown: unknown])[]> = {
+  protection: [
+    [{}, false],
+    [{ DeletionProtectionEnabled: true }, true],
+    [{ DeletionProtectionEnabled: 'false' }, false],
+  ],
+  class: [
+    [{}, 'STANDARD'],
+    [{ TableClass: 'STANDARD_INFREQUENT_ACCESS' }, 'STANDARD_INFREQUENT_ACCESS'],
+  ],
+  stream: [
+    [{}, undefined],
+    [stream('KEYS_ONLY'), 'KEYS_ONLY'],
+    [stream('NEW_IMAGE'), 'NEW_IMAGE'],
+  ],
+  ttl: [
+    [{}, undefined],
+    [expiry('t'), 't'],
+    [expiry('u'), 'u'],
+  ],
+  tags: [
+    [{}, 'ops=1'],
+    [tags({ a: '1' }), 'a=1,ops=1'],
+    [
+      {
+        Tags: [
+          { Key: 'a', Value: 2 },
+          { Key: 'b', Value: true },
+        ],
+      },
+      'a=2,b=true,ops=1',
+    ],
+  ],
+  policy: [
+    [{}, undefined],
+    ...['dynamodb:Query', 'dynamodb:GetItem'].map(
+      (action) => [{ ResourcePolicy: policy(action) }, policyText(action)] as const,
+    ),
+  ],
+  indexes: [
+    [{}, ''],
+    [indexed(index('one')), 'one ALL'],
+    [indexed(index('one', 'a', 'KEYS_ONLY'), index('two')), 'one KEYS_ONLY,two ALL'],
+  ],
+  maximum: [
+    [{}, undefined],
+    [{ OnDemandThroughput: { MaxReadRequestUnits: 9 } }, 9],
+  ],
+};
+
+async function shownOf(TableName: string): Promise<Record<string, unknown>> {
+  const client = new DynamoDB(cluster.clientConfig);
+  const { Table = {} } = await client.describeTable({ TableName });
+  const { Tags = [] } = await client.listTagsOfResource({ ResourceArn: Table.TableArn });
+  const shown = {
+    protection: Table.DeletionProtectionEnabled,
+    class: Table.TableClassSummary?.TableClass ?? 'STANDARD',
+    stream: Table.StreamSpecification?.StreamViewType,
+    ttl: (await client.describeTimeToLive({ TableName })).TimeToLiveDescription?.AttributeName,
+    tags: Tags.flatMap(({ Key, Value }) => (Key?.startsWith('flotilla:') ? [] : `${Key}=${Value}`))
+      .sort()
+      .join(),
+    policy: await client.getResourcePolicy({ ResourceArn: Table.TableArn }).then(
+      ({ Policy }) => Policy,
+      () => undefined,
+    ),
+    indexes: (Table.GlobalSecondaryIndexes ?? [])
+      .map((one) => `${one.IndexName} ${one.Projection?.ProjectionType}`)
+      .sort()
+      .join(),
+    maximum: Table.OnDemandThroughput?.MaxReadRequestUnits,
+  };
+  client.destroy();
+  return shown;
+}
+
+/** Misspells one name in a table's resource, or moves one member out of its owner. Policies are left to the cluster. */
+function damage(resource: Record<string, unknown>, below: (limit: number) => number): void {
+  const places: [owner: Record<string, unknown>, name: string, outer: object | undefined][] = [];
+  const walk = (value: unknown, outer?: object) => {
+    if (Array.isArray(value)) for (const one of value) walk(one, outer);
+    else if (typeof value === 'object' && value !== null)
+      for (const [name, member] of Object.entries(value)) {
+        places.push([value as Record<string, unknown>, name, outer]);
+        walk(member, value);
+      }
+  };
+  walk(resource);
+  const [owner, name, outer] = places[below(places.length)] as (typeof places)[number];
+  const at = below(name.length);
+  const moves = outer && !(name in outer) && below(3) === 0;
+  if (moves) Object.assign(outer, { [name]: owner[name] });
+  else owner[`${name.slice(0, at)}${['', '_', 'xx'][below(3)]}${name.slice(at + 1)}`] = owner[name];
+  delete owner[name];
+}
+
+test.each(seeds(2))(
+  'a random edit of a template is refused, or changes exactly what it says: seed %i',
+  async (seed) => {
+    const random = new SimRandom(seed, 'edits');
+    const below = (limit: number) => random.uint32() % limit;
+    const TableName = `edited${seed}`;
+    const names = Object.keys(EDITS);
+    const allowDelete = [':protection', ':stream', ':ttl', ':policy', '/one', '/two'].map(
+      (one) => TableName + one,
+    );
+    const chosen = (choice: Record<string, number>, part: 0 | 1) =>
+      names.map((name) => [name, EDITS[name]?.[choice[name] ?? 0]?.[part]] as const);
+    const apply = async (choice: Record<string, number>, isDamaged: boolean) => {
+      const Properties = Object.assign(
+        { TableName, KeySchema: key('id'), ...typed({ id: 'S' }) },
+        ...chosen(choice, 0).map(([, one]) => one),
+      );
+      const Table = structuredClone({ Type: 'AWS::DynamoDB::Table', Properties });
+      if (isDamaged) damage(Table, below);
+      const template = join(projectWith({ 't.json': { Resources: { Table } } }), 't.json');
+      for (const table of await declareTables({ template }, () => {})) {
+        await checkPlan(api, await planOf(api, table, { stack }));
+        await carryOut(api, table, { stack, allowDelete }, () => {});
+      }
+    };
+    let choice = {};
+    await apply(choice, false);
+    await api.call('TagResource', { ResourceArn: arnOf(TableName), ...tags({ ops: '1' }) });
+    for (let round = 0; round < 40; round++) {
+      const name = names[below(names.length)] as string;
+      const next = { ...choice, [name]: below(EDITS[name]?.length ?? 0) };
+      if (below(2) === 0) await expect(apply(next, true)).rejects.toThrow();
+      else {
+        await apply(next, false);
+        choice = next;
+      }
+      expect(await shownOf(TableName)).toEqual(Object.fromEntries(chosen(choice, 1)));
+    }
+  },
+);

@@ -119,9 +119,10 @@ test.each([
   expect(await read(fileWith(text))).toEqual({ inputs: [SHIPS], notices: [] });
 });
 
-test('a misspelled member is reported', async () => {
-  const { notices } = await read([{ ...SHIPS, GlobalSecondaryIndex: [{}] }]);
-  expect(notices).toEqual(['these settings are ignored: GlobalSecondaryIndex (Ships)']);
+test('a misspelled member is refused', async () => {
+  await expect(read([{ ...SHIPS, GlobalSecondaryIndex: [{}] }])).rejects.toThrow(
+    'did you mean GlobalSecondaryIndexes?',
+  );
 });
 
 const named = (name: string, more = '') =>
@@ -175,5 +176,5 @@ Resources:
   expect(await daysIn()).toEqual([[7], [undefined], [35]]);
   expect((await daysIn(['us-east-1', 'eu-west-1']))[2]).toEqual([undefined, undefined, 35]);
   const misspelled = { ...SHIPS, PointInTimeRecoverySpecification: { Enabled: true } };
-  await expect(read([misspelled])).rejects.toThrow('takes PointInTimeRecoveryEnabled');
+  await expect(read([misspelled])).rejects.toThrow('did you mean PointInTimeRecoveryEnabled?');
 });

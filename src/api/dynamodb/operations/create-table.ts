@@ -33,25 +33,25 @@ import { tableIn } from '../table-calls.ts';
 import { operation } from './operation.ts';
 import { ofTable } from './parameters.ts';
 
-const input = ofTable(
-  structure('CreateTableInput', {
-    TableName: required(managedTableName()),
-    AttributeDefinitions: required(attributeDefinitions),
-    KeySchema: required(keySchema),
-    BillingMode: optional(oneOf('PROVISIONED', 'PAY_PER_REQUEST')),
-    ProvisionedThroughput: optional(throughput),
-    GlobalSecondaryIndexes: optional(list(globalIndex)),
-    LocalSecondaryIndexes: optional(localIndexes),
-    StreamSpecification: optional(streamSpecification),
-    Tags: optional(tagList),
-    DeletionProtectionEnabled: optional(boolean()),
-    ...settingsParameters,
-    ResourcePolicy: optional(string()),
-    GlobalTableSourceArn: optional(string(), 'later'),
-    GlobalTableSettingsReplicationMode: optional(string(), 'later'),
-    VectorIndexes: optional(list(vectorIndex)),
-  }),
-);
+export const createParameters = {
+  TableName: required(managedTableName()),
+  AttributeDefinitions: required(attributeDefinitions),
+  KeySchema: required(keySchema),
+  BillingMode: optional(oneOf('PROVISIONED', 'PAY_PER_REQUEST')),
+  ProvisionedThroughput: optional(throughput),
+  GlobalSecondaryIndexes: optional(list(globalIndex)),
+  LocalSecondaryIndexes: optional(localIndexes),
+  StreamSpecification: optional(streamSpecification),
+  Tags: optional(tagList),
+  DeletionProtectionEnabled: optional(boolean()),
+  ...settingsParameters,
+  ResourcePolicy: optional(string()),
+  GlobalTableSourceArn: optional(string(), 'later'),
+  GlobalTableSettingsReplicationMode: optional(string(), 'later'),
+  VectorIndexes: optional(list(vectorIndex)),
+};
+
+const input = ofTable(structure('CreateTableInput', createParameters));
 
 type Parameters = Decoded<typeof input>;
 
@@ -61,10 +61,7 @@ export const createTable = operation('CreateTable', input, run, (receipt, _, cal
 
 async function run(parameters: Parameters, call: Call): Promise<Uint8Array> {
   const { TableName: name, ResourcePolicy: policy } = parameters;
-  const spec = planTable(parameters);
-  if (spec.tags.length > TAGS_MAX) {
-    throw invalidValue(`A table can have ${TAGS_MAX} tags, and would have ${spec.tags.length}`);
-  }
+  const spec = planTaggedTable(parameters);
   const planned = policy === undefined ? undefined : planPolicy(policy);
   refuseLater(parameters);
   // The policy in the request gives no right to create its own table.
@@ -88,6 +85,14 @@ async function run(parameters: Parameters, call: Call): Promise<Uint8Array> {
     default:
       throw failureError(outcome, 'write');
   }
+}
+
+export function planTaggedTable(parameters: Parameters): TableSpec {
+  const spec = planTable(parameters);
+  if (spec.tags.length > TAGS_MAX) {
+    throw invalidValue(`A table can have ${TAGS_MAX} tags, and would have ${spec.tags.length}`);
+  }
+  return spec;
 }
 
 async function responseOf(call: Call, table: Table): Promise<Uint8Array> {

@@ -7,7 +7,7 @@ import {
   sharedValue,
   type Table,
 } from '../../../state/controller/index.ts';
-import { authorize } from '../access/authorize.ts';
+import { authorize, type Guarded } from '../access/authorize.ts';
 import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, long, oneOf, string } from '../decode/shape.ts';
@@ -161,6 +161,17 @@ async function updateReplicas(
   return altered;
 }
 
+/** Throws unless the caller may give the table a replica in this region. */
+export function checkPeer(call: Call, table: Guarded, region: string): void {
+  const { globalTables } = call;
+  authorize(call, 'CreateTableReplica', table);
+  if (globalTables) requireOther(globalTables, region);
+  if (!globalTables?.peers.includes(region))
+    throw validationError(
+      `Region ${region} is not supported. The peers of this cluster are: ${globalTables?.peers.join(', ') || 'none'}`,
+    );
+}
+
 async function create(
   call: Call,
   globalTables: GlobalTables,
@@ -168,12 +179,7 @@ async function create(
   action: Overrides,
 ): Promise<Table> {
   const { RegionName: name } = action;
-  authorize(call, 'CreateTableReplica', table.spec);
-  requireOther(globalTables, name);
-  if (!globalTables.peers.includes(name))
-    throw validationError(
-      `Region ${name} is not supported. The peers of this cluster are: ${globalTables.peers.join(', ')}`,
-    );
+  checkPeer(call, table.spec, name);
   const override = overrideOf(action, table);
   if (liveMembers(table).some((member) => member.region === name)) throw alreadyExists(table, name);
   requireRest(table);

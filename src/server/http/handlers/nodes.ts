@@ -30,6 +30,7 @@ export function listNodes(request: HttpRequest, service: Service): HttpReply {
   return jsonReply(200, {
     cluster: map.clusterId,
     region: place.region,
+    account: place.account,
     level: map.level,
     node: record.host ?? record.name,
     processName: record.name,

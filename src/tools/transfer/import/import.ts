@@ -9,7 +9,7 @@ import {
   reasonOf,
 } from '../../client/index.ts';
 import { type KeyAttribute, keysOfTable, keyText } from '../../formats/index.ts';
-import { type DeclaredTable, enableRecovery } from '../../tables/index.ts';
+import { type DeclaredTable, setSettings } from '../../tables/index.ts';
 import { hasItems } from '../reading.ts';
 import { Table } from '../table.ts';
 import { Duplicates, type Place, RowSet } from './duplicates.ts';
@@ -131,7 +131,7 @@ export class Import {
     const table = found ?? (await Table.create(this.#client, definition?.input ?? {}));
     if (!found) notice(`created the table ${table.name}`);
     if (!found && definition?.timeToLive !== undefined)
-      await table.enableTimeToLive(definition.timeToLive);
+      await setSettings(this.#client, table.name, { ttl: definition.timeToLive });
     const { format, encoding, delimiter, header, duplicates } = options;
     const job = [
       table.identity,
@@ -173,7 +173,7 @@ export class Import {
   }
 
   async #enableRecovery({ name }: Table, days: number): Promise<void> {
-    await enableRecovery(this.#client, name, days).catch((error: unknown) => {
+    await setSettings(this.#client, name, { recovery: `${days}` }).catch((error: unknown) => {
       throw new Error(
         `the table ${name} cannot get the point-in-time recovery of its definition: ${reasonOf(error)}; correct that, or leave out --create-from to import without recovery`,
         { cause: error },

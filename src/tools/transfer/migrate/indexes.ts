@@ -1,8 +1,8 @@
 import { indexProblem, type KeyType } from '../../../state/item/index.ts';
 import { pause } from '../../client/index.ts';
 import { type Members, objectsOf, vectorIndexIn } from '../../formats/index.ts';
+import { inputOf } from '../../tables/index.ts';
 import { itemOf, Table } from '../table.ts';
-import { definitionOf } from './schema.ts';
 import type { GlobalIndex, State } from './state.ts';
 
 const POLL_MS = 200;
@@ -34,8 +34,8 @@ export class Indexes {
 
   /** The indexes that the target has now, and for which it refuses the item. */
   async refusing(item: Members): Promise<GlobalIndex[]> {
-    const { GlobalSecondaryIndexes, VectorIndexes, AttributeDefinitions } = definitionOf(
-      await this.#described(),
+    const { GlobalSecondaryIndexes, VectorIndexes, AttributeDefinitions } = inputOf(
+      (await this.#described()).description,
     );
     const parsed = itemOf(item);
     const ordinary = objectsOf(GlobalSecondaryIndexes).flatMap((definition) => {

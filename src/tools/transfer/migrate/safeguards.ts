@@ -1,7 +1,6 @@
-import { isDeepStrictEqual } from 'node:util';
-import { ignoring, jsonIn, reasonOf } from '../../client/index.ts';
-import { type Members, membersOf, objectsOf } from '../../formats/index.ts';
-import { describedRecoveryDays, enableRecovery } from '../../tables/index.ts';
+import { reasonOf } from '../../client/index.ts';
+import { membersOf, objectsOf } from '../../formats/index.ts';
+import { comparable, liveSettings, setSettings } from '../../tables/index.ts';
 import type { Safeguard } from '../portable.ts';
 import { Table } from '../table.ts';
 import { streamOf } from './schema.ts';
@@ -11,8 +10,9 @@ type Step = (source: Table, target: Table) => Promise<void>;
 
 const STEPS: Readonly<Record<Safeguard, Step>> = {
   policy: copyPolicies,
-  recovery: copyRecovery,
-  tags: copyTags,
+  recovery: (source, target) => copy('recovery', source, target),
+  // Policies may depend on tags.
+  tags: (source, target) => copy('tags', source, target),
   indexes: checkIndexes,
   encryption: checkEncryption,
   replicas: checkReplicas,
@@ -32,64 +32,34 @@ export async function ensureSafeguards(
     });
 }
 
-/** A service that does not know the operation has no such setting. Any other failure leaves that open, and counts. */
-async function orNothing(read: Promise<Members>): Promise<Members> {
-  const lacking = ignoring('UnknownOperation', 'UnsupportedOperation', 'PolicyNotFound');
-  return (await read.catch(lacking)) ?? {};
+async function copy(kind: string, source: Table, target: Table): Promise<void> {
+  const settings = await liveSettings(source.client, source.description, [kind]);
+  // Only AWS may set tags with its prefix.
+  const own = Object.entries(settings).filter(
+    ([name, value]) => value !== undefined && !name.startsWith('tag:aws:'),
+  );
+  if (own.length > 0) await setSettings(target.client, target.name, Object.fromEntries(own));
 }
 
-async function copyPolicies(source: Table, target: Table): Promise<void> {
-  const [from, to] = [arnOf(source), arnOf(target)];
-  const stream = streamOf(source);
-  // The policy of the table may forbid any further call, so that it comes last.
-  if (stream !== undefined) {
-    const own = streamOf((await Table.find(target.client, target.name)) ?? target);
-    if (own !== undefined)
-      await copyPolicy(source, stream, target, own, (text) =>
-        text.replaceAll(stream, own).replaceAll(from, to),
+/** The target's ARNs take the place of those of the source, since a statement for another ARN has no effect in DynamoDB. */
+async function copyPolicies(source: Table, stale: Table): Promise<void> {
+  const target = (await Table.find(stale.client, stale.name)) ?? stale;
+  const [from = '', to] = [streamOf(source), streamOf(target)];
+  const written = await liveSettings(source.client, source.description, ['policy']);
+  for (const name of to === undefined ? ['policy'] : ['stream-policy', 'policy']) {
+    const text = name === 'policy' ? written[name] : written[name]?.replaceAll(from, String(to));
+    if (text === undefined) continue;
+    const renamed = { [name]: text.replaceAll(arnOf(source), arnOf(target)) };
+    const present = comparable(
+      await liveSettings(target.client, target.description, ['policy']),
+      name,
+    );
+    if (present === undefined) await setSettings(target.client, target.name, renamed);
+    else if (![written, renamed].some((one) => comparable(one, name) === present))
+      throw new Error(
+        `${name === 'policy' ? arnOf(target) : to} has another policy than the source`,
       );
   }
-  await copyPolicy(source, from, target, to, (text) => text.replaceAll(from, to));
-}
-
-/** `renamed` puts the target's ARNs in place of those of the source, since a statement for another ARN has no effect in DynamoDB. */
-async function copyPolicy(
-  source: Table,
-  from: string,
-  target: Table,
-  to: string,
-  renamed: (text: string) => string,
-): Promise<void> {
-  const policyOf = async ({ client }: Table, ResourceArn: string) =>
-    (await orNothing(client.call('GetResourcePolicy', { ResourceArn })))['Policy'];
-  const text = await policyOf(source, from);
-  if (typeof text !== 'string') return;
-  const Policy = renamed(text);
-  const present = await policyOf(target, to);
-  if (typeof present !== 'string')
-    await target.client.call('PutResourcePolicy', { ResourceArn: to, Policy }, 'ResourceInUse');
-  else if (![text, Policy].some((one) => isDeepStrictEqual(jsonIn(one), jsonIn(present))))
-    throw new Error(`${to} has another policy than the source`);
-}
-
-async function copyRecovery(source: Table, target: Table): Promise<void> {
-  const days = describedRecoveryDays(await orNothing(source.call('DescribeContinuousBackups')));
-  if (days > 0) await enableRecovery(target.client, target.name, days);
-}
-
-/** Policies may depend on tags. */
-async function copyTags(source: Table, target: Table): Promise<void> {
-  let NextToken: unknown;
-  do {
-    const page = await orNothing(
-      source.client.call('ListTagsOfResource', { ResourceArn: arnOf(source), NextToken }),
-    );
-    // Only AWS may set these.
-    const Tags = objectsOf(page['Tags']).filter(({ Key }) => !String(Key).startsWith('aws:'));
-    if (Tags.length > 0)
-      await target.client.call('TagResource', { ResourceArn: arnOf(target), Tags });
-    NextToken = page['NextToken'];
-  } while (NextToken);
 }
 
 /** The target is described anew, since the migration may have had to delete an index and to build it again. */

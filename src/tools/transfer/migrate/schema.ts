@@ -1,63 +1,10 @@
 import { pause } from '../../client/index.ts';
-import { type Members, membersOf, objectsOf } from '../../formats/index.ts';
+import { membersOf } from '../../formats/index.ts';
+import { setSettings } from '../../tables/index.ts';
 import { Table } from '../table.ts';
 
-const VECTOR_INDEX_MEMBERS = [
-  'IndexName',
-  'VectorAttribute',
-  'Dimensions',
-  'DistanceFunction',
-  'SearchSchema',
-  'Projection',
-];
 /** The ARN of a table in an account of AWS. Flotilla, DynamoDB Local, dynalite and LocalStack name an account of zeros. */
 const OF_AWS = /^arn:aws[^:]*:dynamodb:[^:]*:(?!0{12})\d{12}:/;
-
-/** The input of CreateTable for a copy. It has no stream, whose consumers would take every copied item for a change. */
-export function definitionOf({ name, description: table }: Table): Members {
-  const isOnDemand =
-    membersOf(table['BillingModeSummary'])['BillingMode'] === 'PAY_PER_REQUEST' ||
-    !membersOf(table['ProvisionedThroughput'])['WriteCapacityUnits'];
-  const throughputOf = ({ ProvisionedThroughput, OnDemandThroughput }: Members) => {
-    const { ReadCapacityUnits, WriteCapacityUnits } = membersOf(ProvisionedThroughput);
-    if (!isOnDemand) return { ProvisionedThroughput: { ReadCapacityUnits, WriteCapacityUnits } };
-    const limits = Object.entries(membersOf(OnDemandThroughput)).filter(
-      ([, units]) => Number(units) > 0,
-    );
-    return limits.length > 0 ? { OnDemandThroughput: Object.fromEntries(limits) } : {};
-  };
-  const indexOf = ({ IndexName, KeySchema, Projection }: Members) => ({
-    IndexName,
-    KeySchema,
-    Projection,
-  });
-  const local = objectsOf(table['LocalSecondaryIndexes']).map(indexOf);
-  const global = objectsOf(table['GlobalSecondaryIndexes'])
-    .filter((index) => index['IndexStatus'] !== 'DELETING')
-    .map((index) => ({ ...indexOf(index), ...throughputOf(index) }));
-  const vectors = objectsOf(table['VectorIndexes'])
-    .filter((index) => index['IndexStatus'] !== 'DELETING')
-    .map((index) =>
-      Object.fromEntries(VECTOR_INDEX_MEMBERS.map((member) => [member, index[member]])),
-    );
-  const used = [table, ...local, ...global, ...vectors].flatMap(
-    ({ KeySchema, SearchSchema }: Members) =>
-      objectsOf(KeySchema ?? SearchSchema).map((key) => key['AttributeName']),
-  );
-  return {
-    TableName: name,
-    KeySchema: table['KeySchema'],
-    AttributeDefinitions: objectsOf(table['AttributeDefinitions']).filter((one) =>
-      used.includes(one['AttributeName']),
-    ),
-    LocalSecondaryIndexes: local.length > 0 ? local : undefined,
-    GlobalSecondaryIndexes: global.length > 0 ? global : undefined,
-    VectorIndexes: vectors.length > 0 ? vectors : undefined,
-    BillingMode: isOnDemand ? 'PAY_PER_REQUEST' : 'PROVISIONED',
-    ...throughputOf(table),
-    TableClass: membersOf(table['TableClassSummary'])['TableClass'],
-  };
-}
 
 /** Throws unless a table that exists can take the items of the source. */
 export async function checkTarget(source: Table, target: Table): Promise<void> {
@@ -80,31 +27,22 @@ export function streamOf({ description }: Table): string | undefined {
 }
 
 /** Resolves with the table's new description. */
-export async function enableStream(table: Table, StreamViewType: unknown): Promise<Table> {
-  const StreamSpecification = { StreamEnabled: true, StreamViewType };
-  const failure = await table.call('UpdateTable', { StreamSpecification }, 'ResourceInUse').then(
-    () => undefined,
-    (error: unknown) => error,
-  );
-  // A call that was repeated is refused if the first one took effect.
-  for (;;) {
+export async function enableStream(table: Table, stream: string): Promise<Table> {
+  await setSettings(table.client, table.name, { stream });
+  for (; ; await pause(200, table.client.retries.stopping)) {
     const now = await Table.find(table.client, table.name);
-    if (now?.description['TableStatus'] === 'UPDATING' && !failure)
-      await pause(200, table.client.retries.stopping);
-    else if (now && streamOf(now) !== undefined) return now;
-    else throw failure ?? new Error('the endpoint has no streams');
+    if (now?.description['TableStatus'] === 'UPDATING') continue;
+    if (now && streamOf(now) !== undefined) return now;
+    throw new Error('the endpoint has no streams');
   }
 }
 
 /** Gives the target what had to wait for the switch. It may be repeated. */
 export async function completeSettings(source: Table, target: Table): Promise<void> {
-  if (lacksStream(source, target))
-    await enableStream(
-      target,
-      membersOf(source.description['StreamSpecification'])['StreamViewType'],
-    );
+  const { StreamViewType } = membersOf(source.description['StreamSpecification']);
+  if (lacksStream(source, target)) await enableStream(target, String(StreamViewType));
   if (lacksProtection(source, target))
-    await target.call('UpdateTable', { DeletionProtectionEnabled: true }, 'ResourceInUse');
+    await setSettings(target.client, target.name, { protection: 'on' });
 }
 
 /** Whether {@link completeSettings} or {@link startExpiry} has something to do. */
@@ -123,20 +61,8 @@ function lacksProtection({ description: source }: Table, { description: target }
 
 /** The last setting of a switch, since it deletes items. It may be repeated. */
 export async function startExpiry(source: Table, target: Table): Promise<void> {
-  const timeToLive = await source.timeToLive();
-  if (timeToLive !== undefined) await target.enableTimeToLive(timeToLive);
-}
-
-/** Reverts {@link startExpiry} after a failed switch. */
-export async function stopExpiry(target: Table): Promise<void> {
-  const AttributeName = await target.timeToLive();
-  if (AttributeName === undefined) return;
-  const TimeToLiveSpecification = { AttributeName, Enabled: false };
-  await target
-    .call('UpdateTimeToLive', { TimeToLiveSpecification })
-    .catch(async (error: unknown) => {
-      if ((await target.timeToLive()) !== undefined) throw error;
-    });
+  const ttl = await source.timeToLive();
+  if (ttl !== undefined) await setSettings(target.client, target.name, { ttl });
 }
 
 /** The read units a second that the table is provisioned with or limited to. Emulators ignore them, and their tables often have 1 or 5. */

@@ -1,5 +1,6 @@
 import { performance } from '../../../platform/timers/index.ts';
 import { type ApiClient, pause, reasonOf } from '../../client/index.ts';
+import { inputOf, setSettings } from '../../tables/index.ts';
 import type { Safeguard } from '../portable.ts';
 import { ReadLimit } from '../read-limit.ts';
 import { type Cursor, hasItems, type Page, startOfScan } from '../reading.ts';
@@ -13,12 +14,10 @@ import { ensureSafeguards } from './safeguards.ts';
 import {
   checkTarget,
   completeSettings,
-  definitionOf,
   enableStream,
   lacksSettings,
   readCapacityOf,
   startExpiry,
-  stopExpiry,
   streamOf,
 } from './schema.ts';
 import { type Pass, State } from './state.ts';
@@ -129,7 +128,7 @@ export class TableMigration {
       throw new Error(
         `${directory} is the state of other tables of this name: delete it, or name another --state`,
       );
-    if (target && saved?.isSwitching) await stopExpiry(target);
+    if (target && saved?.isSwitching) await setSettings(to, name, { ttl: undefined });
     if (target && !saved?.isSwitched) await checkTarget(source, target);
     if (!saved || !target) {
       const isFilled = target !== undefined && (await hasItems(target));
@@ -137,7 +136,7 @@ export class TableMigration {
         throw new Error(
           'the table of the target has items: add --overwrite to replace and delete them',
         );
-      target ??= await Table.create(to, definitionOf(source));
+      target ??= await Table.create(to, inputOf(source.description));
       const kind = isFilled ? 'repair' : 'copy';
       saved = State.fresh(source.identity, target.identity, {
         kind,
