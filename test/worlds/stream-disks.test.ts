@@ -126,7 +126,7 @@ describe('a stream', () => {
       const { world, api } = await worldWithStream(1);
       await api.ok('CreateTable', tableWithKey('plain'));
       for (const { engine } of world.machines) engine.capacityBytes = 8 * MIB;
-      for (let i = 0; i < 6; i++) {
+      for (let i = 0; i < 12; i++) {
         const table = how === 'is one of many' ? `table-${i}` : TableName;
         if (table !== TableName) await api.create(table);
         await writeUntilRefused(world, api, table);
@@ -136,11 +136,12 @@ describe('a stream', () => {
           await world.run(3_000);
         }
       }
+      expect(journalBytesOn(world, 'n1')).toBeLessThan(0.8 * 8 * MIB);
       for (let i = 0; i < 50; i++) {
         await api.put('plain', `${i}`, ''.padEnd(10 * KIB));
         await world.run(200);
       }
-      expect([refusals(world, 'stream-full'), notices(world, 'disk full')]).toEqual([6, []]);
+      expect([refusals(world, 'stream-full'), notices(world, 'disk full')]).toEqual([12, []]);
       expect(await diskFindings(world)).toHaveLength(3);
     },
   );

@@ -38,13 +38,15 @@ export function streamUses(
   used: number,
   journals: readonly JournalView[],
   freeBytes: number,
+  streams: ClusterMap['streams'] = [],
 ): readonly StreamUse[] {
   const room = journals.reduce((sum, one) => sum + one.backlogBytes, Math.max(0, freeBytes));
   const allBytes = journals.reduce((sum, one) => sum + one.bytes - one.backlogBytes, 0);
   const poolBytes = POOL * (allBytes + room);
   // This spares most ticks the visit of all segments.
   if (allBytes < used * HEADROOM * poolBytes) return [];
-  const sizes = new Map<number, number>();
+  // A stream without records must be refused in time, too. Otherwise each new one would take what it can write in a tick.
+  const sizes = new Map(streams.filter(isOn).map(({ id }) => [id, 0]));
   for (const journal of journals) {
     for (const segment of journal.segments()) {
       const { kind, id } = consumerOf(segment);
@@ -52,7 +54,7 @@ export function streamUses(
     }
   }
   return Array.from(sizes, ([stream, bytes]) => {
-    const bytesMax = Math.max(1, Math.floor(HEADROOM * (poolBytes - allBytes + bytes)));
+    const bytesMax = Math.max(0, Math.floor(HEADROOM * (poolBytes - allBytes + bytes)));
     return { stream, bytes, bytesMax, allBytes };
   }).sort((a, b) => b.bytes - a.bytes || a.stream - b.stream);
 }
@@ -139,7 +141,7 @@ export class FullStreams {
     const uses = mayTrim ? this.#uses(1).filter(isFull) : this.#uses(NOTABLE.used);
     const all = uses.flatMap(({ stream, ...sizes }): StreamSpace[] => {
       const record = recordWith(map().streams ?? [], stream);
-      if (!record || sizes.bytes === 0) return [];
+      if (!record || sizes.allBytes === 0) return [];
       const flags = { ...(!isOn(record) && { isDisabled: true }), ...(mayTrim && { mayTrim }) };
       return [{ table: record.tableName, ...sizes, ...flags }];
     });
@@ -148,8 +150,8 @@ export class FullStreams {
   }
 
   #uses(used: number): readonly StreamUse[] {
-    const { replicas, states } = this.#options;
+    const { replicas, states, map } = this.#options;
     const journals = Array.from(replicas.allData(), ({ machine }) => machine.journal);
-    return streamUses(used, journals, states.reserve.lastingBytes);
+    return streamUses(used, journals, states.reserve.lastingBytes, map().streams);
   }
 }
