@@ -51,14 +51,18 @@ export async function awaitProgress(
   }
 }
 
-/** Prints a text on the progress to stderr, at most every five seconds. A text that needs a request is given as a function. */
-export function progressPrinter(): (text: string | (() => Promise<string>)) => void {
+/** Prints a text on the progress to stderr, at most every five seconds. A text that needs a request is given as a function that returns its lines. */
+export function progressPrinter(): (text: string | (() => Promise<readonly string[]>)) => void {
   let printedAt = Date.now();
   return (text) => {
     if (Date.now() - printedAt < 5_000) return;
     printedAt = Date.now();
     if (typeof text === 'string') printError(text);
-    else text().then(printError, () => {});
+    else
+      text().then(
+        (lines) => printError(...lines),
+        () => {},
+      );
   };
 }
 

@@ -73,7 +73,7 @@ async function followDrain(name: NodeName, endpoint: string): Promise<void> {
       return named.length > 1 ? `${node}: ${text}` : text;
     });
     const line = lines.join('\n');
-    if (line !== shown) print(line);
+    if (line !== shown) print(...lines);
     shown = line;
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }

@@ -62,6 +62,8 @@ import { addTransferCommands } from './transfer/commands.ts';
 
 const ID_MAX = 0xffff_ffff;
 
+import { printError } from './print.ts';
+
 const { version } = JSON.parse(
   readFileSync(new URL('../../package.json', import.meta.url), 'utf8'),
 ) as { version: string };
@@ -103,7 +105,8 @@ export const program = new ConfigurableCommand('flotilla')
   .example('flotilla dev')
   .version(version)
   // The process exits by itself, when its output is written. All commands below inherit this.
-  .exitOverride();
+  .exitOverride()
+  .configureOutput({ outputError: (text) => printError(...text.trimEnd().split('\n')) });
 
 program.commandsGroup('Running:');
 program

@@ -104,7 +104,7 @@ export async function restore(
 async function progressText(
   endpoint: string,
   restores: BackupProgress['restores'],
-): Promise<string> {
+): Promise<string[]> {
   const share = weightedShare(restores);
   const loading = `${counted(restores.length, 'table')} left, ${percent(share)} of their items loaded${paceText(paceOfAll(restores))}`;
   const { backfills = [], nodes = [] } = await send(new URL('/_flotilla/status?limit=0', endpoint))
@@ -116,5 +116,5 @@ async function progressText(
   const waits = nodes.flatMap(({ name, vitals }) =>
     (vitals?.storeWaits ?? []).filter(isOwn).map((wait) => waitText(name, wait)),
   );
-  return [loading, ...waits, ...backfillLines(backfills.filter(isOwn))].join('\n');
+  return [loading, ...waits, ...backfillLines(backfills.filter(isOwn))];
 }

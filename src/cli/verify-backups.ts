@@ -81,11 +81,8 @@ async function verifyAll(
           ? 'NOT CHECKED'
           : `ok, ${counted(files, 'file')}, ${sizeText(bytes)}, ${counted(records, 'record')}`;
     print(
-      [
-        `${isArchive ? 'archive' : 'backup'} ${name}: ${verdict}`,
-        ...problems,
-        ...keyLines(use, keys),
-      ].join('\n  '),
+      `${isArchive ? 'archive' : 'backup'} ${name}: ${verdict}`,
+      ...[...problems, ...keyLines(use, keys)].map((line) => `  ${line}`),
     );
     if (problems.length > 0) failures.damaged++;
     if (locked > 0) failures.locked++;
