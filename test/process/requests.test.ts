@@ -170,6 +170,7 @@ test('[O10] a key can neither command the terminal nor reverse a line', async ()
   const escaped = String.raw`a\u001b\u009b\u202e\u2028z`;
   expect((await run(node, ['requests'])).stdout).toContain(escaped);
   const { stdout } = await run(node, ['requests', '--json', '--kind', 'failed']);
-  expect(stdout).toContain(escaped);
+  // JSON is exact in a pipe, and escaped only in a terminal.
+  expect(stdout).toContain(JSON.stringify(Item));
   expect(JSON.parse(stdout).requests.at(-1).key).toEqual(Item);
 });

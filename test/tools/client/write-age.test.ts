@@ -1,4 +1,6 @@
-import { expect, test } from 'vitest';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { expect, onTestFinished, test } from 'vitest';
 import { sql } from '../../../src/cli/sql.ts';
 import {
   AGE_MS_MAX,
@@ -8,6 +10,7 @@ import {
   mayHaveRun,
   OutcomeUnknownError,
   putOf,
+  REMEMBERED_MS,
   type Send,
   Unreachable,
 } from '../../../src/tools/client/index.ts';
@@ -90,4 +93,16 @@ test('sql that runs out of patience says that the outcome of its write is unknow
     sql(UPDATE.Statement, { endpoint, patience: 0, format: 'grid' }),
   );
   expect([code, stderr]).toEqual([1, expect.stringContaining('may or may not have taken effect')]);
+});
+
+test('[FO1] a retry that is stuck ends when its write may be forgotten, and not at its own timeout', async () => {
+  const server = createServer(() => {}).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  const endpoint = `http://127.0.0.1:${Object(server.address()).port}`;
+  const transport = connect({ endpoint, timeoutMs: 3_600_000 });
+  onTestFinished(transport.close);
+  const undecided = { monotonic: performance.now(), wall: Date.now() - REMEMBERED_MS.usual };
+  const retry = transport.send('DynamoDB_20120810.UpdateItem', '{}', 'id', 2, undecided);
+  await expect(retry).rejects.toThrow(Unreachable);
 });
