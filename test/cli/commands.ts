@@ -12,12 +12,14 @@ export async function madeUpEndpoint(answer: Answer): Promise<string> {
   vi.stubEnv('AWS_ACCESS_KEY_ID', 'test');
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'test');
   vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
-  const server = createServer(async (request, response) => {
+  const server = createServer((request, response) => {
     const operation = String(request.headers['x-amz-target']).split('.')[1];
     if (!operation) return void response.writeHead(404).end();
-    const output = answer(operation, (await json(request)) as Record<string, unknown>);
-    if (!output) request.socket.destroy();
-    else response.writeHead('__type' in output ? 400 : 200).end(JSON.stringify(output));
+    void json(request).then((input) => {
+      const output = answer(operation, input as Record<string, unknown>);
+      if (!output) request.socket.destroy();
+      else response.writeHead('__type' in output ? 400 : 200).end(JSON.stringify(output));
+    });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => {
