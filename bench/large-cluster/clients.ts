@@ -1,6 +1,6 @@
 import { utf8Text } from '../../src/base/bytes/index.ts';
+import { isAnswered, Requests } from '../../src/sim/clients/requests.ts';
 import { SimRandom, type World } from '../../src/sim/index.ts';
-import { isAnswered, Requests } from '../../src/sim/run/requests.ts';
 
 const CLIENTS = 8;
 const KEYS_PER_CLIENT = 64;

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { getHeapStatistics } from 'node:v8';
 import type { Machine } from '../../src/sim/index.ts';
-import { globalIndex } from '../../src/sim/run/items.ts';
+import { globalIndex } from '../../src/sim/items.ts';
 import { specOf } from '../../test/support/world.ts';
 import { built } from '../harness/built.ts';
 import { someOf } from '../harness/options.ts';

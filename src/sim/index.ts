@@ -13,7 +13,6 @@
  * the faults, and check/ has the checks during and after a run, which can also be used separately.
  */
 
-export { SimStore } from './backups/sim-store.ts';
 export type { Happening } from './chronicle.ts';
 export { type Backup, type Exit, Machine, type MachineOptions } from './machine.ts';
 export { type Arrival, FAIR } from './network.ts';
@@ -30,6 +29,7 @@ export { SimBuggify } from './run/buggify.ts';
 export type { Drawn } from './run/drawn.ts';
 export type { SimulatedEvent } from './run/run.ts';
 export { PRESENT, type Software } from './software.ts';
+export { SimStore } from './store/sim-store.ts';
 export {
   type Ask,
   type Image,

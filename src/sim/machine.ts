@@ -14,13 +14,13 @@ import type { RegionReceiver } from '../cluster/regions/index.ts';
 import type { Fence, Router } from '../cluster/router/index.ts';
 import type { Thresholds } from '../state/controller/index.ts';
 import { CacheModel, MemoryDisk, MemoryEngine } from '../storage/engine/index.ts';
-import type { SimStore } from './backups/sim-store.ts';
 import type { SimNetwork } from './network.ts';
 import type { ParsedMessages } from './parsed-messages.ts';
 import type { SimProcess } from './process.ts';
 import { SimRandom } from './random.ts';
 import { simWorkers } from './sim-workers.ts';
 import { PRESENT, type Software } from './software.ts';
+import type { SimStore } from './store/sim-store.ts';
 import type { VirtualTime } from './virtual-time.ts';
 
 export interface MachineOptions {

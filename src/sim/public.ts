@@ -1,7 +1,6 @@
 // `flotilla/sim`: the parts of the simulator that docs/library.md documents, with the types of their arguments and results.
 export type { Clock, Disk, DiskFile, Network, Random } from '../base/ports/index.ts';
 export { type DiskOperation, MemoryDisk, type MemoryDiskOptions } from '../storage/engine/index.ts';
-export type { StoreMood } from './backups/sim-store.ts';
 export {
   type CheckResult,
   checkLinearizable,
@@ -18,10 +17,11 @@ export {
   type VersionedInput,
   type VersionedOutput,
 } from './check/models.ts';
-export { InvariantError, RaftInvariants } from './check/raft-invariants.ts';
 export { FAULTS, type FaultKind } from './faults/faults.ts';
+export { InvariantError, RaftInvariants } from './invariants/raft-invariants.ts';
 export { SimNetwork, type SimNetworkOptions, type Weather } from './network.ts';
 export type { SimProcess } from './process.ts';
 export { SimRandom } from './random.ts';
 export { type Outcome, type Report, type RunOptions, runWorld } from './run/run.ts';
+export type { StoreMood } from './store/sim-store.ts';
 export { type Host, VirtualTime } from './virtual-time.ts';

@@ -54,3 +54,9 @@ export class SimRandom implements Random {
     return choice;
   }
 }
+
+/** Draws `count` distinct members, or all. */
+export function someOf<T>(all: readonly T[], count: number, random: SimRandom): T[] {
+  const rest = [...all];
+  return all.slice(0, count).flatMap(() => rest.splice(random.below(rest.length), 1));
+}

@@ -1,8 +1,8 @@
 import type { Buggify, Clock, Workers } from '../base/ports/index.ts';
 import { serveRoutines } from '../base/workers/index.ts';
 import { ROUTINES } from '../cluster/jobs/index.ts';
-import { SIM_TOOLS } from './backups/sim-store.ts';
 import type { SimRandom } from './random.ts';
+import { SIM_TOOLS } from './store/sim-store.ts';
 
 /** The times that a start and a message usually take, and that of a late message, in milliseconds. */
 const START_MS = 20;

@@ -7,13 +7,13 @@ import {
   THRESHOLDS,
   type Thresholds,
 } from '../state/controller/index.ts';
-import type { SimStore } from './backups/sim-store.ts';
-import { Checks } from './check/checks.ts';
 import { Chronicle, type Happening } from './chronicle.ts';
+import { Checks } from './invariants/checks.ts';
 import { type Backup, type Exit, Machine, type MachineOptions } from './machine.ts';
 import { SimNetwork } from './network.ts';
 import { ParsedMessages } from './parsed-messages.ts';
 import { PRESENT, type Software } from './software.ts';
+import type { SimStore } from './store/sim-store.ts';
 import { type Host, VirtualTime } from './virtual-time.ts';
 
 export interface WorldOptions

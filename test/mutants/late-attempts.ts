@@ -47,7 +47,7 @@ export const LATE_ATTEMPT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a node trusts its own clocks to show a freeze',
     rule: 'S9',
-    file: 'cluster/node/members/cluster-clock.ts',
+    file: 'cluster/node/time/cluster-clock.ts',
     from: 'this.onMissed(peerTime - own);',
     to: '',
     test: { file, name: 'suspended with all clocks' },

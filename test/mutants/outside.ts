@@ -5,7 +5,7 @@ export const OUTSIDE_MUTANTS: readonly Mutant[] = [
   {
     name: 'outside: of two clocks that disagree, the earlier one counts',
     rule: 'Y5',
-    file: 'cluster/node/members/cluster-clock.ts',
+    file: 'cluster/node/time/cluster-clock.ts',
     from: 'if (late - early <= JUMP_MS) return early;',
     to: 'if (late >= early) return early;',
   },

@@ -47,7 +47,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   {
     name: 'a transaction loses its lock at a restart',
     rule: 'T8',
-    file: 'state/store/transactions/ledger.ts',
+    file: 'state/store/ledger/ledger.ts',
     from: 'writes(persisted, time, records)',
     to: 'writes(persisted, time, records.filter(({ version }) => !version.lock))',
   },

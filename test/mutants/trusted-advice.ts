@@ -15,7 +15,7 @@ export const ADVICE_MUTANTS: readonly Mutant[] = [
   {
     name: 'the voters of an older leader are taken as complete',
     rule: 'O8',
-    file: 'cluster/node/status/quorum.ts',
+    file: 'cluster/node/quorum/quorum.ts',
     from: 'if (quorum.isCertain) return spare;',
     to: 'return spare;',
     test: { file, name: 'after their replacement' },
@@ -23,7 +23,7 @@ export const ADVICE_MUTANTS: readonly Mutant[] = [
   {
     name: 'voters need not reach each other',
     rule: 'O8',
-    file: 'cluster/node/status/quorum.ts',
+    file: 'cluster/node/quorum/quorum.ts',
     from: 'spare < 0 || cuts.length === 0',
     to: 'true',
     test: { file, name: 'do not reach each other' },

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { missingVoters } from '../../src/cluster/node/status/voters.ts';
+import { missingVoters } from '../../src/cluster/node/report/voters.ts';
 import { type ClusterNode, call, PROGRAM, ProcessCluster, until } from './processes.ts';
 
 /** Gives a process the fault of a bad build: it applies the creation of a table with another time than its peers. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { Histories } from '../../src/sim/run/histories.ts';
-import { ITEM_KINDS, type Item, itemName, Layout } from '../../src/sim/run/items.ts';
+import { Histories } from '../../src/sim/clients/histories.ts';
+import { ITEM_KINDS, type Item, itemName, Layout } from '../../src/sim/items.ts';
 
 const KEY = itemName('register', 0);
 

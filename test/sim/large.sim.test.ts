@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
 import { utf8Text } from '../../src/base/bytes/index.ts';
 import { nodeHost } from '../../src/platform/system/index.ts';
-import { runWorld } from '../../src/sim/index.ts';
-import { SimRandom } from '../../src/sim/random.ts';
-import { drawLarge } from '../../src/sim/run/drawn.ts';
 import {
   FILLINGS,
   ITEM_BYTES_MAX,
   LARGE_TABLE,
   LargeTable,
-} from '../../src/sim/run/large-table.ts';
-import { isAnswered, Requests, requestOf } from '../../src/sim/run/requests.ts';
+} from '../../src/sim/clients/large-table.ts';
+import { isAnswered, Requests, requestOf } from '../../src/sim/clients/requests.ts';
+import { runWorld } from '../../src/sim/index.ts';
+import { SimRandom } from '../../src/sim/random.ts';
+import { drawLarge } from '../../src/sim/run/drawn.ts';
 import { formedWorld } from '../support/world.ts';
 
 test('about one world in four has large items', () => {

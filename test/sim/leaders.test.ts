@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { RaftView } from '../../src/raft/index.ts';
-import { checkUncommitted } from '../../src/sim/check/checks.ts';
-import { Deposed } from '../../src/sim/check/deposed.ts';
 import type { World } from '../../src/sim/index.ts';
+import { checkUncommitted } from '../../src/sim/invariants/checks.ts';
+import { Deposed } from '../../src/sim/invariants/deposed.ts';
 
 /** A replica of group 1, and the time. */
 function watched() {

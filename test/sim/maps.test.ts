@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Maps } from '../../src/sim/check/maps.ts';
+import { Maps } from '../../src/sim/invariants/maps.ts';
 import type { ClusterMap, GroupRecord } from '../../src/state/controller/index.ts';
 import { mapOf } from '../support/nodes.ts';
 import { createTable, formedWorld } from '../support/world.ts';

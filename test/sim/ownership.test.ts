@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Ownership } from '../../src/sim/check/ownership.ts';
+import { Ownership } from '../../src/sim/invariants/ownership.ts';
 import type { DataMachine, Shard } from '../../src/state/store/index.ts';
 
 type Part = Pick<Shard, 'id' | 'epoch' | 'state'> & Partial<Pick<Shard, 'hashStart' | 'hashEnd'>>;

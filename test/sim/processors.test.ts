@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Processors } from '../../src/sim/run/processors.ts';
+import { Processors } from '../../src/sim/faults/processors.ts';
 import { createTable, formedWorld, makeWorld, put, routerOf } from '../support/world.ts';
 
 // World 256 of five nodes, and 359 and 1585 of three: a leader whose work took no time never rested for its follower.

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Config, Entry, RaftView } from '../../src/raft/index.ts';
-import { RaftInvariants } from '../../src/sim/check/raft-invariants.ts';
+import { RaftInvariants } from '../../src/sim/invariants/raft-invariants.ts';
 import { bytes, configOf } from '../raft/harness.ts';
 
 const THREE = configOf([1, 2, 3]);

@@ -1,7 +1,7 @@
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { afterEach, expect, test, vi } from 'vitest';
+import { type Retryable, SdkRetries } from '../../src/sim/clients/sdk-retries.ts';
 import { SimRandom } from '../../src/sim/random.ts';
-import { type Retryable, SdkRetries } from '../../src/sim/run/sdk-retries.ts';
 
 const ERROR_TYPES = { throttled: 'THROTTLING', transient: 'TRANSIENT' } as const;
 

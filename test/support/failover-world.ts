@@ -11,6 +11,7 @@ import {
   type HttpRequest,
 } from '../../src/server/http/index.ts';
 import type { Discovery, Service } from '../../src/server/http/service.ts';
+import { Requests } from '../../src/sim/clients/requests.ts';
 import {
   type Machine,
   type SimProcess,
@@ -18,7 +19,6 @@ import {
   type World,
   type WorldOptions,
 } from '../../src/sim/index.ts';
-import { Requests } from '../../src/sim/run/requests.ts';
 import type { RouterOptions } from '../../src/tools/client/index.ts';
 import { addFailover } from '../../src/tools/failover/middleware.ts';
 import {

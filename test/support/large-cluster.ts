@@ -2,13 +2,13 @@
 import { grouped } from '../../src/base/collections/index.ts';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import type { Vitals } from '../../src/base/monitor/index.ts';
-import type { Rpc } from '../../src/cluster/node/rpc/rpc.ts';
 import {
   type BriefRequest,
-  briefVitals,
   type NodeStatus,
   STATUS,
-} from '../../src/cluster/node/status/node-status.ts';
+} from '../../src/cluster/node/report/node-report.ts';
+import type { Rpc } from '../../src/cluster/node/rpc/rpc.ts';
+import { briefVitals } from '../../src/cluster/node/status/node-status.ts';
 import { collectStatus, type StatusPage } from '../../src/cluster/node/status/reports.ts';
 import {
   type ClusterMap,

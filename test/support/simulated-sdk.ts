@@ -1,6 +1,6 @@
 import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
+import { uuid } from '../../src/sim/clients/requests.ts';
 import type { SimProcess, SimRandom } from '../../src/sim/index.ts';
-import { uuid } from '../../src/sim/run/requests.ts';
 import type { Timers } from '../../src/tools/client/index.ts';
 import type { Next, SdkClient, SdkConfig, SdkRequest } from '../../src/tools/failover/sdk.ts';
 

@@ -3,8 +3,8 @@ import { utf8Text } from '../../src/base/bytes/index.ts';
 import type { ClusterStatus, Node } from '../../src/cluster/node/index.ts';
 import type { Failure, Router } from '../../src/cluster/router/index.ts';
 import { nodeHost } from '../../src/platform/system/index.ts';
+import { assertDone, type Request, requestOf } from '../../src/sim/clients/requests.ts';
 import { World, type WorldOptions } from '../../src/sim/index.ts';
-import { assertDone, type Request, requestOf } from '../../src/sim/run/requests.ts';
 import type { Table, TableSpec } from '../../src/state/controller/index.ts';
 import {
   type AttributeValue,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Processors } from '../../src/sim/run/processors.ts';
+import { Processors } from '../../src/sim/faults/processors.ts';
 import { BackupWorld } from '../support/backups.ts';
 import { nodeOf } from '../support/world.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ControllerClient } from '../../src/cluster/router/index.ts';
-import { Processors } from '../../src/sim/run/processors.ts';
+import { Processors } from '../../src/sim/faults/processors.ts';
 import { BackupWorld, findingsOf } from '../support/backups.ts';
 import { mapOf } from '../support/nodes.ts';
 import { nodeOf } from '../support/world.ts';

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import { utf8Text } from '../../src/base/bytes/index.ts';
 import { wait } from '../../src/base/ports/index.ts';
 import { CLIENT_TIMEOUT_MS } from '../../src/base/timing/index.ts';
+import { requestOf } from '../../src/sim/clients/requests.ts';
+import { SdkClients } from '../../src/sim/clients/sdk-clients.ts';
+import { Processors } from '../../src/sim/faults/processors.ts';
 import { SimRandom } from '../../src/sim/index.ts';
 import { termsOf } from '../../src/sim/run/overload.ts';
-import { Processors } from '../../src/sim/run/processors.ts';
-import { requestOf } from '../../src/sim/run/requests.ts';
-import { SdkClients } from '../../src/sim/run/sdk-clients.ts';
 import { createTable, formedWorld } from '../support/world.ts';
 
 const itemOf = (key: string, bytes: number) => ({

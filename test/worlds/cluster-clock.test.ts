@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { JUMP_HOLD_MS } from '../../src/cluster/node/members/cluster-clock.ts';
+import { JUMP_HOLD_MS } from '../../src/cluster/node/time/cluster-clock.ts';
 import type { World } from '../../src/sim/index.ts';
 import { formedWorld, nodeOf } from '../support/world.ts';
 

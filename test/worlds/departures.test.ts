@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { utf8Text } from '../../src/base/bytes/index.ts';
 import { TICK_MS } from '../../src/base/timing/index.ts';
+import { requestOf } from '../../src/sim/clients/requests.ts';
 import type { World } from '../../src/sim/index.ts';
-import { requestOf } from '../../src/sim/run/requests.ts';
 import { createTable, formedWorld } from '../support/world.ts';
 
 const itemOf = (pk: string) => ({ pk: { S: pk }, v: { N: '1' } });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { READ_COST, STEP } from '../../src/cluster/jobs/indexes/backfill-round.ts';
-import { backfillsOf } from '../../src/cluster/node/status/backfills.ts';
+import { backfillsOf } from '../../src/cluster/node/report/backfills.ts';
 import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
 import type { ShardRecord, Table } from '../../src/state/controller/index.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { assertDone } from '../../src/sim/clients/requests.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
-import { assertDone } from '../../src/sim/run/requests.ts';
 import { isShardAtRest, type Table } from '../../src/state/controller/index.ts';
 import { ask, mapOf } from '../support/nodes.ts';
 import { callApi, formedWorld, nodeOf, sendApi, tryApi } from '../support/world.ts';

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { utf8Text } from '../../src/base/bytes/index.ts';
 import { FLOOR_LEVEL } from '../../src/base/levels/index.ts';
-import { SimStore } from '../../src/sim/backups/sim-store.ts';
+import { creationOf, LATE_CALLS, LATE_TABLE } from '../../src/sim/clients/late-calls.ts';
+import { LateClient } from '../../src/sim/clients/late-client.ts';
+import { type Request, Requests, requestOf, uuid } from '../../src/sim/clients/requests.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
-import { creationOf, LATE_CALLS, LATE_TABLE } from '../../src/sim/run/late-calls.ts';
-import { LateClient } from '../../src/sim/run/late-client.ts';
-import { type Request, Requests, requestOf, uuid } from '../../src/sim/run/requests.ts';
+import { SimStore } from '../../src/sim/store/sim-store.ts';
 import { administrationOf } from '../support/nodes.ts';
 import { Regions, TWO, updates } from '../support/regions.ts';
 import { seeds } from '../support/seeds.ts';

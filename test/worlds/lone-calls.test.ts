@@ -5,8 +5,8 @@
  */
 
 import { expect, test } from 'vitest';
+import { assertDone } from '../../src/sim/clients/requests.ts';
 import { PRESENT, SimRandom, type World } from '../../src/sim/index.ts';
-import { assertDone } from '../../src/sim/run/requests.ts';
 import { N, tableOf } from '../api/dynamodb/helpers.ts';
 import { LAST_RELEASED } from '../support/released.ts';
 import { releasedSoftware } from '../support/released-software.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { requestOf } from '../../src/sim/clients/requests.ts';
 import type { SimRandom } from '../../src/sim/index.ts';
 import { Overload } from '../../src/sim/run/overload.ts';
-import { requestOf } from '../../src/sim/run/requests.ts';
 import { createTable, formedWorld } from '../support/world.ts';
 
 const TableName = 'crowded';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { JUMP_HOLD_MS } from '../../src/cluster/node/members/cluster-clock.ts';
+import { JUMP_HOLD_MS } from '../../src/cluster/node/time/cluster-clock.ts';
 import { StreamApi } from '../support/streams.ts';
 import { makeWorld } from '../support/world.ts';
 

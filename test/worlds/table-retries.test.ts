@@ -1,10 +1,10 @@
 // An SDK loses the response of an operation on a table or backup, and sends the call again after others have acted.
 import { describe, expect, test } from 'vitest';
 import { utf8Text } from '../../src/base/bytes/index.ts';
-import { SimStore } from '../../src/sim/backups/sim-store.ts';
+import { creationOf } from '../../src/sim/clients/late-calls.ts';
+import { type Request, requestOf, uuid } from '../../src/sim/clients/requests.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
-import { creationOf } from '../../src/sim/run/late-calls.ts';
-import { type Request, requestOf, uuid } from '../../src/sim/run/requests.ts';
+import { SimStore } from '../../src/sim/store/sim-store.ts';
 import { seeds } from '../support/seeds.ts';
 import { formedWorld, post } from '../support/world.ts';
 

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { CLIENT_TIMEOUT_MS } from '../../../src/base/timing/index.ts';
-import { type Retryable, retryableAs, SdkRetries } from '../../../src/sim/run/sdk-retries.ts';
+import { type Retryable, retryableAs, SdkRetries } from '../../../src/sim/clients/sdk-retries.ts';
 import { errorName } from '../../load/client.ts';
 import { type Reply, Wire } from '../../load/wire.ts';
 import type { Endpoints } from './endpoints.ts';

@@ -4,7 +4,7 @@
  */
 
 import { Semaphore } from '../../../src/base/budgets/index.ts';
-import { retryableAs } from '../../../src/sim/run/sdk-retries.ts';
+import { retryableAs } from '../../../src/sim/clients/sdk-retries.ts';
 import type { Acknowledged } from './acknowledged.ts';
 import { Connection, type ConnectionOwner, type Kind } from './connection.ts';
 import { Histogram } from './histogram.ts';

@@ -1,5 +1,5 @@
 import { CLIENT_TIMEOUT_MS } from '../../../src/base/timing/index.ts';
-import { type Retryable, SDK_SOCKETS, SdkRetries } from '../../../src/sim/run/sdk-retries.ts';
+import { type Retryable, SDK_SOCKETS, SdkRetries } from '../../../src/sim/clients/sdk-retries.ts';
 import type { Connection } from './connection.ts';
 
 const TIMEOUT_POLL_MS = 100;

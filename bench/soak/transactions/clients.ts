@@ -6,8 +6,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import * as sdk from '@aws-sdk/client-dynamodb';
 import type { ErrorName } from '../../../src/api/dynamodb/errors.ts';
 import type { ClusterStatus } from '../../../src/cluster/node/index.ts';
+import type { Ending, Request } from '../../../src/sim/clients/requests.ts';
 import { SimRandom } from '../../../src/sim/random.ts';
-import type { Ending, Request } from '../../../src/sim/run/requests.ts';
 import { TransactionClients } from '../../../src/sim/transactions/clients.ts';
 
 const CLIENTS = 12;

@@ -32,7 +32,6 @@ import {
   newUuid,
   type Origin,
 } from '../router/index.ts';
-import type { ItemFormats, TransferPorts } from './buckets/ports.ts';
 import { Catalogue, type NamedHead } from './catalogue.ts';
 import { takeCut } from './cut.ts';
 import { DamagedError, Folder, randomHex } from './folder.ts';
@@ -50,6 +49,7 @@ import { GuardedStore } from './guarded-store.ts';
 import type { TableSnapshot } from './snapshots.ts';
 import { isRestorableTo, nextSecond, snapshotInArchive, snapshotInBackup } from './snapshots.ts';
 import { isOfOtherCluster, isPresent } from './store-presence.ts';
+import type { ItemFormats, TransferPorts } from './transfer-ports.ts';
 
 /** The reason why a request about backups was not carried out. */
 export class BackupRefusal extends Error {

@@ -40,14 +40,6 @@ export type { ExportPlan, ImportPlan, Transfer, TransferRequest } from './bucket
 export { dataPrefixOf, exportFolderOf, TransferFolders } from './buckets/documents.ts';
 export type { ExportFilter, ExportRow, ExportView } from './buckets/export-rows.ts';
 export { ExportRows, encodeFilter } from './buckets/export-rows.ts';
-export type {
-  ExportedFile,
-  FileRow,
-  InputFormat,
-  ItemFormats,
-  OutputFormat,
-  TransferPorts,
-} from './buckets/ports.ts';
 export { TRANSFER_RECORD_MS, type TransferDraft, Transfers } from './buckets/transfers.ts';
 export { Catalogue, type NamedHead } from './catalogue.ts';
 export { changePage, changePageRoutine } from './change-page.ts';
@@ -159,4 +151,12 @@ export {
 export { isPresent, mayAdopt, presenceOfClaim } from './store-presence.ts';
 export type { Timeline } from './timeline.ts';
 export { advanced, afterClockRegression, agedTo, aheadSince, wasBehind } from './timeline.ts';
+export type {
+  ExportedFile,
+  FileRow,
+  InputFormat,
+  ItemFormats,
+  OutputFormat,
+  TransferPorts,
+} from './transfer-ports.ts';
 export { type Verification, verifyArchive, verifyBackup } from './verify.ts';

@@ -21,7 +21,6 @@ import type { MachineLimits } from '../../state/store/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
 import type { EntryName, Replica, ReplicaLimits } from '../group/index.ts';
 import type { PeerAddress } from '../wire/index.ts';
-import type { ParseOnce } from './controller/controller-requests.ts';
 import type { Identity } from './records/identity.ts';
 
 /** Sizes that have defaults. A node in memory or a test may need smaller ones. */
@@ -148,3 +147,6 @@ export interface NodeWatcher {
   /** A replica may have applied entries. */
   onApplied(replica: Replica): void;
 }
+
+/** Returns what `parse` returns for these bytes, or has returned for equal ones. Nobody may change the result. */
+export type ParseOnce = <Value>(bytes: Uint8Array, parse: (bytes: Uint8Array) => Value) => Value;

@@ -4,7 +4,7 @@ import type { ClusterMap, HostName, NodeName } from '../../state/controller/inde
 import type { Peers } from '../wire/index.ts';
 import type { Health } from './hosting/health.ts';
 import type { Replicas } from './hosting/replicas.ts';
-import { hostFinder } from './members/node-lists.ts';
+import { hostFinder } from './lists/node-lists.ts';
 import { ReplicaHolders } from './members/replica-holders.ts';
 
 /** A link that loses packets fails again and again. The peer's last report counts for this long, in milliseconds. */

@@ -1,9 +1,9 @@
 import { InvariantError } from '../../base/invariant/index.ts';
 import type { Random } from '../../base/ports/index.ts';
 import { performance } from '../../platform/timers/index.ts';
-import type { DevControls } from './console/dev-controls.ts';
 import { toConsole } from './console/files.ts';
 import { CONSOLE_API_PATH, CONSOLE_FILES, CONSOLE_PATH } from './console/paths.ts';
+import type { DevControls } from './dev-controls.ts';
 import { type Answer, type Authentication, guarded } from './guard.ts';
 import { malformed } from './handlers/commands.ts';
 import { root } from './handlers/health.ts';

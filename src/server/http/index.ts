@@ -22,6 +22,8 @@ export { BACKLOG, drainAcceptQueue } from './accept-queue.ts';
 export type { Audit, AuditScope } from './audit-scope.ts';
 export { auditMetrics } from './audited.ts';
 export { apiForAdministrators, hidesItems } from './console/api.ts';
+export { ownPackage } from './console/package.ts';
+export { CONSOLE_PATH } from './console/paths.ts';
 export type {
   DevCommand,
   DevControls,
@@ -30,13 +32,10 @@ export type {
   KeyChoice,
   LoadState,
   NodeAction,
-} from './console/dev-controls.ts';
-export { ownPackage } from './console/package.ts';
-export { CONSOLE_PATH } from './console/paths.ts';
+} from './dev-controls.ts';
 export type { Authentication } from './guard.ts';
 export { type CommandAnswer, malformed, unreadable } from './handlers/commands.ts';
 export { ownMetrics } from './handlers/metrics.ts';
-export type { OperatorCommand } from './handlers/operator-command.ts';
 export { MESSAGE_TYPE } from './handlers/regions.ts';
 export { Health } from './health.ts';
 export { type CertificateInfo, certificateMetrics } from './metrics/certificate-metrics.ts';
@@ -44,6 +43,7 @@ export { HttpCounters } from './metrics/counters.ts';
 export { exposition, type Metric } from './metrics/metric.ts';
 export { nodeMetrics } from './metrics/node-metrics.ts';
 export type { ProcessReport } from './metrics/process-reports.ts';
+export type { OperatorCommand } from './operator-command.ts';
 export { errorReply } from './replies.ts';
 export type { HeaderName, HttpReply, HttpRequest, RequestHandler, Responder } from './request.ts';
 export { ADMIN_PREFIX } from './routes.ts';

@@ -5,4 +5,4 @@ export type {
   KeyChoice,
   LoadState,
   NodeAction,
-} from './console/dev-controls.ts';
+} from './dev-controls.ts';

@@ -1,10 +1,10 @@
 import type { AdminAction, BackupAction } from '../../api/policy/index.ts';
 import { NODES_PATH, REGIONS_PATH } from '../../tools/client/index.ts';
 import { callApiForConsole } from './console/api.ts';
-import type { DevControls } from './console/dev-controls.ts';
 import { consoleFile, toConsole } from './console/files.ts';
 import { CONSOLE_API_PATH, CONSOLE_FILES, CONSOLE_PATH } from './console/paths.ts';
 import { consoleSettings } from './console/settings.ts';
+import type { DevControls } from './dev-controls.ts';
 import type { Access } from './guard.ts';
 import { callApi } from './handlers/api.ts';
 import { changeBackups, listBackups } from './handlers/backups.ts';

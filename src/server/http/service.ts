@@ -10,13 +10,13 @@ import type { Send } from '../../tools/client/index.ts';
 import type { KeyCommands } from '../auth/index.ts';
 import type { Intercepted, Outcome, Serve, TestReport } from '../testing/index.ts';
 import type { Audit } from './audit-scope.ts';
-import type { DevControls } from './console/dev-controls.ts';
+import type { DevControls } from './dev-controls.ts';
 import type { Authentication } from './guard.ts';
-import type { OperatorCommand } from './handlers/operator-command.ts';
 import type { Health } from './health.ts';
 import type { HttpCounters } from './metrics/counters.ts';
 import type { Metric } from './metrics/metric.ts';
 import type { ProcessReport } from './metrics/process-reports.ts';
+import type { OperatorCommand } from './operator-command.ts';
 import type { HttpReply, HttpRequest } from './request.ts';
 
 /** Everything that the handlers of a listener can use. */

@@ -22,16 +22,16 @@ import {
 import { lookupOf, type RestoreSource, type Table } from '../../state/controller/index.ts';
 import { ALL_HASHES } from '../../state/item/index.ts';
 import { consumerOf, imagesFrom, savedImages } from '../../state/store/index.ts';
-import { dataReplicasOf } from '../check/inspect.ts';
+import type { Client } from '../clients/client.ts';
+import { isDone, parsed, type Requests, requestOf } from '../clients/requests.ts';
 import { countIn } from '../counts.ts';
+import { dataReplicasOf } from '../invariants/inspect.ts';
 import { WALL_ORIGIN } from '../process.ts';
 import type { SimRandom } from '../random.ts';
-import type { Client } from '../run/client.ts';
-import { isDone, parsed, type Requests, requestOf } from '../run/requests.ts';
+import type { SimStore, StoreMood } from '../store/sim-store.ts';
 import type { World } from '../world.ts';
 import { definitionFor, itemsText, LEDGER_TABLES, Ledger, type LedgerItem } from './ledger.ts';
 import { MountFaults } from './mount-faults.ts';
-import type { SimStore, StoreMood } from './sim-store.ts';
 import { TransferClient } from './transfer-client.ts';
 
 interface Taken {

@@ -1,6 +1,6 @@
+import { type Requests, requestOf } from '../clients/requests.ts';
 import { attributeDefinitions, indexDefinition, keySchema } from '../definitions.ts';
 import type { SimRandom } from '../random.ts';
-import { type Requests, requestOf } from '../run/requests.ts';
 
 /** An item of the ledger's tables, as JSON has it. */
 export interface LedgerItem {

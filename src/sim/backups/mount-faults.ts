@@ -1,8 +1,8 @@
 import { STORE_ABSENT } from '../../cluster/backups/index.ts';
 import { backupsOf, countHosts } from '../../state/controller/index.ts';
 import type { SimRandom } from '../random.ts';
+import type { SimStore } from '../store/sim-store.ts';
 import type { World } from '../world.ts';
-import type { SimStore } from './sim-store.ts';
 
 /** A mount is missing for longer than a slow call and its checks take together, since one that comes and goes within them is not noticed. */
 const UNMOUNTED_MS = [12_000, 20_000] as const;

@@ -3,9 +3,9 @@ import { utf8, utf8Text } from '../../base/bytes/index.ts';
 import { transfersOf } from '../../state/controller/index.ts';
 import { WALL_ORIGIN } from '../process.ts';
 import type { SimRandom } from '../random.ts';
+import type { SimStore } from '../store/sim-store.ts';
 import type { World } from '../world.ts';
 import { definitionFor, itemsText, LEDGER_TABLES, type LedgerItem } from './ledger.ts';
-import type { SimStore } from './sim-store.ts';
 
 /** Resolves with the body of the response, or with undefined after any error. */
 export type Ask = <Body>(

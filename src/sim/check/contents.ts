@@ -7,8 +7,8 @@ import {
   localIndexFaults,
   recount,
 } from '../../state/store/index.ts';
+import { dataReplicasOf, inspectView, nodesOf, unlessDamaged } from '../invariants/inspect.ts';
 import type { World } from '../world.ts';
-import { dataReplicasOf, inspectView, nodesOf, unlessDamaged } from './inspect.ts';
 
 /** The key of the group's configuration. It is written when a replica is flushed, so some replicas may not have it. */
 const CONFIG_KEY = '0f';

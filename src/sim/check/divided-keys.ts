@@ -12,9 +12,9 @@ import {
   keyBoundsOf,
 } from '../../state/item/index.ts';
 import { itemKey, itemsOf, type Query } from '../../state/store/index.ts';
+import { dataReplicasOf, inspectView } from '../invariants/inspect.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
-import { dataReplicasOf, inspectView } from './inspect.ts';
 
 // The checks of partition keys that span the shards of a global index (I12).
 

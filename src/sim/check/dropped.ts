@@ -1,8 +1,8 @@
 import { readU32 } from '../../base/bytes/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
+import { unlessDamaged } from '../invariants/inspect.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
-import { unlessDamaged } from './inspect.ts';
 
 // This reads the engines by the layout in docs/internals/on-disk.md, since the replicas hide these records.
 const ITEM = 0x01;

@@ -1,7 +1,7 @@
 import { recordWith } from '../../state/controller/index.ts';
 import { dueEntries, dueSeconds, expiryFaults, isRetired } from '../../state/store/index.ts';
+import { dataReplicasOf, inspect, inspectView, unlessDamaged } from '../invariants/inspect.ts';
 import type { World } from '../world.ts';
-import { dataReplicasOf, inspect, inspectView, unlessDamaged } from './inspect.ts';
 
 /** A world is not at rest while an item expires within this many milliseconds. */
 const SOON_MS = 60_000;

@@ -8,8 +8,8 @@ import {
   itemsOf,
   type Query,
 } from '../../state/store/index.ts';
+import { inspect, nodesOf, unlessDamaged } from '../invariants/inspect.ts';
 import type { World } from '../world.ts';
-import { inspect, nodesOf, unlessDamaged } from './inspect.ts';
 
 const FIRST = new Uint8Array(0);
 const ALL = { items: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };

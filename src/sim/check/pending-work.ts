@@ -10,8 +10,8 @@ import {
   type Query,
   type Segment,
 } from '../../state/store/index.ts';
+import { unlessDamaged } from '../invariants/inspect.ts';
 import type { World } from '../world.ts';
-import { unlessDamaged } from './inspect.ts';
 
 /** Background work that was pending at one moment. Work that comes later is not part of it. */
 export interface PendingWork {

@@ -11,8 +11,8 @@ import {
   type ShardWeight,
   spreadBytes,
 } from '../../state/controller/index.ts';
+import { dataReplicasOf } from '../invariants/inspect.ts';
 import type { World } from '../world.ts';
-import { dataReplicasOf } from './inspect.ts';
 
 /**
  * Returns everything that is still missing until nodes and replicas are in their places, in words (C5, C6, F26). Every machine must

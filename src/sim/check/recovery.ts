@@ -11,8 +11,8 @@ import {
 } from '../../state/controller/index.ts';
 import { rangeText } from '../../state/item/index.ts';
 import { itemsOf, type Shard } from '../../state/store/index.ts';
+import { dataReplicasOf, inspect, nodesOf } from '../invariants/inspect.ts';
 import type { World } from '../world.ts';
-import { dataReplicasOf, inspect, nodesOf } from './inspect.ts';
 
 type Ids = Omit<ControllerState, 'map'>;
 

@@ -1,5 +1,5 @@
+import { dataReplicasOf } from '../invariants/inspect.ts';
 import type { World } from '../world.ts';
-import { dataReplicasOf } from './inspect.ts';
 
 /** A router releases its responses in a group when they have 256 KiB. The rest is for small ones, and for sessions that are not worth a sweep. */
 const BYTES_PER_ROUTER = (256 + 64) * 1024;

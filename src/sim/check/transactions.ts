@@ -1,5 +1,5 @@
+import { dataReplicasOf } from '../invariants/inspect.ts';
 import type { World } from '../world.ts';
-import { dataReplicasOf } from './inspect.ts';
 
 /** The replicas that have locks, or outcomes that other items have yet to confirm, in words. A world at rest has none (T3). */
 export function openTransactions(world: World): string[] {

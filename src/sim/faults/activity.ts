@@ -1,9 +1,9 @@
 import { utf8 } from '../../base/bytes/index.ts';
 import type { Table, TableId } from '../../state/controller/index.ts';
 import { makeItemKey, type WriteOperation } from '../../state/item/index.ts';
+import { globalIndex, tableSpec } from '../items.ts';
 import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
-import { globalIndex, tableSpec } from '../run/items.ts';
 import type { World } from '../world.ts';
 import { RESHARDING } from './member-faults.ts';
 import type { Operator } from './operator.ts';

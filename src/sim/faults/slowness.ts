@@ -1,4 +1,4 @@
-import { Processors } from '../run/processors.ts';
+import { Processors } from './processors.ts';
 import { both, type Fault, type Way } from './scene.ts';
 
 /** The duration of these faults, in milliseconds. Queues need some time to grow. */

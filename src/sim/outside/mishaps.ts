@@ -1,9 +1,9 @@
 import { DAY_MS } from '../../cluster/backups/index.ts';
-import type { SimStore } from '../backups/sim-store.ts';
-import { InvariantError } from '../check/raft-invariants.ts';
+import type { Requests } from '../clients/requests.ts';
+import { InvariantError } from '../invariants/raft-invariants.ts';
 import type { Backup, Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
-import type { Requests } from '../run/requests.ts';
+import type { SimStore } from '../store/sim-store.ts';
 import type { World } from '../world.ts';
 import { type Offers, SCHEDULE } from './offers.ts';
 import type { Truth } from './truth.ts';

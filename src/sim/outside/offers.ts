@@ -18,9 +18,9 @@ import {
 import { lookupOf, type RestoreSource, storeIdOf } from '../../state/controller/index.ts';
 import { ALL_HASHES } from '../../state/item/index.ts';
 import { itemsText, type LedgerItem } from '../backups/ledger.ts';
-import { InvariantError } from '../check/raft-invariants.ts';
+import { isDone, type Requests, requestOf } from '../clients/requests.ts';
+import { InvariantError } from '../invariants/raft-invariants.ts';
 import type { SimRandom } from '../random.ts';
-import { isDone, type Requests, requestOf } from '../run/requests.ts';
 import type { World } from '../world.ts';
 import { scan, TABLES, type TableName, type Truth } from './truth.ts';
 

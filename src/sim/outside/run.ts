@@ -1,13 +1,13 @@
 import { checkOptionNames, type OptionNames } from '../../base/options/index.ts';
 import type { BuggifySite } from '../../base/ports/index.ts';
 import { definitionFor } from '../backups/ledger.ts';
-import { SimStore } from '../backups/sim-store.ts';
-import { InvariantError } from '../check/raft-invariants.ts';
+import { isDone, Requests } from '../clients/requests.ts';
 import { countIn } from '../counts.ts';
+import { InvariantError } from '../invariants/raft-invariants.ts';
 import { SimRandom } from '../random.ts';
 import { SimBuggify } from '../run/buggify.ts';
-import { isDone, Requests } from '../run/requests.ts';
 import { type Outcome, type Report, type RunOptions, SHARED_OPTIONS } from '../run/run.ts';
+import { SimStore } from '../store/sim-store.ts';
 import { World } from '../world.ts';
 import { type Day, MISHAPS, type MishapKind } from './mishaps.ts';
 import { Offers, SCHEDULE } from './offers.ts';

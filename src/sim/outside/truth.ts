@@ -1,6 +1,6 @@
 import type { LedgerItem } from '../backups/ledger.ts';
+import { isDone, type Requests, requestOf } from '../clients/requests.ts';
 import type { SimRandom } from '../random.ts';
-import { isDone, type Requests, requestOf } from '../run/requests.ts';
 import type { World } from '../world.ts';
 
 export const TABLES = ['left', 'right'] as const;

@@ -1,9 +1,9 @@
 import { CLOCK_SKEW_MS } from '../../base/ports/index.ts';
 import { lookupOf } from '../../state/controller/index.ts';
 import { definitionFor } from '../backups/ledger.ts';
-import { InvariantError } from '../check/raft-invariants.ts';
+import { isDone, type Requests } from '../clients/requests.ts';
+import { InvariantError } from '../invariants/raft-invariants.ts';
 import type { SimRandom } from '../random.ts';
-import { isDone, type Requests } from '../run/requests.ts';
 import type { World } from '../world.ts';
 
 interface Witness {

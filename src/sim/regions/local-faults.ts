@@ -1,5 +1,5 @@
 import { areAtHome, areCaughtUp } from '../check/contents.ts';
-import { blameExits } from '../check/exits.ts';
+import { blameExits } from '../faults/exits.ts';
 import { FAULTS, type FaultKind, Faults } from '../faults/faults.ts';
 import { Operator } from '../faults/operator.ts';
 import { SimRandom } from '../random.ts';

@@ -14,7 +14,7 @@ import {
   versionsAfter,
 } from '../../state/store/index.ts';
 import { unsettledIndexes } from '../check/global-indexes.ts';
-import { dataReplicasOf, inspect } from '../check/inspect.ts';
+import { dataReplicasOf, inspect } from '../invariants/inspect.ts';
 import type { World } from '../world.ts';
 
 export function tableIn(world: World, name: string): Table | undefined {

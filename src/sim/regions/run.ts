@@ -1,9 +1,9 @@
 import { differences, miscounted } from '../check/contents.ts';
-import { textOf } from '../check/exits.ts';
 import { unlikeTheirTables } from '../check/global-indexes.ts';
 import { Progress } from '../check/progress.ts';
 import { countIn } from '../counts.ts';
 import { attributeDefinitions, indexDefinition, keySchema } from '../definitions.ts';
+import { textOf } from '../faults/exits.ts';
 import { SimRandom } from '../random.ts';
 import { SimBuggify } from '../run/buggify.ts';
 import type { Host } from '../virtual-time.ts';

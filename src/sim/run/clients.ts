@@ -1,9 +1,9 @@
+import type { Client, Workload } from '../clients/client.ts';
+import { Histories } from '../clients/histories.ts';
+import { Requests } from '../clients/requests.ts';
+import { Layout } from '../items.ts';
 import { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
-import type { Client, Workload } from './client.ts';
-import { Histories } from './histories.ts';
-import { Layout } from './items.ts';
-import { Requests } from './requests.ts';
 import { WORKLOADS, type WorkloadContext } from './workloads.ts';
 
 export interface ClientsOptions extends Pick<WorkloadContext, 'seed' | 'drawn' | 'large'> {

@@ -1,11 +1,11 @@
 import type { BuggifySite } from '../../base/ports/index.ts';
 import type { NodeLimits } from '../../cluster/node/index.ts';
 import { REPLICAS, THRESHOLDS } from '../../state/controller/index.ts';
-import type { StoreMood } from '../backups/sim-store.ts';
 import { DAMAGE } from '../faults/disk-faults.ts';
 import { FAULTS, type FaultKind } from '../faults/faults.ts';
 import { HOST_FAULTS } from '../faults/host-faults.ts';
 import type { SimRandom } from '../random.ts';
+import type { StoreMood } from '../store/sim-store.ts';
 import type { SimBuggify } from './buggify.ts';
 
 /** The options of a world that are drawn from its seed. */

@@ -1,14 +1,14 @@
-import { dataReplicasOf } from '../check/inspect.ts';
-import { InvariantError } from '../check/raft-invariants.ts';
 import { unreleasedResponses } from '../check/responses.ts';
+import type { LargeClient } from '../clients/large-client.ts';
+import { TRANSACTION_BYTES } from '../clients/large-items.ts';
+import { ITEM_BYTES_MAX, LARGE_TABLE } from '../clients/large-table.ts';
+import { isAnswered, Requests, requestOf } from '../clients/requests.ts';
 import { indexDefinition, tableDefinition } from '../definitions.ts';
+import { Processors } from '../faults/processors.ts';
+import { dataReplicasOf } from '../invariants/inspect.ts';
+import { InvariantError } from '../invariants/raft-invariants.ts';
 import { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
-import type { LargeClient } from './large-client.ts';
-import { TRANSACTION_BYTES } from './large-items.ts';
-import { ITEM_BYTES_MAX, LARGE_TABLE } from './large-table.ts';
-import { Processors } from './processors.ts';
-import { isAnswered, Requests, requestOf } from './requests.ts';
 
 const MIB = 1024 * 1024;
 

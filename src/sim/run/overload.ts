@@ -1,13 +1,13 @@
 import { wait } from '../../base/ports/index.ts';
 import { CLIENT_TIMEOUT_MS } from '../../base/timing/index.ts';
-import { nodesOf } from '../check/inspect.ts';
+import type { Request } from '../clients/requests.ts';
+import { CAPACITY, SdkClients } from '../clients/sdk-clients.ts';
+import { SDK_SOCKETS } from '../clients/sdk-retries.ts';
+import { Processors } from '../faults/processors.ts';
+import { nodesOf } from '../invariants/inspect.ts';
 import type { Machine } from '../machine.ts';
 import { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
-import { Processors } from './processors.ts';
-import type { Request } from './requests.ts';
-import { CAPACITY, SdkClients } from './sdk-clients.ts';
-import { SDK_SOCKETS } from './sdk-retries.ts';
 
 /** The calls a second of the client that is there before, during and after the overload. */
 const STEADY_RATE = CAPACITY / 10;

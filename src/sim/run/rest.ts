@@ -4,12 +4,12 @@ import { undivided } from '../check/divided-keys.ts';
 import { undeleted } from '../check/dropped.ts';
 import { unsettledExpiry } from '../check/expiry.ts';
 import { unsettledIndexes } from '../check/global-indexes.ts';
-import { dataReplicasOf } from '../check/inspect.ts';
 import { inQuarantine, isEven, misplaced } from '../check/placement.ts';
 import { unreleasedResponses } from '../check/responses.ts';
 import { openTransactions } from '../check/transactions.ts';
 import type { Faults } from '../faults/faults.ts';
 import type { Operator } from '../faults/operator.ts';
+import { dataReplicasOf } from '../invariants/inspect.ts';
 import type { World } from '../world.ts';
 import type { Clients } from './clients.ts';
 

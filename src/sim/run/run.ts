@@ -1,23 +1,25 @@
 import { checkOptionNames, type OptionNames } from '../../base/options/index.ts';
 import { THRESHOLDS } from '../../state/controller/index.ts';
-import { SimStore } from '../backups/sim-store.ts';
 import { BUCKET } from '../backups/transfer-client.ts';
 import { differences, miscounted, misindexed, unrewritten } from '../check/contents.ts';
 import { strayEntries } from '../check/divided-keys.ts';
-import { blameExits, textOf } from '../check/exits.ts';
 import { mislisted } from '../check/expiry.ts';
 import { unlikeTheirTables } from '../check/global-indexes.ts';
 import { Progress } from '../check/progress.ts';
-import { InvariantError } from '../check/raft-invariants.ts';
 import type { Happening } from '../chronicle.ts';
+import { LargeClient } from '../clients/large-client.ts';
 import { countIn } from '../counts.ts';
 import { Disaster } from '../faults/disaster.ts';
 import { DAMAGE, DISK_FAULTS } from '../faults/disk-faults.ts';
+import { blameExits, textOf } from '../faults/exits.ts';
 import { FAULTS, type FaultKind, Faults } from '../faults/faults.ts';
 import { Operator } from '../faults/operator.ts';
 import { TrustingOperator } from '../faults/trusting-operator.ts';
+import { InvariantError } from '../invariants/raft-invariants.ts';
+import { GLOBAL_INDEX, globalIndex, INDEX, Layout, TABLE, tableSpec } from '../items.ts';
 import { SimRandom } from '../random.ts';
 import type { Software } from '../software.ts';
+import { SimStore } from '../store/sim-store.ts';
 import { BOTH_IMAGES } from '../streams/stream-client.ts';
 import type { Host } from '../virtual-time.ts';
 import { World } from '../world.ts';
@@ -36,8 +38,6 @@ import {
   withFiveReplicas,
   withHosts,
 } from './drawn.ts';
-import { GLOBAL_INDEX, globalIndex, INDEX, Layout, TABLE, tableSpec } from './items.ts';
-import { LargeClient } from './large-client.ts';
 import { Neighbours } from './neighbours.ts';
 import { comeToRest, endMoves } from './rest.ts';
 import { drawWorkloads } from './workloads.ts';

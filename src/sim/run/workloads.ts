@@ -1,22 +1,22 @@
 import { BackupClient } from '../backups/backup-client.ts';
+import { BackfillClient } from '../clients/backfill-client.ts';
+import { BulkClient } from '../clients/bulk-client.ts';
+import type { Client, PacedClient, Shared, Workload } from '../clients/client.ts';
+import { DividedKeyClient } from '../clients/divided-key-client.ts';
+import { ExpiryClient } from '../clients/expiry-client.ts';
+import { IndexClient } from '../clients/index-client.ts';
+import { IndexReader } from '../clients/index-reader.ts';
+import type { LargeClient } from '../clients/large-client.ts';
+import { LateClient } from '../clients/late-client.ts';
+import { SingleClient } from '../clients/single-client.ts';
+import { SteadyWriter } from '../clients/steady-writer.ts';
+import { TableClient } from '../clients/table-client.ts';
+import { VectorClient } from '../clients/vector-client.ts';
 import { SimRandom } from '../random.ts';
 import { StreamClient } from '../streams/stream-client.ts';
 import { TransactionClients } from '../transactions/clients.ts';
 import type { World } from '../world.ts';
-import { BackfillClient } from './backfill-client.ts';
-import { BulkClient } from './bulk-client.ts';
-import type { Client, PacedClient, Shared, Workload } from './client.ts';
-import { DividedKeyClient } from './divided-key-client.ts';
 import type { Drawn } from './drawn.ts';
-import { ExpiryClient } from './expiry-client.ts';
-import { IndexClient } from './index-client.ts';
-import { IndexReader } from './index-reader.ts';
-import type { LargeClient } from './large-client.ts';
-import { LateClient } from './late-client.ts';
-import { SingleClient } from './single-client.ts';
-import { SteadyWriter } from './steady-writer.ts';
-import { TableClient } from './table-client.ts';
-import { VectorClient } from './vector-client.ts';
 
 /** The dependencies of a workload. */
 export interface WorkloadContext extends Shared {

@@ -1,7 +1,7 @@
 import { ROLLOVER_TAG } from '../../state/controller/index.ts';
+import type { Client } from '../clients/client.ts';
+import { isAnswered, parsed, type Requests, requestOf } from '../clients/requests.ts';
 import type { SimRandom } from '../random.ts';
-import type { Client } from '../run/client.ts';
-import { isAnswered, parsed, type Requests, requestOf } from '../run/requests.ts';
 import { type Ask, type Image, StreamFollower } from './follower.ts';
 import { RebuiltTable } from './rebuilt-table.ts';
 

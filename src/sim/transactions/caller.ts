@@ -1,7 +1,6 @@
 import { utf8Text } from '../../base/bytes/index.ts';
 import type { AnsweredBy } from '../check/own-writes.ts';
 import type { ListTransaction } from '../check/serializability.ts';
-import type { SimRandom } from '../random.ts';
 import {
   assertDone,
   type Ending,
@@ -10,7 +9,8 @@ import {
   type Request,
   type Requests,
   requestOf,
-} from '../run/requests.ts';
+} from '../clients/requests.ts';
+import type { SimRandom } from '../random.ts';
 
 /** The way to a cluster, simulated or real. */
 export type Sender = Pick<Requests, 'send'>;
@@ -126,10 +126,4 @@ function writtenOf(ending: Ending): Written {
   if (CANCELLED.test(error) && !text.includes('ValidationError')) return { outcome: 'cancelled' };
   if (!UNDECIDED.test(text)) assertDone(ending);
   return { outcome: 'unknown' };
-}
-
-/** Draws `count` distinct members, or all. */
-export function someOf<T>(all: readonly T[], count: number, random: SimRandom): T[] {
-  const rest = [...all];
-  return all.slice(0, count).flatMap(() => rest.splice(random.below(rest.length), 1));
 }

@@ -1,6 +1,6 @@
+import type { Client } from '../clients/client.ts';
 import { attributeDefinitions, indexDefinition, keySchema } from '../definitions.ts';
 import type { SimRandom } from '../random.ts';
-import type { Client } from '../run/client.ts';
 import { Caller, INDEX, type Sender, TABLE, type Workload } from './caller.ts';
 import { bank, guest, InvariantWorkload, rota } from './invariants.ts';
 import { Lists } from './lists.ts';

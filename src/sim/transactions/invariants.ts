@@ -1,13 +1,6 @@
 import type { SimRandom } from '../random.ts';
-import {
-  type Address,
-  addressOf,
-  type Caller,
-  type Item,
-  N,
-  someOf,
-  type Workload,
-} from './caller.ts';
+import { someOf } from '../random.ts';
+import { type Address, addressOf, type Caller, type Item, N, type Workload } from './caller.ts';
 
 /** Some items, transactions that change them, and what must hold for them at every moment. */
 export interface Invariant {

@@ -6,16 +6,8 @@ import {
   ordersIn,
 } from '../check/serializability.ts';
 import type { SimRandom } from '../random.ts';
-import {
-  addressOf,
-  type Caller,
-  INDEX,
-  type Item,
-  N,
-  someOf,
-  TABLE,
-  type Workload,
-} from './caller.ts';
+import { someOf } from '../random.ts';
+import { addressOf, type Caller, INDEX, type Item, N, TABLE, type Workload } from './caller.ts';
 
 /** A list is replaced by a new one after this many appends, so that reads stay short. */
 const APPENDS_MAX = 30;

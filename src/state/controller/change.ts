@@ -1,4 +1,4 @@
-import type { CopiedPart } from './backups/backup-types.ts';
+import type { CopiedPart } from './backup-types.ts';
 import type { ControllerOutcome } from './command.ts';
 import type { ClusterMap, GroupId, ShardId, Table, TableId } from './types.ts';
 

@@ -14,9 +14,9 @@ import type {
   TransferJob,
   TransferShare,
   TransferSharing,
-} from './backups/backup-types.ts';
-import type { ReplicaCommand } from './regions/replica-commands.ts';
-import type { PeerDeletion } from './regions/replication-types.ts';
+} from './backup-types.ts';
+import type { ReplicaCommand } from './replica-commands.ts';
+import type { PeerDeletion } from './replication-types.ts';
 import type {
   ClockLag,
   ConfigNumber,

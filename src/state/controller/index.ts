@@ -25,13 +25,7 @@
  * | which map follows the loss of a majority                   | rebuild/, beginning with rebuild-state.ts               |
  */
 export { mastersInUse, REVOKED } from './access-keys.ts';
-export { archivingGroups } from './backups/archives.ts';
-export {
-  type BackupProgress,
-  backupProgressOf,
-  type JobPace,
-  weightedShare,
-} from './backups/backup-progress.ts';
+export { backupsOf } from './backup-state.ts';
 export type {
   ArchivePointer,
   BackupFailure,
@@ -52,9 +46,15 @@ export type {
   TransferKind,
   TransferShare,
   TransferSharing,
-} from './backups/backup-types.ts';
+} from './backup-types.ts';
+export { archivingGroups } from './backups/archives.ts';
 export {
-  backupsOf,
+  type BackupProgress,
+  backupProgressOf,
+  type JobPace,
+  weightedShare,
+} from './backups/backup-progress.ts';
+export {
   copiedRanges,
   copiesOfCut,
   isBackupDue,
@@ -107,7 +107,6 @@ export {
   REPLICAS,
   REPLICATION_FACTORS,
   replicasWanted,
-  shardsOfNewTable,
 } from './placement/placement.ts';
 export {
   RecordWeights,
@@ -115,7 +114,6 @@ export {
   WEIGHED_SEGMENT_BYTES,
 } from './placement/record-weights.ts';
 export { formerSelves, replacementObstacle } from './placement/replacement.ts';
-export { awaitsCopy, changesIndexes, isShardAtRest } from './placement/rest.ts';
 export { nextSteps } from './placement/spread.ts';
 export {
   canSplit,
@@ -148,6 +146,17 @@ export {
   rebuildState,
 } from './rebuild/rebuild-state.ts';
 export { type RecordChanges, recordChanges, recordWith, withRecordChanges } from './records.ts';
+export { membershipOfSender, replicationOf, replicationSettingsOf } from './regions/replicas.ts';
+export {
+  expiryTimestampOf,
+  mergedSettings,
+  nextSettingsStep,
+  type SharedIndex,
+  settingsForReplica,
+  sharedIndexesOf,
+  sharedValue,
+} from './regions/shared-settings.ts';
+export { DELETE_VALID_MS, outlasts, survivorsOf } from './regions/survivor.ts';
 export {
   dependentOf,
   isDraining,
@@ -160,8 +169,7 @@ export {
   stateOf,
   viewOf,
   visibleStatus,
-} from './regions/members.ts';
-export { membershipOfSender, replicationOf, replicationSettingsOf } from './regions/replicas.ts';
+} from './replica-members.ts';
 export {
   type Ballot,
   type IndexOverride,
@@ -176,17 +184,7 @@ export {
   type ReplicaReport,
   type SharedSetting,
   type TableReplication,
-} from './regions/replication-types.ts';
-export {
-  expiryTimestampOf,
-  mergedSettings,
-  nextSettingsStep,
-  type SharedIndex,
-  settingsForReplica,
-  sharedIndexesOf,
-  sharedValue,
-} from './regions/shared-settings.ts';
-export { DELETE_VALID_MS, outlasts, survivorsOf } from './regions/survivor.ts';
+} from './replication-types.ts';
 export { findShard, groupsInUse, successors, successorsIn, TAGS_MAX } from './tables/catalogue.ts';
 export { hasLag } from './tables/clock-lags.ts';
 export {
@@ -194,7 +192,9 @@ export {
   partitionKeyOf,
   VECTOR_INDEXES_MAX,
 } from './tables/indexes.ts';
+export { shardsOfNewTable } from './tables/initial-shards.ts';
 export { mayCutKeys } from './tables/resharding.ts';
+export { awaitsCopy, changesIndexes, isShardAtRest } from './tables/rest.ts';
 export {
   CLOSED_SEGMENTS_MAX,
   hasRolloverTag,

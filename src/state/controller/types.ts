@@ -6,8 +6,8 @@ import type {
   TableArchive,
   TableCopy,
   TableOrigin,
-} from './backups/backup-types.ts';
-import type { TableReplication } from './regions/replication-types.ts';
+} from './backup-types.ts';
+import type { TableReplication } from './replication-types.ts';
 
 /** The number of a state of the controller's map. It increases by one with every change (MIT 6.5840 lab 5: `Num`). */
 export type ConfigNumber = number;

@@ -16,13 +16,13 @@ import type { ExpiryView } from './expiry/expiry-index.ts';
 import { GroupState, type MachineLimits } from './group-state.ts';
 import type { OutboxView } from './indexes/index-outbox.ts';
 import type { JournalView } from './journal/journal.ts';
+import type { LedgerView } from './ledger/ledger.ts';
+import type { ItemRecord, PreparedRecord } from './ledger/record.ts';
 import type { Query } from './queries/query.ts';
 import { ReadAhead } from './read-ahead.ts';
-import { StoredResponses } from './retries/stored-responses.ts';
 import type { Shard, Shards } from './shards/shards.ts';
-import type { LedgerView } from './transactions/ledger.ts';
+import { StoredResponses } from './stored-responses.ts';
 import { locksOn, type WantedItems } from './transactions/reads.ts';
-import type { ItemRecord, PreparedRecord } from './transactions/record.ts';
 import type { VectorCache } from './vectors/cache.ts';
 import { type WrittenItem, writtenItems } from './write-cost.ts';
 
@@ -158,7 +158,7 @@ export class DataMachine {
   }
 
   /**
-   * Whether all counts are at least zero. At the first level, they may be lower for less than a second (commands/rules.ts). There is no
+   * Whether all counts are at least zero. At the first level, they may be lower for less than a second (rules.ts). There is no
    * digest until they are right again.
    */
   get isCounted(): boolean {

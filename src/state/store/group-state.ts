@@ -9,15 +9,15 @@ import { IndexOutbox } from './indexes/index-outbox.ts';
 import { IndexTombstones } from './indexes/index-tombstones.ts';
 import { Journal } from './journal/journal.ts';
 import { LEVEL_KEY } from './keys.ts';
+import { Deletions } from './ledger/deletions.ts';
+import { Ledger } from './ledger/ledger.ts';
+import { REQUEST_TOKENS } from './ledger/request-token.ts';
 import { IdempotencyStore } from './retries/idempotency-store.ts';
 import { RetriedCalls } from './retries/retried-calls.ts';
 import { Sessions } from './retries/sessions.ts';
 import { ChangeLog, type ChangeLogLimits } from './shards/change-log.ts';
 import { DroppedTables } from './shards/dropped-tables.ts';
 import { Shards } from './shards/shards.ts';
-import { Deletions } from './transactions/deletions.ts';
-import { Ledger } from './transactions/ledger.ts';
-import { REQUEST_TOKENS } from './transactions/request-token.ts';
 import { GroupCodes, type VectorCache } from './vectors/cache.ts';
 
 /** Limits that must be the same on every replica, except for the first. */

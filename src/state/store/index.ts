@@ -18,6 +18,14 @@
  * dictionaries of compact items.
  */
 
+export {
+  type Attempt,
+  type AttemptId,
+  compareAges,
+  isSameAttempt,
+  TOO_LARGE,
+  TRANSACTION_BYTES_MAX,
+} from './attempt.ts';
 export type { Mark } from './backups/mark.ts';
 export { DEFERRED, RECOVERED } from './commands/apply-changes.ts';
 export type { AcknowledgedPosition } from './commands/close-timestamp.ts';
@@ -37,13 +45,6 @@ export { lacksExpiryEntries } from './commands/list-expiry.ts';
 export type { LoadItemsCommand } from './commands/load-items.ts';
 export type { PrepareCommand, PreparedItem } from './commands/prepare.ts';
 export type { PurgeShardCommand } from './commands/purge-shard.ts';
-export {
-  type CommandResult,
-  decodeResult,
-  encodeResult,
-  isLockedResult,
-  type MemberOutcome,
-} from './commands/result.ts';
 export { isRewritable } from './commands/rewrite-items.ts';
 export type { SettleCommand, SettleStep } from './commands/settle.ts';
 export type { WriteCommand } from './commands/write.ts';
@@ -53,7 +54,6 @@ export { type Contents, contentsText, isSameContents } from './contents.ts';
 export { DataMachine, type StateDigest } from './data-machine.ts';
 export { dueSeconds, type ExpiryEntry } from './expiry/entries.ts';
 export { type ExpirySchedule, type ExpiryView, isRetired } from './expiry/expiry-index.ts';
-export { expiryFaults } from './expiry/faults.ts';
 export type { MachineLimits } from './group-state.ts';
 export type { FilledEntry, GlobalEntry } from './indexes/global-indexes.ts';
 export { entriesOfItems } from './indexes/global-indexes.ts';
@@ -62,8 +62,24 @@ export { ENTRIES_MAX, ENTRY_LIFE_MS } from './indexes/index-tombstones.ts';
 export type { RestOfChange } from './indexes/pending-changes.ts';
 export { BLOCK_SPAN_MS, type JournalView } from './journal/journal.ts';
 export { type JournalRecord, readRecords } from './journal/record.ts';
-export { consumerOf, feedOf, isBacklog, type Segment, type SegmentId } from './journal/segment.ts';
-export { isStorable, itemKey, RESTORED_RANGES } from './keys.ts';
+export { consumerOf, feedOf, isBacklog, type Segment } from './journal/segment.ts';
+export { isStorable, itemKey, RESTORED_RANGES, type SegmentId } from './keys.ts';
+export type { LedgerView } from './ledger/ledger.ts';
+export type { ItemRecord, LowWatermark, PreparedRecord } from './ledger/record.ts';
+export {
+  FINGERPRINT_BYTES,
+  type RequestToken,
+  TOKEN_WINDOW_MS,
+  type TransactionCall,
+} from './ledger/request-token.ts';
+export {
+  decisionOf,
+  FORGOTTEN,
+  markIn,
+  outcomeIn,
+  type Vote,
+  voteOf,
+} from './ledger/vote.ts';
 export {
   type GroupReply,
   type GroupRequest,
@@ -81,6 +97,7 @@ export {
   dueEntries,
   type ExpiryPlace,
 } from './queries/expired-items.ts';
+export { expiryFaults } from './queries/expiry-faults.ts';
 export type { FeedSegment, FeedState } from './queries/feed-state.ts';
 export {
   currentEntries,
@@ -92,7 +109,7 @@ export {
   pendingEntries,
   watchChanges,
 } from './queries/index-entries.ts';
-export { decodeRawItems, encodeRawItems, ITEM_SLICE, type RawItem } from './queries/item-slice.ts';
+export { decodeRawItems, encodeRawItems, ITEM_SLICE } from './queries/item-slice.ts';
 export { type QueryRequest, queryKindOf } from './queries/kinds.ts';
 export { oldestRecords } from './queries/oldest-records.ts';
 export { type Blocked, type Query, withAhead } from './queries/query.ts';
@@ -121,6 +138,13 @@ export { type IndivisibleKey, SMALL_REST, splitPointOf } from './queries/split-p
 export { type FeedRecord, readFeedRecords } from './regions/feeds.ts';
 export { collectableUpTo } from './regions/tombstones.ts';
 export { compareVersions, isExpiry, itemJson, type ReplicatedChange } from './regions/versions.ts';
+export {
+  type CommandResult,
+  decodeResult,
+  encodeResult,
+  isLockedResult,
+  type MemberOutcome,
+} from './result.ts';
 export { RETRY_WINDOW_MS } from './retries/idempotency-store.ts';
 export {
   type ClientAttempt,
@@ -133,9 +157,9 @@ export {
   LARGE_RESPONSE_BYTES,
   type SessionTag,
 } from './retries/sessions.ts';
-export { isSamePlace, type MoveCursor, START } from './sections/sections.ts';
 export { decodeShardPart, encodeShardPart } from './sections/shard-part.ts';
 export { type ChangeWatch, KeyFilter } from './shards/change-watch.ts';
+export { isSamePlace, type MoveCursor, START } from './shards/move-cursor.ts';
 export {
   haveSameTaggedSettings,
   NO_SETTINGS,
@@ -143,31 +167,8 @@ export {
   type TaggedSettings,
 } from './shards/settings.ts';
 export { type Counts, isIncomplete, lacksIndexSizes, type Shard } from './shards/shards.ts';
-export {
-  type Attempt,
-  type AttemptId,
-  compareAges,
-  isSameAttempt,
-  TOO_LARGE,
-  TRANSACTION_BYTES_MAX,
-} from './transactions/attempt.ts';
-export type { LedgerView } from './transactions/ledger.ts';
+export type { RawItem } from './stored-value.ts';
 export type { ItemVersion, ItemVersions, WantedItems } from './transactions/reads.ts';
-export type { ItemRecord, LowWatermark, PreparedRecord } from './transactions/record.ts';
-export {
-  FINGERPRINT_BYTES,
-  type RequestToken,
-  TOKEN_WINDOW_MS,
-  type TransactionCall,
-} from './transactions/request-token.ts';
-export {
-  decisionOf,
-  FORGOTTEN,
-  markIn,
-  outcomeIn,
-  type Vote,
-  voteOf,
-} from './transactions/vote.ts';
 export { VectorCache } from './vectors/cache.ts';
 export { scoreOf } from './vectors/codes.ts';
 export { type Hit, Ranking, SEARCH_BYTES_MAX } from './vectors/ranking.ts';

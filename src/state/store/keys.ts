@@ -1,8 +1,7 @@
 import { allocateKey, ByteReader, writeU32, writeU64 } from '../../base/bytes/index.ts';
 import { type Range, STATE_KEY_BYTES_MAX } from '../../storage/engine/index.ts';
 import { storagePlace } from '../item/index.ts';
-import type { SegmentId } from './journal/segment.ts';
-import type { ItemId } from './transactions/attempt.ts';
+import type { ItemId } from './attempt.ts';
 
 /**
  * The first byte of each key in a data group's state. docs/internals/on-disk.md has the whole table.
@@ -20,8 +19,8 @@ import type { ItemId } from './transactions/attempt.ts';
  *     09                               the level of the group, u8; absent at level 1
  *     0a · storage key · version, u64  a change that global indexes have yet to apply: pending-changes.ts
  *     0b · period, u32 · storage key   the version of a removed entry of a global index, u64: index-tombstones.ts
- *     0c                               the floors of routers: transactions/ledger.ts
- *     0c · router, u64 · sequence, u64 · position, u8  an item of a transaction: transactions/record.ts
+ *     0c                               the floors of routers: ledger/ledger.ts
+ *     0c · router, u64 · sequence, u64 · position, u8  an item of a transaction: ledger/record.ts
  *     0d, 0e                           like 05 and 06, for the tokens of transactions
  *     0f                               the group's own records (group/): never touched here
  *     18 · setting, u64 · second, u64 · storage key  an entry of the expiry index: expiry/entries.ts
@@ -273,4 +272,11 @@ function keyOfSegment(
   writeU32(key, 5, shard);
   writeU32(key, 9, epoch);
   return key;
+}
+
+/** A segment has the changes that one shard has made under one epoch, for one stream. Clients see it as a shard of the stream. */
+export interface SegmentId {
+  readonly stream: number;
+  readonly shard: number;
+  readonly epoch: number;
 }

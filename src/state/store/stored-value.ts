@@ -17,7 +17,7 @@ import {
   varintAt,
   varintBytes,
 } from '../item/index.ts';
-import type { NameDictionary } from './compact/name-dictionary.ts';
+import type { NameDictionary } from './name-dictionary.ts';
 
 /**
  * An item as a value of the engine (E4): a header of 16 bytes, and the item in one of four forms.
@@ -248,4 +248,11 @@ export function timestampIn(value: Uint8Array): number {
 
 function hasTimestamp(value: Uint8Array, start = 0): boolean {
   return (readU32(value, start + 4) & HAS_TIMESTAMP) !== 0;
+}
+
+/** An item in the form in which it is stored, with its storage key. */
+export interface RawItem {
+  readonly key: Uint8Array;
+  readonly version: number;
+  readonly item: StoredItem;
 }

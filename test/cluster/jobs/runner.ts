@@ -4,7 +4,7 @@ import type { Clock } from '../../../src/base/ports/index.ts';
 import { WorkerPool } from '../../../src/base/workers/index.ts';
 import { ROUTINES } from '../../../src/cluster/jobs/index.ts';
 import { JobRunner, type RunnerOptions } from '../../../src/cluster/jobs/job-runner.ts';
-import { SIM_TOOLS } from '../../../src/sim/backups/sim-store.ts';
+import { SIM_TOOLS } from '../../../src/sim/store/sim-store.ts';
 
 /** A runner for the job under test. By default, every failure is thrown. */
 export function runnerOn(clock: Clock, options: Partial<RunnerOptions> = {}) {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { holesIn, missingShards } from '../../../src/cluster/node/status/holes.ts';
+import { holesIn, missingShards } from '../../../src/cluster/node/report/holes.ts';
 import type { ClusterMap } from '../../../src/state/controller/index.ts';
 import type { DataMachine } from '../../../src/state/store/index.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { optionMistakes } from '../../../src/cluster/node/members/option-mistakes.ts';
+import { optionMistakes } from '../../../src/cluster/node/report/option-mistakes.ts';
 import { isSameAddress } from '../../../src/server/startup/own-address.ts';
 
 interface Case {

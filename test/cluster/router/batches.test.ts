@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { COMMAND_BYTES_MAX } from '../../../src/cluster/router/index.ts';
 import { encodeStoredItem, type WriteOperation } from '../../../src/state/item/index.ts';
-import { encodeBatchResult, encodeOutcome } from '../../../src/state/store/commands/result.ts';
 import {
   decodeCommand,
   encodeResult,
   type GroupReply,
   memberAttempt,
 } from '../../../src/state/store/index.ts';
+import { encodeBatchResult, encodeOutcome } from '../../../src/state/store/result.ts';
 import { keyOf, putOf } from '../../support/world.ts';
 import { done, FakeCluster, mapOf, tableOf, WRITTEN } from './fake-cluster.ts';
 

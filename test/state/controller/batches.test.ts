@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
 import { SimRandom } from '../../../src/sim/index.ts';
-import { globalIndex } from '../../../src/sim/run/items.ts';
+import { globalIndex } from '../../../src/sim/items.ts';
 import {
   type ClusterMap,
   type ControllerCommand,

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { globalIndex } from '../../../src/sim/run/items.ts';
+import { globalIndex } from '../../../src/sim/items.ts';
 import type { Change, ControllerState } from '../../../src/state/controller/change.ts';
 import { stateAfter } from '../../../src/state/controller/placement/steps.ts';
 import { shardsServing } from '../../../src/state/controller/tables/catalogue.ts';

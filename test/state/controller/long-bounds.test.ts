@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { hotKeysOf } from '../../../src/cluster/node/status/vitals.ts';
-import { globalIndex } from '../../../src/sim/run/items.ts';
+import { hotKeysOf } from '../../../src/cluster/node/report/vitals.ts';
+import { globalIndex } from '../../../src/sim/items.ts';
 import {
   ControllerMachine,
   EMPTY_MAP,

@@ -6,8 +6,8 @@ import {
   lookupOf,
   withDelta,
 } from '../../../src/state/controller/index.ts';
-import { isShardAtRest, isTableChanging } from '../../../src/state/controller/placement/rest.ts';
 import { recordChanges, withRecordChanges } from '../../../src/state/controller/records.ts';
+import { isShardAtRest, isTableChanging } from '../../../src/state/controller/tables/rest.ts';
 import { formed } from './support.ts';
 
 /** The maps of a random history in which tables come and go. */

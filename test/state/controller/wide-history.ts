@@ -1,5 +1,5 @@
 import type { SimRandom } from '../../../src/sim/index.ts';
-import { globalIndex } from '../../../src/sim/run/items.ts';
+import { globalIndex } from '../../../src/sim/items.ts';
 import type {
   ClusterMap,
   ControllerCommand,

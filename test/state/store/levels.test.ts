@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { encodeShardPart, NO_SETTINGS } from '../../../src/state/store/index.ts';
-import { START } from '../../../src/state/store/sections/sections.ts';
+import { START } from '../../../src/state/store/shards/move-cursor.ts';
 import { counted, install, putting, TestReplica, WHOLE, write } from './machine.ts';
 
 const MIDDLE = '8000000000000000';

@@ -3,8 +3,8 @@ import type { BucketTerms } from '../../../base/ports/index.ts';
 import type { TransferJob, TransferKind } from '../../../state/controller/index.ts';
 import { Folder, type StoreAccess, unlessDamaged } from '../folder.ts';
 import { TRANSFERS } from '../format.ts';
+import type { InputFormat, OutputFormat } from '../transfer-ports.ts';
 import type { ExportFilter, ExportView } from './export-rows.ts';
-import type { InputFormat, OutputFormat } from './ports.ts';
 
 // The documents of exports and imports in the backup store, as docs/internals/backups.md describes them.
 

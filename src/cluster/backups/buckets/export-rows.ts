@@ -21,8 +21,8 @@ import {
 } from '../../../state/item/index.ts';
 import type { Change } from '../changes.ts';
 import type { KeyVersion } from '../runs.ts';
+import type { OutputFormat } from '../transfer-ports.ts';
 import { TransferError } from './buckets.ts';
-import type { OutputFormat } from './ports.ts';
 
 export type ExportView = 'NEW_IMAGE' | 'NEW_AND_OLD_IMAGES';
 

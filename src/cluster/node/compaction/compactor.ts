@@ -2,11 +2,11 @@ import { InvariantError } from '../../../base/invariant/index.ts';
 import { hostOf, type NodeName } from '../../../state/controller/index.ts';
 import { DISK_RESERVE_BYTES } from '../../../storage/engine/index.ts';
 import type { NodeOptions } from '../options.ts';
+import type { ClusterStatus } from '../report/cluster-status.ts';
+import { type CompactionProgress, isRunning } from '../report/compaction-progress.ts';
 import { json } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
-import type { ClusterStatus } from '../status/status.ts';
 import { type CompactionPlan, clusterRefusal, planOf } from './plan.ts';
-import { type CompactionProgress, isRunning } from './progress.ts';
 import type { Room } from './room.ts';
 import { type CompactedNode, type CompactedParts, CompactionRun } from './run.ts';
 

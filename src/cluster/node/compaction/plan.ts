@@ -1,9 +1,9 @@
 import type { NodeName } from '../../../state/controller/index.ts';
 import type { EngineUsage } from '../../../storage/engine/index.ts';
-import { membersOf, type Quorum, spareIn } from '../status/quorum.ts';
-import type { ClusterStatus } from '../status/status.ts';
-import { quorumsIn } from '../status/tolerance.ts';
-import { isRunning } from './progress.ts';
+import { membersOf, type Quorum, spareIn } from '../quorum/quorum.ts';
+import type { ClusterStatus } from '../report/cluster-status.ts';
+import { isRunning } from '../report/compaction-progress.ts';
+import { quorumsIn } from '../report/tolerance.ts';
 import { fits, needOf, type Room } from './room.ts';
 
 const MIB = 1024 * 1024;

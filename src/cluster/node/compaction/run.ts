@@ -6,9 +6,9 @@ import type { GroupRequests } from '../data/group-requests.ts';
 import type { Leaders } from '../hosting/leaders.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { NodeOptions } from '../options.ts';
+import type { CompactionPhase, CompactionProgress } from '../report/compaction-progress.ts';
 import { Deletions } from './deletions.ts';
 import { planOf } from './plan.ts';
-import type { CompactionPhase, CompactionProgress } from './progress.ts';
 import { copiesFirst, fitsErasure, keptBytes, type Room } from './room.ts';
 import { Waits } from './waits.ts';
 

@@ -9,6 +9,7 @@ import {
   type NodeName,
   withDelta,
 } from '../../../state/controller/index.ts';
+import type { ParseOnce } from '../options.ts';
 import { json } from '../rpc/codecs.ts';
 import { allParts, PART_ATTEMPTS } from '../rpc/long-replies.ts';
 import type { Endpoint, Rpc } from '../rpc/rpc.ts';
@@ -27,9 +28,6 @@ const CONTROLLER: Endpoint = { number: 2, route: 'relayed' };
 const ASKED = json<Asked>();
 const ANSWERED = json<Answered>();
 const UNAVAILABLE = { kind: 'unavailable' } as const;
-
-/** Returns what `parse` returns for these bytes, or has returned for equal ones. Nobody may change the result. */
-export type ParseOnce = <Value>(bytes: Uint8Array, parse: (bytes: Uint8Array) => Value) => Value;
 
 export interface RequestsOptions {
   readonly rpc: Rpc;

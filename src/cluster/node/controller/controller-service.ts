@@ -16,8 +16,8 @@ import {
 } from '../../../state/controller/index.ts';
 import type { ProposalResult, Replica } from '../../group/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
-import { ownTimeOfDay, type TimeOfDay } from '../members/cluster-clock.ts';
 import type { ClusterRecord } from '../records/identity.ts';
+import { ownTimeOfDay, type TimeOfDay } from '../time/cluster-clock.ts';
 import { MapWatchers } from './map-watchers.ts';
 import { ReportBatches } from './report-batches.ts';
 

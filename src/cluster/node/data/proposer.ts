@@ -17,7 +17,7 @@ import {
 } from '../../../state/store/index.ts';
 import type { ProposalResult, Replica } from '../../group/index.ts';
 import type { DataReplica } from '../hosting/replicas.ts';
-import type { TimeOfDay } from '../members/cluster-clock.ts';
+import type { TimeOfDay } from '../time/cluster-clock.ts';
 import type { Backlogs } from './backlogs.ts';
 import { CutGate } from './cut-gate.ts';
 import type { Reply } from './lock-queue.ts';

@@ -1,7 +1,7 @@
 import type { EventLog } from '../../../base/monitor/index.ts';
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS, type Clock } from '../../../base/ports/index.ts';
-import type { TimeOfDay } from '../members/cluster-clock.ts';
-import { seconds } from './words.ts';
+import { seconds } from '../lists/phrases.ts';
+import type { TimeOfDay } from '../time/cluster-clock.ts';
 
 /** Logs when the clock of this machine is far from the cluster's time, and when it is right again. */
 export class ClockEvents {

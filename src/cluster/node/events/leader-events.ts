@@ -2,7 +2,7 @@ import type { EventLog } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import type { GroupId, NodeName } from '../../../state/controller/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
-import { groupFields, groupsText, listed, seconds } from './words.ts';
+import { groupFields, groupsText, listed, seconds } from '../lists/phrases.ts';
 
 const SUBJECT = 'leaders';
 

@@ -10,9 +10,9 @@ import {
 import type { Peers } from '../../wire/index.ts';
 import { reachesMajority } from '../hosting/majority.ts';
 import type { Replicas } from '../hosting/replicas.ts';
-import { namesIn } from '../members/node-lists.ts';
+import { namesIn } from '../lists/node-lists.ts';
+import { groupFields, groupsText, listed, seconds } from '../lists/phrases.ts';
 import { ABSENCE_MS } from './peer-events.ts';
-import { groupFields, groupsText, listed, seconds } from './words.ts';
 
 const SUBJECT = 'majority';
 

@@ -8,7 +8,7 @@ import {
   type Table,
 } from '../../../state/controller/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
-import { listed } from './words.ts';
+import { listed } from '../lists/phrases.ts';
 
 type Change = readonly [event: EventName, text: string];
 

@@ -1,7 +1,7 @@
 import { OVERLOAD_COOLDOWN_MS } from '../../../base/budgets/index.ts';
 import type { Monitor } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
-import { seconds } from './words.ts';
+import { seconds } from '../lists/phrases.ts';
 
 /** These refusals are caused by a fault that has its own events. */
 const NOT_LOAD: ReadonlySet<string> = new Set(['disk-full', 'no-leader']);

@@ -3,8 +3,8 @@ import type { Clock } from '../../../base/ports/index.ts';
 import { LEADERLESS_MS } from '../../../base/timing/index.ts';
 import type { MemberRecord, NodeName } from '../../../state/controller/index.ts';
 import type { ClosedLink, Hello, Peers } from '../../wire/index.ts';
-import { nodesByName } from '../members/node-lists.ts';
-import { seconds } from './words.ts';
+import { nodesByName } from '../lists/node-lists.ts';
+import { seconds } from '../lists/phrases.ts';
 
 /** Nodes that are started or stopped together may be this far apart, in milliseconds, before a warning is logged. */
 export const ABSENCE_MS = 3 * LEADERLESS_MS;

@@ -10,7 +10,7 @@ import type { StreamSettings } from '../../../state/store/index.ts';
 import type { ReplicaStates } from '../../../storage/engine/index.ts';
 import type { WriteAheadLog } from '../../../storage/log/index.ts';
 import type { DiskState, Peers } from '../../wire/index.ts';
-import { namesIn, nodesByName } from '../members/node-lists.ts';
+import { namesIn, nodesByName } from '../lists/node-lists.ts';
 import type { NodeOptions } from '../options.ts';
 import { replicasOn } from '../records/roster.ts';
 import { BacklogRoom } from './backlog-room.ts';

@@ -6,7 +6,7 @@ import {
   type NodeRecord,
 } from '../../../state/controller/index.ts';
 import type { Peers } from '../../wire/index.ts';
-import { nodesByName } from '../members/node-lists.ts';
+import { nodesByName } from '../lists/node-lists.ts';
 import type { NodeTrouble } from './health.ts';
 
 /** A link is slow if its delay exceeds that of the peer's other links by this factor and margin. */

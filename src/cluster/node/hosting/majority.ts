@@ -2,7 +2,7 @@ import { ELECTION_TICKS } from '../../../base/timing/index.ts';
 import type { Member } from '../../../raft/index.ts';
 import { type GroupRecord, holdersOf, type NodeName } from '../../../state/controller/index.ts';
 import type { Replica } from '../../group/index.ts';
-import { OVERDUE_MS, spareIn, spareVoters, type Voter } from '../status/quorum.ts';
+import { OVERDUE_MS, spareIn, spareVoters, type Voter } from '../quorum/quorum.ts';
 import type { DiskSpaceMonitor } from './disk-space-monitor.ts';
 import type { Replicas } from './replicas.ts';
 

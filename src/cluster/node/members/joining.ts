@@ -9,8 +9,8 @@ import {
 } from '../../../state/controller/index.ts';
 import { callsOfRound, type Peers } from '../../wire/index.ts';
 import type { ControllerRequests } from '../controller/controller-requests.ts';
+import { addressesIn } from '../lists/node-lists.ts';
 import type { Newcomer } from './newcomer.ts';
-import { addressesIn } from './node-lists.ts';
 
 const TIMEOUT_MS = 4_000;
 /**

@@ -6,16 +6,16 @@ import type { NodeOptions } from '../options.ts';
 import { recordOf } from '../own-record.ts';
 import type { ClusterRecord } from '../records/identity.ts';
 import { persistCluster } from '../records/roster.ts';
+import { optionMistakes } from '../report/option-mistakes.ts';
 import { BOOLEAN, json } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
+import { connectedClock } from '../time/wall-time.ts';
 import { Formation } from './formation.ts';
 import { Levels, PREPARE_LEVEL } from './levels.ts';
 import { Membership, type MembershipOptions } from './membership.ts';
 import { isSelfReliant, listToForm, Newcomer } from './newcomer.ts';
-import { optionMistakes } from './option-mistakes.ts';
 import { Placer } from './placer.ts';
-import { Replacer } from './replacer.ts';
-import { connectedClock } from './wall-time.ts';
+import { Replacer, type ReplacerOptions } from './replacer.ts';
 
 /** The response is ignored, because a peer gets the record again as long as it lacks it. */
 const FORM: PeerService<ClusterRecord, boolean> = {
@@ -26,7 +26,9 @@ const FORM: PeerService<ClusterRecord, boolean> = {
   response: BOOLEAN,
 };
 
-interface Others extends Pick<MembershipOptions, 'peers' | 'replicas' | 'askController'> {
+interface Others
+  extends Pick<MembershipOptions, 'peers' | 'replicas' | 'askController'>,
+    Pick<ReplacerOptions, 'groupStatus'> {
   readonly rpc: Rpc;
   readonly map: () => ClusterMap;
   readonly progress: () => Progress;
@@ -39,12 +41,12 @@ export type Members = ReturnType<typeof assembleMembers>;
 export function assembleMembers(
   node: NodeOptions,
   { cluster, rollbacks, log }: OpenedDirectory,
-  { rpc, peers, replicas, askController, map, progress, onFormed }: Others,
+  { rpc, peers, replicas, askController, map, progress, onFormed, groupStatus }: Others,
 ) {
   const self = recordOf(node);
   const levels = new Levels(node, cluster?.clusterId, (judge) => peers.dropRefused(judge));
   const placer = new Placer({ node, replicas, peers, isHeard: (name) => rpc.isHeard(name) });
-  const replacer = new Replacer({ node, rpc, peers, replicas, placer });
+  const replacer = new Replacer({ node, rpc, peers, replicas, placer, groupStatus });
   const list = cluster ? [] : listToForm(node, self.name);
   const join = (): void => void membership.join().catch((error) => giveUp(node, error));
   const others = list.filter(({ name }) => name !== self.name);

@@ -4,13 +4,13 @@ import type { WriteAheadLog } from '../../../storage/log/index.ts';
 import { NO_CLUSTER, type Peers } from '../../wire/index.ts';
 import type { ControllerRequests } from '../controller/controller-requests.ts';
 import type { Replicas } from '../hosting/replicas.ts';
+import { addressesIn, nodesByName } from '../lists/node-lists.ts';
 import type { NodeOptions } from '../options.ts';
 import { whereThereIsRoom } from '../records/identity.ts';
 import { type Roster, rosterOf, writeRoster } from '../records/roster.ts';
 import { type Formation, removedText } from './formation.ts';
 import { joinCluster } from './joining.ts';
 import { addressesToJoin } from './newcomer.ts';
-import { addressesIn, nodesByName } from './node-lists.ts';
 import { ReplicaHolders } from './replica-holders.ts';
 
 export interface MembershipOptions {

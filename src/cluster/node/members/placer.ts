@@ -5,8 +5,8 @@ import {
 } from '../../../state/controller/index.ts';
 import type { Replica } from '../../group/index.ts';
 import type { Peers } from '../../wire/index.ts';
-import { seconds } from '../events/words.ts';
 import type { ControllerReplica, Replicas } from '../hosting/replicas.ts';
+import { seconds } from '../lists/phrases.ts';
 import type { NodeOptions } from '../options.ts';
 
 /**

@@ -16,16 +16,16 @@ import {
 } from '../../../state/controller/index.ts';
 import type { Replica } from '../../group/index.ts';
 import type { Claim, Hello, PeerRejection, Peers, Ticket } from '../../wire/index.ts';
-import { seconds } from '../events/words.ts';
 import { voterSetsOf } from '../hosting/majority.ts';
 import type { ControllerReplica, Replicas } from '../hosting/replicas.ts';
+import { nodesByName } from '../lists/node-lists.ts';
+import { seconds } from '../lists/phrases.ts';
 import type { NodeOptions } from '../options.ts';
+import { spareIn } from '../quorum/quorum.ts';
+import type { ClusterStatus } from '../report/cluster-status.ts';
+import { acknowledges } from '../report/tolerance.ts';
 import { json } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
-import { spareIn } from '../status/quorum.ts';
-import { collectGroups } from '../status/reports.ts';
-import { acknowledges } from '../status/tolerance.ts';
-import { nodesByName } from './node-lists.ts';
 import type { Placer } from './placer.ts';
 
 interface MajorityRequest {
@@ -53,6 +53,11 @@ export interface ReplacerOptions {
   readonly peers: Pick<Peers, 'isUp'>;
   readonly replicas: Pick<Replicas, 'controller' | 'roster' | 'get' | 'nodeOf' | 'replicaOn'>;
   readonly placer: Pick<Placer, 'awayMs' | 'onHeard' | 'replaceAfterMs'>;
+  /** Collects the status of these groups, and of the nodes that have their replicas. */
+  readonly groupStatus: (
+    map: ClusterMap,
+    ids: ReadonlySet<GroupId>,
+  ) => Promise<Pick<ClusterStatus, 'nodes'>>;
 }
 
 /**
@@ -176,9 +181,8 @@ export class Replacer {
    * matter, too: a proposal that waits in its log would evict the former self when that returns.
    */
   async #unableNodes(map: ClusterMap, held: readonly GroupRecord[]): Promise<Set<NodeName>> {
-    const { rpc, node } = this.#options;
     const ids = new Set([CONTROLLER_GROUP, ...held.map(({ id }) => id)]);
-    const { nodes } = await collectGroups(map, ids, rpc, node.clock);
+    const { nodes } = await this.#options.groupStatus(map, ids);
     return new Set(nodes.flatMap((one) => (acknowledges(one) ? [] : one.name)));
   }
 

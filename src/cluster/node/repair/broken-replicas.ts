@@ -3,7 +3,7 @@ import type { ReplicaId } from '../../../raft/index.ts';
 import type { GroupId, NodeName } from '../../../state/controller/index.ts';
 import type { Replica } from '../../group/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
-import type { NodeStatus } from '../status/node-status.ts';
+import type { NodeStatus } from '../report/node-report.ts';
 
 /** The interval at which the other nodes are asked how far they have applied, in milliseconds. */
 const ASK_MS = 2_000;

@@ -19,8 +19,8 @@ import {
 } from '../../../state/item/index.ts';
 import { itemsOf, type Shard } from '../../../state/store/index.ts';
 import type { DataReplica, Replicas } from '../hosting/replicas.ts';
-import { type MissingShards, missingShards } from '../status/holes.ts';
-import { type IndivisibleShard, indivisibleShards } from '../status/large-partitions.ts';
+import { type MissingShards, missingShards } from '../report/holes.ts';
+import { type IndivisibleShard, indivisibleShards } from '../report/large-partitions.ts';
 
 // A recovery asks the nodes that are left for everything that they know about the map and the shards (C10).
 

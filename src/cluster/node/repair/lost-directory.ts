@@ -4,8 +4,8 @@ import type { GroupId, NodeName } from '../../../state/controller/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { NodeOptions } from '../options.ts';
 import { FILE_CHECK_MS } from '../records/directory-guard.ts';
-import type { ClusterStatus } from '../status/status.ts';
-import { hasMajority, missingVoters } from '../status/voters.ts';
+import type { ClusterStatus } from '../report/cluster-status.ts';
+import { hasMajority, missingVoters } from '../report/voters.ts';
 
 /** The others must hold the data in this many checks in a row. One command may have deleted their directories, too, and they have to notice it. */
 const CONFIRMATIONS = 5;

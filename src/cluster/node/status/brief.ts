@@ -1,6 +1,11 @@
 import { hashAfter } from '../../../state/item/index.ts';
-import { sum } from './copies.ts';
-import type { ClusterStatus, ShardRange, ShardStatus, TableStatus } from './status.ts';
+import type {
+  ClusterStatus,
+  ShardRange,
+  ShardStatus,
+  TableStatus,
+} from '../report/cluster-status.ts';
+import { sum } from '../report/copies.ts';
 
 // What people are shown of a large cluster.
 

@@ -6,10 +6,10 @@ import {
 } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import type { NodeName } from '../../../state/controller/index.ts';
-import { type ClusterClock, JUMP_MS } from '../members/cluster-clock.ts';
+import { type Absence, type Answer, type Asker, askOne } from '../rpc/answers.ts';
 import { json } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';
-import { type Absence, type Answer, type Asker, askOne } from './answers.ts';
+import { type ClusterClock, JUMP_MS } from '../time/cluster-clock.ts';
 
 /** Which events are wanted. A member that is undefined excludes none. */
 export interface EventFilter {

@@ -1,8 +1,8 @@
 import { type ClusterMap, findShard, type TableId } from '../../../state/controller/index.ts';
 import { coarseRange, type ShownRange } from '../../../state/item/index.ts';
-import type { Hole } from './holes.ts';
-import type { LargePartition } from './large-partitions.ts';
-import type { HotKey } from './vitals.ts';
+import type { Hole } from '../report/holes.ts';
+import type { LargePartition } from '../report/large-partitions.ts';
+import type { HotKey } from '../report/vitals.ts';
 
 // Shard bounds and Scan segments are derived from hashes of partition keys, and can confirm a guessed key. Exact values therefore require
 // the right to scan the table (O10).

@@ -1,8 +1,8 @@
 import type { NodeProfile } from '../../../base/monitor/index.ts';
 import type { NodeName } from '../../../state/controller/index.ts';
+import { type Absence, type Asker, askOne } from '../rpc/answers.ts';
 import { json, NOTHING } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';
-import { type Absence, type Asker, askOne } from './answers.ts';
 
 /** The response is null from a node that has not started completely. */
 export const PROFILE: PeerService<undefined, NodeProfile | null> = {

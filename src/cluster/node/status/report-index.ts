@@ -1,5 +1,5 @@
 import type { GroupId, NodeName, ShardId } from '../../../state/controller/index.ts';
-import type { GroupStatus, NodeStatus } from './node-status.ts';
+import type { GroupStatus, NodeStatus } from '../report/node-report.ts';
 import type { Pacer } from './pacer.ts';
 
 /** `undefined` stands for a node that did not answer. */

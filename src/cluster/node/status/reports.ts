@@ -20,16 +20,18 @@ import {
 } from '../../../state/controller/index.ts';
 import { coarseRange, FIRST_HASH, overlapping } from '../../../state/item/index.ts';
 import { fetchInventory, INVENTORY } from '../repair/inventory-parts.ts';
+import type { ClusterStatus } from '../report/cluster-status.ts';
+import { holesIn, type MissingShards } from '../report/holes.ts';
+import { type IndivisibleShard, largePartitionsIn } from '../report/large-partitions.ts';
+import { type BriefRequest, type NodeStatus, STATUS } from '../report/node-report.ts';
+import type { RoundTrip } from '../report/vitals.ts';
 import type { Rpc } from '../rpc/rpc.ts';
 import { briefStatus } from './brief.ts';
 import { type MayScan, withoutHashes } from './hidden-hashes.ts';
-import { holesIn, type MissingShards } from './holes.ts';
-import { type IndivisibleShard, largePartitionsIn } from './large-partitions.ts';
-import { type BriefRequest, type NodeStatus, namesOf, STATUS, withSeen } from './node-status.ts';
+import { namesOf, withSeen } from './node-status.ts';
 import { Pacer } from './pacer.ts';
 import { ReportIndex, type Reports } from './report-index.ts';
-import { type ClusterStatus, clusterStatus } from './status.ts';
-import type { RoundTrip } from './vitals.ts';
+import { clusterStatus } from './status.ts';
 
 // These functions collect the reports of all nodes, each with the shards of only those tables that are needed.
 

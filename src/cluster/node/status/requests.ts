@@ -5,12 +5,12 @@ import type { ClusterMap, NodeName, TableId } from '../../../state/controller/in
 import { lookupOf, partitionKeyOf, recordWith } from '../../../state/controller/index.ts';
 import { attributeMapText, decodeKeyValue, partitionValues } from '../../../state/item/index.ts';
 import type { NodeOptions } from '../options.ts';
+import { type HotKey, hotKeysOf } from '../report/vitals.ts';
+import { type Absence, type Asker, askOne } from '../rpc/answers.ts';
 import { json } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
-import { type Absence, type Asker, askOne } from './answers.ts';
 import type { Clocks } from './events.ts';
 import { type MayScan, withoutHashes } from './hidden-hashes.ts';
-import { type HotKey, hotKeysOf } from './vitals.ts';
 
 /** All nodes together are asked for about this many requests at most. */
 const COLLECTED_MAX = 5_000;

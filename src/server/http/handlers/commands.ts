@@ -1,8 +1,8 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
+import { type OperatorCommand, readOperatorCommand } from '../operator-command.ts';
 import { jsonReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { Administration, AdminService } from '../service.ts';
-import { type OperatorCommand, readOperatorCommand } from './operator-command.ts';
 
 const COMMAND_BYTES_MAX = 64 * 1024;
 

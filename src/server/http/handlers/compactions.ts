@@ -1,11 +1,11 @@
 import { utf8Text } from '../../../base/bytes/index.ts';
 import { checked, object, oneOf, orMessage, parsedJson, text } from '../../../base/schema/index.ts';
 import type { CompactionRequest } from '../../../cluster/node/index.ts';
+import { nodeName } from '../operator-command.ts';
 import { jsonReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { AdminService } from '../service.ts';
 import { malformed, unreadable } from './commands.ts';
-import { nodeName } from './operator-command.ts';
 
 const KINDS = ['plan-compaction', 'start-compaction', 'cancel-compaction'] as const;
 const STATUSES = { done: 200, refused: 409, unavailable: 503 } as const;

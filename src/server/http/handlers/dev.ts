@@ -1,10 +1,5 @@
 import { utf8Text } from '../../../base/bytes/index.ts';
-import {
-  type DevCommand,
-  type DevControls,
-  LOAD_ACTIONS,
-  NODE_ACTIONS,
-} from '../console/dev-controls.ts';
+import { type DevCommand, type DevControls, LOAD_ACTIONS, NODE_ACTIONS } from '../dev-controls.ts';
 import { jsonReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import { type CommandAnswer, malformed, unreadable } from './commands.ts';

@@ -1,3 +1,5 @@
+import { backupsOf, headWith } from '../backup-state.ts';
+import type { BackupState, TableArchive, TableCopy } from '../backup-types.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
@@ -5,8 +7,7 @@ import { elementWith } from '../sorted-lists.ts';
 import { changed } from '../tables/indexes.ts';
 import { shardsToFollow } from '../tables/shard-list.ts';
 import type { ClusterMap, GroupId, Table } from '../types.ts';
-import type { BackupState, TableArchive, TableCopy } from './backup-types.ts';
-import { backupsOf, headWith, withCopies, withFailure, withoutCopies } from './backups.ts';
+import { withCopies, withFailure, withoutCopies } from './backups.ts';
 
 // The map says which tables are archived, which groups may have their records, and which file of the store is the newest head.
 

@@ -1,9 +1,10 @@
 import { shareOf } from '../../item/index.ts';
+import { backupsOf } from '../backup-state.ts';
+import type { BackupState, TransferFailure, TransferJob } from '../backup-types.ts';
 import { recordWith } from '../records.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { ClusterMap, TableId } from '../types.ts';
-import type { BackupState, TransferFailure, TransferJob } from './backup-types.ts';
-import { backupsOf, copiedBytes, copiedRanges, copiesOfCut } from './backups.ts';
+import { copiedBytes, copiedRanges, copiesOfCut } from './backups.ts';
 import { transfersOf, withoutRows } from './transfers.ts';
 
 /** The average since the present phase of a job began, and the time that the rest of the phase takes at that rate. */

@@ -7,6 +7,8 @@ import {
   overlaps,
 } from '../../item/index.ts';
 import { hasRule } from '../../rules/index.ts';
+import { backupsOf, headWith } from '../backup-state.ts';
+import type { BackupFailure, BackupState, CopiedPart, TableCopy } from '../backup-types.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command, Reports } from '../command.ts';
 import { startOf, withRanges } from '../range-lists.ts';
@@ -15,7 +17,6 @@ import { withListChanges } from '../sorted-lists.ts';
 import { changed } from '../tables/indexes.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { ClusterMap, Table } from '../types.ts';
-import type { BackupFailure, BackupState, CopiedPart, TableCopy } from './backup-types.ts';
 import type { CopiedParts } from './copied-parts.ts';
 
 // A backup is a job in the map and a copy in each of its tables, from the first attempt to cut until its manifest is in the store.
@@ -25,20 +26,6 @@ export const BACKUPS_OF_A_TABLE_MAX = 4;
 const FAILURES_KEPT = 10;
 /** A scheduled backup that has failed is repeated after this time at the latest, in milliseconds. */
 const REPEAT_MS = 10 * 60_000;
-
-const NO_BACKUPS: BackupState = { jobs: [], failures: [], deleted: [] };
-
-export function backupsOf({ backups = NO_BACKUPS }: Pick<ClusterMap, 'backups'>): BackupState {
-  return backups;
-}
-
-/** The head of a change that sets some members of the state of backups. */
-export function headWith(
-  map: Omit<ClusterMap, 'number' | 'digest' | 'tables'>,
-  set: Partial<BackupState>,
-): NonNullable<Change['head']> {
-  return { map: { ...map, backups: { ...backupsOf(map), ...set } } };
-}
 
 export function withFailure(
   { failures }: Pick<BackupState, 'failures'>,

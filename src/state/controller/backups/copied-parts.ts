@@ -1,10 +1,10 @@
 import type { Write } from '../../../storage/engine/index.ts';
+import type { CopiedPart, TableCopy } from '../backup-types.ts';
 import type { Change } from '../change.ts';
 import { changedList, type Piece } from '../maps/pieces.ts';
 import { pageWrites } from '../maps/stored-pages.ts';
 import { recordChanges, recordWith } from '../records.ts';
 import type { ClusterMap, TableId } from '../types.ts';
-import type { CopiedPart, TableCopy } from './backup-types.ts';
 
 const PREFIX = 'parts ';
 

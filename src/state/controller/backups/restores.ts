@@ -1,14 +1,15 @@
 import { hasAllHashes } from '../../item/index.ts';
+import { backupsOf, headWith } from '../backup-state.ts';
 import { type Change, type ControllerState, DONE } from '../change.ts';
 import type { Command, Reports } from '../command.ts';
-import { changesIndexes } from '../placement/rest.ts';
 import { withRanges } from '../range-lists.ts';
 import { recordWith } from '../records.ts';
 import { restoredExpiryId } from '../tables/expiry-ids.ts';
 import { changed, deleted, withIndexes } from '../tables/indexes.ts';
+import { changesIndexes } from '../tables/rest.ts';
 import type { Table } from '../types.ts';
 import { newArchive } from './archives.ts';
-import { backupsOf, headWith, withFailure } from './backups.ts';
+import { withFailure } from './backups.ts';
 import { importInto, withFailedImports } from './transfers.ts';
 
 // A restored table is CREATING while its items are loaded, and then while its global indexes are filled (P7).

@@ -1,9 +1,10 @@
+import { backupsOf, headWith } from '../backup-state.ts';
+import type { BackupState, StoreClaim } from '../backup-types.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { changed } from '../tables/indexes.ts';
 import type { ClusterMap } from '../types.ts';
-import type { BackupState, StoreClaim } from './backup-types.ts';
-import { backupsOf, headWith, withFailure, withoutCopies } from './backups.ts';
+import { withFailure, withoutCopies } from './backups.ts';
 
 // The map and the backup store both have the end of a chain of names. If the store has a name that the map never had, another cluster with
 // the same past has written it. If it lacks a name that it had, it is another store (P19).

@@ -1,8 +1,8 @@
+import { headWith } from '../backup-state.ts';
+import type { TransferJob, TransferShare, TransferSharing } from '../backup-types.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import type { NodeName } from '../types.ts';
-import type { TransferJob, TransferShare, TransferSharing } from './backup-types.ts';
-import { headWith } from './backups.ts';
 import { transfersOf, withJob } from './transfers.ts';
 
 // The nodes take the shares of an import or an export one after the other. Any of these commands may come twice, or an hour late (P11).

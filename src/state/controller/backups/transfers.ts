@@ -1,4 +1,12 @@
 import { hasRule } from '../../rules/index.ts';
+import { backupsOf, headWith } from '../backup-state.ts';
+import type {
+  BackupState,
+  TransferEnd,
+  TransferJob,
+  TransferSharing,
+  TransferState,
+} from '../backup-types.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
@@ -6,14 +14,6 @@ import { createTable } from '../tables/catalogue.ts';
 import { changed, deleted } from '../tables/indexes.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { ClusterMap, Table, TableId } from '../types.ts';
-import type {
-  BackupState,
-  TransferEnd,
-  TransferJob,
-  TransferSharing,
-  TransferState,
-} from './backup-types.ts';
-import { backupsOf, headWith } from './backups.ts';
 
 // An import is a restore whose source is made first. It ends with the change that makes its table ACTIVE or deletes it.
 

@@ -2,7 +2,7 @@ import { ByteWriter, utf8, utf8Text } from '../../../base/bytes/index.ts';
 import type { FeatureLevel } from '../../../base/levels/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { FIRST_LEVEL, hasRule } from '../../rules/index.ts';
-import type { BackupState } from '../backups/backup-types.ts';
+import type { BackupState } from '../backup-types.ts';
 import type { ControllerState } from '../change.ts';
 import { type Identified, type RecordChanges, recordChanges, recordWith } from '../records.ts';
 import type { AccessKey, ClusterMap, GroupRecord, Stream, Table } from '../types.ts';

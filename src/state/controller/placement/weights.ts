@@ -1,13 +1,13 @@
 import type { Command } from '../command.ts';
 import { findShard } from '../tables/catalogue.ts';
+import { joinedCount, shardsOfNewTable } from '../tables/initial-shards.ts';
 import { mayCutKeys } from '../tables/resharding.ts';
+import { isShardAtRest } from '../tables/rest.ts';
 import { hasStream } from '../tables/streams.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { ShardThresholds } from '../thresholds.ts';
 import type { ClusterMap, GroupId, ShardId, ShardRecord, Table } from '../types.ts';
 import { stepsToBalance } from './balance.ts';
-import { joinedCount, shardsOfNewTable } from './placement.ts';
-import { isShardAtRest } from './rest.ts';
 
 /** The load that a shard puts on its group. */
 export interface ShardWeight {

@@ -2,11 +2,11 @@ import { hasRule } from '../../rules/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
+import { dependentOf, isDraining, isJoining, mergedMembers, viewOf } from '../replica-members.ts';
 import { deleteTable } from '../tables/catalogue.ts';
 import { changed } from '../tables/indexes.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { Table } from '../types.ts';
-import { dependentOf, isDraining, isJoining, mergedMembers, viewOf } from './members.ts';
 import { isDeletingPeer, outlasts } from './survivor.ts';
 
 // A replica is deleted in two steps: it drains its feeds, and then is deleted like any table (U9).

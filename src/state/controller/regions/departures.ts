@@ -1,8 +1,8 @@
 import type { FeatureLevel } from '../../../base/levels/index.ts';
 import { hasRule } from '../../rules/index.ts';
+import { alone, isDraining, isJoining, stateOf } from '../replica-members.ts';
+import type { TableReplication } from '../replication-types.ts';
 import type { Table } from '../types.ts';
-import { alone, isDraining, isJoining, stateOf } from './members.ts';
-import type { TableReplication } from './replication-types.ts';
 
 const RETENTION_MS = 14 * 86_400_000;
 

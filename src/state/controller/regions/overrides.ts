@@ -1,5 +1,5 @@
+import type { ReadOverride, ReplicaOverride } from '../replication-types.ts';
 import type { IndexThroughput, TableSpec } from '../types.ts';
-import type { ReadOverride, ReplicaOverride } from './replication-types.ts';
 
 /** The throughput of a table or of an index. */
 export type Throughput = Pick<IndexThroughput, 'readCapacity' | 'onDemandMaximum'>;

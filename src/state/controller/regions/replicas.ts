@@ -5,11 +5,6 @@ import { hasRule } from '../../rules/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
-import { createTable } from '../tables/catalogue.ts';
-import { changed } from '../tables/indexes.ts';
-import { lookupOf } from '../tables/table-lookup.ts';
-import type { Table } from '../types.ts';
-import { afterDepartures, type Departure } from './departures.ts';
 import {
   alone,
   type Counters,
@@ -21,8 +16,7 @@ import {
   withLosses,
   withMembers,
   withoutLosses,
-} from './members.ts';
-import { mergedOverride } from './overrides.ts';
+} from '../replica-members.ts';
 import {
   NO_TIMESTAMP,
   type ReplicaCopy,
@@ -31,7 +25,13 @@ import {
   type ReplicaProgress,
   type ReplicaReport,
   type TableReplication,
-} from './replication-types.ts';
+} from '../replication-types.ts';
+import { createTable } from '../tables/catalogue.ts';
+import { changed } from '../tables/indexes.ts';
+import { lookupOf } from '../tables/table-lookup.ts';
+import type { Table } from '../types.ts';
+import { afterDepartures, type Departure } from './departures.ts';
+import { mergedOverride } from './overrides.ts';
 import { firstSettings, mergedSettings, sharedValue, withSetting } from './shared-settings.ts';
 
 // The commands that keep a table's record of its replicas. test/cluster/regions/model/ has the same rules without the rest.

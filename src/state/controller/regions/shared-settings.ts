@@ -2,14 +2,14 @@ import { fromMs, type Timestamp } from '../../../base/ports/index.ts';
 import { hasRule } from '../../rules/index.ts';
 import { type Change, type ControllerState, DONE } from '../change.ts';
 import type { Command, ControllerCommand } from '../command.ts';
-import { changesIndexes } from '../placement/rest.ts';
 import { recordWith } from '../records.ts';
+import { visibleStatus } from '../replica-members.ts';
+import type { ReplicaOverride, SharedSetting } from '../replication-types.ts';
 import { alterTable } from '../tables/catalogue.ts';
 import { createIndex, deleteIndex } from '../tables/indexes.ts';
+import { changesIndexes } from '../tables/rest.ts';
 import type { GlobalIndexSpec, Table, TableSpec } from '../types.ts';
-import { visibleStatus } from './members.ts';
 import { indexOverride, overridden, withoutOverride } from './overrides.ts';
-import type { ReplicaOverride, SharedSetting } from './replication-types.ts';
 
 // The settings that the replicas of a global table have in common. A client changes them in any region, where the change gets a timestamp. The
 // rounds spread it, and each region then follows the newest value (U7).

@@ -2,10 +2,10 @@ import { CLOCK_ERROR_MS } from '../../../base/ports/index.ts';
 import { type Change, type ControllerState, DONE } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
+import { dependentOf, isDraining, isJoining } from '../replica-members.ts';
+import type { Ballot, PeerDeletion, ReplicaMember } from '../replication-types.ts';
 import { changed } from '../tables/indexes.ts';
 import type { Table } from '../types.ts';
-import { dependentOf, isDraining, isJoining } from './members.ts';
-import type { Ballot, PeerDeletion, ReplicaMember } from './replication-types.ts';
 
 // Requests to delete the replicas of other regions never delete all of them (U11). Each request has a ballot, which a replica that stays has
 // promised before the request is sent. That replica then yields only to a higher ballot. Therefore the replica that has promised the highest

@@ -2,13 +2,11 @@ import { firstNotBelow } from '../../../base/collections/index.ts';
 import { InvariantError } from '../../../base/invariant/index.ts';
 import { type HashRange, overlapping } from '../../item/index.ts';
 import { hasRule } from '../../rules/index.ts';
-import { headWith } from '../backups/backups.ts';
+import { headWith } from '../backup-state.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command, ControllerOutcome } from '../command.ts';
-import { initialShards } from '../placement/placement.ts';
-import { awaitsCopy, changesIndexes } from '../placement/rest.ts';
 import { recordWith } from '../records.ts';
-import { isJoining, visibleStatus } from '../regions/members.ts';
+import { isJoining, visibleStatus } from '../replica-members.ts';
 import {
   type ClusterMap,
   type GroupId,
@@ -20,6 +18,8 @@ import {
   type TableSpec,
 } from '../types.ts';
 import { deleted, withIndexes, withoutIndex, withServedIndexes } from './indexes.ts';
+import { initialShards } from './initial-shards.ts';
+import { awaitsCopy, changesIndexes } from './rest.ts';
 import { withShards } from './shard-list.ts';
 import { lookupOf } from './table-lookup.ts';
 import { withThroughputHistory } from './throughput-history.ts';

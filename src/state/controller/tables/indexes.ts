@@ -2,11 +2,11 @@ import { type HashRange, hasAllHashes } from '../../item/index.ts';
 import { hasRule } from '../../rules/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command, Reports } from '../command.ts';
-import { initialShards, joinedCount, shardsOfNewTable } from '../placement/placement.ts';
-import { changesIndexes } from '../placement/rest.ts';
 import { withRanges } from '../range-lists.ts';
 import { recordWith } from '../records.ts';
 import type { ClusterMap, GlobalIndexSpec, ShardId, Table, TableId, TableSpec } from '../types.ts';
+import { initialShards, joinedCount, shardsOfNewTable } from './initial-shards.ts';
+import { changesIndexes } from './rest.ts';
 
 // The tables that have the entries of global indexes. Their shards are created, moved, split and merged like all others.
 

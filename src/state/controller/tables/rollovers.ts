@@ -1,9 +1,9 @@
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
-import { isShardAtRest } from '../placement/rest.ts';
 import { recordWith } from '../records.ts';
 import type { ClusterMap, ShardRecord, Stream, Table } from '../types.ts';
 import { findShard } from './catalogue.ts';
+import { isShardAtRest } from './rest.ts';
 import { withShards } from './shard-list.ts';
 
 // A rollover replaces a shard by one with the same range in the same group. It only serves to end the shard's segment of a stream (Y9).

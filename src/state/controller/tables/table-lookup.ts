@@ -1,9 +1,9 @@
 import { firstNotBelow } from '../../../base/collections/index.ts';
 import type { HashRange } from '../../item/index.ts';
-import { isShardAtRest, isTableChanging } from '../placement/rest.ts';
 import { type RecordChanges, recordChanges, recordWith, withRecordChanges } from '../records.ts';
 import { compareKeys } from '../sorted-lists.ts';
 import type { GroupId, ShardId, ShardRecord, Table, TableId } from '../types.ts';
+import { isShardAtRest, isTableChanging } from './rest.ts';
 import { shardChanges } from './shard-list.ts';
 
 /** Lists that were made from one another share a lookup. */

@@ -1,27 +1,10 @@
-import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
-import { copyBytes, MalformedError, readU32, writeU32 } from '../../../base/bytes/index.ts';
+import { copyBytes, readU32, writeU32 } from '../../../base/bytes/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
-import { readList } from '../../item/index.ts';
 import { itemKey } from '../keys.ts';
 import type { ChangeLog, LoggedShard } from '../shards/change-log.ts';
+import type { Cut } from '../shards/cut-list.ts';
 import { encodeJsonValue, type Layouts, selfContained } from '../stored-value.ts';
 import type { Mark } from './mark.ts';
-
-/**
- * A backup's instant in one shard (P2). A cut is `open` between the two commands that make it, and `taken` after the second. It is `void`
- * if the shard has changed in between, and can then never be taken.
- */
-export interface Cut {
-  /** It is the same in all shards of all tables of the backup. */
-  readonly id: number;
-  /** Names the saved images of this table for this cut. */
-  readonly space: number;
-  readonly state: (typeof STATES)[number];
-}
-
-const STATES = ['open', 'taken', 'void'] as const;
-
-export const NO_CUTS: readonly Cut[] = [];
 
 /** The part of a shard that is needed here. */
 interface CutShard extends LoggedShard {
@@ -94,19 +77,4 @@ export function commonCuts(a: readonly Cut[], b: readonly Cut[]): readonly Cut[]
   const isTakenIn = (cuts: readonly Cut[], id: number) =>
     cuts.some((cut) => cut.id === id && cut.state === 'taken');
   return a.filter(({ id }) => isTakenIn(a, id) && isTakenIn(b, id));
-}
-
-export function writeCuts(writer: ByteWriter, cuts: readonly Cut[]): ByteWriter {
-  writer.varint(cuts.length);
-  for (const { id, space, state } of cuts)
-    writer.varint(id).varint(space).u8(STATES.indexOf(state));
-  return writer;
-}
-
-export function readCuts(reader: ByteReader): readonly Cut[] {
-  return readList(reader, () => {
-    const [id, space, state] = [reader.varint(), reader.varint(), STATES[reader.u8()]];
-    if (!state) throw new MalformedError('a cut in an unknown state');
-    return { id, space, state };
-  });
 }

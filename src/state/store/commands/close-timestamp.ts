@@ -1,5 +1,6 @@
 import { readList } from '../../item/index.ts';
-import { consumerOf, readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
+import { consumerOf, readSegmentId, writeSegmentId } from '../journal/segment.ts';
+import type { SegmentId } from '../keys.ts';
 import { type CommandKind, done } from './command-kind.ts';
 
 /**

@@ -3,9 +3,9 @@ import type { FeatureLevel } from '../../../base/levels/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import type { WriteOutcome } from '../../item/index.ts';
 import type { GroupState } from '../group-state.ts';
+import type { Vote } from '../ledger/vote.ts';
 import type { PlannedReads } from '../read-ahead.ts';
-import type { Vote } from '../transactions/vote.ts';
-import { type CommandResult, encodeResult } from './result.ts';
+import { type CommandResult, encodeResult } from '../result.ts';
 
 /** The effect of an entry: the writes to the engine, which take effect together, and the encoded result. */
 export interface Applied {

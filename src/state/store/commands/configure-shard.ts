@@ -1,6 +1,6 @@
 import { hasRule } from '../../rules/index.ts';
-import { unlistedOf } from '../expiry/backfill.ts';
-import { noEntries } from '../indexes/index-sizes.ts';
+import { unlistedOf } from '../shards/expiry-backfill.ts';
+import { noEntries } from '../shards/index-sizes.ts';
 import { readSettings, type ShardSettings, writeSettings } from '../shards/settings.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { follows } from './planned.ts';

@@ -1,6 +1,6 @@
-import { countEntries, noEntries } from '../indexes/index-sizes.ts';
 import { itemIn } from '../indexes/local-indexes.ts';
 import { storageKeyOf } from '../keys.ts';
+import { countEntries, noEntries } from '../shards/index-sizes.ts';
 import { lacksIndexSizes } from '../shards/shards.ts';
 import { weightOf } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';

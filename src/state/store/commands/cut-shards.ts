@@ -1,6 +1,7 @@
 import { MalformedError } from '../../../base/bytes/index.ts';
 import { readList } from '../../item/index.ts';
-import { type Cut, imageTable } from '../backups/cuts.ts';
+import { imageTable } from '../backups/cuts.ts';
+import type { Cut } from '../shards/cut-list.ts';
 import type { Shard } from '../shards/shards.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';

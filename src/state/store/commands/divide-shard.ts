@@ -13,7 +13,7 @@ import {
   noEntries,
   readIndexSizes,
   writeIndexSizes,
-} from '../indexes/index-sizes.ts';
+} from '../shards/index-sizes.ts';
 import type { Counts } from '../shards/shards.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { readBound } from './new-shard.ts';

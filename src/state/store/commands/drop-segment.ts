@@ -1,5 +1,6 @@
 import type { Write } from '../../../storage/engine/index.ts';
-import { consumerOf, readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
+import { consumerOf, readSegmentId, writeSegmentId } from '../journal/segment.ts';
+import type { SegmentId } from '../keys.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 
 /** The group forgets a segment of its journal that has no records left, and that no shard writes to. */

@@ -2,8 +2,8 @@ import { rangeTombstone, type Write } from '../../../storage/engine/index.ts';
 import { entriesPrefix } from '../expiry/entries.ts';
 import type { GroupState } from '../group-state.ts';
 import { changesPrefix, shardKey, tablePrefix } from '../keys.ts';
-import { tombstoneTable } from '../regions/tombstones.ts';
 import type { Shard } from '../shards/shards.ts';
+import { tombstoneTable } from '../shards/tombstone-tables.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { follows, type Planned } from './planned.ts';
 

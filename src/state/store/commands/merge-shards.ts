@@ -1,8 +1,8 @@
 import { commonCuts } from '../backups/cuts.ts';
 import { sumOf } from '../contents.ts';
-import { unlistedOf } from '../expiry/backfill.ts';
-import { combinedSizes } from '../indexes/index-sizes.ts';
 import { shardKey } from '../keys.ts';
+import { unlistedOf } from '../shards/expiry-backfill.ts';
+import { combinedSizes } from '../shards/index-sizes.ts';
 import { newerSettings } from '../shards/settings.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { follows, type Planned } from './planned.ts';

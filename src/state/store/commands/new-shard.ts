@@ -1,10 +1,10 @@
 import { type ByteReader, type ByteWriter, MalformedError } from '../../../base/bytes/index.ts';
 import { isBound } from '../../item/index.ts';
 import type { GroupState } from '../group-state.ts';
+import { checksOverlaps } from '../rules.ts';
 import type { ShardState } from '../shards/shards.ts';
 import { type Applied, done, refused } from './command-kind.ts';
 import { follows } from './planned.ts';
-import { checksOverlaps } from './rules.ts';
 
 /** A shard that is to come to the group. */
 export interface NewShard {

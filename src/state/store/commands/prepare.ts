@@ -8,23 +8,23 @@ import {
   storagePlace,
 } from '../../item/index.ts';
 import { hasRule } from '../../rules/index.ts';
+import { type Attempt, readAttempt, writeAttempt } from '../attempt.ts';
 import { unitedMarks } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
-import { RETRY_TOKEN_BYTES } from '../retries/retry-token.ts';
-import { type Attempt, readAttempt, writeAttempt } from '../transactions/attempt.ts';
-import { ballot, type Candidate, evaluateTogether } from '../transactions/ballot.ts';
-import { commitItem, newMark } from '../transactions/commit.ts';
-import { closedRecord, lockOf } from '../transactions/record.ts';
+import { closedRecord, lockOf } from '../ledger/record.ts';
 import {
   itemToken,
   type RequestToken,
   readRequestToken,
   type TransactionCall,
   writeRequestToken,
-} from '../transactions/request-token.ts';
-import { FORGOTTEN, REFUSED, type Vote } from '../transactions/vote.ts';
+} from '../ledger/request-token.ts';
+import { FORGOTTEN, REFUSED, type Vote } from '../ledger/vote.ts';
+import { RETRY_TOKEN_BYTES } from '../retries/retry-token.ts';
+import { ballot, type Candidate, evaluateTogether } from '../transactions/ballot.ts';
+import { commitItem, newMark } from '../transactions/commit.ts';
 import { type CommandKind, refused, voted } from './command-kind.ts';
 
 /**

@@ -2,11 +2,12 @@ import type { Range, Write } from '../../../storage/engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import type { GroupState } from '../group-state.ts';
 import { changesAfter, shardKey } from '../keys.ts';
-import { type MoveCursor, SECTION_LIST, START } from '../sections/sections.ts';
+import { checksOverlaps } from '../rules.ts';
+import { SECTION_LIST } from '../sections/sections.ts';
+import { type MoveCursor, START } from '../shards/move-cursor.ts';
 import { beginPurge, isIncomplete, type Shard } from '../shards/shards.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { follows, type Planned } from './planned.ts';
-import { checksOverlaps } from './rules.ts';
 
 /** The group stops serving a shard, and deletes up to `keys` of its keys. The command is repeated until the shard is gone, or its table is dropped. */
 export interface PurgeShardCommand extends Planned {

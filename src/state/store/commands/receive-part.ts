@@ -1,23 +1,23 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
 import type { Write } from '../../../storage/engine/index.ts';
-import { NO_CUTS } from '../backups/cuts.ts';
 import { contentsText, isCounted, isSameContents, noContents } from '../contents.ts';
-import { unlistedOf } from '../expiry/backfill.ts';
-import { isMiscounted } from '../indexes/index-sizes.ts';
 import { isStorable } from '../keys.ts';
+import { checksOverlaps } from '../rules.ts';
+import { SECTION_LIST } from '../sections/sections.ts';
+import { decodeShardPart, type ShardEnd } from '../sections/shard-part.ts';
+import { NO_CUTS } from '../shards/cut-list.ts';
+import { unlistedOf } from '../shards/expiry-backfill.ts';
+import { isMiscounted } from '../shards/index-sizes.ts';
 import {
   isSamePlace,
   type MoveCursor,
   readMoveCursor,
-  SECTION_LIST,
   START,
   writeMoveCursor,
-} from '../sections/sections.ts';
-import { decodeShardPart, type ShardEnd } from '../sections/shard-part.ts';
+} from '../shards/move-cursor.ts';
 import { newerSettings } from '../shards/settings.ts';
 import { beginPurge, type Shard } from '../shards/shards.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
-import { checksOverlaps } from './rules.ts';
 
 /**
  * The group applies one part of a shard. With the last part it serves the shard.

@@ -1,6 +1,6 @@
 import { countIn, itemHashIn } from '../contents.ts';
 import { storageKeyOf } from '../keys.ts';
-import { START } from '../sections/sections.ts';
+import { START } from '../shards/move-cursor.ts';
 import { versionIn } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { type ScanCommand, type StepLimit, scanCodec, scanStep } from './shard-scan.ts';

@@ -1,20 +1,14 @@
 import { type ByteReader, MalformedError } from '../../../base/bytes/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { readList, type StoragePlace } from '../../item/index.ts';
+import { type ItemId, readItemId, readPlace, writeItemId, writePlace } from '../attempt.ts';
 import { type Mark, readMark, writeMark } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
 import { ItemChange } from '../item-change.ts';
+import { closedRecord, isPrepared, type LowWatermark } from '../ledger/record.ts';
+import { FORGOTTEN, REFUSED, type Vote } from '../ledger/vote.ts';
 import type { Shard } from '../shards/shards.ts';
-import {
-  type ItemId,
-  readItemId,
-  readPlace,
-  writeItemId,
-  writePlace,
-} from '../transactions/attempt.ts';
 import { commitItem } from '../transactions/commit.ts';
-import { closedRecord, isPrepared, type LowWatermark } from '../transactions/record.ts';
-import { FORGOTTEN, REFUSED, type Vote } from '../transactions/vote.ts';
 import { type CommandKind, refused, voted } from './command-kind.ts';
 
 /**

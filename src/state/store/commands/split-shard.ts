@@ -3,15 +3,15 @@ import type { Range, Reader } from '../../../storage/engine/index.ts';
 import { boundKey, endsAfter, parseBound } from '../../item/index.ts';
 import { countIn, differenceOf, itemHashIn, noContents } from '../contents.ts';
 import type { GroupState } from '../group-state.ts';
-import { combinedSizes, completeSizes, countEntries, noEntries } from '../indexes/index-sizes.ts';
 import { itemIn } from '../indexes/local-indexes.ts';
 import { itemKey, shardKey, storageKeyOf } from '../keys.ts';
+import { splitStepBytes } from '../rules.ts';
+import { combinedSizes, completeSizes, countEntries, noEntries } from '../shards/index-sizes.ts';
 import type { Counts, LowerPart, Shard, Shards } from '../shards/shards.ts';
 import { type Layouts, weightOf } from '../stored-value.ts';
 import { type Applied, type CommandKind, done, refused } from './command-kind.ts';
 import { readBound } from './new-shard.ts';
 import { follows, type Planned } from './planned.ts';
-import { splitStepBytes } from './rules.ts';
 
 /**
  * The group gets ready to divide a shard at a hash: it counts up to `keys` of the items below. The command is repeated until all of them

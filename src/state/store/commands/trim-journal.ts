@@ -1,7 +1,8 @@
 import type { Write } from '../../../storage/engine/index.ts';
 import { readList } from '../../item/index.ts';
 import type { Trim } from '../journal/journal.ts';
-import { readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
+import { readSegmentId, writeSegmentId } from '../journal/segment.ts';
+import type { SegmentId } from '../keys.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 
 /** The group deletes the oldest records of a segment (Y5). The leader has looked for them, so that applying reads nothing. */

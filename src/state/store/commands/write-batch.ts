@@ -12,10 +12,10 @@ import {
 import type { GroupState } from '../group-state.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
+import { encodeBatchResult, encodeOutcome } from '../result.ts';
 import { memberToken } from '../retries/retry-token.ts';
 import type { Shard } from '../shards/shards.ts';
 import { type CommandKind, refused } from './command-kind.ts';
-import { encodeBatchResult, encodeOutcome } from './result.ts';
 import { readWriteHead, type WriteHead, writeWriteHead } from './write-head.ts';
 
 /**

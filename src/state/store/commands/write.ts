@@ -7,8 +7,8 @@ import {
 } from '../../item/index.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
+import { encodeAgain, outcomeOf } from '../result.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
-import { encodeAgain, outcomeOf } from './result.ts';
 import { readWriteHead, type WriteHead, writeWriteHead } from './write-head.ts';
 
 /** Puts, updates or deletes one item. */

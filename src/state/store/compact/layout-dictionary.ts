@@ -4,6 +4,7 @@ import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { CompactItem, Layout, pack, type StoredItem } from '../../item/index.ts';
 import { hasRule } from '../../rules/index.ts';
 import { isNameKey, LAYOUT_RANGE, layoutIdIn, layoutKey, nameKey } from '../keys.ts';
+import { ABBREVIATED_BYTES_MAX, NameDictionary, namesOf } from '../name-dictionary.ts';
 import {
   type Abbreviation,
   encodeCompactValue,
@@ -15,7 +16,6 @@ import {
   timestampIn,
   versionIn,
 } from '../stored-value.ts';
-import { ABBREVIATED_BYTES_MAX, NameDictionary, namesOf } from './name-dictionary.ts';
 
 // These bounds are rules of the state machine (V3). A layout counts with its bytes and `ENTRY_BYTES`.
 const LAYOUT_BYTES_MAX = 4 * 1024;

@@ -15,8 +15,8 @@ import {
   splitStorageKey,
 } from '../../item/index.ts';
 import { itemKey } from '../keys.ts';
-import type { RawItem } from '../queries/item-slice.ts';
 import type { ShardSettings } from '../shards/settings.ts';
+import type { RawItem } from '../stored-value.ts';
 import { type Layouts, openStoredValue, versionIn, weightOf } from '../stored-value.ts';
 import type { IndexEntry } from './index-entries.ts';
 import {

@@ -1,10 +1,25 @@
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { type StoredItem, storagePlace } from '../../item/index.ts';
+import type { LayoutDictionary } from '../compact/layout-dictionary.ts';
 import { assertCounted, countIn, countOut, itemHashIn } from '../contents.ts';
-import type { GroupState } from '../group-state.ts';
 import { itemKey } from '../keys.ts';
+import type { Sessions } from '../retries/sessions.ts';
+import type { ChangeLog } from '../shards/change-log.ts';
+import type { Shards } from '../shards/shards.ts';
 import { countersOf, type Shard } from '../shards/shards.ts';
 import { versionIn } from '../stored-value.ts';
+import type { GroupCodes } from '../vectors/cache.ts';
+import type { IndexTombstones } from './index-tombstones.ts';
+
+/** The parts of a group's state that the entries of an index change. */
+interface IndexGroup {
+  readonly shards: Shards;
+  readonly removed: IndexTombstones;
+  readonly sessions: Sessions;
+  readonly changes: ChangeLog;
+  readonly layouts: LayoutDictionary;
+  readonly codes: GroupCodes;
+}
 
 /** The newest state of an entry of a global index, as far as the sender knows. */
 export interface IndexEntry {
@@ -21,7 +36,7 @@ export function updateEntry(
   shard: Shard,
   { key: storageKey, version, item }: IndexEntry,
   mayBeRemoved: boolean,
-  group: GroupState,
+  group: IndexGroup,
   state: Reader,
   writes: Write[],
 ): void {
@@ -50,7 +65,7 @@ export function updateEntry(
 /** Updates the entries if the group serves the shards of all of them, and otherwise changes nothing and returns false. */
 export function updateOwnEntries(
   entries: readonly IndexEntry[],
-  group: GroupState,
+  group: IndexGroup,
   state: Reader,
   writes: Write[],
 ): boolean {

@@ -9,9 +9,9 @@ import {
   splitStorageKey,
 } from '../../item/index.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
+import { countEntries, type IndexSizes, noEntries } from '../shards/index-sizes.ts';
 import type { ShardSettings } from '../shards/settings.ts';
 import { type Layouts, openStoredValue } from '../stored-value.ts';
-import { countEntries, type IndexSizes, noEntries } from './index-sizes.ts';
 
 /**
  * The writes that keep the indexes as they must be when an item changes (I1). Without an item before or after, the argument is

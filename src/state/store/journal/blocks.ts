@@ -1,8 +1,9 @@
 import { invariant } from '../../../base/invariant/index.ts';
 import type { Reader, WantedRange } from '../../../storage/engine/index.ts';
+import type { SegmentId } from '../keys.ts';
 import { journalBlocksAfter } from '../keys.ts';
 import { placesIn, type RecordPlace } from './record.ts';
-import type { Segment, SegmentId } from './segment.ts';
+import type { Segment } from './segment.ts';
 
 export interface Block {
   /** A view, which is valid until the next block is read. */

@@ -4,7 +4,13 @@ import type { Reader, Write } from '../../../storage/engine/index.ts';
 import type { EarlierLayouts } from '../../item/index.ts';
 import type { ApplyRule } from '../../rules/index.ts';
 import { BLOCK_BYTES } from '../block-stream.ts';
-import { JOURNAL_KEY, journalBlockKey, SEGMENT_RANGE, segmentKey } from '../keys.ts';
+import {
+  JOURNAL_KEY,
+  journalBlockKey,
+  SEGMENT_RANGE,
+  type SegmentId,
+  segmentKey,
+} from '../keys.ts';
 import { GroupClock } from './group-clock.ts';
 import { type Change, layoutsIn, placesIn, roomFor, writeRecord } from './record.ts';
 import {
@@ -15,7 +21,6 @@ import {
   newSegment,
   newTail,
   type Segment,
-  type SegmentId,
 } from './segment.ts';
 
 /** The records of a block differ by at most this many milliseconds, so that those of a quiet table expire in time, too. */

@@ -1,11 +1,5 @@
 import { ByteReader, ByteWriter, SMALL_BYTES_MAX } from '../../../base/bytes/index.ts';
-
-/** A segment has the changes that one shard has made under one epoch, for one stream. Clients see it as a shard of the stream. */
-export interface SegmentId {
-  readonly stream: number;
-  readonly shard: number;
-  readonly epoch: number;
-}
+import type { SegmentId } from '../keys.ts';
 
 /** The segments of archives have stream ids from this one on. */
 const FIRST_ARCHIVE = 0x8000_0000;

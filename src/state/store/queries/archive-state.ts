@@ -1,8 +1,9 @@
 import type { Timestamp } from '../../../base/ports/index.ts';
 import { readList } from '../../item/index.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from '../commands/shard-epoch.ts';
-import type { Segment, SegmentId } from '../journal/segment.ts';
+import type { Segment } from '../journal/segment.ts';
 import { consumerOf, readSegmentId, writeSegmentId } from '../journal/segment.ts';
+import type { SegmentId } from '../keys.ts';
 import type { Query, QueryKind } from './query.ts';
 import { lowestPrepared } from './resolved.ts';
 

@@ -4,7 +4,8 @@ import { jsonLengthOf, tableEnd } from '../../item/index.ts';
 import { imageTable, inTable, spaceOf } from '../backups/cuts.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
-import { ITEM_SLICE, type RawItem, rawItemReader, sliceOf } from './item-slice.ts';
+import type { RawItem } from '../stored-value.ts';
+import { ITEM_SLICE, rawItemReader, sliceOf } from './item-slice.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 /**

@@ -1,13 +1,8 @@
 import type { Timestamp } from '../../../base/ports/index.ts';
 import { readList } from '../../item/index.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from '../commands/shard-epoch.ts';
-import {
-  feedOf,
-  readSegmentId,
-  type Segment,
-  type SegmentId,
-  writeSegmentId,
-} from '../journal/segment.ts';
+import { feedOf, readSegmentId, type Segment, writeSegmentId } from '../journal/segment.ts';
+import type { SegmentId } from '../keys.ts';
 import type { Query, QueryKind } from './query.ts';
 import { lowestPrepared } from './resolved.ts';
 

@@ -1,5 +1,6 @@
 import { blocksAfter, wantedAfter } from '../journal/blocks.ts';
-import { readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
+import { readSegmentId, writeSegmentId } from '../journal/segment.ts';
+import type { SegmentId } from '../keys.ts';
 import { type Query, type QueryKind, withAhead } from './query.ts';
 
 /** Asks for the bounds of a segment of the journal, and for a place in it. */

@@ -6,8 +6,8 @@ import { itemKey } from '../keys.ts';
 import { ChangeWatch, type KeyFilter } from '../shards/change-watch.ts';
 import { NO_SETTINGS } from '../shards/settings.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
-import { weightOf } from '../stored-value.ts';
-import { type RawItem, rawItemReader, sliceOf } from './item-slice.ts';
+import { type RawItem, weightOf } from '../stored-value.ts';
+import { rawItemReader, sliceOf } from './item-slice.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 /** A change that global indexes have yet to apply, and what they have to apply because of it. */

@@ -12,12 +12,11 @@ import {
   jsonLengthOf,
   readList,
   readStoredItem,
-  type StoredItem,
   writeStoredItem,
 } from '../../item/index.ts';
 import { inTable } from '../backups/cuts.ts';
 import { storageKeyOf } from '../keys.ts';
-import { type Layouts, openStoredValue, versionIn } from '../stored-value.ts';
+import { type Layouts, openStoredValue, type RawItem, versionIn } from '../stored-value.ts';
 
 /** A slice is read and then sent at once, which should not take much longer than a request. */
 export const ITEM_SLICE: SliceLimits = { items: 250, bytes: 128 * 1024 };
@@ -50,13 +49,6 @@ export function sliceOf<Item>(
   } finally {
     cursor.close();
   }
-}
-
-/** An item in the form in which it is stored, with its storage key. */
-export interface RawItem {
-  readonly key: Uint8Array;
-  readonly version: number;
-  readonly item: StoredItem;
 }
 
 /** A `read` for {@link sliceOf} that verifies the checksum and converts nothing. The size is that of the JSON. */

@@ -1,6 +1,6 @@
 import { BLOCKS_MAX, blocksAfter, wantedAfter } from '../journal/blocks.ts';
 import type { Trim } from '../journal/journal.ts';
-import type { SegmentId } from '../journal/segment.ts';
+import type { SegmentId } from '../keys.ts';
 import { type Query, withAhead } from './query.ts';
 
 /** One command trims about this many bytes at most. */

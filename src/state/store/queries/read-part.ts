@@ -1,11 +1,12 @@
 import { compareBytes, copyBytes } from '../../../base/bytes/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import { imageTable } from '../backups/cuts.ts';
-import { isKeyOfItem, tombstoneTables } from '../regions/tombstones.ts';
+import { isKeyOfItem } from '../regions/tombstones.ts';
 import { PART_ITEMS } from '../sections/items.ts';
 import { type MadePart, makePart } from '../sections/part-maker.ts';
-import { type MoveCursor, readMoveCursor, writeMoveCursor } from '../sections/sections.ts';
 import { encodeShardPart } from '../sections/shard-part.ts';
+import { type MoveCursor, readMoveCursor, writeMoveCursor } from '../shards/move-cursor.ts';
+import { tombstoneTables } from '../shards/tombstone-tables.ts';
 import { type Ahead, type Query, type QueryKind, WRONG_SHARD, withAhead } from './query.ts';
 
 /** Asks for the part of a shard that begins at the cursor, for the group that fetches the shard (C3). */

@@ -1,7 +1,8 @@
 import { ByteWriter, copyBytes } from '../../../base/bytes/index.ts';
 import { BLOCKS_MAX, type Block, blocksAfter, wantedAfter } from '../journal/blocks.ts';
 import { copyAsJson, layoutsIn } from '../journal/record.ts';
-import { readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
+import { readSegmentId, writeSegmentId } from '../journal/segment.ts';
+import type { SegmentId } from '../keys.ts';
 import { type Query, type QueryKind, withAhead } from './query.ts';
 
 /** A page has at most this many bytes, unless its only record is larger. */

@@ -2,9 +2,10 @@ import { compareBytes, copyBytes, equalBytes, nameOf } from '../../../base/bytes
 import { invariant } from '../../../base/invariant/index.ts';
 import type { Range, Reader } from '../../../storage/engine/index.ts';
 import { inTable } from '../backups/cuts.ts';
-import { isCollectable, tombstoneIn, tombstoneTable } from '../regions/tombstones.ts';
+import { isCollectable, tombstoneIn } from '../regions/tombstones.ts';
 import { type ReplicatedChange, type Version, versionOfItem } from '../regions/versions.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
+import { tombstoneTable } from '../shards/tombstone-tables.ts';
 import { weightOf } from '../stored-value.ts';
 import { ITEM_SLICE, sliceOf } from './item-slice.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';

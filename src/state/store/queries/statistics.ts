@@ -1,4 +1,4 @@
-import { completeSizes } from '../indexes/index-sizes.ts';
+import { completeSizes } from '../shards/index-sizes.ts';
 import type { QueryKind } from './query.ts';
 
 /** Asks for the number and size of the items that the group has of a table. */

@@ -5,6 +5,7 @@ import { inTable } from '../backups/cuts.ts';
 import { itemKey } from '../keys.ts';
 import type { ChangeLog, LoggedShard } from '../shards/change-log.ts';
 import type { ShardSettings } from '../shards/settings.ts';
+import { FIRST_TOMBSTONE_TABLE, tombstoneTable } from '../shards/tombstone-tables.ts';
 import {
   decodeStoredValue,
   encodeJsonValue,
@@ -14,12 +15,6 @@ import {
 } from '../stored-value.ts';
 import type { Version } from './versions.ts';
 
-/**
- * A tombstone remembers the deletion of an item in a global table, until no older change can arrive (U5). It is stored among the items,
- * under the id of its table plus this number, so that moves carry it like an item. Its value is that of an empty item, with its date as the
- * version. A key has both an item and a tombstone only while an expiry is deferred, which the size 1 marks.
- */
-const FIRST_TOMBSTONE_TABLE = 0x4000_0000;
 const NO_ITEM = { json: new Uint8Array(0), size: 0 };
 const DEFERRED_ITEM = { ...NO_ITEM, size: 1 };
 
@@ -28,18 +23,6 @@ interface TombstoneShard extends LoggedShard {
   readonly table: number;
   sequence: number;
   settings: ShardSettings;
-}
-
-export function tombstoneTable(table: number): number {
-  return FIRST_TOMBSTONE_TABLE + table;
-}
-
-/** The tables in which a shard may have tombstones: one or none. */
-export function tombstoneTables({
-  table,
-  settings,
-}: Pick<TombstoneShard, 'table' | 'settings'>): number[] {
-  return settings.replication ? [tombstoneTable(table)] : [];
 }
 
 /** False for the storage key of a tombstone or of a saved image. */

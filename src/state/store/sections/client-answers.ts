@@ -1,6 +1,7 @@
 import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
 import type { RetryEntry } from '../retries/retry-generation.ts';
 import { RETRY_TOKEN_BYTES } from '../retries/retry-token.ts';
+import type { ClientAnswerPlace } from '../shards/move-cursor.ts';
 import type { ShardSection } from './section.ts';
 
 /** The number of remembered responses that one part scans. They include those for other shards of the group. */
@@ -8,33 +9,17 @@ const SCANNED_MAX = 2_000;
 /** The size of a remembered response besides its outcome, at most, in bytes. */
 const OVERHEAD_BYTES = 48;
 
-export interface ClientAnswerPlace {
-  readonly generation: number;
-  /** A position in the generation (retry-generation.ts). */
-  readonly position: number;
-}
-
 /** The responses that clients may ask for again, by retry token (S1). */
 export const clientAnswers = answersIn('retries');
 /** The tokens of committed transactions (T7). */
-export const requestTokens = { ...answersIn('tokens'), version: 2 };
+export const requestTokens = answersIn('tokens');
 /** The tokens of retried calls (S8). */
-export const retriedCalls = { ...answersIn('retried'), version: 3 };
+export const retriedCalls = answersIn('retried');
 
 function answersIn(
   kind: 'retries' | 'tokens' | 'retried',
 ): ShardSection<ClientAnswerPlace, RetryEntry> {
   return {
-    start: { generation: 0, position: 0 },
-
-    writePlace(writer: ByteWriter, { generation, position }: ClientAnswerPlace): void {
-      writer.varint(generation).varint(position);
-    },
-
-    readPlace(reader: ByteReader): ClientAnswerPlace {
-      return { generation: reader.varint(), position: reader.varint() };
-    },
-
     writePiece(writer: ByteWriter, { token, table, hash, outcome }: RetryEntry): void {
       writer.raw(token).varint(table).u32(hash.high).u32(hash.low).bytes(outcome);
     },

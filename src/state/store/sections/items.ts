@@ -12,10 +12,11 @@ import {
   type Write,
 } from '../../../storage/engine/index.ts';
 import { type Contents, countIn, countOut, itemHashIn } from '../contents.ts';
-import { countEntries } from '../indexes/index-sizes.ts';
 import { indexWrites, itemIn } from '../indexes/local-indexes.ts';
 import { changesAfter, itemKey, sequenceIn, storageKeyOf } from '../keys.ts';
 import { isKeyOfItem, noteTombstones } from '../regions/tombstones.ts';
+import { countEntries } from '../shards/index-sizes.ts';
+import type { ItemPlace } from '../shards/move-cursor.ts';
 import { isJsonValue, type Layouts, selfContained, weightOf } from '../stored-value.ts';
 import type { CopySource, PartRoom, PurgeTarget, ShardSection } from './section.ts';
 
@@ -32,28 +33,8 @@ export interface ItemPiece {
   readonly value: Uint8Array | undefined;
 }
 
-export interface ItemPlace {
-  /** Items from this storage key on, inclusive, are still to be read. Undefined: all were read. */
-  readonly from: Uint8Array | undefined;
-  /** The sequence up to which the change log was read, or that of the shard when the copy began. */
-  readonly changes: number;
-}
-
 /** The items, their tombstones and their saved images in the order of their keys, then those that changed meanwhile in the order of the change log, as they are now. */
 export const items: ShardSection<ItemPlace, ItemPiece> = {
-  start: { from: new Uint8Array(0), changes: 0 },
-
-  writePlace(writer: ByteWriter, { from, changes }: ItemPlace): void {
-    writer.boolean(from !== undefined);
-    if (from) writer.bytes(from);
-    writer.varint(changes);
-  },
-
-  readPlace(reader: ByteReader): ItemPlace {
-    const from = reader.boolean() ? reader.bytes().slice() : undefined;
-    return { from, changes: reader.varint() };
-  },
-
   writePiece(writer: ByteWriter, { key, value }: ItemPiece): void {
     writer.bytes(key).boolean(value !== undefined);
     if (value) writer.bytes(value);

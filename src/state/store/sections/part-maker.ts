@@ -1,6 +1,7 @@
+import type { MoveCursor, SectionName } from '../shards/move-cursor.ts';
 import type { Shard } from '../shards/shards.ts';
 import type { CopySource } from './section.ts';
-import { type MoveCursor, type Pieces, SECTION_LIST, type SectionName } from './sections.ts';
+import { type Pieces, SECTION_LIST } from './sections.ts';
 import type { ShardPart } from './shard-part.ts';
 
 /**

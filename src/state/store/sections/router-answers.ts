@@ -1,29 +1,15 @@
 import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
-import { encodeAgain, outcomeOf } from '../commands/result.ts';
+import { encodeAgain, outcomeOf } from '../result.ts';
 import type { MovedAnswer } from '../retries/sessions.ts';
+import type { RouterAnswerPlace } from '../shards/move-cursor.ts';
 import type { ShardSection } from './section.ts';
 
 /** The size of a remembered response besides its result, at most, in bytes. */
 const OVERHEAD_BYTES = 48;
 
-/** Everything up to this command of this router was read. */
-export interface RouterAnswerPlace {
-  readonly router: number;
-  readonly sequence: number;
-}
-
 /** The responses that routers may ask for again, by session (S1). */
 export const routerAnswers: ShardSection<RouterAnswerPlace, MovedAnswer> = {
-  start: { router: 0, sequence: 0 },
   isLast: true,
-
-  writePlace(writer: ByteWriter, { router, sequence }: RouterAnswerPlace): void {
-    writer.u64(router).varint(sequence);
-  },
-
-  readPlace(reader: ByteReader): RouterAnswerPlace {
-    return { router: reader.u64(), sequence: reader.varint() };
-  },
 
   writePiece(writer: ByteWriter, { router, sequence, table, hash, result }: MovedAnswer): void {
     writer.u64(router).varint(sequence).varint(table).u32(hash.high).u32(hash.low).bytes(result);

@@ -4,31 +4,22 @@ import type { StoragePlace } from '../../item/index.ts';
 import type { LayoutDictionary } from '../compact/layout-dictionary.ts';
 import type { Contents } from '../contents.ts';
 import type { ExpiringShard, ExpiryIndex } from '../expiry/expiry-index.ts';
-import type { IndexSizes } from '../indexes/index-sizes.ts';
+import type { Ledger } from '../ledger/ledger.ts';
 import type { IdempotencyStore } from '../retries/idempotency-store.ts';
 import type { Sessions } from '../retries/sessions.ts';
-import type { Ledger } from '../transactions/ledger.ts';
+import type { IndexSizes } from '../shards/index-sizes.ts';
 
 /**
  * One kind of state that a shard holds. Moves and purges treat all kinds alike, one section after the other in the order of the table in
- * `sections.ts` (K1). A new kind is a file in this folder and a line in that table.
+ * `sections.ts` (K1). A new kind is a file in this folder, a line in that table, and its position in `shards/move-cursor.ts`.
  *
  * A `Place` says how far a section was read, and a `Piece` is its unit of transfer. Splits and merges have nothing to do, because
  * the state of every section is found by table and hash.
  */
 export interface ShardSection<Place, Piece> {
-  /** The place before everything. */
-  readonly start: Place;
   /** The section changes with every write, so that it is copied once the shard is fenced. */
   readonly isLast?: boolean;
-  /**
-   * The version of cursors and parts that brought the section; the default is 1. A later section is left out of them while it has nothing, so
-   * that older builds can read them.
-   */
-  readonly version?: number;
 
-  writePlace(writer: ByteWriter, place: Place): void;
-  readPlace(reader: ByteReader): Place;
   writePiece(writer: ByteWriter, piece: Piece): void;
   /** The bytes are views. */
   readPiece(reader: ByteReader): Piece;

@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
-import { type Cut, readCuts, writeCuts } from '../backups/cuts.ts';
 import { type Contents, readContents, writeContents } from '../contents.ts';
+import { type Cut, readCuts, writeCuts } from '../shards/cut-list.ts';
+import { type MoveCursor, readMoveCursor, writeMoveCursor } from '../shards/move-cursor.ts';
 import {
   NO_SETTINGS,
   readSettings,
@@ -8,13 +9,10 @@ import {
   writeSettings,
 } from '../shards/settings.ts';
 import {
-  type MoveCursor,
   type Pieces,
   readLaterPieces,
-  readMoveCursor,
   readPieces,
   writeLaterPieces,
-  writeMoveCursor,
   writePieces,
 } from './sections.ts';
 

@@ -1,15 +1,11 @@
-import { compareItemIds, type ItemId, readItemId, writeItemId } from '../transactions/attempt.ts';
-import { type KeptFloor, readFloor, writeFloor } from '../transactions/ledger.ts';
-import { type ItemRecord, readRecord, recordBytes, writeRecord } from '../transactions/record.ts';
+import { compareItemIds, type ItemId } from '../attempt.ts';
+import { type KeptFloor, readFloor, writeFloor } from '../ledger/ledger.ts';
+import { type ItemRecord, readRecord, recordBytes, writeRecord } from '../ledger/record.ts';
 import type { ShardSection } from './section.ts';
 
-/** The locks, outcomes and refusals of transactions (T8). A place is the id of the last record that was read. */
+/** The locks, outcomes and refusals of transactions (T8). */
 export const transactions: ShardSection<ItemId, ItemRecord | KeptFloor> = {
-  start: { router: 0, sequence: 0, position: 0 },
   isLast: true,
-  version: 2,
-  writePlace: writeItemId,
-  readPlace: readItemId,
 
   writePiece(writer, piece) {
     if ('vote' in piece) writeRecord(writer.boolean(true), piece);

@@ -9,22 +9,17 @@ import {
   type StoragePlace,
   tableEnd,
 } from '../../item/index.ts';
-import { type Cut, NO_CUTS, readCuts, writeCuts } from '../backups/cuts.ts';
 import { type Contents, noContents, readContents, writeContents } from '../contents.ts';
-import { allUnlisted } from '../expiry/backfill.ts';
-import {
-  completeSizes,
-  type IndexSizes,
-  readIndexSizes,
-  writeIndexSizes,
-} from '../indexes/index-sizes.ts';
 import { CONFIG_KEY, itemKey, SHARD_RANGE, shardKey } from '../keys.ts';
-import { tombstoneTables } from '../regions/tombstones.ts';
-import { type MoveCursor, readMoveCursor, START, writeMoveCursor } from '../sections/sections.ts';
 import type { ChangeReaders } from './change-log.ts';
+import { type Cut, NO_CUTS, readCuts, writeCuts } from './cut-list.ts';
+import { allUnlisted } from './expiry-backfill.ts';
+import { completeSizes, type IndexSizes, readIndexSizes, writeIndexSizes } from './index-sizes.ts';
+import { type MoveCursor, readMoveCursor, START, writeMoveCursor } from './move-cursor.ts';
 import { NO_SETTINGS, readSettings, type ShardSettings, writeSettings } from './settings.ts';
 import { ShardDigests } from './shard-digests.ts';
 import { ShardSums } from './shard-sums.ts';
+import { tombstoneTables } from './tombstone-tables.ts';
 
 /** A shard that a group holds, with its contents while it is served. */
 export interface Shard extends Contents {

@@ -9,19 +9,19 @@ import {
   type WriteEffect,
   type WriteOutcome,
 } from '../../item/index.ts';
-import type { GroupState } from '../group-state.ts';
-import type { PlacedToken } from '../retries/retry-generation.ts';
-import type { RetryToken } from '../retries/retry-token.ts';
 import {
   type Attempt,
   countedBytes,
   type ItemId,
   TOO_LARGE,
   TRANSACTION_BYTES_MAX,
-} from './attempt.ts';
+} from '../attempt.ts';
+import type { GroupState } from '../group-state.ts';
+import { itemToken, partsOfTokenOutcome, type TransactionCall } from '../ledger/request-token.ts';
+import { outcomeIn, REFUSED, readVote, type Vote, voteOf, writeVote } from '../ledger/vote.ts';
+import type { PlacedToken } from '../retries/retry-generation.ts';
+import type { RetryToken } from '../retries/retry-token.ts';
 import type { CommittedItem } from './commit.ts';
-import { itemToken, partsOfTokenOutcome, type TransactionCall } from './request-token.ts';
-import { outcomeIn, REFUSED, readVote, type Vote, voteOf, writeVote } from './vote.ts';
 
 /** The votes with which the client gets a final response although its attempt does not commit. */
 const ENDING_CALLS: ReadonlySet<Vote['kind']> = new Set([

@@ -5,8 +5,8 @@ import { voidOpenCuts } from '../backups/cuts.ts';
 import { type Mark, NO_MARK } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ItemChange } from '../item-change.ts';
+import { type RequestToken, tokenOutcome } from '../ledger/request-token.ts';
 import type { Shard } from '../shards/shards.ts';
-import { type RequestToken, tokenOutcome } from './request-token.ts';
 
 export interface CommittedItem {
   readonly shard: Shard;

@@ -8,12 +8,12 @@ import {
   storagePlace,
   successor,
 } from '../../item/index.ts';
+import { countedBytes, TRANSACTION_BYTES_MAX } from '../attempt.ts';
 import type { GroupState } from '../group-state.ts';
 import { itemKey } from '../keys.ts';
+import type { LedgerView } from '../ledger/ledger.ts';
+import type { PreparedRecord } from '../ledger/record.ts';
 import { decodeStoredValue, sizeIn, versionIn, weightOf } from '../stored-value.ts';
-import { countedBytes, TRANSACTION_BYTES_MAX } from './attempt.ts';
-import type { LedgerView } from './ledger.ts';
-import type { PreparedRecord } from './record.ts';
 
 /** Some items of one group as of one entry of its log (T5). */
 export interface ItemVersions {
