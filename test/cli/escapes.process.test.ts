@@ -22,7 +22,7 @@ test('apply, the doctor, an import and a refused option escape the names that ot
   writeFileSync(shell.path('template.json'), JSON.stringify({ Resources: { Ships } }));
   writeFileSync(shell.path('rows.json'), JSON.stringify({ id: { S: 'a' }, n: { N: FOREIGN } }));
   for (const command of [
-    'apply template.json --dry-run',
+    'apply template.json --stack shop --dry-run',
     'import rows.json --table orders',
     `undo orders --to now --from '${FOREIGN}'`,
   ])

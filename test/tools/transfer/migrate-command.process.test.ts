@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -284,11 +285,12 @@ test('[M6] a source that takes a write during the comparison is not switched', a
 
 test('[M6] a write after the comparison of its table is noticed before the switch', async () => {
   const { table } = await Scene.on(cluster);
-  let hasScanned = false;
-  // The comparison of a table ends with a look at its description.
+  let looks: number | undefined;
+  // Each scan ends with a look at the table's description, and the comparison with a second one.
   const at = await proxyTo(from, async (operation) => {
-    hasScanned ||= operation === 'Scan';
-    if (operation === 'DescribeTable' && hasScanned) await put(source, table, 'late');
+    if (operation === 'Scan') looks = 0;
+    if (operation === 'DescribeTable' && looks !== undefined && ++looks > 1)
+      await put(source, table, randomUUID());
     return 'pass' as const;
   });
   const finished = await shellOf().run(`${migrate(table, at)} --finish`);
