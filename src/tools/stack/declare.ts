@@ -25,6 +25,8 @@ import { FUNCTION_TYPE, LAYER_TYPE, NoStream, References } from './references.ts
 import { chosenFor, type Remote } from './remote.ts';
 import { functionsOfService, SERVICE_NAME } from './serverless.ts';
 
+const MAPPING_TYPE = 'AWS::Lambda::EventSourceMapping';
+
 /** A function that streams trigger. */
 export interface DeclaredFunction {
   /** Its name in the template. */
@@ -147,7 +149,7 @@ class Reader {
   #survey(id: string): boolean {
     const { Type, Properties: given } = this.#resource(id);
     const properties = membersOf(given);
-    if (Type === 'AWS::Lambda::EventSourceMapping') {
+    if (Type === MAPPING_TYPE) {
       const { FunctionName, EventSourceArn, ...others } = properties;
       this.#note(id, id, EventSourceArn, others, () => this.#references.functionOf(FunctionName));
     } else if (FUNCTION_TYPE.test(String(Type))) {
@@ -316,8 +318,10 @@ class Reader {
       return read();
     } catch (error) {
       const placed = errorAt(this.#labelOf(id), error);
-      if (!this.#skippable.has(id) || this.#remote?.functions?.includes(this.#labelOf(id)))
-        throw placed;
+      const isMapping = this.#resource(id)['Type'] === MAPPING_TYPE;
+      const isNeeded =
+        this.#remote && (isMapping || this.#remote.functions?.includes(this.#labelOf(id)));
+      if (isNeeded || !this.#skippable.has(id)) throw placed;
       return void this.#ignored.add('unreadable resource', placed.message);
     }
   }

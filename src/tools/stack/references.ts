@@ -116,7 +116,7 @@ export class References {
     const found = id.startsWith(IMPORT) ? this.#exports(id.slice(IMPORT.length)) : [];
     if (found.length <= 1) return found[0];
     throw new Error(
-      `the tables ${found.map(({ table }) => table).join(' and ')} have the same export: give ${id} in the parameters`,
+      `the tables ${found.map(({ table }) => table).join(' and ')} have the same export: remove the tag flotilla:stack from the old one, or give ${id} in the parameters`,
     );
   }
 

@@ -7,11 +7,20 @@ import { kindOf, planSettings, type Settings } from './settings.ts';
 import { isShown, type Step } from './step.ts';
 
 const POLL_MS_MAX = 2_000;
+/** The operations that read a table's settings, each with the value of `--without` that spares it. */
+const READS = {
+  ListTagsOfResource: '',
+  DescribeTimeToLive: '',
+  DescribeContinuousBackups: 'recovery',
+  GetResourcePolicy: 'policy',
+};
 
 export interface Plan extends TablePlan {
   readonly table: DeclaredTable;
   /** The names of the losses that the user has not accepted. */
   readonly unallowed: readonly string[];
+  /** What the key must still be allowed after the steps, to see that they are done. */
+  readonly reads: readonly Step[];
 }
 
 /** A step that the cluster has refused, or that had no effect. */
@@ -38,12 +47,19 @@ export async function planOf(
   );
   const plan = planTable(table, live, options);
   const losses = new Set(plan.steps.flatMap(({ loss }) => loss?.name ?? []));
-  return { ...plan, table, unallowed: [...losses].filter((name) => !allowDelete.includes(name)) };
+  const reads = Object.entries(READS)
+    .filter(([, setting]) => !without.includes(setting))
+    .map(([name, setting]): Step => ({ text: 'read its settings', call: [name, {}], setting }));
+  const unallowed = [...losses].filter((name) => !allowDelete.includes(name));
+  return { ...plan, table, unallowed, reads };
 }
 
 /** Rejects if the cluster would refuse the resulting table or one of the steps, and changes nothing. */
-export async function checkPlan(api: ApiClient, { table, steps, result }: Plan): Promise<void> {
-  const taken = steps.filter(({ call }) => call);
+export async function checkPlan(
+  api: ApiClient,
+  { table, steps, result, reads }: Plan,
+): Promise<void> {
+  const taken = [...steps.filter(({ call }) => call), ...reads];
   const Calls = taken.map(({ call: [Operation, input] = ['', {}], facts }) => {
     const { Tags, TagKeys, ResourcePolicy, Policy = ResourcePolicy, SSESpecification } = input;
     return { Operation, Tags, TagKeys, Policy, SSESpecification, ...facts };

@@ -98,7 +98,7 @@ export class Intrinsics {
   members(value: unknown): Members {
     if (!isMembers(value) || !isCall(value)) return membersOf(value);
     const choice = value['Fn::If'];
-    if (!Array.isArray(choice)) return membersOf(this.evaluate(value));
+    if (!Array.isArray(choice) || choice.length !== 3) return membersOf(this.evaluate(value));
     return this.members(choice[this.holds(choice[0]) ? 1 : 2]);
   }
 
@@ -118,8 +118,10 @@ export class Intrinsics {
       case 'Condition':
         return this.holds(first);
       case 'Fn::If':
+        if (all.length !== 3) throw new Error(`${name} takes a condition and two values`);
         return this.evaluate(this.holds(first) ? second : third);
       case 'Fn::Equals':
+        if (all.length !== 2) throw new Error(`${name} takes two values`);
         return this.#matches(first, second) || this.#matches(second, first);
       case 'Fn::Not':
         return !this.#isTrue(first);
@@ -246,7 +248,9 @@ export class Intrinsics {
   }
 
   #isTrue(value: unknown): boolean {
-    return this.#text(value).toLowerCase() === 'true';
+    const text = this.#text(value);
+    if (/^(true|false)$/i.test(text)) return text.toLowerCase() === 'true';
+    throw new Error(`expected a condition, such as !Condition NAME, found ${text}`);
   }
 
   #text(value: unknown): string {

@@ -76,13 +76,15 @@ export function keeping(wanted: Members, live: Members, stays: (name: string) =>
   });
   const [declared, present] = [indexesOf(wanted), indexesOf(live)];
   const foreign = present.filter(({ name }) => stays(`/${name}`));
-  const indexes = [...declared.filter(({ name }) => !stays(`/${name}`)), ...foreign].map(
-    (index) => {
-      const list = stays(`/${index.name}:throughput`) ? present : declared;
-      const { members } = list.find(({ name }) => name === index.name) ?? index;
-      return { ...index, members: { ...index.members, ...unitsOf(members) } };
-    },
-  );
+  const billed = stays('throughput') ? live : wanted;
+  // A change of the billing mode ends the units that others have given to an index.
+  const endsUnits = billingOf(billed) !== billingOf(live);
+  const own = declared.filter(({ name }) => !stays(`/${name}`));
+  const indexes = [...own, ...foreign].map((index) => {
+    const list = stays(`/${index.name}:throughput`) && !endsUnits ? present : declared;
+    const source = list.find(({ name }) => name === index.name) ?? (endsUnits ? undefined : index);
+    return { ...index, members: { ...index.members, ...unitsOf(source?.members ?? {}) } };
+  });
   const lists = KINDS.map((kind) => {
     const list = indexes.filter((index) => index.kind === kind).map(({ members }) => members);
     return [kind.list, list.length > 0 ? list : undefined];
@@ -105,7 +107,7 @@ export function keeping(wanted: Members, live: Members, stays: (name: string) =>
     ...objectsOf(wanted['AttributeDefinitions']).filter((one) => !unused.has(one['AttributeName'])),
     ...objectsOf(live['AttributeDefinitions']).filter((one) => added.has(one['AttributeName'])),
   ];
-  const billing = stays('throughput') && { BillingMode: live['BillingMode'], ...unitsOf(live) };
+  const billing = { BillingMode: billed['BillingMode'], ...unitsOf(billed) };
   return { ...wanted, ...billing, ...Object.fromEntries(lists), AttributeDefinitions };
 }
 

@@ -333,7 +333,8 @@ function replicasOf(
 
 function listed(list: unknown, intrinsics: Intrinsics): Members[] {
   const choice = membersOf(list)['Fn::If'];
-  if (Array.isArray(choice)) return listed(choice[intrinsics.holds(choice[0]) ? 1 : 2], intrinsics);
+  if (Array.isArray(choice) && choice.length === 3)
+    return listed(choice[intrinsics.holds(choice[0]) ? 1 : 2], intrinsics);
   return objectsOf(Array.isArray(list) ? list : intrinsics.evaluate(list)).map((one) =>
     intrinsics.members(one),
   );

@@ -368,6 +368,47 @@ test('what others have set stays, and is shown as drift, while the template chan
   expect((await planOf(api, table, { stack, overwrite })).unallowed).toEqual(overwrite);
 });
 
+test("a change to on demand takes an operator's index along", async () => {
+  const table = await change(units(5), {});
+  const GlobalSecondaryIndexUpdates = [{ Create: index('ops', 'z', 'ALL', units(2)) }];
+  await api.call('UpdateTable', {
+    TableName: table.name,
+    ...typed({ z: 'N' }),
+    GlobalSecondaryIndexUpdates,
+  });
+  await checkPlan(api, await planOf(api, table, { stack }));
+  await carryOut(api, table, { stack }, () => {});
+  expect(await shownIn(table)).toEqual(['~/ops']);
+});
+
+test('a plan is checked against the rights of the key, also those that its own policy takes away', async () => {
+  const allowing = (Action: string[]) => ({
+    Version: '2012-10-17',
+    Statement: [{ Effect: 'Allow', Action, Resource: '*' }],
+  });
+  const keys = {
+    owner: 'read-write',
+    creator: allowing(['dynamodb:Describe*', 'dynamodb:CreateTable', 'dynamodb:TagResource']),
+  };
+  const guarded = await startCluster({ nodes: 1, keys });
+  onTestFinished(guarded.stop);
+  const check = async (accessKeyId: string, properties: object) => {
+    const credentials = { accessKeyId, secretAccessKey: 'any' };
+    const client = localClient(
+      connect({ endpoint: guarded.clientConfig.endpoint, credentials }).send,
+    );
+    await checkPlan(client, await planOf(client, await declared('guarded', properties), { stack }));
+  };
+  await check('owner', expiry('t'));
+  await expect(check('creator', expiry('t'))).rejects.toThrow(
+    /cannot turn on expiry.* not authorized/,
+  );
+  await expect(check('creator', {})).rejects.toThrow('dynamodb:ListTagsOfResource');
+  await expect(check('owner', { ResourcePolicy: policy('dynamodb:TagResource') })).rejects.toThrow(
+    'cannot record the template',
+  );
+});
+
 test('a setting that both have changed needs a decision, and only once', async () => {
   const guarded = (action: string) => ({ ResourcePolicy: policy(`dynamodb:${action}`) });
   const table = await change(guarded('Query'), guarded('BatchGetItem'));

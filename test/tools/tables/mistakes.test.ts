@@ -52,6 +52,8 @@ test.each([
   ['Retain', 'retain', /line 10: .* did you mean Retain\?/],
   ['IsProd, true', 'IsProd, ture', /line 13: DeletionProtectionEnabled must be true or false/],
   ['!Ref Team', '!Rf Team', /line 12: !Rf is no function: did you mean !Ref\?/],
+  ['true, false]', 'true]', /Fn::If takes a condition and two values/],
+  ['!Equals [!Ref Stage, prod]', '!Not [IsDev]', /expected a condition/],
   ['AllowedValues', 'AllowedValue', /line 2: .* did you mean AllowedValues\?/],
   ['Default: dev', 'Default: Dev', /line 2: .* Stage must be one of dev, prod/],
   ['Conditions', 'Condition', /line 5: .* did you mean Conditions\?/],
