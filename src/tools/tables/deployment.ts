@@ -76,7 +76,7 @@ export async function deploymentOf(
   if ((free && adopt) || records.some(isOwn)) return { stack, parameters: plain };
   if (!free) return current;
   throw new Error(
-    `the table ${free.old} belongs to no stack, and may be the one that is now called ${free.next}. If it has the items of ${stack}, give --adopt to flotilla apply once, and it keeps its name. If not, give it --keep ${free.old}`,
+    `the table ${free.old} belongs to no stack, and may be the one that is now called ${free.next}. If it has the items of ${stack}, give --adopt to flotilla apply once, and it keeps its name. Otherwise give --keep ${free.old}, to create a new table beside it`,
   );
 }
 

@@ -4,7 +4,7 @@ import { membersOf } from '../formats/index.ts';
 /** CloudFormation has this among the properties of a table or a replica. It takes a call of UpdateContinuousBackups. */
 export const RECOVERY = 'PointInTimeRecoverySpecification';
 
-/** DynamoDB's default and longest period of point-in-time recovery. */
+/** DynamoDB's default period of point-in-time recovery. */
 const RECOVERY_DAYS = 35;
 
 /** The period that a specification asks for. Undefined: recovery is off. */
@@ -12,11 +12,8 @@ export function recoveryDaysOf(specification: unknown): number | undefined {
   const { PointInTimeRecoveryEnabled, RecoveryPeriodInDays = RECOVERY_DAYS } =
     membersOf(specification);
   if (PointInTimeRecoveryEnabled !== true) return undefined;
-  const days = Number(RecoveryPeriodInDays);
-  if (days >= 1 && days <= RECOVERY_DAYS) return days;
-  throw new Error(
-    `RecoveryPeriodInDays must be 1 to ${RECOVERY_DAYS}, not ${RecoveryPeriodInDays}`,
-  );
+  if (Number(RecoveryPeriodInDays) >= 1) return Number(RecoveryPeriodInDays);
+  throw new Error(`RecoveryPeriodInDays must be at least 1, not ${RecoveryPeriodInDays}`);
 }
 
 /** 0: recovery is off. */

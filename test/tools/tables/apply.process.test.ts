@@ -247,6 +247,8 @@ test('nothing is deleted for a definition that is not valid, or in a protected t
   await expect(checkPlan(api, await planOf(api, table, { stack }))).rejects.toThrow(
     'cannot be as it is declared',
   );
+  const long = await planOf(api, await declared('long', recovery(99)), { stack });
+  await expect(checkPlan(api, long)).rejects.toThrow('less than or equal to 35');
   const other = await change({ DeletionProtectionEnabled: true }, typed({ id: 'N' }));
   expect((await planOf(api, other, { stack })).obstacle).toContain('protected against deletion');
 });
@@ -393,7 +395,7 @@ test('a plan is checked against the rights of the key, also those that its own p
   const guarded = await startCluster({ nodes: 1, keys });
   onTestFinished(guarded.stop);
   const check = async (accessKeyId: string, properties: object) => {
-    const credentials = { accessKeyId, secretAccessKey: 'any' };
+    const credentials = { accessKeyId, secretAccessKey: accessKeyId };
     const client = localClient(
       connect({ endpoint: guarded.clientConfig.endpoint, credentials }).send,
     );

@@ -313,8 +313,14 @@ test('[M2] an export that would lose a type needs --format', async () => {
 test('--create-from turns on the recovery of a template, and does not drop its policy', async () => {
   const shell = shellOf();
   writeFileSync(shell.path('in.json'), '{"id":"a"}');
+  const key = {
+    KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+    AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+  };
   const run = (Properties: object) => {
-    const Resources = { guarded: { Type: 'AWS::Serverless::SimpleTable', Properties } };
+    const Resources = {
+      guarded: { Type: 'AWS::DynamoDB::Table', Properties: { ...key, ...Properties } },
+    };
     writeFileSync(shell.path('template.json'), JSON.stringify({ Resources }));
     return shell.run(
       'flotilla import in.json --table guarded --create-from template.json --overwrite',

@@ -1,3 +1,4 @@
+import { RECOVERY_DAYS_MAX } from '../../../cluster/backups/index.ts';
 import { DYNAMODB_ACTIONS } from '../../policy/index.ts';
 import { authorize, authorizeTable, type Guarded, isAllowed } from '../access/authorize.ts';
 import type { Call } from '../call.ts';
@@ -21,7 +22,7 @@ const planned = structure('PlannedCall', {
   TagKeys: optional(list(tagKey)),
   Policy: optional(string()),
   IsOfStream: optional(boolean()),
-  RecoveryDays: optional(integer({ min: 0 })),
+  RecoveryDays: optional(integer({ min: 0, max: RECOVERY_DAYS_MAX })),
   Region: optional(string()),
   SSESpecification: settingsParameters.SSESpecification,
 });
