@@ -14,7 +14,6 @@ const BUNDLES = {
   ],
   commander: ['commander'],
   pino: ['pino'],
-  'prom-client': ['prom-client'],
   'smol-toml': ['smol-toml'],
   x509: ['reflect-metadata', '@peculiar/x509'],
   yaml: ['yaml'],

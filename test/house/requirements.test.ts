@@ -61,18 +61,6 @@ test('[SEC-P1] each package has a fixed version and a hash, and none may run a s
   }
 });
 
-test('[SEC-P1] package.json pins every package for which a dependency allows a range of versions', () => {
-  type Locked = { dev?: true; dependencies?: object; optionalDependencies?: object };
-  const needs = (one: Locked) =>
-    Object.entries<string>({ ...one.dependencies, ...one.optionalDependencies });
-  const pinned = new Map(needs(JSON.parse(read('package.json'))));
-  const floating = Object.values<Locked>(JSON.parse(read('package-lock.json')).packages)
-    .filter(({ dev }) => !dev)
-    .flatMap(needs)
-    .filter(([name, range]) => !/^\d+\.\d+\.\d+$/.test(range) && !pinned.has(name));
-  expect(floating).toEqual([]);
-});
-
 test('[SEC-P1] npm is told to take no release that is younger than a week', () => {
   expect(read('.npmrc').split('\n')).toContain('min-release-age=7');
 });

@@ -3,6 +3,10 @@ import { setImmediate } from '../../../platform/timers/index.ts';
 
 /** A sample takes up to 10 µs, and there may be thousands of tables. */
 const SAMPLES_PER_TURN = 500;
+const INFINITIES = new Map([
+  [Number.POSITIVE_INFINITY, '+Inf'],
+  [Number.NEGATIVE_INFINITY, '-Inf'],
+]);
 const BOUNDS = [...BUCKETS_MS.map((ms) => `${ms / 1000}`), '+Inf'];
 
 /** One metric of Prometheus with all of its samples. */
@@ -60,39 +64,26 @@ export function histogram(
 
 export const EXPOSITION_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
-/**
- * The metrics in Prometheus' text format 0.0.4. prom-client's own counters cost too much for each request, and `aggregate` is its way to
- * take numbers that were counted elsewhere.
- */
+/** The metrics in Prometheus' text format 0.0.4. Of samples with equal labels only the first is written, since Prometheus refuses the others. */
 export async function exposition(metrics: readonly Metric[]): Promise<string> {
-  // To load it at the start would delay every node.
-  const { AggregatorRegistry } = await import('prom-client');
   let text = '';
-  for (const { samples, ...head } of metrics) {
-    const textFrom = (at: number) => {
-      const values = samples.slice(at, at + SAMPLES_PER_TURN);
-      return AggregatorRegistry.aggregate([[{ ...head, values, aggregator: 'first' }]]).metrics();
-    };
-    // Only the gauges of sizes have a sample for each of thousands of tables. The library would take most of a scrape's time for them.
-    const isDirect = head.type === 'gauge' && samples.length > SAMPLES_PER_TURN;
-    text += await textFrom(isDirect ? samples.length : 0);
-    for (let at = isDirect ? 0 : SAMPLES_PER_TURN; at < samples.length; at += SAMPLES_PER_TURN) {
-      await new Promise((resolve) => setImmediate(resolve));
-      text += isDirect
-        ? linesOf(head.name, samples.slice(at, at + SAMPLES_PER_TURN))
-        : (await textFrom(at)).replace(/^(#.*\n)+/, '');
+  let written = 0;
+  for (const { name, type, help, samples } of metrics) {
+    text += `# HELP ${name} ${escaped(help)}\n# TYPE ${name} ${type}\n`;
+    const seen = new Set<string>();
+    for (const { metricName = name, labels, value } of samples) {
+      if (++written % SAMPLES_PER_TURN === 0) await new Promise((resolve) => setImmediate(resolve));
+      const pairs = Object.entries(labels).map(
+        ([label, one]) => `${label}="${escaped(one).replaceAll('"', '\\"')}"`,
+      );
+      const series = pairs.length > 0 ? `${metricName}{${pairs.join(',')}}` : metricName;
+      if (!seen.has(series)) text += `${series} ${INFINITIES.get(value) ?? value}\n`;
+      seen.add(series);
     }
   }
   return text;
 }
 
-function linesOf(name: string, samples: readonly Sample[]): string {
-  let text = '';
-  for (const { labels, value } of samples) {
-    const pairs = Object.entries(labels).map(
-      ([label, one]) => `${label}="${one.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`,
-    );
-    text += `${name}{${pairs.join(',')}} ${value}\n`;
-  }
-  return text;
+function escaped(text: string): string {
+  return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
 }
