@@ -108,3 +108,12 @@ export class Endpoint<Of extends Methods<Of>> implements Caller<Of> {
     return error;
   }
 }
+
+/** One end of a channel that has only one session, such as that between a supervisor and its process. `methods` serves the other end. */
+export function soleEndpoint<Of extends Methods<Of>>(
+  send: EndpointOptions['send'],
+  methods: object,
+): Endpoint<Of> {
+  const serve: EndpointOptions['serve'] = async (...call) => invoke(methods, ...call);
+  return new Endpoint({ session: 0, errors: [], send, serve });
+}

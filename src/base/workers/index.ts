@@ -9,7 +9,13 @@
  *
  * `endpoint.ts` is one end of a session, `serve.ts` the worker's side, and `pool.ts` the node's.
  */
-export type { Caller, Methods } from './endpoint.ts';
+export {
+  type Caller,
+  type CallMessage,
+  type Endpoint,
+  type Methods,
+  soleEndpoint,
+} from './endpoint.ts';
 export type { ErrorClass } from './errors.ts';
 export { Pipeline } from './pipeline.ts';
 export { type PoolOptions, type Session, WorkerLostError, WorkerPool } from './pool.ts';

@@ -100,7 +100,9 @@ export class DevSupervisor implements DevNodes {
   async release(): Promise<void> {
     this.#hasTables = true;
     // If a node has just ended, its successor does not wait.
-    await Promise.all([...this.#children.values()].map((child) => child.announceTables()));
+    await Promise.allSettled(
+      this.#children.values().map(({ calls }) => calls.call('tablesCreated')),
+    );
   }
 
   async stop(): Promise<void> {
@@ -123,19 +125,17 @@ export class DevSupervisor implements DevNodes {
         const text = textOf(line);
         if (text !== undefined) show(node, text);
       },
-      onMessage: (message) => {
-        const { kind } = message;
+      serves: this.tests.callsOf(() => child.calls),
+      onMessage: ({ kind }) => {
         if (kind === 'state') this.#onReady(node, child);
         else if (kind === 'refused') show(node, `flotilla: ${child.refusal?.reason}`);
-        else if (kind === 'call' || kind === 'returned' || kind === 'threw')
-          link.onMessage(message);
       },
       onExit: (how) => {
-        this.tests.disconnect(link);
+        this.tests.disconnect(child.calls);
         this.#onExit(node, how);
       },
     });
-    const link = this.tests.connect((message) => child.send(message));
+    this.tests.connect(child.calls);
     this.#children.set(node.name, child);
   }
 

@@ -1,15 +1,15 @@
 import type { Place } from '../../api/policy/index.ts';
 import { NO_TEST } from '../../base/ports/index.ts';
+import type { Caller } from '../../base/workers/index.ts';
 import { runTestCommand, TestControls } from '../../server/testing/index.ts';
 import { pause } from '../../tools/client/index.ts';
-import { type CallMessage, Calls } from '../processes/calls.ts';
-import type { NodeCalls, OwnerCalls } from '../processes/test-link.ts';
+import type { TestCalls, TestOwnerCalls } from '../processes/test-link.ts';
 import { say } from './say.ts';
 
 /** A process that is paused, or still loading, reads its messages later and in their order. It is not waited for any longer. */
 const TIMEOUT_MS = 1_000;
 
-type Link = Calls<OwnerCalls, NodeCalls>;
+type Link = Caller<TestCalls>;
 
 /** The controls for tests of a cluster whose nodes are processes. */
 export class TestedProcesses {
@@ -34,24 +34,26 @@ export class TestedProcesses {
     );
   }
 
-  /** Connects a process that has just been started. */
-  connect(send: (message: CallMessage) => void): Link {
-    const link: Link = new Calls<OwnerCalls, NodeCalls>(send, {
+  /** Serves the calls of one process. */
+  callsOf(link: () => Link): TestOwnerCalls {
+    return {
       intercept: (trip, request) =>
         this.controls.intercept({ ...request, place: this.#place }, (passed) =>
-          link.call('serve', trip, passed),
+          link().call('serve', trip, passed),
         ),
       command: (command, requestsMax) => runTestCommand(this.controls, command, requestsMax),
-    });
+    };
+  }
+
+  /** Connects a process that has just been started. */
+  connect(link: Link): void {
     this.#isResponsive.set(link, true);
-    link.call('set', this.#settings).catch(() => {});
-    return link;
+    void link.call('set', this.#settings);
   }
 
   /** Called when the link's process has exited. */
   disconnect(link: Link): void {
     this.#isResponsive.delete(link);
-    link.close();
   }
 
   async #fromAll<T>(ask: (link: Link) => Promise<T | undefined>): Promise<T[]> {

@@ -2,10 +2,19 @@ import { type ChildProcess, fork } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { type CallMessage, type Endpoint, soleEndpoint } from '../../base/workers/index.ts';
 import type { Metric } from '../../server/http/index.ts';
 import type { ServerState } from '../../server/startup/index.ts';
+import { pause } from '../../tools/client/index.ts';
 import type { NodeSettings } from '../start-options.ts';
-import type { FromProcess, Refusal, Role, ToProcess } from './messages.ts';
+import type {
+  FromProcess,
+  ProcessCalls,
+  Refusal,
+  Role,
+  SupervisorCalls,
+  ToProcess,
+} from './messages.ts';
 
 /** All bundles of the command line are in one folder. */
 const PROGRAM = fileURLToPath(new URL('./process-main.js', import.meta.url));
@@ -17,7 +26,9 @@ const MEASURE_MS_MAX = 2_000;
 
 export interface ChildEvents {
   /** Called after the child has taken note of the message. */
-  onMessage(message: FromProcess): void;
+  onMessage(message: Exclude<FromProcess, CallMessage>): void;
+  /** Serves the calls that a process of its role makes. */
+  readonly serves: Partial<SupervisorCalls>;
   /** Called once, after the last message. `how` is the exit code, the signal, or the reason why it could not be started. */
   onExit(how: string): void;
   /** Gets each line of the log. Without it, the log goes where that of this process does. */
@@ -30,15 +41,19 @@ export class Child {
   state: ServerState | undefined;
   /** The reason with which it has ended itself. */
   refusal: Refusal | undefined;
+  /** Its calls reject once the process has exited. */
+  readonly calls: Endpoint<ProcessCalls>;
   /** Whether it is stopping and has answered its last request. */
   #isDrained = false;
   readonly #process: ChildProcess;
-  readonly #measuring = new Map<number, (metrics?: readonly Metric[]) => void>();
-  #measurements = 0;
   #silentTicks = 0;
-  #onTablesNoted = () => {};
 
-  constructor(settings: NodeSettings, role: Role, { onMessage, onExit, onLog }: ChildEvents) {
+  constructor(
+    settings: NodeSettings,
+    role: Role,
+    { onMessage, onExit, onLog, serves }: ChildEvents,
+  ) {
+    this.calls = soleEndpoint((message) => this.send(message), serves);
     // The arguments are only for lists of processes.
     this.#process = fork(PROGRAM, [settings.name, settings.directory], {
       stdio: ['ignore', 'inherit', onLog ? 'pipe' : 'inherit', 'ipc'],
@@ -53,12 +68,15 @@ export class Child {
       failure ??= message;
     });
     this.#process.on('message', (message: FromProcess) => {
-      this.#note(message);
+      this.#silentTicks = 0;
+      if ('session' in message) return this.calls.receive(message);
+      if (message.kind === 'state') this.state = message.state;
+      else if (message.kind === 'drained') this.#isDrained = true;
+      else if (message.kind === 'refused') this.refusal = message.refusal;
       onMessage(message);
     });
     this.#process.once('close', (code, signal) => {
-      for (const settle of this.#measuring.values()) settle();
-      this.#onTablesNoted();
+      void this.calls.close(new Error('the process has ended'));
       onExit(this.pid === undefined ? `${failure}` : `${signal ?? code}`);
     });
     this.send({ kind: 'start', settings, role });
@@ -104,41 +122,17 @@ export class Child {
     return this.#process.killed;
   }
 
-  /** Announces that the tables of `flotilla dev` exist. Resolves when the process knows it, or has exited. */
-  announceTables(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#onTablesNoted = resolve;
-      this.send({ kind: 'tables-created' });
-    });
-  }
-
   /** Must be called once for each heartbeat. Returns true when the process is found to hang. A stall of the caller counts as one tick. */
   tick(): boolean {
     return this.state !== undefined && ++this.#silentTicks === HUNG_TICKS;
   }
 
   /** Resolves with undefined if the process does not respond in time. */
-  measure(): Promise<readonly Metric[] | undefined> {
-    if (this.rank <= 1) return Promise.resolve(undefined);
-    return new Promise((resolve) => {
-      const id = ++this.#measurements;
-      const settle = (metrics?: readonly Metric[]) => {
-        clearTimeout(timer);
-        this.#measuring.delete(id);
-        resolve(metrics);
-      };
-      const timer = setTimeout(settle, MEASURE_MS_MAX);
-      this.#measuring.set(id, settle);
-      this.send({ kind: 'measure', id });
-    });
-  }
-
-  #note(message: FromProcess): void {
-    this.#silentTicks = 0;
-    if (message.kind === 'state') this.state = message.state;
-    else if (message.kind === 'drained') this.#isDrained = true;
-    else if (message.kind === 'tables-noted') this.#onTablesNoted();
-    else if (message.kind === 'refused') this.refusal = message.refusal;
-    else if (message.kind === 'measured') this.#measuring.get(message.id)?.(message.metrics);
+  async measure(): Promise<readonly Metric[] | undefined> {
+    if (this.rank <= 1) return undefined;
+    const answered = new AbortController();
+    const metrics = this.calls.call('measure').catch(() => undefined);
+    const late = pause(MEASURE_MS_MAX, answered.signal);
+    return (await Promise.race([metrics, late]).finally(() => answered.abort())) ?? undefined;
   }
 }

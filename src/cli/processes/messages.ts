@@ -1,7 +1,8 @@
+import type { CallMessage } from '../../base/workers/index.ts';
 import type { Metric, ProcessReport } from '../../server/http/index.ts';
 import type { ServerState } from '../../server/startup/index.ts';
 import type { NodeSettings } from '../start-options.ts';
-import type { CallMessage } from './calls.ts';
+import type { TestCalls, TestOwnerCalls } from './test-link.ts';
 
 // The messages between a supervisor and its processes, which are always of the same build.
 
@@ -19,7 +20,7 @@ export function hostTime(): number {
 export type Role =
   /** One of the processes of a host, whose supervisor listens for all of them. */
   | { readonly kind: 'host'; readonly processes: number }
-  /** A node of `flotilla dev`, which has ports of its own. Until `tables-created`, it gives this reason for not being ready. */
+  /** A node of `flotilla dev`, which has ports of its own. Until `tablesCreated`, it gives this reason for not being ready. */
   | { readonly kind: 'dev'; readonly notReady: string | undefined };
 
 export interface Refusal {
@@ -29,13 +30,24 @@ export interface Refusal {
   readonly isRemoved: boolean;
 }
 
+/** The calls of a supervisor to its process. */
+export interface ProcessCalls extends TestCalls {
+  /** The process sends its state first. */
+  measure(): readonly Metric[];
+  /** The tables of `flotilla dev` exist. */
+  tablesCreated(): void;
+}
+
+/** The calls of a process to its supervisor. */
+export interface SupervisorCalls extends TestOwnerCalls {
+  /** The metrics of all processes of the host. */
+  gather(): Promise<readonly ProcessReport[]>;
+}
+
 export type ToProcess =
-  /** The messages of the test controls. */
   | CallMessage
   /** The first message. */
   | { readonly kind: 'start'; readonly settings: NodeSettings; readonly role: Role }
-  /** The response is `tables-noted`. */
-  | { readonly kind: 'tables-created' }
   /** Comes with a socket, and is answered with `taken`. `hasMore`: the next connection will follow that answer at once. */
   | {
       readonly kind: 'connection';
@@ -55,10 +67,7 @@ export type ToProcess =
   | { readonly kind: 'released' }
   | { readonly kind: 'reload-tls' }
   /** See `SharedHost.lag`. */
-  | { readonly kind: 'lag'; readonly lag: string | undefined }
-  /** The responses are `state` and `measured`. */
-  | { readonly kind: 'measure'; readonly id: number }
-  | { readonly kind: 'gathered'; readonly id: number; readonly reports: readonly ProcessReport[] };
+  | { readonly kind: 'lag'; readonly lag: string | undefined };
 
 export type FromProcess =
   | CallMessage
@@ -70,9 +79,5 @@ export type FromProcess =
   | { readonly kind: 'drop-waiting'; readonly port: PortName }
   /** The process is stopping, and has closed all connections of its clients. */
   | { readonly kind: 'drained' }
-  | { readonly kind: 'tables-noted' }
   /** The process exits, since its node cannot continue. */
-  | { readonly kind: 'refused'; readonly refusal: Refusal }
-  /** Asks for the metrics of all processes, and is answered with `gathered`. */
-  | { readonly kind: 'gather'; readonly id: number }
-  | { readonly kind: 'measured'; readonly id: number; readonly metrics: readonly Metric[] };
+  | { readonly kind: 'refused'; readonly refusal: Refusal };

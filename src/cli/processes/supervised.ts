@@ -1,11 +1,13 @@
 import type { Socket } from 'node:net';
 import { FENCE_MS } from '../../base/timing/index.ts';
+import { soleEndpoint } from '../../base/workers/index.ts';
 import { prepareRuntime, tuneRuntime } from '../../platform/system/index.ts';
-import type { AcceptShared, ProcessReport, SharedPort } from '../../server/http/index.ts';
+import type { AcceptShared, SharedPort } from '../../server/http/index.ts';
 import { type Server, StartError, startServer } from '../../server/startup/index.ts';
 import { exitCodeOf } from '../fail.ts';
 import { type NodeLog, openLog } from '../node-log.ts';
 import { announceApi, type NodeSettings, peersReaderOf } from '../start-options.ts';
+import type { ProcessCalls, SupervisorCalls } from './messages.ts';
 import {
   type FromProcess,
   HEARTBEAT_MS,
@@ -53,9 +55,22 @@ class Port implements SharedPort {
 /** One node of a host with several processes, or of `flotilla dev`. Its supervisor gives it its settings, and on a host its connections. */
 export class Supervised {
   readonly #ports = { api: new Port('api'), admin: new Port('admin') };
-  readonly #gathering = new Map<number, (reports: readonly ProcessReport[]) => void>();
-  readonly #tests = new RemoteTestLink(tell, (since) => this.#running?.server.catchUp(since));
-  #gatherings = 0;
+  readonly #supervisor = soleEndpoint<SupervisorCalls>(tell, {
+    set: (settings) => {
+      this.#tests.settings = settings;
+    },
+    catchUp: (since) => this.#running?.server.catchUp(since),
+    serve: (trip, request) => this.#tests.serve(trip, request),
+    tablesCreated: () => {
+      this.#notReady = undefined;
+    },
+    measure: () => {
+      const server = this.#running?.server;
+      if (server) tell({ kind: 'state', state: server.state() });
+      return server?.metrics() ?? [];
+    },
+  } satisfies ProcessCalls);
+  readonly #tests: RemoteTestLink = new RemoteTestLink(this.#supervisor);
   #running: { readonly server: Server; readonly log: NodeLog; readonly role: Role } | undefined;
   #notReady: string | undefined;
   #hostLag: string | undefined = 'the processes of the host are starting';
@@ -67,10 +82,6 @@ export class Supervised {
     switch (message.kind) {
       case 'start':
         void this.#start(message.settings, message.role);
-        break;
-      case 'tables-created':
-        this.#notReady = undefined;
-        tell({ kind: 'tables-noted' });
         break;
       case 'connection':
         tell({ kind: 'taken', port: message.port, id: message.id });
@@ -95,16 +106,8 @@ export class Supervised {
       case 'lag':
         this.#hostLag = message.lag;
         break;
-      case 'measure':
-        if (server) tell({ kind: 'state', state: server.state() });
-        tell({ kind: 'measured', id: message.id, metrics: server?.metrics() ?? [] });
-        break;
-      case 'gathered':
-        this.#gathering.get(message.id)?.(message.reports);
-        this.#gathering.delete(message.id);
-        break;
       default:
-        this.#tests.calls.onMessage(message);
+        this.#supervisor.receive(message);
     }
   }
 
@@ -113,7 +116,7 @@ export class Supervised {
    * free. A node of `flotilla dev` that has started stops in good order.
    */
   onOrphaned(): void {
-    this.#tests.calls.close();
+    void this.#supervisor.close(new Error('the supervisor has ended'));
     if (this.#running?.role.kind === 'dev') this.#stop(false);
     else process.kill(process.pid, 'SIGKILL');
   }
@@ -155,17 +158,9 @@ export class Supervised {
   }
 
   #host(processes: number) {
-    const reports = () => this.#gather();
+    const reports = () => this.#supervisor.call('gather');
     const lag = () => this.#hostLag;
     return { ...this.#ports, processes, reports, lag, drained: () => this.#drained() };
-  }
-
-  #gather(): Promise<readonly ProcessReport[]> {
-    return new Promise((resolve) => {
-      const id = ++this.#gatherings;
-      this.#gathering.set(id, resolve);
-      tell({ kind: 'gather', id });
-    });
   }
 
   #drained(): Promise<void> {

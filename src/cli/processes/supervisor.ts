@@ -147,6 +147,7 @@ class Supervisor {
     const beganAt = performance.now();
     const role = { kind: 'host', processes: this.#plan.count } as const;
     const child: Child = new Child(settings, role, {
+      serves: { gather: () => this.#gather() },
       onMessage: (message) => this.#onMessage(slot, child, message),
       onExit: (how) => {
         if (performance.now() - beganAt >= STABLE_MS) slot.failures = 0;
@@ -181,14 +182,7 @@ class Supervisor {
       case 'drained':
         this.#release();
         break;
-      case 'gather':
-        void this.#gather().then((reports) =>
-          child.send({ kind: 'gathered', id: message.id, reports }),
-        );
-        break;
       case 'refused':
-      case 'measured':
-      case 'tables-noted':
         break;
     }
   }
