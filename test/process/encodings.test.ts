@@ -67,7 +67,7 @@ test.each(ENCODINGS.slice(0, 2))(
   },
 );
 
-test('a CA that PowerShell has appended to a file in UTF-8 is trusted', async () => {
+test('a CA that PowerShell has appended to a file in UTF-8 is refused with advice', async () => {
   const { cluster, node, certificates, at } = await setUp();
   const other = await makeCertificates();
   onTestFinished(other.remove);
@@ -76,7 +76,10 @@ test('a CA that PowerShell has appended to a file in UTF-8 is trusted', async ()
   cluster.nodeArguments = [...certificates.flagsOf('n1'), '--tls-ca', at('both.crt')];
   const started = cluster.startNode(node);
   await until('it listens or exits', () => !started.isRunning || /API is/.test(started.stderr));
-  expect(started.isRunning, started.stderr).toBe(true);
+  expect([started.isRunning, started.stderr]).toEqual([
+    false,
+    expect.stringContaining('save it as UTF-8'),
+  ]);
 });
 
 test.each([

@@ -4,6 +4,7 @@
  * Numbers are big-endian, so that encoded keys sort like their values. Readers check all bounds and throw {@link MalformedError},
  * so that code after the decoder can rely on the values.
  */
+
 export {
   afterKey,
   bytesOfName,
@@ -17,7 +18,7 @@ export {
 } from './compare.ts';
 export { crc32c, useNativeCrc32c } from './crc32c.ts';
 export { Crc32cBatch } from './crc32c-batch.ts';
-export { type Encoding, encodingOf, nameOfCharacter, UNDECODABLE, unitAt } from './encodings.ts';
+export { markedEncoding, shown, UNDECODABLE } from './encodings.ts';
 export { type Hash64, hash32, hash64, mix128, murmur3, murmur3In, state128 } from './hash.ts';
 export { printable } from './printable.ts';
 export { ByteReader, MalformedError } from './reader.ts';

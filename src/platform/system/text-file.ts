@@ -1,11 +1,10 @@
 import { appendFileSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { type Encoding, encodingOf, UNDECODABLE, unitAt } from '../../base/bytes/index.ts';
+import { markedEncoding } from '../../base/bytes/index.ts';
 
 // The reader of all files that users bring: configuration, policies, master keys and PEM files.
 // Windows PowerShell writes UTF-16, and other programs add byte order marks and their own line ends.
 
-const CODE_POINT_MAX = 0x10ffff;
 /** A line of a PEM file or a master key, with one byte for each character. */
 const NARROW_LINE = /[ -~]{64}/;
 
@@ -22,43 +21,23 @@ export function readTextFileSync(path: string): string {
 /** Adds a line of ASCII to a file, in the encoding that the file has, and makes it durable. */
 export function appendLineSync(path: string, line: string): void {
   const bytes = readFileSync(path);
-  const { width, isBigEndian } = encodingOf(bytes);
+  const encoding = markedEncoding(bytes) ?? 'utf-8';
   const text = `${/[^\n]$/.test(decodeText(bytes)) ? '\n' : ''}${line}\n`;
-  const added = Buffer.alloc(width * text.length);
-  for (let i = 0; i < text.length; i++)
-    added[width * i + (isBigEndian ? width - 1 : 0)] = text.charCodeAt(i);
-  appendFileSync(path, added, { flush: true });
+  const added = Buffer.from(text, encoding === 'utf-8' ? 'utf8' : 'utf16le');
+  appendFileSync(path, encoding === 'utf-16be' ? added.swap16() : added, { flush: true });
 }
 
 /**
- * The text of a file in UTF-8, UTF-16 or UTF-32, without byte order marks and with `\n` as line end.
- * Throws if a part of the file would be lost because it is in another encoding.
+ * The text of a file in UTF-8, or in UTF-16 with its byte order mark, with `\n` as line end. Bytes that are no text become U+FFFD, so that
+ * they do no harm in a comment. Throws for other forms of Unicode, and for a file to which a shell has appended in another encoding.
  */
 export function decodeText(bytes: Buffer): string {
-  const encoding = encodingOf(bytes);
-  if (encoding.width > 1 && NARROW_LINE.test(bytes.toString('latin1'))) {
+  const encoding = markedEncoding(bytes) ?? 'utf-8';
+  const text = new TextDecoder(encoding).decode(bytes);
+  if (text.includes('\0') || (encoding !== 'utf-8' && NARROW_LINE.test(bytes.toString('latin1'))))
     throw new Error(
-      `it begins in UTF-${8 * encoding.width} and goes on in UTF-8: save it as UTF-8`,
+      'it is not all in UTF-8, or in UTF-16 with a byte order mark: save it as UTF-8',
     );
-  }
   // Files that were joined have a mark at the beginning of each part.
-  return decode(bytes, encoding)
-    .replaceAll(/\r\n?/g, '\n')
-    .replaceAll(/^\ufeff/gm, '');
-}
-
-function decode(bytes: Buffer, encoding: Encoding): string {
-  const { width } = encoding;
-  if (width === 1) {
-    // PowerShell's `>>` appends UTF-16 to any file. Without its zeros and its mark, that is ASCII again.
-    const narrow = bytes.toString('latin1').replaceAll(/\xff\xfe(?=[^\0]\0)|\0/g, '');
-    return Buffer.from(narrow, 'latin1').toString('utf8');
-  }
-  let text = '';
-  for (let at = 0; at + width <= bytes.length; at += width) {
-    const unit = unitAt(bytes, at, encoding);
-    text += unit > CODE_POINT_MAX ? UNDECODABLE : String.fromCodePoint(unit);
-  }
-  // A round trip through UTF-8 replaces halves of surrogate pairs.
-  return Buffer.from(text).toString() + (bytes.length % width === 0 ? '' : UNDECODABLE);
+  return text.replaceAll(/\r\n?/g, '\n').replaceAll(/^\ufeff/gm, '');
 }

@@ -1,5 +1,5 @@
 import { UNDECODABLE } from '../../base/bytes/index.ts';
-import { jsonFault } from './json-fault.ts';
+import { jsonFault } from '../../base/json/index.ts';
 import { readTextFileSync } from './text-file.ts';
 
 // These functions throw errors of one line that names the file.
@@ -24,6 +24,9 @@ export function checkDecoded(file: string, text: string): void {
 /** Refuses the text of a file if it is not valid JSON. */
 export function checkJson(file: string, text: string): void {
   checkDecoded(file, text);
-  const fault = jsonFault(text);
-  if (fault !== undefined) throw new Error(`${file} is not valid JSON: ${fault}`);
+  try {
+    JSON.parse(text);
+  } catch {
+    throw new Error(`${file} is not valid JSON: ${jsonFault(text)}`);
+  }
 }

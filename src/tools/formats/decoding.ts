@@ -1,4 +1,4 @@
-import { UNDECODABLE } from '../../base/bytes/index.ts';
+import { markedEncoding, UNDECODABLE } from '../../base/bytes/index.ts';
 import { ByteQueue } from './byte-queue.ts';
 import type { ReadOptions } from './options.ts';
 import { type Bytes, FormatError } from './rows.ts';
@@ -23,13 +23,6 @@ const OTHER_FILES = [
 
 const MAGIC_LENGTH_MAX = Math.max(...OTHER_FILES.map(([magic]) => magic.length));
 
-/** The byte order marks, in Latin-1. */
-const MARKS = [
-  ['\xef\xbb\xbf', 'utf-8'],
-  ['\xff\xfe', 'utf-16le'],
-  ['\xfe\xff', 'utf-16be'],
-] as const;
-
 /** Bytes are not valid in the encoding. They follow the text that was returned, and the given number of further lines. */
 export class Undecodable extends Error {
   readonly linesAhead: number;
@@ -48,10 +41,11 @@ export async function* decode(
 ): AsyncGenerator<string> {
   const queue = new ByteQueue(bytes);
   try {
-    const beginning = latin1Of(await queue.peek(MAGIC_LENGTH_MAX));
+    const first = await queue.peek(MAGIC_LENGTH_MAX);
+    const beginning = latin1Of(first);
     const other = OTHER_FILES.find(([magic]) => beginning.startsWith(magic));
     if (other) throw new FormatError(`it is ${other[1]}`);
-    const [, marked] = MARKS.find(([mark]) => beginning.startsWith(mark)) ?? [];
+    const marked = markedEncoding(first);
     if (marked) onMark(marked === 'utf-8');
     const label = isStrict ? 'utf-8' : (marked ?? encoding ?? 'utf-8');
     const decoder = new TextDecoder(label, { fatal: true });

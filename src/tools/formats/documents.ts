@@ -1,14 +1,19 @@
-import { utf8, utf8Into } from '../../base/bytes/index.ts';
-import { ItemView, PACKED_JSON_BYTES_MAX, packInput } from '../../state/item/index.ts';
+import { shown, utf8, utf8Into } from '../../base/bytes/index.ts';
+import { ExactNumber, JsonParser, SyntaxFault } from '../../base/json/index.ts';
+import {
+  ItemView,
+  MAX_ITEM_BYTES,
+  PACKED_JSON_BYTES_MAX,
+  packInput,
+} from '../../state/item/index.ts';
 import { IonParser } from './ion-parser.ts';
-import { ExactNumber, JsonParser } from './json-parser.ts';
 import { checkedRow, foldedName, rowOf } from './keys.ts';
 import { isMembers, type Members, mapMembers, membersOf } from './members.ts';
 import type { ReadOptions } from './options.ts';
 import { inTypedJson } from './other-exports.ts';
 import { attributesOf, inJson, isTypedValue } from './plain.ts';
-import { FormatError, type Row, shown } from './rows.ts';
-import { INCOMPLETE, SyntaxFault, type TextWindow } from './text-window.ts';
+import { FormatError, type Row } from './rows.ts';
+import { INCOMPLETE, type TextWindow } from './text-window.ts';
 
 const EXPORTED_HEAD = '{"Item":';
 /** A batch of rows ends with the one that reaches this number of characters, so that reading it takes about a millisecond. */
@@ -43,7 +48,7 @@ export class DocumentReader {
   constructor(window: TextWindow, options: ReadOptions) {
     this.#window = window;
     this.#options = options;
-    this.#parser = options.format === 'ion' ? new IonParser(window) : new JsonParser(window);
+    this.#parser = new (options.format === 'ion' ? IonParser : JsonParser)(window, MAX_ITEM_BYTES);
     this.#keyNames = options.keys.filter((key) => !key.isOfIndex).map(({ name }) => name);
   }
 

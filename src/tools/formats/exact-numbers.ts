@@ -1,5 +1,5 @@
 // Numbers in documents that are read as a whole. A number of JavaScript keeps 15 digits, and one of DynamoDB has 38.
-import { ExactNumber, JsonParser, wholeText } from './json-parser.ts';
+import { ExactNumber } from '../../base/json/index.ts';
 
 /** A number of JavaScript has all digits of such a text, and is a safe integer if it is whole. */
 const SHORT = /^[-+]?[\d.]{1,15}$/;
@@ -13,14 +13,8 @@ export function exactNumber(text: string): number | ExactNumber {
 
 /** Like `JSON.parse` for a valid object or list, but each number is as {@link exactNumber} returns it. */
 export function exactJson(text: string): unknown {
-  return LONG_IN_JSON.test(text) ? new DocumentParser(wholeText(text)).value() : JSON.parse(text);
-}
-
-class DocumentParser extends JsonParser {
-  protected override readonly bytesMax = Number.POSITIVE_INFINITY;
-
-  protected override scalar(first: string): unknown {
-    const value = super.scalar(first);
-    return value instanceof ExactNumber ? exactNumber(value.text) : value;
-  }
+  if (!LONG_IN_JSON.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_, value: unknown, context?: { source: string }) =>
+    typeof value === 'number' && context ? exactNumber(context.source) : value,
+  );
 }

@@ -1,9 +1,10 @@
 // ion-js needs the whole file in memory, and a fault ends its reader without a line number, so that it cannot continue after a bad
 // row.
+
+import { shown } from '../../base/bytes/index.ts';
+import { ExactNumber, JsonParser, SyntaxFault } from '../../base/json/index.ts';
 import { decodeBase64 } from '../../state/item/index.ts';
-import { ExactNumber, JsonParser } from './json-parser.ts';
-import { shown } from './rows.ts';
-import { INCOMPLETE, SyntaxFault } from './text-window.ts';
+import { INCOMPLETE } from './text-window.ts';
 
 const VERSION_MARK = '$ion_1_0';
 const SET_MARK = /^\$dynamodb_([SNB])S$/;

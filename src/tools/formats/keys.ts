@@ -1,3 +1,4 @@
+import { shown } from '../../base/bytes/index.ts';
 import {
   type AttributeValue,
   attributeMapText,
@@ -20,7 +21,7 @@ import {
   vectorRulesOf,
 } from '../../state/item/index.ts';
 import { type Members, objectsOf } from './members.ts';
-import { type Row, shown } from './rows.ts';
+import type { Row } from './rows.ts';
 import { vectorIndexesOf } from './vector-indexes.ts';
 
 const PROBLEM_LENGTH_MAX = 200;
@@ -105,7 +106,7 @@ function problemOf(item: Item, keys: readonly KeyAttribute[]): string | undefine
     return `the item has ${size} bytes, and the limit is ${MAX_ITEM_BYTES}`;
   const length = jsonLengthOf(storedFormOf(item));
   if (length <= PUT_JSON_BYTES_MAX) return undefined;
-  return `the item has ${length} bytes as JSON with all digits of its numbers, and the limit is ${PUT_JSON_BYTES_MAX}`;
+  return `the item has ${length} bytes as JSON, where numbers have all their digits, and the limit is ${PUT_JSON_BYTES_MAX}`;
 }
 
 function keyProblemOf(value: AttributeValue | undefined, key: KeyAttribute): string | undefined {

@@ -1,7 +1,8 @@
 // The JSON of other programs, which looks like typed JSON because the value of its key is an object.
+
+import { shown } from '../../base/bytes/index.ts';
 import { type Members, mapMembers, membersOf } from './members.ts';
 import { isTypeName } from './plain.ts';
-import { shown } from './rows.ts';
 
 /**
  * An item whose key is an object, in the JSON of the API. Data Pipeline's spelling is converted. Throws a TypeError if the key has no

@@ -35,11 +35,3 @@ export class FormatError extends Error {
     return new FormatError(`${file}: ${this.message}`, undefined, this.remedy, this.column);
   }
 }
-
-const SHOWN_LENGTH_MAX = 60;
-
-/** A text of a file for a message: short, and in quotes. */
-export function shown(text: string): string {
-  const cut = text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text;
-  return JSON.stringify(cut);
-}

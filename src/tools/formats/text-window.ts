@@ -10,17 +10,6 @@ const LINE_END = /\r\n?|\n/g;
 /** A parser throws this when it needs more text. It is then called again from the same place. */
 export const INCOMPLETE = new Error('the text ends within a row');
 
-/** A row is not well-formed. `at` is a position in the window's text. */
-export class SyntaxFault {
-  readonly reason: string;
-  readonly at: number;
-
-  constructor(reason: string, at: number) {
-    this.reason = reason;
-    this.at = at;
-  }
-}
-
 /** The part of a file's text that is being parsed. Parsers are synchronous, and see at least a whole row in the end. */
 export class TextWindow {
   text = '';

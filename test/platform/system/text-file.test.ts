@@ -8,7 +8,7 @@ import {
   readTextFile,
   readTextFileSync,
 } from '../../../src/platform/system/index.ts';
-import { ENCODINGS } from '../../support/encodings.ts';
+import { ENCODINGS, REFUSED_ENCODINGS } from '../../support/encodings.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-text-'));
 const file = join(directory, 'file');
@@ -38,17 +38,12 @@ test.each(ENCODINGS)('two files in %s may be joined', (_, save) => {
   expect(read(save('a\n'), save('b\n'))).toBe('a\nb\n');
 });
 
-test('no part of a file with two encodings is lost unnoticed', () => {
-  for (const mark of ['', '\ufeff'])
-    expect(read(Buffer.from('a\n'), utf16(`${mark}${KEY}\r\n`))).toBe(`a\n${KEY}\n`);
-  expect(() => read(utf16('\ufeffa\r\n'), Buffer.from(`${KEY}\n`))).toThrow(
-    'it begins in UTF-16 and goes on in UTF-8',
-  );
+test.each(REFUSED_ENCODINGS)('a file in %s is refused with advice', (_, save) => {
+  expect(() => read(save(`${KEY}\n`))).toThrow('save it as UTF-8');
 });
 
 test('bytes that are no text are marked', () => {
   expect(read(Buffer.from('aÅb', 'latin1'))).toBe(`a${UNDECODABLE}b`);
-  expect(read(utf16('a\ud83db'))).toBe(`a${UNDECODABLE}b`);
-  expect(read(utf16('ab').subarray(0, 3))).toBe(`a${UNDECODABLE}`);
-  expect(read(Buffer.from([97, 0, 0, 0, 0, 0, 0, 1]))).toBe(`a${UNDECODABLE}`);
+  expect(read(utf16('\ufeffa\ud83db'))).toBe(`a${UNDECODABLE}b`);
+  expect(read(utf16('\ufeffab').subarray(0, 5))).toBe(`a${UNDECODABLE}`);
 });

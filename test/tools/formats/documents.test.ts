@@ -130,7 +130,7 @@ test('[M3] each bad line is named, and the next one is read', async () => {
     ],
     [
       `{"id":"a","l":[${'1E125,'.repeat(24_000)}1]}`,
-      'the item has 3240038 bytes as JSON with all digits of its numbers, and the limit is 3145728',
+      'the item has 3240038 bytes as JSON, where numbers have all their digits, and the limit is 3145728',
     ],
     [`{"id":"a","l":${'['.repeat(100_000)}1`, 'the value has too many levels'],
     ['7', 'expected an object'],
@@ -243,11 +243,11 @@ test('[M3] a number is not taken for an empty map', async () => {
 });
 
 test.each(['json', 'ion'] as const)(
-  'a row of %s with more values than any item is a bad row, and the densest item is none',
+  'a row of %s with more values than any item is a bad row, and the densest item is read to its end',
   async (format) => {
     const row = (count: number) => `{"id":"a","l":[${Array(count).fill('""').join()}]}\n`;
     const [dense, ...others] = await rowsOf(row(409_000) + row(410_000), { format });
-    expect(dense).toHaveProperty('l.L.length', 409_000);
+    expect(dense).toMatch(/^1: the item has \d+ bytes as JSON/);
     expect(others).toEqual(['2: the row has more values than fit into an item of 400 KB']);
   },
 );

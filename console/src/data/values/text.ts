@@ -1,7 +1,7 @@
 // An item as the text of the editor. Both notations keep every value. Plain JSON has three tags for what JSON lacks:
 // {"$binary": BASE64}, {"$set": [MEMBERS]}, and {"$map": {…}} around a map that would be taken for a tag.
 
-import { encodeBase64 } from '../../../../src/state/item/index.ts';
+import { encodeBase64, MAX_ITEM_BYTES } from '../../../../src/state/item/index.ts';
 import {
   ExactNumber,
   isMembers,
@@ -156,7 +156,7 @@ function untagged(value: unknown): Members {
 
 function parseJson(text: string): unknown {
   const whole = { text, at: 0, isComplete: true, need() {}, afterLine: () => text.length };
-  const parser = new JsonParser(whole);
+  const parser = new JsonParser(whole, MAX_ITEM_BYTES);
   try {
     const value = parser.value();
     if (parser.next() !== '') parser.fail('nothing more');

@@ -1,8 +1,9 @@
-import { JsonParser, wholeText } from '../json-parser.ts';
+import { JsonParser, SyntaxFault, wholeText } from '../../../base/json/index.ts';
+import { MAX_ITEM_BYTES } from '../../../state/item/index.ts';
 import { isMembers, type Members } from '../members.ts';
 import type { Column, DecimalMark, ReadOptions } from '../options.ts';
 import { typedValue, typeNameOf } from '../plain.ts';
-import { SyntaxFault, type TextWindow } from '../text-window.ts';
+import type { TextWindow } from '../text-window.ts';
 import type { CsvRecord } from './records.ts';
 import { unprotectedText } from './write.ts';
 
@@ -121,7 +122,7 @@ function typedJson(text: string): Members | undefined {
 }
 
 function jsonIn(text: string): unknown {
-  const parser = new JsonParser(wholeText(text));
+  const parser = new JsonParser(wholeText(text), MAX_ITEM_BYTES);
   try {
     const value = parser.value();
     return parser.next() === '' && parser.problem === undefined ? value : undefined;

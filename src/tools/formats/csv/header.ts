@@ -1,7 +1,9 @@
+import { shown } from '../../../base/bytes/index.ts';
+import { SyntaxFault } from '../../../base/json/index.ts';
 import { foldedName } from '../keys.ts';
 import type { ReadOptions } from '../options.ts';
-import { FormatError, shown } from '../rows.ts';
-import { SyntaxFault, type TextWindow } from '../text-window.ts';
+import { FormatError } from '../rows.ts';
+import type { TextWindow } from '../text-window.ts';
 import { textAt } from './cells.ts';
 import { type CsvRecord, type Dialect, recordAt } from './records.ts';
 import { unprotectedText } from './write.ts';

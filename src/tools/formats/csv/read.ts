@@ -1,7 +1,9 @@
+import { shown } from '../../../base/bytes/index.ts';
+import { SyntaxFault } from '../../../base/json/index.ts';
 import { columnTypeOf, foldedName, rowOf } from '../keys.ts';
 import type { Column, ReadOptions } from '../options.ts';
-import { type Row, shown } from '../rows.ts';
-import { SyntaxFault, type TextWindow } from '../text-window.ts';
+import type { Row } from '../rows.ts';
+import type { TextWindow } from '../text-window.ts';
 import { isBlank, textAt, typedCell } from './cells.ts';
 import { type Header, readHeader } from './header.ts';
 import { type CsvRecord, recordAt } from './records.ts';

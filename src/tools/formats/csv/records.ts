@@ -1,6 +1,8 @@
 // csv-parse cannot continue after a bad row: a stray quote takes the following rows with it, and they are not reported. It also
 // counts a CRLF within quotes as two lines.
-import { INCOMPLETE, SyntaxFault, type TextWindow } from '../text-window.ts';
+
+import { SyntaxFault } from '../../../base/json/index.ts';
+import { INCOMPLETE, type TextWindow } from '../text-window.ts';
 
 const [LF, CR, SPACE, QUOTE] = [0x0a, 0x0d, 0x20, 0x22];
 /** Spreadsheets have 16 384 columns. */

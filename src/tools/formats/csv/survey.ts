@@ -1,7 +1,8 @@
+import { shown } from '../../../base/bytes/index.ts';
 import { parseNumber } from '../../../state/item/index.ts';
 import { columnTypeOf } from '../keys.ts';
 import type { Column, DecimalMark, ReadOptions } from '../options.ts';
-import { type Bytes, FormatError, shown } from '../rows.ts';
+import { type Bytes, FormatError } from '../rows.ts';
 import { TextWindow } from '../text-window.ts';
 import { hasTypedJson, isBlank, numberIn, truthIn } from './cells.ts';
 import { readHeader } from './header.ts';

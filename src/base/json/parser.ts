@@ -1,8 +1,6 @@
-import { nameOfCharacter } from '../../base/bytes/index.ts';
-import { MAX_ITEM_BYTES } from '../../state/item/index.ts';
-import type { Members } from './members.ts';
-import { shown } from './rows.ts';
-import { SyntaxFault, type TextWindow } from './text-window.ts';
+import { shown } from '../bytes/index.ts';
+
+type Members = Readonly<Record<string, unknown>>;
 
 /** A typed item of 32 levels has twice as many in JSON. */
 const DEPTH_MAX = 100;
@@ -17,7 +15,17 @@ const WORDS = new Map<string, unknown>([
   ['null', null],
 ]);
 
-export type ParsedText = Pick<TextWindow, 'text' | 'at' | 'isComplete' | 'need' | 'afterLine'>;
+/** A text, or the part of a file that has been read. */
+export interface ParsedText {
+  readonly text: string;
+  /** Where parsing begins. */
+  readonly at: number;
+  readonly isComplete: boolean;
+  /** Throws if the character at this position has yet to be read. */
+  need(at: number): void;
+  /** The position after the end of the line that has this one. */
+  afterLine(at: number): number;
+}
 
 /** A text that is all there. */
 export function wholeText(text: string): ParsedText {
@@ -46,13 +54,14 @@ export class JsonParser {
   protected readonly window: ParsedText;
   /** Whether a comma may follow the last element. */
   readonly takesLastComma: boolean = false;
-  /** A value that certainly has more bytes as an item is a fault. */
-  protected readonly bytesMax: number = MAX_ITEM_BYTES;
+  readonly #bytesMax: number;
   /** An item with the members and elements since the last restart has at least this size, whether it is typed or plain. */
   #bytesMin = 0;
 
-  constructor(window: ParsedText) {
+  /** A value that certainly has more than `bytesMax` bytes as an item is a fault. */
+  constructor(window: ParsedText, bytesMax: number) {
     this.window = window;
+    this.#bytesMax = bytesMax;
   }
 
   /** Begins again at the position of the window. */
@@ -146,7 +155,7 @@ export class JsonParser {
   /** A row of millions of tiny values would take seconds and gigabytes before its size is known. */
   #weigh(bytes: number): void {
     this.#bytesMin += bytes;
-    if (this.#bytesMin > this.bytesMax)
+    if (this.#bytesMin > this.#bytesMax)
       throw new SyntaxFault('the row has more values than fit into an item of 400 KB', this.at);
   }
 
@@ -182,5 +191,40 @@ export class JsonParser {
     this.at++;
     const hasEscapes = this.at - start > plain.length + 2;
     return hasEscapes ? (JSON.parse(text.slice(start, this.at)) as string) : plain;
+  }
+}
+
+/** A row is not well-formed. `at` is a position in the window's text. */
+export class SyntaxFault {
+  readonly reason: string;
+  readonly at: number;
+
+  constructor(reason: string, at: number) {
+    this.reason = reason;
+    this.at = at;
+  }
+}
+
+/** Describes the character at which a parser stopped, for an error message. */
+function nameOfCharacter(codePoint: number | undefined): string {
+  if (codePoint === undefined) return 'the end of the file';
+  const character = String.fromCodePoint(codePoint);
+  if (character === '\n') return 'the end of the line';
+  if (!/[\p{C}\p{Z}]/u.test(character)) return JSON.stringify(character);
+  return `the character U+${codePoint.toString(16).toUpperCase().padStart(4, '0')}`;
+}
+
+/** Says where a text that `JSON.parse` refuses stops being JSON, as `line 2, column 7: expected …`. Many errors of V8 have no position. */
+export function jsonFault(text: string): string {
+  const parser = new JsonParser(wholeText(text), Number.POSITIVE_INFINITY);
+  try {
+    parser.value();
+    // Only the parser takes a byte order mark for white space.
+    if (parser.next() === '') parser.at = text.indexOf('\ufeff');
+    return parser.fail('the end of the file');
+  } catch (fault) {
+    if (!(fault instanceof SyntaxFault)) throw fault;
+    const lines = text.slice(0, fault.at).split('\n');
+    return `line ${lines.length}, column ${[...(lines.at(-1) ?? '')].length + 1}: ${fault.reason}`;
   }
 }
