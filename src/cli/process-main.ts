@@ -1,8 +1,8 @@
 // The program of each process that `flotilla start --processes N` or `flotilla dev` runs.
 
 import type { Socket } from 'node:net';
-import type { ToProcess } from './processes/messages.ts';
-import { Supervised } from './processes/supervised.ts';
+import type { ToProcess } from './start/processes/messages.ts';
+import { Supervised } from './start/processes/supervised.ts';
 
 const supervised = new Supervised();
 if (!process.connected) supervised.onOrphaned();

@@ -1,9 +1,9 @@
 import { CommanderError } from 'commander';
 import { UNDECODABLE } from '../base/bytes/index.ts';
-import { Failure, fail } from './fail.ts';
-import { printError } from './print.ts';
+import { Failure, fail } from './output/fail.ts';
+import { printError } from './output/print.ts';
+import { clipped } from './output/table.ts';
 import { program } from './program.ts';
-import { clipped } from './table.ts';
 
 /** Runs the command that the arguments of the process name. */
 export async function run(): Promise<void> {

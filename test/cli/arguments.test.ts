@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from 'commander';
 import { expect, test } from 'vitest';
-import { duration, timeOr } from '../../src/cli/arguments.ts';
-import { valueList, valueMap } from '../../src/cli/values.ts';
+import { duration, timeOr } from '../../src/cli/options/arguments.ts';
+import { valueList, valueMap } from '../../src/cli/options/values.ts';
 
 const time = timeOr('latest');
 

@@ -6,7 +6,7 @@ import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { addCertsCommand } from '../../src/cli/certs/command.ts';
 import { createCertificates } from '../../src/cli/certs/create.ts';
-import { CommandWithExample } from '../../src/cli/help.ts';
+import { CommandWithExample } from '../../src/cli/options/help.ts';
 import { clustersOf } from '../../src/platform/system/index.ts';
 import { makeCertificates } from '../support/certificates.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nextNode } from '../../src/cli/compact.ts';
+import { nextNode } from '../../src/cli/cluster/compact.ts';
 
 test('[E16] a node that gets a replica after its compaction is compacted again, after all others', () => {
   const groups = [

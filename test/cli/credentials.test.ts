@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { credentialsOf } from '../../src/cli/credentials.ts';
+import { credentialsOf } from '../../src/cli/client/credentials.ts';
 
 test('the line ends of a file are no part of the credentials in the environment', async () => {
   onTestFinished(() => void vi.unstubAllEnvs());

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { ConfigurableCommand } from '../../src/cli/settings.ts';
+import { ConfigurableCommand } from '../../src/cli/client/settings.ts';
 import { askingAnywhere } from '../../src/cli/transfer/endpoint-flags.ts';
 
 const OWN = 'http://127.0.0.1:8000';

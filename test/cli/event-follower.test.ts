@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EventFollower } from '../../src/cli/event-follower.ts';
+import { EventFollower } from '../../src/cli/status/event-follower.ts';
 import type { ClusterEvent, ClusterEvents } from '../../src/cluster/node/index.ts';
 
 const STEP = fc.record({

@@ -9,6 +9,7 @@ import { parse } from 'smol-toml';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { issueAuthority, issueNode } from '../../src/cli/certs/issue.ts';
+import { AdminClient } from '../../src/cli/client/admin-client.ts';
 import { AccessKeys } from '../../src/cli/kubernetes/access-keys.ts';
 import { type ConfigureOptions, configure } from '../../src/cli/kubernetes/configure.ts';
 import { Installation } from '../../src/cli/kubernetes/installation.ts';
@@ -448,7 +449,11 @@ test.each(['a quota has a conflict', 'another secret of its name appears'])(
       mock.onCreate = () => undefined;
       return trouble.includes('quota') ? 'conflict' : void mock.put('secrets', { metadata });
     };
-    await new AccessKeys(mock.connect(60_000), { ...PLAN, endpoint, keys: [APP] }).reconcile();
+    await new AccessKeys(
+      mock.connect(60_000),
+      { ...PLAN, endpoint, keys: [APP] },
+      new AdminClient(endpoint),
+    ).reconcile();
     expect(mock.filesOf('app')).toMatchObject({ AWS_SECRET_ACCESS_KEY: 'only' });
   },
 );
@@ -467,8 +472,12 @@ test('the retention of backups and the rate of a key stay unless the values name
   const { endpoint, changes } = await clusterWith(present);
   const { keep } = parseYaml(readFileSync('deploy/helm/flotilla/values.yaml', 'utf8')).backup
     .schedule;
-  await new AccessKeys(api, { ...PLAN, endpoint, keys: [APP] }).reconcile();
+  await new AccessKeys(
+    api,
+    { ...PLAN, endpoint, keys: [APP] },
+    new AdminClient(endpoint),
+  ).reconcile();
   for (const every of ['24h', '1h'])
-    await setSchedule({ ...PLAN, endpoint, schedule: { every, keep } });
+    await setSchedule(new AdminClient(endpoint), { ...PLAN, endpoint, schedule: { every, keep } });
   expect(changes).toEqual([{ kind: 'schedule', schedule: { everyMs: DAY_MS / 24 } }]);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { advertised } from '../../src/cli/arguments.ts';
-import { advertisedForAll, portObstacle } from '../../src/cli/ports.ts';
+import { advertised } from '../../src/cli/options/arguments.ts';
+import { advertisedForAll, portObstacle } from '../../src/cli/start/ports.ts';
 import { checkClusterOptions } from '../../src/server/startup/index.ts';
 
 const HOST = { http: '[::]:8000', peer: '[::]:7000', processHttp: '[::]:8001', admin: undefined };

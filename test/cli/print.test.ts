@@ -1,9 +1,10 @@
 import { globSync, readFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { notice } from '../../src/cli/fail.ts';
-import { print, printData, printJson, printPage, styled } from '../../src/cli/print.ts';
-import { sql } from '../../src/cli/sql.ts';
-import { table } from '../../src/cli/table.ts';
+import { adminFor } from '../../src/cli/client/asking.ts';
+import { notice } from '../../src/cli/output/fail.ts';
+import { print, printData, printJson, printPage, styled } from '../../src/cli/output/print.ts';
+import { table } from '../../src/cli/output/table.ts';
+import { sql } from '../../src/cli/tables/sql.ts';
 import { madeUpEndpoint, outputOf } from './commands.ts';
 
 const FOREIGN = 'a\u001b[31m\u009b2J\u202eb\rc';
@@ -44,7 +45,7 @@ test('no other file of the commands or tools writes to the standard streams', ()
   const writers = globSync('src/{cli,tools}/**/*.ts').filter((file) =>
     /process\.std(out|err)(\.write\b|[,)])/.test(readFileSync(file, 'utf8')),
   );
-  expect(writers).toEqual(['src/cli/print.ts']);
+  expect(writers).toEqual(['src/cli/output/print.ts']);
 });
 
 test('an error of sql is escaped', async () => {
@@ -53,7 +54,12 @@ test('an error of sql is escaped', async () => {
     message: FOREIGN,
   }));
   const { stderr, code } = await outputOf(() =>
-    sql('SELECT * FROM t', { endpoint, patience: 0, format: 'grid' }),
+    sql('SELECT * FROM t', {
+      endpoint,
+      admin: adminFor({ endpoint }),
+      patience: 0,
+      format: 'grid',
+    }),
   );
   expect([stderr, code]).toEqual([expect.stringContaining(ESCAPED), 1]);
 });
@@ -67,7 +73,12 @@ test('sql prints long values whole into a pipe, and pads no other row to them', 
   }));
   const endpoint = await madeUpEndpoint(() => ({ Items }));
   const { stdout, code } = await outputOf(() =>
-    sql('SELECT * FROM t', { endpoint, patience: 0, format: 'grid' }),
+    sql('SELECT * FROM t', {
+      endpoint,
+      admin: adminFor({ endpoint }),
+      patience: 0,
+      format: 'grid',
+    }),
   );
   expect(code).toBe(0);
   expect(stdout).toBe(`a  b  c\n${long}  b  c\na  ${long}  c\n${'a  b  c\n'.repeat(998)}`);

@@ -3,14 +3,14 @@ import { createServer } from 'node:http';
 import { connect, Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Distributor } from '../../src/cli/processes/distributor.ts';
-import type { ToProcess } from '../../src/cli/processes/messages.ts';
+import { Distributor } from '../../src/cli/start/processes/distributor.ts';
+import type { ToProcess } from '../../src/cli/start/processes/messages.ts';
 import {
   duplicateNameText,
   planProcesses,
   settingsOfProcess,
-} from '../../src/cli/processes/plan.ts';
-import type { NodeSettings } from '../../src/cli/start-options.ts';
+} from '../../src/cli/start/processes/plan.ts';
+import type { NodeSettings } from '../../src/cli/start/start-options.ts';
 import type { AcceptShared } from '../../src/server/http/index.ts';
 import { SharedConnections } from '../../src/server/http/shared-port.ts';
 import type { ProcessDirectory } from '../../src/server/startup/index.ts';

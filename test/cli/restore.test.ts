@@ -3,7 +3,8 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import { restore } from '../../src/cli/restore.ts';
+import { restore } from '../../src/cli/backups/restore.ts';
+import { AdminClient } from '../../src/cli/client/admin-client.ts';
 
 const ANSWERS: Record<string, object> = {
   plan: { source: { backup: 'b' }, time: 0, tables: ['ships'], omissions: [] },
@@ -53,7 +54,7 @@ test.each<[string, (response: http.ServerResponse) => void]>([
     const stdout = vi.spyOn(console, 'log').mockImplementation(() => {});
     const stderr = vi.spyOn(console, 'error').mockImplementation(() => {});
     const endpoint = await restoringNode(failure, () => stderr.mock.calls.length > 0);
-    await restore('b', { endpoint, keys: false, wait: true });
+    await restore('b', { admin: new AdminClient(endpoint), keys: false, wait: true });
     expect(new Set(stderr.mock.calls.flat())).toEqual(new Set([LINE]));
     expect(stdout).toHaveBeenLastCalledWith('1 table restored');
   },

@@ -4,10 +4,8 @@ import http from 'node:http';
 import https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { ask, fetchStatus } from '../../src/cli/endpoint.ts';
-import { send, setSender } from '../../src/cli/send.ts';
+import { adminFor } from '../../src/cli/client/asking.ts';
 import { makeCertificates } from '../support/certificates.ts';
 
 type Reply = readonly [status: number, headers?: http.OutgoingHttpHeaders, body?: string | Buffer];
@@ -37,6 +35,9 @@ async function secureProxy(replies?: Record<string, Reply>) {
   return { ca, ...(await proxy(replies, { cert: readFileSync(cert), key: readFileSync(key) })) };
 }
 
+const adminAt = ({ origin }: URL, files = {}) => adminFor({ endpoint: origin, ...files });
+const send = (url: URL, document?: object) => adminAt(url).send('/', document);
+
 const SECRETS = ['authorization', 'x-amz-security-token'];
 const secretsIn = (headers: object) => SECRETS.filter((name) => name in headers);
 
@@ -44,12 +45,10 @@ beforeEach(() => {
   vi.stubEnv('AWS_ACCESS_KEY_ID', 'id');
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'secret');
   vi.stubEnv('AWS_SESSION_TOKEN', 'token');
-  setSender({});
 });
 afterEach(() => {
   vi.unstubAllEnvs();
   vi.restoreAllMocks();
-  setSender({});
 });
 
 test.each([301, 302, 303, 307, 308])('a GET follows %d, and is signed anew', async (status) => {
@@ -90,45 +89,41 @@ test('[SEC-T4] a request that has left the named origin is not signed, even if i
 test('[SEC-T4] no signature goes from https to http', async () => {
   const plain = await proxy();
   const { url, ca, seen } = await secureProxy({ '/': [308, { location: plain.url.href }] });
-  setSender({ tlsCa: ca });
-  expect((await send(url)).text).toBe('GET /');
+  expect((await adminAt(url, { tlsCa: ca }).send('/')).text).toBe('GET /');
   expect([...seen, ...plain.seen].map(secretsIn)).toEqual([SECRETS, []]);
 });
 
 test('a user whose signature was held back is told which endpoint to name', async () => {
   const node = await proxy({ '/': [403, {}, 'MissingAuthenticationTokenException'] });
   const { url } = await proxy({ '/': [308, { location: node.url.href }] });
-  await expect(ask(url.origin, '/')).rejects.toThrow(`--endpoint ${node.url.origin}`);
+  await expect(adminAt(url).ask('/')).rejects.toThrow(`--endpoint ${node.url.origin}`);
 });
 
-test.each([
-  ['gzip', gzipSync('ä')],
-  ['deflate', deflateSync('ä')],
-  ['GZIP, br', brotliCompressSync(gzipSync('ä'))],
-  ['identity', Buffer.from('\ufeffä')],
-])('an answer in the encoding %s is read', async (encoding, body) => {
-  const { url, seen } = await proxy({ '/': [200, { 'content-encoding': encoding }, body] });
-  expect((await send(url)).text).toBe('ä');
-  expect(seen).toMatchObject([{ 'user-agent': 'node', accept: '*/*' }]);
+test('a request asks for no compression, and has the headers that proxies demand', async () => {
+  const { url, seen } = await proxy();
+  await send(url);
+  expect(seen).toMatchObject([
+    { 'user-agent': 'node', accept: '*/*', 'accept-encoding': 'identity' },
+  ]);
 });
 
 test('a status that a proxy has marked as transformed is accepted', async () => {
   const { url } = await proxy({ '/_flotilla/status': [203, {}, '{"nodes":[],"groups":[]}'] });
-  expect(await fetchStatus(url.origin)).toMatchObject({ nodes: [] });
+  expect(await adminAt(url).status()).toMatchObject({ nodes: [] });
 });
 
 test('the master key and the authority are read once for a command', async () => {
   const { url, ca, seen } = await secureProxy();
   const masterKey = `${ca}.master`;
   writeFileSync(masterKey, 'ab'.repeat(32));
-  setSender({ masterKey, tlsCa: ca });
-  await send(url);
+  const admin = adminAt(url, { masterKey, tlsCa: ca });
+  await admin.send('/');
   for (const file of [masterKey, ca]) rmSync(file);
-  await send(url);
+  await admin.send('/');
   expect(seen.map(secretsIn)).toEqual([['authorization'], ['authorization']]);
 });
 
 test('an answer that is no status is a failure', async () => {
   const { url } = await proxy({ '/_flotilla/status': [204] });
-  await expect(fetchStatus(url.origin)).rejects.toThrow('answers 204');
+  await expect(adminAt(url).status()).rejects.toThrow('answers 204');
 });

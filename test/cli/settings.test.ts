@@ -135,6 +135,12 @@ test('the variables of Kubernetes for services change nothing', () => {
 
 test('a command that asks a cluster takes its endpoint from the environment, and no consent', () => {
   const environment = { FLOTILLA_ENDPOINT: 'http://a:1', FLOTILLA_LOSE_DATA: 'true' };
-  expect(optionsOf('nodes forget b', environment)).toEqual({ endpoint: 'http://a:1' });
-  expect(optionsOf('status --endpoint http://b:2')).toEqual({ endpoint: 'http://b:2' });
+  expect(optionsOf('nodes forget b', environment)).toEqual({
+    endpoint: 'http://a:1',
+    admin: { endpoint: 'http://a:1' },
+  });
+  expect(optionsOf('status --endpoint http://b:2')).toEqual({
+    endpoint: 'http://b:2',
+    admin: { endpoint: 'http://b:2' },
+  });
 });

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { idleFlagOf } from '../../src/cli/start-conflicts.ts';
-import { exposuresOf, refusalOf } from '../../src/cli/start-exposure.ts';
-import { peersReaderOf, type StartOptions, settingsOf } from '../../src/cli/start-options.ts';
+import { idleFlagOf } from '../../src/cli/start/start-conflicts.ts';
+import { exposuresOf, refusalOf } from '../../src/cli/start/start-exposure.ts';
+import { peersReaderOf, type StartOptions, settingsOf } from '../../src/cli/start/start-options.ts';
 
 type Flags = Partial<StartOptions>;
 

@@ -2,7 +2,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test, vi } from 'vitest';
-import { status } from '../../src/cli/status.ts';
+import { AdminClient } from '../../src/cli/client/admin-client.ts';
+import { status } from '../../src/cli/status/status.ts';
 import { largeMap, MadeUpNodes } from '../support/large-cluster.ts';
 
 /** What `flotilla status` prints if a node answers with this document. */
@@ -11,7 +12,10 @@ async function printed(document: object, all = false): Promise<string> {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const write = vi.spyOn(console, 'log').mockReturnValue();
   try {
-    await status({ endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, all });
+    await status({
+      admin: new AdminClient(`http://127.0.0.1:${(server.address() as AddressInfo).port}`),
+      all,
+    });
     return write.mock.calls.map(([text]) => `${text}\n`).join('');
   } finally {
     write.mockRestore();

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checkServerIdentity } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { answerTo } from '../../src/cli/endpoint.ts';
 import { AccessKeys } from '../../src/cli/kubernetes/access-keys.ts';
 import type { DeclaredKey, Plan } from '../../src/cli/kubernetes/plan.ts';
 import { Reconciler } from '../../src/cli/kubernetes/reconcile.ts';
 import { smokeTest } from '../../src/cli/kubernetes/smoke-test.ts';
+import { rootClient } from '../../src/cli/kubernetes/trust.ts';
 import type { KeyAnswer } from '../../src/server/auth/index.ts';
 import { MockKubernetes } from '../cli/mock-kubernetes.ts';
 import { FlotillaProcess, freePorts, until } from '../process/processes.ts';
@@ -48,11 +48,12 @@ test('the certificate for Kubernetes has the names of the service and of every p
 /** The values declare a key, change it and revoke it. */
 async function checkDeclarations(kubernetes: MockKubernetes, endpoint: string): Promise<void> {
   const api = kubernetes.connect();
+  const admin = rootClient(api, { ...plan, endpoint });
   const declare = (key: Partial<DeclaredKey>) => {
     const keys = [{ name: 'app', secret: 'app', policy: 'read-write', ...key }];
-    return new AccessKeys(api, { ...plan, endpoint, keys }).reconcile();
+    return new AccessKeys(api, { ...plan, endpoint, keys }, admin).reconcile();
   };
-  const listed = async () => (await answerTo<KeyAnswer>(endpoint, '/_flotilla/keys')).keys;
+  const listed = async () => (await admin.answerTo<KeyAnswer>('/_flotilla/keys')).keys;
   await smokeTest(api, { ...plan, endpoint });
   expect(await declare({})).toBeUndefined();
   const first = kubernetes.filesOf('app');
@@ -67,7 +68,7 @@ async function checkDeclarations(kubernetes: MockKubernetes, endpoint: string): 
   ]);
   expect(await declare({ secret: 'other' })).toMatchObject({ needsOperator: true });
   // A secret that has leaked does not come back.
-  await answerTo(endpoint, '/_flotilla/keys', { kind: 'revoke', name: 'app' });
+  await admin.answerTo('/_flotilla/keys', { kind: 'revoke', name: 'app' });
   await declare({});
   expect(kubernetes.filesOf('app')['AWS_SECRET_ACCESS_KEY']).not.toBe(
     first['AWS_SECRET_ACCESS_KEY'],

@@ -4,7 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'smol-toml';
 import { expect, onTestFinished, test } from 'vitest';
-import { tryStatus } from '../../src/cli/endpoint.ts';
+import { AdminClient } from '../../src/cli/client/admin-client.ts';
 import { Installation } from '../../src/cli/kubernetes/installation.ts';
 import type { StatefulSet } from '../../src/cli/kubernetes/objects.ts';
 import type { Plan } from '../../src/cli/kubernetes/plan.ts';
@@ -63,7 +63,8 @@ async function startPods(size: number, processes = 1) {
     resize: (values: Partial<Plan>, text = /^$/) =>
       until(`the job says ${text}`, async () => {
         const installation = await Installation.read(api, { ...PLAN, endpoint, ...values });
-        const obstacle = await resize(installation, await tryStatus(endpoint)).catch(
+        const admin = new AdminClient(endpoint);
+        const obstacle = await resize(installation, admin, await admin.tryStatus()).catch(
           (error: Error) => ({ text: error.message }),
         );
         return text.test(obstacle?.text ?? '');

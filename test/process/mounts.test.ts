@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { backupLines } from '../../src/cli/backup-status.ts';
+import { backupLines } from '../../src/cli/backups/backup-status.ts';
 import { importOf, lines } from '../support/transfers.ts';
 import { type ClusterNode, call, FlotillaProcess, ProcessCluster, until } from './processes.ts';
 

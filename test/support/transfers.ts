@@ -1,5 +1,5 @@
 import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
-import { backupLines } from '../../src/cli/backup-status.ts';
+import { backupLines } from '../../src/cli/backups/backup-status.ts';
 import { transfersOf } from '../../src/state/controller/index.ts';
 import { BackupWorld, ON } from './backups.ts';
 import { mapOf } from './nodes.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { segmentRange } from '../../src/api/dynamodb/plan/scan-segment.ts';
 import { utf8Text } from '../../src/base/bytes/index.ts';
-import { hotKeys } from '../../src/cli/status-load.ts';
+import { hotKeys } from '../../src/cli/status/status-load.ts';
 import type { MayScan, StatusPage } from '../../src/cluster/node/index.ts';
 import { hashAfter, hashToHex, overlapping } from '../../src/state/item/index.ts';
 import {

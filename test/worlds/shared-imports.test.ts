@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { utf8Text } from '../../src/base/bytes/index.ts';
-import { progressLines } from '../../src/cli/backup-status.ts';
+import { progressLines } from '../../src/cli/backups/backup-status.ts';
 import { backupProgressOf } from '../../src/state/controller/index.ts';
 import { mapOf } from '../support/nodes.ts';
 import { olderCluster, upgradeAtOnce } from '../support/older-cluster.ts';

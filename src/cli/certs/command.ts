@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import { InvalidArgumentError } from 'commander';
-import { nodeName, wholeNumber } from '../arguments.ts';
-import type { CommandWithExample } from '../help.ts';
-import { print, printError } from '../print.ts';
+import { nodeName, wholeNumber } from '../options/arguments.ts';
+import type { CommandWithExample } from '../options/help.ts';
+import { print, printError } from '../output/print.ts';
 import type { CertifiedNode, CreateOptions } from './create.ts';
 import { CERTIFICATE_DAYS } from './defaults.ts';
 

@@ -10,9 +10,9 @@ import {
   type Policies,
 } from '../../server/library/index.ts';
 import { TABLES_PENDING } from '../../tools/tables/index.ts';
-import { styled } from '../print.ts';
-import { Child } from '../processes/child.ts';
-import type { NodeSettings } from '../start-options.ts';
+import { styled } from '../output/print.ts';
+import { Child } from '../start/processes/child.ts';
+import type { NodeSettings } from '../start/start-options.ts';
 import type { DevNodes } from './nodes.ts';
 import { say } from './say.ts';
 import { TestedProcesses } from './tested-processes.ts';

@@ -19,10 +19,10 @@ import {
   readDocuments,
   readSeedItems,
 } from '../../tools/tables/index.ts';
-import { fetchStatus } from '../endpoint.ts';
-import { fail } from '../fail.ts';
-import { printError, printPage, styled } from '../print.ts';
-import { lineOf } from '../test-commands.ts';
+import { AdminClient } from '../client/admin-client.ts';
+import { fail } from '../output/fail.ts';
+import { printError, printPage, styled } from '../output/print.ts';
+import { lineOf } from '../testing/test-commands.ts';
 import { type ConsoleOptions, serveConsole } from './console-server.ts';
 import { DevSupervisor, type DevSupervisorOptions } from './dev-supervisor.ts';
 import { nodesInMemory } from './nodes.ts';
@@ -157,7 +157,7 @@ async function devInOneProcess(options: DevOptions, stack: Stack | undefined): P
 /** The data of an earlier start keeps its number of replicas. */
 async function checkReplicas({ replicas, memory }: DevOptions, endpoint: string): Promise<void> {
   if (replicas === undefined || memory) return;
-  const status = await fetchStatus(endpoint, { limit: 0 });
+  const status = await new AdminClient(endpoint).status({ limit: 0 });
   if (status.replicas !== replicas)
     say(
       `this cluster keeps its ${status.replicas} replicas: run flotilla nodes replicas ${replicas}`,

@@ -1,4 +1,4 @@
-import { printPage, styled } from '../print.ts';
+import { printPage, styled } from '../output/print.ts';
 
 export function say(text: string): void {
   printPage(styled('dim', '· ') + text.replaceAll('\n', '\n  '));

@@ -3,7 +3,7 @@ import { NO_TEST } from '../../base/ports/index.ts';
 import type { Caller } from '../../base/workers/index.ts';
 import { runTestCommand, TestControls } from '../../server/testing/index.ts';
 import { pause } from '../../tools/client/index.ts';
-import type { TestCalls, TestOwnerCalls } from '../processes/test-link.ts';
+import type { TestCalls, TestOwnerCalls } from '../start/processes/test-link.ts';
 import { say } from './say.ts';
 
 /** A process that is paused, or still loading, reads its messages later and in their order. It is not waited for any longer. */

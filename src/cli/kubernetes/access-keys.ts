@@ -1,6 +1,6 @@
 import type { KeyAnswer, KeyRequest } from '../../server/auth/index.ts';
-import { answerTo } from '../endpoint.ts';
-import { print } from '../print.ts';
+import type { AdminClient } from '../client/admin-client.ts';
+import { print } from '../output/print.ts';
 import type { Kubernetes } from './api.ts';
 import { encoded, fileIn, type Secret, type Strings } from './objects.ts';
 import type { Outcome } from './obstacle.ts';
@@ -12,11 +12,13 @@ const PATH = '/_flotilla/keys';
 export class AccessKeys {
   readonly #api: Kubernetes;
   readonly #plan: Plan;
+  readonly #admin: AdminClient;
   /** The cluster shows a secret only once, so it is kept here until Kubernetes has it. */
   readonly #unsaved = new Map<string, Strings>();
   readonly #finished = new Set<string>();
 
-  constructor(api: Kubernetes, plan: Plan) {
+  constructor(api: Kubernetes, plan: Plan, admin: AdminClient) {
+    this.#admin = admin;
     this.#api = api;
     this.#plan = plan;
   }
@@ -24,7 +26,7 @@ export class AccessKeys {
   async reconcile(): Promise<Outcome> {
     const open = this.#plan.keys.filter(({ name }) => !this.#finished.has(name));
     if (open.length === 0) return undefined;
-    const { keys = [] } = await answerTo<KeyAnswer>(this.#plan.endpoint, PATH);
+    const { keys = [] } = await this.#admin.answerTo<KeyAnswer>(PATH);
     let first: Outcome;
     for (const key of open) {
       const present = keys.find(({ name }) => name === key.name);
@@ -94,6 +96,6 @@ export class AccessKeys {
   }
 
   #send(request: KeyRequest): Promise<KeyAnswer> {
-    return answerTo<KeyAnswer>(this.#plan.endpoint, PATH, request);
+    return this.#admin.answerTo<KeyAnswer>(PATH, request);
   }
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { exchange } from '../../platform/exchange/index.ts';
 import { readUserFile } from '../../platform/system/index.ts';
 import { jsonIn } from '../../tools/client/portable.ts';
-import { Failure } from '../fail.ts';
+import { Failure } from '../output/fail.ts';
 import type { Resource } from './objects.ts';
 import { pause } from './waiting.ts';
 

@@ -1,14 +1,14 @@
 import { Option } from 'commander';
+import { asking } from '../client/asking.ts';
+import type { ConfigurableCommand } from '../client/settings.ts';
 import {
-  asking,
   duration,
   jsonObject,
   lazily,
   names,
   nodeName,
   wholeNumber,
-} from '../arguments.ts';
-import type { ConfigurableCommand } from '../settings.ts';
+} from '../options/arguments.ts';
 import type { Kubernetes } from './api.ts';
 import type { Plan } from './plan.ts';
 

@@ -3,8 +3,8 @@ import { isIPv6 } from 'node:net';
 import { parse, stringify } from 'smol-toml';
 import { DEFAULT_MEMORY_LIMIT } from '../../base/budgets/index.ts';
 import { readProcessDirectories } from '../../server/startup/index.ts';
-import { print } from '../print.ts';
-import { readText } from '../user-files.ts';
+import { readText } from '../options/user-files.ts';
+import { print } from '../output/print.ts';
 import { Kubernetes } from './api.ts';
 
 /** A member has a zone to fall back on, and its groups wait for it. */

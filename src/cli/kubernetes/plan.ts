@@ -1,6 +1,6 @@
 import { NAMED_POLICIES, policyMistake } from '../../api/policy/index.ts';
 import type { ReplicationFactor } from '../../state/controller/index.ts';
-import { Failure } from '../fail.ts';
+import { Failure } from '../output/fail.ts';
 import type { Claim, Resource, Strings } from './objects.ts';
 
 /** The annotation of the StatefulSet with the id of the plan that was applied last. */

@@ -1,5 +1,5 @@
 import { parse } from 'smol-toml';
-import { Failure } from '../fail.ts';
+import { Failure } from '../output/fail.ts';
 import { type Kubernetes, unless } from './api.ts';
 import { holdPods } from './hold.ts';
 import { Installation } from './installation.ts';

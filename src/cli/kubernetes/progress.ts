@@ -1,8 +1,8 @@
 // The job that reconciles reports in an annotation of the StatefulSet, and a hook passes that on to whoever has run Helm.
 
 import { jsonIn } from '../../tools/client/portable.ts';
-import { Failure } from '../fail.ts';
-import { print } from '../print.ts';
+import { Failure } from '../output/fail.ts';
+import { print } from '../output/print.ts';
 import type { Kubernetes } from './api.ts';
 import { annotationOf, type Resource } from './objects.ts';
 import type { Obstacle } from './obstacle.ts';

@@ -4,11 +4,12 @@
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import type { CommandAnswer } from '../../server/http/index.ts';
 import type { BackupProgress } from '../../state/controller/index.ts';
-import { duration } from '../arguments.ts';
-import { askBackups } from '../backup.ts';
-import { answerTo, ClusterRefusal, command, tryStatus } from '../endpoint.ts';
-import { Failure } from '../fail.ts';
-import { print } from '../print.ts';
+import { askBackups } from '../backups/backup.ts';
+import { type AdminClient, ClusterRefusal } from '../client/admin-client.ts';
+import { command } from '../client/asking.ts';
+import { duration } from '../options/arguments.ts';
+import { Failure } from '../output/fail.ts';
+import { print } from '../output/print.ts';
 import { AccessKeys } from './access-keys.ts';
 import { type Kubernetes, Refusal } from './api.ts';
 import { hasHeldPods, releasePods } from './hold.ts';
@@ -20,7 +21,7 @@ import { provideSecrets } from './prepare.ts';
 import { report } from './progress.ts';
 import { resize } from './resize.ts';
 import { rollOut } from './rollout.ts';
-import { publishAuthority, trustCluster } from './trust.ts';
+import { publishAuthority, rootClient } from './trust.ts';
 import { replaceClaimTemplates, updateClaims } from './volumes.ts';
 import { pause } from './waiting.ts';
 
@@ -50,6 +51,7 @@ export async function reconcile(api: Kubernetes, plan: Plan): Promise<void> {
 export class Reconciler {
   readonly #api: Kubernetes;
   readonly #plan: Plan;
+  readonly #admin: AdminClient;
   readonly #keys: AccessKeys;
   readonly #finished = new Set<string>();
   #wasCurrent = false;
@@ -57,7 +59,8 @@ export class Reconciler {
   constructor(api: Kubernetes, plan: Plan) {
     this.#api = api;
     this.#plan = plan;
-    this.#keys = new AccessKeys(api, plan);
+    this.#admin = rootClient(api, plan);
+    this.#keys = new AccessKeys(api, plan, this.#admin);
   }
 
   get wasCurrent(): boolean {
@@ -93,7 +96,7 @@ export class Reconciler {
 
   /** No step waits for another one, since an update may be the repair that a drain needs, and the other way round. */
   async #steps(installation: Installation): Promise<readonly Obstacle[]> {
-    const [api, plan] = [this.#api, this.#plan];
+    const [api, plan, admin] = [this.#api, this.#plan, this.#admin];
     const obstacles: Obstacle[] = [];
     const step = async (work: () => Promise<Outcome> | Promise<void>) => {
       const obstacle = await work().catch(obstacleOf);
@@ -101,18 +104,18 @@ export class Reconciler {
     };
     await step(() => this.#once('secrets', () => provideSecrets(installation)));
     if (obstacles.length > 0) return obstacles.map((one) => ({ ...one, needsOperator: true }));
-    await step(() => this.#once('trust', () => trustCluster(api, plan)));
+    await step(() => this.#once('trust', async () => void (await admin.trust())));
     await step(() => this.#once('authority', () => publishAuthority(api, plan)));
     const mayAsk = this.#finished.has('trust') && [...installation.pods.values()].some(isReady);
-    const answer = mayAsk ? await tryStatus(plan.endpoint) : 'the cluster does not answer yet';
+    const answer = mayAsk ? await admin.tryStatus() : 'the cluster does not answer yet';
     const status = typeof answer === 'string' ? undefined : answer;
     await step(() => rollOut(installation, status));
-    await step(() => resize(installation, answer));
+    await step(() => resize(installation, admin, answer));
     await step(() => updateClaims(installation));
     if (!status) return obstacles;
-    await step(() => setReplicas(plan, status));
+    await step(() => setReplicas(admin, plan, status));
     await step(() => this.#keys.reconcile());
-    await step(() => this.#once('schedule', () => setSchedule(plan)));
+    await step(() => this.#once('schedule', () => setSchedule(admin, plan)));
     return obstacles;
   }
 
@@ -122,26 +125,25 @@ export class Reconciler {
   }
 }
 
-async function setReplicas({ endpoint, replicas }: Plan, status: ClusterStatus): Promise<Outcome> {
+async function setReplicas(
+  admin: AdminClient,
+  { replicas }: Plan,
+  status: ClusterStatus,
+): Promise<Outcome> {
   if (replicas === undefined || replicas === status.replicas) return undefined;
-  await command(
-    endpoint,
-    { kind: 'set-replicas', replicas },
-    `groups change to ${replicas} replicas`,
-  );
+  await command(admin, { kind: 'set-replicas', replicas }, `groups change to ${replicas} replicas`);
   return { text: 'the number of replicas changes' };
 }
 
-export async function setSchedule({ endpoint, schedule }: Plan): Promise<void> {
+export async function setSchedule(admin: AdminClient, { schedule }: Plan): Promise<void> {
   if (!schedule) return;
   const { every, keep } = schedule;
   const wanted = { everyMs: duration(every), ...(keep && { keep }) };
-  const { schedule: present } = await answerTo<BackupProgress & CommandAnswer>(
-    endpoint,
+  const { schedule: present } = await admin.answerTo<BackupProgress & CommandAnswer>(
     '/_flotilla/backups?progress=true',
   );
   if (present?.everyMs === wanted.everyMs && present.keep === (keep ?? present.keep)) return;
-  await askBackups(endpoint, { kind: 'schedule', schedule: wanted });
+  await askBackups(admin, { kind: 'schedule', schedule: wanted });
   print(`the cluster is backed up every ${every}`);
 }
 

@@ -1,11 +1,12 @@
+import type { AdminClient } from '../client/admin-client.ts';
 // Sets the number of pods, which no rendered file does. No pod stops before all that are to leave are empty. A pod stops before its nodes
 // are removed, because a removed node exits at once, while the service still sends it requests.
 
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { countHosts, hostOf, REPLICAS } from '../../state/controller/index.ts';
-import { command } from '../endpoint.ts';
-import { print } from '../print.ts';
-import { progressText } from '../progress.ts';
+import { command } from '../client/asking.ts';
+import { print } from '../output/print.ts';
+import { progressText } from '../output/progress.ts';
 import { unless } from './api.ts';
 import { type Installation, ordinalOf, ordinals, sizeWith } from './installation.ts';
 import { isSingle, writeMembers } from './members.ts';
@@ -25,6 +26,7 @@ type Mark = 'draining' | 'empty' | 'unused';
 /** Takes the next steps towards the size of the plan. `status` is the reason if there is none. */
 export async function resize(
   installation: Installation,
+  admin: AdminClient,
   status: ClusterStatus | string,
 ): Promise<Outcome> {
   const { plan } = installation;
@@ -40,15 +42,15 @@ export async function resize(
     return { text: `the size becomes ${size}` };
   }
   if (typeof status === 'string') return { text: status };
-  await keepPods(installation, status, Math.min(size, wanted));
-  const left = await retirePods(installation, status);
+  await keepPods(installation, admin, status, Math.min(size, wanted));
+  const left = await retirePods(installation, admin, status);
   if (left) return left;
   if (emptied !== undefined) {
     const claim = installation.claims().get(emptied)?.metadata.name;
     const text = `the claim ${claim} is left of a node that was drained and removed, and cannot be used again: delete it, or set storage.deleteDrainedClaims=true`;
     return { text, needsOperator: !plan.deleteDrainedClaims };
   }
-  return wanted < size ? shrink(installation, status, wanted) : undefined;
+  return wanted < size ? shrink(installation, admin, status, wanted) : undefined;
 }
 
 /** The size with which all pods run that may have data. While the cluster does not answer, as after `kubectl scale`, the claims tell that. */
@@ -69,13 +71,18 @@ function neededSize(installation: Installation, status: ClusterStatus | string):
 }
 
 /** Cancels what an earlier job has begun with the pods that stay. A drain that the operator has begun goes on. */
-async function keepPods(installation: Installation, status: ClusterStatus, size: number) {
+async function keepPods(
+  installation: Installation,
+  admin: AdminClient,
+  status: ClusterStatus,
+  size: number,
+) {
   for (const ordinal of ordinals(0, size)) {
     const [node, found] = [installation.podName(ordinal), markOf(installation, ordinal)];
     if (found === undefined || found === 'empty') continue;
     if (nodesOfPod(status, node).length > 0)
       await command(
-        installation.plan.endpoint,
+        admin,
         { kind: 'undrain-node', node },
         `${node} stays, and is no longer drained`,
       );
@@ -85,10 +92,11 @@ async function keepPods(installation: Installation, status: ClusterStatus, size:
 
 async function shrink(
   installation: Installation,
+  admin: AdminClient,
   status: ClusterStatus,
   to: number,
 ): Promise<Outcome> {
-  const { plan, size } = installation;
+  const { size } = installation;
   const leaving = ordinals(to, size).map((ordinal) => installation.podName(ordinal));
   const held = holders(status);
   // A pod that has never joined takes nothing away.
@@ -111,7 +119,7 @@ async function shrink(
   for (const ordinal of undrained) {
     const node = installation.podName(ordinal);
     await mark(installation, ordinal, 'draining');
-    await command(plan.endpoint, { kind: 'drain-node', node }, `${node} is being drained`);
+    await command(admin, { kind: 'drain-node', node }, `${node} is being drained`);
   }
   if (undrained.length > 0) return { text: 'the drains begin' };
   for (const { name, drain } of leaving.flatMap((pod) => nodesOfPod(status, pod))) {
@@ -127,7 +135,11 @@ async function shrink(
 }
 
 /** Removes the nodes of the pods beyond the size, all of which are drained. The controller removes no node that has a replica. */
-async function retirePods(installation: Installation, status: ClusterStatus): Promise<Outcome> {
+async function retirePods(
+  installation: Installation,
+  admin: AdminClient,
+  status: ClusterStatus,
+): Promise<Outcome> {
   const { api, plan, pods, size } = installation;
   const hosts = status.nodes.flatMap((node) => ordinalOf(hostOf(node), plan.name) ?? []);
   const known = new Set([...hosts, ...pods.keys(), ...installation.claims().keys()]);
@@ -141,7 +153,7 @@ async function retirePods(installation: Installation, status: ClusterStatus): Pr
     if (nodes.length > 0) {
       await mark(installation, ordinal, 'empty');
       const fate = plan.deleteDrainedClaims ? '' : `, and its claim data-${node} is kept`;
-      await command(plan.endpoint, { kind: 'remove-node', node }, `${node} is removed${fate}`);
+      await command(admin, { kind: 'remove-node', node }, `${node} is removed${fate}`);
       return { text: `${node} is leaving the cluster` };
     }
     const found = markOf(installation, ordinal);

@@ -1,12 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { jsonIn } from '../../tools/client/portable.ts';
-import { tryStatus } from '../endpoint.ts';
-import { Failure } from '../fail.ts';
-import { print } from '../print.ts';
-import { send } from '../send.ts';
+import { Failure } from '../output/fail.ts';
+import { print } from '../output/print.ts';
 import type { Kubernetes } from './api.ts';
 import type { Plan } from './plan.ts';
-import { trustCluster } from './trust.ts';
+import { rootClient } from './trust.ts';
 import { waitOut } from './waiting.ts';
 
 const PATIENCE_MS = 120_000;
@@ -14,18 +12,17 @@ const PATIENCE_MS = 120_000;
 /** `flotilla kubernetes test`: writes and reads an item through the service, in a table of its own. */
 export async function smokeTest(api: Kubernetes, plan: Plan): Promise<void> {
   const { endpoint } = plan;
+  const admin = rootClient(api, plan);
   const call = async (operation: string, input: object) => {
-    const { status, text } = await send(new URL(endpoint), input, operation).catch(
-      (error: Error) => {
-        throw new Failure(`no node answers ${operation} at ${endpoint}: ${error.message}`);
-      },
-    );
+    const { status, text } = await admin.send('/', input, operation).catch((error: Error) => {
+      throw new Failure(`no node answers ${operation} at ${endpoint}: ${error.message}`);
+    });
     if (status !== 200) throw new Failure(`${operation} has failed with ${status}: ${text}`);
     return Object(jsonIn(text));
   };
   await until(async () => {
-    const status = await trustCluster(api, plan).then(
-      () => tryStatus(endpoint),
+    const status = await admin.trust().then(
+      () => admin.tryStatus(),
       (error: Error) => error.message,
     );
     return typeof status === 'string' ? status : undefined;

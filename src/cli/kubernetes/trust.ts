@@ -1,18 +1,20 @@
 // The jobs read their secrets from the API. A volume would show a secret that is made meanwhile only a minute later.
 
 import { MasterKeys } from '../../server/auth/index.ts';
-import { Failure } from '../fail.ts';
-import { setTrust } from '../send.ts';
+import { AdminClient } from '../client/admin-client.ts';
+import { Failure } from '../output/fail.ts';
 import type { Kubernetes } from './api.ts';
 import { type ConfigMap, fileIn } from './objects.ts';
 import { metadataOf, type Plan } from './plan.ts';
 
-/** Lets this process ask the cluster as `root`. Rejects while a secret is missing. */
-export async function trustCluster(api: Kubernetes, plan: Plan): Promise<void> {
-  const keys = MasterKeys.parse(await fileOf(api, plan.masterKey.secret, 'master.key'));
-  if (typeof keys === 'string')
-    throw new Failure(`the secret ${plan.masterKey.secret} has no master key: ${keys}`);
-  setTrust({ credentials: keys.oldest.root, ca: await fileOf(api, plan.tls.secret, 'ca.crt') });
+/** A client that asks the cluster as `root`. Its `trust` rejects while a secret is missing. */
+export function rootClient(api: Kubernetes, plan: Plan): AdminClient {
+  return new AdminClient(plan.endpoint, async () => {
+    const keys = MasterKeys.parse(await fileOf(api, plan.masterKey.secret, 'master.key'));
+    if (typeof keys === 'string')
+      throw new Failure(`the secret ${plan.masterKey.secret} has no master key: ${keys}`);
+    return { credentials: keys.oldest.root, ca: await fileOf(api, plan.tls.secret, 'ca.crt') };
+  });
 }
 
 /** Copies the CA to a ConfigMap, so that no client needs the secret with the key of the nodes. */

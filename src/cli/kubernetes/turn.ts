@@ -2,8 +2,8 @@ import { lookup } from 'node:dns/promises';
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { awaitedText, quorumsNeeding } from '../../cluster/node/portable.ts';
 import { countHosts, hostOf, REPLICAS } from '../../state/controller/index.ts';
-import { type Asked, tryStatus } from '../endpoint.ts';
-import { Failure } from '../fail.ts';
+import type { Asked } from '../client/asking.ts';
+import { Failure } from '../output/fail.ts';
 import { waitOut } from './waiting.ts';
 
 /** No pod may be ready for a moment, and DNS servers remember a missing name for 30 s. */
@@ -19,10 +19,10 @@ interface TurnOptions extends Asked {
  * as by an uninstall. The pod stops afterwards in any case.
  */
 export async function awaitTurn(pod: string, options: TurnOptions): Promise<void> {
-  const { endpoint, timeout, readyPods } = options;
+  const { admin, timeout, readyPods } = options;
   let servedAt = performance.now();
   const left = await waitOut(performance.now() + timeout, async () => {
-    const status = await tryStatus(endpoint);
+    const status = await admin.tryStatus();
     // A node that does not work is of no use to its groups, and its stop may be the repair.
     const reason = typeof status === 'string' ? undefined : reasonToStay(status, pod);
     if (reason === undefined || readyPods === undefined) return reason;

@@ -1,8 +1,8 @@
 // Kubernetes lets nobody change the claim templates of a StatefulSet, and does not change the claims that it has made from them.
 
 import { isDeepStrictEqual } from 'node:util';
-import { Failure } from '../fail.ts';
-import { print } from '../print.ts';
+import { Failure } from '../output/fail.ts';
+import { print } from '../output/print.ts';
 import { Refusal } from './api.ts';
 import { holdPods } from './hold.ts';
 import type { Installation } from './installation.ts';

@@ -1,4 +1,4 @@
-import { print } from '../print.ts';
+import { print } from '../output/print.ts';
 
 const POLL_MS = 500;
 

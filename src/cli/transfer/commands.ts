@@ -1,8 +1,8 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { ColumnType } from '../../tools/formats/index.ts';
 import { SAFEGUARDS, type Safeguard } from '../../tools/transfer/portable.ts';
-import { duration, endpoint, lazily, timeOr, wholeNumber } from '../arguments.ts';
-import type { CommandWithExample } from '../help.ts';
+import { duration, endpoint, lazily, timeOr, wholeNumber } from '../options/arguments.ts';
+import type { CommandWithExample } from '../options/help.ts';
 import { askingAnywhere, askingApi } from './endpoint-flags.ts';
 import { filtering } from './filter-flags.ts';
 import type { KeyFlag } from './import.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { awsHost, dynamoDbRegionOf, isAwsRegion } from '../../platform/aws/index.ts';
-import { asking } from '../arguments.ts';
+import { adminFor, asking } from '../client/asking.ts';
 
 /** Whoever has set one of these may well mean that endpoint, and give `--region` only as for the AWS CLI. */
 const ENDPOINT_VARIABLES = ['FLOTILLA_ENDPOINT', 'AWS_ENDPOINT_URL_DYNAMODB', 'AWS_ENDPOINT_URL'];
@@ -19,6 +19,7 @@ export function askingAnywhere<C extends Command>(command: C): C {
     )
     .hook('preAction', () => {
       chooseEndpoint(command);
+      command.setOptionValue('admin', adminFor(command.opts()));
       checkAuthority(command);
     });
 }

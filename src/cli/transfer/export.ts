@@ -1,9 +1,9 @@
 import { sizeText } from '../../base/bytes/index.ts';
 import { timeText } from '../../cluster/backups/index.ts';
 import { Export, type ExportOptions } from '../../tools/transfer/index.ts';
-import { fail } from '../fail.ts';
-import { print, printData, printJson } from '../print.ts';
-import { counted } from '../progress.ts';
+import { fail } from '../output/fail.ts';
+import { print, printData, printJson } from '../output/print.ts';
+import { counted } from '../output/progress.ts';
 import { type FilterFlags, filterOf } from './filter-flags.ts';
 import { type ClusterFlags, Session } from './session.ts';
 

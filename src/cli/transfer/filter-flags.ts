@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { jsonObject } from '../arguments.ts';
-import { valueMap } from '../values.ts';
+import { jsonObject } from '../options/arguments.ts';
+import { valueMap } from '../options/values.ts';
 
 export interface FilterFlags {
   readonly key?: string;

@@ -9,8 +9,8 @@ import {
   type Problem,
   TableReplaced,
 } from '../../tools/transfer/index.ts';
-import { print, printJson } from '../print.ts';
-import { counted, timeText } from '../progress.ts';
+import { print, printJson } from '../output/print.ts';
+import { counted, timeText } from '../output/progress.ts';
 import { type ClusterFlags, Session } from './session.ts';
 
 const PROBLEMS_SHOWN = 20;

@@ -3,11 +3,11 @@ import { dynamoDbRegionOf } from '../../platform/aws/index.ts';
 import { type ApiRefusal, type Endpoint, isRefusal, reasonOf } from '../../tools/client/index.ts';
 import { Migration, type TableStatus } from '../../tools/transfer/index.ts';
 import type { Safeguard } from '../../tools/transfer/portable.ts';
-import { credentialsIn, credentialsOf } from '../credentials.ts';
-import { fail } from '../fail.ts';
-import { print, printJson } from '../print.ts';
-import { counted, timeText } from '../progress.ts';
-import { readText } from '../user-files.ts';
+import { credentialsIn, credentialsOf } from '../client/credentials.ts';
+import { readText } from '../options/user-files.ts';
+import { fail } from '../output/fail.ts';
+import { print, printJson } from '../output/print.ts';
+import { counted, timeText } from '../output/progress.ts';
 import { INTERRUPTED, Session, type SessionFlags } from './session.ts';
 
 const JSON_MS = 1_000;

@@ -2,11 +2,10 @@ import { setMaxListeners } from 'node:events';
 import { dynamoDbRegionOf } from '../../platform/aws/index.ts';
 import { type ApiClient, type Endpoint, reasonOf } from '../../tools/client/index.ts';
 import { retryingClient } from '../../tools/transfer/index.ts';
-import type { Asked } from '../endpoint.ts';
-import { notice } from '../fail.ts';
-import { endProgressLine, printError, showProgressLine } from '../print.ts';
-import { trusted } from '../send.ts';
-import { readText } from '../user-files.ts';
+import type { Asked } from '../client/asking.ts';
+import { readText } from '../options/user-files.ts';
+import { notice } from '../output/fail.ts';
+import { endProgressLine, printError, showProgressLine } from '../output/print.ts';
 
 /** Progress is shown this often in a terminal, and in a log. */
 const TERMINAL_MS = 500;
@@ -85,9 +84,9 @@ export class Session {
     return client;
   }
 
-  async connectToCluster({ endpoint, region, tlsCa }: ClusterFlags): Promise<ApiClient> {
+  async connectToCluster({ endpoint, region, tlsCa, admin }: ClusterFlags): Promise<ApiClient> {
     if (dynamoDbRegionOf(endpoint) === undefined)
-      return this.connect({ endpoint, region, ...(await trusted()) });
+      return this.connect({ endpoint, region, ...(await admin.trust()) });
     return this.connect({
       endpoint,
       region,

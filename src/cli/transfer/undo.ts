@@ -7,8 +7,8 @@ import {
   type UndoStep,
   undo,
 } from '../../tools/transfer/index.ts';
-import { print, printJson } from '../print.ts';
-import { counted } from '../progress.ts';
+import { print, printJson } from '../output/print.ts';
+import { counted } from '../output/progress.ts';
 import { type FilterFlags, filterOf } from './filter-flags.ts';
 import { type ClusterFlags, Session } from './session.ts';
 

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
-import { type StartOptions, settingsOf } from '../../../src/cli/start-options.ts';
+import { type StartOptions, settingsOf } from '../../../src/cli/start/start-options.ts';
 import { MemoryStorage, type Server, startServer } from '../../../src/server/startup/index.ts';
 import { call, freePorts, until } from '../../process/processes.ts';
 import { ON } from '../../support/backups.ts';

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { readPeers } from '../../../src/cli/peers-file.ts';
+import { readPeers } from '../../../src/cli/options/peers-file.ts';
 import { exchange } from '../../../src/platform/exchange/index.ts';
 import { type Credentials, signedHeaders } from '../../../src/platform/sigv4/index.ts';
 import { MasterKeys } from '../../../src/server/auth/index.ts';

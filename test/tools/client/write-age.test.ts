@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { sql } from '../../../src/cli/sql.ts';
+import { adminFor } from '../../../src/cli/client/asking.ts';
+import { sql } from '../../../src/cli/tables/sql.ts';
 import {
   AGE_MS_MAX,
   ApiClient,
@@ -90,7 +91,7 @@ test('sql that runs out of patience says that the outcome of its write is unknow
     operation === 'ListTables' ? {} : undefined,
   );
   const { code, stderr } = await outputOf(() =>
-    sql(UPDATE.Statement, { endpoint, patience: 0, format: 'grid' }),
+    sql(UPDATE.Statement, { endpoint, admin: adminFor({ endpoint }), patience: 0, format: 'grid' }),
   );
   expect([code, stderr]).toEqual([1, expect.stringContaining('may or may not have taken effect')]);
 });

@@ -1,0 +1,99 @@
+import { Option } from 'commander';
+import { asking } from '../client/asking.ts';
+import { duration, lazily, pause, wholeNumber } from '../options/arguments.ts';
+import type { CommandWithExample } from '../options/help.ts';
+
+const keys = () => import('./keys.ts');
+
+const NAME = ['<name>', 'name of the key, which policies know as aws:username'] as const;
+const POLICY = [
+  '--policy <policy>',
+  'admin, read-write, read-only, monitor, replicate, or a file with JSON in the language of IAM',
+] as const;
+const RATE = [
+  '--rate <n>',
+  'requests a second on each node; 0 is no limit',
+  wholeNumber(0, 1_000_000_000),
+] as const;
+const SAME_AS = [
+  '--same-as <file>',
+  'take the id and secret that --json has printed in another region',
+] as const;
+const AS_JSON = ['--json', 'print JSON'] as const;
+
+/** Adds `flotilla keys`. */
+export function addKeysCommands(program: CommandWithExample): void {
+  const command = program
+    .command('keys')
+    .description('access keys, with which clients sign requests');
+  command
+    .command('master')
+    .description('write a new master key to a file, for all nodes of a cluster')
+    .example('flotilla keys master master.key')
+    .argument('<file>', 'a file outside the data directory')
+    .option('--add', 'add a key to an existing file, to rotate the master key')
+    .action(lazily(async () => (await keys()).writeMasterKey));
+  asking(command.command('create'))
+    .description('create a key, and print its secret this one time')
+    .example('flotilla keys create shop --policy read-write')
+    .argument(...NAME)
+    .requiredOption(...POLICY)
+    .option(...SAME_AS)
+    .option(...RATE)
+    .option(...AS_JSON)
+    .action(lazily(async () => (await keys()).createKey));
+  asking(command.command('list'))
+    .description('list the keys without their secrets')
+    .example('flotilla keys list')
+    .option(...AS_JSON)
+    .action(lazily(async () => (await keys()).listKeys));
+  asking(command.command('update'))
+    .description('change the policy or the rate of a key')
+    .example('flotilla keys update shop --rate 500')
+    .argument(...NAME)
+    .option(...POLICY)
+    .option(...RATE)
+    .action(lazily(async () => (await keys()).updateKey));
+  asking(command.command('rotate'))
+    .description('give a key a new id and secret')
+    .example('flotilla keys rotate shop --grace 1h')
+    .argument(...NAME)
+    .addOption(
+      new Option(
+        '--grace <duration>',
+        'how long the old secret stays valid: 30m, 48h, or 0s if it has leaked',
+      )
+        .argParser(pause)
+        .makeOptionMandatory(),
+    )
+    .option(...SAME_AS)
+    .option(...AS_JSON)
+    .action(lazily(async () => (await keys()).rotateKey));
+  asking(command.command('revoke'))
+    .description('delete a key and end its sessions; the exit code is 1 while a node may accept it')
+    .example('flotilla keys revoke shop')
+    .argument(...NAME)
+    .action(lazily(async () => (await keys()).revokeKey));
+  asking(command.command('allow-unsigned'))
+    .description('let the cluster serve everybody again, once no node runs with --auth')
+    .example('flotilla keys allow-unsigned --master-key master.key')
+    .action(lazily(async () => (await keys()).allowUnsigned));
+  asking(command.command('reseal'))
+    .description('encrypt all secrets with the newest master key')
+    .example('flotilla keys reseal --master-key master.key')
+    .action(lazily(async () => (await keys()).resealKeys));
+  command
+    .command('session')
+    .description(
+      'print temporary credentials for the key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
+    )
+    .example('flotilla keys session --duration 15m --policy read-only')
+    .addOption(
+      new Option('--duration <duration>', 'how long they are valid')
+        .argParser(duration)
+        .default(duration('1h'), '1h'),
+    )
+    .option(...POLICY)
+    .option(...AS_JSON)
+    .action(lazily(async () => (await keys()).printSession));
+}

@@ -1,0 +1,35 @@
+import { DEFAULT_PLACE } from '../../api/policy/index.ts';
+import { hosts, partOfArns, webSites } from './arguments.ts';
+
+// The options that `dev` and `start` share.
+
+export const CORS_ORIGINS = [
+  '--cors-origins <list>',
+  'web sites whose pages may call the API from a browser: http://HOST:PORT,…',
+  webSites,
+] as const;
+
+export const CONSOLE_HOSTS = [
+  '--console-hosts <list>',
+  'further host names under which browsers may open the console, such as that of a proxy: NAME,…',
+  hosts,
+] as const;
+
+export const ENFORCE_THROUGHPUT = [
+  '--enforce-throughput',
+  'refuse requests above the throughput of their table, as DynamoDB does',
+] as const;
+
+export const REGION = [
+  '--region <name>',
+  'region in ARNs',
+  partOfArns('region'),
+  DEFAULT_PLACE.region,
+] as const;
+
+export const ACCOUNT = [
+  '--account <digits>',
+  'account in ARNs',
+  partOfArns('account'),
+  DEFAULT_PLACE.account,
+] as const;

@@ -1,0 +1,130 @@
+import { buffer } from 'node:stream/consumers';
+import { type Item, sizeOfItem } from '../../state/item/index.ts';
+import {
+  type ApiClient,
+  isRead,
+  isRefusal,
+  isTransient,
+  reasonOf,
+} from '../../tools/client/index.ts';
+import { type Members, plainText, writeItems } from '../../tools/formats/index.ts';
+import { itemOf } from '../../tools/transfer/index.ts';
+import { Failure } from '../output/fail.ts';
+import { printData, printPage } from '../output/print.ts';
+import { counted } from '../output/progress.ts';
+import { clipped, table } from '../output/table.ts';
+import { type ClusterFlags, INTERRUPTED, Session } from '../transfer/session.ts';
+
+/** A longer result is printed as several grids, so that memory does not grow with it. */
+const GRID_ROWS_MAX = 1_000;
+const GRID_BYTES_MAX = 8 * 1024 * 1024;
+/** Items with different attributes leave most cells empty, and those are padded. */
+const GRID_CELLS_MAX = 100_000;
+
+interface SqlFlags extends ClusterFlags {
+  readonly values?: readonly Members[];
+  readonly limit?: number;
+  readonly consistent?: boolean;
+  readonly format: 'grid' | 'jsonl' | 'dynamodb-json';
+}
+
+/** `flotilla sql`. Only items go to standard output. */
+export async function sql(given: string, flags: SqlFlags): Promise<void> {
+  const Statement = (given === '-' ? await statementIn(process.stdin) : given).trim();
+  const input = {
+    Statement,
+    Parameters: flags.values?.length ? flags.values : undefined,
+    ConsistentRead: flags.consistent,
+  };
+  const format = flags.json ? 'jsonl' : flags.format;
+  const isSelect = isRead('ExecuteStatement', JSON.stringify(input));
+  let mayHaveWritten = false;
+  const work = async (api: ApiClient, session: Session) => {
+    session.stop.signal.throwIfAborted();
+    mayHaveWritten = !isSelect;
+    let count = 0;
+    let rows: Item[] = [];
+    let bytes = 0;
+    const columns = new Set<string>();
+    const printGrid = async () => {
+      printPage(`${count > rows.length ? '\n' : ''}${gridOf([...columns], rows)}`);
+      // The next page waits for the reader.
+      await printData('');
+      [rows, bytes] = [[], 0];
+      columns.clear();
+    };
+    for await (const items of pagesOf(api, input, flags, session)) {
+      if (format !== 'grid')
+        for await (const chunk of writeItems(items, { format })) await printData(chunk);
+      else
+        for (const item of items) {
+          count++;
+          rows.push(item);
+          bytes += sizeOfItem(item);
+          for (const name of item.keys()) columns.add(name);
+          const isFull =
+            rows.length === GRID_ROWS_MAX ||
+            bytes > GRID_BYTES_MAX ||
+            rows.length * columns.size > GRID_CELLS_MAX;
+          if (isFull) await printGrid();
+        }
+    }
+    if (rows.length > 0) await printGrid();
+    if (format === 'grid') session.notice(count > 0 || isSelect ? counted(count, 'item') : 'done');
+  };
+  await Session.onCluster(flags, work, (error) => {
+    const isOpen = mayHaveWritten && (error === INTERRUPTED || isTransient(error));
+    return `${reasonOf(error)}${isOpen ? '; the write may or may not have taken effect' : ''}`;
+  });
+}
+
+/** A page may be empty and still have a successor. `Limit` is not sent, since it counts the items that are read, and not those that match. */
+async function* pagesOf(
+  api: ApiClient,
+  input: object,
+  { limit = Number.POSITIVE_INFINITY }: SqlFlags,
+  session: Session,
+): AsyncGenerator<Item[]> {
+  type Page = { readonly Items?: readonly Members[]; readonly NextToken?: string };
+  let left = limit;
+  let NextToken: string | undefined;
+  do {
+    session.stop.signal.throwIfAborted();
+    const page: Page = await api
+      .call<Page>('ExecuteStatement', { ...input, NextToken })
+      .catch((error: unknown) => {
+        // A token holds only for the table that has given it.
+        if (!NextToken || !isRefusal(error, 'Validation', 'ResourceNotFound')) throw error;
+        throw new Error(
+          `the result is incomplete, since the table may have been deleted or replaced: ${reasonOf(error)}`,
+        );
+      });
+    const items = page.Items ?? [];
+    NextToken = page.NextToken;
+    yield items.slice(0, left).map(itemOf);
+    left -= items.length;
+  } while (NextToken && left > 0);
+  if (left < 0 || NextToken) session.notice(`stopped at --limit ${limit}; there may be more items`);
+}
+
+async function statementIn(input: NodeJS.ReadableStream): Promise<string> {
+  const bytes = await buffer(input);
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+  } catch {
+    throw new Failure('the statement is not in UTF-8: save it as UTF-8');
+  }
+}
+
+function gridOf(columns: readonly string[], items: readonly Item[]): string {
+  const cellOf = (item: Item, name: string) => {
+    const value = item.get(name);
+    if (!value) return '';
+    const text = value.type === 'S' && value.value !== '' ? value.value : plainText(value);
+    return process.stdout.isTTY ? clipped(text) : text;
+  };
+  return table(
+    columns,
+    items.map((item) => columns.map((name) => cellOf(item, name))),
+  );
+}
