@@ -69,7 +69,6 @@ const ofTable: Readonly<Record<string, Json>> = {
     },
   },
   DescribeContributorInsights: { TableName: 'zoo', ContributorInsightsStatus: 'DISABLED' },
-  DescribeKinesisStreamingDestination: { TableName: 'zoo', KinesisDataStreamDestinations: [] },
   DescribeTimeToLive: { TimeToLiveDescription: { TimeToLiveStatus: 'DISABLED' } },
 };
 
@@ -116,9 +115,9 @@ function ofInsights(operation: string, more: Json): readonly Case[] {
     ['a long name of an index', { ...zoo, IndexName: 'a'.repeat(256) }, invalid(/indexName/i)],
     ['a number as the index', { ...zoo, IndexName: 1 }, NOT_A_STRING, { isRaw: true }],
     [
-      'an ARN of another region',
-      { ...zoo, TableName: ZOO_ARN.replace('local', 'eu-west-1') },
-      contains({ TableName: 'zoo' }),
+      'an ARN of another partition',
+      { ...zoo, TableName: ZOO_ARN.replace(':aws:', ':moon:') },
+      invalid(/^Invalid AWS partition/),
     ],
   ]);
 }

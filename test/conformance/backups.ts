@@ -114,6 +114,6 @@ export const backups: readonly Case[] = [
     ['the same by its ARN', { ...LATEST, SourceTableArn: ARN }, NO_RECOVERY, MADE],
     ['a missing table', { ...LATEST, SourceTableName: 'missing' }, NO_TABLE],
     ['no source', LATEST, invalid(/exactly one of SourceTableArn and SourceTableName/)],
-    ['no time', { ...COPY, SourceTableName: 'missing' }, invalid(/exactly one of RestoreDateTime/)],
+    ['no time', { ...COPY, SourceTableName: 'missing' }, invalid(/Either one of RestoreDateTime/)],
   ]),
 ];

@@ -136,7 +136,7 @@ const wrongReads: readonly Row[] = [
     'one table under its name and its ARN',
     read({
       trees: keys('ash'),
-      'arn:aws:dynamodb:us-east-1:123456789012:table/trees': keys('ash'),
+      'arn:aws:dynamodb:local:000000000000:table/trees': keys('ash'),
     }),
     invalid(DUPLICATES),
     { source: 'derived' },
@@ -236,16 +236,12 @@ const refusedWrites: readonly Row[] = [
   [
     '26 writes',
     write({ pairs: Array.from({ length: 26 }, (_, i) => put(pair(i))) }),
-    invalid(
-      /^1 validation error detected: Value .*less than or equal to 25, Member must have length greater than or equal to 1\]$/s,
-    ),
+    oneInvalid(unseen('RequestItems.pairs.member', 'have length less than or equal to 25')),
   ],
   [
     'no writes',
     write({ tab: [] }),
-    invalid(
-      /^1 validation error detected: Value '\{tab=\[\]\}' at 'requestItems' failed to satisfy constraint: Map value must satisfy constraint: /,
-    ),
+    oneInvalid(unseen('RequestItems.tab.member', 'have length greater than or equal to 1')),
   ],
   [
     '26 writes to two tables',

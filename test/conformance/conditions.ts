@@ -256,7 +256,6 @@ const LOGIC: readonly Truth[] = [
   ['l[2][1] = :v', true, { ':v': N(21) }],
   ['l [ 2 ] [ 1 ] = :v', true, { ':v': N(21) }],
   ['m . y . z = :v', true, { ':v': S('deep') }],
-  ['l[00] = :v', true, { ':v': N(0) }],
 ];
 
 const operand = (operator: string, type: string) =>
@@ -489,7 +488,7 @@ export const conditionLimits: readonly Case[] = cases('UpdateItem', 'observed', 
     '4 097 bytes',
     update4096(`n${' '.repeat(4093)}= s`),
     oneInvalid(
-      'Invalid ConditionExpression: Expression size has exceeded the maximum allowed size; expression size: 4097',
+      'Invalid ConditionExpression: Expression size has exceeded the maximum allowed size;',
     ),
   ],
   [

@@ -111,7 +111,7 @@ const plain: readonly Row[] = [
   ],
   [
     'a table by its ARN',
-    get({ TableName: 'arn:aws:dynamodb:us-east-1:123456789012:table/zoo' }),
+    get({ TableName: 'arn:aws:dynamodb:local:000000000000:table/zoo' }),
     equals({ Item: ZOO }),
   ],
   [

@@ -227,8 +227,8 @@ const scans: readonly Row[] = [
     contains({
       Count: 3,
       ConsumedCapacity: {
-        CapacityUnits: 0.5,
-        GlobalSecondaryIndexes: { 'by-crew': { CapacityUnits: 0.5 } },
+        CapacityUnits: 2,
+        GlobalSecondaryIndexes: { 'by-crew': { CapacityUnits: 2 } },
       },
     }),
   ],

@@ -302,8 +302,20 @@ const changed: readonly Row[] = [
     { ...indexed, ...active({ IndexName: 'by-a' }, { IndexName: 'by-b' }) },
   ],
   [
-    'a known key cannot get another type',
+    'a known key keeps its type',
     add({}, 'pk:N a:S'),
+    description({ AttributeDefinitions: definitions('pk:S a:S') }),
+    plain,
+  ],
+  [
+    'an attribute defined twice',
+    add({}, 'a:S a:N'),
+    invalid('Attribute Name is duplicated: a'),
+    plain,
+  ],
+  [
+    'a known key cannot have another type in an index',
+    add({ KeySchema: [hash('a'), range('pk')] }, 'pk:N a:S'),
     invalid(
       'One or more parameter values were invalid: Attributes cannot be redefined. Attribute: pk, existing type: S, new type: N',
     ),
@@ -391,7 +403,10 @@ const refused: readonly Row[] = [
   [
     'the end of a missing index',
     drop('none'),
-    refuses('ResourceNotFoundException', 'Requested resource not found'),
+    refuses(
+      'ResourceNotFoundException',
+      `Requested resource not found: Index none for table ${NAME}`,
+    ),
     plain,
   ],
   ['the end of a local index', drop('by-b'), invalid(/by-b$/), { ...shared, source: 'derived' }],

@@ -1,4 +1,5 @@
 import { account } from './account.ts';
+import { arns } from './arns.ts';
 import { backups } from './backups.ts';
 import { batchGetItem, batchWriteItem } from './batches.ts';
 import type { Case } from './case.ts';
@@ -12,6 +13,7 @@ import { indexedWrites } from './indexed-writes.ts';
 import { legacy } from './legacy.ts';
 import { localIndexes } from './local-indexes.ts';
 import { deleteTable, describeTable, listTables, updateTable } from './manage-tables.ts';
+import { order } from './order.ts';
 import { queries } from './query.ts';
 import { refusals } from './refusals.ts';
 import { resourcePolicies } from './resource-policies.ts';
@@ -64,6 +66,8 @@ export const CASES: readonly Case[] = [
   ...resourcePolicies,
   ...account,
   ...refusals,
+  ...arns,
+  ...order,
   ...sizes,
   ...transactions,
 ];

@@ -228,9 +228,14 @@ const observedScans: readonly Row[] = [
     equals({ Items: [], Count: 0, ScannedCount: 4 }),
   ],
   [
-    'also if the attribute is returned',
-    scan('by-tons', { FilterExpression: 'attribute_exists(flag)', Select: 'ALL_ATTRIBUTES' }),
-    equals({ Items: [], Count: 0, ScannedCount: 4 }),
+    'but not if the item is fetched',
+    scan('by-tons', {
+      FilterExpression: 'flag = :f',
+      ExpressionAttributeValues: { ':f': S('NO') },
+      ProjectionExpression: 'crew',
+    }),
+    equals({ Items: [{ crew: N(12) }], Count: 1, ScannedCount: 4 }),
+    { source: 'captured' },
   ],
   [
     'a start without the key of the index',

@@ -522,7 +522,7 @@ const members: readonly Row[] = [
   [
     'an unknown ConditionalOperator comes first',
     query('pk = :p', {}, { ConditionalOperator: 'XOR', Select: 'SOME' }),
-    oneInvalid(member('XOR', 'conditionalOperator', 'satisfy enum value set: [OR, AND]')),
+    invalid(member('XOR', 'conditionalOperator', 'satisfy enum value set: [AND, OR]')),
   ],
   ['nothing', {}, oneInvalid(missing('tableName'))],
   [

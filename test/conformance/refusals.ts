@@ -348,7 +348,7 @@ const expressions: readonly Refused[] = [
     `Invalid ProjectionExpression: ${SIZE}`,
   ],
   ['UpdateItem', update(`REMOVE ${'a'.repeat(4090)}`), `${ONE}Invalid UpdateExpression: ${SIZE}`],
-  ['UpdateItem', update('SET a = :v', given(maps(32))), NEST],
+  ['UpdateItem', update('SET a = :v', given(maps(32))), ONE + NEST],
   ['BatchWriteItem', write(maps(32)), NEST],
   // Clause by clause, before the table.
   [

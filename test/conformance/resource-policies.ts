@@ -48,7 +48,7 @@ function withResources(operation: string, rest: Json, rows: readonly Row[]): rea
         { ...rest, ResourceArn: 'a'.repeat(1284) },
         invalid(/less than or equal to 1283/),
       ],
-      ['a name for an ARN', { ...rest, ResourceArn: NAME }, invalid(/Invalid ResourceArn/)],
+      ['a name for an ARN', { ...rest, ResourceArn: NAME }, invalid(/ARNs must start with/)],
       ['an index', { ...rest, ResourceArn: `${ARN}/index/by-x` }, invalid(/Invalid ResourceArn/)],
       ['a missing table', { ...rest, ...IT }, refuses('ResourceNotFoundException', /not found/)],
     ]),

@@ -72,7 +72,7 @@ const plain: readonly Row[] = [
     equals({
       Count: 5,
       ScannedCount: 5,
-      ConsumedCapacity: { TableName: 'trees', CapacityUnits: 0.5 },
+      ConsumedCapacity: { TableName: 'trees', CapacityUnits: 2 },
     }),
   ],
   [
@@ -85,7 +85,7 @@ const plain: readonly Row[] = [
     equals({
       Count: 0,
       ScannedCount: 5,
-      ConsumedCapacity: { TableName: 'trees', CapacityUnits: 1, Table: { CapacityUnits: 1 } },
+      ConsumedCapacity: { TableName: 'trees', CapacityUnits: 4, Table: { CapacityUnits: 4 } },
     }),
   ],
   [

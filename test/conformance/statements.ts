@@ -111,7 +111,7 @@ const reads: readonly Line[] = [
   ['SELECT * FROM void', items()],
   [
     'SELECT * FROM "arn:aws:dynamodb:local:000000000000:table/trees" WHERE pk = \'fir\'',
-    items({ pk: S('fir'), height: N(40) }),
+    invalid(/^Table name should be within the length/),
   ],
   ['SELECT pk FROM trees WHERE height = 40', items({ pk: S('fir') })],
 ];

@@ -20,7 +20,7 @@ const StreamArn = arnOf('missing');
 const ShardId = 'shardId-00000001577836800000-00000001';
 const SequenceNumber = '1'.repeat(35);
 const CONSTRAINT = invalid(/failed to satisfy constraint/);
-const NO_STREAM = refuses('ResourceNotFoundException', /Stream: .* not found/);
+const NO_STREAM = refuses('ResourceNotFoundException', /Stream(: .* not found| does not exist)$/);
 const NO_ITERATOR = invalid('Invalid ShardIterator');
 const NONE = equals({ Streams: [] });
 const ONE = contains({ Streams: [{ TableName: NAME }], LastEvaluatedStreamArn: null });
@@ -95,8 +95,12 @@ export const streams: readonly Case[] = [
     ['a short number', place('AT_SEQUENCE_NUMBER', { SequenceNumber: '1' }), CONSTRAINT],
     ['at no number', place('AT_SEQUENCE_NUMBER'), invalid(/SequenceNumber must be/)],
     ['after no number', place('AFTER_SEQUENCE_NUMBER'), invalid(/SequenceNumber must be/)],
-    ['a needless number', place('LATEST', { SequenceNumber }), invalid(/SequenceNumber must not/)],
-    ['at no time', place('AT_TIMESTAMP'), invalid(/Timestamp must be/)],
+    [
+      'a needless number',
+      place('LATEST', { SequenceNumber }),
+      invalid(/SequenceNumber should not/),
+    ],
+    ['at no time', place('AT_TIMESTAMP'), invalid(/timestamp must be provided/)],
   ]),
   ...cases('GetRecords', 'derived', [
     ['no iterator', {}, CONSTRAINT],

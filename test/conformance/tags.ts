@@ -30,20 +30,20 @@ const resources = (operation: string, rest: Json, notFound: Expected): readonly 
   const of = (arn: string): Json => ({ ResourceArn: arn, ...rest });
   return cases(operation, 'observed', [
     ['no resource', rest, invalid('Invalid TableArn')],
-    ...['a:b:c:d:e:f/g', 'arn:aws:dynamodb:us-east-1:123456789012:table/ab'].map(
+    ...['a:b:c:d:e:f/g', 'arn:aws:dynamodb:local:000000000000:table/ab'].map(
       (arn): Row => [
         `the resource ${arn}`,
         of(arn),
         invalid(`Invalid TableArn: Invalid ResourceArn provided as input ${arn}`),
       ],
     ),
-    ['a missing table', of('arn:aws:dynamodb:us-east-1:123456789012:table/missing'), notFound],
+    ['a missing table', of('arn:aws:dynamodb:local:000000000000:table/missing'), notFound],
   ]);
 };
 
 const NOT_FOUND = refuses(
   'ResourceNotFoundException',
-  'Requested resource not found: ResourcArn: arn:aws:dynamodb:us-east-1:123456789012:table/missing not found',
+  'Requested resource not found: ResourceArn: arn:aws:dynamodb:local:000000000000:table/missing not found',
 );
 
 const tagged: readonly Row[] = [
@@ -150,8 +150,8 @@ const listed: readonly Row[] = [
   ['no tags', { ResourceArn }, equals({ Tags: [] }), { before: [made()] }],
   ['tags of a new table', { ResourceArn }, equals({ Tags: [tag('a', '1')] }), one],
   [
-    'tags by an ARN of another region',
-    { ResourceArn: `arn:aws:dynamodb:us-east-1:123456789012:table/${NAME}` },
+    'tags by the default ARN',
+    { ResourceArn: `arn:aws:dynamodb:local:000000000000:table/${NAME}` },
     equals({ Tags: [tag('a', '1')] }),
     { ...one, source: 'derived' },
   ],

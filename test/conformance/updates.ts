@@ -224,7 +224,7 @@ const UNFIT: readonly (readonly [string, string, Json?])[] = [
 const operand = (name: string, type: string) =>
   `Incorrect operand type for operator or function; operator or function: ${name}, operand type: ${type}`;
 const action = (name: string, type: string) =>
-  `Incorrect operand type for operator or function; operator: ${name}, operand type: ${type}`;
+  `Incorrect operand type for operator or function; operator: ${name}, operand type: ${type}, typeSet: ALLOWED_FOR_${name}_OPERAND`;
 const syntax = (token: string, near: string) => `Syntax error; token: "${token}", near: "${near}"`;
 const clash = (kind: string, one: string, two: string) =>
   `Two document paths ${kind} with each other; must remove or rewrite one of these paths; path one: ${one}, path two: ${two}`;
@@ -241,10 +241,10 @@ const WRONG: readonly (readonly [string, string, Json?])[] = [
   ['SET a = list_append(:v, a)', operand('list_append', 'N'), V],
   ['ADD a :v', action('ADD', 'STRING'), { ':v': S('x') }],
   ['ADD a :v', action('ADD', 'LIST'), { ':v': L() }],
-  ['ADD a :v', action('ADD', 'BOOLEAN'), { ':v': TRUE }],
+  ['ADD a :v', action('ADD', 'BOOL'), { ':v': TRUE }],
   ['ADD a :v', action('ADD', 'MAP'), { ':v': M({}) }],
   ['ADD a :v', action('ADD', 'NULL'), { ':v': NULL }],
-  ['ADD a :v', action('ADD', 'BINARY'), { ':v': { B: 'AA==' } }],
+  ['ADD a :v', action('ADD', 'Binary'), { ':v': { B: 'AA==' } }],
   ['DELETE a :v', action('DELETE', 'NUMBER'), V],
   ['DELETE a :v', action('DELETE', 'STRING'), { ':v': S('x') }],
   ['SET a = dog(b)', 'Invalid function name; function: dog'],

@@ -158,9 +158,9 @@ const TOO_LARGE = invalid('Item size has exceeded the maximum allowed size');
 
 const limits: readonly Row[] = [
   ['31 maps around a string', put({ Item: { ...KEY, v: maps(31) } }), equals({})],
-  ['32 maps around a string', put({ Item: { ...KEY, v: maps(32) } }), invalid(NEST)],
+  ['32 maps around a string', put({ Item: { ...KEY, v: maps(32) } }), oneInvalid(NEST)],
   ['31 lists around a string', put({ Item: { ...KEY, v: lists(31) } }), equals({})],
-  ['32 lists around a string', put({ Item: { ...KEY, v: lists(32) } }), invalid(NEST)],
+  ['32 lists around a string', put({ Item: { ...KEY, v: lists(32) } }), oneInvalid(NEST)],
   ['an item of 409 600 bytes', put({ Item: sized(409_600) }), equals({})],
   ['an item of 409 601 bytes', put({ Item: sized(409_601) }), TOO_LARGE],
   [

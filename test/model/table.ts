@@ -26,7 +26,6 @@ import {
   only,
   type Path,
   same,
-  sameValue,
   storedAll,
   typeOf,
 } from './values.ts';
@@ -102,7 +101,8 @@ export class Table {
     const updated = update(actions, before, storedAll(key));
     if (updated === 'invalid') return INVALID;
     const { item } = updated;
-    if (item && !this.#canHold(item, before)) return INVALID;
+    // An item that was written before its index can keep a value that is not valid, as long as nothing changes.
+    if (item && !same(item, before) && !this.#canHold(item)) return INVALID;
     this.#replace(key, item);
     const returned = {
       NONE: undefined,
@@ -222,9 +222,12 @@ export class Table {
     return read.kind === 'query' && filtered.some((name) => keys.includes(name) || lacks(name));
   }
 
-  /** Whether an entry meets the filter. In an index, the filter sees only what the index has. */
-  passes(read: Query | Scan, item: Attributes): boolean {
-    return !read.filter || meets(read.filter, this.seen(read.index, item));
+  /** Whether an entry meets the filter. In an index, the filter sees only what the index has, unless the item is fetched. */
+  passes({ index, filter, projection, select }: Query | Scan, item: Attributes): boolean {
+    const names = index === undefined ? undefined : this.#projected(this.#index(index));
+    const fetches =
+      select === 'ALL_ATTRIBUTES' || projection?.some(([name]) => !names?.includes(name));
+    return !filter || meets(filter, fetches ? item : this.seen(index, item));
   }
 
   /** The part of an item that a Query or Scan returns. */
@@ -315,19 +318,13 @@ export class Table {
   }
 
   /**
-   * Whether the table's key attributes are there, and those of the indexes valid if they are. An item that was written before its index can
-   * keep a value that is not.
+   * Whether the table's key attributes are there, and those of the indexes valid if they are.
    */
-  #canHold(item: Attributes, before: Attributes = {}): boolean {
+  #canHold(item: Attributes): boolean {
     const indexKeys = this.#indexes.flatMap(({ hash, range }) => [...hash, ...range]);
     return (
       this.#keys.every((one) => isValid(one, item)) &&
-      indexKeys.every((one) => {
-        const value = member(item, one.name);
-        return (
-          value === undefined || isValid(one, item) || sameValue(value, member(before, one.name))
-        );
-      })
+      indexKeys.every((one) => member(item, one.name) === undefined || isValid(one, item))
     );
   }
 }

@@ -82,7 +82,8 @@ function changeOf(
     case 'ADD':
       return [[path, there === undefined ? action.value : sumOrUnion(there, action.value)]];
     case 'DELETE':
-      return there === undefined ? [] : [[path, difference(there, action.value)]];
+      if (there !== undefined) return [[path, difference(there, action.value)]];
+      return before ? [[path, undefined]] : [];
   }
 }
 

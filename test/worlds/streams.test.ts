@@ -350,7 +350,7 @@ describe('a stream', () => {
 
   test('[Z2] is read only with rights to it, which hold for every request and outlast the table', async () => {
     const TableName = 'guarded';
-    const table = `arn:aws:dynamodb:us-east-1:123456789012:table/${TableName}`;
+    const table = `arn:aws:dynamodb:local:000000000000:table/${TableName}`;
     const document = (statement: object) =>
       JSON.stringify({
         Version: '2012-10-17',

@@ -93,13 +93,6 @@ export function invalidValue(problem: string): ApiError {
   return validationError(INVALID_VALUE + problem);
 }
 
-/** A ValidationException that is reported as it is, where others are counted (`asOnlyError`). */
-export class UncountedError extends ApiError {
-  constructor(message: string) {
-    super('ValidationException', message);
-  }
-}
-
 /** A transaction did nothing. */
 export class CancellationError extends ApiError {
   /** The JSON of a reason for each of its actions. */

@@ -1,6 +1,7 @@
 import { utf8, utf8Text } from '../../base/bytes/index.ts';
-import { REGION } from '../policy/index.ts';
+import { type Place, REGION } from '../policy/index.ts';
 import { authorize, authorizeTable } from './access/authorize.ts';
+import { defaultArn, tableArn } from './arn.ts';
 import type { Call } from './call.ts';
 import { parseBody } from './decode/json.ts';
 import { isTableName } from './decode/table-name.ts';
@@ -46,8 +47,8 @@ export function forwarded(call: Call, { region, send }: Forwarding): Promise<Uin
     throw validationError(
       `The request is signed for ${region}, and this endpoint serves ${call.place.region}. Send ${operation} to an endpoint of ${region}, or sign it for ${call.place.region} or ${REGION}`,
     );
-  const body = utf8Text(call.body);
   const name = tableNameIn(parameters);
+  const body = forPeer(parameters, { ...call.place, region }) ?? utf8Text(call.body);
   const answer = async () => {
     const found = await call.database.catalogue.describeTable(name);
     if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
@@ -65,6 +66,18 @@ export function forwarded(call: Call, { region, send }: Forwarding): Promise<Uin
     throw errorIn(response?.text, region);
   };
   return answer();
+}
+
+/**
+ * Tools make the ARN of a replica from that of this region's table, but the peer may have another account. It knows the table by its
+ * default ARN, too. Undefined if the request has no such ARN.
+ */
+function forPeer(parameters: Readonly<Record<string, unknown>>, peer: Place): string | undefined {
+  const name = tableNameIn(parameters);
+  const member = ['TableName', 'ResourceArn'].find(
+    (one) => parameters[one] === tableArn(peer, name),
+  );
+  return member && JSON.stringify({ ...parameters, [member]: defaultArn(name) });
 }
 
 const REPLICA_ACTIONS = new Map<

@@ -17,9 +17,9 @@
 export { mayScanKeys } from './access/may-scan-keys.ts';
 export { replicationGate } from './access/regions.ts';
 export { Trail } from './access/trail.ts';
-export { defaultArn, tableArn } from './arn.ts';
+export { defaultArn, nameOf, tableArn } from './arn.ts';
 export type { ApiContext } from './call.ts';
-export { isTableName, nameOf } from './decode/table-name.ts';
+export { isTableName } from './decode/table-name.ts';
 export { DEFAULT_KMS_KEY, kmsKeyArn, ON_DEMAND_WARM } from './encode/table-description.ts';
 export { ApiError, codeOf, ERRORS, type ErrorName } from './errors.ts';
 export { keyEqualitiesOf } from './expression/key-equalities.ts';

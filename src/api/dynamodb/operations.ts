@@ -205,6 +205,7 @@ export const OPERATIONS: readonly OperationEntry[] = [
   built(updateTimeToLive, MANAGE, 'Items are deleted [within seconds](ttl.md).'),
   ...empty(ABSENT_FROM_ACCOUNT, ACCOUNT),
   ...empty(ABSENT_FROM_TABLES, DESCRIBE),
+  later('DescribeKinesisStreamingDestination', DESCRIBE),
   later('StartBulkPutItems', WRITE),
   ...[
     'CancelBulkOperation',

@@ -1,8 +1,8 @@
 import type { TableUsage } from '../../base/monitor/index.ts';
+import { nameOf } from './arn.ts';
 import type { Call } from './call.ts';
 import { isObject, type JsonObject } from './decode/json.ts';
 import { memberIn } from './decode/members.ts';
-import { nameOf } from './decode/table-name.ts';
 
 // What the metrics of tables need to know about a request (O7).
 

@@ -13,7 +13,7 @@ export { EVERY, type Facts, type Values } from './condition-keys.ts';
 export { accountMistake, checkPolicy, policyMistake, storedPolicy } from './document.ts';
 export { EvaluationBudget } from './evaluation-budget.ts';
 export { NAMED_POLICIES, namedPolicyOf } from './named-policies.ts';
-export { DEFAULT_PLACE, PLACE_FORMS, type Place, placeOf, REGION } from './place.ts';
+export { DEFAULT_PLACE, PLACE_FORMS, type Place, placeForTests, placeOf, REGION } from './place.ts';
 export { BUCKET_ARN } from './resources.ts';
 export {
   type AccessDecision,

@@ -10,7 +10,9 @@ export const FLOOR_LEVEL: FeatureLevel = 10;
 export const NEWEST_LEVEL: FeatureLevel = 11;
 
 /** Each feature has its first level and a description. */
-export const FEATURES = {} as const satisfies Record<string, readonly [FeatureLevel, string]>;
+export const FEATURES = {
+  'reports-in-tokens': [11, 'a repeated transaction must ask for the same capacity and metrics'],
+} as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;
 

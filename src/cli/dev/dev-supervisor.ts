@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { type Place, placeOf } from '../../api/policy/index.ts';
+import { type Place, placeForTests, placeOf } from '../../api/policy/index.ts';
 import { isOfTopology } from '../../base/monitor/index.ts';
 import type { DevNodeState, NodeAction } from '../../server/http/index.ts';
 import {
@@ -158,7 +158,7 @@ export class DevSupervisor implements DevNodes {
       enforceThroughput,
       waitForIndexes,
       streamShards: LOCAL_STREAM_SHARDS,
-      place: placeOf(this.#options),
+      place: placeForTests(this.#options),
       rootStatus: this.#options.rootStatus,
       policies: this.#options.policies,
     };

@@ -15,7 +15,7 @@ import {
   encodeStoredItem,
   type Item,
   indexProblem,
-  MAX_ITEM_BYTES,
+  isTooLarge,
   MAX_PARTITION_KEY_BYTES,
   MAX_SORT_KEY_BYTES,
   MAX_VALUE_LEVELS,
@@ -100,7 +100,7 @@ export function receivedChange(table: Table, sent: SentChange): ReplicatedChange
   if (indexProblem(localIndexesOf(table), attributes) !== undefined)
     throw new MalformedError('an item does not fit a local index');
   const item = encodeStoredItem(attributes);
-  if (item.size > MAX_ITEM_BYTES) throw new MalformedError('an item is too large');
+  if (isTooLarge(item)) throw new MalformedError('an item is too large');
   return { key, timestamp, date, item };
 }
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { placeOf, REGION } from '../../api/policy/index.ts';
+import { placeForTests, placeOf, REGION } from '../../api/policy/index.ts';
 import type { Cluster, ClusterOptions, ClusterRegion, Replication } from '../../public-types.ts';
 import type { Stack } from '../../tools/stack/index.ts';
 import { createReplicas, type DeclaredTable } from '../../tools/tables/index.ts';
@@ -93,7 +93,7 @@ export class LocalRegions {
       };
       return [
         region,
-        new LocalCluster(layout, i === 0 ? tables : [], placeOf({ ...options, region }), {
+        new LocalCluster(layout, i === 0 ? tables : [], placeForTests({ ...options, region }), {
           ...options,
           ...own,
           owner,

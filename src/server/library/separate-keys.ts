@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { PLACE_FORMS, type Place, placeOf, REGION } from '../../api/policy/index.ts';
+import { PLACE_FORMS, placeOf, REGION } from '../../api/policy/index.ts';
 import type { RecordedRequest } from '../../public-types.ts';
 import { reasonOf } from '../../tools/client/index.ts';
 import type { DeclaredTable } from '../../tools/tables/index.ts';
@@ -210,7 +210,7 @@ export class SeparateKeys {
   async #start(): Promise<Started> {
     const { front, tables, notice, logRequest, ...options } = this.#options;
     // A node reads its place for each response, so that the place can follow the owner.
-    const place: { -readonly [Name in keyof Place]: string } = { ...placeOf(options) };
+    const place: { region: string; account: string } = { ...placeOf(options) };
     let owner: string | undefined;
     const cluster: LocalCluster = new LocalCluster(
       await layOut(1, undefined, undefined),

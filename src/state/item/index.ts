@@ -141,7 +141,12 @@ export {
 } from './operation.ts';
 export { decodeOrderedNumber, encodeOrderedNumber } from './ordered-number.ts';
 export { PageCollector } from './page.ts';
-export { type Parsed, parseAttributeMap, parseAttributeValue } from './parse-value.ts';
+export {
+  type Parsed,
+  parseAttributeMap,
+  parseAttributeValue,
+  type ValueProblem,
+} from './parse-value.ts';
 export { valueAt, valuesAt } from './path.ts';
 export { decodeWithVector, PathReader, returnedItems } from './path-reader.ts';
 export { project, projector } from './project.ts';
@@ -168,9 +173,11 @@ export {
   MAX_KEY_NAME_BYTES,
   MAX_PARTITION_KEY_BYTES,
   MAX_SORT_KEY_BYTES,
+  measuresWithinLimit,
   PUT_JSON_BYTES_MAX,
   sizeOfItem,
   sizeOfValue,
+  zerosIn,
 } from './size.ts';
 export {
   attributeMapText,
@@ -178,11 +185,13 @@ export {
   decodeStoredItem,
   encodeAttributeMap,
   encodeStoredItem,
+  isTooLarge,
 } from './stored-item.ts';
 export { compareText, wellFormed } from './text.ts';
 export { applyUpdate, TOO_DEEP, touched, WRONG_TYPE } from './update.ts';
 export type { AttributeMap, AttributeType, AttributeValue, Item, KeyType } from './value.ts';
 export {
+  asFilterValue,
   billedItemSize,
   DIMENSIONS_MAX,
   DISTANCE_FUNCTIONS,

@@ -176,3 +176,9 @@ function isSmallInteger(text: string): boolean {
   }
   return true;
 }
+
+/** The nearest number that a double can hold. One of up to 15 digits is its own. */
+export function nearestDouble(canonical: string): string {
+  const nearest = canonical.length > 15 ? parseNumber(String(Number(canonical))) : undefined;
+  return nearest?.ok ? nearest.canonical : canonical;
+}

@@ -35,6 +35,8 @@ export class PageCollector {
   readonly #filter: ConditionEvaluator | undefined;
   /** Reads the attributes that determine whether an item passes the filter and what size it counts for. */
   readonly #seen: PathReader | undefined;
+  /** Reads the attributes of the filter from the item itself, if that is fetched for an entry of a local index. */
+  readonly #fetchedView: PathReader | undefined;
   /** The projection, for compact items. */
   readonly #returned: PathNode | undefined;
   /** For items that are stored as JSON: the entry of a local index, and the projection. */
@@ -58,6 +60,7 @@ export class PageCollector {
     this.#filter = filter && new ConditionEvaluator(filter, stepsMax);
     const paths = index?.attributes ?? (filter && pathsOf(filter));
     this.#seen = paths && new PathReader(paths);
+    this.#fetchedView = filter && index?.fetches ? new PathReader(pathsOf(filter)) : undefined;
     this.#packed =
       mayPack && !projection && budget !== undefined ? new PackedListWriter() : undefined;
     this.#returned = projection && PathNode.rootOf(projection);
@@ -102,7 +105,9 @@ export class PageCollector {
     const seen = this.#visibleOf(stored);
     this.#convertedBytes = this.#seen?.hasDecodedCollection ? jsonLengthOf(stored) : 0;
     this.#measure(stored, seen);
-    if (!this.#passes(seen)) return;
+    const filtered = this.#fetchedView?.lend(stored) ?? seen;
+    if (this.#fetchedView?.hasDecodedCollection) this.#convertedBytes = jsonLengthOf(stored);
+    if (!this.#passes(filtered)) return;
     this.#count += 1;
     if (this.#operation.countOnly) return;
     if (this.#packed) {
@@ -120,7 +125,7 @@ export class PageCollector {
     }
   }
 
-  /** The filter sees what an index has, and no more. For a compact item, no other attributes are decoded in the first place. */
+  /** What an index has of an item, and no more. For a compact item, no other attributes are decoded in the first place. */
   #visibleOf(stored: StoredItem): Item | undefined {
     const item = this.#seen?.lend(stored);
     const attributes = this.#operation.index?.attributes;

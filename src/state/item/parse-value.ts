@@ -53,7 +53,8 @@ function parse<T>(reading: Reading, run: (parser: ValueParser) => T): Parsed<T> 
   const parser = new ValueParser(reading);
   try {
     const value = run(parser);
-    const message = parser.firstInvalid;
+    // The older reading reports the first problem in the text. The newer one reports the depth last.
+    const message = reading === 'older' && parser.isDepthFirst ? undefined : parser.firstInvalid;
     if (message === undefined && !parser.isTooDeep) return { ok: true, value };
     const problem: ValueProblem = {
       ...(message === undefined
@@ -91,6 +92,7 @@ class ValueParser {
   /** The first problem of validation. Parsing continues, since an error in the JSON types further on has priority. */
   firstInvalid: string | undefined = undefined;
   isTooDeep = false;
+  isDepthFirst = false;
   isFarTooDeep = false;
   isVeryDeep = false;
   readonly #reading: Reading;
@@ -108,6 +110,7 @@ class ValueParser {
     }
     if (level > MAX_VALUE_LEVELS) {
       this.isTooDeep = true;
+      this.isDepthFirst ||= this.firstInvalid === undefined;
       this.isFarTooDeep ||= isDeeperThan(0, input);
       this.isVeryDeep ||= isDeeperThan(COMPARED_LEVELS - level, input);
       return NULL;
@@ -227,7 +230,7 @@ class ValueParser {
 
   #checkName(name: string): void {
     if (name === '') {
-      this.#invalid(`${INVALID}Attribute name must not be empty`);
+      this.#invalid('Empty attribute name');
     } else if (3 * name.length > MAX_ATTRIBUTE_NAME_BYTES) {
       if (byteLengthUtf8(name) > MAX_ATTRIBUTE_NAME_BYTES) {
         this.#invalid('Attribute name is too large, must be less than 65536 bytes');

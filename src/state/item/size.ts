@@ -40,13 +40,36 @@ export function sizeOfAsciiItem(item: Item): number {
   return measureItem(item, unitLength);
 }
 
-/** Whether the item is within a size. Stops at the value that exceeds the limit. */
-export function fitsItemLimit(item: Item, bytesMax = MAX_ITEM_BYTES): boolean {
+/** Whether {@link sizeOfItem} is within a size. Stops at the value that exceeds the limit. */
+export function measuresWithinLimit(item: Item, bytesMax = MAX_ITEM_BYTES): boolean {
   // Nearly all items are far below the limit, and counting characters is enough to show this.
   return (
     measureItem(item, mostBytes, bytesMax) <= bytesMax ||
     measureItem(item, byteLengthUtf8, bytesMax) <= bytesMax
   );
+}
+
+/**
+ * The number zero has one byte in DynamoDB, and two in the sizes of this module. Those are stored with the items and added up by replicas
+ * of every release, so they stay as they are. The limits take the difference off. It is at most a third, since an element takes a byte too.
+ */
+export const MEASURED_BYTES_MAX = 1.5 * MAX_ITEM_BYTES;
+
+/** Counts the numbers in a value that are zero: see {@link MEASURED_BYTES_MAX}. */
+export function zerosIn(value: AttributeValue): number {
+  if (value.type === 'N') return Number(value.value === '0');
+  if (value.type === 'NS') return Number(value.value.includes('0'));
+  let zeros = 0;
+  if (value.type === 'L' || value.type === 'M')
+    for (const element of value.value.values()) zeros += zerosIn(element);
+  return zeros;
+}
+
+/** Whether the item is within {@link MAX_ITEM_BYTES} as DynamoDB counts it. */
+export function fitsItemLimit(item: Item): boolean {
+  if (measuresWithinLimit(item)) return true;
+  const size = measureItem(item, byteLengthUtf8, MEASURED_BYTES_MAX);
+  return size <= MEASURED_BYTES_MAX && size - zerosIn({ type: 'M', value: item }) <= MAX_ITEM_BYTES;
 }
 
 /** Returns the size of a value without its name, in bytes. */

@@ -3,7 +3,13 @@ import { InvariantError } from '../../base/invariant/index.ts';
 import { decodeBase64, encodeBase64 } from './base64.ts';
 import { MAX_VALUE_LEVELS } from './compare.ts';
 import type { StoredItem } from './operation.ts';
-import { sizeOfAsciiItem, sizeOfItem } from './size.ts';
+import {
+  fitsItemLimit,
+  MAX_ITEM_BYTES,
+  MEASURED_BYTES_MAX,
+  sizeOfAsciiItem,
+  sizeOfItem,
+} from './size.ts';
 import type { AttributeMap, AttributeValue, Item } from './value.ts';
 
 /**
@@ -17,6 +23,12 @@ export function encodeStoredItem(item: Item): StoredItem {
   const json = encodeText(text);
   const ascii = json.length === text.length;
   return { json, size: ascii ? sizeOfAsciiItem(item) : sizeOfItem(item) };
+}
+
+/** The opposite of {@link fitsItemLimit}. Only an item that is near the limit is decoded. */
+export function isTooLarge(item: StoredItem): boolean {
+  if (item.size <= MAX_ITEM_BYTES) return false;
+  return item.size > MEASURED_BYTES_MAX || !fitsItemLimit(decodeStoredItem(item.json));
 }
 
 /** Returns the JSON of an attribute map in UTF-8, as a view like that of {@link encodeStoredItem}. */

@@ -7,7 +7,13 @@ import type { KeyAttributes } from './operation.ts';
 import { makePathTree, type PathTree, positions, valueAt } from './path.ts';
 import { project } from './project.ts';
 import { differenceOfSets, isSet, unionOfSets } from './sets.ts';
-import { fitsItemLimit, MAX_ITEM_BYTES, sizeUpTo } from './size.ts';
+import {
+  fitsItemLimit,
+  MAX_ITEM_BYTES,
+  MEASURED_BYTES_MAX,
+  measuresWithinLimit,
+  sizeUpTo,
+} from './size.ts';
 import type { AttributeMap, AttributeValue, Item } from './value.ts';
 
 export type UpdateResult =
@@ -32,19 +38,24 @@ export function applyUpdate(
   // Each action may copy the largest attribute. Builds without `bounded-updates` make all copies first, and may find another error
   // meanwhile (V3).
   const endsEarly = hasRule(level, 'bounded-updates') && update.length > 2;
+  const isExact = hasRule(level, 'small-zeros');
+  const bytesMax = isExact ? MEASURED_BYTES_MAX : MAX_ITEM_BYTES;
   let bytes = 0;
   for (const action of update) {
     // If there is no item, DynamoDB ignores all paths to remove, also invalid ones.
     if (!item && action.kind === 'remove') continue;
     const change = changeOf(action, item ?? NOTHING);
     if (typeof change === 'string') return { ok: false, message: change };
-    if (endsEarly && change?.kind === 'put') bytes += sizeUpTo(change.value, MAX_ITEM_BYTES);
-    if (bytes > MAX_ITEM_BYTES) return { ok: false, message: TOO_LARGE };
+    if (endsEarly && change?.kind === 'put') bytes += sizeUpTo(change.value, bytesMax);
+    if (bytes > bytesMax) return { ok: false, message: TOO_LARGE };
     if (change) changes.push([action.path, change]);
+    // A DELETE that finds no set changes nothing, but its path must be one that REMOVE would accept.
+    else if (item && hasRule(level, 'delete-paths')) changes.push([action.path, REMOVE]);
   }
   const attributes = changeMap(makePathTree(changes), item ?? key, 1);
   if (typeof attributes === 'string') return { ok: false, message: attributes };
-  if (!fitsItemLimit(attributes)) return { ok: false, message: TOO_LARGE };
+  if (!(isExact ? fitsItemLimit : measuresWithinLimit)(attributes))
+    return { ok: false, message: TOO_LARGE };
   return { ok: true, item: attributes };
 }
 

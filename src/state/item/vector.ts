@@ -1,7 +1,7 @@
 import { byteLengthUtf8, dataViewOf } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 import { NumberList } from './compact/number-list.ts';
-import { parseNumber } from './number.ts';
+import { nearestDouble, parseNumber } from './number.ts';
 import { MAX_ITEM_BYTES, MAX_PARTITION_KEY_BYTES, sizeOfValue } from './size.ts';
 import type { AttributeValue, Item, KeyType } from './value.ts';
 
@@ -168,4 +168,9 @@ export function billedItemSize(
     billed += FLOAT_BYTES * vector.dimensions - sizeOfValue(list);
   }
   return billed;
+}
+
+/** A value as the filter of a search compares it: numbers count as doubles. */
+export function asFilterValue(value: AttributeValue): AttributeValue {
+  return value.type === 'N' ? { type: 'N', value: nearestDouble(value.value) } : value;
 }

@@ -10,7 +10,12 @@ import type { StoredItem, UpdateOperation, WriteOperation, WriteOutcome } from '
 import { PARTIAL_BYTES_MIN, PartialItem } from './partial-item.ts';
 import { PathReader } from './path-reader.ts';
 import { MAX_ITEM_BYTES } from './size.ts';
-import { decodeStoredItem, encodeAttributeMap, encodeStoredItem } from './stored-item.ts';
+import {
+  decodeStoredItem,
+  encodeAttributeMap,
+  encodeStoredItem,
+  isTooLarge,
+} from './stored-item.ts';
 import { applyUpdate, TOO_LARGE, touched } from './update.ts';
 import type { Item } from './value.ts';
 import { ITEM_STEPS_MAX, type Meter, tooMuchWork } from './work.ts';
@@ -124,10 +129,14 @@ function runUpdate(
   const next =
     result.item &&
     (part && updated ? part.with(updated, result.item) : encodeStoredItem(result.item));
-  if (next && (next.size > MAX_ITEM_BYTES || outgrowsJsonLimit(current, next, level))) {
+  if (next && (exceedsItemLimit(next, level) || outgrowsJsonLimit(current, next, level))) {
     return { outcome: { kind: 'invalid', message: TOO_LARGE }, effect: undefined };
   }
   return written(updateAttributes(operation, current, before, result.item, next), current, next);
+}
+
+function exceedsItemLimit(item: StoredItem, level: FeatureLevel): boolean {
+  return item.size > MAX_ITEM_BYTES && (!hasRule(level, 'small-zeros') || isTooLarge(item));
 }
 
 function only(item: Item, names: ReadonlySet<string>): Item {

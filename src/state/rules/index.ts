@@ -68,6 +68,10 @@ export const APPLY_RULES = {
   ],
   'own-expiry-ids': [10, 'tables whose restores end together have their own ids of time to live'],
   'indexes-at-once': [10, 'a marked write also changes the global indexes in its own group'],
+
+  'small-zeros': [11, 'the number zero counts one byte towards the limit of an updated item'],
+  'delete-paths': [11, 'a DELETE through a scalar or a missing attribute is refused'],
+  'mistyped-index-keys': [11, 'an update must repair a key that does not fit a global index'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type ApplyRule = keyof typeof APPLY_RULES;

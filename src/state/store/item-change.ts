@@ -1,3 +1,4 @@
+import type { FeatureLevel } from '../../base/levels/index.ts';
 import type { Reader, Write } from '../../storage/engine/index.ts';
 import {
   type Action,
@@ -112,7 +113,7 @@ export class ItemChange {
       : this.#before(layouts);
     const { outcome, effect } = runAction(action, current, level, meter);
     const indexed = effect && this.#indexedWith(effect, layouts);
-    const message = indexed && newProblem(indexed);
+    const message = indexed && newProblem(indexed, level);
     if (message !== undefined) return { kind: 'invalid', message };
     this.effect = effect;
     if (!effect && this.#shard.settings.replication && outcome.kind === 'written')
@@ -312,12 +313,13 @@ export class ItemChange {
   }
 }
 
-/** Why an index refuses the change. An item that did not fit an index when the index was made can still change otherwise. */
-function newProblem({ indexes, before, after }: Indexed): string | undefined {
+/** Why an index refuses the change. An item that did not fit a vector index when the index was made can still change otherwise. */
+function newProblem({ indexes, before, after }: Indexed, level: FeatureLevel): string | undefined {
   if (!after) return undefined;
   const message = indexProblem(indexes, after);
   if (message === undefined || !before) return message;
   const isOld = (index: SecondaryIndex) =>
+    !hasRule(level, 'mistyped-index-keys') &&
     indexProblem([index], before) === indexProblem([index], after);
   const ordinary = indexes.filter((index) => !index.vector && !isOld(index));
   // Two wrong vectors may have the same message, and the problem of an old attribute may hide that of a new one.

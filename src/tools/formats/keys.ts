@@ -6,12 +6,14 @@ import {
   fitsItemLimit,
   type Item,
   ItemView,
+  isTooLarge,
   jsonLengthOf,
   type KeyType,
   lengthOfList,
   MAX_ITEM_BYTES,
   MAX_PARTITION_KEY_BYTES,
   MAX_SORT_KEY_BYTES,
+  measuresWithinLimit,
   PUT_JSON_BYTES_MAX,
   parseAttributeMap,
   parseAttributeValue,
@@ -100,10 +102,9 @@ function problemOf(item: Item, keys: readonly KeyAttribute[]): string | undefine
     const role = key.dimensions ? 'vector' : key.isOfIndex ? 'index key' : 'key';
     if (problem) return `the ${role} ${shown(key.name)} ${problem}`;
   }
-  if (!(item instanceof ItemView) && fitsItemLimit(item, SMALL_ITEM_BYTES)) return undefined;
-  const size = item instanceof ItemView ? item.stored.size : sizeOfItem(item);
-  if (size > MAX_ITEM_BYTES)
-    return `the item has ${size} bytes, and the limit is ${MAX_ITEM_BYTES}`;
+  if (!(item instanceof ItemView) && measuresWithinLimit(item, SMALL_ITEM_BYTES)) return undefined;
+  if (item instanceof ItemView ? isTooLarge(item.stored) : !fitsItemLimit(item))
+    return `the item has ${sizeOfItem(item)} bytes, and the limit is ${MAX_ITEM_BYTES}`;
   const length = jsonLengthOf(storedFormOf(item));
   if (length <= PUT_JSON_BYTES_MAX) return undefined;
   return `the item has ${length} bytes as JSON, where numbers have all their digits, and the limit is ${PUT_JSON_BYTES_MAX}`;

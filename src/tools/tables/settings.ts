@@ -43,15 +43,16 @@ export function kindOf(setting: string): string {
   return setting.startsWith(TAG) ? 'tags' : setting.replace(/^stream-/, '');
 }
 
-/** Policies that differ only in white space and in the order of their members get the same text. */
+/** Policies that differ only in white space, in the order of their members and in brackets around one value get the same text. */
 export function comparable(settings: Settings, name: string): string | undefined {
   const text = settings[name];
   if (text === undefined || kindOf(name) !== 'policy') return text;
-  return JSON.stringify(jsonIn(text) ?? text, (_, value: unknown) =>
-    isMembers(value)
+  return JSON.stringify(jsonIn(text) ?? text, (_, given: unknown) => {
+    const value: unknown = Array.isArray(given) && given.length === 1 ? given[0] : given;
+    return isMembers(value)
       ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : value,
-  );
+      : value;
+  });
 }
 
 /**

@@ -1,3 +1,4 @@
+import { nameOf } from '../../../src/api/dynamodb/index.ts';
 import { arn } from '../../support/policies.ts';
 import { type Json, S, tableOf } from './helpers.ts';
 
@@ -90,24 +91,30 @@ export function usesOf(
     DeleteItem: [['DeleteItem', checked], transact({ Delete: checked })],
     ConditionCheckItem: [transact({ ConditionCheck: checked })],
     PartiQLSelect: [
-      ...statements(`SELECT "${attribute}" FROM "${TableName}" ${where}`),
+      ...statements(`SELECT "${attribute}" FROM "${nameOf(TableName)}" ${where}`),
       [
         'ExecuteStatement',
         {
-          Statement: `SELECT pk FROM "${TableName}" WHERE pk IN ['ann#2', ?] AND "${attribute}" > 'a'`,
+          Statement: `SELECT pk FROM "${nameOf(TableName)}" WHERE pk IN ['ann#2', ?] AND "${attribute}" > 'a'`,
           Parameters: [S(pk)],
         },
       ],
       ...statements(
-        `EXISTS(SELECT * FROM "${TableName}" ${where} AND "${attribute}" = 'x')`,
+        `EXISTS(SELECT * FROM "${nameOf(TableName)}" ${where} AND "${attribute}" = 'x')`,
         more,
       ).slice(2),
     ],
     PartiQLInsert: statements(
-      `INSERT INTO "${TableName}" VALUE {'pk': '${pk}', 'sk': '1', '${attribute}': 'x'}`,
+      `INSERT INTO "${nameOf(TableName)}" VALUE {'pk': '${pk}', 'sk': '1', '${attribute}': 'x'}`,
     ),
-    PartiQLUpdate: statements(`UPDATE "${TableName}" SET "${attribute}" = 'x' ${where}`, more),
-    PartiQLDelete: statements(`DELETE FROM "${TableName}" ${where} AND "${attribute}" = 'x'`, more),
+    PartiQLUpdate: statements(
+      `UPDATE "${nameOf(TableName)}" SET "${attribute}" = 'x' ${where}`,
+      more,
+    ),
+    PartiQLDelete: statements(
+      `DELETE FROM "${nameOf(TableName)}" ${where} AND "${attribute}" = 'x'`,
+      more,
+    ),
   };
 }
 

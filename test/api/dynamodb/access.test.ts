@@ -101,7 +101,7 @@ test('[Z1] every operation has known actions, and is refused without a right whe
 });
 
 test('[Z2] each member needs exactly its action, also if an ARN names the table', async () => {
-  for (const table of ['tab', 'arn:aws:dynamodb:eu-west-1:123456789012:table/tab']) {
+  for (const table of ['tab', 'arn:aws:dynamodb:local:000000000000:table/tab']) {
     for (const [action, requests] of Object.entries(usesOf(table, 'ann', 'open'))) {
       become(allow(action, 'tab'));
       await expectAll('served', requests);

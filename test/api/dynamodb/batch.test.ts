@@ -135,16 +135,8 @@ test('limits: 25 writes, 100 keys, at least one', async () => {
       many,
       "Value at 'RequestItems' failed to satisfy constraint: Member must have length less than or equal to 25",
     ],
-    [
-      'BatchWriteItem',
-      { tab: [] },
-      'Map value must satisfy constraint: [Member must have length less than or equal to 25, Member must have length greater than or equal to 1]',
-    ],
-    [
-      'BatchWriteItem',
-      { tab: puts(26) },
-      'Map value must satisfy constraint: [Member must have length less than or equal to 25',
-    ],
+    ['BatchWriteItem', { tab: [] }, 'Member must have length greater than or equal to 1'],
+    ['BatchWriteItem', { tab: puts(26) }, 'Member must have length less than or equal to 25'],
     [
       'BatchWriteItem',
       { tab: puts(13), pairs: puts(13) },

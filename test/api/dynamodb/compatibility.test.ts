@@ -119,7 +119,9 @@ test.each(MODELLED.filter(([name]) => !name.startsWith('List') && !name.startsWi
     for (const request of wrongTypes(inputOf(name), (value) => value)) {
       const [parameter = ''] = Object.keys(request as object);
       if (states.get(parameter) === 'later') continue;
-      expect(await api.error(name, request)).toMatch(/^SerializationException: /);
+      expect(await api.error(name, { TableName: 'tab', ...(request as object) })).toMatch(
+        /^SerializationException: /,
+      );
     }
   },
 );

@@ -4,7 +4,7 @@ import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
 import { type Json, N, S, TestApi, tableOf } from './helpers.ts';
 
 const TableName = 'tab';
-const ResourceArn = 'arn:aws:dynamodb:us-east-1:000000000000:table/tab';
+const ResourceArn = 'arn:aws:dynamodb:local:000000000000:table/tab';
 const Key = { pk: S('p') };
 const keyOf = (KeyType: string) => (AttributeName: string) => ({ AttributeName, KeyType });
 const INDEX = {
@@ -96,7 +96,9 @@ test('a value with one level too many cancels a transaction, and a deeper one is
       { Code: 'ValidationError', Message: 'Nesting Levels have exceeded supported limits' },
     ],
   });
-  expect(await api.invalid('TransactWriteItems', setting(33))).toMatch(/^Nesting Levels/);
+  expect(await api.invalid('TransactWriteItems', setting(33))).toMatch(
+    /: Nesting Levels .* for key :/,
+  );
   expect(await api.ok('Scan', { TableName })).toMatchObject({ Count: 0 });
   await api.ok('TransactWriteItems', setting(31));
 });
@@ -123,7 +125,7 @@ test('CreateTable takes 50 tags and no more', async () => {
   await api.ok('CreateTable', { ...tableOf('fifty', 'pk:S'), Tags: tags(50) });
   expect(
     await api.invalid('CreateTable', { ...tableOf('more', 'pk:S'), Tags: tags(51) }),
-  ).toContain('50 tags');
+  ).toContain('Number of Tags exceed');
 });
 
 test.each(['!', '%', '"'])(

@@ -14,12 +14,13 @@ test('[DB1] constraints are all counted in one message', async () => {
   expect(
     await api.invalid('PutItem', { ReturnValues: 'bad', ReturnConsumedCapacity: 'worse' }),
   ).toBe(
-    `4 validation errors detected: Value null at 'tableName' ${NOT_NULL}; ` +
+    '4 validation errors detected: ' +
       "Value 'bad' at 'returnValues' failed to satisfy constraint: " +
       'Member must satisfy enum value set: [ALL_NEW, UPDATED_OLD, ALL_OLD, NONE, UPDATED_NEW]; ' +
       `Value null at 'item' ${NOT_NULL}; ` +
       "Value 'worse' at 'returnConsumedCapacity' failed to satisfy constraint: " +
-      'Member must satisfy enum value set: [INDEXES, TOTAL, NONE]',
+      'Member must satisfy enum value set: [INDEXES, TOTAL, NONE]; ' +
+      `Value null at 'tableName' ${NOT_NULL}`,
   );
 });
 
@@ -63,8 +64,8 @@ test.each([
   ['a'.repeat(256), 'Member must have length less than or equal to 255'],
   ['bad name', 'Member must satisfy regular expression pattern: [a-zA-Z0-9_.-]+'],
   [
-    'arn:aws:dynamodb:x:y:table/bad!',
-    'Member must satisfy regular expression pattern: [a-zA-Z0-9_.-]+',
+    'arn:aws:dynamodb:local:000000000000:table/bad!',
+    'Table name of ARN must satisfy regular expression pattern: [a-zA-Z0-9_.-]+',
   ],
 ])('[DB2] a wrong TableName is the only error: %j', async (name, constraint) => {
   const api = await withTable();
@@ -78,7 +79,7 @@ test('[DB2] three letters are wanted, ARNs are accepted', async () => {
   expect(await api.invalid('CreateTable', { TableName: 'ab' })).toBe(
     "1 validation error detected: Value 'ab' at 'tableName' failed to satisfy constraint: Member must have length greater than or equal to 3",
   );
-  const arn = 'arn:aws:dynamodb:eu-west-2:123456789012:table/tab';
+  const arn = 'arn:aws:dynamodb:local:000000000000:table/tab';
   expect(await api.ok('GetItem', { TableName: arn, Key: { pk: S('a') } })).toEqual({});
 });
 
@@ -97,9 +98,9 @@ test('[DB3] lists, maps and structures are printed as Java prints them', async (
       'failed to satisfy constraint: Member must have length less than or equal to 2; ' +
       "Value 'x' at 'keySchema.3.member.keyType' failed to satisfy constraint: Member must satisfy enum value set: [HASH, RANGE]",
   );
-  const requests = Array.from({ length: 26 }, () => ({ PutRequest: { Item: { pk: S('a') } } }));
-  expect(await api.invalid('BatchWriteItem', { RequestItems: { tab: requests } })).toMatch(
-    /^1 validation error detected: Value '\{tab=\[WriteRequest\(putRequest=PutRequest\(item=\{pk=AttributeValue\(s=a, n=null/,
+  const requests = [{ PutRequest: { Item: { pk: S('a') } } }];
+  expect(await api.invalid('BatchWriteItem', { RequestItems: { t: requests } })).toMatch(
+    /^1 validation error detected: Value '\{t=\[WriteRequest\(putRequest=PutRequest\(item=\{pk=AttributeValue\(s=a, n=null/,
   );
 });
 
@@ -108,7 +109,7 @@ test('no message repeats megabytes of its request', async () => {
   const big = { pk: S('x'.repeat(300_000)), l: { L: Array(5000).fill(S('y')) } };
   const requests = Array.from({ length: 30 }, () => ({ PutRequest: { Item: big } }));
   for (const [operation, body] of [
-    ['BatchWriteItem', { RequestItems: { tab: requests } }],
+    ['BatchWriteItem', { RequestItems: { t: requests } }],
     ['GetItem', { TableName: 'z'.repeat(1_000_000) }],
     ['GetItem', { TableName: 'tab', ReturnConsumedCapacity: 'z'.repeat(1_000_000) }],
     [
@@ -174,7 +175,7 @@ test('[B4] bodies nested 2 000 or a million levels deep are refused', async () =
   const deep = (levels: number) => `${'{"M":{"a":'.repeat(levels)}{"S":"x"}${'}}'.repeat(levels)}`;
   const put = (levels: number) => `{"TableName":"tab","Item":{"pk":{"S":"a"},"d":${deep(levels)}}}`;
   await api.ok('PutItem', put(31));
-  expect(await api.invalid('PutItem', put(32))).toMatch(/^Nesting Levels have exceeded/);
+  expect(await api.onlyError('PutItem', put(32))).toMatch(/^Nesting Levels have exceeded/);
   expect(await api.invalid('PutItem', put(200))).toMatch(/^Nesting Levels have exceeded/);
 });
 

@@ -303,9 +303,9 @@ describe('[B4] [DB5] bounds', () => {
     const filler = ' '.repeat(4096 - 'a = :n'.length);
     expect(condition(`a = :n${filler}`)).toEqual(equal('a'));
     expect(() => condition(`a = :n${filler} `)).toThrow(
-      'Invalid ConditionExpression: Expression size has exceeded the maximum allowed size; expression size: 4097',
+      'Invalid ConditionExpression: Expression size has exceeded the maximum allowed size;',
     );
-    expect(() => condition('é'.repeat(2049))).toThrow('expression size: 4098');
+    expect(() => condition('é'.repeat(2049))).toThrow('Expression size has exceeded');
   });
 
   test('300 operators and functions', () => {

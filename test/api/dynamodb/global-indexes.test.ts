@@ -352,7 +352,7 @@ describe('[DB45] UpdateTable with global indexes', () => {
       'the deletion of none',
       change({ Delete: { IndexName: 'none' } }),
       'ResourceNotFoundException',
-      'Requested resource not found',
+      'Requested resource not found: Index none for table tab',
     ],
     [
       'protection with it',

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { handle } from '../../../src/api/dynamodb/index.ts';
+import { shownPolicy } from '../../../src/api/dynamodb/plan/resource-policy.ts';
 import type { Caller, Place } from '../../../src/api/policy/index.ts';
 import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
@@ -48,7 +49,10 @@ test("[Z1] a stream keeps a policy of its own, which counts together with the ta
   const Policy = forUser('ann', { ...allow('DescribeStream'), Resource: StreamArn });
   const first = { ResourceArn, Policy, ExpectedRevisionId: 'NO_POLICY' };
   const { RevisionId } = await call('PutResourcePolicy', first);
-  expect(await call('GetResourcePolicy', { ResourceArn })).toEqual({ Policy, RevisionId });
+  expect(await call('GetResourcePolicy', { ResourceArn })).toEqual({
+    Policy: shownPolicy(Policy),
+    RevisionId,
+  });
   expect((await call('PutResourcePolicy', first)).error).toBe('PolicyNotFoundException');
   expect((await call('GetResourcePolicy', { ResourceArn: arn('tab') })).Policy).toBeUndefined();
   expect(await read(ann)).toBeUndefined();
@@ -126,7 +130,7 @@ test('contributor insights are kept for a table and for an index, and end with t
     },
   ]);
   expect(await list({ NextToken, TableName })).toEqual({ ContributorInsightsSummaries: [index] });
-  expect(await list({ TableName: 'other' })).toEqual({ ContributorInsightsSummaries: [] });
+  expect((await list({ TableName: 'other' })).error).toBe('ResourceNotFoundException');
   expect((await set({ TableName, IndexName: 'none' })).error).toBe('ResourceNotFoundException');
 
   await set({ TableName }, 'DISABLE');

@@ -203,14 +203,14 @@ describe('[I1] a Query on a local index', () => {
     expect(some['Items']).toEqual([item(1, 'b', { x: S('x1') })]);
   });
 
-  test('the filter of a Scan sees only what the index projects, whatever the page returns', async () => {
+  test('the filter of a Scan sees only what the index projects, unless the items are fetched', async () => {
     const scan = (FilterExpression: string, more: Json = {}) =>
       api.ok('Scan', { TableName: 'tab', IndexName: 'keys', FilterExpression, ...more });
     const all = await scan('attribute_not_exists(x)');
     expect([all['Count'], all['ScannedCount']]).toEqual([all['ScannedCount'], all['Count']]);
     expect(all['Count']).toBeGreaterThan(0);
     expect(await scan('attribute_exists(x)', { Select: 'ALL_ATTRIBUTES' })).toMatchObject({
-      Count: 0,
+      Count: 2,
     });
   });
 

@@ -187,13 +187,23 @@ describe('[DB50] [I2] a SELECT from a global index', () => {
     );
   });
 
+  test('a branch that needs an attribute which the index lacks is refused after the others', async () => {
+    const Statement = "SELECT * FROM glob.keyed WHERE (g = 'a' AND x = 'x1') OR g = 'b'";
+    const { Items, NextToken } = await api.run(Statement);
+    expect(keysOf(Items as Json[])).toBe('0');
+    const refusal = /does not project one or more filter attributes: \[x\]$/;
+    expect(await api.invalid('ExecuteStatement', { Statement, NextToken })).toMatch(refusal);
+    const both = { Statement: `${Statement} AND x = 'x0'` };
+    expect(await api.invalid('ExecuteStatement', both)).toMatch(refusal);
+  });
+
   test.each([
     ["ordered WHERE g = 'a'", '2 1'],
     ["ordered WHERE g = 'a' ORDER BY h DESC", '1 2'],
     ["ordered WHERE g IN ['b', 'a'] AND h > '1'", '1 0'],
     ["ordered WHERE g IN ['a', 'b'] ORDER BY g DESC, h", '0 2 1'],
     ["ordered WHERE sk = '1'", '1'],
-    ["keyed WHERE (g = 'a' AND x = 'x1') OR g = 'b'", '0'],
+    ["keyed WHERE x = 'x1' OR g = 'b'", '0'],
   ])('%s', async (from, expected) => {
     const items = async (more: Json) => {
       const found: Json[] = [];

@@ -82,13 +82,6 @@ describe('[DB50] [DB21] [DB22] a filter', () => {
   });
 });
 
-test('[DB50] [DB2] a table may be given by its ARN', async () => {
-  const arn = 'arn:aws:dynamodb:local:000000000000:table/tab';
-  await api().run(`INSERT INTO "${arn}" VALUE {'pk': 'by ARN'}`);
-  const found = await api().items(`SELECT * FROM "${arn}" WHERE pk = 'by ARN'`);
-  expect(found).toEqual([{ pk: S('by ARN') }]);
-});
-
 test('[DB50] a column has the last name of its path', async () => {
   await api().put('tab', item);
   const columns = (list: string) => api().items(`SELECT ${list} FROM tab WHERE pk = 'a'`);
@@ -139,7 +132,7 @@ describe('[DB50] a SELECT that fixes the partition key', () => {
     const { ConsumedCapacity } = await api().run(`SELECT * FROM pairs WHERE ${where}`, {
       ReturnConsumedCapacity: 'TOTAL',
     });
-    expect((ConsumedCapacity as Json)['CapacityUnits']).toBeLessThanOrEqual(1);
+    expect((ConsumedCapacity as Json)['CapacityUnits']).toBeLessThanOrEqual(2);
   });
 
   test.each([

@@ -14,8 +14,8 @@ const error = (statement: string, more: Json = {}) =>
 
 describe('[DB50] INSERT', () => {
   test('creates an item, and never replaces one', async () => {
-    const Parameters = [S('a'), { B: 'AQI=' }];
-    const answer = await api().run("INSERT INTO tab VALUE {'pk': ?, 'l': [?, 1]}", { Parameters });
+    const Parameters = [S('a'), { L: [{ B: 'AQI=' }, N(1)] }];
+    const answer = await api().run("INSERT INTO tab VALUE {'pk': ?, 'l': ?}", { Parameters });
     expect(answer).toEqual({ Items: [] });
     expect(await stored()).toEqual({ pk: S('a'), l: { L: [{ B: 'AQI=' }, N(1)] } });
     expect(await error("INSERT INTO tab VALUE {'pk': 'a'}")).toBe(
@@ -43,7 +43,7 @@ describe('[DB50] INSERT', () => {
     ['INSERT INTO tab VALUE 1', expect.stringContaining('Unsupported format in item expression')],
     [
       "INSERT INTO tab VALUE {'pk': 'a', 'x': b}",
-      'Unsupported data type: Id under key root at 1:40:1',
+      'Unsupported data type: b under key root at 1:40:1',
     ],
     [
       "INSERT INTO tab VALUE {'pk': 'a', 's': set_add(<<1>>, <<2>>)}",

@@ -280,7 +280,7 @@ describe('[DB29] ExclusiveStartKey', () => {
     [
       'no value',
       { pk: S('a'), sk: {} },
-      'The provided starting key is invalid: Supplied AttributeValue is empty, must contain exactly one of the supported datatypes',
+      'Supplied AttributeValue is empty, must contain exactly one of the supported datatypes',
     ],
   ])('is refused: %s', async (_name, ExclusiveStartKey, message) => {
     expect(await api.invalid('Query', query('pk = :p', {}, { ExclusiveStartKey }))).toBe(message);

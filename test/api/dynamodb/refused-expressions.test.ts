@@ -1,16 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { type Json, N, S } from './helpers.ts';
-import {
-  apiOfEachTest,
-  at,
-  INVALID,
-  KEY,
-  member,
-  ONE,
-  OPERATOR,
-  type Row,
-  refused,
-} from './refusals.ts';
+import { apiOfEachTest, at, INVALID, KEY, member, ONE, type Row, refused } from './refusals.ts';
 
 const api = apiOfEachTest();
 
@@ -173,7 +163,7 @@ describe('[DB25] [DB29] [DB31] [DB33] Query and Scan', () => {
         [
           operation,
           { ...request, ConditionalOperator: 'XOR', Select: 'bad', ReturnConsumedCapacity: 'bad' },
-          ONE + member('XOR', 'conditionalOperator', OPERATOR),
+          member('XOR', 'conditionalOperator', 'satisfy enum value set: [AND, OR]'),
         ],
       ];
     }),

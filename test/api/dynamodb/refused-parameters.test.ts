@@ -35,7 +35,7 @@ describe('[DB2] names', () => {
         EMPTY,
       ],
     ),
-    ['PutItem', { TableName: '' }, EMPTY],
+    ['PutItem', put({ TableName: '' }), EMPTY],
     ['GetItem', at({ TableName: '' }), EMPTY],
     [
       'PutItem',

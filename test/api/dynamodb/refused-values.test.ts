@@ -262,7 +262,7 @@ describe('[DB11] sizes', () => {
     [
       'DeleteItem',
       at({ ConditionExpression: expression(4109) }),
-      `${ONE}Invalid ConditionExpression: ${SIZE} expression size: 4109`,
+      `${ONE}Invalid ConditionExpression: ${SIZE}`,
     ],
   ]);
 
@@ -273,7 +273,7 @@ describe('[DB11] sizes', () => {
     await api().put('tab', { ...KEY, v: maps(31) });
   });
   refused([
-    ['PutItem', put({ Item: { ...KEY, v: maps(32) } }), NEST],
+    ['PutItem', put({ Item: { ...KEY, v: maps(32) } }), ONE + NEST],
     [
       'BatchWriteItem',
       {
@@ -285,12 +285,12 @@ describe('[DB11] sizes', () => {
     [
       'UpdateItem',
       at({ UpdateExpression: 'SET a = :v', ExpressionAttributeValues: { ':v': maps(32) } }),
-      NEST,
+      ONE + NEST,
     ],
     [
       'DeleteItem',
       at({ ConditionExpression: 'a = :v', ExpressionAttributeValues: { ':v': maps(62) } }),
-      NEST,
+      `ExpressionAttributeValues contains invalid value: ${NEST} for key :v`,
     ],
     // One that is very deep is judged as one without item or key.
     [
@@ -313,7 +313,7 @@ describe('[DB11] sizes', () => {
   ]);
 });
 
-test('[DB21] a condition may compare with values that are too deep to be stored', async () => {
+test('[DB21] a condition may compare with a value that is one level too deep to be stored', async () => {
   const deepest = (levels: number): Json =>
     levels === 1 ? { L: [] } : { L: [deepest(levels - 1)] };
   await api().put('tab', { ...KEY, v: deepest(32) });
@@ -325,8 +325,8 @@ test('[DB21] a condition may compare with values that are too deep to be stored'
     ExpressionAttributeValues: { ':v': deepest(levels), ':w': N(1) },
   });
   await api().ok('UpdateItem', request('v = :v', 32));
-  for (const levels of [33, 62]) {
-    expect(await api().error('UpdateItem', request('v = :v', levels))).toMatch(/^ConditionalCheck/);
-    await api().ok('UpdateItem', request('v <> :v', levels));
-  }
+  expect(await api().error('UpdateItem', request('v = :v', 33))).toMatch(/^ConditionalCheck/);
+  await api().ok('UpdateItem', request('v <> :v', 33));
+  for (const levels of [34, 62])
+    expect(await api().onlyError('UpdateItem', request('v <> :v', levels))).toMatch(/^Nesting/);
 });

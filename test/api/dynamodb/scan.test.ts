@@ -104,7 +104,7 @@ test('[DB26] the filter of a Scan may look at the key', async () => {
     Items: [{ v: N(2) }],
     Count: 1,
     ScannedCount: 3,
-    ConsumedCapacity: { TableName: 'tab', CapacityUnits: 0.5 },
+    ConsumedCapacity: { TableName: 'tab', CapacityUnits: 2 },
   });
   expect(
     await api.ok('Scan', { ...filtered, Select: 'COUNT', ProjectionExpression: undefined }),

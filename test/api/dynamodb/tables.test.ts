@@ -237,7 +237,7 @@ test('[DB48] tags are set and removed, and the answer has no body', async () => 
 
   const twice = [Tags[0], Tags[0]];
   expect(await api.invalid('TagResource', { ResourceArn, Tags: twice })).toMatch(
-    /Duplicate tag key: a/,
+    /Duplicate Tag Key found a/,
   );
   const reserved = [{ Key: 'aws:x', Value: '' }];
   expect(await api.invalid('TagResource', { ResourceArn, Tags: reserved })).toMatch(/aws:/);
@@ -521,7 +521,6 @@ test('calls that only look at features Flotilla lacks are answered as for a tabl
       ofTable,
       { TableName: 'tab', ContributorInsightsStatus: 'DISABLED' },
     ],
-    ['DescribeKinesisStreamingDestination', ofTable, { KinesisDataStreamDestinations: [] }],
     ['ListBackups', {}, { BackupSummaries: [] }],
     ['ListStreams', ofTable, { Streams: [] }],
     ['ListGlobalTables', {}, { GlobalTables: [] }],
@@ -547,6 +546,8 @@ test('calls that only look at features Flotilla lacks are answered as for a tabl
     /^Invalid TableArn/,
   );
   expect(
-    await api.error('ListTagsOfResource', { ResourceArn: 'arn:aws:dynamodb:local:0:table/none' }),
-  ).toMatch(/^ResourceNotFoundException: .*ResourcArn/);
+    await api.error('ListTagsOfResource', {
+      ResourceArn: 'arn:aws:dynamodb:local:000000000000:table/none',
+    }),
+  ).toMatch(/^ResourceNotFoundException: .*ResourceArn/);
 });

@@ -102,7 +102,7 @@ test('Query, Scan and PartiQL cannot read a vector index', async () => {
 describe('SearchVectors refuses', () => {
   test.each([
     [{ TopK: 101 }, "Provided TopK value '101' is out of valid range"],
-    [{ TopK: 0 }, "Provided TopK value '0' is out of valid range"],
+    [{ TopK: 0 }, 'greater than or equal to 1'],
     [{ SearchVector: numbers(1) }, 'dimension 1 does not match vector index dimension 2'],
     [{ SearchVector: [N(1), S('2')] }, 'Search vector contains invalid values'],
     [{ SearchVector: numbers(1, '1e39') }, 'Search vector contains invalid values'],

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { handle } from '../../../src/api/dynamodb/index.ts';
+import { shownPolicy } from '../../../src/api/dynamodb/plan/resource-policy.ts';
 import type { Caller } from '../../../src/api/policy/index.ts';
 import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
@@ -68,7 +69,7 @@ test('[Z6] an Allow survives a rotation and ends with the key, and a Deny stays 
   const second = await createKey();
   expect(await rights(second)).toEqual([]);
   expect(await call(ADMIN, 'GetResourcePolicy', { ResourceArn })).toEqual({
-    Policy: GRANT,
+    Policy: shownPolicy(GRANT),
     RevisionId,
   });
   expect(await put(GRANT)).not.toEqual({ RevisionId });

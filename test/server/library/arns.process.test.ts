@@ -68,8 +68,10 @@ it.each([
   async (cluster, region, streamRegion, account) => {
     const { call, all } = recorded(cluster);
     expect(cluster.clientConfig.region).toBe(region);
-    // Requests may name any place.
-    const TableArn = 'arn:aws:dynamodb:local:999999999999:table/ships';
+    // Only a cluster without a place of its own takes made-up ARNs.
+    const madeUp = { TableName: 'arn:aws:dynamodb:eu-west-1:999999999999:table/ships' };
+    expect('Table' in (await call('DescribeTable', madeUp))).toBe(cluster === plain);
+    const TableArn = `${OURS}/ships`;
     expect(await call('ListTagsOfResource', { ResourceArn: TableArn })).toEqual({
       Tags: [{ Key: 'home', Value: `${region} ${account}` }],
     });

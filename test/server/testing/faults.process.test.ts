@@ -365,8 +365,15 @@ test('a table and an index stay in each phase of their creation', async () => {
     expect.stringContaining('backfilling'),
   ]);
   expect((await state())[3]).toBe('ok');
+  expect((await raw(cluster, 'DeleteTable', ofNew)).message).toContain('while indexes are being');
   await cluster.advanceTime('1h');
   await expect.poll(ofIndex).toEqual(['ACTIVE', 'ACTIVE', undefined, 'ok']);
+
+  await raw(cluster, 'UpdateTable', { ...ofNew, TableClass: 'STANDARD_INFREQUENT_ACCESS' });
+  expect(await ofIndex()).toEqual(['UPDATING', 'ACTIVE', undefined, 'ok']);
+  expect((await raw(cluster, 'DeleteTable', ofNew)).message).toContain('process of being updated');
+  await cluster.advanceTime('1h');
+  expect(await ofIndex()).toEqual(['ACTIVE', 'ACTIVE', undefined, 'ok']);
 });
 
 test('requests are recorded with keys, errors, counts and capacity, and their responses stay as they are', async () => {

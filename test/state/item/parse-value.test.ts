@@ -56,7 +56,7 @@ describe('validation', () => {
       { L: [{ M: { a: { BS: ['AA==', 'AA=='] } } }] },
       `${INVALID}Input collection ["AA==","AA=="]of type BS contains duplicates.`,
     ],
-    [{ M: { '': { S: 'a' } } }, `${INVALID}Attribute name must not be empty`],
+    [{ M: { '': { S: 'a' } } }, 'Empty attribute name'],
   ])('[DB12] %j', (json, message) => {
     expect(problem(json)).toEqual({ kind: 'validation', message });
   });

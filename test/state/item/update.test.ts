@@ -563,8 +563,34 @@ describe('properties', () => {
 });
 
 test('[S5] [V3] copies of a large attribute end the update as soon as they are too large', () => {
-  const before = item({ pk: { S: 'key' }, a: { S: 'x'.repeat(300_000) } });
+  const before = item({ pk: { S: 'key' }, a: { S: 'x'.repeat(350_000) } });
   const update = [set('b', at('a')), set('c', at('a')), set('d', at('absent'))];
   expect(applyUpdate(update, before, KEY)).toEqual({ ok: false, message: TOO_LARGE });
   expect(applyUpdate(update, before, KEY, 1)).toEqual({ ok: false, message: MISSING });
+});
+
+test('[V3] from level 11 on, the path of a DELETE must lead to a map or a list', () => {
+  const before = item({ pk: { S: 'key' }, s: { S: 'x' }, m: { M: {} } });
+  const value = { type: 'SS', value: ['a'] } as const;
+  const deleting = (path: UpdateAction['path'], level?: number) =>
+    applyUpdate([{ kind: 'delete', path, value }], before, KEY, level);
+  for (const path of [
+    ['s', 'a'],
+    ['absent', 0],
+    ['m', 0],
+    ['m', 'a', 'b'],
+  ] as const) {
+    expect(deleting(path)).toMatchObject({ ok: false, message: expect.stringContaining('path') });
+    expect(deleting(path, 10)).toEqual({ ok: true, item: before });
+  }
+  expect(deleting(['m', 'a'])).toEqual({ ok: true, item: before });
+});
+
+test('[V3] from level 11 on, a zero counts one byte towards the limit of an item', () => {
+  const padded = (bytes: number) =>
+    item({ pk: { S: 'key' }, z: { N: '0' }, p: { S: 'x'.repeat(bytes - 10) } });
+  const update = [set('y', at('z'))];
+  expect(applyUpdate(update, padded(409_600), KEY).ok).toBe(true);
+  expect(applyUpdate(update, padded(409_601), KEY)).toEqual({ ok: false, message: TOO_LARGE });
+  expect(applyUpdate(update, padded(409_600), KEY, 10)).toEqual({ ok: false, message: TOO_LARGE });
 });

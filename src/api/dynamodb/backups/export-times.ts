@@ -1,5 +1,5 @@
 import { fromMs, toMs, wait } from '../../../base/ports/index.ts';
-import type { Backups } from '../../../cluster/backups/index.ts';
+import type { ArchivedTable, Backups } from '../../../cluster/backups/index.ts';
 import {
   hasChanges,
   isRestorableTo,
@@ -24,6 +24,11 @@ export function unavailable(name: string, table: Table | undefined): ApiError {
     'PointInTimeRecoveryUnavailableException',
     `Point in time recovery ${reason} for table '${name}'`,
   );
+}
+
+/** The archive begins within the second before EarliestRestorableDateTime. As in DynamoDB, a time before that is refused. */
+export function isBeforeOffered(archived: ArchivedTable, stamp: number): boolean {
+  return toMs(stamp) < (offeredWindows(archived)[0]?.[0] ?? 0);
 }
 
 async function archiveOf(backups: Backups, map: ClusterMap, table: Table) {
@@ -58,13 +63,16 @@ export async function exportTimestamp(
   table: Table,
   seconds: number | undefined,
 ): Promise<number> {
-  const { offers } = await archiveOf(backups, map, table);
+  const { archived, offers } = await archiveOf(backups, map, table);
   if (seconds === undefined) return present(backups);
   const stamp = Math.round(SECOND * seconds);
-  if (offers(stamp)) return stamp;
+  if (offers(stamp) && !isBeforeOffered(archived, stamp)) return stamp;
+  const hasExisted = toMs(stamp) >= table.createdAt && toMs(stamp) <= backups.now();
   throw new ApiError(
     'InvalidExportTimeException',
-    'ExportTime must be between EarliestRestorableDateTime and the present',
+    hasExisted
+      ? 'Point in Time Recovery is not available for specified export time'
+      : 'Export Time is invalid: it must be between EarliestRestorableDateTime and the present',
   );
 }
 

@@ -1,12 +1,12 @@
-import { restoredSpec, type TableSnapshot } from '../../../cluster/backups/index.ts';
+import { BackupRefusal, restoredSpec, type TableSnapshot } from '../../../cluster/backups/index.ts';
 import {
   type CallReceipt,
   type GlobalIndexSpec,
   type IndexProjection,
   type LocalIndexSpec,
-  recordWith,
   type Table,
   type TableSpec,
+  visibleStatus,
 } from '../../../state/controller/index.ts';
 import { EVERY } from '../../policy/index.ts';
 import { authorize } from '../access/authorize.ts';
@@ -15,7 +15,7 @@ import { list, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
 import { describeKey, describeTable } from '../encode/table-description.ts';
-import { invalidValue } from '../errors.ts';
+import { ApiError, invalidValue } from '../errors.ts';
 import { checkEncryption } from '../plan/encryption.ts';
 import { globalIndex, planIndexThroughput } from '../plan/global-indexes.ts';
 import { checkIndexes, planProjection } from '../plan/index-projection.ts';
@@ -29,7 +29,7 @@ import {
   vectorIndex,
 } from '../plan/vector-indexes.ts';
 import { tableIn } from '../table-calls.ts';
-import { backupsFor } from './calls.ts';
+import { backupArn, backupsFor, presentTable } from './calls.ts';
 
 /** The parameters with which both kinds of restore change the new table. */
 export const restoreParameters = {
@@ -57,7 +57,7 @@ const TARGET_ACTIONS = [
   'BatchWriteItem',
 ] as const;
 
-/** Creates the new table, and responds when it is ACTIVE or after a few seconds. The right to the source has been checked. */
+/** Creates the new table, and responds while it is CREATING, as DynamoDB does. The right to the source has been checked. */
 export async function restoreTable(
   call: Call,
   snapshot: TableSnapshot,
@@ -71,7 +71,23 @@ export async function restoreTable(
     spec.encryption !== undefined,
     'give SSESpecificationOverride with Enabled false',
   );
-  return responseOf(call, await backupsFor(call).restore(snapshot, spec, {}, call));
+  const table = await backupsFor(call)
+    .restore(snapshot, spec, {}, call)
+    .catch(async (error: unknown) => {
+      const isTaken = error instanceof BackupRefusal && error.kind === 'exists';
+      const other = isTaken ? await presentTable(call, spec.name) : undefined;
+      throw other && visibleStatus(other) === 'CREATING' ? beingCreated(call, other) : error;
+    });
+  return responseOf(call, table);
+}
+
+function beingCreated({ place }: Call, { spec: { name }, origin }: Table): ApiError {
+  return new ApiError(
+    'TableInUseException',
+    origin?.backup === undefined
+      ? `Table is in the process of being created: ${name}`
+      : `Table: ${name} is already being restored from backup: ${backupArn(place, { tableName: origin.tableName, id: origin.backup })}`,
+  );
 }
 
 export function replayRestore(receipt: CallReceipt, _: unknown, call: Call): Promise<object> {
@@ -79,7 +95,8 @@ export function replayRestore(receipt: CallReceipt, _: unknown, call: Call): Pro
 }
 
 async function responseOf(call: Call, table: Table): Promise<object> {
-  await backupsFor(call).settled(({ tables }) => !recordWith(tables, table.id)?.restore);
+  // The next request to this node finds the table.
+  await backupsFor(call).client.refreshMap();
   return { TableDescription: describeTable(call.place, table, undefined) };
 }
 

@@ -3,11 +3,11 @@ import type { Backups, Transfer, TransferDraft } from '../../../cluster/backups/
 import { Transfers } from '../../../cluster/backups/index.ts';
 import type { ClusterMap, TransferJob, TransferKind } from '../../../state/controller/index.ts';
 import type { Place } from '../../policy/index.ts';
-import { tableArn } from '../arn.ts';
+import { isArn, nameOf, refuseForeignArn, tableArn } from '../arn.ts';
 import type { Call } from '../call.ts';
 import { optional, required } from '../decode/collections.ts';
 import { integer, string } from '../decode/shape.ts';
-import { isTableName, nameOf } from '../decode/table-name.ts';
+import { isTableName } from '../decode/table-name.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { authorizeStored, presentTable } from './calls.ts';
 
@@ -27,11 +27,13 @@ const WORDS = {
     noun: 'Export',
     conflict: 'ExportConflictException',
     missing: 'ExportNotFoundException',
+    absence: (arn: string) => `Export not found: ${arn}`,
   },
   import: {
     noun: 'Import',
     conflict: 'ImportConflictException',
     missing: 'ImportNotFoundException',
+    absence: (arn: string) => `Import with arn: ${arn} doesn't exist`,
   },
 } as const;
 
@@ -55,9 +57,10 @@ export function transferArn(place: Place, { tableName, kind, id }: TransferJob):
 }
 
 /** These parameters take the name of a table, too. */
-export function tableNameIn(nameOrArn: string): string {
+export function tableNameIn({ place }: Call, nameOrArn: string): string {
   const name = nameOf(nameOrArn);
   if (!isTableName(name)) throw validationError('Invalid Request: Table ARN is invalid.');
+  if (isArn(nameOrArn)) refuseForeignArn(nameOrArn, place);
   return name;
 }
 
@@ -113,7 +116,8 @@ export async function describedTransfer(
   const table = /^arn:[^/]*:table\/([^/]*)\//.exec(arn)?.[1];
   if (table !== undefined && !isTableName(table))
     throw validationError(`Invalid ${WORDS[kind].noun} ARN`);
-  const notFound = new ApiError(WORDS[kind].missing, `${WORDS[kind].noun} not found: ${arn}`);
+  const { missing, noun, absence } = WORDS[kind];
+  const notFound = new ApiError(missing, `${noun} not found: ${absence(arn)}`);
   const [, name, named, id] = ARN.exec(arn) ?? [];
   if (name === undefined || id === undefined || named !== kind) throw notFound;
   const present = call.caller && (await presentTable(call, name));
@@ -125,13 +129,14 @@ export async function describedTransfer(
 
 /** A page of exports or imports, from the newest to the oldest. */
 export async function listTransfers(
-  { backups }: Call,
+  call: Call,
   kind: TransferKind,
   table: string | undefined,
   token: string | undefined,
   limit = PAGE_MAX,
 ): Promise<{ readonly page: readonly Transfer[]; readonly NextToken?: string | undefined }> {
-  const name = table === undefined ? undefined : tableNameIn(table);
+  const { backups } = call;
+  const name = table === undefined ? undefined : tableNameIn(call, table);
   const before = PAGE_TOKEN.exec(token ?? '')?.[1]?.replace(/../g, (digits) =>
     String.fromCharCode(Number.parseInt(digits, 16)),
   );

@@ -8,7 +8,7 @@ import {
   parseAttributeValue,
   type Reading,
 } from '../../../state/item/index.ts';
-import { serializationError, UncountedError, validationError } from '../errors.ts';
+import { serializationError, validationError } from '../errors.ts';
 import type { Sketch } from '../validate/violations.ts';
 import type { Shape } from './shape.ts';
 
@@ -53,8 +53,7 @@ function refuseWrongJson<T>(parsed: Parsed<T>): Parsed<T> {
  */
 export function accept<T>(parsed: Parsed<T>, prefix = ''): T {
   if (parsed.ok) return parsed.value;
-  const message = prefix + parsed.problem.message;
-  throw parsed.problem.kind === 'depth' ? new UncountedError(message) : validationError(message);
+  throw validationError(prefix + parsed.problem.message);
 }
 
 /**

@@ -60,10 +60,8 @@ export function list<T>(member: Shape<T>, size: SizeConstraints = {}): Shape<rea
 interface MapConstraints<T> extends SizeConstraints {
   /** Prints the map for the message about keys, if that is not what Java prints. */
   readonly print?: (value: ReadonlyMap<string, T>) => string;
-  /** Every constraint of a key as it appears in the message, and whether a key satisfies them all. */
-  readonly keys?: { readonly constraints: readonly string[]; accepts(key: string): boolean };
-  /** Likewise for the length of a value that is a list. */
-  readonly valueLength?: { readonly min: number; readonly max: number };
+  /** Gives all constraints of the keys as they appear in the message, if this key breaks one. */
+  readonly keys?: (key: string, violations: Violations) => readonly string[] | undefined;
 }
 
 /**
@@ -86,7 +84,7 @@ export function map<T>(
     },
     check(value, path, violations) {
       checkSize(value.size, limits, path, violations, () => printed(shape, value));
-      checkMembers(value, path, violations);
+      checkKeys(value, path, violations);
       for (const [key, item] of value) member.check(item, `${path}.${key}.member`, violations);
     },
     print(value, sketch) {
@@ -97,26 +95,17 @@ export function map<T>(
     },
   };
 
-  function checkMembers(value: ReadonlyMap<string, T>, path: string, violations: Violations): void {
-    const { keys, valueLength } = limits;
-    if (keys && ![...value.keys()].every((key) => keys.accepts(key))) {
-      const constraint = `Map keys must satisfy constraint: [${keys.constraints.join(', ')}]`;
+  function checkKeys(value: ReadonlyMap<string, T>, path: string, violations: Violations): void {
+    if (!limits.keys) return;
+    for (const key of value.keys()) {
+      const broken = limits.keys(key, violations);
+      if (!broken) continue;
+      const constraint = `Map keys must satisfy constraint: [${broken.join(', ')}]`;
       violations.add(limits.print?.(value) ?? printed(shape, value), path, constraint);
-    }
-    if (valueLength && ![...value.values()].every((item) => fits(item, valueLength))) {
-      const { min: least, max: most } = valueLength;
-      violations.add(
-        printed(shape, value),
-        path,
-        `Map value must satisfy constraint: [${lengthAtMost(most)}, ${lengthAtLeast(least)}]`,
-      );
+      return;
     }
   }
   return shape;
-}
-
-function fits(value: unknown, limits: { readonly min: number; readonly max: number }): boolean {
-  return !Array.isArray(value) || (value.length >= limits.min && value.length <= limits.max);
 }
 
 export interface Field<T, Required extends boolean> {
@@ -158,8 +147,14 @@ export function structure<F extends Fields>(javaName: string, fields: F): Shape<
     isRequired,
   }));
   const blank = Object.fromEntries(members.map(({ name }) => [name, undefined]));
+  const admitted = members.filter(({ shape }) => shape.admit);
 
   return {
+    ...(admitted.length > 0 && {
+      admit(json, own) {
+        if (isObject(json)) for (const { name, shape } of admitted) shape.admit?.(json[name], own);
+      },
+    }),
     fields: new Map(Array.from(byName, ([name, { state }]) => [name, state])),
     decode(json: unknown, place: Place): StructureOf<F> {
       if (!isObject(json)) throw wrongCollection(json, `class ${JAVA_PACKAGE}.${javaName}`, place);

@@ -1,3 +1,4 @@
+import type { Place as NodePlace } from '../../policy/index.ts';
 import { serializationError } from '../errors.ts';
 import { lengthAtLeast, lengthAtMost, Sketch, type Violations } from '../validate/violations.ts';
 import type { ItemPlaces } from './packed-items.ts';
@@ -13,6 +14,8 @@ export interface Shape<T> {
    * message.
    */
   decode(json: unknown, place: Place): T;
+  /** Throws an ApiError for what DynamoDB refuses before it decodes the request. */
+  readonly admit?: (json: unknown, own: NodePlace) => void;
   /** Notes every constraint that a decoded value breaks. */
   check(value: T, path: string, violations: Violations): void;
   /** Writes the value as Java prints it, for messages. */
@@ -65,7 +68,10 @@ const OBJECT_UNEXPECTED = 'Start of structure or map found where not expected';
  * The error for a scalar with another JSON type. It names the token in its place, as DynamoDB's
  * parser does.
  */
-function wrongToken(json: unknown, wanted: 'String' | 'Boolean' | 'Integer' | 'Long'): Error {
+function wrongToken(
+  json: unknown,
+  wanted: 'String' | 'Boolean' | 'Integer' | 'Long' | 'Date',
+): Error {
   return serializationError(
     Array.isArray(json)
       ? `Unrecognized collection type class java.lang.${wanted}`
@@ -180,8 +186,7 @@ export function long(constraints: NumberConstraints = {}): Shape<number> {
 export function timestamp(): Shape<number> {
   return {
     decode(json) {
-      if (typeof json !== 'number')
-        throw serializationError('A timestamp must be a number of seconds');
+      if (typeof json !== 'number') throw wrongToken(json, 'Date');
       return json;
     },
     check() {},

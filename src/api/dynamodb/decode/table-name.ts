@@ -1,3 +1,4 @@
+import { ARN_FORMAT, brokenConstraint, isArn, nameOf, refuseForeignArn } from '../arn.ts';
 import { lengthAtLeast, lengthAtMost, type Violations } from '../validate/violations.ts';
 import { decodeString, printed, printText, type Shape } from './shape.ts';
 
@@ -5,7 +6,6 @@ const LENGTH_MIN = 3;
 const LENGTH_MAX = 255;
 const PATTERN = 'Member must satisfy regular expression pattern: [a-zA-Z0-9_.-]+';
 const ALLOWED = /^[a-zA-Z0-9_.-]+$/;
-const ARN = /^arn:aws[a-z-]*:dynamodb:[^:]*:[^:]*:table\/([a-zA-Z0-9_.-]+)$/;
 
 /** How DynamoDB checks a name. The rules and the messages differ between operations. */
 interface NameRules {
@@ -17,6 +17,7 @@ interface NameRules {
   readonly empty?: (path: string, violations: Violations) => void;
   /** Whether an error of the name is reported alone (`Shape.decisive`). */
   readonly decisive: boolean;
+  readonly mayBeArn: boolean;
 }
 
 const reportEmpty = (path: string, violations: Violations) =>
@@ -29,9 +30,17 @@ const OF_ITEMS: NameRules = {
   told: 'length',
   empty: reportEmptyUnseen,
   decisive: true,
+  mayBeArn: true,
 };
 
-/** A table by its name or its ARN, for operations on items; decodes to the name. */
+const OF_TABLES: NameRules = {
+  ...OF_ITEMS,
+  lengthOf: (name) => name.length,
+  told: 'length first',
+  empty: reportEmpty,
+};
+
+/** A table by its name or its ARN, for operations on items. Responses name the table as the request does. */
 export function tableName(): Shape<string> {
   return name(OF_ITEMS);
 }
@@ -41,9 +50,9 @@ export function updatedTableName(): Shape<string> {
   return name({ ...OF_ITEMS, told: 'pattern first' });
 }
 
-/** The table name of an UpdateItem without key, which reports all errors. */
-export function keylessTableName(): Shape<string> {
-  return name({ ...OF_ITEMS, told: 'pattern first', empty: reportEmpty, decisive: false });
+/** The table name of a write in the older validation, which has checked before that it is not empty. */
+export function olderTableName(): Shape<string> {
+  return name(OF_TABLES);
 }
 
 /** The table name of a member of a transaction. */
@@ -51,23 +60,34 @@ export function memberTableName(): Shape<string> {
   return name({ ...OF_ITEMS, empty: reportEmpty, decisive: false });
 }
 
-/** The table name of operations on tables themselves. */
+/** The table name of operations on tables themselves. An ARN decodes to the name. */
 export function managedTableName(): Shape<string> {
-  const lengthOf = (text: string) => text.length;
-  return name({ lengthOf, told: 'length first', empty: reportEmpty, decisive: true });
+  return {
+    ...name(OF_TABLES),
+    decode: (json) => nameOf(decodeString(json)),
+    admit(json, own) {
+      if (typeof json === 'string' && isArn(json)) refuseForeignArn(json, own);
+    },
+  };
 }
 
 /** The name of an index, or of the table after which ListTables continues. */
 export function otherName(): Shape<string> {
-  return name({ lengthOf: countCharacters, told: 'length first', decisive: false });
+  const told = 'length first';
+  return name({ lengthOf: countCharacters, told, decisive: false, mayBeArn: false });
 }
 
-function name({ lengthOf, told, empty, decisive }: NameRules): Shape<string> {
+function name({ lengthOf, told, empty, decisive, mayBeArn }: NameRules): Shape<string> {
   const shape: Shape<string> = {
     ...(decisive && { decisive }),
-    decode: (json) => nameOf(decodeString(json)),
+    decode: decodeString,
     check(value, path, violations) {
       if (isTableName(value)) return;
+      if (mayBeArn && isArn(value)) {
+        const broken = brokenConstraint(value, violations.place);
+        if (broken) violations.add(printed(shape, value), path, broken);
+        return;
+      }
       if (value === '' && empty) {
         empty(path, violations);
         return;
@@ -93,18 +113,14 @@ function countCharacters(text: string): number {
   return count;
 }
 
-/** Returns the table's name in an ARN. Any other text is returned unchanged, and the pattern validates it. */
-export function nameOf(nameOrArn: string): string {
-  if (!nameOrArn.startsWith('arn:')) return nameOrArn;
-  return ARN.exec(nameOrArn)?.[1] ?? nameOrArn;
-}
-
 export function isTableName(name: string): boolean {
   return name.length >= LENGTH_MIN && name.length <= LENGTH_MAX && ALLOWED.test(name);
 }
 
-/** The keys of a batch's RequestItems. */
-export const tableNameKeys = {
-  constraints: [lengthAtMost(LENGTH_MAX), lengthAtLeast(LENGTH_MIN), PATTERN],
-  accepts: (key: string) => isTableName(nameOf(key)),
-};
+/** The constraints of the keys of a batch's RequestItems, if this one breaks any. */
+export function tableNameKeys(key: string, { place }: Violations): readonly string[] | undefined {
+  if (isTableName(key)) return undefined;
+  if (!isArn(key)) return [lengthAtMost(LENGTH_MAX), lengthAtLeast(LENGTH_MIN), PATTERN];
+  if (brokenConstraint(key, place) === undefined) return undefined;
+  return [`Valid resource name or resource arn must be given. Valid resource arn ${ARN_FORMAT}`];
+}

@@ -5,8 +5,11 @@ import {
   type Table,
 } from '../../../state/controller/index.ts';
 import {
+  billedItemSize,
+  decodeStoredItem,
   READ_UNIT_BYTES,
   type SecondaryIndex,
+  type StoredItem,
   WRITE_UNIT_BYTES,
   type WriteOutcome,
 } from '../../../state/item/index.ts';
@@ -20,6 +23,12 @@ export type ReturnConsumedCapacity = 'INDEXES' | 'TOTAL' | 'NONE';
 export function readUnits(bytes: number, consistent: boolean): number {
   const units = Math.max(1, Math.ceil(bytes / READ_UNIT_BYTES));
   return consistent ? units : units / 2;
+}
+
+/** The size by which the read of an item is billed. An indexed vector counts four bytes for each dimension. */
+export function billedSize({ spec }: Table, item: StoredItem | undefined): number {
+  if (!item || !spec.globalIndexes?.some(({ vector }) => vector)) return item?.size ?? 0;
+  return billedItemSize(spec.globalIndexes, decodeStoredItem(item.json), item.size);
 }
 
 /** The units by the names of the indexes. */

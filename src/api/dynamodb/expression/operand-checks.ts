@@ -107,13 +107,13 @@ export class OperandChecks {
 
   requireDistinct(operator: string, left: Operand, right: Operand): void {
     if (left.kind !== 'path' || right.kind !== 'path') return;
-    const shown = showPath(left.path);
-    if (shown !== showPath(right.path)) return;
-    this.#reader.note(
-      'distinct',
-      `The first operand must be distinct from the remaining operands for this operator or function; operator: ${operator}, first operand: ${shown}`,
-    );
+    if (showPath(left.path) === showPath(right.path))
+      this.#reader.note('distinct', notDistinct(operator, left.path));
   }
+}
+
+export function notDistinct(operator: string, first: Path): string {
+  return `The first operand must be distinct from the remaining operands for this operator or function; operator: ${operator}, first operand: ${showPath(first)}`;
 }
 
 /** The type of an operand, as far as it is known without an item. */

@@ -4,6 +4,7 @@ import {
   type Parsed,
   type Reading,
   sizeOfValue,
+  type ValueProblem,
 } from '../../../state/item/index.ts';
 import { accept, refuseFaulty } from '../decode/attributes.ts';
 import { HASHED_LENGTH_MAX, LONG_NAMES_MAX, tooManyLongNames } from '../decode/request-limits.ts';
@@ -15,7 +16,7 @@ const NAME_TOO_LARGE = `Attribute name is too large, must be less than ${NAME_BY
 /** With its mark (DynamoDB Developer Guide, "Quotas: Expression parameters"). */
 const PLACEHOLDER_BYTES_MAX = 255;
 
-/** DynamoDB's messages differ by operation. Transactions use the newer ones, except for a name that is too large. */
+/** DynamoDB's messages differ by operation. Transactions use the newer ones, except for names and values that are too large. */
 export type Wording = Reading | 'transaction';
 
 type Names = ReadonlyMap<string, string>;
@@ -34,7 +35,7 @@ export class Placeholders {
   readonly #unusedValues: Set<string>;
   /** The first value that is too deep for the expression that uses it. */
   #tooDeep: Parsed<AttributeValue> | undefined;
-  readonly #wording: Wording;
+  readonly wording: Wording;
   #writesTooDeep = false;
   /** How often each placeholder was used after its first time. */
   #repeats: Map<string, number> | undefined;
@@ -43,7 +44,7 @@ export class Placeholders {
   constructor(names: Names | undefined, values: Values | undefined, wording: Wording = 'newer') {
     if (names) checkNames(names, wording);
     if (values) checkValues(values, wording);
-    this.#wording = wording;
+    this.wording = wording;
     this.#names = names ?? NONE;
     this.#values = values ?? NONE;
     this.#unusedNames = new Set(this.#names.keys());
@@ -57,16 +58,16 @@ export class Placeholders {
   }
 
   /**
-   * `isCompared`: the value is for the condition of a write, and may be deeper than those that are
+   * `isCompared`: the value is for the condition of a write, and may be one level deeper than those that are
    * stored.
    */
   value(placeholder: string, isCompared: boolean): AttributeValue | undefined {
     const parsed = this.#values.get(placeholder);
     if (parsed && !this.#unusedValues.delete(placeholder)) this.#repeat(placeholder);
     if (parsed === undefined || parsed.ok) return parsed?.value;
-    if (isCompared && parsed.comparable !== undefined) return parsed.comparable;
-    if (this.#wording === 'transaction' && parsed.problem.isBarelyTooDeep)
-      this.#writesTooDeep = true;
+    const { isBarelyTooDeep } = parsed.problem;
+    if (isBarelyTooDeep && isCompared) return parsed.comparable;
+    if (isBarelyTooDeep && this.wording === 'transaction') this.#writesTooDeep = true;
     else this.#tooDeep ??= parsed;
     return parsed.comparable ?? { type: 'NULL' };
   }
@@ -134,13 +135,21 @@ function checkNames(names: Names, wording: Wording): void {
   }
 }
 
+/** Whether the error of a value is reported at once, with its placeholder. */
+const NAMES_KEY: Readonly<Record<Wording, (problem: ValueProblem) => boolean>> = {
+  older: () => true,
+  newer: ({ isVeryDeep = false }) => isVeryDeep,
+  transaction: ({ kind, message, isBarelyTooDeep }) =>
+    kind === 'depth' ? !isBarelyTooDeep : message === NAME_TOO_LARGE,
+};
+
 function checkValues(values: Values, wording: Wording): void {
   if (values.size === 0) throw validationError('ExpressionAttributeValues must not be empty');
   for (const key of values.keys()) checkKey('ExpressionAttributeValues', key, ':');
   for (const [key, parsed] of values) {
     if (parsed.ok) continue;
     const { message } = parsed.problem;
-    if (wording === 'newer' || (wording === 'transaction' && message !== NAME_TOO_LARGE)) {
+    if (!NAMES_KEY[wording](parsed.problem)) {
       refuseFaulty(parsed);
     } else {
       throw validationError(

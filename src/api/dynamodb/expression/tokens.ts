@@ -7,7 +7,7 @@ export type TokenKind =
   | 'name'
   /** `:value` */
   | 'value'
-  /** Decimal digits. */
+  /** Decimal digits, without a leading zero. */
   | 'number'
   | 'symbol'
   /** One character that has no meaning in an expression. */
@@ -43,7 +43,7 @@ export function tokenize(source: string): readonly Token[] {
       add('unknown', at + 1);
       if (isWordPart(source.charCodeAt(at))) add('word', endOfWord(source, at));
     } else if (isDigit(code)) {
-      add('number', endOfDigits(source, at));
+      add('number', code === ZERO ? at + 1 : endOfDigits(source, at));
     } else if ((code === HASH || code === COLON) && isWordPart(source.charCodeAt(at + 1))) {
       add(code === HASH ? 'name' : 'value', endOfWord(source, at + 1));
     } else if (code === LESS || code === GREATER) {
@@ -62,6 +62,7 @@ export function tokenize(source: string): readonly Token[] {
 
 const SYMBOLS = '()[].,=+-';
 const UNDERSCORE = 0x5f;
+const ZERO = 0x30;
 const HASH = 0x23;
 const COLON = 0x3a;
 const LESS = 0x3c;

@@ -85,7 +85,7 @@ class UpdateParser {
     if (name !== undefined && !(section === 'ADD' && value.type === 'N')) {
       this.#reader.note(
         'action-operand',
-        `Incorrect operand type for operator or function; operator: ${section}, operand type: ${name}`,
+        `Incorrect operand type for operator or function; operator: ${section}, operand type: ${name}, typeSet: ALLOWED_FOR_${section}_OPERAND`,
       );
     }
     return value;
@@ -179,6 +179,7 @@ class UpdateParser {
       );
       return NOTHING;
     }
+    if (second.value.kind === 'list_append') this.#noteMisuse(second.value.kind);
     return {
       value: { kind: 'if_not_exists', path: first.value.path, otherwise: second.value },
       type: undefined,
@@ -216,9 +217,9 @@ const CONDITION_FUNCTIONS: ReadonlySet<string> = new Set([
 const TYPE_NAMES: Readonly<Record<AttributeType, string | undefined>> = {
   S: 'STRING',
   N: 'NUMBER',
-  B: 'BINARY',
+  B: 'Binary',
   NULL: 'NULL',
-  BOOL: 'BOOLEAN',
+  BOOL: 'BOOL',
   L: 'LIST',
   M: 'MAP',
   SS: undefined,

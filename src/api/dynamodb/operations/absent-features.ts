@@ -75,10 +75,6 @@ export const ABSENT_FROM_ACCOUNT: readonly Operation[] = [
 ];
 
 export const ABSENT_FROM_TABLES: readonly Operation[] = [
-  unusedByTable('DescribeKinesisStreamingDestination', (name) => ({
-    TableName: name,
-    KinesisDataStreamDestinations: [],
-  })),
   unusedByTable('DescribeTableReplicaAutoScaling', (name) => ({
     TableAutoScalingDescription: { TableName: name, TableStatus: 'ACTIVE', Replicas: [] },
   })),

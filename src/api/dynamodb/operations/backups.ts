@@ -1,4 +1,5 @@
 import type { BackupEntry, CutNote } from '../../../cluster/backups/index.ts';
+import { BackupRefusal } from '../../../cluster/backups/index.ts';
 import { backupsOf, obstacleToBackup } from '../../../state/controller/index.ts';
 import {
   backupArn,
@@ -74,7 +75,16 @@ export const deleteBackup = backupOperation(
         `The backup has other tables, too: use flotilla backup delete ${backup.id}`,
       );
     await refuseIfLate(call);
-    await backupsFor(call).delete(backup.id);
+    await backupsFor(call)
+      .delete(backup.id)
+      .catch((error: unknown) => {
+        if (!(error instanceof BackupRefusal && error.kind === 'backup-in-use')) throw error;
+        const use = backup.snapshot ? 'used to restore table' : 'created';
+        throw new ApiError(
+          'BackupInUseException',
+          `Backup is being ${use}: ${parameters.BackupArn}`,
+        );
+      });
     const output = { BackupDescription: describeFoundBackup(call.place, backup, 'DELETED') };
     await keepResponse(call, jsonBytes(output));
     return output;

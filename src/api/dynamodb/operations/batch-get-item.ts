@@ -14,10 +14,16 @@ import { list, map, optional, required, structure } from '../decode/collections.
 import { boolean, type Decoded, string } from '../decode/shape.ts';
 import { tableNameKeys } from '../decode/table-name.ts';
 import { JsonBody } from '../encode/body.ts';
-import { readUnits } from '../encode/capacity.ts';
-import { validationError } from '../errors.ts';
+import { billedSize, readUnits } from '../encode/capacity.ts';
+import { ApiError, ERRORS, validationError } from '../errors.ts';
 import { attributesToGet } from '../legacy/shapes.ts';
-import { BatchCapacity, refuseDuplicates, refuseIfAllFailed } from '../plan/batch.ts';
+import {
+  asSent,
+  BatchCapacity,
+  DUPLICATE_KEYS,
+  refuseDuplicates,
+  refuseIfAllFailed,
+} from '../plan/batch.ts';
 import { BatchReads } from '../plan/batch-reads.ts';
 import { ResponseTurns } from '../plan/batch-turns.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
@@ -49,11 +55,6 @@ const input = structure('BatchGetItemInput', {
   ),
   ReturnConsumedCapacity: optional(returnConsumedCapacity),
 });
-
-/** `RequestItems.T.member.Keys`, where other messages have `requestItems.T.member.keys`. */
-function asSent(path: string): string {
-  return path.replace(/^requestItems/, 'RequestItems').replace(/\.keys$/, '.Keys');
-}
 
 /** Prints the requests as JSON, unlike other parameters. */
 function printRequests(requests: ReadonlyMap<string, KeysAndAttributes>): string {
@@ -93,8 +94,15 @@ export const batchGetItem = operation('BatchGetItem', input, async (parameters, 
     count += request.Keys.length;
     plans.set(tableName, { keys: request.Keys.map(acceptKey), planned: plan(request) });
   }
+  // DynamoDB finds equal keys without their table, and so before the errors that follow.
+  const refuse = (error: unknown): never => {
+    const isRefusal = error instanceof ApiError && !ERRORS[error.name].retryable;
+    if (isRefusal && plans.values().some(({ keys }) => hasDuplicates(keys)))
+      throw validationError(DUPLICATE_KEYS);
+    throw error;
+  };
   if (count > KEYS_MAX) {
-    throw validationError('Too many items requested for the BatchGetItem call');
+    refuse(validationError('Too many items requested for the BatchGetItem call'));
   }
 
   return withTables(call, [...requests.keys()], (tables) => {
@@ -113,8 +121,14 @@ export const batchGetItem = operation('BatchGetItem', input, async (parameters, 
     refuseDuplicates(call, reads);
     call.route?.usesAll(reads, 'read');
     return run(call, parameters, reads);
-  });
+  }).catch(refuse);
 });
+
+function hasDuplicates(keys: readonly Item[]): boolean {
+  const textOf = (key: Item) =>
+    attributeMapText(new Map([...key].sort(([a], [b]) => (a < b ? -1 : 1))));
+  return new Set(keys.map(textOf)).size < keys.length;
+}
 
 function acceptKey(key: Parsed<Item>): Item {
   return accept(key);
@@ -216,7 +230,10 @@ async function run(
       charge(call, read.table.spec.name, 'unprocessed', 1);
       continue;
     }
-    const units = readUnits(item?.size ?? 0, read.consistent);
+    const size = parameters.ReturnConsumedCapacity
+      ? billedSize(read.table, item)
+      : (item?.size ?? 0);
+    const units = readUnits(size, read.consistent);
     capacity.add(read.tableName, units);
     charge(call, read.table.spec.name, 'read', units);
     const turn = turns.turnFor(item);

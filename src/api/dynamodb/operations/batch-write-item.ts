@@ -10,7 +10,6 @@ import {
   attributeMapText,
   type Item,
   jsonLengthOf,
-  MAX_ITEM_BYTES,
   storedFormOf,
   type WriteOperation,
   type WriteOutcome,
@@ -25,11 +24,12 @@ import { tableNameKeys } from '../decode/table-name.ts';
 import { JsonBody } from '../encode/body.ts';
 import { writeCost, writeUnits } from '../encode/capacity.ts';
 import { ApiError, validationError } from '../errors.ts';
-import { BatchCapacity, refuseDuplicates, refuseIfAllFailed } from '../plan/batch.ts';
+import { asSent, BatchCapacity, refuseDuplicates, refuseIfAllFailed } from '../plan/batch.ts';
 import { BatchTurns } from '../plan/batch-turns.ts';
 import { itemCollections } from '../plan/item-collections.ts';
 import { keyOfBatchItem, keyOfKey, refuseIndexKeys } from '../plan/key.ts';
 import { attemptOf } from '../plan/retry-token.ts';
+import { refuseLargeItem } from '../plan/sizes.ts';
 import { checking, failureError, type Tables, withTables } from '../plan/table.ts';
 import { charge } from '../usage.ts';
 import { operation } from './operation.ts';
@@ -53,12 +53,11 @@ const answerParameters = {
 const answers = structure('BatchWriteItemInput', answerParameters);
 const whole = structure('BatchWriteItemInput', {
   RequestItems: required(
-    map(list(writeRequest), {
+    map(list(writeRequest, { min: 1, max: WRITES_MAX, unseen: asSent }), {
       min: 1,
       max: WRITES_MAX,
-      unseen: () => 'RequestItems',
+      unseen: asSent,
       keys: tableNameKeys,
-      valueLength: { min: 1, max: WRITES_MAX },
     }),
   ),
   ...answerParameters,
@@ -166,9 +165,7 @@ function plan({ PutRequest: put, DeleteRequest: remove }: WriteRequest): Planned
   const item = accept(put ? put.Item : (remove as NonNullable<typeof remove>).Key);
   if (put === undefined) return { item, operation: { kind: 'delete', ...UNCONDITIONAL } };
   const stored = storedFormOf(item);
-  if (stored.size > MAX_ITEM_BYTES) {
-    throw validationError('Item size has exceeded the maximum allowed size');
-  }
+  refuseLargeItem(stored);
   return { item, operation: { kind: 'put', item: stored, ...UNCONDITIONAL } };
 }
 
@@ -207,6 +204,7 @@ async function responseOf(
   parameters: Decoded<typeof input>,
   ended: readonly Ended[],
 ): Promise<Uint8Array> {
+  const { ReturnItemCollectionMetrics: asked } = parameters;
   const done: Write[] = [];
   const unprocessed = new Map<string, unknown[]>();
   const capacity = new BatchCapacity();
@@ -226,7 +224,8 @@ async function responseOf(
     .member('ConsumedCapacity', capacity.total(parameters.ReturnConsumedCapacity))
     .raw(
       'ItemCollectionMetrics',
-      await itemCollections(call, parameters.ReturnItemCollectionMetrics, done),
+      (await itemCollections(call, asked, done)) ??
+        (asked === 'SIZE' ? new JsonBody().finish() : undefined),
     )
     .finish();
 }

@@ -11,7 +11,7 @@ import { bindPolicy, planPolicy } from '../plan/resource-policy.ts';
 import { failureError } from '../plan/table.ts';
 import { settingsParameters } from '../plan/table-settings.ts';
 import { planTags, tagKey, tagList } from '../plan/tags.ts';
-import { createParameters, planTaggedTable } from './create-table.ts';
+import { createParameters, planTable } from './create-table.ts';
 import { operation } from './operation.ts';
 import { checkPeer } from './replica-updates.ts';
 
@@ -37,7 +37,7 @@ const input = structure('FlotillaCheckTableInput', {
  * index of the first `Call` that would be refused, and the `Reason`.
  */
 export const checkTable = operation('FlotillaCheckTable', input, async (parameters, call) => {
-  const { name, tags } = planTaggedTable(parameters);
+  const { name, tags } = planTable(parameters);
   const found = await call.database.catalogue.describeTable(name);
   if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
   let table: Guarded = 'spec' in found ? found.spec : { name, tags };

@@ -1,4 +1,4 @@
-import { MissingKeyError, StoreError, wait } from '../../../base/ports/index.ts';
+import { MissingKeyError, StoreError, toMs, wait } from '../../../base/ports/index.ts';
 import {
   type ArchivedTable,
   type Backups,
@@ -7,11 +7,13 @@ import {
   latestOffered,
   type NamedHead,
   nextSecond,
+  offeredWindows,
   RECOVERY_DAYS_MAX,
   SECOND,
   snapshotInArchive,
   type TableSnapshot,
   tablesAt,
+  timeText,
   wholeSeconds,
 } from '../../../cluster/backups/index.ts';
 import { recordWith, type Table } from '../../../state/controller/index.ts';
@@ -22,11 +24,12 @@ import {
   presentTable,
   tableToBackUp,
 } from '../backups/calls.ts';
+import { isBeforeOffered } from '../backups/export-times.ts';
 import { replayRestore, restoreParameters, restoreTable } from '../backups/restore.ts';
 import type { Call } from '../call.ts';
 import { optional, required, structure } from '../decode/collections.ts';
 import { boolean, integer, string, timestamp } from '../decode/shape.ts';
-import { managedTableName, otherName } from '../decode/table-name.ts';
+import { managedTableName } from '../decode/table-name.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { tableNameOf } from '../plan/resource.ts';
 import { tableIn } from '../table-calls.ts';
@@ -149,7 +152,7 @@ async function describePointInTime(
 
 const restoreInput = structure('RestoreTableToPointInTimeInput', {
   SourceTableArn: optional(string({ min: 1, max: 1024 })),
-  SourceTableName: optional(otherName()),
+  SourceTableName: optional(managedTableName()),
   UseLatestRestorableTime: optional(boolean()),
   RestoreDateTime: optional(timestamp()),
   ...restoreParameters,
@@ -166,14 +169,16 @@ export const restoreTableToPointInTime = backupOperation(
       UseLatestRestorableTime: isLatest = false,
       RestoreDateTime: seconds,
     } = parameters;
-    const name = arn === undefined ? SourceTableName : tableNameOf(arn);
+    const name = arn === undefined ? SourceTableName : tableNameOf(call, arn);
     if (name === undefined || (SourceTableName ?? name) !== name)
       throw validationError(
         'Invalid Request: exactly one of SourceTableArn and SourceTableName must be specified',
       );
     if (isLatest === (seconds !== undefined))
       throw validationError(
-        'Invalid Request: exactly one of RestoreDateTime and UseLatestRestorableTime must be specified',
+        isLatest
+          ? 'Invalid Request: Both RestoreDateTime and UseLatestRestorableTime cannot be set for point-in-time restore request. Please specify either RestoreDateTime time or UseLatestRestorableTime'
+          : 'Invalid Request: Either one of RestoreDateTime or UseLatestRestorableTime must be specified, but not both',
       );
     const present = await presentTable(call, name);
     // A caller without the right learns nothing about the archive.
@@ -225,11 +230,21 @@ async function findSnapshot(
       ? (latestOffered(head, tables, SECOND) ?? 0)
       : Math.round(SECOND * seconds);
   const [table] = tablesAt(tables, stamp);
-  if (!table)
+  if (!table || isBeforeOffered(table, stamp)) {
+    const [earliest = 0, latest = 0] = tables.flatMap((one) => offeredWindows(one)).at(-1) ?? [];
+    const [asked, from, to] = [toMs(stamp), earliest, latest].map(quotedTime);
     throw new ApiError(
       'InvalidRestoreTimeException',
-      'RestoreDateTime must be between EarliestRestorableDateTime and LatestRestorableDateTime',
+      `RestoreDateTime ${asked} must be within EarliestRestorableDateTime ${from} and LatestRestorableDateTime ${to} for table '${name}'`,
     );
+  }
   const snapshot = await snapshotInArchive(backups.catalogue.access, head.archive, table, stamp);
   return present && isLive(table) ? { ...snapshot, definition: definitionOf(present) } : snapshot;
+}
+
+/** The last time that JavaScript can format, in milliseconds. */
+const TIME_MAX = 8.64e15;
+
+function quotedTime(ms: number): string {
+  return `'${timeText(Math.max(0, Math.min(ms, TIME_MAX))).replace('.000Z', 'Z')}'`;
 }

@@ -5,6 +5,7 @@ import {
   type TableId,
 } from '../../../state/controller/index.ts';
 import { authorize } from '../access/authorize.ts';
+import { presentTable } from '../backups/calls.ts';
 import type { Call } from '../call.ts';
 import { optional, required, structure } from '../decode/collections.ts';
 import { integer, oneOf, string } from '../decode/shape.ts';
@@ -75,6 +76,8 @@ export const listContributorInsights = operation(
     MaxResults: optional(integer({ min: 0, max: PAGE_MAX })),
   }),
   async ({ TableName, NextToken: after = '', MaxResults }, call) => {
+    if (TableName !== undefined && !(await presentTable(call, TableName)))
+      throw tableNotFound(TableName);
     const found = (await tablesWithInsights(call))
       .map(({ spec: { name }, insights }) => {
         // The table with the entries of an index is called TABLE/INDEX.

@@ -1,9 +1,4 @@
-import {
-  type KeyAttribute,
-  TAGS_MAX,
-  type Table,
-  type TableSpec,
-} from '../../../state/controller/index.ts';
+import type { KeyAttribute, Table, TableSpec } from '../../../state/controller/index.ts';
 import { authorize } from '../access/authorize.ts';
 import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
@@ -15,7 +10,7 @@ import { ApiError, INVALID_VALUE, invalidValue, notBuilt, validationError } from
 import { checkEncryption } from '../plan/encryption.ts';
 import { globalIndex, planGlobalIndexes } from '../plan/global-indexes.ts';
 import { checkIndexes } from '../plan/index-projection.ts';
-import { attributeDefinitions, keySchema } from '../plan/key-schema.ts';
+import { attributeDefinitions, keySchema, refuseDuplicateDefinitions } from '../plan/key-schema.ts';
 import { localIndexes, planLocalIndexes } from '../plan/local-indexes.ts';
 import { bindPolicy, planPolicy } from '../plan/resource-policy.ts';
 import { planNewStream, streamSpecification } from '../plan/stream.ts';
@@ -61,7 +56,7 @@ export const createTable = operation('CreateTable', input, run, (receipt, _, cal
 
 async function run(parameters: Parameters, call: Call): Promise<Uint8Array> {
   const { TableName: name, ResourcePolicy: policy } = parameters;
-  const spec = planTaggedTable(parameters);
+  const spec = planTable(parameters);
   const planned = policy === undefined ? undefined : planPolicy(policy);
   refuseLater(parameters);
   // The policy in the request gives no right to create its own table.
@@ -87,14 +82,6 @@ async function run(parameters: Parameters, call: Call): Promise<Uint8Array> {
   }
 }
 
-export function planTaggedTable(parameters: Parameters): TableSpec {
-  const spec = planTable(parameters);
-  if (spec.tags.length > TAGS_MAX) {
-    throw invalidValue(`A table can have ${TAGS_MAX} tags, and would have ${spec.tags.length}`);
-  }
-  return spec;
-}
-
 async function responseOf(call: Call, table: Table): Promise<Uint8Array> {
   await call.database.catalogue.settled(table);
   return jsonBytes({ TableDescription: describeTable(call.place, table, undefined) });
@@ -107,6 +94,7 @@ type Definition = Pick<Parameters, 'TableName' | 'AttributeDefinitions' | 'KeySc
 /** The table that the parameters describe, without its policy. */
 export function planTable(parameters: Definition): TableSpec {
   const { SSESpecification, TableClass, OnDemandThroughput, WarmThroughput } = parameters;
+  const tags = planTags(parameters.Tags ?? []);
   const billing = planBilling(parameters);
   return {
     name: parameters.TableName,
@@ -118,7 +106,7 @@ export function planTable(parameters: Definition): TableSpec {
       billing.billingMode,
     ),
     stream: parameters.StreamSpecification && planNewStream(parameters.StreamSpecification),
-    tags: planTags(parameters.Tags ?? []),
+    tags,
   };
 }
 
@@ -168,11 +156,7 @@ function planKey(
       'Both the Hash Key and the Range Key element in the KeySchema have the same name',
     );
   }
-  if (types.size < definitions.length) {
-    const unseen = new Set(types.keys());
-    const repeated = definitions.find((one) => !unseen.delete(one.AttributeName));
-    throw validationError(`Attribute Name is duplicated: ${repeated?.AttributeName}`);
-  }
+  refuseDuplicateDefinitions(definitions);
   if (first.KeyType !== 'HASH') {
     throw validationError('Invalid KeySchema: The first KeySchemaElement is not a HASH key type');
   }

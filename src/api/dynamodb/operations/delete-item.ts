@@ -1,32 +1,24 @@
 import { authorizeWrite } from '../access/items.ts';
-import { accept, refuseFaulty } from '../decode/attributes.ts';
+import { accept } from '../decode/attributes.ts';
 import { structure } from '../decode/collections.ts';
 import { checkParameters } from '../plan/expressions.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { withTable } from '../plan/table.ts';
 import { planOverwrite, write } from '../plan/write.ts';
-import { asOnlyError } from '../validate/violations.ts';
+import { asOnlyError, validatedAs } from './older-validation.ts';
 import { operation } from './operation.ts';
-import {
-  incompleteParameters,
-  judgedWithout,
-  keyParameters,
-  writeParameters,
-} from './parameters.ts';
+import { keyParameters, writeParameters } from './parameters.ts';
 
-const { TableName, Key } = keyParameters;
-const input = judgedWithout(
-  'Key',
-  structure('DeleteItemInput', { TableName, Key, ...writeParameters }),
-  structure('DeleteItemInput', { TableName, ...incompleteParameters, Key }),
+const input = validatedAs(
+  'DeleteItem',
+  structure('DeleteItemInput', { ...keyParameters, ...writeParameters }),
 );
 
 export const deleteItem = operation('DeleteItem', input, (parameters, call) => {
-  const { returnValues, condition, nestedHeads } = asOnlyError(() => {
+  const { returnValues, condition, nestedHeads } = asOnlyError(parameters, () => {
     checkParameters(parameters, ['ConditionExpression'], ['Expected', 'ConditionalOperator']);
-    refuseFaulty(parameters.Key);
-    return planOverwrite(parameters);
+    return planOverwrite(parameters, parameters.Key);
   });
   const key = accept(parameters.Key);
 

@@ -1,5 +1,6 @@
 import { sizeOfValue } from '../../../state/item/index.ts';
 import { authorizeStatement } from '../access/statements.ts';
+import { accept } from '../decode/attributes.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { batchMember } from '../decode/members.ts';
 import { type Decoded, string } from '../decode/shape.ts';
@@ -50,18 +51,19 @@ export const executeTransaction = operation(
   'ExecuteTransaction',
   input,
   async (parameters, call) => {
-    const { TransactStatements: statements, ReturnConsumedCapacity: asked } = parameters;
+    const { TransactStatements: statements, ReturnConsumedCapacity: detail } = parameters;
     const attempt = attemptOf(call);
     const turns = new BatchTurns(call);
-    const parsed = await turns.each(
-      statements,
-      (one, i): Parsed => ({
+    const parsed = await turns.each(statements, (one, i): Parsed => {
+      // The error of a parameter does not name its statement.
+      for (const value of one.Parameters ?? []) accept(value);
+      return {
         request: atPosition(i, () => requestOf(one.Statement, one.Parameters, 'transaction')),
         returnsOld: one.ReturnValuesOnConditionCheckFailure === 'ALL_OLD',
-      }),
-    );
+      };
+    });
     refuseTooLarge(await turns.each(statements, sizeOf));
-    const identity = await identityOf(call, attempt, parameters.ClientRequestToken, parsed, turns);
+    const identity = await identityOf(call, attempt, parameters, parsed, turns);
     const names = parsed.map(({ request }) => request.target.table);
     const run = async (tables: Tables) => {
       for (const { request, returnsOld } of parsed) {
@@ -70,9 +72,11 @@ export const executeTransaction = operation(
       }
       const members = allFitting(call, await plan(parsed, tables, turns), names);
       const gets = members.filter((one) => 'shown' in one);
-      if (gets.length > 0) return runGets(call, gets, asked);
+      if (gets.length > 0) return runGets(call, gets, { detail, names });
       const actions = members.filter((one) => 'action' in one);
-      return (await runWrites(call, actions, identity, asked)).member('Responses', []).finish();
+      return (await runWrites(call, actions, identity, { detail, names }))
+        .member('Responses', [])
+        .finish();
     };
     return withTables(call, names, run, 'may be missing');
   },

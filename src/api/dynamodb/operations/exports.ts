@@ -31,7 +31,7 @@ const input = structure('ExportTableToPointInTimeInput', {
   S3Prefix: shared.prefix,
   S3SseAlgorithm: optional(oneOf('AES256', 'KMS')),
   S3SseKmsKeyId: optional(string({ min: 1, max: 2048 })),
-  ExportFormat: optional(oneOf('DYNAMODB_JSON', 'ION')),
+  ExportFormat: optional(oneOf('ION', 'DYNAMODB_JSON')),
   ExportType: optional(oneOf('FULL_EXPORT', 'INCREMENTAL_EXPORT')),
   IncrementalExportSpecification: optional(
     structure('IncrementalExportSpecification', {
@@ -50,7 +50,7 @@ export const exportTableToPointInTime = backupOperation(
   input,
   async (given, call) => {
     const period = periodOf(given);
-    const name = tableNameIn(given.TableArn);
+    const name = tableNameIn(call, given.TableArn);
     const terms = termsOf(given);
     const parameters = {
       ...given,

@@ -1,11 +1,12 @@
 import type { Failure, Found } from '../../../cluster/router/index.ts';
+import type { Table } from '../../../state/controller/index.ts';
 import { type Projection, returnedItems, type StoredItem } from '../../../state/item/index.ts';
 import { authorizeGet } from '../access/items.ts';
 import { accept } from '../decode/attributes.ts';
 import { optional, structure } from '../decode/collections.ts';
 import { boolean, string } from '../decode/shape.ts';
 import { JsonBody } from '../encode/body.ts';
-import { consumedCapacity, readUnits } from '../encode/capacity.ts';
+import { billedSize, consumedCapacity, readUnits } from '../encode/capacity.ts';
 import { attributesToGet } from '../legacy/shapes.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
@@ -32,13 +33,15 @@ export const getItem = operation('GetItem', input, (parameters, call) => {
   placeholders.requireAllUsed();
 
   const { TableName: name, ConsistentRead: consistent = false } = parameters;
-  const answerOf = (found: Found | Failure): Uint8Array => {
+  const { ReturnConsumedCapacity: asked } = parameters;
+  const answerOf = (table: Table, found: Found | Failure): Uint8Array => {
     if (found.kind !== 'found') throw failureError(found);
-    const units = readUnits(found.item?.size ?? 0, consistent);
+    const size = asked ? billedSize(table, found.item) : (found.item?.size ?? 0);
+    const units = readUnits(size, consistent);
     charge(call, call.table ?? name, 'read', units);
     return new JsonBody()
       .raw('Item', found.item && returnedItem(found.item, projection))
-      .member('ConsumedCapacity', consumedCapacity(parameters.ReturnConsumedCapacity, name, units))
+      .member('ConsumedCapacity', consumedCapacity(asked, name, units))
       .finish();
   };
   return withTable(call, name, (table) => {
@@ -46,7 +49,9 @@ export const getItem = operation('GetItem', input, (parameters, call) => {
     refuseNestedKeys(table, nestedHeads);
     const itemKey = keyOfKey(table, key);
     call.route?.uses(table, itemKey.hash, 'read');
-    return call.database.read(table, itemKey, consistent, call).then(answerOf);
+    return call.database
+      .read(table, itemKey, consistent, call)
+      .then((found) => answerOf(table, found));
   });
 });
 

@@ -10,7 +10,7 @@ import type { Call } from '../call.ts';
 import { optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf, string, timestamp } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
-import { ApiError, validationError } from '../errors.ts';
+import { ApiError, invalidValue, validationError } from '../errors.ts';
 import { failureError } from '../plan/table.ts';
 import { findSegment, segmentNamed, trimmedError } from '../streams/find.ts';
 import { END_POSITION, encodeIterator, positionIn, streamArn } from '../streams/names.ts';
@@ -63,16 +63,18 @@ function checkPlace(
   { ShardIteratorType: type, SequenceNumber, Timestamp }: Parameters,
   now: number,
 ): void {
-  const needs = (name: string, isNeeded: boolean, isGiven: boolean) => {
-    if (isNeeded === isGiven) return;
-    throw validationError(
-      `A ${name} must ${isNeeded ? '' : 'not '}be specified for the ShardIteratorType ${type}`,
-    );
-  };
-  needs('SequenceNumber', type.endsWith('_SEQUENCE_NUMBER'), SequenceNumber !== undefined);
-  needs('Timestamp', type === 'AT_TIMESTAMP', Timestamp !== undefined);
-  if (Timestamp !== undefined && Timestamp * 1000 > now + AHEAD_MS_MAX)
-    throw validationError('The Timestamp must not be in the future');
+  const isByNumber = type.endsWith('_SEQUENCE_NUMBER');
+  const isByTime = type === 'AT_TIMESTAMP';
+  if (isByNumber && SequenceNumber === undefined)
+    throw validationError(`A SequenceNumber must be specified for the ShardIteratorType ${type}`);
+  if (!isByNumber && SequenceNumber !== undefined)
+    throw invalidValue('SequenceNumber should not be passed for this iterator type');
+  if (!isByTime && Timestamp !== undefined)
+    throw invalidValue('Timestamp should not be passed for this iterator type');
+  if (isByTime && !Timestamp)
+    throw invalidValue('Valid timestamp must be provided when the iterator type is AT_TIMESTAMP');
+  if (Timestamp && Timestamp * 1000 > now + AHEAD_MS_MAX)
+    throw invalidValue('Timestamp parameter cannot be greater than the current timestamp');
 }
 
 /** See `ShardIterator.after`. */

@@ -1,6 +1,6 @@
 import { optional, structure } from '../decode/collections.ts';
 import { integer, string } from '../decode/shape.ts';
-import { managedTableName } from '../decode/table-name.ts';
+import { isTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { validationError } from '../errors.ts';
 import { newestStreams } from '../streams/find.ts';
@@ -10,7 +10,7 @@ import { operation } from './operation.ts';
 const STREAMS_MAX = 100;
 
 const input = structure('ListStreamsInput', {
-  TableName: optional(managedTableName()),
+  TableName: optional(string()),
   // DynamoDB refuses more than 100. Refusing it here would break programs, and gain nothing.
   Limit: optional(integer({ min: 1 })),
   ExclusiveStartStreamArn: optional(string({ min: 37, max: 1024 })),
@@ -23,6 +23,10 @@ export const listStreams = operation('ListStreams', input, async (parameters, ca
     ExclusiveStartStreamArn: start,
     Limit: limit = STREAMS_MAX,
   } = parameters;
+  if (name !== undefined && !isTableName(name))
+    throw validationError(
+      'TableName must be at least 3 characters long and at most 255 characters long',
+    );
   const after = start === undefined ? { tableName: '', label: '' } : partsOfArn(start);
   if (!after) throw validationError('Invalid StreamArn');
   const found = (await newestStreams(call))

@@ -40,7 +40,7 @@ export function operation<I>(
   const reportsCapacity = parameters.has('ReturnConsumedCapacity');
   const proceed = (json: JsonObject, call: Call) => {
     call.named = tableNamedIn(json);
-    const given = parametersOf(input, json);
+    const given = parametersOf(input, json, call);
     if (call.caller && reportsCapacity) {
       const { ReturnConsumedCapacity: asked } = given as { ReturnConsumedCapacity?: string };
       call.returnConsumedCapacity = asked ?? 'NONE';
@@ -66,9 +66,10 @@ export function operation<I>(
   return { name, parameters, answer };
 }
 
-function parametersOf<I>(input: Shape<I>, json: JsonObject): I {
+function parametersOf<I>(input: Shape<I>, json: JsonObject, { place }: Call): I {
+  input.admit?.(json, place);
   const parameters = input.decode(json, 'field');
-  const violations = new Violations();
+  const violations = new Violations(place);
   input.check(parameters, '', violations);
   violations.throwIfAny();
   return parameters;

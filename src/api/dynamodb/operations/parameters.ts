@@ -1,10 +1,10 @@
-import type { AttributeValue, Item, Parsed } from '../../../state/item/index.ts';
 import { attributeMap, attributeValue } from '../decode/attributes.ts';
 import { map, optional, required } from '../decode/collections.ts';
 import { boolean, integer, oneOf, type Shape, string } from '../decode/shape.ts';
 import { otherName, tableName } from '../decode/table-name.ts';
 import { validationError } from '../errors.ts';
 import { attributesToGet, conditionalOperator, expectedMap } from '../legacy/shapes.ts';
+import { Violations } from '../validate/violations.ts';
 
 // Parameters that several operations have.
 
@@ -22,7 +22,7 @@ export const expressionPlaceholders = {
 };
 
 const RETURN_VALUES = ['ALL_NEW', 'UPDATED_OLD', 'ALL_OLD', 'NONE', 'UPDATED_NEW'] as const;
-const returnValues = oneOf(...RETURN_VALUES);
+export const returnValues = oneOf(...RETURN_VALUES);
 
 /** `returnValues` with the message for requests that have an item or a key. */
 const wordedReturnValues: typeof returnValues = {
@@ -52,54 +52,6 @@ export const writeParameters = {
 
 export const decisiveReturnValues = optional(decisive(wordedReturnValues));
 
-/**
- * The parameters that can be wrong, for requests without item or key. Each operation reports them
- * in an order of its own.
- */
-export const incompleteParameters = {
-  ReturnValues: optional(returnValues),
-  ConditionalOperator: optional(conditionalOperator),
-  ReturnValuesOnConditionCheckFailure: writeParameters.ReturnValuesOnConditionCheckFailure,
-  ReturnConsumedCapacity: writeParameters.ReturnConsumedCapacity,
-  ReturnItemCollectionMetrics: writeParameters.ReturnItemCollectionMetrics,
-};
-
-type Values = ReadonlyMap<string, Parsed<AttributeValue>>;
-
-/**
- * Checks a request without the member `subject`, its item or its key, by `incomplete`, which
- * reports errors in another order and in older words. A request with a very deep value is checked
- * likewise.
- */
-export function judgedWithout<
-  I extends Partial<Record<K, Parsed<Item>>> & {
-    readonly ExpressionAttributeValues: Values | undefined;
-  },
-  K extends string,
->(subject: K, input: Shape<I>, incomplete: Shape<Partial<I>>): Shape<I> {
-  return {
-    ...input,
-    check(value, path, violations) {
-      const item = value[subject];
-      if (item !== undefined) input.check(value, path, violations);
-      if (item !== undefined && (violations.count === 0 || !isVeryDeep(item, value))) return;
-      violations.clear();
-      incomplete.check(value, path, violations);
-      // It has fewer parameters, and the operation relies on the constraints of all.
-      if (violations.count === 0) input.check(value, path, violations);
-    },
-  };
-}
-
-function isVeryDeep(
-  item: Parsed<Item>,
-  { ExpressionAttributeValues: values }: { readonly ExpressionAttributeValues: Values | undefined },
-): boolean {
-  return [item, ...(values?.values() ?? [])].some(
-    (parsed) => !parsed.ok && parsed.problem.isVeryDeep,
-  );
-}
-
 /** An error of such a parameter is reported alone. */
 function decisive<T>(shape: Shape<T>): Shape<T> {
   return { ...shape, decisive: true };
@@ -110,10 +62,20 @@ export const keyParameters = {
   Key: required(attributeMap()),
 };
 
+/** Query and Scan report a wrong operator alone, and do not count it. */
+const pageOperator: typeof conditionalOperator = {
+  ...conditionalOperator,
+  check(value, path, { place }) {
+    const violations = new Violations(place);
+    oneOf('AND', 'OR').check(value, path, violations);
+    if (violations.first) throw validationError(violations.first);
+  },
+};
+
 /** Parameters of Query and Scan. */
 export const pageParameters = {
   TableName: required(tableName()),
-  ConditionalOperator: optional(decisive(conditionalOperator)),
+  ConditionalOperator: optional(pageOperator),
   IndexName: optional(otherName()),
   Select: optional(
     oneOf('SPECIFIC_ATTRIBUTES', 'COUNT', 'ALL_ATTRIBUTES', 'ALL_PROJECTED_ATTRIBUTES'),

@@ -1,39 +1,34 @@
-import { MAX_ITEM_BYTES, storedFormOf } from '../../../state/item/index.ts';
+import { storedFormOf } from '../../../state/item/index.ts';
 import { authorizeWrite } from '../access/items.ts';
-import { accept, attributeMap, refuseFaulty } from '../decode/attributes.ts';
+import { accept, attributeMap } from '../decode/attributes.ts';
 import { required, structure } from '../decode/collections.ts';
 import { tableName } from '../decode/table-name.ts';
-import { validationError } from '../errors.ts';
 import { checkParameters } from '../plan/expressions.ts';
 import { keyOfItem, refuseIndexKeys, refuseNestedKeys } from '../plan/key.ts';
 import { attemptOf } from '../plan/retry-token.ts';
+import { refuseLargeItem } from '../plan/sizes.ts';
 import { withTable } from '../plan/table.ts';
 import { planOverwrite, write } from '../plan/write.ts';
-import { asOnlyError } from '../validate/violations.ts';
+import { asOnlyError, validatedAs } from './older-validation.ts';
 import { operation } from './operation.ts';
-import { incompleteParameters, judgedWithout, writeParameters } from './parameters.ts';
+import { writeParameters } from './parameters.ts';
 
 const TableName = required(tableName());
 const Item = required(attributeMap());
 
-const { ReturnValues, ConditionalOperator, ...others } = incompleteParameters;
-const input = judgedWithout(
-  'Item',
-  { ...structure('PutItemInput', { TableName, Item, ...writeParameters }), items: { path: [] } },
-  structure('PutItemInput', { TableName, ReturnValues, ConditionalOperator, Item, ...others }),
-);
+const input = validatedAs('PutItem', {
+  ...structure('PutItemInput', { TableName, Item, ...writeParameters }),
+  items: { path: [] },
+});
 
 export const putItem = operation('PutItem', input, (parameters, call) => {
-  const { returnValues, condition, nestedHeads } = asOnlyError(() => {
+  const { returnValues, condition, nestedHeads } = asOnlyError(parameters, () => {
     checkParameters(parameters, ['ConditionExpression'], ['Expected', 'ConditionalOperator']);
-    refuseFaulty(parameters.Item);
-    return planOverwrite(parameters);
+    return planOverwrite(parameters, parameters.Item);
   });
   const item = accept(parameters.Item);
   const stored = storedFormOf(item);
-  if (stored.size > MAX_ITEM_BYTES) {
-    throw validationError('Item size has exceeded the maximum allowed size');
-  }
+  refuseLargeItem(stored);
 
   const change = {
     kind: 'put',

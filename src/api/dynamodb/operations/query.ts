@@ -41,9 +41,7 @@ export const query = operation('Query', input, (parameters, call) => {
       ...(parameters.KeyConditionExpression === undefined ? [] : ['KeyConditions']),
     ],
   );
-  const startKey =
-    parameters.ExclusiveStartKey &&
-    accept(parameters.ExclusiveStartKey, 'The provided starting key is invalid: ');
+  const startKey = parameters.ExclusiveStartKey && accept(parameters.ExclusiveStartKey);
   checkSelect(parameters);
   const placeholders = placeholdersOf(parameters);
   const conditions = planKeyConditions(parameters, placeholders);

@@ -1,4 +1,4 @@
-import { MAX_ITEM_BYTES, sizeOfItem, storedFormOf } from '../../../state/item/index.ts';
+import { fitsItemLimit, storedFormOf } from '../../../state/item/index.ts';
 import { authorizeWrite } from '../access/items.ts';
 import { accept, attributeMap } from '../decode/attributes.ts';
 import { optional, structure } from '../decode/collections.ts';
@@ -25,7 +25,7 @@ export const replaceItem = operation('FlotillaReplaceItem', input, (parameters, 
   const key = accept(parameters.Key);
   const expected = ExpectedItem ? accept(ExpectedItem) : new Map();
   const item = Item && new Map([...accept(Item), ...key]);
-  if ([expected, item].some((one) => one && sizeOfItem(one) > MAX_ITEM_BYTES))
+  if ([expected, item].some((one) => one && !fitsItemLimit(one)))
     throw validationError('Item size has exceeded the maximum allowed size');
 
   const change = {

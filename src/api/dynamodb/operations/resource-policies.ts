@@ -4,7 +4,13 @@ import { boolean, string } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { ApiError } from '../errors.ts';
 import { policyHolderOf } from '../plan/policy-holder.ts';
-import { bindPolicy, changePolicy, planPolicy, policyNotFound } from '../plan/resource-policy.ts';
+import {
+  bindPolicy,
+  changePolicy,
+  planPolicy,
+  policyNotFound,
+  shownPolicy,
+} from '../plan/resource-policy.ts';
 import { operation } from './operation.ts';
 
 const ResourceArn = required(string({ min: 1, max: 1283 }));
@@ -16,7 +22,7 @@ export const getResourcePolicy = operation(
   async (parameters, call) => {
     const holder = await policyHolderOf(call, parameters.ResourceArn);
     if (!holder.policy) throw policyNotFound(holder.arn);
-    return jsonBytes({ Policy: holder.policy.text, RevisionId: holder.revision });
+    return jsonBytes({ Policy: shownPolicy(holder.policy.text), RevisionId: holder.revision });
   },
 );
 

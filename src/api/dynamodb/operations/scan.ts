@@ -56,6 +56,7 @@ export const scan = operation('Scan', input, (parameters, call) => {
     return readPage(call, parameters, source, {
       range: startKey ? restOfScan(source, range, startKey, { segment, totalSegments }) : range,
       goesOn: true,
+      segments: totalSegments,
       reverse: false,
       filter,
       projection,

@@ -25,6 +25,7 @@ import { authorize } from '../access/authorize.ts';
 import type { Call } from '../call.ts';
 import { attributeValue } from '../decode/attributes.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
+import type { JsonObject } from '../decode/json.ts';
 import { integer, type Shape, string } from '../decode/shape.ts';
 import { otherName, tableName } from '../decode/table-name.ts';
 import { JsonBody } from '../encode/body.ts';
@@ -38,6 +39,8 @@ import { operation } from './operation.ts';
 import { expressionPlaceholders, returnConsumedCapacity } from './parameters.ts';
 
 const TOP_K_MAX = 100;
+/** What DynamoDB charges for a result beside its attributes. */
+const RESULT_BYTES = 66;
 /** The response is made in turns, of which each takes items of about this size. */
 const TURN_BYTES = 16 * 1024;
 
@@ -53,20 +56,45 @@ const searchVector: Shape<readonly Parsed<AttributeValue>[]> = {
   },
 };
 
-const input = structure('SearchVectorsInput', {
+const members = structure('SearchVectorsInput', {
   TableName: required(tableName()),
   IndexName: required(otherName()),
   SearchVector: required(searchVector),
-  TopK: required(integer()),
+  TopK: required(integer({ min: 1 })),
   SearchConditionExpression: optional(string()),
   ProjectionExpression: optional(string()),
   ReturnConsumedCapacity: optional(returnConsumedCapacity),
   ...expressionPlaceholders,
 });
 
+/** The required members, with their types in the messages of the parser that DynamoDB has for this operation alone. */
+const REQUIRED = {
+  TableName: 'a string',
+  IndexName: 'a string',
+  SearchVector: 'a sequence',
+  TopK: 'i32',
+};
+
+const input: typeof members = {
+  ...members,
+  admit(json) {
+    const given = json as JsonObject;
+    for (const [name, type] of Object.entries(REQUIRED)) {
+      if (given[name] !== null) continue;
+      const member = `"${name}":null`;
+      const column = JSON.stringify(given).indexOf(member) + member.length;
+      throw serializationError(`invalid type: null, expected ${type} at line 1 column ${column}`);
+    }
+    if (given['TableName'] === undefined)
+      throw validationError(
+        `missing field \`TableName\` at line 1 column ${JSON.stringify(given).length}`,
+      );
+  },
+};
+
 export const searchVectors = operation('SearchVectors', input, (parameters, call) => {
   const { IndexName: name, TopK: limit, SearchConditionExpression: source } = parameters;
-  if (limit < 1 || limit > TOP_K_MAX)
+  if (limit > TOP_K_MAX)
     throw validationError(
       `Provided TopK value '${limit}' is out of valid range. The value must be between 1 and ${TOP_K_MAX} inclusive`,
     );
@@ -100,7 +128,12 @@ export const searchVectors = operation('SearchVectors', input, (parameters, call
     if (found.kind !== 'hits') throw failureError(found);
 
     const { ReturnConsumedCapacity: asked = 'NONE' } = parameters;
-    const bytes = found.hits.reduce((sum, { item }) => sum + (item?.size ?? 0), vector.length);
+    // Each result costs its entry whatever is projected, but its vector only if that is returned.
+    const added = RESULT_BYTES - (names?.includes(index.attribute) ? 0 : vector.length);
+    const bytes = found.hits.reduce(
+      (sum, { item }) => sum + (item?.size ?? 0) + added,
+      vector.length,
+    );
     const consumed = { VectorSearchRequestBytes: Math.max(WRITE_UNIT_BYTES, bytes) };
     return new JsonBody()
       .rawList('SearchResults', await encodeHits(call, found.hits, index, projection))
@@ -147,7 +180,7 @@ async function encodeHits(
       bytes = 0;
       await database.nextTurn();
     }
-    bytes += item.size;
+    bytes += item.json.length;
     const attributes = withListedVector(index, decodeStoredItem(item.json));
     results.push(
       new JsonBody()

@@ -54,7 +54,8 @@ export const transactGetItems = operation('TransactGetItems', input, (parameters
       const shown: PlannedGet['shown'] = (item) => unlessEmpty(returnedItem(item, projection));
       return orKeyError(() => ({ table, key: keyOfKey(table, key), shown }));
     });
-    return runGets(call, allFitting(call, gets, names), parameters.ReturnConsumedCapacity);
+    const detail = parameters.ReturnConsumedCapacity;
+    return runGets(call, allFitting(call, gets, names), { detail, names });
   });
 });
 

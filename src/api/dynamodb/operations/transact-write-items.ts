@@ -75,13 +75,7 @@ export const transactWriteItems = operation(
     refuseTooLarge(parsed.map(({ size }) => size));
     const repeatedBytes = parsed.reduce((sum, one) => sum + one.repeatedBytes, 0);
     refuseRepeated(repeatedBytes, TRANSACTION_BYTES_MAX);
-    const identity = await identityOf(
-      call,
-      attempt,
-      parameters.ClientRequestToken,
-      parsed.map(meaningOf),
-      turns,
-    );
+    const identity = await identityOf(call, attempt, parameters, parsed.map(meaningOf), turns);
     const names = parsed.map(({ tableName }) => tableName);
     return withTables(call, names, async (tables) => {
       for (const { tableName, attributes, action } of parsed) {
@@ -95,11 +89,12 @@ export const transactWriteItems = operation(
       }
       const planned = parsed.map((one) => planAction(one, tables.get(one.tableName) as Table));
       const actions = allFitting(call, planned, names);
-      const body = await runWrites(call, actions, identity, parameters.ReturnConsumedCapacity);
+      const detail = parameters.ReturnConsumedCapacity;
+      const body = await runWrites(call, actions, identity, { detail, names });
       const { ReturnItemCollectionMetrics: asked } = parameters;
       if (asked !== 'SIZE') return body.finish();
-      const written = actions.flatMap(({ table, key, action }) =>
-        action.kind === 'check' ? [] : { table, key, tableName: table.spec.name },
+      const written = actions.flatMap(({ table, key, action }, i) =>
+        action.kind === 'check' ? [] : { table, key, tableName: names[i] as string },
       );
       return body
         .raw('ItemCollectionMetrics', await itemCollections(call, asked, written))

@@ -3,7 +3,7 @@ import { authorizeWrite } from '../access/items.ts';
 import { accept, refuseFaulty } from '../decode/attributes.ts';
 import { optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, string } from '../decode/shape.ts';
-import { keylessTableName, updatedTableName } from '../decode/table-name.ts';
+import { updatedTableName } from '../decode/table-name.ts';
 import type { Placeholders } from '../expression/placeholders.ts';
 import { parseUpdate } from '../expression/update.ts';
 import { attributeUpdates } from '../legacy/shapes.ts';
@@ -11,25 +11,18 @@ import { updateOf } from '../legacy/updates.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { keyOfKey, refuseKeyUpdates, refuseNestedKeys } from '../plan/key.ts';
 import { attemptOf } from '../plan/retry-token.ts';
+import { checkUpdateSize } from '../plan/sizes.ts';
 import { withTable } from '../plan/table.ts';
 import { wordedForExpression } from '../plan/update-messages.ts';
-import { checkUpdateSize } from '../plan/update-size.ts';
 import { planCondition, write } from '../plan/write.ts';
-import { asOnlyError } from '../validate/violations.ts';
+import { asOnlyError, validatedAs } from './older-validation.ts';
 import { operation } from './operation.ts';
-import {
-  decisiveReturnValues,
-  incompleteParameters,
-  judgedWithout,
-  keyParameters,
-  writeParameters,
-} from './parameters.ts';
+import { decisiveReturnValues, keyParameters, writeParameters } from './parameters.ts';
 
 const { Key } = keyParameters;
 const { ConditionalOperator, ReturnValues: _, ...parameters } = writeParameters;
-const { ReturnConsumedCapacity, ...others } = incompleteParameters;
-const input = judgedWithout(
-  'Key',
+const input = validatedAs(
+  'UpdateItem',
   structure('UpdateItemInput', {
     TableName: required(updatedTableName()),
     Key,
@@ -39,18 +32,12 @@ const input = judgedWithout(
     AttributeUpdates: optional(attributeUpdates),
     UpdateExpression: optional(string()),
   }),
-  structure('UpdateItemInput', {
-    ReturnConsumedCapacity,
-    TableName: required(keylessTableName()),
-    ...others,
-    Key,
-  }),
 );
 
 type Parameters = Decoded<typeof input>;
 
 export const updateItem = operation('UpdateItem', input, (parameters, call) => {
-  const { update, condition, nestedHeads } = asOnlyError(() => plan(parameters));
+  const { update, condition, nestedHeads } = asOnlyError(parameters, () => plan(parameters));
   const key = accept(parameters.Key);
   checkUpdateSize(update.actions);
 
@@ -86,6 +73,7 @@ function plan(parameters: Parameters) {
   const update = planUpdate(parameters, placeholders);
   const { condition, nestedHeads } = planCondition(parameters, placeholders);
   placeholders.requireAllUsed();
+  accept(parameters.Key);
   return { update, condition, nestedHeads };
 }
 

@@ -26,7 +26,7 @@ import {
   planIndexChanges,
   vectorIndexUpdates,
 } from '../plan/index-changes.ts';
-import { attributeDefinitions } from '../plan/key-schema.ts';
+import { attributeDefinitions, refuseDuplicateDefinitions } from '../plan/key-schema.ts';
 import { planStreamChange, streamSpecification } from '../plan/stream.ts';
 import { describedTable, failureError, tableInUse } from '../plan/table.ts';
 import { planMaximum, planSettings, settingsParameters } from '../plan/table-settings.ts';
@@ -91,6 +91,7 @@ async function run(parameters: Parameters, call: Call): Promise<Uint8Array> {
   const { BillingMode: billingMode = table.spec.billingMode } = parameters;
   const changes = planChanges(parameters, table);
   checkEncryption(call, changes.encryption !== undefined);
+  refuseDuplicateDefinitions(defined ?? []);
   const types = defined && new Map(defined.map((one) => [one.AttributeName, one.AttributeType]));
   const indexes = planIndexChanges(
     updates,

@@ -6,7 +6,14 @@ import {
   type Projection,
   valuesAt,
 } from '../../../state/item/index.ts';
+import { validationError } from '../errors.ts';
 import type { Column } from './syntax.ts';
+
+/** Throws ValidationException for a function such as COUNT(*). */
+export function refuseUnsupportedColumns(columns: readonly Column[] = []): void {
+  const place = columns.find(({ call }) => call)?.call;
+  if (place) throw validationError(`Unexpected path component at ${place}`);
+}
 
 /**
  * The attributes that a read has to return. Paths are taken out of them afterwards, since the

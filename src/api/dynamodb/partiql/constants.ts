@@ -7,11 +7,13 @@ import {
   wellFormed,
 } from '../../../state/item/index.ts';
 import { accept } from '../decode/attributes.ts';
-import { invalidValue, validationError } from '../errors.ts';
+import { validationError } from '../errors.ts';
 import { placeIn } from './reader.ts';
 import type { Expression, Place } from './syntax.ts';
 
 const ROOT = 'root';
+const WRONG_BAG =
+  'Unsupported data type in Bag. DynamoDB only supports either numbers or strings in bags';
 const TOO_DEEP = 'Nesting Levels have exceeded supported limits';
 
 /** Gives the values of literals and parameters in one statement. */
@@ -60,11 +62,9 @@ export class Constants {
         return { type: 'BOOL', value: expression.value };
       case 'null':
         return { type: 'NULL' };
-      case 'parameter': {
-        const value = this.parameters[expression.position];
-        if (value && !fits(value, level)) throw validationError(`${TOO_DEEP} under ${path}`);
-        return value;
-      }
+      case 'parameter':
+        // It may be the value of an attribute, but no part of one.
+        return level === 1 ? this.parameters[expression.position] : undefined;
       case 'list': {
         const members = expression.members.map((member, i) =>
           this.#member(member, `${path}[${i}]`, level + 1),
@@ -85,7 +85,8 @@ export class Constants {
     if (level > MAX_VALUE_LEVELS) throw validationError(`${TOO_DEEP} under ${path}`);
     const value = this.#value(expression, path, level);
     if (value !== undefined) return value;
-    const what = expression.kind === 'call' ? expression.name : nodeName(expression);
+    const isNamed = level === 1 && expression.kind === 'path' && expression.path.length === 1;
+    const what = isNamed ? expression.path[0] : nodeName(expression);
     throw validationError(
       `Unsupported data type: ${what} under key ${path} at ${this.place(expression.at)}`,
     );
@@ -104,7 +105,7 @@ export class Constants {
         );
       }
       if (key.text === '') {
-        throw invalidValue('Attribute name must not be empty');
+        throw validationError('Empty attribute name');
       }
       attributes.set(wellFormed(key.text), this.#member(value, pathOf(key.text), level + 1));
     }
@@ -113,8 +114,11 @@ export class Constants {
 
   #set(members: readonly Expression[], path: string, level: number): AttributeValue {
     if (members.length === 0) throw validationError('Empty bags are not supported');
+    const [first] = members;
+    if (first?.kind === 'path' || first?.kind === 'parameter')
+      throw validationError(`${WRONG_BAG} at ${this.place(first.at)}`);
     const values = members.map((member) =>
-      isCollection(member) ? undefined : this.#member(member, path, level),
+      isCollection(member) ? undefined : this.#member(member, path, Math.max(2, level)),
     );
     for (const type of ['S', 'N'] as const) {
       const texts = values.flatMap((value) => (value?.type === type ? [value.value] : []));
@@ -122,9 +126,7 @@ export class Constants {
         return accept(parseAttributeValue({ [`${type}S`]: texts }, 'older'));
       }
     }
-    throw validationError(
-      'Unsupported data type in Bag. DynamoDB only supports either numbers or strings in bags',
-    );
+    throw validationError(WRONG_BAG);
   }
 }
 
@@ -132,28 +134,20 @@ function isCollection({ kind }: Expression): boolean {
   return kind === 'list' || kind === 'map' || kind === 'bag';
 }
 
-/** Whether a value may appear at this level. */
-function fits(value: AttributeValue, level: number): boolean {
-  if (level > MAX_VALUE_LEVELS) return false;
-  if (value.type === 'L') return value.value.every((element) => fits(element, level + 1));
-  if (value.type === 'M') return [...value.value.values()].every((one) => fits(one, level + 1));
-  return true;
-}
-
 /** The kind of an expression, as DynamoDB's parser names it. */
-function nodeName({ kind }: Expression): string {
+function nodeName(expression: Expression): string {
+  const { kind } = expression;
   switch (kind) {
+    case 'call':
+      return expression.name;
     case 'path':
-      return 'Id';
-    case 'missing':
-      return 'Missing';
-    case 'parameter':
-      return 'Parameter';
-    case 'string':
+      return expression.path.length > 1 ? 'Path' : 'Id';
     case 'number':
+      return /^-?\d+$/.test(expression.text) ? 'INT' : 'DECIMAL';
     case 'boolean':
+      return 'BOOL';
     case 'null':
-      return 'Lit';
+      return 'NULL';
     default:
       return kind.charAt(0).toUpperCase() + kind.slice(1);
   }

@@ -5,7 +5,7 @@ import type { TokenReader } from './reader.ts';
 import type { Arithmetic, Comparison, Expression } from './syntax.ts';
 import type { Token } from './tokens.ts';
 import { readTypeName } from './type-names.ts';
-import { classOf, isCallable } from './words.ts';
+import { classOf, isCallable, problemOfKeyword } from './words.ts';
 
 /** Operator precedence. */
 const POWER = { or: 1, and: 2, not: 3, predicate: 4, sum: 5, product: 6 } as const;
@@ -191,7 +191,7 @@ export class ExpressionParser {
       case 'operator':
         throw malformed('Unexpected operator');
       case 'keyword':
-        throw malformed('Unexpected keyword');
+        throw malformed(problemOfKeyword(token.text));
       case 'clause':
         throw malformed('Unexpected term');
     }

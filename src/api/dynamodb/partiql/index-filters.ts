@@ -1,31 +1,33 @@
 import { type Condition, mapPaths, type Path, pathsOf } from '../../../state/item/index.ts';
 import { refuseUnprojectedFilter, type Source } from '../plan/source.ts';
-import { conjunctsOf } from './condition-paths.ts';
+import { conjunctsOf, headsOf } from './condition-paths.ts';
+import type { KeyRead } from './key-reads.ts';
 import { keyOf, valuesFor } from './key-values.ts';
 
 /** No attribute has an empty name, so nothing is ever at this path. */
 const NOWHERE: Path = [''];
 
 /**
- * The WHERE for a read of an index that lacks some attributes. If it fixes the partition key of the
- * index, conditions on these are refused. Otherwise they count as missing. Throws
- * ValidationException.
+ * Refuses conditions on attributes that an index lacks, if the WHERE fixes its partition key once for all. Throws ValidationException.
  */
-export function whereOnIndex(where: Condition | undefined, source: Source): Condition | undefined {
-  const { index } = source;
+export function refuseLacking(where: Condition | undefined, source: Source): void {
+  if (!where || !source.index?.projected) return;
+  const { name } = keyOf(source).partitionKey;
+  if (conjunctsOf(where).some((condition) => valuesFor(name, condition)))
+    refuseUnprojectedFilter(source, headsOf(pathsOf(where)));
+}
+
+/** Whether the index has all attributes of the read's filter. */
+export function isProjected({ filter }: KeyRead, { index }: Source): boolean {
+  return filter.heads.values().every((head) => index?.projected?.includes(head) ?? true);
+}
+
+/** The filter for a scan of an index, in which the attributes that it lacks count as missing. */
+export function whereOnIndex(
+  where: Condition | undefined,
+  { index }: Source,
+): Condition | undefined {
   const projected = index?.projected;
-  if (where === undefined || index === undefined || projected === undefined) return where;
-  const isLacking = ([head]: Path) => !projected.includes(head);
-  const lacking = new Set(
-    pathsOf(where)
-      .filter(isLacking)
-      .map(([head]) => head),
-  );
-  if (lacking.size === 0) return where;
-  if (
-    conjunctsOf(where).some((condition) => valuesFor(keyOf(source).partitionKey.name, condition))
-  ) {
-    refuseUnprojectedFilter(source, lacking);
-  }
-  return mapPaths(where, (path) => (isLacking(path) ? NOWHERE : path));
+  if (where === undefined || projected === undefined) return where;
+  return mapPaths(where, (path) => (projected.includes(path[0]) ? path : NOWHERE));
 }

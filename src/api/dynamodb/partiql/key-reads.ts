@@ -38,6 +38,20 @@ export function keyReadsOf(where: Condition | undefined, source: Source): KeyRea
   return reads;
 }
 
+/**
+ * Whether DynamoDB scans the table although the WHERE fixes the partition key, because an OR offers another attribute in place of the sort
+ * key. Only the partitions are read here, but the price and the rules for ORDER BY are those of a scan.
+ */
+export function countsAsScan(where: Condition | undefined, source: Source): boolean {
+  const key = keyOf(source);
+  const isMixed = (condition: Condition) => {
+    const heads = condition.kind === 'or' ? headsOf(pathsOf(condition)) : new Set<string>();
+    const others = heads.size - Number(heads.has(key.partitionKey.name));
+    return key.sortKey !== undefined && heads.has(key.sortKey.name) && others > 1;
+  };
+  return where !== undefined && conjunctsOf(where).some(isMixed) && !alternativesOf(where, key);
+}
+
 /** The values that the partition key can have. Undefined: any. */
 export function partitionsOf(
   condition: Condition,

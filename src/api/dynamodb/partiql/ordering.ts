@@ -28,18 +28,18 @@ export function checkOrder({ order, where, statement }: SelectRequest, source: S
 
 /**
  * Puts the reads of a SELECT into their order, and gives the direction within a partition. Throws
- * ValidationException if they cannot have the order that was asked for. `reads` is undefined for a
- * Scan.
+ * ValidationException if they cannot have the order that was asked for.
  */
 export function orderReads(
   reads: readonly KeyRead[] | undefined,
+  isScan: boolean,
   order: readonly OrderTerm[],
   source: Source,
 ): { readonly reads: readonly KeyRead[]; readonly reverse: boolean } {
   const { partitionKey, sortKey } = keyOf(source);
   const ofPartitions = order.find(({ path }) => path[0] === partitionKey.name);
   const ofItems = order.find(({ path }) => path[0] === sortKey?.name);
-  if (order.length > 0 && reads === undefined) {
+  if (order.length > 0 && isScan) {
     throw validationError(
       'Must have at least one non-optional hash key condition in WHERE clause when using ORDER BY clause.',
     );

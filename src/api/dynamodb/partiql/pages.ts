@@ -49,7 +49,14 @@ export async function scanPage(
 ): Promise<StatementPage> {
   const whole = segmentRange(source.id, WHOLE.segment, WHOLE.totalSegments);
   const range = start?.after ? restOfScan(source, whole, start.after, WHOLE) : whole;
-  const request = { range, goesOn: true, reverse: false, ...plan, ...options };
+  const request = {
+    range,
+    goesOn: true,
+    segments: WHOLE.totalSegments,
+    reverse: false,
+    ...plan,
+    ...options,
+  };
   const { items, lastKey, cost } = await fetchPage(call, source, request);
   return { items, next: lastKey && { read: 0, after: lastKey }, cost };
 }
@@ -108,6 +115,7 @@ export async function queryPage(
   };
 
   const pages: FetchedPage[] = [];
+  const costs: Cost[] = [];
   let ahead: PromiseSettledResult<FetchedPage>[] = [];
   let next: Position = start;
   let used: Amounts = { scanned: 0, bytes: 0, steps: 0 };
@@ -121,6 +129,9 @@ export async function queryPage(
     const early = usable(ahead.shift(), used, most);
     const page = early ?? (await fetch(next, used));
     pages.push(page);
+    // DynamoDB knows that a range has ended with the last page, and goes on with the next one.
+    if (!next.after || page.scannedCount > 0 || next.read === reads.length - 1)
+      costs.push(page.cost);
     used = sumOf(used, page);
     // A page may end with the last key that its range can have.
     const within = { read: next.read, after: page.lastKey };
@@ -130,10 +141,7 @@ export async function queryPage(
   return {
     items: JsonList.join(pages.map(({ items }) => items)),
     next: next.read < reads.length ? next : undefined,
-    cost:
-      pages.length > 0
-        ? pages.map(({ cost }) => cost).reduce(sumOfCosts)
-        : readUnits(0, consistent),
+    cost: costs.length > 0 ? costs.reduce(sumOfCosts) : readUnits(0, consistent),
   };
 }
 

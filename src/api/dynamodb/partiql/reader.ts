@@ -110,6 +110,10 @@ export class TokenReader {
     this.#complaint ??= { problem, at };
   }
 
+  place(at: Place): string {
+    return placeIn(this.#source, at);
+  }
+
   /** Must be called last. Throws ValidationException if any token is left, or for the first complaint. */
   finish(): void {
     if (this.acceptSymbol(';') && this.peek().kind !== 'end') {

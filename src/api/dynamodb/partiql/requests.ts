@@ -7,7 +7,7 @@ import {
   wellFormed,
 } from '../../../state/item/index.ts';
 import { accept } from '../decode/attributes.ts';
-import { nameOf } from '../decode/table-name.ts';
+import { isTableName } from '../decode/table-name.ts';
 import { validationError } from '../errors.ts';
 import { conditionOf } from './conditions.ts';
 import { Constants } from './constants.ts';
@@ -66,8 +66,12 @@ export function requestOf(
 /** The WHERE is translated first, since its errors are reported first. */
 function translate(statement: Statement, constants: Constants): StatementRequest {
   const { kind } = statement;
-  const { table, index } = statement.target;
-  const target = { table: nameOf(table), index };
+  const { target } = statement;
+  if (!isTableName(target.table)) {
+    throw validationError(
+      "Table name should be within the length [3, 255] and only contain 'a-z', 'A-Z', '0-9', '-', '_', '.'.",
+    );
+  }
   const condition = (where: Expression | undefined) => where && conditionOf(where, constants);
   switch (kind) {
     case 'select': {

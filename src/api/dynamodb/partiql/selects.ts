@@ -1,13 +1,20 @@
 import type { Table } from '../../../state/controller/index.ts';
 import { type Condition, type Item, type JsonList, pathsOf } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
-import type { Cost } from '../encode/capacity.ts';
+import { type Cost, sumOfCosts } from '../encode/capacity.ts';
 import { ApiError, validationError } from '../errors.ts';
-import { isGlobal, type Source, sourceKeys, sourceOf } from '../plan/source.ts';
-import { projectionOf, withColumns } from './columns.ts';
+import { costOf, furtherPartitions } from '../plan/page.ts';
+import {
+  isGlobal,
+  refuseUnprojectedFilter,
+  type Source,
+  sourceKeys,
+  sourceOf,
+} from '../plan/source.ts';
+import { projectionOf, refuseUnsupportedColumns, withColumns } from './columns.ts';
 import { nestedHeadsOf } from './condition-paths.ts';
-import { whereOnIndex } from './index-filters.ts';
-import { filterOf, keyReadsOf } from './key-reads.ts';
+import { isProjected, refuseLacking, whereOnIndex } from './index-filters.ts';
+import { countsAsScan, filterOf, keyReadsOf } from './key-reads.ts';
 import { keyOf } from './key-values.ts';
 import { decodeToken, encodeToken } from './next-token.ts';
 import { checkOrder, orderReads } from './ordering.ts';
@@ -39,25 +46,50 @@ export async function selectPage(
 ): Promise<SelectedPage> {
   const { order, columns, statement, parameters } = request;
   const source = findSource(table, request.target, options.consistent);
-  const where = whereOnIndex(request.where, source);
+  const { where } = request;
+  refuseUnsupportedColumns(columns);
+  refuseLacking(where, source);
   refusePathsIntoKeys(source, where);
   checkOrder(request, source);
   const ranges = keyReadsOf(where, source);
-  const { reads, reverse } = orderReads(ranges, order, source);
+  const isScan = !ranges || countsAsScan(where, source);
+  const { reads: all, reverse } = orderReads(ranges, isScan, order, source);
 
-  const { nextToken } = options;
+  const { nextToken, consistent } = options;
   const scope = { statement, parameters, table: table.id };
   const start = nextToken === undefined ? undefined : decodeToken(nextToken, scope);
   const projection = projectionOf(columns);
-  const { items, next, cost } = ranges
+  // A read whose filter needs an attribute that the index lacks comes last, and is refused when a page begins with it.
+  const reads = all.filter((read) => isProjected(read, source));
+  const refused = all.find((read) => !isProjected(read, source));
+  if (refused && (start?.read ?? 0) >= reads.length)
+    refuseUnprojectedFilter(source, refused.filter.heads);
+  const page = ranges
     ? await queryPage(call, source, { reads, reverse, projection }, options, start)
-    : await scanPage(call, source, { filter: filterOf(where), projection }, options, start);
+    : await scanPage(
+        call,
+        source,
+        { filter: filterOf(whereOnIndex(where, source)), projection },
+        options,
+        start,
+      );
+  const { items } = page;
+  const next = page.next ?? (refused && { read: reads.length, after: undefined });
+  const paysForScan = ranges && !next && (isScan || ranges.length === 0);
+  const cost = paysForScan
+    ? sumOfCosts(page.cost, costOfEmptyPartitions(source, consistent))
+    : page.cost;
   return {
     items: withColumns(items, columns),
     nextToken: next && encodeToken(next, scope),
     lastKey: next?.after,
     cost,
   };
+}
+
+function costOfEmptyPartitions(source: Source, consistent: boolean): Cost {
+  const partitions = furtherPartitions(source, 1);
+  return partitions > 0 ? costOf(source, { bytesRead: 0 }, consistent, partitions - 1) : 0;
 }
 
 const NO_INDEX = 'The table does not have the specified index';

@@ -7,7 +7,7 @@ import { type Cost, readUnits, writeCost } from '../encode/capacity.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { keyOfKey } from '../plan/key.ts';
 import { failureError } from '../plan/table.ts';
-import { projectedItem } from './columns.ts';
+import { projectedItem, refuseUnsupportedColumns } from './columns.ts';
 import { splitWhere } from './key-where.ts';
 import type { SelectRequest, StatementRequest } from './requests.ts';
 import { findSource } from './selects.ts';
@@ -71,6 +71,7 @@ function planRead(
   consistent: boolean,
 ): ItemStatement | RefusedStatement {
   const { index } = findSource(table, target, false);
+  refuseUnsupportedColumns(columns);
   const split = index ? undefined : splitWhere(where, table);
   if (split === undefined || split.conditions.length > 0) {
     const error = validationError(

@@ -48,11 +48,11 @@ class StatementParser {
     if (reader.acceptWord('FROM')) return this.#updateFrom();
     if (reader.acceptWord('DELETE')) return this.#delete();
     if (reader.isWord('EXISTS') && reader.isSymbol('(', 1)) return this.#exists();
-    throw malformed(
-      reader.peek().kind === 'end' || reader.isSymbol(';')
-        ? 'Unexpected term'
-        : 'Expected data manipulation',
-    );
+    if (reader.peek().kind === 'end' || reader.isSymbol(';')) throw malformed('Unexpected term');
+    // An expression is a statement of PartiQL, too.
+    if (reader.isName() && reader.isWord('IS', 1) && this.#expressions.expression().kind === 'is')
+      throw validationError('Unsupported operation: IsType');
+    throw malformed('Expected data manipulation');
   }
 
   #select(isCondition = false): Statement {
@@ -98,6 +98,10 @@ class StatementParser {
     this.#refuseAlias();
     if (expression.kind === 'path')
       return { path: expression.path, name: columnName(expression.path) };
+    if (expression.kind === 'call') {
+      const call = this.#reader.place(expression.at);
+      return { path: [call], name: call, call };
+    }
     this.#reader.complain('Unexpected path component', expression.at);
     return { path: [''], name: '' };
   }

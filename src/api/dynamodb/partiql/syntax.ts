@@ -59,6 +59,8 @@ export interface Target {
 export interface Column {
   readonly path: Path;
   readonly name: string;
+  /** The place of a function, which is refused once the source has been found. */
+  readonly call?: string;
 }
 
 export interface OrderTerm {

@@ -18,6 +18,24 @@ export function isCallable(word: string): boolean {
   return CALLABLE.has(word.toUpperCase());
 }
 
+/** The error for a keyword in the place of an operand. Some begin a construct of PartiQL, whose next token is then missed. */
+export function problemOfKeyword(word: string): string {
+  return BEGUN_CONSTRUCTS.get(word.toUpperCase()) ?? 'Unexpected keyword';
+}
+
+const BEGUN_CONSTRUCTS: ReadonlyMap<string, string> = new Map([
+  ['CAST', 'Missing left parenthesis after cast'],
+  ['DATE', 'Expected date string followed by the keyword DATE, found SYMBOL'],
+  ['DELETE', 'Expected FROM after DELETE'],
+  ['SELECT', 'Unexpected term'],
+  [
+    'TIME',
+    'Expected time string followed by the keyword TIME OR TIME WITH TIME ZONE, found SYMBOL',
+  ],
+  ['UPDATE', 'Expected identifier for simple path'],
+  ['VALUES', 'Expected LEFT_PAREN for row value constructor'],
+]);
+
 /** Source: PartiQL specification, which takes most of them from SQL-92. */
 const KEYWORDS = `
 ABSOLUTE ACTION ADD ALL ALLOCATE ALTER ANY ARE ASSERTION AUTHORIZATION AVG BAG BEGIN BIGINT BIT

@@ -5,7 +5,6 @@ import {
   encodeStoredItem,
   type Item,
   type ItemKey,
-  MAX_ITEM_BYTES,
   pathsOf,
   type WriteOperation,
 } from '../../../state/item/index.ts';
@@ -19,6 +18,7 @@ import {
   refuseKeyUpdates,
   refuseNestedKeys,
 } from '../plan/key.ts';
+import { refuseLargeItem } from '../plan/sizes.ts';
 import { writtenOf } from '../plan/write.ts';
 import { allOf, nestedHeadsOf } from './condition-paths.ts';
 import { requireKeyType } from './key-values.ts';
@@ -96,9 +96,7 @@ function planInsert(item: Item, table: Table): PlannedWrite {
       returnValues: 'NONE',
     },
     check() {
-      if (stored.size > MAX_ITEM_BYTES) {
-        throw validationError('Item size has exceeded the maximum allowed size');
-      }
+      refuseLargeItem(stored);
       refuseIndexKeys(table, item);
     },
   };

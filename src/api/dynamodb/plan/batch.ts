@@ -13,11 +13,18 @@ import {
 import { validationError } from '../errors.ts';
 import { checking, failureError, tableNotFound } from './table.ts';
 
+export const DUPLICATE_KEYS = 'Provided list of item keys contains duplicates';
+
+/** `RequestItems.T.member.Keys`, where other messages have `requestItems.T.member.keys`. */
+export function asSent(path: string): string {
+  return path.replace(/^requestItems/, 'RequestItems').replace(/\.keys$/, '.Keys');
+}
+
 /** No two members of a batch may name one item. Throws ValidationException. */
 export function refuseDuplicates(
   call: Call,
   members: readonly ItemAddress[],
-  message = 'Provided list of item keys contains duplicates',
+  message = DUPLICATE_KEYS,
 ): void {
   const seen = new Set<string>();
   for (const { table, key } of members) {

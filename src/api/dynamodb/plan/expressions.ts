@@ -44,5 +44,5 @@ const NO_PLACEHOLDERS = new Placeholders(undefined, undefined);
 /** The placeholders of a request. Throws ValidationException. */
 export function placeholdersOf(input: PlaceholderParameters, wording?: Wording): Placeholders {
   const { ExpressionAttributeNames: names, ExpressionAttributeValues: values } = input;
-  return names || values ? new Placeholders(names, values, wording) : NO_PLACEHOLDERS;
+  return names || values || wording ? new Placeholders(names, values, wording) : NO_PLACEHOLDERS;
 }

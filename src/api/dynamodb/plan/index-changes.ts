@@ -126,9 +126,11 @@ export function planIndexChanges(
     oldVector &&
     !globalIndexes.some(({ name, vector }) => vector && name === oldVector.IndexName)
   )
+    throw indexNotFound(table.spec, oldVector.IndexName);
+  if (globalIndexes.some(({ name, filled }) => filled && name === create?.IndexName))
     throw new ApiError(
-      'ResourceNotFoundException',
-      `Requested resource not found: Index ${oldVector.IndexName} for table ${table.spec.name}`,
+      'ResourceInUseException',
+      `Attempt to change a resource which is still in use: Index is being created.  Table: ${table.spec.name} Index: ${create?.IndexName}`,
     );
   if ((create ?? newVector) && changesIndexes(table.spec)) throw oneIndexAtATime();
   const added = create
@@ -154,9 +156,9 @@ function planNewVectorIndex(
       'LimitExceededException',
       `Subscriber limit exceeded: ${TOO_MANY_VECTOR_INDEXES}`,
     );
-  refuseRedefinitions(defined, table);
   const known = indexedAttributes(table).map(({ name, type }) => [name, type] as const);
   const spec = planVectorIndex(create, new Map([...known, ...defined]));
+  refuseRedefinitions(spec, table);
   checkIndexes([...others, spec]);
   return spec;
 }
@@ -193,15 +195,16 @@ function planNewIndex(
       `Neither ReadCapacityUnits nor WriteCapacityUnits can be specified for index: ${name} when BillingMode is PAY_PER_REQUEST`,
     );
   }
-  refuseRedefinitions(defined, table);
   const throughput = planIndexThroughput(create, billingMode);
   const spec = { ...planGlobalIndex(create, defined), throughput };
+  refuseRedefinitions(spec, table);
   checkIndexes([...others, spec]);
   return spec;
 }
 
-/** An attribute that is a key already cannot get another type. Throws ValidationException. */
-function refuseRedefinitions(defined: AttributeTypes, table: Table): void {
+/** An attribute that is a key already cannot have another type in a new index. Other definitions are ignored. Throws ValidationException. */
+function refuseRedefinitions(index: GlobalIndexSpec, table: Table): void {
+  const defined = new Map(definedBy(index).map(({ name, type }) => [name, type]));
   for (const { name, type } of indexedAttributes(table)) {
     const wanted = defined.get(name) ?? type;
     if (wanted !== type) {
@@ -228,7 +231,14 @@ function requireIndex({ spec }: Table, name: string, action: 'delete' | 'update'
   if (global || spec.localIndexes?.some((index) => index.name === name)) {
     throw validationError(`Cannot ${action} an index that is not a GlobalSecondaryIndex: ${name}`);
   }
-  throw new ApiError('ResourceNotFoundException', 'Requested resource not found');
+  throw indexNotFound(spec, name);
+}
+
+function indexNotFound(table: TableSpec, name: string): ApiError {
+  return new ApiError(
+    'ResourceNotFoundException',
+    `Requested resource not found: Index ${name} for table ${table.name}`,
+  );
 }
 
 function oneIndexAtATime(): ApiError {

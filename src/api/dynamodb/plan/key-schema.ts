@@ -1,6 +1,7 @@
 import { MAX_KEY_NAME_BYTES } from '../../../state/item/index.ts';
 import { list, required, structure } from '../decode/collections.ts';
 import { oneOf, string } from '../decode/shape.ts';
+import { validationError } from '../errors.ts';
 
 export const attributeName = string({ min: 1, max: MAX_KEY_NAME_BYTES });
 
@@ -18,3 +19,12 @@ export const attributeDefinitions = list(
     AttributeType: required(oneOf('B', 'N', 'S')),
   }),
 );
+
+/** Throws ValidationException if an attribute is defined twice. */
+export function refuseDuplicateDefinitions(
+  definitions: readonly { readonly AttributeName: string }[],
+): void {
+  const unseen = new Set(definitions.map((one) => one.AttributeName));
+  const repeated = definitions.find((one) => !unseen.delete(one.AttributeName));
+  if (repeated) throw validationError(`Attribute Name is duplicated: ${repeated.AttributeName}`);
+}

@@ -49,9 +49,6 @@ type Select = 'SPECIFIC_ATTRIBUTES' | 'COUNT' | 'ALL_ATTRIBUTES' | 'ALL_PROJECTE
 export function checkSelect(input: PageParameters): void {
   const { Select: select, ProjectionExpression: expression, AttributesToGet: names } = input;
   if (select === undefined) return;
-  if (select === 'ALL_PROJECTED_ATTRIBUTES' && input.IndexName === undefined) {
-    throw onlyError('ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName');
-  }
   const projection =
     expression !== undefined
       ? 'ProjectionExpression'
@@ -64,9 +61,13 @@ export function checkSelect(input: PageParameters): void {
       'Must specify the AttributesToGet or ProjectionExpression when choosing to get SPECIFIC_ATTRIBUTES',
     );
   }
-  if (projection === undefined) return;
-  const chosen = select === 'COUNT' ? 'only the Count' : select;
-  throw onlyError(`Cannot specify the ${projection} when choosing to get ${chosen}`);
+  if (projection !== undefined) {
+    const chosen = select === 'COUNT' ? 'only the Count' : select;
+    throw onlyError(`Cannot specify the ${projection} when choosing to get ${chosen}`);
+  }
+  if (select === 'ALL_PROJECTED_ATTRIBUTES' && input.IndexName === undefined) {
+    throw onlyError('ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName');
+  }
 }
 
 interface PlannedPage {
@@ -75,6 +76,8 @@ interface PlannedPage {
   readonly goesOn: boolean;
   /** A page that reaches the far bound of the range is the last one. */
   readonly endsAtBound?: boolean | undefined;
+  /** Set if DynamoDB scans: the number of segments, of which the range is one. */
+  readonly segments?: number | undefined;
   readonly reverse: boolean;
   readonly filter: PlannedFilter;
   readonly projection: Projection | undefined;
@@ -92,6 +95,7 @@ export async function readPage(
     range: plan.range,
     goesOn: plan.goesOn,
     endsAtBound: plan.endsAtBound,
+    segments: plan.segments,
     reverse: plan.reverse,
     filter: plan.filter,
     projection: plan.projection,
@@ -159,7 +163,8 @@ export async function fetchPage(
     plan.endsAtBound && page.lastKey && isLastOf(plan.range, page.lastKey, plan.reverse);
   const lastKey =
     plan.goesOn && page.lastKey && !isLast ? lastKeyOf(source, page.lastKey) : undefined;
-  const cost = costOf(source, page, consistent);
+  const empty = plan.segments && !lastKey ? furtherPartitions(source, plan.segments) : 0;
+  const cost = costOf(source, page, consistent, empty);
   return { items, count, scannedCount, bytesRead, lastKey, cost, steps: page.work?.steps ?? 0 };
 }
 
@@ -186,12 +191,37 @@ function pageOf(
   };
 }
 
-/** The cost of a page is that of the index, if it reads one, and of the items that are fetched from the table. */
-function costOf(source: Source, { bytesRead, fetched }: Page, consistent: boolean): Cost {
+/** The read and write units that one partition serves in DynamoDB, and the partitions of a new table on demand. */
+const PARTITION = { read: 3000, write: 1000, onDemand: 4 };
+
+/**
+ * DynamoDB charges a Scan at least one block for each partition that it passes, however little is in it. Which page passes one depends
+ * on its hash function, so here the last page pays for all but the first.
+ */
+export function furtherPartitions({ table: { spec }, index }: Source, segments: number): number {
+  const ofIndex = spec.globalIndexes?.find(({ name }) => name === index?.name)?.throughput;
+  const { readCapacity, writeCapacity } = ofIndex ?? spec;
+  const partitions =
+    spec.billingMode === 'PAY_PER_REQUEST'
+      ? PARTITION.onDemand
+      : Math.max(1, readCapacity / PARTITION.read, writeCapacity / PARTITION.write);
+  return Math.ceil(partitions / segments) - 1;
+}
+
+/**
+ * The cost of a page is that of the index, if it reads one, and of the items that are fetched from the table. Each of the two pays for
+ * `blocks` further blocks.
+ */
+export function costOf(
+  source: Source,
+  { bytesRead, fetched }: Pick<Page, 'bytesRead' | 'fetched'>,
+  consistent: boolean,
+  blocks: number,
+): Cost {
   const { index } = source;
-  if (!index) return readUnits(bytesRead, consistent);
-  const { bytes = 0, units = 0 } = fetched ?? {};
-  const kind = isGlobal(source) ? 'global' : 'local';
-  const ofIndex = indexCost(index.name, kind, readUnits(bytesRead - bytes, consistent));
-  return sumOfCosts(consistent ? units : units / 2, ofIndex);
+  const price = consistent ? 1 : 0.5;
+  if (!index) return readUnits(bytesRead, consistent) + price * blocks;
+  const units = readUnits(bytesRead - (fetched?.bytes ?? 0), consistent) + price * blocks;
+  const ofIndex = indexCost(index.name, isGlobal(source) ? 'global' : 'local', units);
+  return sumOfCosts(fetched ? price * (fetched.units + blocks) : 0, ofIndex);
 }

@@ -5,7 +5,9 @@ import {
   type TablePolicy,
 } from '../../../state/controller/index.ts';
 import { isAllowed, mayUseStream } from '../access/authorize.ts';
+import { isArn } from '../arn.ts';
 import type { Call } from '../call.ts';
+import { invalidValue } from '../errors.ts';
 import { describedStream, guardOf } from '../streams/find.ts';
 import { partsOfArn, streamLabel } from '../streams/names.ts';
 import { tableNameOf } from './resource.ts';
@@ -47,7 +49,9 @@ export async function policyHolderOf(call: Call, arn: string): Promise<PolicyHol
         ),
     };
   }
-  const table = await describedTable(call, tableNameOf(arn));
+  if (!isArn(arn)) throw invalidValue(`ARNs must start with 'arn:': ${arn}`);
+  if (arn.split(':')[2] !== 'dynamodb') throw invalidValue(`Invalid resource Arn: ${arn}`);
+  const table = await describedTable(call, tableNameOf(call, arn));
   return {
     policy: table.spec.policy,
     revision: policyRevision(table),

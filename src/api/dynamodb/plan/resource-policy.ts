@@ -1,3 +1,4 @@
+import { byteLengthUtf8 } from '../../../base/bytes/index.ts';
 import type { TablePolicy } from '../../../state/controller/index.ts';
 import {
   accountMistake,
@@ -7,6 +8,7 @@ import {
   ROOT,
 } from '../../policy/index.ts';
 import type { Call } from '../call.ts';
+import { isObject } from '../decode/json.ts';
 import { ApiError, invalidValue } from '../errors.ts';
 import type { PolicyHolder } from './policy-holder.ts';
 import { failureError } from './table.ts';
@@ -16,11 +18,31 @@ export type PlannedPolicy = Pick<TablePolicy, 'text'> & {
   readonly needs: Exclude<ReturnType<typeof checkPolicy>, string>;
 };
 
+const POLICY_BYTES_MAX = 20 * 1024;
+
 /** Throws ValidationException if the text cannot be the policy of a table. */
 export function planPolicy(text: string): PlannedPolicy {
+  if (byteLengthUtf8(text) > POLICY_BYTES_MAX)
+    throw invalidValue(`Maximum policy size of ${POLICY_BYTES_MAX} bytes exceeded`);
   const needs = checkPolicy(text, 'resource');
   if (typeof needs === 'string') throw invalidPolicy(needs);
   return { text, needs };
+}
+
+/** The order of the members of a policy, and then of those of its statements. */
+const MEMBERS =
+  'Version Id Statement Sid Effect Principal NotPrincipal Action NotAction Resource NotResource Condition'.split(
+    ' ',
+  );
+
+/** A valid policy as DynamoDB returns it: without white space, in a fixed order, and with a single text in the place of a list of it. */
+export function shownPolicy(text: string): string {
+  return JSON.stringify(JSON.parse(text), (_, value: unknown) => {
+    if (Array.isArray(value)) return value.length === 1 && !isObject(value[0]) ? value[0] : value;
+    if (!isObject(value)) return value;
+    const members = Object.entries(value);
+    return Object.fromEntries(members.sort(([a], [b]) => MEMBERS.indexOf(a) - MEMBERS.indexOf(b)));
+  });
 }
 
 function invalidPolicy(mistake: string): ApiError {
@@ -38,7 +60,7 @@ export async function bindPolicy(
   old?: TablePolicy,
 ): Promise<TablePolicy> {
   const names = [...needs.keys].filter((name) => name !== ROOT);
-  const same = old?.text === text ? old : undefined;
+  const same = old && shownPolicy(old.text) === shownPolicy(text) ? old : undefined;
   const mistake = caller && !same && accountMistake(needs, place.account);
   if (mistake) throw invalidPolicy(mistake);
   const hasStoredKeys = caller !== undefined && caller.identity !== LOCAL_IDENTITY;
@@ -67,11 +89,11 @@ export function policyNotFound(detail: string): ApiError {
   );
 }
 
-function revisionMismatch(
-  { arn, subject, policy, revision }: PolicyHolder,
-  expected: string,
-): ApiError {
-  if (!policy) return policyNotFound(arn);
+function revisionMismatch({ subject, policy, revision }: PolicyHolder, expected: string): ApiError {
+  if (!policy)
+    return policyNotFound(
+      `Requested update for policy with revision id ${expected}, but ${subject} has no associated policy.`,
+    );
   return policyNotFound(
     expected === 'NO_POLICY'
       ? `Requested policy update expecting none to be present for ${subject}, but a policy exists with revision id ${revision}.`

@@ -1,8 +1,9 @@
 import type { Table } from '../../../state/controller/index.ts';
 import type { Facts } from '../../policy/index.ts';
+import { nameOf, refuseForeignArn } from '../arn.ts';
 import type { Call } from '../call.ts';
 import type { Shape } from '../decode/shape.ts';
-import { isTableName, nameOf } from '../decode/table-name.ts';
+import { isTableName } from '../decode/table-name.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { describedTable } from './table.ts';
 
@@ -21,19 +22,21 @@ export function ofResource<I extends { readonly ResourceArn: string }>(input: Sh
   };
 }
 
-/** The name of the table in an ARN. Throws ValidationException if it is not the ARN of a table. */
-export function tableNameOf(arn: string): string {
+/** The name of the table in an ARN. Throws an ApiError if it is not the ARN of a table of this region and account. */
+export function tableNameOf({ place }: Call, arn: string): string {
   const name = nameOf(arn);
-  if (name !== arn && isTableName(name)) return name;
-  throw validationError(`Invalid TableArn: Invalid ResourceArn provided as input ${arn}`);
+  if (name === arn || !isTableName(name))
+    throw validationError(`Invalid TableArn: Invalid ResourceArn provided as input ${arn}`);
+  refuseForeignArn(arn, place);
+  return name;
 }
 
 /** Finds the table that an ARN names. Throws ValidationException or ResourceNotFoundException. */
 export async function tableOfArn(call: Call, arn: string, facts?: Facts): Promise<Table> {
-  return describedTable(call, tableNameOf(arn), facts).catch((error: unknown) => {
+  return describedTable(call, tableNameOf(call, arn), facts).catch((error: unknown) => {
     if (!(error instanceof ApiError) || error.name !== 'ResourceNotFoundException') throw error;
     // UntagResource does not name it.
-    const which = call.operation === 'UntagResource' ? '' : `: ResourcArn: ${arn} not found`;
+    const which = call.operation === 'UntagResource' ? '' : `: ResourceArn: ${arn} not found`;
     throw new ApiError('ResourceNotFoundException', `Requested resource not found${which}`);
   });
 }

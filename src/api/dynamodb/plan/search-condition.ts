@@ -1,15 +1,18 @@
 import type { KeyAttribute } from '../../../state/controller/index.ts';
 import {
   type AttributeValue,
+  asFilterValue,
   type Condition,
   namesIn,
   type Operand,
 } from '../../../state/item/index.ts';
 import { validationError } from '../errors.ts';
 import { parseCondition } from '../expression/condition.ts';
+import { notDistinct } from '../expression/operand-checks.ts';
 import type { Placeholders } from '../expression/placeholders.ts';
 
 const EXPRESSION = 'SearchConditionExpression';
+const CONDITIONS_MAX = 50;
 
 /** A test of one attribute. */
 interface Predicate {
@@ -24,7 +27,11 @@ const RANGE_OPERATORS = ['<', '<=', '>', '>=', 'BETWEEN'];
 /** Checks what can be seen without the index. Throws ValidationException. */
 export function parseSearchCondition(source: string, placeholders: Placeholders): Condition {
   const { condition, nestedHeads } = parseCondition(EXPRESSION, source, placeholders);
-  predicatesOf(condition);
+  const { length } = predicatesOf(condition);
+  if (length > CONDITIONS_MAX)
+    throw invalid(
+      `The expression contains too many conditions; number of conditions: ${length}, maximum: ${CONDITIONS_MAX}`,
+    );
   if (nestedHeads.size > 0)
     throw invalid(`${EXPRESSION} cannot have conditions on nested attributes`);
   return condition;
@@ -69,6 +76,10 @@ function predicateOf(
   ...others: readonly Operand[]
 ): Predicate {
   if ([subject, ...others].some(({ kind }) => kind === 'size')) throw notAllowed('size');
+  const isSubject = (other: Operand) =>
+    subject.kind === 'path' && other.kind === 'path' && other.path[0] === subject.path[0];
+  if (subject.kind === 'path' && others.some(isSubject))
+    throw invalid(notDistinct(operator, subject.path));
   const values = others.flatMap((other) => (other.kind === 'value' ? other.value : []));
   if (subject.kind !== 'path' || values.length < others.length)
     throw invalid(`A condition must compare one attribute with values; operator: ${operator}`);
@@ -103,11 +114,32 @@ export function planSearchCondition(
     );
   for (const key of schema)
     for (const predicate of predicates) if (predicate.name === key.name) checkTypes(predicate, key);
-  const rest = terms.filter((term) => term !== ofHash?.term);
+  const rest = terms.filter((term) => term !== ofHash?.term).map(withDoubles);
   return {
     partition: ofHash?.values[0],
     filter: rest.length > 1 ? { kind: 'and', terms: rest } : rest[0],
   };
+}
+
+/** Unlike the HASH attribute, filters compare numbers as doubles. */
+function withDoubles(term: Condition): Condition {
+  const rounded = (operand: Operand): Operand =>
+    operand.kind === 'value' ? { kind: 'value', value: asFilterValue(operand.value) } : operand;
+  switch (term.kind) {
+    case 'and':
+    case 'or':
+      return { ...term, terms: term.terms.map(withDoubles) };
+    case 'not':
+      return { ...term, term: withDoubles(term.term) };
+    case 'compare':
+      return { ...term, left: rounded(term.left), right: rounded(term.right) };
+    case 'between':
+      return { ...term, low: rounded(term.low), high: rounded(term.high) };
+    case 'in':
+      return { ...term, candidates: term.candidates.map(rounded) };
+    default:
+      return term;
+  }
 }
 
 function conjunctsOf(condition: Condition): readonly Condition[] {

@@ -206,7 +206,7 @@ export function planRead(
         `Select type ALL_ATTRIBUTES is not supported for global secondary index ${name} because its projection type is not ALL`,
       );
     }
-    const missing = [...new Set(asked.filter(lacks))];
+    const missing = inHashOrder([...new Set(asked.filter(lacks))]);
     if (missing.length > 0) {
       throw invalidValue(`Global secondary index ${name} does not project [${missing.join(', ')}]`);
     }
@@ -229,4 +229,14 @@ export function refuseUnprojectedFilter({ index }: Source, heads: ReadonlySet<st
   throw invalidValue(
     `Secondary index ${name} does not project one or more filter attributes: [${missing.join(', ')}]`,
   );
+}
+
+/** The order of a HashSet of Java with its first 16 buckets, in which DynamoDB lists these names. */
+function inHashOrder(names: readonly string[]): readonly string[] {
+  const placed = names.map((name) => {
+    let hash = 0;
+    for (let i = 0; i < name.length; i++) hash = (Math.imul(hash, 31) + name.charCodeAt(i)) | 0;
+    return { name, bucket: (hash ^ (hash >>> 16)) & 15 };
+  });
+  return placed.sort((a, b) => a.bucket - b.bucket).map(({ name }) => name);
 }

@@ -1,10 +1,23 @@
 import type { TableSpec } from '../../../state/controller/index.ts';
 import { optional, structure } from '../decode/collections.ts';
-import { boolean, type Decoded, long, oneOf, string } from '../decode/shape.ts';
-import { invalidValue } from '../errors.ts';
+import { boolean, type Decoded, long, oneOf, type Shape, string } from '../decode/shape.ts';
+import { invalidValue, validationError } from '../errors.ts';
 
 // Most of these settings have no effect here. They are kept and shown nevertheless: tools such
 // as Terraform compare the response with their request, and would repeat it for ever.
+
+const CLASSES = ['STANDARD', 'STANDARD_INFREQUENT_ACCESS'] as const;
+
+/** A wrong class has a message of its own, which comes after those of broken constraints. */
+const tableClass: Shape<(typeof CLASSES)[number]> = {
+  ...oneOf(...CLASSES),
+  check(value, _path, violations) {
+    if (CLASSES.includes(value) || violations.count > 0) return;
+    throw validationError(
+      `Invalid table-class parameter provided. Please try again with a valid table-class value: [${CLASSES.join(', ')}].`,
+    );
+  },
+};
 
 /** Parameters of CreateTable. */
 export const settingsParameters = {
@@ -16,7 +29,7 @@ export const settingsParameters = {
     }),
     'kept',
   ),
-  TableClass: optional(oneOf('STANDARD', 'STANDARD_INFREQUENT_ACCESS'), 'kept'),
+  TableClass: optional(tableClass, 'kept'),
   OnDemandThroughput: optional(
     structure('OnDemandThroughput', {
       MaxReadRequestUnits: optional(long()),
@@ -45,6 +58,7 @@ export function planSettings(
   { TableClass, SSESpecification, OnDemandThroughput, WarmThroughput }: Parameters,
   billingMode: TableSpec['billingMode'],
 ): Settings {
+  if (SSESpecification?.SSEType === 'AES256') throw invalidValue('SSEType AES256 is not supported');
   return {
     tableClass: TableClass ?? 'STANDARD',
     namesTableClass: TableClass === undefined ? undefined : true,

@@ -2,8 +2,8 @@ import { type Failure, UNAVAILABLE } from '../../../cluster/router/index.ts';
 import { type Table, visibleStatus } from '../../../state/controller/index.ts';
 import type { Facts } from '../../policy/index.ts';
 import { authorizeMissing, authorizeTable } from '../access/authorize.ts';
+import { isArn, nameOf, refuseOtherAccounts } from '../arn.ts';
 import type { Call } from '../call.ts';
-import { nameOf } from '../decode/table-name.ts';
 import { ApiError, validationError } from '../errors.ts';
 
 const NOT_FOUND = 'Requested resource not found';
@@ -23,10 +23,11 @@ class TableGoneError extends ApiError {
  */
 export function withTable<T>(
   call: Call,
-  name: string,
+  named: string,
   use: (table: Table) => Promise<T>,
   index?: string,
 ): Promise<T> {
+  const name = isArn(named) ? ownName(call, named) : named;
   const found = findTable(call, name);
   if (found instanceof Promise)
     return found.then((table) => use(readable(call, table, name, index)));
@@ -36,21 +37,27 @@ export function withTable<T>(
   });
 }
 
+function ownName({ place }: Call, arn: string): string {
+  refuseOtherAccounts([arn], place);
+  return nameOf(arn);
+}
+
 /**
  * Like `withTable`, for a read that may name an index. Another node may have shown the index as ACTIVE, while the map of this one is older.
  * Therefore the controller is asked before an index counts as missing or incomplete.
  */
 export function withIndexedTable<T>(
   call: Call,
-  name: string,
+  named: string,
   index: string | undefined,
   use: (table: Table) => Promise<T>,
 ): Promise<T> {
-  if (index === undefined) return withTable(call, name, use);
+  if (index === undefined) return withTable(call, named, use);
   return withTable(
     call,
-    name,
+    named,
     async (known) => {
+      const { name } = known.spec;
       const table = canRead(known, index)
         ? known
         : readable(call, await call.database.findTable(name, known.id), name, index);
@@ -82,6 +89,7 @@ export async function withTables<T>(
   need: Need = 'all',
 ): Promise<T> {
   const distinct = [...new Set(names)];
+  if (distinct.some(isArn)) refuseOtherAccounts(distinct, call.place);
   const tables = await findTables(call, distinct, need);
   try {
     return await use(tables);
@@ -123,7 +131,7 @@ export function checking({ trace }: Call, name: string): string {
   return name;
 }
 
-/** PartiQL takes any text as a name. `table/index` has the entries of a global index, and the policies of the table would not guard it (Z2). */
+/** `table/index` has the entries of a global index, and the policies of the table would not guard it (Z2). */
 function findTable(
   { database, trace }: Call,
   name: string,

@@ -1,4 +1,4 @@
-import type { Tag } from '../../../state/controller/index.ts';
+import { TAGS_MAX, type Tag } from '../../../state/controller/index.ts';
 import type { Call } from '../call.ts';
 import { list, required, structure } from '../decode/collections.ts';
 import { type Decoded, string } from '../decode/shape.ts';
@@ -15,9 +15,10 @@ export const tagList = list(
   structure('Tag', { Key: required(tagKey), Value: required(string({ max: 256 })) }),
 );
 
+const TOO_MANY = 'Number of Tags exceed the current limit for the provided ResourceArn';
 const TAG_TEXT = /^[\p{L}\p{N}\p{Z}_.:/=+@-]*$/u;
 
-/** The tags of a request. Throws ValidationException if a key is there twice or is reserved, or a tag has characters that AWS does not allow. */
+/** The tags of a request. Throws ValidationException if they are too many, a key is there twice or is reserved, or a tag has characters that AWS does not allow. */
 export function planTags(tags: Decoded<typeof tagList>): readonly Tag[] {
   const keys = new Set<string>();
   for (const { Key: key, Value: value } of tags) {
@@ -26,12 +27,14 @@ export function planTags(tags: Decoded<typeof tagList>): readonly Tag[] {
         `The tag ${key} has invalid characters: letters, digits, spaces and _ . : / = + - @ are allowed`,
       );
     }
-    if (keys.has(key)) throw invalidValue(`Duplicate tag key: ${key}`);
+    if (keys.has(key))
+      throw validationError(`Duplicate Tag Keys provided as input: Duplicate Tag Key found ${key}`);
     if (key.startsWith('aws:')) {
-      throw invalidValue(`Tag keys cannot begin with aws:, which AWS reserves: ${key}`);
+      throw validationError(`Tag Key cannot be prefixed with aws:, Key: ${key}`);
     }
     keys.add(key);
   }
+  if (keys.size > TAGS_MAX) throw validationError(TOO_MANY);
   return tags.map(({ Key: key, Value: value }) => ({ key, value }));
 }
 
@@ -42,7 +45,7 @@ export async function changeTags(
   set: readonly Tag[],
   remove: readonly string[],
 ): Promise<Uint8Array> {
-  tableNameOf(arn);
+  tableNameOf(call, arn);
   if (set.length + remove.length === 0) {
     const what = call.operation === 'TagResource' ? 'Tag' : 'Tag Key';
     throw validationError(`Atleast one ${what} needs to be provided as Input.`);
@@ -54,7 +57,7 @@ export async function changeTags(
     case 'done':
       return TAGS_CHANGED;
     case 'refused':
-      throw invalidValue(outcome.reason);
+      throw validationError(TOO_MANY);
     default:
       throw failureError(outcome, 'write');
   }

@@ -2,12 +2,15 @@ import type { ClientAttempt, Failure, Written } from '../../../cluster/router/in
 import type { Table } from '../../../state/controller/index.ts';
 import type {
   Condition,
+  Item,
   ItemKey,
+  Parsed,
   ReturnValues,
   WriteOperation,
   WriteOutcome,
 } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
+import { accept, refuseFaulty } from '../decode/attributes.ts';
 import { JsonBody } from '../encode/body.ts';
 import {
   consumedCapacity,
@@ -63,11 +66,13 @@ export function planCondition(
   return planned;
 }
 
-/** Plans what PutItem and DeleteItem have in common. Throws ValidationException. */
+/** Plans what PutItem and DeleteItem have in common, and checks their item or key. Throws ValidationException. */
 export function planOverwrite(
   input: ConditionParameters &
     PlaceholderParameters & { readonly ReturnValues?: ReturnValues | undefined },
+  subject: Parsed<Item>,
 ): PlannedCondition & { readonly returnValues: 'NONE' | 'ALL_OLD' } {
+  refuseFaulty(subject);
   const { ReturnValues: returnValues = 'NONE' } = input;
   if (returnValues !== 'NONE' && returnValues !== 'ALL_OLD') {
     throw validationError('ReturnValues can only be ALL_OLD or NONE');
@@ -75,6 +80,7 @@ export function planOverwrite(
   const placeholders = placeholdersOf(input);
   const { condition, nestedHeads } = planCondition(input, placeholders);
   placeholders.requireAllUsed();
+  accept(subject);
   return { condition, nestedHeads, returnValues };
 }
 

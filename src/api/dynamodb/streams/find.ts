@@ -62,10 +62,9 @@ function authorized(call: Call, arn: string, stream: Stream | undefined): Stream
   authorizeStream(call, stream ? guardOf(call, stream) : { name, tags: [] }, label, stream?.policy);
   if (stream) return stream;
   if (name === '') throw validationError('Invalid StreamArn');
-  throw new ApiError(
-    'ResourceNotFoundException',
-    `Requested resource not found: Stream: ${arn} not found`,
-  );
+  const which =
+    call.operation === 'GetShardIterator' ? 'Stream does not exist' : `Stream: ${arn} not found`;
+  throw new ApiError('ResourceNotFoundException', `Requested resource not found: ${which}`);
 }
 
 /** The table of the stream, or what is left of it. */

@@ -3,13 +3,13 @@ import {
   type Action,
   type Condition,
   type Item,
-  MAX_ITEM_BYTES,
   sizeOfItem,
   sizeOfValue,
   storedFormOf,
   TOO_DEEP,
   type Update,
 } from '../../../state/item/index.ts';
+import { nameOf } from '../arn.ts';
 import type { Call } from '../call.ts';
 import { accept, attributeMap, attributeValue, refuseFaulty } from '../decode/attributes.ts';
 import { map, optional, required, structure } from '../decode/collections.ts';
@@ -26,6 +26,7 @@ import {
   refuseKeyUpdates,
   refuseNestedKeys,
 } from '../plan/key.ts';
+import { checkUpdateSize, refuseLargeItem } from '../plan/sizes.ts';
 import { checking } from '../plan/table.ts';
 import { wordedForExpression } from '../plan/update-messages.ts';
 import { orKeyError } from './cancellation.ts';
@@ -86,6 +87,7 @@ export function parseAction(call: Call, given: Given): ParsedAction {
       : parseCondition('ConditionExpression', expression, placeholders);
   placeholders.requireAllUsed();
   const attributes = accept(parsed);
+  if (update) checkUpdateSize(update.actions);
   const returnsOld = one.ReturnValuesOnConditionCheckFailure === 'ALL_OLD';
   const action = actionOf(given, attributes, test?.condition, update?.actions, returnsOld);
   let size = action.kind === 'put' ? action.item.size : sizeOfItem(attributes);
@@ -128,8 +130,7 @@ function actionOf(
   if (given.Delete)
     return { kind: 'delete', condition, returnItemOnConditionFailure, returnValues };
   const item = storedFormOf(attributes);
-  if (item.size > MAX_ITEM_BYTES)
-    throw validationError('Item size has exceeded the maximum allowed size');
+  refuseLargeItem(item);
   return { kind: 'put', item, condition, returnItemOnConditionFailure, returnValues };
 }
 
@@ -137,7 +138,7 @@ function actionOf(
 export function meaningOf({ tableName, attributes, action }: ParsedAction): unknown {
   const rest =
     action.kind === 'put' ? [action.condition, action.returnItemOnConditionFailure] : action;
-  return [tableName, attributes, rest];
+  return [nameOf(tableName), attributes, rest];
 }
 
 /** Returns the error if the action does not fit the table in a way that cancels the transaction. Throws ValidationException. */

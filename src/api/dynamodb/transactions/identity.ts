@@ -1,4 +1,5 @@
 import { mix128, state128, utf8 } from '../../../base/bytes/index.ts';
+import { NEWEST_LEVEL, supports } from '../../../base/levels/index.ts';
 import {
   type ClientAttempt,
   FINGERPRINT_BYTES,
@@ -11,6 +12,12 @@ import type { BatchTurns } from '../plan/batch-turns.ts';
 
 const TEXT_LENGTH_MAX = 16 * 1024;
 
+interface TransactionParameters {
+  readonly ClientRequestToken: string | undefined;
+  readonly ReturnConsumedCapacity: string | undefined;
+  readonly ReturnItemCollectionMetrics?: string | undefined;
+}
+
 /**
  * Identifies a transaction across retries (T7). `meanings` are what its members were parsed into, so that the order of members and
  * the names of placeholders make no difference.
@@ -18,10 +25,11 @@ const TEXT_LENGTH_MAX = 16 * 1024;
 export async function identityOf(
   call: Call,
   attempt: ClientAttempt | undefined,
-  requestToken: string | undefined,
+  parameters: TransactionParameters,
   meanings: readonly unknown[],
   turns: BatchTurns,
 ): Promise<TransactionIdentity> {
+  const { ClientRequestToken: requestToken } = parameters;
   const caller = call.caller?.name;
   const retry = attempt?.isRetry && attempt.token;
   if (requestToken === undefined) {
@@ -39,7 +47,7 @@ export async function identityOf(
   await turns.each(meanings, (meaning) => {
     text = shortened(text + textOf(meaning, state), state);
   });
-  mix128(state, utf8(`${text})`));
+  mix128(state, utf8(`${text})${reportsOf(call, parameters)}`));
   const whole = tokenOf(state);
   // Without an invocation id, a repeat cannot be distinguished from a new call with the same token.
   return {
@@ -47,6 +55,17 @@ export async function identityOf(
     call: attempt ?? { token: whole, isFirst: false, isUnnamed: true },
     caller,
   };
+}
+
+/** What the response is to report belongs to the request, too. All nodes must agree on that, since a retry may reach another one. */
+function reportsOf({ backups }: Call, parameters: TransactionParameters): string {
+  const {
+    ReturnConsumedCapacity: capacity = 'NONE',
+    ReturnItemCollectionMetrics: metrics = 'NONE',
+  } = parameters;
+  if (capacity === 'NONE' && metrics === 'NONE') return '';
+  const level = backups?.client.cluster.map.level ?? NEWEST_LEVEL;
+  return supports(level, 'reports-in-tokens') ? `${capacity} ${metrics}` : '';
 }
 
 /** Equal for equal values, with maps in any order. Bytes are mixed into the hash instead. */

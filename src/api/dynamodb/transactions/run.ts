@@ -39,6 +39,12 @@ export interface PlannedGet extends ItemAddress {
   readonly shown: (item: StoredItem) => Uint8Array | undefined;
 }
 
+export interface AskedCapacity {
+  readonly detail: ReturnConsumedCapacity | undefined;
+  /** The table of each member, as the request names it. */
+  readonly names: readonly string[];
+}
+
 /** `sizes` are those of the items and values in the request. Throws ValidationException. */
 export function refuseTooLarge(sizes: readonly number[]): void {
   const bytes = sizes.reduce((sum, size) => sum + size, 0);
@@ -66,7 +72,7 @@ export async function runWrites(
   call: Call,
   actions: readonly PlannedAction[],
   identity: TransactionIdentity,
-  asked: ReturnConsumedCapacity | undefined,
+  asked: AskedCapacity,
 ): Promise<JsonBody> {
   call.route?.usesAll(actions, 'write');
   const outcome = await call.database.transact(actions, identity, call);
@@ -108,7 +114,7 @@ export async function runWrites(
 export async function runGets(
   call: Call,
   gets: readonly PlannedGet[],
-  asked: ReturnConsumedCapacity | undefined,
+  asked: AskedCapacity,
 ): Promise<Uint8Array> {
   call.route?.usesAll(gets, 'read');
   const outcome = await call.database.readTogether(gets, call);
@@ -134,7 +140,7 @@ export async function runGets(
 function charged(
   call: Call,
   members: readonly ItemAddress[],
-  asked: ReturnConsumedCapacity | undefined,
+  { detail, names }: AskedCapacity,
   use: CapacityUse,
   costOf: (member: ItemAddress, position: number) => Cost,
 ): JsonBody {
@@ -142,7 +148,7 @@ function charged(
   for (const [i, member] of members.entries()) {
     const [{ name }, cost] = [member.table.spec, costOf(member, i)];
     charge(call, name, use === 'ReadCapacityUnits' ? 'read' : 'write', totalOf(cost));
-    if (asked !== undefined) capacity.add(name, cost);
+    if (detail !== undefined) capacity.add(names[i] as string, cost);
   }
-  return new JsonBody().member('ConsumedCapacity', capacity.total(asked, use));
+  return new JsonBody().member('ConsumedCapacity', capacity.total(detail, use));
 }

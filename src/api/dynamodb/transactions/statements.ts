@@ -1,7 +1,7 @@
 import type { Table } from '../../../state/controller/index.ts';
 import { pathsOf } from '../../../state/item/index.ts';
 import { type ApiError, validationError } from '../errors.ts';
-import { projectedItem } from '../partiql/columns.ts';
+import { projectedItem, refuseUnsupportedColumns } from '../partiql/columns.ts';
 import { allOf, nestedHeadsOf } from '../partiql/condition-paths.ts';
 import { splitWhere } from '../partiql/key-where.ts';
 import type { SelectRequest, StatementRequest } from '../partiql/requests.ts';
@@ -23,6 +23,7 @@ export function planStatement(
   returnsOld: boolean,
 ): PlannedAction | PlannedGet | ApiError {
   if (request.kind === 'select') {
+    refuseUnsupportedColumns(request.columns);
     return request.isCondition
       ? planExists(request, table, returnsOld)
       : planSelect(request, table);

@@ -1,4 +1,5 @@
-import { ApiError, UncountedError, validationError } from '../errors.ts';
+import type { Place } from '../../policy/index.ts';
+import { type ApiError, validationError } from '../errors.ts';
 
 /** DynamoDB reports no more than ten. */
 const VIOLATIONS_MAX = 10;
@@ -10,9 +11,19 @@ const PATH_LENGTH_MAX = 1024;
  */
 export class Violations {
   readonly #found: string[] = [];
+  /** The region that an ARN must name. */
+  readonly place: Place;
+
+  constructor(place: Place) {
+    this.place = place;
+  }
 
   get count(): number {
     return this.#found.length;
+  }
+
+  get first(): string | undefined {
+    return this.#found[0];
   }
 
   /** `value` as Java prints it (undefined: absent); `path` like `keySchema.1.member.keyType`. */
@@ -88,20 +99,6 @@ export class Sketch {
       separator = between;
     }
     return this.add(closing);
-  }
-}
-
-/**
- * Runs the checks of PutItem, UpdateItem and DeleteItem that need no table. These operations report
- * such an error as the only one of a list.
- */
-export function asOnlyError<T>(check: () => T): T {
-  try {
-    return check();
-  } catch (error) {
-    const isCounted = error instanceof ApiError && !(error instanceof UncountedError);
-    if (!isCounted || error.name !== 'ValidationException') throw error;
-    throw onlyError(error.message);
   }
 }
 

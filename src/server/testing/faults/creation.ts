@@ -11,10 +11,11 @@ import {
 } from '../seen-request.ts';
 import { type FaultKind, HOW_OFTEN, ON_ITEMS } from './fault-kind.ts';
 
-/** A table is `creating` for one period. An index that is added is `allocating` for one, and `backfilling` for another. */
-type Phase = 'creating' | 'allocating' | 'backfilling';
+type Phase = 'creating' | 'updating' | 'allocating' | 'backfilling';
 
+/** Each phase of a change lasts for one period. */
 interface Creation {
+  readonly phases: readonly Phase[];
   readonly index: string | undefined;
   readonly beganAt: number;
 }
@@ -27,8 +28,7 @@ export const slowCreation: FaultKind = {
   begin({ ms = 0 }, { now }) {
     const creations = new Map<string | undefined, Creation>();
     const phaseOf = (table: string | undefined): Phase | undefined => {
-      const { index, beganAt = Number.NEGATIVE_INFINITY } = creations.get(table) ?? {};
-      const phases: Phase[] = index === undefined ? ['creating'] : ['allocating', 'backfilling'];
+      const { phases = [], beganAt = 0 } = creations.get(table) ?? {};
       return phases[Math.floor((now() - beganAt) / ms)];
     };
     return async ({ request, chosen, strikes, next }) => {
@@ -43,17 +43,49 @@ export const slowCreation: FaultKind = {
       if (!output) return outcome;
       const [{ table }] = chosen;
       const index = indexCreatedBy(request);
-      if (request.operation === 'DeleteTable') creations.delete(table);
-      else if ((request.operation === 'CreateTable' || index !== undefined) && strikes())
-        creations.set(table, { index, beganAt: now() });
-      const phase = phaseOf(table);
       const [member = '', description] = Object.entries(output)[0] ?? [];
+      if (request.operation === 'DeleteTable') creations.delete(table);
+      else {
+        const phases = phasesOf(request, index, objectOf(description));
+        // A change of the table does not end the backfill of an index.
+        const isFree = index !== undefined || phaseOf(table) === undefined;
+        if (phases && isFree && strikes()) creations.set(table, { phases, index, beganAt: now() });
+      }
+      const phase = phaseOf(table);
       if (!phase) return outcome;
       const changed = describedIn(phase, objectOf(description), creations.get(table)?.index);
       return success(request, { ...output, [member]: changed });
     };
   },
 };
+
+/** Undefined if the table stays ACTIVE in DynamoDB, or the change is slow here too, as that of replicas is. */
+function phasesOf(
+  { operation, input }: SeenRequest,
+  index: string | undefined,
+  description: Document,
+): readonly Phase[] | undefined {
+  if (operation === 'CreateTable') return ['creating'];
+  if (index !== undefined) return ['allocating', 'backfilling'];
+  const isUpdating = operation === 'UpdateTable' && description['TableStatus'] === 'UPDATING';
+  return isUpdating && !input['ReplicaUpdates'] ? ['updating'] : undefined;
+}
+
+/** Why DynamoDB refuses to change or delete the table in this phase. */
+function obstacleIn(
+  phase: Phase,
+  request: SeenRequest,
+  table: string | undefined,
+  created: string | undefined,
+): string | undefined {
+  if (phase === 'creating') return `Table is being created: ${table}`;
+  if (phase === 'updating') return `Table: ${table} is in the process of being updated.`;
+  if (request.operation === 'DeleteTable')
+    return 'Cannot delete table while indexes are being created, updated, or deleted.';
+  if (indexCreatedBy(request) === created)
+    return `Index is being created.  Table: ${table} Index: ${created}`;
+  return phase === 'allocating' ? `Table is being updated: ${table}` : undefined;
+}
 
 function indexCreatedBy({ input }: SeenRequest): string | undefined {
   const updates = [input['GlobalSecondaryIndexUpdates'], input['VectorIndexUpdates']]
@@ -71,15 +103,15 @@ function refusalIn(
 ): Outcome | undefined {
   const { operation } = request;
   if (operation === 'UpdateTable' || operation === 'DeleteTable') {
-    if (phase === 'backfilling') return undefined;
-    const state = phase === 'creating' ? 'Table is being created' : 'Table is being updated';
-    const message = `Attempt to change a resource which is still in use: ${state}: ${table}`;
+    const obstacle = obstacleIn(phase, request, table, created);
+    if (obstacle === undefined) return undefined;
+    const message = `Attempt to change a resource which is still in use: ${obstacle}`;
     return failure(request, 'ResourceInUseException', message);
   }
   if (!ON_ITEMS.includes(operation)) return undefined;
   if (phase === 'creating')
     return failure(request, 'ResourceNotFoundException', 'Requested resource not found');
-  if (index !== created) return undefined;
+  if (phase === 'updating' || index !== created) return undefined;
   const reason =
     phase === 'allocating'
       ? 'The table does not have the specified index'
@@ -90,6 +122,7 @@ function refusalIn(
 }
 
 function describedIn(phase: Phase, table: Document, created: string | undefined): Document {
+  if (phase === 'updating') return { ...table, TableStatus: 'UPDATING' };
   const TableStatus = { creating: 'CREATING', allocating: 'UPDATING', backfilling: 'ACTIVE' }[
     phase
   ];

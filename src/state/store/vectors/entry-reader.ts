@@ -1,6 +1,7 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
 import {
   type AttributeValue,
+  asFilterValue,
   decodeWithVector,
   type Item,
   PathReader,
@@ -15,6 +16,7 @@ export interface VectorEntry {
   readonly vector: Float64Array;
   /** The filter attributes that the entry has. */
   readonly filters: Item;
+  readonly size: number;
   attributes(): Item;
 }
 
@@ -46,6 +48,7 @@ export class EntryReader {
     return {
       vector: unpackVector(vector.value, this.#floats),
       filters: this.#filtersIn(found),
+      size: stored.size,
       attributes: () => decodeWithVector(stored),
     };
   }
@@ -55,7 +58,7 @@ export class EntryReader {
     const filters = new Map<string, AttributeValue>();
     for (const { name } of this.#settings.filters) {
       const value = attributes.get(name);
-      if (value) filters.set(name, value);
+      if (value) filters.set(name, asFilterValue(value));
     }
     return filters;
   }

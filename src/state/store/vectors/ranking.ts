@@ -10,7 +10,7 @@ export interface Hit {
   readonly cost: number;
   /** The key of the entry, which orders hits of equal cost. */
   readonly key: Uint8Array;
-  /** The attributes that were asked for. Undefined: together with those of the better hits, they exceed the bytes of a ranking. */
+  /** The attributes that were asked for, with the size of the whole entry. Undefined: together with those of the better hits, they exceed the bytes of a ranking. */
   readonly item: StoredItem | undefined;
   /** The length of their JSON. */
   readonly bytes: number;

@@ -312,7 +312,12 @@ export class Search {
     const isWanted = (name: string) => this.#names?.has(name) ?? name !== index.attribute;
     const item = encodeStoredItem(new Map([...entry.attributes()].filter(([n]) => isWanted(n))));
     const json = item.json.slice();
-    this.#ranking.add({ cost, key: key.slice(), item: { ...item, json }, bytes: json.length });
+    this.#ranking.add({
+      cost,
+      key: key.slice(),
+      item: { json, size: entry.size },
+      bytes: json.length,
+    });
     return cost;
   }
 
