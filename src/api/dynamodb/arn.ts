@@ -12,7 +12,10 @@ export function defaultArn(name: string): string {
 
 /** A resource that begins with a {@link defaultArn}, as this node shows it. Any other stays as it is. */
 export function shownArn(place: Place, resource: string): string {
-  return resource.replace(defaultArn(''), tableArn(place, ''));
+  return resource.replace(
+    defaultArn('').slice(0, -'table/'.length),
+    tableArn(place, '').slice(0, -'table/'.length),
+  );
 }
 
 const NAME_PATTERN = /^[a-zA-Z0-9_.-]+$/;

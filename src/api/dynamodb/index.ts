@@ -18,6 +18,7 @@ export { mayScanKeys } from './access/may-scan-keys.ts';
 export { replicationGate } from './access/regions.ts';
 export { Trail } from './access/trail.ts';
 export { defaultArn, nameOf, tableArn } from './arn.ts';
+export { ROW_RULES } from './backups/row-rules.ts';
 export type { ApiContext } from './call.ts';
 export { isTableName } from './decode/table-name.ts';
 export { DEFAULT_KMS_KEY, kmsKeyArn, ON_DEMAND_WARM } from './encode/table-description.ts';

@@ -11,6 +11,12 @@ import {
 import { batchExecuteStatement } from './operations/batch-execute-statement.ts';
 import { batchGetItem } from './operations/batch-get-item.ts';
 import { batchWriteItem } from './operations/batch-write-item.ts';
+import {
+  cancelBulkOperation,
+  describeBulkOperation,
+  listBulkOperations,
+  startBulkPutItems,
+} from './operations/bulk-operations.ts';
 import { checkTable } from './operations/check-table.ts';
 import {
   describeContinuousBackups,
@@ -153,6 +159,7 @@ export const OPERATIONS: readonly OperationEntry[] = [
   built(batchExecuteStatement, STATEMENTS, PARTIQL),
   built(batchGetItem, { ...READ_MANY, admission: 'batch-read' }),
   built(batchWriteItem, { ...WRITE, admission: 'batch-write' }),
+  built(cancelBulkOperation, MANAGE, OF_BUCKETS),
   built(createBackup, MANAGE, OF_BACKUPS),
   built(createTable, MANAGE),
   built(deleteBackup, MANAGE, OF_BACKUPS),
@@ -160,6 +167,7 @@ export const OPERATIONS: readonly OperationEntry[] = [
   built(deleteResourcePolicy, MANAGE),
   built(deleteTable, MANAGE),
   built(describeBackup, DESCRIBE, OF_BACKUPS),
+  built(describeBulkOperation, DESCRIBE, OF_BUCKETS),
   built(describeContinuousBackups, DESCRIBE, OF_BACKUPS),
   built(describeContributorInsights, DESCRIBE, OF_INSIGHTS),
   built(describeEndpoints, ACCOUNT, 'Names the node that was asked.'),
@@ -178,6 +186,7 @@ export const OPERATIONS: readonly OperationEntry[] = [
   built(getShardIterator, STREAMS, OF_STREAMS),
   built(importTable, MANAGE, OF_BUCKETS),
   built(listBackups, ACCOUNT, OF_BACKUPS),
+  built(listBulkOperations, DESCRIBE, OF_BUCKETS),
   built(listContributorInsights, ACCOUNT, OF_INSIGHTS),
   built(listExports, ACCOUNT, OF_BUCKETS),
   built(listImports, ACCOUNT, OF_BUCKETS),
@@ -191,6 +200,7 @@ export const OPERATIONS: readonly OperationEntry[] = [
   built(restoreTableToPointInTime, MANAGE, OF_BACKUPS),
   built(scan, READ_MANY, LEGACY),
   built(searchVectors, READ_MANY, 'The search is [exact](vectors.md).'),
+  built(startBulkPutItems, { ...MANAGE, actions: ['BulkPutItems'] }, OF_BUCKETS),
   built(tagResource, MANAGE),
   transaction(transactGetItems, { ...READ_MANY, actions: ['GetItem'] }),
   transaction(transactWriteItems, {
@@ -206,9 +216,7 @@ export const OPERATIONS: readonly OperationEntry[] = [
   ...empty(ABSENT_FROM_ACCOUNT, ACCOUNT),
   ...empty(ABSENT_FROM_TABLES, DESCRIBE),
   later('DescribeKinesisStreamingDestination', DESCRIBE),
-  later('StartBulkPutItems', WRITE),
   ...[
-    'CancelBulkOperation',
     'CreateGlobalTable',
     'DisableKinesisStreamingDestination',
     'EnableKinesisStreamingDestination',

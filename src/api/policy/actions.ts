@@ -77,6 +77,7 @@ export const DYNAMODB_ACTIONS = [
 export const FURTHER_ACTIONS = [
   'AssociateTableReplica',
   'BatchExecuteStatement',
+  'BulkPutItems',
   'CancelBulkOperation',
   'CreateGlobalTableWitness',
   'DeleteGlobalTableWitness',
@@ -90,6 +91,7 @@ export const FURTHER_ACTIONS = [
   'RestoreTableFromAwsBackup',
   'SearchVectors',
   'StartAwsBackupJob',
+  'StartBulkOperation',
   'StartBulkPutItems',
   'TransactGetItems',
   'TransactWriteItems',
@@ -98,7 +100,7 @@ export const FURTHER_ACTIONS = [
   'WriteDataForReplication',
 ] as const;
 
-export type DynamoDbAction = (typeof DYNAMODB_ACTIONS)[number] | 'SearchVectors';
+export type DynamoDbAction = (typeof DYNAMODB_ACTIONS)[number] | 'BulkPutItems' | 'SearchVectors';
 
 /** The actions of administration, without the prefix `flotilla:`. */
 export const ADMIN_ACTIONS = [

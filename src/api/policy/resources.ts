@@ -39,7 +39,9 @@ function canMatch(text: string): boolean {
   const [head = '', table] = text.replace(/\$\{aws:PrincipalAccount\}/gi, ACCOUNT).split('/');
   const fields = head.split(':');
   const fits = fields.every(
-    (field, i) => i < ARN_FIELDS.length && matches(patternOf(field), ARN_FIELDS[i] as string),
+    (field, i) =>
+      (i < ARN_FIELDS.length && matches(patternOf(field), ARN_FIELDS[i] as string)) ||
+      (i === RESOURCE && field === 'bulk-operation'),
   );
   return fits && (head.endsWith('*') || (fields.length === ARN_FIELDS.length && Boolean(table)));
 }

@@ -11,6 +11,7 @@ export const NEWEST_LEVEL: FeatureLevel = 11;
 
 /** Each feature has its first level and a description. */
 export const FEATURES = {
+  'bulk-puts': [11, 'StartBulkPutItems loads objects into a table that exists'],
   'reports-in-tokens': [11, 'a repeated transaction must ask for the same capacity and metrics'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 

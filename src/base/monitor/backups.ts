@@ -40,7 +40,7 @@ export interface ScheduledBackupReport {
 /** Work that this node cannot continue until it can use the backup store or a bucket. */
 export interface StoreWait {
   /** A `backup` also stands for the copy of a table to its archive. */
-  readonly kind: 'backup' | 'restore' | 'import' | 'export';
+  readonly kind: 'backup' | 'restore' | 'import' | 'export' | 'bulk-put';
   readonly table: string;
   readonly reason: string;
 }

@@ -88,6 +88,7 @@ export const EVENT_LEVELS = {
   'import-declined': 'warning',
   'import-reassigned': 'info',
   'export-failed': 'warning',
+  'bulk-put-failed': 'warning',
   'table-replicated': 'info',
   'table-recopied': 'info',
 } as const satisfies Record<string, EventLevel>;

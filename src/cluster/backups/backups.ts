@@ -49,7 +49,7 @@ import { GuardedStore } from './guarded-store.ts';
 import type { TableSnapshot } from './snapshots.ts';
 import { isRestorableTo, nextSecond, snapshotInArchive, snapshotInBackup } from './snapshots.ts';
 import { isOfOtherCluster, isPresent } from './store-presence.ts';
-import type { ItemFormats, TransferPorts } from './transfer-ports.ts';
+import type { ItemFormats, RowRules, TransferPorts } from './transfer-ports.ts';
 
 /** The reason why a request about backups was not carried out. */
 export class BackupRefusal extends Error {
@@ -148,9 +148,17 @@ export class Backups {
   }
 
   get formats(): ItemFormats {
+    return this.#ports.formats;
+  }
+
+  get rowRules(): RowRules {
+    return this.#ports.rowRules;
+  }
+
+  get #ports(): TransferPorts {
     if (!this.transferPorts)
       throw new BackupRefusal('no-store', 'This node runs without --backup-store');
-    return this.transferPorts.formats;
+    return this.transferPorts;
   }
 
   get catalogue(): Catalogue {

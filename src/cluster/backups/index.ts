@@ -36,7 +36,14 @@ export {
   sourcesIn,
 } from './backups.ts';
 export { NamedBucket, TransferError } from './buckets/buckets.ts';
-export type { ExportPlan, ImportPlan, Transfer, TransferRequest } from './buckets/documents.ts';
+export type {
+  BucketPlace,
+  BulkPlan,
+  ExportPlan,
+  ImportPlan,
+  Transfer,
+  TransferRequest,
+} from './buckets/documents.ts';
 export { dataPrefixOf, exportFolderOf, TransferFolders } from './buckets/documents.ts';
 export type { ExportFilter, ExportRow, ExportView } from './buckets/export-rows.ts';
 export { ExportRows, encodeFilter } from './buckets/export-rows.ts';
@@ -157,6 +164,8 @@ export type {
   InputFormat,
   ItemFormats,
   OutputFormat,
+  PlannedRow,
+  RowRules,
   TransferPorts,
 } from './transfer-ports.ts';
 export { type Verification, verifyArchive, verifyBackup } from './verify.ts';

@@ -1,5 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { ROW_RULES } from '../../api/dynamodb/index.ts';
 import { Semaphore } from '../../base/budgets/index.ts';
 import type { BackupStore, Bucket } from '../../base/ports/index.ts';
 import { MemoryStore } from '../../cluster/backups/index.ts';
@@ -35,7 +36,11 @@ export async function storesOf(
       keys: () => masterKey?.keys,
       encrypts: options.encryptBackups,
     }),
-    transfers: { formats: ITEM_FORMATS, buckets: await bucketsOf(options, store) },
+    transfers: {
+      formats: ITEM_FORMATS,
+      rowRules: ROW_RULES,
+      buckets: await bucketsOf(options, store),
+    },
   };
 }
 

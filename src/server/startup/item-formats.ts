@@ -1,4 +1,6 @@
 import { createHash } from 'node:crypto';
+import { promisify } from 'node:util';
+import { gzip as gzipText } from 'node:zlib';
 import type { ItemFormats } from '../../cluster/backups/index.ts';
 import { RealDate } from '../../platform/timers/index.ts';
 
@@ -10,7 +12,7 @@ const formats = () => import('../../tools/formats/index.ts');
 
 /** The formats of exports and imports, as the jobs use them. */
 export const ITEM_FORMATS: ItemFormats = {
-  async *rows(bytes, { format, compression, keys, delimiter, header }, pace) {
+  async *rows(bytes, { format, compression, keys, delimiter, header, hasConditions }, pace) {
     const { decompress, FormatError, readBatches } = await formats();
     const paced = async function* () {
       for await (const chunk of decompress(bytes, compression)) {
@@ -24,6 +26,7 @@ export const ITEM_FORMATS: ItemFormats = {
         keys,
         delimiter,
         header,
+        hasConditions,
         isStrict: true,
         rowLengthMax: ROW_LENGTH_MAX,
       });
@@ -48,6 +51,8 @@ export const ITEM_FORMATS: ItemFormats = {
       etag: md5.toString('hex'),
     };
   },
+
+  compressed: (lines) => promisify(gzipText)(lines.join('')),
 
   async manifests(files, summary, times) {
     const texts = Object.entries(times).map(([name, ms]) => [name, new RealDate(ms).toISOString()]);

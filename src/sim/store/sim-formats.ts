@@ -35,6 +35,8 @@ export function simFormats(codec: FileCodec): ItemFormats {
       return { bytes, md5Checksum: sum, etag: sum };
     },
 
+    compressed: async (lines) => utf8(lines.join('')),
+
     manifests: async (files, summary) =>
       new Map([
         ['manifest-files.json', files.map((file) => `${JSON.stringify(file)}\n`).join('')],
@@ -45,8 +47,11 @@ export function simFormats(codec: FileCodec): ItemFormats {
 
 function rowOf(text: string, line: number): FileRow {
   try {
-    const parsed = parseAttributeMap((JSON.parse(text) as { Item: Record<string, unknown> }).Item);
-    return parsed.ok ? { line, item: parsed.value } : { line, problem: parsed.problem.message };
+    const { Item, ...condition } = JSON.parse(text) as { Item: Record<string, unknown> };
+    const parsed = parseAttributeMap(Item);
+    return parsed.ok
+      ? { line, item: parsed.value, condition }
+      : { line, problem: parsed.problem.message };
   } catch {
     return { line, problem: 'it is no item in JSON' };
   }

@@ -160,12 +160,12 @@ export interface BackupState {
 
 // The records of exports and imports in the map. Their requests and their progress are documents in the backup store.
 
-export type TransferKind = 'export' | 'import';
+export type TransferKind = 'export' | 'import' | 'bulk-put';
 
 export interface TransferCounts {
   /** The items that were exported, or the rows that were read. */
   readonly items: number;
-  /** The size of the valid items, by DynamoDB's rules. */
+  /** The size of the valid items, by DynamoDB's rules. A bulk put has the bytes that it has read. */
   readonly bytes: number;
   /** The rows that are not valid items. */
   readonly errors: number;
@@ -179,7 +179,7 @@ export interface TransferEnd {
   readonly failure?: { readonly code: string; readonly message: string } | undefined;
 }
 
-/** An export or an import, from its request until its record is in the store. */
+/** An export, an import or a bulk put, from its request until its record is in the store. */
 export interface TransferJob {
   readonly kind: TransferKind;
   /** Like the id of a backup. Requests with the same client token get ids with the same last eight digits. */
@@ -204,6 +204,10 @@ export interface TransferJob {
    * `shared-exports`. Such a job has no checkpoint of its own.
    */
   readonly sharing?: TransferSharing | undefined;
+  /** The size of the objects of a bulk put, and the bytes that it has written to the table and to each index. */
+  readonly bulk?: { readonly totalBytes: number; readonly usage: Readonly<Record<string, number>> };
+  /** Set if a bulk put is to end at its next checkpoint. */
+  readonly isCancelling?: true;
   readonly end?: TransferEnd | undefined;
 }
 

@@ -10,6 +10,7 @@ import type {
   CopiedPart,
   RestoreSource,
   TableOrigin,
+  TransferAdvance,
   TransferEnd,
   TransferJob,
   TransferShare,
@@ -471,7 +472,7 @@ type BackupCommand =
       readonly kind: 'advance-transfer';
       readonly id: string;
       readonly from: string | undefined;
-      readonly set?: Pick<TransferJob, 'checkpoint' | 'counts' | 'done' | 'problems'>;
+      readonly set?: TransferAdvance;
       readonly source?: RestoreSource | undefined;
       /** With `shared-exports`, it may come with the `source` of an export, whose shares the nodes then take. */
       readonly listing?: TransferSharing['listing'];

@@ -43,6 +43,7 @@ export type {
   TableOrigin,
   TransferCounts,
   TransferJob,
+  TransferEnd,
   TransferKind,
   TransferShare,
   TransferSharing,
@@ -63,7 +64,14 @@ export {
 } from './backups/backups.ts';
 export { claimOf, isSamePlace, storeIdOf } from './backups/store-claims.ts';
 export { hasShareFor } from './backups/transfer-shares.ts';
-export { BAD_ROWS, TOO_MANY_TRANSFERS, transfersOf, withoutRows } from './backups/transfers.ts';
+export {
+  BAD_ROWS,
+  HAS_BULK_PUT,
+  TOO_MANY_BULK_PUTS,
+  TOO_MANY_TRANSFERS,
+  transfersOf,
+  withoutRows,
+} from './backups/transfers.ts';
 export { isReport, outcomeAt } from './batches.ts';
 export type { ControllerState } from './change.ts';
 export { CALL_SUPERSEDED } from './change.ts';

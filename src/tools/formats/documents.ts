@@ -28,6 +28,11 @@ const SCAN_MEMBERS = [
   ...MORE_PAGES,
 ];
 const BATCH_MEMBERS = ['ReturnConsumedCapacity', 'ReturnItemCollectionMetrics'];
+const CONDITION_MEMBERS = [
+  'ConditionExpression',
+  'ExpressionAttributeNames',
+  'ExpressionAttributeValues',
+];
 const REQUESTS = ['PutRequest', 'DeleteRequest'];
 /** An object that begins like the output of Scan or the input of BatchWriteItem, and is longer than this, is not an item. */
 const PLAIN_ITEM_LENGTH_MAX = 1024 * 1024;
@@ -273,7 +278,8 @@ export class DocumentReader {
     const value = parser.value();
     if (parser.problem !== undefined) return { line, problem: parser.problem };
     try {
-      const { keys, isStrict } = this.#options;
+      const { keys, isStrict, hasConditions } = this.#options;
+      if (hasConditions) return this.#withCondition(line, membersOf(value));
       const typed = this.#typed(value);
       const row = rowOf(line, typed, keys);
       if (row.item || isStrict) return row;
@@ -287,6 +293,19 @@ export class DocumentReader {
       if (!(error instanceof TypeError)) throw error;
       return { line, problem: error.message };
     }
+  }
+
+  /** Throws a TypeError if the members are not those of an item and its condition. */
+  #withCondition(line: number, { Item, ...condition }: Members): Row {
+    const unknown = Object.keys(condition).find((name) => !CONDITION_MEMBERS.includes(name));
+    if (unknown !== undefined) throw new TypeError(`a row has no member ${shown(unknown)}`);
+    if (!isMembers(Item)) throw new TypeError('expected an object with the member Item');
+    const row = rowOf(line, this.#typed({ Item }), this.#options.keys);
+    const { ExpressionAttributeValues: values } = condition;
+    if (!row.item) return row;
+    if (this.#options.format !== 'ion' || !isMembers(values)) return { ...row, condition };
+    const ExpressionAttributeValues = attributesOf(values, 'ExpressionAttributeValues');
+    return { ...row, condition: { ...condition, ExpressionAttributeValues } };
   }
 
   /** Throws a TypeError if the value can be no item. */

@@ -16,6 +16,8 @@ export interface ReadOptions {
   readonly keys: readonly KeyAttribute[];
   /** Only UTF-8 is read, and nothing is guessed. In CSV, every attribute that is not a key is a string. */
   readonly isStrict?: boolean | undefined;
+  /** With `isStrict`, a row may have the members of PutItem's condition beside `Item`. */
+  readonly hasConditions?: boolean | undefined;
   /** The most characters of a row. A row is parsed in one step, so that a server takes fewer than the default of 16 MiB. */
   readonly rowLengthMax?: number | undefined;
   /** A label of the Encoding Standard. The default is UTF-8, and a byte order mark takes precedence. */

@@ -7,7 +7,12 @@ export type Format = 'json' | 'ion' | 'csv';
 
 /** `line` is where the row begins, counted from 1. */
 export type Row =
-  | { readonly line: number; readonly item: Item; readonly problem?: undefined }
+  | {
+      readonly line: number;
+      readonly item: Item;
+      readonly condition?: object;
+      readonly problem?: undefined;
+    }
   | { readonly line: number; readonly item?: undefined; readonly problem: string };
 
 /** The rest of a file cannot be read. The message has one line, and names the line of the file if there is one. */

@@ -77,6 +77,10 @@ test('[Z1] every operation has known actions, and is refused without a right whe
       InputFormat: 'CSV',
       TableCreationParameters: bodyFor(table),
       ExportArn: `${arn(table)}/export/01767225600000-0123abcd`,
+      InputS3Configuration: { S3Bucket: 'exchange', InputFormat: 'ION' },
+      OutputS3Configuration: { S3Bucket: 'exchange', OutputType: ['ERROR'] },
+      BulkOperationArn:
+        'arn:aws:dynamodb:local:000000000000:bulk-operation/01767225600000-0123abcd',
       ImportArn: `${arn(table)}/import/01767225600000-0123abcd`,
     };
     onItems.set('SearchVectors', {

@@ -362,3 +362,47 @@ it('[P23] an incremental export has the layout, the manifests and the records of
     NewImage: { v: { S: 'new' } },
   });
 });
+
+it('takes a bulk put of compressed Ion with conditions, and fails it for an object that is cut off', async () => {
+  const TableName = 'bulk';
+  await client.createTable(definitionOf(TableName));
+  const old = { id: { S: 'a' }, n: { N: '1' }, version: { N: '5' } };
+  await client.putItem({ TableName, Item: old });
+  const ion = (n: number, version: number) =>
+    `$ion_1_0 {Item:{id:"a",n:${n},version:${version}},ConditionExpression:"attribute_not_exists(#v) OR #v < :v",` +
+    `ExpressionAttributeNames:{"#v":"version"},ExpressionAttributeValues:{":v":${version}}}\n`;
+  await put('bulk/1', gzipSync(`${ion(1, 4) + ion(2, 4)}{Item:{id:"a",n:3},Expected:{}}\n`));
+  await put('bulk/2', gzipSync(ion(4, 1)).subarray(0, 20));
+  const { BulkOperationDescription: begun } = await client.startBulkPutItems({
+    TableName,
+    InputS3Configuration: {
+      S3Bucket: 'exchange',
+      S3KeyPrefix: 'bulk/',
+      InputFormat: 'ION',
+      InputCompressionType: 'GZIP',
+    },
+    OutputS3Configuration: {
+      S3Bucket: 'exchange',
+      OutputType: ['ERROR', 'CONDITION_CHECK_FAILURE'],
+    },
+  });
+  const { BulkOperationArn = '' } = begun ?? {};
+  const described = async () =>
+    (await client.describeBulkOperation({ BulkOperationArn })).BulkOperationDescription;
+  await expect.poll(described, { timeout: 30_000 }).toHaveProperty('EndTime');
+  expect(await described()).toMatchObject({
+    BulkOperationStatus: 'FAILED',
+    FailureCode: 'ValidationException',
+    FailedItemCount: 2,
+  });
+  expect(await itemsOf(TableName)).toEqual([old, { ...old, n: { N: '2' }, version: { N: '4' } }]);
+  const folder = join(
+    bucket,
+    `AWSDynamoDB/BulkOperation/000000000000:${BulkOperationArn.slice(-23)}`,
+  );
+  const report = async (name: string) =>
+    String(gunzipSync(await readFile(`${folder}-0/output/${name}/output-00000.json.gz`)));
+  expect(JSON.parse(await report('condition-check-failures'))).toMatchObject({ oldImage: old });
+  expect(await report('errors')).toContain('Expected');
+  expect(await readFile(`${folder}/manifest-files.json`, 'utf8')).toMatch(/FULLY_.*\n.*PARTIALLY_/);
+});

@@ -155,13 +155,13 @@ export function authorizeMissing(call: Call, name: string, index?: string): void
 }
 
 /** Decides about an operation that is not one on tables. */
-export function authorizeAccount(call: Call): void {
-  const { caller, source, operation } = call;
-  call.trail?.note('*', operation);
+export function authorizeAccount(call: Call, resource = '*', action = call.operation): void {
+  const { caller, source } = call;
+  call.trail?.note(resource, action);
   if (caller === undefined) return;
-  const rights = rightsOf(caller, `dynamodb:${operation}`, '*');
+  const rights = rightsOf(caller, `dynamodb:${action}`, resource);
   const verdict = typeof rights === 'string' ? rights : rights({ source });
-  if (verdict !== 'allowed') throw denial(call, caller, operation, '*', verdict);
+  if (verdict !== 'allowed') throw denial(call, caller, action, resource, verdict);
 }
 
 /** Decides about all objects of a bucket whose keys begin with the prefix. */

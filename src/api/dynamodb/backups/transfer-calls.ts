@@ -1,4 +1,5 @@
 import { toHex, utf8 } from '../../../base/bytes/index.ts';
+import { type BucketTerms, isKeyPrefix, isListedPrefix } from '../../../base/ports/index.ts';
 import type { Backups, Transfer, TransferDraft } from '../../../cluster/backups/index.ts';
 import { Transfers } from '../../../cluster/backups/index.ts';
 import type { ClusterMap, TransferJob, TransferKind } from '../../../state/controller/index.ts';
@@ -6,12 +7,12 @@ import type { Place } from '../../policy/index.ts';
 import { isArn, nameOf, refuseForeignArn, tableArn } from '../arn.ts';
 import type { Call } from '../call.ts';
 import { optional, required } from '../decode/collections.ts';
-import { integer, string } from '../decode/shape.ts';
+import { integer, oneOf, string } from '../decode/shape.ts';
 import { isTableName } from '../decode/table-name.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { authorizeStored, presentTable } from './calls.ts';
 
-// The parts that the operations on exports and on imports share.
+// The parts that the operations on exports, imports and bulk puts share.
 
 const ARN =
   /^arn:aws[a-z-]*:dynamodb:[^:]*:[^:]*:table\/([\w.-]{3,255})\/(export|import)\/(\d{14}-[\da-f]{8})$/;
@@ -35,6 +36,7 @@ const WORDS = {
     missing: 'ImportNotFoundException',
     absence: (arn: string) => `Import with arn: ${arn} doesn't exist`,
   },
+  'bulk-put': { noun: 'Bulk operation', conflict: 'IdempotentParameterMismatchException' },
 } as const;
 
 export const transferParameters = {
@@ -48,6 +50,10 @@ export const transferParameters = {
   ),
   owner: optional(string({ pattern: ['[0-9]{12}', /^\d{12}$/] })),
   prefix: optional(string({ max: 1024 })),
+  encryption: {
+    S3SseAlgorithm: optional(oneOf('AES256', 'KMS')),
+    S3SseKmsKeyId: optional(string({ min: 1, max: 2048 })),
+  },
   table: optional(string({ min: 1, max: 1024 })),
   pageSize: optional(integer({ min: 1, max: PAGE_MAX })),
 };
@@ -64,7 +70,38 @@ export function tableNameIn({ place }: Call, nameOrArn: string): string {
   return name;
 }
 
-/** The members that both kinds of description have. */
+export function inputPrefixOf(prefix = ''): string {
+  if (isListedPrefix(prefix)) return prefix;
+  throw validationError(
+    'Invalid Request: S3KeyPrefix must not have "." or ".." as a folder, a backslash or a control character',
+  );
+}
+
+/** The folder below the given one in which DynamoDB writes. */
+export function outputPrefixOf(member: string, folder = ''): string {
+  const prefix = `${folder}${folder === '' || folder.endsWith('/') ? '' : '/'}AWSDynamoDB/`;
+  if (isKeyPrefix(prefix)) return prefix;
+  throw validationError(
+    `Invalid Request: ${member} must not begin with a slash, or have an empty folder, "." or ".." as a folder, a backslash or a control character`,
+  );
+}
+
+/** Without any of the parameters, no header is sent, so that the default encryption of the bucket applies. */
+export function termsOf(given: {
+  readonly S3BucketOwner: string | undefined;
+  readonly S3SseAlgorithm?: BucketTerms['encryption'];
+  readonly S3SseKmsKeyId?: string | undefined;
+}): BucketTerms | undefined {
+  const { S3BucketOwner: owner, S3SseKmsKeyId: kmsKey } = given;
+  const encryption = given.S3SseAlgorithm ?? (kmsKey === undefined ? undefined : 'KMS');
+  if (kmsKey !== undefined && encryption !== 'KMS')
+    throw validationError('Invalid Request: S3SseKmsKeyId needs the S3SseAlgorithm KMS');
+  if (kmsKey !== undefined && !/^[!-~]+$/.test(kmsKey))
+    throw validationError('Invalid Request: S3SseKmsKeyId must be the id, alias or ARN of a key');
+  return (owner ?? encryption) === undefined ? undefined : { owner, encryption, kmsKey };
+}
+
+/** The members that all kinds of description have. */
 export function describeTimes({ beganAt, end }: TransferJob): object {
   return { StartTime: beganAt / 1000, EndTime: end && end.time / 1000 };
 }
@@ -99,6 +136,7 @@ export async function beginTransfer(
   );
   if (outcome.kind === 'begun') return outcome;
   if (outcome.kind === 'too-many') throw new ApiError('LimitExceededException', outcome.reason);
+  if (outcome.kind === 'in-use') throw new ApiError('ResourceInUseException', outcome.reason);
   if (outcome.kind === 'exists')
     throw new ApiError('ResourceInUseException', `Table already exists: ${outcome.tableName}`);
   throw new ApiError(
@@ -110,7 +148,7 @@ export async function beginTransfer(
 /** Finds the export or import that an ARN names, and authorizes the operation on it. */
 export async function describedTransfer(
   call: Call,
-  kind: TransferKind,
+  kind: 'export' | 'import',
   arn: string,
 ): Promise<Transfer> {
   const table = /^arn:[^/]*:table\/([^/]*)\//.exec(arn)?.[1];

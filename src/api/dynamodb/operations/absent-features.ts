@@ -51,15 +51,8 @@ const globalTableNotFound = (named: string) =>
   `Global table not found: Global table with name: '${named}' does not exist.`;
 
 export const ABSENT_FROM_ACCOUNT: readonly Operation[] = [
-  emptyList('ListBulkOperations', 'BulkOperationsSummaryList', 'MaxResults NextToken'),
   emptyList('ListGlobalTables', 'GlobalTables', 'ExclusiveStartGlobalTableName Limit RegionName'),
 
-  nothingBy(
-    'DescribeBulkOperation',
-    'BulkOperationArn',
-    'ResourceNotFoundException',
-    (arn) => `Requested resource not found: Bulk operation: ${arn} not found`,
-  ),
   nothingBy(
     'DescribeGlobalTable',
     'GlobalTableName',

@@ -1,4 +1,3 @@
-import { type BucketTerms, isKeyPrefix } from '../../../base/ports/index.ts';
 import type { ExportPlan, Transfer } from '../../../cluster/backups/index.ts';
 import { exportFolderOf, SECOND } from '../../../cluster/backups/index.ts';
 import type { Place } from '../../policy/index.ts';
@@ -13,9 +12,11 @@ import {
   describeFailure,
   describeTimes,
   listTransfers,
+  outputPrefixOf,
   transferParameters as shared,
   statusOf,
   tableNameIn,
+  termsOf,
   transferArn,
 } from '../backups/transfer-calls.ts';
 import { optional, required, structure } from '../decode/collections.ts';
@@ -29,8 +30,7 @@ const input = structure('ExportTableToPointInTimeInput', {
   S3Bucket: shared.bucket,
   S3BucketOwner: shared.owner,
   S3Prefix: shared.prefix,
-  S3SseAlgorithm: optional(oneOf('AES256', 'KMS')),
-  S3SseKmsKeyId: optional(string({ min: 1, max: 2048 })),
+  ...shared.encryption,
   ExportFormat: optional(oneOf('ION', 'DYNAMODB_JSON')),
   ExportType: optional(oneOf('FULL_EXPORT', 'INCREMENTAL_EXPORT')),
   IncrementalExportSpecification: optional(
@@ -62,12 +62,8 @@ export const exportTableToPointInTime = backupOperation(
       IncrementalExportSpecification: period,
       FilterSpecification: given.FilterSpecification && filterInJson(given.FilterSpecification),
     } as const;
-    const { S3Bucket: bucket, S3Prefix: folder = '' } = given;
-    const prefix = `${folder}${folder === '' || folder.endsWith('/') ? '' : '/'}AWSDynamoDB/`;
-    if (!isKeyPrefix(prefix))
-      throw validationError(
-        'Invalid Request: S3Prefix must not begin with a slash, or have an empty folder, "." or ".." as a folder, a backslash or a control character',
-      );
+    const { S3Bucket: bucket } = given;
+    const prefix = outputPrefixOf('S3Prefix', given.S3Prefix);
     const table = await presentTable(call, name);
     authorizeStored(call, name, table, undefined);
     authorizeBucket(call, 's3:PutObject', bucket, prefix);
@@ -150,17 +146,6 @@ function periodOf({ ExportType, ExportTime, IncrementalExportSpecification: give
       'Invalid Request: an incremental export has ExportToTime, not ExportTime',
     );
   return { ExportFromTime, ExportToTime, ExportViewType };
-}
-
-/** Without any of the parameters, no header is sent, so that the default encryption of the bucket applies. */
-function termsOf(given: Parameters): BucketTerms | undefined {
-  const { S3BucketOwner: owner, S3SseKmsKeyId: kmsKey } = given;
-  const encryption = given.S3SseAlgorithm ?? (kmsKey === undefined ? undefined : 'KMS');
-  if (kmsKey !== undefined && encryption !== 'KMS')
-    throw validationError('Invalid Request: S3SseKmsKeyId needs the S3SseAlgorithm KMS');
-  if (kmsKey !== undefined && !/^[!-~]+$/.test(kmsKey))
-    throw validationError('Invalid Request: S3SseKmsKeyId must be the id, alias or ARN of a key');
-  return (owner ?? encryption) === undefined ? undefined : { owner, encryption, kmsKey };
 }
 
 function describe(place: Place, { job, request }: Transfer): object {

@@ -1,4 +1,3 @@
-import { isListedPrefix } from '../../../base/ports/index.ts';
 import type { ImportPlan, Transfer } from '../../../cluster/backups/index.ts';
 import { newUuid } from '../../../cluster/router/index.ts';
 import {
@@ -22,6 +21,7 @@ import {
   describedTransfer,
   describeFailure,
   describeTimes,
+  inputPrefixOf,
   listTransfers,
   transferParameters as shared,
   statusOf,
@@ -86,8 +86,8 @@ type Parameters = Decoded<typeof input>;
 
 /** DynamoDB's message begins like this. */
 const SOME_FAILED = 'Some of the items failed validation checks and were not imported.';
-const FORMATS = { DYNAMODB_JSON: 'json', ION: 'ion', CSV: 'csv' } as const;
-const COMPRESSIONS = { GZIP: 'gzip', ZSTD: 'zstd', NONE: 'none' } as const;
+export const FORMATS = { DYNAMODB_JSON: 'json', ION: 'ion', CSV: 'csv' } as const;
+export const COMPRESSIONS = { GZIP: 'gzip', ZSTD: 'zstd', NONE: 'none' } as const;
 
 export const importTable = backupOperation('ImportTable', input, async (given, call) => {
   const spec = planTable(given.TableCreationParameters);
@@ -153,31 +153,20 @@ function planImport(parameters: Parameters, spec: TableSpec): ImportPlan {
     InputFormatOptions,
     InputCompressionType = 'NONE',
   } = parameters;
-  const { S3Bucket: bucket, S3KeyPrefix: prefix = '', S3BucketOwner: owner } = S3BucketSource;
-  if (!isListedPrefix(prefix))
-    throw validationError(
-      'Invalid Request: S3KeyPrefix must not have "." or ".." as a folder, a backslash or a control character',
-    );
+  const { S3Bucket: bucket, S3BucketOwner: owner } = S3BucketSource;
+  const prefix = inputPrefixOf(S3BucketSource.S3KeyPrefix);
   if (InputFormatOptions?.Csv && InputFormat !== 'CSV')
     throw validationError(
       `Invalid Request: Unsupported InputFormatOptions for the given input format: ${InputFormat}`,
     );
   const { Delimiter: delimiter, HeaderList: header } = InputFormatOptions?.Csv ?? {};
-  const keysOf = (
-    partition: readonly KeyAttribute[],
-    sort: readonly KeyAttribute[],
-    isOfIndex: boolean,
-  ) => [
-    ...partition.map((key) => ({ ...key, bytesMax: MAX_PARTITION_KEY_BYTES, isOfIndex })),
-    ...sort.map((key) => ({ ...key, bytesMax: MAX_SORT_KEY_BYTES, isOfIndex })),
-  ];
-  const own = keysOf([spec.partitionKey], spec.sortKey ? [spec.sortKey] : [], false);
+  const own = keysOfRows([spec.partitionKey], spec.sortKey ? [spec.sortKey] : [], false);
   if (header && new Set(header).size < header.length)
     throw validationError('Invalid Request: HeaderList has a name twice');
   const lacking = header && own.find(({ name }) => !header.includes(name));
   if (lacking) throw validationError(`Invalid Request: HeaderList lacks the key ${lacking.name}`);
   const indexed = (spec.globalIndexes ?? []).flatMap(({ partitionKey, sortKey, vector }) =>
-    vector ? vectorRulesOf(partitionKey, vector) : keysOf(partitionKey, sortKey, true),
+    vector ? vectorRulesOf(partitionKey, vector) : keysOfRows(partitionKey, sortKey, true),
   );
   return {
     kind: 'import',
@@ -190,6 +179,17 @@ function planImport(parameters: Parameters, spec: TableSpec): ImportPlan {
     header,
     keys: [...own, ...indexed],
   };
+}
+
+export function keysOfRows(
+  partition: readonly KeyAttribute[],
+  sort: readonly KeyAttribute[],
+  isOfIndex: boolean,
+): ImportPlan['keys'] {
+  return [
+    ...partition.map((key) => ({ ...key, bytesMax: MAX_PARTITION_KEY_BYTES, isOfIndex })),
+    ...sort.map((key) => ({ ...key, bytesMax: MAX_SORT_KEY_BYTES, isOfIndex })),
+  ];
 }
 
 function summarize(place: Place, { job, request }: Transfer): object {

@@ -8,12 +8,15 @@ import type { ExportFilter, ExportView } from './export-rows.ts';
 
 // The documents of exports and imports in the backup store, as docs/internals/backups.md describes them.
 
-export interface ExportPlan {
-  readonly kind: 'export';
+/** The objects that a job reads, or the beginning of the keys that it writes. These go on with the job's id. */
+export interface BucketPlace {
   readonly bucket: string;
-  readonly terms?: BucketTerms;
-  /** The common key prefix of all exports with this prefix. It ends with a slash. */
+  readonly terms?: BucketTerms | undefined;
   readonly prefix: string;
+}
+
+export interface ExportPlan extends BucketPlace {
+  readonly kind: 'export';
   readonly format: OutputFormat;
   /** The id of the table's archive, and the instant of the export in microseconds since the Unix epoch. A full export ends just before it. */
   readonly archive: number;
@@ -25,18 +28,23 @@ export interface ExportPlan {
   readonly summary: { readonly tableArn: string } & Readonly<Record<string, unknown>>;
 }
 
-export interface ImportPlan extends InputFormat {
+export interface ImportPlan extends InputFormat, BucketPlace {
   readonly kind: 'import';
-  readonly bucket: string;
-  readonly terms?: BucketTerms;
-  readonly prefix: string;
+}
+
+export interface BulkPlan extends InputFormat, BucketPlace {
+  readonly kind: 'bulk-put';
+  readonly output: BucketPlace;
+  /** The folders of the reports that were asked for. */
+  readonly reports: readonly ('errors' | 'condition-check-failures')[];
+  readonly unitsPerSecond: number | undefined;
 }
 
 export interface TransferRequest {
   readonly token: string | undefined;
   /** The parameters of the API. Only the API reads them. */
   readonly parameters: object;
-  readonly plan: ExportPlan | ImportPlan;
+  readonly plan: ExportPlan | ImportPlan | BulkPlan;
 }
 
 /** An export or an import in any state. It is the record in the store when the job has ended. */
@@ -106,7 +114,8 @@ export class TransferFolders {
     { readonly name: string; readonly kind: string; readonly id: string }[]
   > {
     return (await this.records.sortedNames()).flatMap((name) => {
-      const [, kind, id] = /^(export|import)\.(\d{14}-[\da-f]{8})\.[\da-f]+$/.exec(name) ?? [];
+      const [, kind, id] =
+        /^(export|import|bulk-put)\.(\d{14}-[\da-f]{8})\.[\da-f]+$/.exec(name) ?? [];
       return kind && id ? { name, kind, id } : [];
     });
   }

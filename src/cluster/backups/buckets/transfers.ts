@@ -6,7 +6,13 @@ import type {
   TransferJob,
   TransferKind,
 } from '../../../state/controller/index.ts';
-import { storeIdOf, TOO_MANY_TRANSFERS, transfersOf } from '../../../state/controller/index.ts';
+import {
+  HAS_BULK_PUT,
+  storeIdOf,
+  TOO_MANY_BULK_PUTS,
+  TOO_MANY_TRANSFERS,
+  transfersOf,
+} from '../../../state/controller/index.ts';
 import type { Origin } from '../../router/index.ts';
 import { BackupRefusal, type Backups } from '../backups.ts';
 import { unlessDamaged } from '../folder.ts';
@@ -25,7 +31,7 @@ export type BeginOutcome =
   /** The token belongs to a request with other parameters. */
   | { readonly kind: 'conflict' }
   | { readonly kind: 'exists'; readonly tableName: string }
-  | { readonly kind: 'too-many'; readonly reason: string };
+  | { readonly kind: 'too-many' | 'in-use'; readonly reason: string };
 
 /** How long a client token stays valid after its job has ended. */
 const TOKEN_MS = 8 * 60 * 60_000;
@@ -100,8 +106,13 @@ export class Transfers {
       // As in DynamoDB, the first response never has the failure.
       if (outcome.kind === 'done')
         return { kind: 'begun', job: { ...job, end: undefined }, request };
-      if (outcome.kind === 'refused' && outcome.reason === TOO_MANY_TRANSFERS)
+      if (
+        outcome.kind === 'refused' &&
+        [TOO_MANY_TRANSFERS, TOO_MANY_BULK_PUTS].includes(outcome.reason)
+      )
         return { kind: 'too-many', reason: outcome.reason };
+      if (outcome.kind === 'refused' && outcome.reason === HAS_BULK_PUT)
+        return { kind: 'in-use', reason: outcome.reason };
     }
     throw new BackupRefusal(
       'unavailable',
@@ -109,10 +120,14 @@ export class Transfers {
     );
   }
 
-  async find(id: string, tableName: string): Promise<Transfer | undefined> {
+  async find(id: string, tableName?: string): Promise<Transfer | undefined> {
     const map = await this.#backups.map();
     if (!map.backups?.transfers || this.#isAgedOut(id)) return undefined;
     const job = this.#jobsIn(map).find((one) => one.id === id);
+    if (tableName === undefined) {
+      const place = job ?? (await this.#places(map, undefined)).get(id);
+      return place === undefined ? undefined : this.#read(map, place);
+    }
     const found = await this.#read(map, job ?? recordNameOf(this.#kind, id, tableName));
     return found?.job.tableName === tableName ? found : undefined;
   }

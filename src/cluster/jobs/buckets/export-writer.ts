@@ -21,7 +21,7 @@ import {
   type HashRange,
   shareOf,
 } from '../../../state/item/index.ts';
-import type { ExportedFile, ExportPlan, NamedBucket } from '../../backups/index.ts';
+import type { BucketPlace, ExportedFile, ExportPlan, NamedBucket } from '../../backups/index.ts';
 import {
   type ArchiveIndex,
   archiveFolder,
@@ -94,14 +94,16 @@ export async function sourceOfExport(
   return { ...source, stamp: Math.min(stamp, stampBefore(index, asked)) };
 }
 
-/** The folder of an export in its bucket. */
-export interface ExportTarget {
-  readonly plan: ExportPlan;
+/** The folder of a job in the bucket to which it writes. */
+export interface Output<Plan extends BucketPlace = BucketPlace> {
+  readonly plan: Plan;
   readonly bucket: NamedBucket;
   readonly folder: string;
   /** Rejects when the bucket is no longer mounted (P21). */
   readonly checkMount: () => Promise<void>;
 }
+
+export type ExportTarget = Output<ExportPlan>;
 
 /** The files of a range of hashes, which one node writes at a time. */
 interface Writing {
@@ -126,7 +128,7 @@ export async function writeExport(
 ): Promise<void> {
   const state = await task.lastCheckpoint<ExportState>();
   if (state) await task.bucket(plan).checkMounted();
-  const target = await openExport(task, plan, 'mark');
+  const target = await openOutput(task, plan, 'mark');
   const written = await writeFiles(task, target, source, {
     range: ALL_HASHES,
     namePrefix: '',
@@ -162,7 +164,7 @@ export async function writeFiles(
       const number = String(files.length).padStart(NAME_DIGITS - namePrefix.length, '0');
       const name = `${namePrefix}${number}.${plan.format === 'ion' ? 'ion' : 'json'}.gz`;
       const dataFileS3Key = dataPrefixOf(plan, task.job.id) + name;
-      await put(task, target, dataFileS3Key, content);
+      await putOutput(task, target, dataFileS3Key, content);
       state = {
         files: [...files, { ...about, dataFileS3Key, bytes: content.length }],
         next: next && encodeBase64(next),
@@ -249,23 +251,23 @@ export async function finishExport(
         : { exportTime: toMs(plan.stamp) }),
     },
   );
-  for (const [name, text] of manifests) await put(task, target, folder + name, utf8(text));
+  for (const [name, text] of manifests) await putOutput(task, target, folder + name, utf8(text));
   await task.advance({ end: { time, status: 'COMPLETED' } });
 }
 
-function put(task: TransferTask, target: ExportTarget, key: string, bytes: Uint8Array) {
+export function putOutput(task: TransferTask, target: Output, key: string, bytes: Uint8Array) {
   return task.watched(target.bucket.put(key, bytes).then(target.checkMount));
 }
 
 /**
- * Makes sure that this node sees the object that marks the beginning of an export, and that the other nodes have seen the same. Only the controller's
+ * Makes sure that this node sees the object that marks the beginning of a job's output, and that the other nodes have seen the same. Only the controller's
  * leader may `mark` the folder, so that no other node writes to a mount point.
  */
-export async function openExport(
+export async function openOutput<Plan extends BucketPlace>(
   task: TransferTask,
-  plan: ExportPlan,
+  plan: Plan,
   step: 'mark' | 'find',
-): Promise<ExportTarget> {
+): Promise<Output<Plan>> {
   const bucket = task.bucket(plan);
   const folder = exportFolderOf(plan, task.job.id);
   const key = folder + MARK;
@@ -288,8 +290,8 @@ export async function openExport(
   return { plan, bucket, folder, checkMount };
 }
 
-/** Rejects with `StoreError` if this node's bucket lacks the beginning of the export. */
-export async function findMark(task: TransferTask, plan: ExportPlan): Promise<BucketObject> {
+/** Rejects with `StoreError` if this node's bucket lacks the beginning of the output. */
+export async function findMark(task: TransferTask, plan: BucketPlace): Promise<BucketObject> {
   const bucket = task.bucket(plan);
   const [mark] = await bucket.objects(exportFolderOf(plan, task.job.id) + MARK, 1);
   if (!mark) throw unmounted(bucket);
@@ -297,5 +299,5 @@ export async function findMark(task: TransferTask, plan: ExportPlan): Promise<Bu
 }
 
 function unmounted({ name }: NamedBucket): StoreError {
-  return new StoreError(`the bucket ${name} has lost the folder of the export, or is not mounted`);
+  return new StoreError(`the bucket ${name} has lost the folder of the job, or is not mounted`);
 }

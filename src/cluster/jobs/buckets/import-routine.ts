@@ -78,7 +78,7 @@ const FILES_IN_A_RUN = 8;
 const ROW_BYTES = 200;
 const OBJECT_SHARE = 1 / 256;
 /** The parsers get their input in pieces of this size, which bounds the rows of a batch. */
-const PIECE_BYTES = 64 * 1024;
+export const PIECE_BYTES = 64 * 1024;
 
 /** The fixed cost of reading an object, in bytes. */
 export function objectCostOf({ backupFileBytes }: Pick<ImportInput, 'backupFileBytes'>): number {

@@ -1,3 +1,4 @@
+import { invariant } from '../../../base/invariant/index.ts';
 import type { NodeName, TransferJob } from '../../../state/controller/index.ts';
 import { JobBase } from '../job-base.ts';
 
@@ -61,6 +62,7 @@ export class ShareLeases extends JobBase {
     const outcome = await controller.command({ kind: 'release-share', id, node, renewals });
     if (outcome?.kind !== 'done') return;
     const message = `${node} is silent, and another node takes its share of the ${kind} ${id} of table ${tableName}`;
+    invariant(kind !== 'bulk-put', 'a bulk put has shares');
     events.record(`${kind}-reassigned`, message);
   }
 }

@@ -1,3 +1,4 @@
+import { invariant } from '../../../base/invariant/index.ts';
 import type { Semaphore } from '../../../base/budgets/index.ts';
 import type { Command, TransferJob } from '../../../state/controller/index.ts';
 import { hasShareFor } from '../../../state/controller/index.ts';
@@ -77,6 +78,7 @@ export class ShareWorker extends JobBase {
     let task: ShareTask | undefined;
     try {
       const plan = await contact.test();
+      invariant(plan.kind !== 'bulk-put', 'a bulk put has shares');
       task = await this.#begin(job.id);
       if (!task) return false;
       this.#active.set(task, contact);
@@ -119,6 +121,7 @@ export class ShareWorker extends JobBase {
     const failure = { code, message };
     const outcome = await controller.command({ kind: 'decline-import', id, node, failure, at });
     if (outcome?.kind === 'refused') return;
+    invariant(kind !== 'bulk-put', 'a bulk put has shares');
     events.record(
       `${kind}-declined`,
       `this node leaves the ${kind} ${id} of table ${tableName} to the others`,

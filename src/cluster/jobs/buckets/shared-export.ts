@@ -11,7 +11,7 @@ import {
   type ExportState,
   FILES_IN_ONE,
   finishExport,
-  openExport,
+  openOutput,
   writeFiles,
 } from './export-writer.ts';
 import { SHARES_PER_NODE } from './share-leases.ts';
@@ -45,7 +45,7 @@ export async function listingOfExport(
   const least = buggify('jobs: all work of the archive is shared') ? nodes.length : 0;
   const shares = Math.min(SHARES_MAX, SHARES_PER_NODE * nodes.length, Math.max(least, worth));
   if (shares < 2) return undefined;
-  await openExport(task, plan, 'mark');
+  await openOutput(task, plan, 'mark');
   const boundOf = (i: number) => `${hexU32(Math.floor((i * 2 ** 32) / shares))}00000000`;
   const ranges = Array.from(
     { length: shares },
@@ -59,7 +59,7 @@ export async function workOnExport(task: ShareTask, plan: ExportPlan): Promise<v
   const { folder, index, job } = task;
   const { source, sharing } = job;
   invariant(!!source && !!sharing?.listing, `the export ${job.id} has shares and no source`);
-  const target = await openExport(task, plan, 'find');
+  const target = await openOutput(task, plan, 'find');
   const range = (await folder.getDocument<HashRange[]>(sharing.listing.file))[index];
   if (!range) {
     const states = await Promise.all(

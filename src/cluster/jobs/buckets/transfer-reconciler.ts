@@ -11,12 +11,14 @@ import {
   type TransferRequest,
   timeOfId,
 } from '../../backups/index.ts';
+import { Router } from '../../router/index.ts';
 import { Garbage } from '../backups/garbage.ts';
 import { StoreWaits } from '../backups/store-waits.ts';
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import { viewOf } from './bucket-agreement.ts';
+import { BulkPut } from './bulk-put.ts';
 import { sourceOfExport, writeExport } from './export-writer.ts';
 import { readAlone } from './lone-import.ts';
 import { ShareLeases } from './share-leases.ts';
@@ -31,7 +33,7 @@ const ACTIVE_MAX = 2;
 const PAUSE_MS = 100;
 
 /**
- * Every node works on shares of imports and exports. The controller's leader also writes small exports, moves the records of jobs that have
+ * Every node works on shares of imports and exports. The controller's leader also does bulk puts, writes small exports, moves the records of jobs that have
  * ended from the map to the store, and deletes what they leave there.
  */
 export class TransferReconciler extends JobBase {
@@ -43,6 +45,7 @@ export class TransferReconciler extends JobBase {
   readonly #leases = new ShareLeases(this.node, this.context);
   /** For each export that waits for the archive: the head that was too old. */
   readonly #awaited = new Map<string, string | undefined>();
+  #router: Router | undefined;
 
   constructor(node: LocalNode, context: JobContext) {
     super(node, context);
@@ -101,6 +104,10 @@ export class TransferReconciler extends JobBase {
     if (storeIdOf(await task.watched(this.context.claim.check())) !== storeIdOf(map))
       throw new Superseded();
     const { plan } = await task.folder.getDocument<TransferRequest>(request);
+    if (plan.kind === 'bulk-put') {
+      this.#router ??= new Router(this.context.client);
+      return new BulkPut(task, plan, this.#router).run();
+    }
     const inTurn = (work: () => Promise<void>) => this.#turns.run(() => task.pace(0).then(work));
     if (plan.kind === 'import') return inTurn(() => readAlone(task, plan));
     if (source) return inTurn(() => writeExport(task, plan, source));
@@ -117,8 +124,7 @@ export class TransferReconciler extends JobBase {
       throw error;
     }
     const { code, message, cause } = failure;
-    const time = this.node.clusterClock.now();
-    await task.advance({ end: { time, status: 'FAILED', failure: { code, message } } });
+    await task.end('FAILED', { code, message });
     this.#logFailure(task.job, code, cause instanceof Error ? cause.message : message);
   }
 

@@ -1,12 +1,17 @@
 import type { BucketObject } from '../../../base/ports/index.ts';
-import type { ClusterMap, Command, TransferJob } from '../../../state/controller/index.ts';
+import type {
+  ClusterMap,
+  Command,
+  TransferEnd,
+  TransferJob,
+} from '../../../state/controller/index.ts';
 import {
   hasShareFor,
   recordWith,
   storeIdOf,
   transfersOf,
 } from '../../../state/controller/index.ts';
-import type { Folder, ImportPlan, Run } from '../../backups/index.ts';
+import type { BucketPlace, Folder, Run } from '../../backups/index.ts';
 import { NamedBucket, TransferError, TransferFolders } from '../../backups/index.ts';
 import type { StoreWaits, Waiter } from '../backups/store-waits.ts';
 import type { JobContext } from '../job-context.ts';
@@ -41,7 +46,7 @@ export class TransferTask {
     this.folder = this.folders.workOf(job.id);
   }
 
-  bucket({ bucket: name, terms }: Pick<ImportPlan, 'bucket' | 'terms'>): NamedBucket {
+  bucket({ bucket: name, terms }: BucketPlace): NamedBucket {
     const bucket = NamedBucket.find(this.context.backups, name, terms);
     if (bucket instanceof TransferError) throw bucket;
     return bucket;
@@ -52,7 +57,7 @@ export class TransferTask {
     return this.#waits.during(waiterOf(this.node, this.job), calls);
   }
 
-  listObjects(plan: ImportPlan): Promise<BucketObject[]> {
+  listObjects(plan: BucketPlace): Promise<BucketObject[]> {
     const waiter = { ...waiterOf(this.node, this.job), key: `listing ${this.job.id}` };
     const onWait = (reason: string) => {
       this.#waits.note(waiter, reason);
@@ -71,7 +76,7 @@ export class TransferTask {
   /** Resolves when every later leader will continue from this state. */
   async checkpoint(
     state: object,
-    progress: Pick<TransferJob, 'counts' | 'done' | 'problems'>,
+    progress: Pick<TransferJob, 'counts' | 'done' | 'problems' | 'bulk'>,
   ): Promise<void> {
     const old = this.job.checkpoint;
     const set = { ...progress, checkpoint: await this.folder.putDocument('checkpoint', state) };
@@ -91,6 +96,14 @@ export class TransferTask {
     if (outcome?.kind !== 'done') throw new Superseded();
     this.job = { ...this.job, ...change.set };
     this.#waits.end(waiterOf(this.node, this.job));
+  }
+
+  end(status: TransferEnd['status'], failure?: TransferEnd['failure']): Promise<void> {
+    return this.advance({ end: { time: this.node.clusterClock.now(), status, failure } });
+  }
+
+  get isCancelling(): boolean {
+    return jobIn(this.node.map, this.job.id)?.isCancelling === true;
   }
 
   /** Ends the reading of an import. Its table is loaded from these runs. */

@@ -36,7 +36,7 @@ export function restoreFailed(
   const failed = importInto(map, id)
     ? withFailedImports(
         map,
-        (one) => one === id,
+        (job) => job.table === id,
         { code: 'BackupStoreDamaged', message: reason },
         time,
       )

@@ -20,6 +20,10 @@ import type { ClusterMap, Table, TableId } from '../types.ts';
 /** Every change of the map carries all of them. */
 export const TRANSFERS_MAX = 50;
 export const TOO_MANY_TRANSFERS = `There are ${TRANSFERS_MAX} exports and imports in progress`;
+/** The controller's leader does them all at once. */
+const BULK_PUTS_MAX = 4;
+export const TOO_MANY_BULK_PUTS = `There are ${BULK_PUTS_MAX} bulk operations in progress`;
+export const HAS_BULK_PUT = 'Another bulk operation is in progress on the table';
 /** The code of the one failure after which an import keeps its table. */
 export const BAD_ROWS = 'ItemValidationError';
 const RECORDED_KEPT = 16;
@@ -51,6 +55,11 @@ export function beginTransfer(
   if (spec && lookupOf(map.tables).named(spec.name)) return { outcome: { kind: 'exists' } };
   if (transfers.jobs.length >= TRANSFERS_MAX) return refused(TOO_MANY_TRANSFERS);
   const { uuid, end } = job;
+  if (job.kind === 'bulk-put') {
+    const running = transfers.jobs.filter((one) => one.kind === job.kind && !one.end);
+    if (running.some((one) => one.uuid === uuid)) return refused(HAS_BULK_PUT);
+    if (running.length >= BULK_PUTS_MAX) return refused(TOO_MANY_BULK_PUTS);
+  }
   const made =
     spec && !end
       ? createTable(state, {
@@ -133,17 +142,17 @@ export function withImports(
   return { ...change, head: { ...change.head, ...headWith(map, { transfers }) } };
 }
 
-/** The members of the state of backups after these imports have failed. */
+/** The members of the state of backups after these jobs have failed. */
 export function withFailedImports(
   map: Pick<ClusterMap, 'backups'>,
-  hasFailed: (table: TableId) => boolean,
+  hasFailed: (job: TransferJob) => boolean,
   failure: TransferEnd['failure'],
   time: number,
 ): Pick<BackupState, 'transfers'> {
   let { transfers } = backupsOf(map);
   if (!transfers) return {};
   for (const job of transfers.jobs) {
-    if (job.table !== undefined && !job.end && hasFailed(job.table))
+    if (!job.end && hasFailed(job))
       transfers = withEnd(transfers, job, { time, status: 'FAILED', failure });
   }
   return { transfers };

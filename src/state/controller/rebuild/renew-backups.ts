@@ -4,6 +4,7 @@ import {
   withArchivingGroups,
   withoutArchive,
 } from '../backups/archives.ts';
+import type { TransferJob } from '../backups/backup-types.ts';
 import { withFailure, withoutCopies } from '../backups/backups.ts';
 import { withFailedImports } from '../backups/transfers.ts';
 import type { ControllerState } from '../change.ts';
@@ -19,7 +20,7 @@ const NODES_LOST = {
 /**
  * After a recovery, tables may have lost writes that their archives have, and archives may lack records. The archives then start
  * over in another folder, and nothing touches the old one again, since it may be the best copy of what was lost (P9). Backups in
- * progress are aborted. Exports continue, since they read only the store, and imports are treated like restores.
+ * progress are aborted. Exports continue, since they read only the store, and imports are treated like restores. Bulk puts fail, since their tables may have lost rows.
  */
 export function withRenewedBackups(
   state: ControllerState,
@@ -75,11 +76,13 @@ export function withRenewedBackups(
     const { restore: _, origin: __, ...bare } = table;
     return bare;
   });
+  const hasFailed = ({ kind, table }: TransferJob) =>
+    table === undefined ? kind === 'bulk-put' : !recordWith(tables, table)?.restore;
   const backups = {
     ...map.backups,
     jobs: [],
     failures,
-    ...withFailedImports(map, (id) => !recordWith(tables, id)?.restore, NODES_LOST, now),
+    ...withFailedImports(map, hasFailed, NODES_LOST, now),
     ...(isRenewed && { archive: undefined, deleted: [] }),
     ...(schedule &&
       jobs.some(({ isScheduled }) => isScheduled) && { schedule: { ...schedule, dueAt: now } }),
