@@ -26,7 +26,7 @@ async function withTable(...options: Parameters<typeof started>) {
   const { one, world, jobs, textUnder } = steps;
   await one.create('orders');
   const descriptionOf = async (operation: string, parameters: object) =>
-    (await one.ok(operation, parameters))['BulkOperationDescription'] as Record<string, string>;
+    Object.values(await one.ok(operation, parameters))[0] as Record<string, string>;
   return {
     ...steps,
     start: async (more = {}) => ({
@@ -43,19 +43,19 @@ async function withTable(...options: Parameters<typeof started>) {
       textUnder(OUTPUT + arn.slice(-23) + path)
         .split('\n')
         .flatMap((text) => (text ? (JSON.parse(text) as Record<string, unknown>) : [])),
-    valueOf: async (pk: string) =>
-      (
+    itemAt: async (pk: string) =>
+      Object.values(
         await one.ok('GetItem', {
           TableName: 'orders',
           Key: { pk: { S: pk } },
           ConsistentRead: true,
-        })
-      )['Item'],
+        }),
+      )[0],
   };
 }
 
 it('writes rows in their order, and reports the bad ones and failed conditions', async () => {
-  const { one, put, start, ended, output, valueOf } = await withTable(1);
+  const { one, put, start, ended, output, itemAt } = await withTable(1);
   await one.ok('PutItem', { TableName: 'orders', Item: itemOf('old', 'kept') });
   await put(
     'in/a',
@@ -75,10 +75,10 @@ it('writes rows in their order, and reports the bad ones and failed conditions',
     BulkOperationUsage: [{ BulkPutBytes: 4 * 1024, Table: { BulkPutBytes: 4 * 1024 } }],
   });
   expect([
-    await valueOf('twice'),
-    await valueOf('old'),
-    await valueOf('new'),
-    await valueOf('bad'),
+    await itemAt('twice'),
+    await itemAt('old'),
+    await itemAt('new'),
+    await itemAt('bad'),
   ]).toEqual([itemOf('twice', 'second'), itemOf('old', 'kept'), itemOf('new', 'made'), undefined]);
   const inputSourceArn = 'arn:aws:s3:::exchange/in/a';
   expect(output(arn, '-0/output/condition-check-failures/')).toMatchObject([
@@ -155,7 +155,7 @@ it('keeps to its rate and to one operation for a table, and a cancellation says 
 });
 
 it('fails if its table is deleted, and leaves a new table of that name alone', async () => {
-  const { one, world, put, start, ended, output, valueOf } = await withTable(4);
+  const { one, world, put, start, ended, output, itemAt } = await withTable(4);
   await put('in/a', lines(100, 'x'.repeat(50_000)));
   const arn = await start({ MaxWriteRequestUnits: 1_024 });
   await world.run(500);
@@ -165,7 +165,7 @@ it('fails if its table is deleted, and leaves a new table of that name alone', a
     BulkOperationStatus: 'FAILED',
     FailureCode: 'DynamoDBResourceNotFoundException',
   });
-  expect(await valueOf('k99')).toBeUndefined();
+  expect(await itemAt('k99')).toBeUndefined();
   expect(output(arn, '/manifest')).toMatchObject([{ fileProcessingStatus: 'NOT_AVAILABLE' }]);
 });
 

@@ -1,6 +1,12 @@
 import type { Bucket } from '../../base/ports/index.ts';
 import type { Table } from '../../state/controller/index.ts';
-import type { Item, ItemKey, KeyType, WriteOperation, WriteOutcome } from '../../state/item/index.ts';
+import type {
+  Item,
+  ItemKey,
+  KeyType,
+  WriteOperation,
+  WriteOutcome,
+} from '../../state/item/index.ts';
 
 /** The things that exports and imports need from their environment, apart from the backup store. */
 export interface TransferPorts {

@@ -211,6 +211,11 @@ export interface TransferJob {
   readonly end?: TransferEnd | undefined;
 }
 
+/** The members that a checkpoint or a cancellation sets. */
+export type TransferAdvance = Partial<
+  Pick<TransferJob, 'checkpoint' | 'counts' | 'done' | 'problems' | 'bulk' | 'isCancelling'>
+>;
+
 /** How the nodes divide the objects of an import, or the hashes of an export. The counts of the job are the sums of those of its shares. */
 export interface TransferSharing {
   /** The list of the objects or ranges, and the number of shares. The node that takes the first share of an import makes it. */

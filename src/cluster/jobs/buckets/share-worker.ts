@@ -1,5 +1,5 @@
-import { invariant } from '../../../base/invariant/index.ts';
 import type { Semaphore } from '../../../base/budgets/index.ts';
+import { invariant } from '../../../base/invariant/index.ts';
 import type { Command, TransferJob } from '../../../state/controller/index.ts';
 import { hasShareFor } from '../../../state/controller/index.ts';
 import { TransferError } from '../../backups/index.ts';

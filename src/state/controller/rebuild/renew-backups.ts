@@ -1,10 +1,10 @@
+import type { TransferJob } from '../backup-types.ts';
 import {
   archivingGroups,
   newArchive,
   withArchivingGroups,
   withoutArchive,
 } from '../backups/archives.ts';
-import type { TransferJob } from '../backups/backup-types.ts';
 import { withFailure, withoutCopies } from '../backups/backups.ts';
 import { withFailedImports } from '../backups/transfers.ts';
 import type { ControllerState } from '../change.ts';
