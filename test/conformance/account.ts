@@ -83,9 +83,7 @@ const ZOO_ARN = 'arn:aws:dynamodb:local:000000000000:table/zoo';
 const NOT_FOUND = refuses('ResourceNotFoundException', /not found/);
 
 const others: Readonly<Record<string, readonly [Json, Expected]>> = {
-  ListBulkOperations: [{}, equals({ BulkOperationsSummaryList: [] })],
   ListStreams: [{ TableName: 'zoo' }, equals({ Streams: [] })],
-  DescribeBulkOperation: [{ BulkOperationArn: `${ZOO_ARN}/bulk/1` }, NOT_FOUND],
   DescribeStream: [{ StreamArn: `${ZOO_ARN}/stream/2026-01-01T00:00:00.000` }, NOT_FOUND],
   DescribeGlobalTableSettings: [
     { GlobalTableName: 'zoo' },

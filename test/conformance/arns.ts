@@ -97,6 +97,6 @@ export const arns: readonly Case[] = [
     ),
   ]),
   ...cases('ListStreams', 'captured', [
-    ['an ARN', { TableName: TREES }, invalid(/^TableName must be at least 3/)],
+    ['an ARN', { TableName: TREES }, invalid(/^TableName must be at least 3/), { isRaw: true }],
   ]),
 ];

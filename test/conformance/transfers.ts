@@ -78,7 +78,68 @@ function listed(operation: string, member: string, limit: string): readonly Case
   ]);
 }
 
+function ofBulkOperation(operation: string): readonly Case[] {
+  const arn = 'arn:aws:dynamodb:local:000000000000:bulk-operation/';
+  const arns = {
+    'a missing operation': arn + ID,
+    'another region': arn.replace('local', 'eu-west-1') + ID,
+    'an id of another form': `${arn}nightly`,
+    'no id': arn,
+    'a path as the id': `${arn}../${ID}`,
+    'a wildcard': `${arn}*`,
+    'a table': MISSING_ARN,
+    'an import': `${MISSING_ARN}/import/${ID}`,
+  };
+  const none = refuses('ResourceNotFoundException', /Bulk operation: .* not found/);
+  return cases(operation, 'derived', [
+    ...Object.entries(arns).map(
+      ([title, BulkOperationArn]): Row => [`the ARN of ${title}`, { BulkOperationArn }, none],
+    ),
+    ['no ARN', {}, CONSTRAINT],
+    ['an ARN of 1025 characters', { BulkOperationArn: 'x'.repeat(1025) }, CONSTRAINT],
+  ]);
+}
+
+const bulk = (input: Json, output: Json = {}) => ({
+  TableName: 'missing',
+  InputS3Configuration: { S3Bucket: 'exchange', InputFormat: 'ION', ...input },
+  OutputS3Configuration: { S3Bucket: 'exchange', OutputType: ['ERROR'], ...output },
+});
+const NO_BULK_OPERATIONS = equals({ BulkOperationsSummaryList: [] });
+
 export const transfers: readonly Case[] = [
+  ...cases('StartBulkPutItems', 'derived', [
+    ...badPlaces((S3Bucket, S3KeyPrefix) => bulk({ S3Bucket, S3KeyPrefix })),
+    ['nothing', {}, CONSTRAINT],
+    ['CSV', bulk({ InputFormat: 'CSV' }), CONSTRAINT],
+    ['no type of output', bulk({}, { OutputType: [] }), CONSTRAINT],
+    ['an output outside its bucket', bulk({}, { S3KeyPrefix: '..' }), invalid(/Prefix must not/)],
+    [
+      'a key for AES256',
+      bulk({}, { S3SseAlgorithm: 'AES256', S3SseKmsKeyId: 'k' }),
+      invalid(/KMS/),
+    ],
+    ['too few units', { ...bulk({}), MaxWriteRequestUnits: 1023 }, CONSTRAINT],
+    ['an unknown tier', { ...bulk({}), PerformanceTier: 'FAST' }, CONSTRAINT],
+  ]),
+  ...ofBulkOperation('DescribeBulkOperation'),
+  ...ofBulkOperation('CancelBulkOperation'),
+  ...cases('ListBulkOperations', 'derived', [
+    ['no parameters', {}, NO_BULK_OPERATIONS],
+    ...[1, 10, 25].map(
+      (MaxResults): Row => [`a page of ${MaxResults}`, { MaxResults }, NO_BULK_OPERATIONS],
+    ),
+    ...[-1, 0, 26].map(
+      (MaxResults): Row => [`a page of ${MaxResults}`, { MaxResults }, CONSTRAINT],
+    ),
+    ...['', 'x', 'f'.repeat(112)].map(
+      (NextToken): Row => [
+        `a wrong token of ${NextToken.length} characters`,
+        { NextToken },
+        invalid('Invalid NextToken'),
+      ],
+    ),
+  ]),
   ...cases('ExportTableToPointInTime', 'derived', [
     ...badPlaces((S3Bucket, S3Prefix) => ({ ...EXPORT, S3Bucket, S3Prefix })),
     ...['/etc', 'a//b'].map(

@@ -13,6 +13,7 @@ import { errorReply, textReply } from './replies.ts';
 import type { HttpReply, HttpRequest, RequestHandler, Responder } from './request.ts';
 import { requestIds } from './request-ids.ts';
 import { ADMIN_PREFIX, ANY_PATH, ROUTES, type Route } from './routes.ts';
+import { isForS3, s3Answer } from './s3.ts';
 import type { Administration, ConsoleSite, Service } from './service.ts';
 import { isForSts, stsAnswer } from './sts.ts';
 import { targetOf } from './target.ts';
@@ -60,9 +61,15 @@ export function dispatcher(options: DispatcherOptions): RequestHandler {
     answer: stsAnswer(options.authentication, requestIds(options.random), options.place),
   };
   const kms: Endpoint = { pages: 'named', answer: kmsAnswer(options) };
+  const { localBuckets } = options;
+  const s3: Endpoint | undefined = localBuckets && {
+    pages: 'own',
+    answer: s3Answer(localBuckets, options.authentication),
+  };
 
   const find = (request: HttpRequest): Endpoint | undefined => {
     const { method, path } = request;
+    if (s3 && path !== '/' && !path.startsWith(ADMIN_PREFIX) && isForS3(request)) return s3;
     const mayBeSts = (method === 'POST' || method === 'GET') && (path === '/' || !paths.has(path));
     if (mayBeSts && isForSts(request) && !path.startsWith(ADMIN_PREFIX)) return sts;
     if (method === 'POST' && isForKms(request) && !path.startsWith(ADMIN_PREFIX)) return kms;

@@ -74,7 +74,7 @@ const DEV = { ...admin('ChangeCluster'), caller: 'dev' } as const;
 
 /**
  * Everything that a node serves over HTTP. A new path needs a row here, and a file in handlers/ if it takes more than a few lines.
- * Requests for STS have no path of their own: see sts.ts.
+ * Requests for STS and S3 have no path of their own: see sts.ts and s3.ts.
  */
 export const ROUTES: readonly Route[] = [
   { path: '/', method: 'POST', ...CLIENT, access: 'key', handler: callApi },

@@ -1,7 +1,7 @@
 import type { ApiRequest, ApiResponse } from '../../api/dynamodb/index.ts';
 import type { Place } from '../../api/policy/index.ts';
 import type { TestSettings } from '../../base/ports/index.ts';
-import type { BackupAdministration } from '../../cluster/backups/index.ts';
+import type { BackupAdministration, Backups } from '../../cluster/backups/index.ts';
 import type { MayScan, Node, StatusPage } from '../../cluster/node/index.ts';
 import type { RegionReceiver } from '../../cluster/regions/index.ts';
 import type { IndexCheck } from '../../cluster/service/index.ts';
@@ -36,6 +36,8 @@ export interface Service {
   readonly regions?: PeerRegions | undefined;
   readonly audit?: Audit | undefined;
   readonly tests?: TestLink | undefined;
+  /** Only the API's listener of a local cluster has it, and then answers a part of S3's API. */
+  readonly localBuckets?: Backups | undefined;
   /** Undefined if the listener does not serve the API. */
   readonly discovery?: Discovery | undefined;
 }

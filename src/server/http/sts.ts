@@ -86,6 +86,6 @@ function xmlReply(status: number, root: string, content: string, requestId: stri
   return { status, contentType: 'text/xml', body, requestId };
 }
 
-function element(name: string, text: string): string {
+export function element(name: string, text: string): string {
   return `<${name}>${text.replace(/[&<>]/g, (one) => `&#${one.charCodeAt(0)};`)}</${name}>`;
 }

@@ -115,6 +115,7 @@ export async function startListeners(
     consoleHosts: [advertised, ...(options.consoleHosts ?? [])],
     rootStatus: options.rootStatus,
     tests: options.tests,
+    localBuckets: options.tests && context.backups,
     wrapHandler: options.wrapHandler,
     discovery: options.isBehindFront
       ? undefined

@@ -406,7 +406,7 @@ test('requests are recorded with keys, errors, counts and capacity, and their re
       faults: ['throttle'],
     },
     { operation: 'PutItem', keys, error: undefined, capacityUnits: 2, faults: [] },
-    { operation: 'Scan', table: 'Logs', keys: [], count: 2, scannedCount: 7, capacityUnits: 0.5 },
+    { operation: 'Scan', table: 'Logs', keys: [], count: 2, scannedCount: 7, capacityUnits: 2 },
     {
       operation: 'BatchGetItem',
       tables: [TableName, 'Logs'],

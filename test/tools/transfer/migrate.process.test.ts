@@ -279,7 +279,7 @@ describe.concurrent('items that no put can write', () => {
       ExpressionAttributeValues: { ':v': value },
     });
 
-  test('[M6] those that are older than an index and do not fit it arrive, also after a kill, and go on changing', async () => {
+  test('[M6] those that are older than an index and do not fit it arrive, also after a kill, and can be repaired', async () => {
     const scene = await sceneOf('older', OF_FLOTILLA);
     const TableName = scene.table;
     await scene.put('fits', { tag: { S: 'x' } });
@@ -309,7 +309,7 @@ describe.concurrent('items that no put can write', () => {
     await until('the index', isBuilt);
     following.kill();
     await following.ended;
-    await update(scene, 'number', 'SET fresh = :v REMOVE stale', { S: 'y' });
+    await update(scene, 'number', 'SET fresh = :v REMOVE stale, tag', { S: 'y' });
     const changes: Typed[] = [];
     const before: Hook = (_, operation, input) =>
       operation === 'UpdateTable' && changes.push(input);

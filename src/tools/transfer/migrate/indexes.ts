@@ -10,7 +10,7 @@ const POLL_MS = 200;
 const LIST = 'L';
 
 /** The parameter of UpdateTable for this kind of index. */
-function updatesOf({ definition }: GlobalIndex): string {
+export function updatesOf({ definition }: GlobalIndex): string {
   return definition['VectorAttribute'] ? 'VectorIndexUpdates' : 'GlobalSecondaryIndexUpdates';
 }
 

@@ -5,7 +5,7 @@ import type { Members } from '../../formats/index.ts';
 import type { ReadLimit } from '../read-limit.ts';
 import { type Cursor, onlyKeys, type Page, pagesOf, readEach } from '../reading.ts';
 import { itemOf, type Table } from '../table.ts';
-import type { Indexes } from './indexes.ts';
+import { type Indexes, updatesOf } from './indexes.ts';
 import { PIECE_LENGTH_MAX, putInPieces, updateAround } from './pieces.ts';
 
 /** Items by their keys, as `Table.keyOf` gives them. Undefined: there is no item. */
@@ -108,11 +108,17 @@ export class Pair {
       refusing.length > 0
         ? (await target.call<{ Item?: Members }>('GetItem', input)).Item
         : undefined;
+    if (old && areEqual(old, item)) return;
     const kept: string[] = [];
     for (const index of refusing) {
       const names = index.keys.map(({ name }) => name);
-      // An update is taken as long as it leaves the keys of the index alone.
-      if (old && areEqual(only(names, old), only(names, item))) kept.push(...names);
+      // Only a vector index takes an update that leaves its wrong attributes alone.
+      if (
+        old &&
+        updatesOf(index) === 'VectorIndexUpdates' &&
+        areEqual(only(names, old), only(names, item))
+      )
+        kept.push(...names);
       else await indexes.drop(index, key);
     }
     if (old && kept.length > 0) await updateAround(target, old, item, kept);
