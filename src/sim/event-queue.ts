@@ -29,9 +29,7 @@ export class EventQueue {
       this.#near.push(event);
       return;
     }
-    const bucket = this.#far.get(number);
-    if (bucket) bucket.push(event);
-    else this.#far.set(number, [event]);
+    this.#far.getOrInsert(number, []).push(event);
   }
 
   /** Removes {@link first}. */

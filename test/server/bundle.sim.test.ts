@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { bundleOf } from '../../src/server/doctor/index.ts';
 import { createTable, formedWorld, nodeOf } from '../support/world.ts';
 
@@ -57,7 +58,7 @@ test('[O6] a bundle has no text of an error, no segment and no whole hash, and k
   await createTable(world, 't');
   const node = nodeOf(world, 'n1');
   node.monitor.events.record('job-failed', 'a job has failed', { detail: ERROR });
-  const status = await world.settle(node.status());
+  const status = await world.settle(node.status({}, SEES_ALL));
   const others = {
     events: { value: await world.settle(node.diagnostics.events({ limit: 100 })) },
     history: { failure: 'no answer' },

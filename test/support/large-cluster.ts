@@ -1,7 +1,9 @@
 // A made-up cluster of hosts with 16 processes in three zones: its map, and the reports of its nodes. Nothing runs.
+
 import { grouped } from '../../src/base/collections/index.ts';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import type { Vitals } from '../../src/base/monitor/index.ts';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import {
   type BriefRequest,
   type NodeStatus,
@@ -106,7 +108,7 @@ export class MadeUpNodes implements Pick<Rpc, 'ask'> {
   };
 
   status(page: StatusPage = {}, { clock } = waitingClock(0)) {
-    return collectStatus(this.#map, this, page, clock);
+    return collectStatus(this.#map, this, page, clock, SEES_ALL);
   }
 
   #inventory(node: string) {

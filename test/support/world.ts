@@ -1,6 +1,7 @@
 import type { ApiRequest, ApiResponse } from '../../src/api/dynamodb/index.ts';
 import { utf8Text } from '../../src/base/bytes/index.ts';
 import type { ClusterStatus, Node } from '../../src/cluster/node/index.ts';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import type { Failure, Router } from '../../src/cluster/router/index.ts';
 import { nodeHost } from '../../src/platform/system/index.ts';
 import { assertDone, type Request, requestOf } from '../../src/sim/clients/requests.ts';
@@ -66,7 +67,7 @@ export function nodeOf(world: World, name: string): Node {
 }
 
 export function statusOf(world: World, via: string): Promise<ClusterStatus> {
-  return world.settle(nodeOf(world, via).status());
+  return world.settle(nodeOf(world, via).status({}, SEES_ALL));
 }
 
 /** Creates a table and waits until it can be used. */

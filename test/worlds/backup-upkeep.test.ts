@@ -8,6 +8,7 @@ import {
   Folder,
   verifyArchive,
 } from '../../src/cluster/backups/index.ts';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { SimStore } from '../../src/sim/index.ts';
 import type { ArchivePointer, KeySettings } from '../../src/state/controller/index.ts';
 import { encodeCommand } from '../../src/state/store/index.ts';
@@ -215,7 +216,9 @@ describe('restores', () => {
     void one.ask('RestoreTableFromBackup', { BackupArn, TargetTableName: 'copy' });
     const loadOfCopy = async () => {
       await world.run(6_000);
-      const status = await world.settle(world.machine('n1').node?.status() ?? Promise.reject());
+      const status = await world.settle(
+        world.machine('n1').node?.status({}, SEES_ALL) ?? Promise.reject(),
+      );
       const shards = status.tables.find(({ name }) => name === 'copy')?.shards ?? [];
       return shards.reduce((sum, { perSecond }) => sum + perSecond, 0);
     };

@@ -1,5 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { InvariantError } from '../../src/base/invariant/index.ts';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import type { Raft } from '../../src/raft/index.ts';
 import { differences } from '../../src/sim/check/contents.ts';
 import type { World } from '../../src/sim/index.ts';
@@ -71,7 +72,7 @@ describe('a replica that meets a broken invariant', () => {
     };
     await world.until(() => broken(world, 'n2').includes(1));
     const { node } = world.machine('n2');
-    const status = await world.settle(node?.status() ?? Promise.reject());
+    const status = await world.settle(node?.status({}, SEES_ALL) ?? Promise.reject());
     expect(status.groups[1]?.stopped).toEqual({
       n2: expect.stringContaining('a count is below zero'),
     });

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { compareDigests, type Difference } from '../../src/cluster/node/repair/state-comparison.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { Machine, World } from '../../src/sim/index.ts';
@@ -159,7 +160,9 @@ describe('a replica that went apart', () => {
         expect((await world.settle(writing)).kind).toBe('unavailable');
         if (start === 0) wrong.kill();
       }
-      const status = await world.settle((other.node as NonNullable<typeof other.node>).status());
+      const status = await world.settle(
+        (other.node as NonNullable<typeof other.node>).status({}, SEES_ALL),
+      );
       expect(status.groups.find(({ id }) => id === group)?.quarantined).toEqual({
         [wrong.name]: `quarantined: ${reason}`,
       });

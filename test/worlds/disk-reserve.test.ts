@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { handle } from '../../src/api/dynamodb/index.ts';
 import { utf8 } from '../../src/base/bytes/index.ts';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { checkDisks } from '../../src/server/doctor/machine-checks.ts';
 import { areAtHome, areCaughtUp } from '../../src/sim/check/contents.ts';
 import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
@@ -26,7 +27,9 @@ function put(world: World, TableName: string, i: number): Promise<string> {
 }
 
 async function fullNodes(world: World): Promise<string[] | undefined> {
-  const status = await world.settle(Promise.resolve(world.machine('n1').node?.status()));
+  const status = await world.settle(
+    Promise.resolve(world.machine('n1').node?.status({}, SEES_ALL)),
+  );
   return status?.nodes.filter(({ diskFull }) => diskFull).map(({ name }) => name);
 }
 

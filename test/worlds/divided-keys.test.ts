@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes/index.ts';
 import { NO_ROUTE, parseHint } from '../../src/base/hints/index.ts';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { firstPiece } from '../../src/cluster/router/page-parts.ts';
 import { RoutingTable } from '../../src/cluster/router/routing-table.ts';
 import { nodeHost } from '../../src/platform/system/index.ts';
@@ -112,7 +113,7 @@ describe('a large key of a global index', () => {
       expect(firstPiece(routes, index.id, { ...range, reverse })).toMatchObject(range);
     }
 
-    const status = await world.settle(nodeOf(world, 'n2').status({ holes: true }));
+    const status = await world.settle(nodeOf(world, 'n2').status({ holes: true }, SEES_ALL));
     checkShown(status);
     expect(status.largePartitions).toBeUndefined();
     const shown = status.tables.flatMap(({ shards }) => shards);
@@ -130,20 +131,20 @@ describe('a large key of a global index', () => {
     const attributes = [{ name: 'phase', type: 'S' }] as const;
     const key = { table: index.id, hash, attributes, isWrite: false };
     const { hints } = routerOf(world, 'n1');
-    const hint = parseHint(hints.hintFor(key, NO_ROUTE) ?? '');
+    const hint = parseHint(hints.hintFor(key, NO_ROUTE, () => true) ?? '');
     if (!hint) throw new Error('a client drops the hint');
     const cached = new TableRoutes(hint);
     cached.add(hint);
     const route = cached.routeOf(parts[0]?.hashStart.slice(0, 16) ?? '');
     expect(route?.nodes[0]).toBe(world.leader(parts.at(-1)?.group ?? 0)?.name);
-    expect(hints.hintFor(key, route?.version ?? '')).toBeUndefined();
+    expect(hints.hintFor(key, route?.version ?? '', () => true)).toBeUndefined();
   });
 
   test('[C13] adds one group at most, if its sort keys are too much alike for a bound', async () => {
     const world = await ordersWorld();
     await write(world, 'open', numbers(120), 'p'.repeat(300));
     await world.run(60_000);
-    const status = await world.settle(nodeOf(world, 'n1').status({ holes: true }));
+    const status = await world.settle(nodeOf(world, 'n1').status({ holes: true }, SEES_ALL));
     expect(status.largePartitions).toMatchObject([{ index: IndexName, items: 120 }]);
     const tableBytes = status.totals.bytes - (status.largePartitions?.[0]?.bytes ?? 0);
     const groups = status.groups.filter(({ joined }) => joined);

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { RaftLog } from '../../src/raft/raft-log.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { World } from '../../src/sim/index.ts';
@@ -77,7 +78,9 @@ test('[L3] a node that is away is shown as behind, and catches up from a log tha
   });
   const table = await createTable(world, 't');
   const behind = async () => {
-    const status = await world.settle(Promise.resolve(world.machine('n1').node?.status()));
+    const status = await world.settle(
+      Promise.resolve(world.machine('n1').node?.status({}, SEES_ALL)),
+    );
     return status?.groups.slice(1).map(({ behindSeconds }) => behindSeconds);
   };
   world.kill('n3');

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { segmentRange } from '../../src/api/dynamodb/plan/scan-segment.ts';
 import { utf8Text } from '../../src/base/bytes/index.ts';
 import { hotKeys } from '../../src/cli/status/status-load.ts';
-import type { MayScan, StatusPage } from '../../src/cluster/node/index.ts';
+import { type MayScan, SEES_ALL, type StatusPage } from '../../src/cluster/node/index.ts';
 import { hashAfter, hashToHex, overlapping } from '../../src/state/item/index.ts';
 import {
   callApi,
@@ -91,7 +91,7 @@ test('[O10] who may not scan a table learns no hash of its keys, not even by bis
     for (let i = 0; i < 60; i++)
       await world.settle(put(routerOf(world, 'n1'), table, `k${i}`, 'v'.repeat(1_000)));
   await world.run(120_000);
-  const shardsOf = async (page: StatusPage, mayScan?: MayScan) =>
+  const shardsOf = async (page: StatusPage, mayScan: MayScan = SEES_ALL) =>
     (await world.settle(nodeOf(world, 'n2').status(page, mayScan))).tables[0]?.shards ?? [];
   const watched = (page: StatusPage) => shardsOf(page, (_, id) => id === open.id);
   expect(await watched({ table: 'open' })).toEqual(await shardsOf({ table: 'open' }));

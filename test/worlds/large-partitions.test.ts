@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { checkStatus, type Scan, withKey } from '../../src/server/doctor/index.ts';
 import { contains, hashToHex } from '../../src/state/item/index.ts';
 import { mapOf } from '../support/nodes.ts';
@@ -49,7 +50,9 @@ test('the doctor names the partition keys of a table and an index whose shards c
   }
   await world.run(60_000);
 
-  const status = await world.settle(nodeOf(world, 'n2').status({ limit: 0, holes: true }));
+  const status = await world.settle(
+    nodeOf(world, 'n2').status({ limit: 0, holes: true }, SEES_ALL),
+  );
   expect(JSON.stringify(status)).not.toMatch(/"(large|open)"/);
   const findings = async (scan: Scan) => {
     const largePartitions = [];

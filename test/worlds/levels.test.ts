@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { FLOOR_LEVEL, NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import type { World } from '../../src/sim/index.ts';
 import { Workload } from '../support/workload.ts';
 import { createTable, formedWorld, makeWorld } from '../support/world.ts';
@@ -44,7 +45,9 @@ describe('the level of a cluster', () => {
     await world.until(() => isAt(world, NEWEST_LEVEL), 20_000);
     await workload.stop();
     expect(await workload.faults()).toEqual([]);
-    const status = await world.settle(world.machine('n1').node?.status() ?? Promise.reject());
+    const status = await world.settle(
+      world.machine('n1').node?.status({}, SEES_ALL) ?? Promise.reject(),
+    );
     expect(status.level).toBe(NEWEST_LEVEL);
     expect(status.nodes.map(({ level }) => level)).toEqual(NAMES.map(() => NEWEST_LEVEL));
   });

@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
-import type { ClusterStatus, Node } from '../../src/cluster/node/index.ts';
+import { type ClusterStatus, type Node, SEES_ALL } from '../../src/cluster/node/index.ts';
 import type { World } from '../../src/sim/index.ts';
 import { lookupOf } from '../../src/state/controller/index.ts';
 import { encodeCommand } from '../../src/state/store/index.ts';
@@ -61,7 +61,7 @@ test('[C9] a table is created, written, listed and deleted without a look at the
     await world.settle(put(router, table, 'k', 'v'));
     expect(await world.settle(router.catalogue.listTables(undefined, 2))).toEqual(['new', 't0']);
     await world.settle(router.catalogue.tableStatistics(table));
-    const { totals, tables } = await world.settle(node.status({ table: 'new' }));
+    const { totals, tables } = await world.settle(node.status({ table: 'new' }, SEES_ALL));
     expect(totals).toEqual({ tables: 1_001, changing: 0, shards: 1_001, items: 1, bytes: 5 });
     expect(tables).toMatchObject([{ name: 'new', shards: [{ items: 1 }] }]);
     await world.settle(router.catalogue.deleteTable(table));
@@ -78,14 +78,16 @@ test('[C9] the pages of the status have each table once, and the default has all
   const asked = world.machine(world.others(node.self)[0] ?? '').node as Node;
   const names: string[] = [];
   for (let after: string | undefined = ''; after !== undefined; ) {
-    const page: ClusterStatus = await world.settle(asked.status({ limit: 250, after }));
+    const page: ClusterStatus = await world.settle(asked.status({ limit: 250, after }, SEES_ALL));
     expect(page.tables).toHaveLength(250);
     names.push(...page.tables.map(({ name }) => name));
     after = page.next;
   }
   expect(names).toEqual(NAMES.toSorted());
-  expect((await world.settle(asked.status())).tables).toHaveLength(NAMES.length);
-  expect(await tablesSeen(() => world.settle(asked.status({ limit: 5 })))).toBeLessThan(250);
+  expect((await world.settle(asked.status({}, SEES_ALL))).tables).toHaveLength(NAMES.length);
+  expect(await tablesSeen(() => world.settle(asked.status({ limit: 5 }, SEES_ALL)))).toBeLessThan(
+    250,
+  );
 });
 
 test('[S6] a shard that is left over is found among all the others', async () => {

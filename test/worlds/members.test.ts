@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import { SimRandom, type World } from '../../src/sim/index.ts';
 import type { ControllerOutcome, GroupRecord } from '../../src/state/controller/index.ts';
@@ -62,7 +63,9 @@ describe('a replica that moves', () => {
     await settled(world, 1, ['n2', 'n3', 'n4']);
     await world.run(3_000);
     expect(world.leader(1)?.name).toBe('n4');
-    const status = await world.settle(world.machine('n1').node?.status() ?? Promise.reject());
+    const status = await world.settle(
+      world.machine('n1').node?.status({}, SEES_ALL) ?? Promise.reject(),
+    );
     const group = status.groups.find(({ id }) => id === 1);
     expect(group).toMatchObject({ leader: 'n4', learners: [] });
     expect(group?.voters.toSorted()).toEqual(['n2', 'n3', 'n4']);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { FLOOR_LEVEL } from '../../src/base/levels/index.ts';
-import type { Node } from '../../src/cluster/node/index.ts';
+import { type Node, SEES_ALL } from '../../src/cluster/node/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { Backup, World } from '../../src/sim/index.ts';
 import { ask } from '../support/nodes.ts';
@@ -80,10 +80,11 @@ describe('a data directory that is replaced by an older copy of itself', () => {
       await isNoticed(world);
       const asked = world.machine('n3').node as Node;
       const end = world.time.now + 30_000;
-      while (!isWhole(await world.settle(asked.status()))) expect(world.time.now).toBeLessThan(end);
+      while (!isWhole(await world.settle(asked.status({}, SEES_ALL))))
+        expect(world.time.now).toBeLessThan(end);
       world.powerOff('n2');
       await world.run(6_000);
-      const { groups } = await world.settle(asked.status());
+      const { groups } = await world.settle(asked.status({}, SEES_ALL));
       expect(groups.filter(({ leader }) => leader === '')).toEqual([]);
     },
   );

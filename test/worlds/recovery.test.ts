@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { FLOOR_LEVEL, NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { checkShards } from '../../src/server/doctor/cluster-checks.ts';
 import { areAtHome, areCaughtUp, differences, miscounted } from '../../src/sim/check/contents.ts';
 import { undeleted } from '../../src/sim/check/dropped.ts';
@@ -114,7 +115,7 @@ async function recover(world: World, lost = LOST): Promise<readonly string[]> {
 }
 
 function statusOf(world: World) {
-  return world.settle(nodeOf(world, 'n5').status({ holes: true }));
+  return world.settle(nodeOf(world, 'n5').status({ holes: true }, SEES_ALL));
 }
 
 async function problems(world: World): Promise<string[]> {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { checkStatus } from '../../src/server/doctor/index.ts';
 import { isEven } from '../../src/sim/check/placement.ts';
 import type { World } from '../../src/sim/index.ts';
@@ -43,7 +44,7 @@ async function writeUntilRefused(world: World, api: StreamApi, table = TableName
 }
 
 async function diskFindings(world: World) {
-  const status = await world.settle(nodeOf(world, 'n1').status());
+  const status = await world.settle(nodeOf(world, 'n1').status({}, SEES_ALL));
   return checkStatus(status, ['disks']).filter(({ message }) => message.includes('stream'));
 }
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { nodeHost } from '../../src/platform/system/index.ts';
 import { checkShards } from '../../src/server/doctor/cluster-checks.ts';
 import { differences } from '../../src/sim/check/contents.ts';
@@ -146,7 +147,7 @@ test('[Y9] a shard that rolls over keeps its measured load', async () => {
   const ResourceArn = `arn:aws:dynamodb:local:000000000000:table/${TableName}`;
   await api.ok('UntagResource', { ResourceArn, TagKeys: [ROLLOVER_TAG] });
   await world.run(6_000);
-  const status = await world.settle(nodeOf(world, 'n1').status());
+  const status = await world.settle(nodeOf(world, 'n1').status({}, SEES_ALL));
   expect(status.tables[0]?.shards[0]?.perSecond).toBeGreaterThan(1);
   const findings = checkShards({ ...status, holes: [], rolloversDelayed: true });
   expect([status.rolloversDelayed, findings[0]?.state]).toEqual([undefined, 'warning']);

@@ -1,5 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
 import { fromHex, utf8, utf8Text } from '../../src/base/bytes/index.ts';
+import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { ClusterClient } from '../../src/cluster/router/index.ts';
 import { IndexCheck } from '../../src/cluster/service/index.ts';
 import { checkIndex } from '../../src/server/doctor/index.ts';
@@ -272,7 +273,7 @@ const ROWS: readonly (readonly [string, number, () => Promise<unknown>])[] = [
       expect(progress.shards.size).toBe(SHARDS);
     },
   ],
-  ['the status', 8, () => nodeOf(world, 'n1').status()],
+  ['the status', 8, () => nodeOf(world, 'n1').status({}, SEES_ALL)],
   // It holds only a few items at a time, so that its time grows with their number.
   [
     "the doctor's check of an index",

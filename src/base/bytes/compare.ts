@@ -1,5 +1,4 @@
 import { allocateBytes } from './slab.ts';
-import { utf8, utf8Text } from './utf8.ts';
 
 /**
  * Compares bytes as unsigned numbers in lexicographic order. The result is negative, zero or positive. A prefix sorts before longer
@@ -38,17 +37,8 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-const DIGITS = utf8('0123456789abcdef');
-
-/** The text is flat. One that is put together piece by piece would be a rope, which takes 32 bytes of the heap for each byte. */
 export function toHex(bytes: Uint8Array): string {
-  const digits = new Uint8Array(2 * bytes.length);
-  for (let i = 0; i < bytes.length; i++) {
-    const byte = bytes[i] as number;
-    digits[2 * i] = DIGITS[byte >>> 4] as number;
-    digits[2 * i + 1] = DIGITS[byte & 0xf] as number;
-  }
-  return utf8Text(digits);
+  return bytes.toHex();
 }
 
 /** More arguments of one call might overflow the stack. */
@@ -73,10 +63,7 @@ export function bytesOfName(name: string): Uint8Array {
 /** The inverse of {@link toHex}. Throws RangeError if the text does not consist of pairs of hexadecimal digits. */
 export function fromHex(text: string): Uint8Array {
   if (!/^([0-9a-f]{2})*$/i.test(text)) throw new RangeError(`not hex: ${text}`);
-  const bytes = new Uint8Array(text.length / 2);
-  for (let i = 0; i < bytes.length; i++)
-    bytes[i] = Number.parseInt(text.slice(2 * i, 2 * i + 2), 16);
-  return bytes;
+  return Uint8Array.fromHex(text);
 }
 
 /** The smallest key after this one. */

@@ -92,8 +92,11 @@ export class EventLog {
       this.#log(happened, at);
       return;
     }
-    const subject = this.#subjects.get(name) ?? { restedAt: at, held: undefined, omitted: 0 };
-    this.#subjects.set(name, subject);
+    const subject = this.#subjects.getOrInsertComputed(name, () => ({
+      restedAt: at,
+      held: undefined,
+      omitted: 0,
+    }));
     if (subject.held) subject.omitted++;
     subject.held = happened;
     if (hasTurn(subject, at)) this.#release(subject, at);

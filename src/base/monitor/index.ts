@@ -9,7 +9,7 @@
 
 export type { BackfillReport } from './backfills.ts';
 export type { ArchiveReport, DamagedBackup, StoreWait, UnprotectedTables } from './backups.ts';
-export { type Validity, type ValidityTrouble, validityTrouble } from './certificates.ts';
+export { type ValidityTrouble, validityTrouble } from './certificates.ts';
 export { EVENT_LEVELS, type EventLevel, type EventName, isOfTopology } from './event-kinds.ts';
 export {
   EVENTS_KEPT,

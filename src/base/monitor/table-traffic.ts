@@ -124,17 +124,11 @@ export class TableTraffic {
     ms: number,
   ): void {
     const counts = this.#countsOf(table);
-    let durations = counts.durations.get(kind);
-    if (durations === undefined) {
-      durations = new Histogram();
-      counts.durations.set(kind, durations);
-    }
-    durations.add(ms);
-    let outcomes = counts.operations.get(operation);
-    if (outcomes === undefined) {
-      outcomes = { succeeded: 0, failed: undefined };
-      counts.operations.set(operation, outcomes);
-    }
+    counts.durations.getOrInsertComputed(kind, () => new Histogram()).add(ms);
+    const outcomes = counts.operations.getOrInsertComputed(operation, () => ({
+      succeeded: 0,
+      failed: undefined,
+    }));
     counts.fresh++;
     if (error === undefined) {
       outcomes.succeeded++;

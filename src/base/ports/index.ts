@@ -38,4 +38,4 @@ export {
 } from './test-settings.ts';
 export { fromMs, type Timestamp, toMs } from './timestamp.ts';
 export type { Watchdog } from './watchdog.ts';
-export type { Worker, WorkerHandler, WorkerPriority, Workers } from './workers.ts';
+export type { Worker, WorkerPriority, Workers } from './workers.ts';

@@ -16,7 +16,6 @@ export {
   type Methods,
   soleEndpoint,
 } from './endpoint.ts';
-export type { ErrorClass } from './errors.ts';
 export { Pipeline } from './pipeline.ts';
-export { type PoolOptions, type Session, WorkerLostError, WorkerPool } from './pool.ts';
+export { type Session, WorkerLostError, WorkerPool } from './pool.ts';
 export { type Routine, type RoutineTable, serveRoutines } from './serve.ts';

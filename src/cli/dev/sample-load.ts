@@ -194,9 +194,7 @@ export class SampleLoad {
 
   #second(): { acknowledged: number; retries: number } {
     const second = Math.floor(Date.now() / 1000);
-    const counts = this.#seconds.get(second) ?? { acknowledged: 0, retries: 0 };
-    this.#seconds.set(second, counts);
-    return counts;
+    return this.#seconds.getOrInsertComputed(second, () => ({ acknowledged: 0, retries: 0 }));
   }
 
   async #checkRegularly(): Promise<void> {

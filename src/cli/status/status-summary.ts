@@ -1,5 +1,4 @@
 import { sizeText } from '../../base/bytes/index.ts';
-import { grouped } from '../../base/collections/index.ts';
 import type { ClusterStatus, ShardRange } from '../../cluster/node/index.ts';
 import { groupsByNode, hasMajority, isBusy, missingVoters } from '../../cluster/node/portable.ts';
 import { checkStatus } from '../../server/doctor/index.ts';
@@ -67,9 +66,9 @@ export function places({ nodes, groups }: ClusterStatus): string[] {
       ? sizeText(sumOf(some, ({ vitals }) => vitals?.engine?.usedBytes ?? 0))
       : '',
   ];
-  const zones = [...grouped(nodes.map((node) => [node.zone, node] as const))];
+  const zones = [...Map.groupBy(nodes, (node) => node.zone)];
   const isWell = (some: Nodes) => Number(troublesOf(some).length === 0);
-  const hosts = [...grouped(nodes.map((node) => [hostOf(node), node] as const))].sort(
+  const hosts = [...Map.groupBy(nodes, (node) => hostOf(node))].sort(
     ([, a], [, b]) => isWell(a) - isWell(b),
   );
   const more = hosts.splice(HOSTS_SHOWN).length;

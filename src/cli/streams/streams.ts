@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync } from 'node:fs';
 import { appendFile } from 'node:fs/promises';
-import { relative, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { setTimeout } from '../../platform/timers/index.ts';
 import type { Trigger, TriggerOptions } from '../../public-types.ts';
 import {
@@ -101,7 +101,8 @@ export async function trigger(table: string | undefined, flags: TriggerFlags): P
     fail('--stack, --parameters, --functions and --function-urls need --template');
   const { url, handler: file, checkpointTable, batchSize, maxRetries, bisect } = flags;
   if (!url && file === undefined) fail('name the handler with --handler FILE or --url URL');
-  const { name = failWithoutName(flags) } = flags;
+  // No name can be derived: two services may both have a `handler.mjs`, and each would then get only a part of the records.
+  const { name = fail('add --name with a name that no other consumer of the table has') } = flags;
   const reading = await readingOptions(table, flags);
   const onFailure = destinationOf(flags);
   const { timeout = TIMEOUT_MS.otherwise } = flags;
@@ -132,20 +133,6 @@ export async function trigger(table: string | undefined, flags: TriggerFlags): P
   await running.stop();
   stopped.abort();
   pool?.close();
-}
-
-/**
- * No name can be derived: two services may both have a `handler.mjs`, and each would then get only a part of the records. Up to 0.7.0, the
- * name was the handler's path and export, or the URL without its query, which may be a secret.
- */
-function failWithoutName({ url, handler = '', export: name }: TriggerFlags): never {
-  const earlier = url
-    ? `${url.origin}${url.pathname}`
-    : `${relative('.', handler).replaceAll('\\', '/')}#${name}`;
-  const quoted = `'${earlier.replaceAll("'", "'\\''")}'`;
-  return fail(
-    `add --name with a name that no other consumer of the table has. If this trigger has run without a name before, --name ${quoted} continues from its checkpoints`,
-  );
 }
 
 async function readingOptions(

@@ -148,8 +148,7 @@ export function runsToMerge({ bases, runs }: Pick<ArchiveIndex, 'bases' | 'runs'
     let size = 0;
     for (let bytes = SMALL_RUN_BYTES; bytes < run.bytes; bytes *= FAN_IN) size++;
     const name = `${size} ${bases.findLastIndex(({ after }) => after < run.lastStamp)}`;
-    const others = classes.get(name) ?? [];
-    classes.set(name, others);
+    const others = classes.getOrInsert(name, []);
     if (others.push(run) === FAN_IN) due.push(others.splice(0));
   }
   return due;

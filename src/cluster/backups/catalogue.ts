@@ -265,9 +265,7 @@ export class Catalogue {
 function inSequence(byId: readonly Manifest[]): Manifest[] {
   const ofClusters = new Map<string, Manifest[]>();
   for (const manifest of byId.toSorted((a, b) => (a.sequence ?? 0) - (b.sequence ?? 0))) {
-    const others = ofClusters.get(manifest.clusterId) ?? [];
-    ofClusters.set(manifest.clusterId, others);
-    others.push(manifest);
+    ofClusters.getOrInsert(manifest.clusterId, []).push(manifest);
   }
   return byId.flatMap(({ clusterId }) => ofClusters.get(clusterId)?.shift() ?? []);
 }

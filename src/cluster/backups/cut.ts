@@ -110,14 +110,10 @@ async function attemptCut(
   for (const { table, copy } of copiesOfCut(map, cut)) {
     const byGroup = new Map<GroupId, ShardEpoch[]>();
     for (const { id, epoch, group } of table.shards) {
-      const own = byGroup.get(group) ?? [];
-      byGroup.set(group, own);
-      own.push({ shard: id, epoch });
+      byGroup.getOrInsert(group, []).push({ shard: id, epoch });
     }
     for (const [group, shards] of byGroup) {
-      const tables = groups.get(group) ?? [];
-      groups.set(group, tables);
-      tables.push({ table: table.id, space: copy.space, shards });
+      groups.getOrInsert(group, []).push({ table: table.id, space: copy.space, shards });
     }
   }
   const inAll = async (step: CutShardsCommand['step']) => {

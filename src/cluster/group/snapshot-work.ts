@@ -50,8 +50,7 @@ export class SnapshotWork {
   /** Resolves when a snapshot may be offered to the node, with a function that must be called once when it is sent or withdrawn. */
   turnToSend(group: number, node: string, need: () => Need): Promise<() => void> {
     if (group === this.#smallGroup) return NO_TURN;
-    const turns = this.#sending.get(node) ?? new Semaphore(1);
-    this.#sending.set(node, turns);
+    const turns = this.#sending.getOrInsertComputed(node, () => new Semaphore(1));
     return turns.take(need);
   }
 

@@ -8,9 +8,8 @@
 export { IndexFeeder } from './indexes/index-feeder.ts';
 export type { JobContext } from './job-context.ts';
 export type { LedGroup, LocalNode } from './local-node.ts';
-export type { RoutineTools } from './routine-kit.ts';
 export { ROUTINES } from './routines.ts';
 export { ShardMover } from './shards/shard-mover.ts';
 export { ShardReconciler } from './shards/shard-reconciler.ts';
 export type { Jobs } from './start.ts';
-export { type CatchUp, type JobOptions, type JobProgress, startJobs } from './start.ts';
+export { type JobOptions, type JobProgress, startJobs } from './start.ts';

@@ -1,4 +1,3 @@
-import { grouped } from '../../base/collections/index.ts';
 import { type ExpiryReport, emptyExpiryReport } from '../../base/monitor/index.ts';
 import {
   type GroupId,
@@ -245,7 +244,7 @@ export class ItemExpirer extends JobBase {
       const found = await group.inSlices(dueEntries(request));
       if (!found || !isRetired(id, group.shards(table))) return;
       const { entries, bytes, next } = found;
-      const byTable = grouped(entries.map((one) => [storagePlace(one.key).table, one] as const));
+      const byTable = Map.groupBy(entries, (one) => storagePlace(one.key).table);
       for (const [other, own] of byTable)
         if (other !== table && !(await remove(other, own, false))) return;
       if (!(await remove(table, byTable.get(table) ?? [], !next))) return;

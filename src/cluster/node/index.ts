@@ -37,7 +37,7 @@ export { type CompactionProgress, isRunning } from './report/compaction-progress
 export type { CopyProgress } from './report/copies.ts';
 export type { Hole } from './report/holes.ts';
 export type { LargePartition } from './report/large-partitions.ts';
-export { drainObstacle, quorumsIn, quorumsNeeding, toleranceOf } from './report/tolerance.ts';
+export { quorumsIn, quorumsNeeding, toleranceOf } from './report/tolerance.ts';
 export type { NodeVitals } from './report/vitals.ts';
 export type { Absence } from './rpc/answers.ts';
 export {
@@ -53,7 +53,7 @@ export {
 } from './rpc/archive-tasks.ts';
 export type { BucketQuestion, BucketView } from './rpc/bucket-views.ts';
 export type { ClusterEvent, ClusterEvents } from './status/events.ts';
-export type { MayScan } from './status/hidden-hashes.ts';
+export { type MayScan, SEES_ALL } from './status/hidden-hashes.ts';
 export type { ClusterHistory } from './status/history.ts';
 export type { ClusterProfiles } from './status/profiles.ts';
 export type { StatusPage } from './status/reports.ts';

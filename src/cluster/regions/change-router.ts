@@ -108,7 +108,7 @@ function commandsByGroup(
     if (!command || command.changes.length === COMMAND_CHANGES || command.bytes >= COMMAND_BYTES) {
       command = { changes: [], bytes: 0 };
       open.set(name, command);
-      commands.set(group, [...(commands.get(group) ?? []), command.changes]);
+      commands.getOrInsert(group, []).push(command.changes);
     }
     command.changes.push(change);
     command.bytes += change.key.length + (change.item?.json.length ?? 0);

@@ -78,8 +78,7 @@ export class RegionLinks {
   ): Promise<Batch | undefined> {
     const { clock } = this.#client;
     const { region, uuid: to, feed: id } = feed.peer;
-    const window = this.windows.get(region) ?? new SendWindow(clock);
-    this.windows.set(region, window);
+    const window = this.windows.getOrInsertComputed(region, () => new SendWindow(clock));
     const room = await window.reserve(this.#troubles.has(id));
     try {
       const batch = await read(room.bytes);

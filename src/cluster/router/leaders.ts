@@ -44,9 +44,10 @@ export class Leaders {
   }
 
   #stateOf(group: GroupId) {
-    const state = this.#byGroup.get(group) ?? { sleepers: new Set<() => void>(), changedAt: 0 };
-    this.#byGroup.set(group, state);
-    return state;
+    return this.#byGroup.getOrInsertComputed(group, () => ({
+      sleepers: new Set<() => void>(),
+      changedAt: 0,
+    }));
   }
 
   /** The node that led the group when it last answered a request. */

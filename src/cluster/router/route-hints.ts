@@ -31,7 +31,7 @@ export class RouteHints implements Hints {
     this.#client = client;
   }
 
-  hintFor(key: UsedKey, version: string, mayUseAllKeys = () => true): string | undefined {
+  hintFor(key: UsedKey, version: string, mayUseAllKeys: () => boolean): string | undefined {
     const { routing, cluster, leaders } = this.#client;
     const routes = routing.routes(key.table);
     const position = lastPositionOf(routes, key.hash);

@@ -124,12 +124,7 @@ function routesOf(shards: Table['shards'], older: readonly Route[]): readonly Ro
 const NODES = new WeakMap<GroupRecord, readonly NodeName[]>();
 
 function nodesOf(group: GroupRecord): readonly NodeName[] {
-  let nodes = NODES.get(group);
-  if (!nodes) {
-    nodes = group.replicas.map(({ node }) => node);
-    NODES.set(group, nodes);
-  }
-  return nodes;
+  return NODES.getOrInsertComputed(group, () => group.replicas.map(({ node }) => node));
 }
 
 function routeIn(routes: readonly Route[], hash: Hash64, key?: Uint8Array): Route | undefined {

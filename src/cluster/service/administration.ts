@@ -26,7 +26,7 @@ export class Administration {
     this.#random = random;
   }
 
-  status(page?: StatusPage, mayScan?: MayScan): Promise<ClusterStatus> {
+  status(page: StatusPage, mayScan: MayScan): Promise<ClusterStatus> {
     return this.#node.status(page, mayScan);
   }
 

@@ -23,11 +23,10 @@ export function nowaitRead(koffi: string | undefined, fd: number): NowaitRead | 
     const vectors = new WeakMap<Buffer, Uint32Array>();
     const bytesRead = (into: Buffer, length: number, position: number): number => {
       if (!(length > 0 && length <= into.length)) throw new RangeError(`a read of ${length} bytes`);
-      let vector = vectors.get(into);
-      if (!vector) {
-        vector = new Uint32Array(BigUint64Array.of(address(into), 0n).buffer);
-        vectors.set(into, vector);
-      }
+      const vector = vectors.getOrInsertComputed(
+        into,
+        () => new Uint32Array(BigUint64Array.of(address(into), 0n).buffer),
+      );
       vector[2] = length;
       return preadv2(fd, vector, 1, position, RWF_NOWAIT);
     };

@@ -158,11 +158,9 @@ export class S3Client {
   }
 
   #agentFor(url: URL): Agent | Promise<Agent> {
-    const agent =
-      this.#agents.get(url.host) ??
-      (this.#options.usesProxy ? proxiedAgentFor : agentFor)(url, POOLING);
-    this.#agents.set(url.host, agent);
-    return agent;
+    return this.#agents.getOrInsertComputed(url.host, () =>
+      (this.#options.usesProxy ? proxiedAgentFor : agentFor)(url, POOLING),
+    );
   }
 }
 

@@ -143,12 +143,7 @@ export class PlainCheck {
     writeHex(digestOf(body), TEXT, appendConstant(at, this.#end, isKept));
     lastWriter = this;
     const length = at + tail;
-    let text = TEXTS.get(length);
-    if (text === undefined) {
-      text = new Uint8Array(TEXT.buffer, 0, length);
-      TEXTS.set(length, text);
-    }
-    return text;
+    return TEXTS.getOrInsertComputed(length, () => new Uint8Array(TEXT.buffer, 0, length));
   }
 }
 

@@ -70,8 +70,7 @@ export function bundleOf(parts: BundleParts): Bundle {
 
 function missingIn(parts: BundleParts): string[] {
   const lacks = new Map<string, string[]>();
-  const add = (reason: string, title: string) =>
-    lacks.set(reason, [...(lacks.get(reason) ?? []), title]);
+  const add = (reason: string, title: string) => lacks.getOrInsert(reason, []).push(title);
   for (const [name, title] of Object.entries(TITLES)) {
     const part = parts[name as keyof BundleParts];
     if ('failure' in part) add(part.failure, title);

@@ -1,4 +1,3 @@
-import { grouped } from '../../base/collections/index.ts';
 import { FLOOR_LEVEL } from '../../base/levels/index.ts';
 import type { ClusterStatus, Hole } from '../../cluster/node/index.ts';
 import {
@@ -30,7 +29,7 @@ const REMEDIES = {
 };
 
 export function checkNodes({ nodes }: ClusterStatus): readonly Finding[] {
-  const hosts = grouped(nodes.map((node) => [hostOf(node), node] as const));
+  const hosts = Map.groupBy(nodes, (node) => hostOf(node));
   const isOneMachine = hosts.size > 1 && nodes.every((node) => node.mistakes?.some(isLoopback));
   const findings = nodes.flatMap((node) => {
     const { state, peer, lostDirectory } = node;

@@ -1,4 +1,3 @@
-import { grouped } from '../../base/collections/index.ts';
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { isLarge } from '../../cluster/node/portable.ts';
 import { hostOf } from '../../state/controller/index.ts';
@@ -37,7 +36,7 @@ export function summarized<Of extends Finding>(
       .replace(WORD, (word) => (hosts.has(word) || NUMBER.test(word) ? '#' : word))
       .replace(/\bgroups? #/g, '#')
       .replace(/#(, #)+/g, '#');
-  const kinds = grouped(findings.map((one) => [kindOf(one), one] as const));
+  const kinds = Map.groupBy(findings, (one) => kindOf(one));
   const all = [...kinds.values()].flatMap((alike) => {
     if (alike.length <= LISTED_MAX) return alike;
     const rest = alike.slice(EXAMPLES);

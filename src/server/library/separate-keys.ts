@@ -56,7 +56,7 @@ export class SeparateKeys {
   /** The least recently used first. */
   readonly #tenants = new Map<string, Tenant>();
   /** The regions in which the tables of a key were dropped, by the id of the key. */
-  readonly #dropped = new Map<string, readonly string[]>();
+  readonly #dropped = new Map<string, string[]>();
   readonly #spares: Promise<Started>[] = [];
   /** Clusters start one after the other, since they share one thread. */
   #starting: Promise<unknown>;
@@ -195,7 +195,7 @@ export class SeparateKeys {
             `there are more keys than --separate-keys allows: the tables of the longest unused ones are dropped`,
           );
         const ofKey = idOf(tenant.key);
-        this.#dropped.set(ofKey, [...(this.#dropped.get(ofKey) ?? []), tenant.region]);
+        this.#dropped.getOrInsert(ofKey, []).push(tenant.region);
       }
       tenant.cluster?.stop().catch((error: unknown) => notice(reasonOf(error)));
     }

@@ -23,8 +23,10 @@ export class WriteOrder {
   readonly #regions = new Map<string, RegionTimes>();
 
   wrap(region: string, api: Api, node: string, now: () => number): Api {
-    const own = this.#regions.get(region) ?? { clocks: new Map(), writtenAt: 0 };
-    this.#regions.set(region, own);
+    const own = this.#regions.getOrInsertComputed(region, () => ({
+      clocks: new Map(),
+      writtenAt: 0,
+    }));
     own.clocks.set(node, now);
     return (request) =>
       operationOf(request.target).mayChange ? this.#write(own, api, request) : api(request);

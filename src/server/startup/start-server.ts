@@ -3,7 +3,7 @@ import { REGION } from '../../api/policy/index.ts';
 import { PUBLISHED_TABLES } from '../../base/monitor/index.ts';
 import { type Regions, wait } from '../../base/ports/index.ts';
 import { BackupAdministration, type Backups } from '../../cluster/backups/index.ts';
-import type { Node } from '../../cluster/node/index.ts';
+import { type Node, SEES_ALL } from '../../cluster/node/index.ts';
 import {
   CatchUpCheck,
   forgetPast,
@@ -124,7 +124,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     if (masterKey) opened.push(masterKey.watch());
     const surroundings = {
       backups: service.backups,
-      nodes: async () => (await service.administration.status({ limit: 0 })).nodes,
+      nodes: async () => (await service.administration.status({ limit: 0 }, SEES_ALL)).nodes,
     };
     const signatures =
       masterKey &&

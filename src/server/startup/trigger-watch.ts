@@ -3,10 +3,9 @@ import { derived } from '../../base/collections/index.ts';
 import type { TriggerReport, TriggerVitals } from '../../base/monitor/index.ts';
 import { checkpointTablesIn } from '../../cluster/backups/index.ts';
 import type { Node } from '../../cluster/node/index.ts';
-import { clearTimeout, performance, setTimeout } from '../../platform/timers/index.ts';
+import { performance } from '../../platform/timers/index.ts';
 import { clientOn, reasonOf, type Send } from '../../tools/client/index.ts';
 
-const TICK_MS = 1_000;
 /** The pause after a measurement is this long, or as long as the measurement if that is more. */
 const PAUSE_MS = 10_000;
 /** This bounds the status and the series of the metrics. The triggers with the largest lags are kept. */
@@ -39,28 +38,27 @@ export function watchTriggers(
       for (const { report } of await triggerStatuses(client, table, { now })) reports.push(report);
     return reports.sort((a, b) => (b.lagSeconds ?? 0) - (a.lagSeconds ?? 0)).slice(0, REPORTS_MAX);
   };
-  const tick = async () => {
+  let isMeasuring = false;
+  const renew = async () => {
     const began = performance.now();
-    if (!node.leadsController || tables().length === 0) [vitals, dueAt] = [{}, 0];
-    else if (began >= dueAt) {
-      vitals = await measure().then(
-        (reports) => ({ reports }),
-        (error: unknown) => ({ ...vitals, error: reasonOf(error) }),
-      );
-      dueAt = performance.now() + Math.max(PAUSE_MS, performance.now() - began);
-    }
-    if (!stopped.signal.aborted) timer = schedule();
+    isMeasuring = true;
+    vitals = await measure().then(
+      (reports) => ({ reports }),
+      (error: unknown) => ({ ...vitals, error: reasonOf(error) }),
+    );
+    isMeasuring = false;
+    dueAt = performance.now() + Math.max(PAUSE_MS, performance.now() - began);
   };
-  const schedule = (): NodeJS.Timeout => setTimeout(() => void tick(), TICK_MS).unref();
-  let timer = schedule();
+  node.onChange(() => {
+    if (isMeasuring || stopped.signal.aborted) return;
+    if (!node.leadsController || tables().length === 0) [vitals, dueAt] = [{}, 0];
+    else if (performance.now() >= dueAt) void renew();
+  });
   node.monitor.triggers = () => {
     if (tables().length === 0) return undefined;
     return node.leadsController ? vitals : {};
   };
-  return () => {
-    stopped.abort();
-    clearTimeout(timer);
-  };
+  return () => stopped.abort();
 }
 
 const checkpointTablesOf = derived(checkpointTablesIn);

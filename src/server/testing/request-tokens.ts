@@ -28,8 +28,10 @@ export class RequestTokens {
     }
     // Requests before the first advance have not passed through here, and may have used the token.
     const mayBeLive = firstAdvance.at > expiredBefore;
-    const entry = this.#live.get(token) ?? { alias: mayBeLive ? token : randomUUID(), usedAt: now };
-    this.#live.set(token, entry);
+    const entry = this.#live.getOrInsertComputed(token, () => ({
+      alias: mayBeLive ? token : randomUUID(),
+      usedAt: now,
+    }));
     return request.with({ ClientRequestToken: entry.alias });
   }
 }

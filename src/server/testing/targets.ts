@@ -27,9 +27,7 @@ const KNOWN = new WeakMap<Document, readonly Target[]>();
 
 /** The targets of a request, in the order of its members. */
 export function targetsOf(request: SeenRequest): readonly Target[] {
-  const targets = KNOWN.get(request.input) ?? findTargets(request);
-  KNOWN.set(request.input, targets);
-  return targets;
+  return KNOWN.getOrInsertComputed(request.input, () => findTargets(request));
 }
 
 function findTargets({ operation, input }: SeenRequest): readonly Target[] {

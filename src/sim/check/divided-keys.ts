@@ -84,7 +84,7 @@ function countOfTable(table: number): Query<number> {
 
 /** Throws unless clients can read the hint of a node for this key, and find the key in its first range. */
 export function checkHint({ name, router, hasReleasedBuild }: Machine, key: UsedKey): void {
-  const text = hasReleasedBuild ? undefined : router?.hints.hintFor(key, NO_ROUTE);
+  const text = hasReleasedBuild ? undefined : router?.hints.hintFor(key, NO_ROUTE, () => true);
   if (text === undefined) return;
   const [hashStart, hashEnd = ''] = parseHint(text)?.routes[0]?.ranges[0] ?? [];
   if (hashStart === undefined || !contains({ hashStart, hashEnd }, hashToHex(key.hash)))

@@ -198,12 +198,9 @@ function keysOf<State, Input, Output>(
   const known = new Map<string, string>();
   return (state) => {
     const key = keyOf(state);
-    let name = known.get(key);
-    if (name === undefined) {
-      name = [...outputs].some((output) => leadsTo(state, output)) ? `=${key}` : '';
-      known.set(key, name);
-    }
-    return name;
+    return known.getOrInsertComputed(key, () =>
+      [...outputs].some((output) => leadsTo(state, output)) ? `=${key}` : '',
+    );
   };
 }
 

@@ -22,9 +22,7 @@ export class OwnWritesCheck {
 
   wrote(key: string, number: number, { life, answeredAt }: AnsweredBy): void {
     const id = `${life}: ${key}`;
-    const known = this.#acknowledged.get(id);
-    if (known) known.push({ at: answeredAt, number });
-    else this.#acknowledged.set(id, [{ at: answeredAt, number }]);
+    this.#acknowledged.getOrInsert(id, []).push({ at: answeredAt, number });
   }
 
   /** Returns a description of the fault, or undefined if there is none. */

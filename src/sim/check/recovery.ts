@@ -92,7 +92,7 @@ export class RecoveryCheck {
   #replicas(): Map<GroupId, DataReplica[]> {
     const groups = new Map<GroupId, DataReplica[]>();
     for (const held of dataReplicasOf(this.#world)) {
-      groups.set(held.replica.group, [...(groups.get(held.replica.group) ?? []), held]);
+      groups.getOrInsert(held.replica.group, []).push(held);
     }
     return groups;
   }

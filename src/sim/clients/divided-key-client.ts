@@ -1,4 +1,5 @@
 import { utf8 } from '../../base/bytes/index.ts';
+import { SEES_ALL } from '../../cluster/node/index.ts';
 import { lookupOf } from '../../state/controller/index.ts';
 import { hashOfBound, hashToHex, makeItemKey } from '../../state/item/index.ts';
 import { checkHint, checkShown } from '../check/divided-keys.ts';
@@ -88,7 +89,7 @@ export class DividedKeyClient implements Client {
   }
 
   async readAtRest(random: SimRandom): Promise<void> {
-    const status = random.pick(this.#world.machines).node?.status({ holes: true });
+    const status = random.pick(this.#world.machines).node?.status({ holes: true }, SEES_ALL);
     if (status) checkShown(await status);
   }
 

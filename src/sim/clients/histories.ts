@@ -163,9 +163,7 @@ class History<State, Input, Output> {
   }
 
   add(key: string, operation: Operation<Input, Output>): void {
-    const operations = this.#operations.get(key);
-    if (operations) operations.push(operation);
-    else this.#operations.set(key, [operation]);
+    this.#operations.getOrInsert(key, []).push(operation);
   }
 
   faults(

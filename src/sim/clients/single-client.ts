@@ -210,15 +210,12 @@ export class SingleClient implements Client {
 
   #getOf(name: string, consistent: boolean): Request {
     const gets = consistent ? this.#consistentGets : this.#eventualGets;
-    let request = gets.get(name);
-    if (!request) {
-      request = requestOf('GetItem', {
+    return gets.getOrInsertComputed(name, () =>
+      requestOf('GetItem', {
         TableName: TABLE,
         Key: this.#keyOf(name),
         ConsistentRead: consistent,
-      });
-      gets.set(name, request);
-    }
-    return request;
+      }),
+    );
   }
 }

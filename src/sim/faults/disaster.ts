@@ -1,4 +1,5 @@
 import type { Hole } from '../../cluster/node/index.ts';
+import { SEES_ALL } from '../../cluster/node/index.ts';
 import {
   CONTROLLER_GROUP,
   type ControllerOutcome,
@@ -192,7 +193,9 @@ export class Disaster {
       return isKnown && world.isReady && shards.every(({ state }) => state !== 'recovering');
     };
     await world.until(isSettled, SERVED_MS_MAX);
-    const status = this.#random.pick(world.machines).node?.status({ limit: 0, holes: true });
+    const status = this.#random
+      .pick(world.machines)
+      .node?.status({ limit: 0, holes: true }, SEES_ALL);
     return (await (status && world.settle(status)))?.holes ?? [];
   }
 }

@@ -1,5 +1,5 @@
 import { FLOOR_LEVEL } from '../../base/levels/index.ts';
-import { type Node, quorumsNeeding, toleranceOf } from '../../cluster/node/index.ts';
+import { type Node, quorumsNeeding, SEES_ALL, toleranceOf } from '../../cluster/node/index.ts';
 import { CatchUpCheck } from '../../cluster/service/index.ts';
 import {
   CONTROLLER_GROUP,
@@ -111,7 +111,7 @@ export class TrustingOperator {
     const running = machines.filter((one) => isUp(one) && one.node?.map.number);
     const asked = running.length > 0 ? this.#random.pick(running) : undefined;
     const status =
-      asked?.node && (await this.#within(2 * BEFORE_MS, asked.node.status({ limit: 0 })));
+      asked?.node && (await this.#within(2 * BEFORE_MS, asked.node.status({ limit: 0 }, SEES_ALL)));
     if (!status || !map) return [];
     const hosts = [...new Set(running.map(({ first }) => first))];
     const isSpared = (host: HostName) =>

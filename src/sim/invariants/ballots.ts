@@ -5,10 +5,8 @@ export class Ballots {
   readonly #voters = new Map<Term, Map<ReplicaId, Set<ReplicaId>>>();
 
   grant(term: Term, candidate: ReplicaId, voter: ReplicaId): void {
-    const candidates = this.#voters.get(term) ?? new Map<ReplicaId, Set<ReplicaId>>();
-    this.#voters.set(term, candidates);
-    const voters = candidates.get(candidate) ?? new Set();
-    candidates.set(candidate, voters.add(voter));
+    const candidates = this.#voters.getOrInsert(term, new Map<ReplicaId, Set<ReplicaId>>());
+    candidates.getOrInsert(candidate, new Set()).add(voter);
   }
 
   /**

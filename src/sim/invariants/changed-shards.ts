@@ -9,11 +9,7 @@ export class ChangedShards {
   readonly #known = new WeakMap<DataMachine, Known[]>();
 
   of(machine: DataMachine): Readonly<Shard>[] {
-    let known = this.#known.get(machine);
-    if (!known) {
-      known = [];
-      this.#known.set(machine, known);
-    }
+    const known = this.#known.getOrInsertComputed(machine, () => []);
     const changed: Readonly<Shard>[] = [];
     let at = 0;
     for (const shard of machine.shards()) {

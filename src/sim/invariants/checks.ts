@@ -283,11 +283,7 @@ export class Checks {
   /** Adds the notices of a node and the exits of its processes to the chronicle. */
   #listen(machine: Machine): void {
     const { name, notices, exits } = machine;
-    let heard = this.#heard.get(machine);
-    if (!heard) {
-      heard = { notices: 0, exits: 0 };
-      this.#heard.set(machine, heard);
-    }
+    const heard = this.#heard.getOrInsertComputed(machine, () => ({ notices: 0, exits: 0 }));
     for (; heard.notices < notices.length; heard.notices++) {
       this.#chronicle.tell(`${name}: ${notices[heard.notices]}`);
     }

@@ -18,8 +18,7 @@ export class KnownIndexes {
       this.#checked.add(settings);
       const source = `table ${table} in map ${settings.map}`;
       const own = settings.globalIndexes.map((index) => index.id).join();
-      const others = this.#ids.get(source) ?? own;
-      this.#ids.set(source, others);
+      const others = this.#ids.getOrInsert(source, own);
       if (own === others) continue;
       throw new InvariantError(
         `[K4] shard ${id} knows the indexes (${own}) of ${source}, and others (${others})`,

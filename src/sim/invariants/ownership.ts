@@ -76,9 +76,8 @@ export class Ownership {
 
   #note(seen: Seen): void {
     const { id, table } = seen.shard;
-    const slices = this.#slices.get(table) ?? new Map<string, Set<number>>();
-    const slice = sliceOf(seen.shard);
-    this.#slices.set(table, slices.set(slice, (slices.get(slice) ?? new Set()).add(id)));
+    const slices = this.#slices.getOrInsert(table, new Map());
+    slices.getOrInsert(sliceOf(seen.shard), new Set()).add(id);
     this.#seen.set(id, seen);
   }
 

@@ -277,11 +277,7 @@ export class RaftInvariants {
       }
       return;
     }
-    let known = this.#known.get(index);
-    if (!known) {
-      known = [];
-      this.#known.set(index, known);
-    }
+    const known = this.#known.getOrInsertComputed(index, () => []);
     const other = known.find((one) => one.term === term);
     if (!other) {
       known.push({ term, previousTerm, hash });

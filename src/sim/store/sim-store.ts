@@ -66,9 +66,7 @@ export class SimStore {
 
   /** What a node has written to its mount points. A mount hides these files, and they reappear when it is gone. */
   mountPointOf(node: string): MemoryStore {
-    const found = this.#mountPoints.get(node) ?? new MemoryStore(CODEC);
-    this.#mountPoints.set(node, found);
-    return found;
+    return this.#mountPoints.getOrInsertComputed(node, () => new MemoryStore(CODEC));
   }
 
   /** The configured buckets, as a process with this clock sees them. */

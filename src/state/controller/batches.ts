@@ -100,9 +100,7 @@ export function decideBatch(
   const bySubject = new Map<unknown, number[]>();
   for (const [at, report] of reports.entries()) {
     const subject = subjectOf ? subjectOf(report, state.map) : at;
-    const places = bySubject.get(subject) ?? [];
-    bySubject.set(subject, places);
-    places.push(at);
+    bySubject.getOrInsert(subject, []).push(at);
   }
   const outcomes = new Array<ControllerOutcome>(reports.length);
   const tables = new Map<TableId, Table | undefined>();

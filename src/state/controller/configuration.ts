@@ -108,9 +108,7 @@ export function withConfigurationChanges(
   const groups = new Map(before.groups.map((group) => [group.id, group]));
   const tables = new Map<TableId, ConfiguredShard[]>();
   const add = (shard: ConfiguredShard) => {
-    const others = tables.get(shard.table);
-    if (others) others.push(shard);
-    else tables.set(shard.table, [shard]);
+    tables.getOrInsert(shard.table, []).push(shard);
   };
   for (const shard of before.shards) add(shard);
   for (const changes of all) {
@@ -119,8 +117,7 @@ export function withConfigurationChanges(
     for (const id of changes.tables) tables.delete(id);
     for (const shard of changes.shards) add(shard);
     for (const { table, removed, added } of changes.edits ?? []) {
-      const shards = tables.get(table) ?? [];
-      tables.set(table, shards);
+      const shards = tables.getOrInsert(table, []);
       for (const at of removed.toReversed()) shards.splice(at, 1);
       for (const [at, id, home] of added) shards.splice(at, 0, { id, table, home });
     }

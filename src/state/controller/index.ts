@@ -193,7 +193,7 @@ export {
   type SharedSetting,
   type TableReplication,
 } from './replication-types.ts';
-export { findShard, groupsInUse, successors, successorsIn, TAGS_MAX } from './tables/catalogue.ts';
+export { findShard, successors, successorsIn, TAGS_MAX } from './tables/catalogue.ts';
 export { hasLag } from './tables/clock-lags.ts';
 export {
   GLOBAL_INDEXES_MAX,

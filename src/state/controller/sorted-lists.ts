@@ -72,8 +72,11 @@ export function withListChanges<T, Key extends ListKey>(
   const keys = [...gone, ...changed.map(keyOf)];
   const after = (keys.length > FEW ? merged : edited)(before, { changed, gone }, keyOf);
   if (keys.length > WEIGHT_MAX || before.length === 0) return after;
-  const parent = ORIGINS.get(before) ?? { parent: undefined, keys: [], weight: 0 };
-  ORIGINS.set(before, parent);
+  const parent = ORIGINS.getOrInsertComputed(before, () => ({
+    parent: undefined,
+    keys: [],
+    weight: 0,
+  }));
   const weight = parent.weight + keys.length;
   if (weight <= WEIGHT_MAX) ORIGINS.set(after, { parent, keys, weight });
   return after;

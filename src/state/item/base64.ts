@@ -1,4 +1,4 @@
-import { allocateBytes, dataViewOf, utf8, utf8Text } from '../../base/bytes/index.ts';
+import { utf8 } from '../../base/bytes/index.ts';
 
 // The alphabet of RFC 4648 section 4, with padding.
 const ALPHABET = utf8('ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/');
@@ -13,9 +13,7 @@ const PAIRS = new Uint16Array(4096).map(
 );
 
 export function encodeBase64(bytes: Uint8Array): string {
-  const text = allocateBytes(4 * Math.ceil(bytes.length / 3));
-  encodeBase64Into(bytes, 0, bytes.length, dataViewOf(text), 0);
-  return utf8Text(text);
+  return bytes.toBase64();
 }
 
 /** Writes the Base64 of `bytes[start, end)` to `target` from `position` on, and returns the position after it. */
@@ -83,21 +81,13 @@ export function decodeBase64(text: string): Base64Result {
     return refuse(`Base64 encoded length is expected a multiple of 4 bytes but found: ${length}`);
   }
   const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0;
-  const bytes = new Uint8Array((length / 4) * 3 - padding);
-  const end = length - padding;
-  let bits = 0;
-  let to = 0;
-  for (let i = 0; i < end; i++) {
-    const unit = text.charCodeAt(i);
-    const value = unit < 128 ? (VALUES[unit] as number) : INVALID;
-    if (value === INVALID) return refuse(`Invalid Base64 character: '${text.charAt(i)}'`);
-    bits = ((bits << 6) | value) & 0xffffff;
-    const phase = i & 3;
-    if (phase !== 0) bytes[to++] = bits >> (6 - 2 * phase);
+  const [invalid] = /[^A-Za-z\d+/]/.exec(text.slice(0, length - padding)) ?? [];
+  if (invalid !== undefined) return refuse(`Invalid Base64 character: '${invalid}'`);
+  try {
+    return { ok: true, bytes: Uint8Array.fromBase64(text, { lastChunkHandling: 'strict' }) };
+  } catch {
+    return refuse('Invalid last non-pad Base64 character dectected');
   }
-  const unused = padding === 2 ? 0xf : padding === 1 ? 0x3 : 0;
-  if ((bits & unused) !== 0) return refuse('Invalid last non-pad Base64 character dectected');
-  return { ok: true, bytes };
 }
 
 function refuse(message: string): Base64Result {

@@ -109,7 +109,7 @@ export {
   pendingEntries,
   watchChanges,
 } from './queries/index-entries.ts';
-export { decodeRawItems, encodeRawItems, ITEM_SLICE } from './queries/item-slice.ts';
+export { decodeRawItems, encodeRawItems } from './queries/item-slice.ts';
 export { type QueryRequest, queryKindOf } from './queries/kinds.ts';
 export { oldestRecords } from './queries/oldest-records.ts';
 export { type Blocked, type Query, withAhead } from './queries/query.ts';

@@ -39,12 +39,7 @@ export class LiveIndex {
   }
 
   ensure(replica: number): LiveReplica {
-    let live = this.#replicas.get(replica);
-    if (!live) {
-      live = new LiveReplica(this.#usage);
-      this.#replicas.set(replica, live);
-    }
-    return live;
+    return this.#replicas.getOrInsertComputed(replica, () => new LiveReplica(this.#usage));
   }
 
   remove(replica: number): void {

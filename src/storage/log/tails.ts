@@ -52,12 +52,7 @@ export class Tails {
   }
 
   #tail(replica: number): Tail {
-    let tail = this.#tails.get(replica);
-    if (!tail) {
-      tail = { compacted: 0, last: 0 };
-      this.#tails.set(replica, tail);
-    }
-    return tail;
+    return this.#tails.getOrInsertComputed(replica, () => ({ compacted: 0, last: 0 }));
   }
 }
 

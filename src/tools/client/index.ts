@@ -23,7 +23,7 @@ export {
   NODE_LIST_BYTES_MAX,
   REQUEST_ID_PREFIX,
 } from './node-list.ts';
-export { type Affinity, NodePool, type PoolOptions, type ProbeOptions } from './node-pool.ts';
+export { type Affinity, NodePool, type ProbeOptions } from './node-pool.ts';
 export { PENALTY, type PoolMember } from './pool-member.ts';
 export * from './portable.ts';
 export {

@@ -1,6 +1,7 @@
 import { beforeAll, expect, test } from 'vitest';
 import { utf8Text } from '../../../src/base/bytes/index.ts';
 import { HISTORY_MS } from '../../../src/base/monitor/index.ts';
+import { SEES_ALL } from '../../../src/cluster/node/index.ts';
 import { withFewRanges } from '../../../src/cluster/node/repair/forget.ts';
 import { INVENTORY } from '../../../src/cluster/node/repair/inventory-parts.ts';
 import type { Rpc } from '../../../src/cluster/node/rpc/rpc.ts';
@@ -150,7 +151,13 @@ test.each<[string, Inventories, string]>([
       return { missing: says === 'not-current' ? [] : [{ group: 1, shards }] };
     };
     const rpc = { ask } as Pick<Rpc, 'ask'>;
-    const status = await collectStatus(small, rpc, { holes: true }, waitingClock(0).clock);
+    const status = await collectStatus(
+      small,
+      rpc,
+      { holes: true },
+      waitingClock(0).clock,
+      SEES_ALL,
+    );
     const findings = checkStatus(status, ['shards']);
     expect(findings.map(({ state, message }) => `${state}: ${message}`)).toEqual([
       expect.stringContaining(expected),

@@ -1,6 +1,6 @@
 import { NAMED_POLICIES } from '../../../src/api/policy/named-policies.ts';
 import type { Backups } from '../../../src/cluster/backups/index.ts';
-import type { Node } from '../../../src/cluster/node/index.ts';
+import { type Node, SEES_ALL } from '../../../src/cluster/node/index.ts';
 import { ClusterClient } from '../../../src/cluster/router/index.ts';
 import { type Credentials, signedHeaders } from '../../../src/platform/sigv4/index.ts';
 import {
@@ -30,7 +30,7 @@ export function on(world: World, name: string, signerErrorMs = 0) {
   );
   const surroundings = {
     backups: backups as Backups,
-    nodes: async () => (await (node as Node).status({ limit: 0 })).nodes,
+    nodes: async () => (await (node as Node).status({ limit: 0 }, SEES_ALL)).nodes,
   };
   const { authenticator, keys, trouble } = authenticationOf(file, client, surroundings, {
     warn: () => {},

@@ -1,5 +1,4 @@
 import { useState } from 'preact/hooks';
-import { grouped } from '../../../../src/base/collections/index.ts';
 import { hasMajority } from '../../../../src/cluster/node/portable.ts';
 import { counted, formatCount } from '../../format.ts';
 import { href } from '../../router.ts';
@@ -38,7 +37,7 @@ export function Picture({ status }: { status: Status }) {
   // Groups in trouble must not be among those that are left out.
   const ordered =
     groups.length > shown
-      ? [...grouped(groups.map((group) => [healthOf(group), group] as const))]
+      ? [...Map.groupBy(groups, (group) => healthOf(group))]
           .sort(([a], [b]) => a - b)
           .flatMap(([, some]) => some)
       : groups;

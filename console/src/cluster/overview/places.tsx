@@ -1,5 +1,4 @@
 import { useState } from 'preact/hooks';
-import { grouped } from '../../../../src/base/collections/index.ts';
 import { counted, formatBytes, formatCount } from '../../format.ts';
 import { href } from '../../router.ts';
 import { Badge, Button, Card, Table, type Tone } from '../../ui/index.ts';
@@ -29,7 +28,7 @@ export function Places({ status }: { status: Status }) {
   };
   const byGravity = (places: Iterable<Place>) =>
     [...places].sort((a, b) => gravity(a) - gravity(b));
-  const zones = byGravity(grouped(status.nodes.map((node) => [node.zone, node] as const)));
+  const zones = byGravity(Map.groupBy(status.nodes, (node) => node.zone));
   const hosts = byGravity(hostsOf(status.nodes));
   const sum = ([, nodes]: Place, value: (node: NodeStatus) => number) =>
     nodes.reduce((all, node) => all + value(node), 0);

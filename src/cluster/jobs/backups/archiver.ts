@@ -290,9 +290,7 @@ export class Archiver extends JobBase {
 
     this.#committed = next;
     for (const { group, ...position } of round.positions) {
-      const others = this.#acknowledged.get(group) ?? [];
-      this.#acknowledged.set(group, others);
-      others.push(position);
+      this.#acknowledged.getOrInsert(group, []).push(position);
     }
     this.node.monitor.backups.gaps += losses.length;
     for (const loss of losses)

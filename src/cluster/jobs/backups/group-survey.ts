@@ -33,9 +33,7 @@ export async function surveyGroups(
   for (const closing of groups) {
     const { group } = closing;
     const leader = client.cluster.leaderOf(group) ?? client.leaders.lastHeard(group);
-    const others = byLeader.get(leader) ?? [];
-    byLeader.set(leader, others);
-    others.push(closing);
+    byLeader.getOrInsert(leader, []).push(closing);
   }
   const ask = async (leader: NodeName | undefined, batch: readonly Closing[]) => {
     // A request that another node carries out late must not rewind a group.
@@ -97,7 +95,7 @@ export class GroupSurvey {
   /** Why no table can advance in this round. */
   #obstacle: string | undefined;
   /** Two groups may report a shard that moves. */
-  #shards = new Map<ShardId, ArchiveState['shards']>();
+  #shards = new Map<ShardId, ArchiveState['shards'][number][]>();
   #segments = new Map<number, ReportedSegment[]>();
 
   add(states: SurveyResponse): void {
@@ -105,13 +103,10 @@ export class GroupSurvey {
       const { stamp, shards, segments } = state;
       this.#states.set(group, state);
       this.#highest = Math.max(this.#highest, stamp);
-      for (const one of shards)
-        this.#shards.set(one.shard, [...(this.#shards.get(one.shard) ?? []), one]);
+      for (const one of shards) this.#shards.getOrInsert(one.shard, []).push(one);
       for (const segment of segments) {
         const { id } = consumerOf(segment);
-        const others = this.#segments.get(id) ?? [];
-        this.#segments.set(id, others);
-        others.push({ group, stamp, segment });
+        this.#segments.getOrInsert(id, []).push({ group, stamp, segment });
       }
     }
   }

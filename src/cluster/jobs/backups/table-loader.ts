@@ -145,13 +145,12 @@ export class TableLoader extends JobBase {
   }
 
   #sourceOf(table: TableId, source: RestoreSource): Promise<Source> {
-    const known =
-      this.#sources.get(table) ??
+    const known = this.#sources.getOrInsertComputed(table, () =>
       filesOfSource(this.context.backups.catalogue.access, source).then((files) => ({
         files,
         bytes: bytesOfSource(files),
-      }));
-    this.#sources.set(table, known);
+      })),
+    );
     return known.catch((error: unknown) => {
       if (this.#sources.get(table) === known) this.#sources.delete(table);
       throw error;

@@ -114,11 +114,13 @@ export class Gathering {
 
   #rateOf(table: TableId): Rate {
     const beat = Math.floor(this.#clock.monotonic() / BEAT_MS);
-    let rate = this.#rates.get(table);
-    if (!rate) {
-      rate = { beat, changes: 0, average: 0, isSteady: false, hurriedUntil: 0 };
-      this.#rates.set(table, rate);
-    }
+    const rate = this.#rates.getOrInsertComputed(table, () => ({
+      beat,
+      changes: 0,
+      average: 0,
+      isSteady: false,
+      hurriedUntil: 0,
+    }));
     if (beat === rate.beat) return rate;
     rate.average += (Math.min(rate.changes, CHANGES.max) - rate.average) / CHANGES.beats;
     rate.average *= (1 - 1 / CHANGES.beats) ** (beat - rate.beat - 1);

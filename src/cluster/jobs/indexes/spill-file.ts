@@ -53,8 +53,7 @@ export class SpillFile {
 
   /** Each call gives the next of the blocks that were appended between two lengths of the file, and at last undefined. */
   async nextBlock(from: number, to: number): Promise<Uint8Array | undefined> {
-    const blocks = this.#readers.get(from) ?? this.#blocks(from, to);
-    this.#readers.set(from, blocks);
+    const blocks = this.#readers.getOrInsertComputed(from, () => this.#blocks(from, to));
     return (await blocks.next()).value;
   }
 
@@ -91,8 +90,7 @@ export class SpillFile {
 }
 
 function createNameless(disk: Disk): Promise<DiskFile> {
-  const naming = NAMING.get(disk) ?? new Semaphore(1);
-  NAMING.set(disk, naming);
+  const naming = NAMING.getOrInsertComputed(disk, () => new Semaphore(1));
   return naming.run(async () => {
     // A crash within this function leaves an empty file.
     await disk.remove(NAME);

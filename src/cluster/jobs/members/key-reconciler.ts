@@ -12,12 +12,15 @@ const RECORD_AGAIN_MS = 10 * 60_000;
 export class KeyReconciler extends JobBase {
   #recorded: ClusterMap['endedSecrets'];
   #recordAt = 0;
+  /** Whether this node runs with `--auth`. */
+  #hasAuth: boolean | undefined;
 
   run(changed?: unknown): void {
     if (changed) return;
     const { map, monitor, leadsController } = this.node;
     const { backups, clock, controller, runner } = this.context;
-    if (!map.requiresKeys && monitor.host().access?.requiresKeys)
+    this.#hasAuth ??= monitor.host().access?.requiresKeys;
+    if (!map.requiresKeys && this.#hasAuth)
       runner.begin('require', () => controller.command({ kind: 'require-keys', isRequired: true }));
     const { endedSecrets } = map;
     if (!leadsController || !endedSecrets || !backups.hasStore) return;

@@ -186,8 +186,10 @@ export class ShardReconciler extends JobBase {
 
   /** The task is chosen when its turn has come, since its commands bear the number of the map that the node has then. */
   async #inTurn(group: LedGroup, id: TableId, shard: ShardId): Promise<void> {
-    const turns = this.#turns.get(id) ?? { slots: new Semaphore(TASKS_PER_TABLE), tasks: 0 };
-    this.#turns.set(id, turns);
+    const turns = this.#turns.getOrInsertComputed(id, () => ({
+      slots: new Semaphore(TASKS_PER_TABLE),
+      tasks: 0,
+    }));
     turns.tasks++;
     try {
       await turns.slots.run(async () => {

@@ -83,13 +83,11 @@ interface Wanted {
 const WANTED = new WeakMap<Table, Wanted>();
 
 function wantedBy(table: Table): Wanted {
-  const wanted = WANTED.get(table) ?? {
+  return WANTED.getOrInsertComputed(table, () => ({
     tagged: taggedSettingsOf(table),
     localIndexes: localIndexesOf(table).length,
     globalIndexes: globalIndexesOf(table),
-  };
-  WANTED.set(table, wanted);
-  return wanted;
+  }));
 }
 
 function isSame(a: Wanted, b: Wanted): boolean {
@@ -248,8 +246,7 @@ export class ShardSteps {
       const shard = group.shard(id);
       return shard?.epoch === epoch && isDue(shard) ? shard : undefined;
     };
-    const slots = this.#slots.get(group.id) ?? new Semaphore(STEPS_IN_FLIGHT);
-    this.#slots.set(group.id, slots);
+    const slots = this.#slots.getOrInsertComputed(group.id, () => new Semaphore(STEPS_IN_FLIGHT));
     for (let shard = held(); shard; shard = held()) {
       const itemBytes = ITEM_COST_BYTES + shard.bytes / Math.max(shard.items, 1);
       const keys = this.#keys(itemBytes);

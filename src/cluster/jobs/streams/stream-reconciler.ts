@@ -133,7 +133,7 @@ function unsettledOf(stream: Stream): ReadonlyMap<GroupId, ReadonlySet<ShardId>>
   const groups = new Map<GroupId, Set<ShardId>>();
   for (const segment of stream.segments) {
     if (!isUnsettled(stream, segment)) continue;
-    groups.set(segment.group, (groups.get(segment.group) ?? new Set<ShardId>()).add(segment.shard));
+    groups.getOrInsert(segment.group, new Set()).add(segment.shard);
   }
   UNSETTLED.set(stream, groups);
   return groups;

@@ -53,9 +53,7 @@ export class ReportBatches {
       reply({ kind: 'unavailable' });
       return;
     }
-    const others = this.#waiting.get(report.kind) ?? [];
-    this.#waiting.set(report.kind, others);
-    others.push({ report, length, reply });
+    this.#waiting.getOrInsert(report.kind, []).push({ report, length, reply });
     this.#waitingLength += length;
     if (this.#isGathering) return;
     this.#isGathering = true;

@@ -28,12 +28,11 @@ export class CapacityMeter {
   take({ table, use, rate, wanted }: Wanted, now: number): number {
     const name = `${table} ${use}`;
     const skippedMs = this.#testSettings().advances.reduce((sum, { ms }) => sum + ms, 0);
-    const account = this.#accounts.get(name) ?? {
+    const account = this.#accounts.getOrInsertComputed(name, () => ({
       table,
       bucket: new TokenBucket(rate, now),
       skippedMs,
-    };
-    this.#accounts.set(name, account);
+    }));
     const { bucket } = account;
     bucket.tokens += (rate * Math.max(0, skippedMs - account.skippedMs)) / 1_000;
     account.skippedMs = skippedMs;

@@ -51,21 +51,20 @@ export class LockQueues {
 
   of(held: DataReplica): LockQueue {
     const { replica, machine } = held;
-    let queue = this.#queues.get(replica);
-    if (!queue) {
-      queue = new LockQueue({
-        ledger: machine.ledger,
-        answersFor: (place) => machine.answersFor(place),
-        replica,
-        clock: this.#clock,
-        buggify: this.#buggify,
-        counts: this.counts,
-        bytesMax: this.#bytesMax,
-        propose: (...proposal) => this.#proposer.propose(held, ...proposal),
-        onObstacle: (attempt) => this.onObstacle(attempt),
-      });
-      this.#queues.set(replica, queue);
-    }
-    return queue;
+    return this.#queues.getOrInsertComputed(
+      replica,
+      () =>
+        new LockQueue({
+          ledger: machine.ledger,
+          answersFor: (place) => machine.answersFor(place),
+          replica,
+          clock: this.#clock,
+          buggify: this.#buggify,
+          counts: this.counts,
+          bytesMax: this.#bytesMax,
+          propose: (...proposal) => this.#proposer.propose(held, ...proposal),
+          onObstacle: (attempt) => this.onObstacle(attempt),
+        }),
+    );
   }
 }

@@ -53,8 +53,7 @@ export class ShardBackpressure {
     const shard = machine.shard(id);
     if (shard?.state !== 'serving') return;
     const changes = Math.max(cursor?.items.changes ?? 0, shard.readers.move ?? 0);
-    const work = this.#work.get(shard) ?? begin(machine, shard, changes);
-    this.#work.set(shard, work);
+    const work = this.#work.getOrInsertComputed(shard, () => begin(machine, shard, changes));
     this.#steppedAt = this.#clock.monotonic();
     work.steppedAt = this.#steppedAt;
     work.steps++;

@@ -78,8 +78,7 @@ export class LeaderEvents {
     for (const [group, change] of changes) {
       const former = this.#logged.get(group)?.leader;
       const key = `${change.leader} ${former}`;
-      const pair = pairs.get(key) ?? { ...change, former, groups: [] };
-      pairs.set(key, pair);
+      const pair = pairs.getOrInsertComputed(key, () => ({ ...change, former, groups: [] }));
       pair.groups.push(group);
     }
     const clauses = Array.from(pairs.values(), ({ leader, term, former, groups }) => {

@@ -35,9 +35,7 @@ export class MapEvents {
     if (!map || !before || map === before || before.number === 0 || !replica?.isLeader) return;
     const texts = new Map<EventName, string[]>();
     for (const [event, text] of changesBetween(before, map)) {
-      const known = texts.get(event) ?? [];
-      texts.set(event, known);
-      known.push(text);
+      texts.getOrInsert(event, []).push(text);
     }
     for (const [event, all] of texts) {
       this.#events.record(event, listed(all, '; '), { fields: { count: all.length } });

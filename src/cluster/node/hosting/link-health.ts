@@ -120,7 +120,7 @@ export class LinkHealth {
       .map(({ node, delayMs, lossMs }) => ({ host: hostOf(node), ms: Math.max(delayMs, lossMs) }))
       .sort((a, b) => a.ms - b.ms);
     const ranks = new Map<HostName, number[]>();
-    for (const [i, { host }] of links.entries()) ranks.set(host, [...(ranks.get(host) ?? []), i]);
+    for (const [i, { host }] of links.entries()) ranks.getOrInsert(host, []).push(i);
     for (const node of others) {
       const skipped = ranks.get(hostOf(node)) ?? [];
       let median = (links.length - skipped.length - 1) >> 1;

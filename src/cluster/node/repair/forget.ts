@@ -1,4 +1,3 @@
-import { grouped } from '../../../base/collections/index.ts';
 import { wait } from '../../../base/ports/index.ts';
 import {
   CONTROLLER_GROUP,
@@ -196,7 +195,7 @@ function warningOf({ lost, surveys, plan }: Situation, findings: readonly string
 
 /** A wide table may have thousands of holes, among which the operator would overlook the other findings. */
 export function withFewRanges(findings: readonly string[]): string[] {
-  const alike = grouped(findings.map((one) => [one.split(' the hashes ')[0], one] as const));
+  const alike = Map.groupBy(findings, (one) => one.split(' the hashes ')[0]);
   return [...alike.values()].flatMap((all) => {
     const more = all.splice(RANGES_NAMED).length;
     return more > 0 ? [...all, `and so on: ${RANGES_NAMED + more} such ranges in all`] : all;

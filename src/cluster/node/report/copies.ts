@@ -92,8 +92,8 @@ export function copiesIn(
       ...(withoutRoom.length > 0 && { withoutRoom }),
     } satisfies CopyProgress;
   };
-  const byReceiver = grouped(copies.map((copy) => [copy.to, copy] as const));
-  const byGroup = grouped(copies.map((copy) => [copy.group, copy] as const));
+  const byReceiver = Map.groupBy(copies, (copy) => copy.to);
+  const byGroup = Map.groupBy(copies, (copy) => copy.group);
   const drained = new Set(nodes.flatMap(({ name, draining }) => (draining ? name : [])));
   const heldBy = grouped(
     (drained.size > 0 ? groups : []).flatMap((group) =>

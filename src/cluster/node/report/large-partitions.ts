@@ -3,7 +3,7 @@ import {
   type ClusterMap,
   findShard,
   type GroupId,
-  recordWith,
+  partitionKeyOf,
   type ShardId,
 } from '../../../state/controller/index.ts';
 import { hashToHex, type ShownRange, shownRange } from '../../../state/item/index.ts';
@@ -41,11 +41,12 @@ export function largePartitionsIn(
   const named = shards.flatMap((shard): LargePartition[] => {
     const { table, record } = findShard(map, shard.shard) ?? {};
     if (!table || record?.group !== shard.group || table.status === 'DELETING') return [];
-    const spec = recordWith(map.tables, table.indexOf ?? table.id)?.spec;
-    const index = spec?.globalIndexes?.find((one) => one.table === table.id);
-    if (!spec || (table.indexOf !== undefined && !index)) return [];
-    const attributes = (index?.partitionKey ?? [spec.partitionKey]).map(({ name }) => name);
-    return [{ ...shard, ...shownRange(record), table: spec.name, index: index?.name, attributes }];
+    const { table: owner, index, attributes: key } = partitionKeyOf(map, table.id);
+    if (!owner || (owner !== table && !index)) return [];
+    const attributes = key.map(({ name }) => name);
+    return [
+      { ...shard, ...shownRange(record), table: owner.spec.name, index: index?.name, attributes },
+    ];
   });
   return named.sort((a, b) => b.bytes - a.bytes);
 }

@@ -10,6 +10,9 @@ import type { HotKey } from '../report/vitals.ts';
 /** Whether the caller may scan a table or global index for its partition keys. */
 export type MayScan = (map: ClusterMap, table: TableId) => boolean;
 
+/** For the node's own questions, whose answers no caller sees. */
+export const SEES_ALL: MayScan = () => true;
+
 export function withCoarseRange<Range extends ShownRange>(range: Range): Range {
   return { ...range, ...coarseRange(range), startsInKey: undefined, endsInKey: undefined };
 }

@@ -38,11 +38,10 @@ export class ReportIndex {
 
   /** The shard, as the leader of the group reports it. */
   shard(shard: ShardId, group: GroupId): ReportedShard | undefined {
-    let shards = this.#shards.get(group);
-    if (!shards) {
-      shards = new Map(this.leaderOf(group)?.report.shards.map((one) => [one.id, one]));
-      this.#shards.set(group, shards);
-    }
+    const shards = this.#shards.getOrInsertComputed(
+      group,
+      () => new Map(this.leaderOf(group)?.report.shards.map((one) => [one.id, one])),
+    );
     return shards.get(shard);
   }
 

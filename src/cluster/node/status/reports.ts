@@ -27,7 +27,7 @@ import { type BriefRequest, type NodeStatus, STATUS } from '../report/node-repor
 import type { RoundTrip } from '../report/vitals.ts';
 import type { Rpc } from '../rpc/rpc.ts';
 import { briefStatus } from './brief.ts';
-import { type MayScan, withoutHashes } from './hidden-hashes.ts';
+import { type MayScan, SEES_ALL, withoutHashes } from './hidden-hashes.ts';
 import { namesOf, withSeen } from './node-status.ts';
 import { Pacer } from './pacer.ts';
 import { ReportIndex, type Reports } from './report-index.ts';
@@ -64,8 +64,8 @@ export async function collectStatus(
   rpc: Pick<Rpc, 'ask'>,
   page: StatusPage,
   clock: Clock,
+  mayScan: MayScan,
   splitBytes = THRESHOLDS.splitBytes,
-  mayScan: MayScan = () => true,
 ): Promise<ClusterStatus> {
   const found = tablesFrom(map, page);
   const listed = found?.slice(0, page.limit);
@@ -109,6 +109,7 @@ export async function collectGroups(
     trips,
     pacer,
     [],
+    SEES_ALL,
   );
   return { nodes: nodes.filter(({ name }) => holders.has(name)), groups };
 }

@@ -107,7 +107,7 @@ export async function clusterStatus(
   trips: ReadonlyMap<NodeName, RoundTrip>,
   pacer: Pacer,
   listed = map.tables,
-  mayScan: MayScan = () => true,
+  mayScan: MayScan,
 ): Promise<ClusterStatus> {
   const said = await ReportIndex.in(reports, pacer);
   const groups = await pacer.map(map.groups, (record) => groupStatus(record, said, reports));

@@ -65,9 +65,10 @@ export class VectorSearches {
     const { client } = this.#memory;
     const hash = onlyHash(operation.from, operation.to);
     const key = `${index.id} ${hash && client.routing.lastRoute(index.id, hash)?.shard.group} ${isLarge}`;
-    const queue = this.#queues.get(key) ?? new SearchQueue(client, () => this.#queues.delete(key));
-    this.#queues.set(key, queue);
-    return queue;
+    return this.#queues.getOrInsertComputed(
+      key,
+      () => new SearchQueue(client, () => this.#queues.delete(key)),
+    );
   }
 
   /**

@@ -66,16 +66,12 @@ export class HttpCounters {
    */
   answered({ operation, table, usage, error }: HttpReply, ms: number): void {
     if (operation === undefined) return;
-    let outcomes = this.#operations.get(operation);
-    if (outcomes === undefined) {
-      outcomes = {
-        kind: KINDS.get(operation),
-        durations: new Histogram(),
-        succeeded: 0,
-        failed: new Map(),
-      };
-      this.#operations.set(operation, outcomes);
-    }
+    const outcomes = this.#operations.getOrInsertComputed(operation, () => ({
+      kind: KINDS.get(operation),
+      durations: new Histogram(),
+      succeeded: 0,
+      failed: new Map(),
+    }));
     outcomes.durations.add(ms);
     if (table !== undefined && outcomes.kind !== undefined)
       this.#tables?.answered(table, operation, outcomes.kind, error, ms);

@@ -125,8 +125,7 @@ export class ReplyRenderer {
    * that such responses share their request ids.
    */
   renderRepeated(reply: HttpReply, count: number): Buffer {
-    const known = this.#repeated.get(reply) ?? [];
-    this.#repeated.set(reply, known);
+    const known = this.#repeated.getOrInsert(reply, []);
     known[count] ??= Buffer.concat(Array.from({ length: count }, () => this.render(reply, false)));
     return known[count];
   }
@@ -149,12 +148,10 @@ export class ReplyRenderer {
   }
 
   #beginning(status: number): string {
-    let beginning = this.#beginnings.get(status);
-    if (beginning === undefined) {
-      beginning = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}\r\nx-amzn-RequestId: `;
-      this.#beginnings.set(status, beginning);
-    }
-    return beginning;
+    return this.#beginnings.getOrInsertComputed(
+      status,
+      () => `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}\r\nx-amzn-RequestId: `,
+    );
   }
 
   #checksum(body: Uint8Array): number {

@@ -209,12 +209,10 @@ export class StandardPath {
   }
 
   #connectionOf(socket: Socket): StandardConnection {
-    let connection = this.#connections.get(socket);
-    if (connection === undefined) {
-      connection = new StandardConnection(socket, this.#options.limits, this.#options);
-      this.#connections.set(socket, connection);
-    }
-    return connection;
+    return this.#connections.getOrInsertComputed(
+      socket,
+      () => new StandardConnection(socket, this.#options.limits, this.#options),
+    );
   }
 }
 

@@ -62,9 +62,7 @@ const UNITED = new WeakMap<readonly CopiedPart[], readonly HashRange[]>();
 /** The ranges of hashes that are copied, in order. They do not touch each other. */
 export function copiedRanges({ done, parts }: TableCopy): readonly HashRange[] {
   if (done) return done;
-  const ranges = UNITED.get(parts) ?? withRanges([], parts);
-  UNITED.set(parts, ranges);
-  return ranges;
+  return UNITED.getOrInsertComputed(parts, () => withRanges([], parts));
 }
 
 /** The size of the items that are copied, by DynamoDB's rules. */

@@ -41,8 +41,7 @@ export function withDelta(known: ClusterMap, { from, rest, lists }: MapDelta): C
     throw new MalformedError(`changes of the map ${from} do not fit the map ${before.number}`);
   const joined = new Map<string, { changed: unknown[]; gone: ListKey[] }>();
   for (const { name, changed, gone } of lists) {
-    const all = joined.get(name) ?? { changed: [], gone: [] };
-    joined.set(name, all);
+    const all = joined.getOrInsertComputed(name, () => ({ changed: [], gone: [] }));
     for (const element of changed) all.changed.push(element);
     for (const key of gone) all.gone.push(key);
   }

@@ -115,8 +115,7 @@ export class RecentMaps {
     // The receiver's map may be the newer one.
     for (const { lists } of this.#steps.slice(Math.min(from, to) + 1, Math.max(from, to) + 1)) {
       for (const [name, keys] of lists) {
-        const all = touched.get(name) ?? new Set();
-        touched.set(name, all);
+        const all = touched.getOrInsert(name, new Set());
         for (const key of keys) all.add(key);
       }
     }

@@ -69,9 +69,7 @@ export function readPages(state: Reader): ReadonlyMap<string, readonly Piece[]> 
   const cursor = state.range({ from: Uint8Array.of(PAGE), to: Uint8Array.of(PAGE + 1) });
   for (let pair = cursor.next(); pair; pair = cursor.next()) {
     const [name = ''] = utf8Text(pair.key.subarray(1)).split('/');
-    const own = pages.get(name) ?? [];
-    pages.set(name, own);
-    own.push(JSON.parse(utf8Text(pair.value)) as Piece[]);
+    pages.getOrInsert(name, []).push(JSON.parse(utf8Text(pair.value)) as Piece[]);
   }
   cursor.close();
   const firstOf = ([first]: Piece[]) => keyOfPiece(first as Piece);

@@ -151,8 +151,7 @@ function amongEqualShards(): typeof bestShard {
   return (from, to) => {
     if (1 + WORTH > from.weight - to.weight) return undefined;
     const pair = `${from.group} ${to.group}`;
-    const search = searches.get(pair) ?? bySpread(from, to);
-    searches.set(pair, search);
+    const search = searches.getOrInsertComputed(pair, () => bySpread(from, to));
     return search.next().value;
   };
 }

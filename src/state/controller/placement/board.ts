@@ -259,8 +259,7 @@ export class Board {
     const { id, nodes } = group;
     for (const name of nodes) {
       this.#loads.set(name, this.load(name) + by);
-      const own = this.#byNode.get(name) ?? new Set();
-      this.#byNode.set(name, own);
+      const own = this.#byNode.getOrInsert(name, new Set());
       own[by > 0 ? 'add' : 'delete'](group);
     }
     const [first] = nodes;

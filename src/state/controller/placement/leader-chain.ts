@@ -23,9 +23,7 @@ export function leaderChain(
   const led = new Map<NodeName, Candidates[]>();
   for (const group of groups) {
     const first = group.nodes[0] as NodeName;
-    const own = led.get(first) ?? [];
-    led.set(first, own);
-    own.push(group);
+    led.getOrInsert(first, []).push(group);
   }
   // A node that was of no use to a busier one is of no use to the next one, either.
   const chains = new Map<NodeName, readonly HandOver[]>();

@@ -1,4 +1,3 @@
-import { grouped } from '../../../base/collections/index.ts';
 import { hasRule } from '../../rules/index.ts';
 import { groupsInUse } from '../tables/catalogue.ts';
 import { type ClusterMap, CONTROLLER_GROUP, type NodeName } from '../types.ts';
@@ -227,7 +226,7 @@ function nodesBeside(board: Board, name: NodeName): readonly NodeName[] {
 /** Takes a step for each group that has two replicas more in one zone than in another one with a free host. */
 function spreadOverZones(board: Board): void {
   // The costs of all places that a group can have, the cheapest first. They spare the search for groups that cannot be spread better.
-  const places = [...grouped(board.takers.map((node) => [node.zone, node] as const)).values()]
+  const places = [...Map.groupBy(board.takers, (node) => node.zone).values()]
     .flatMap((inZone) => Array.from({ length: countHosts(inZone) }, (_, i) => board.costBeside(i)))
     .sort((a, b) => a - b);
   for (const group of board.groups) {
@@ -264,8 +263,9 @@ function evenStep(board: Board): Step | undefined {
         if (byLoad[at + 1]?.load === to.load) continue;
         return undefined;
       }
-      const movable = byZone.get(to.zone) ?? movableToZoneOf(board, from.name, to.name);
-      byZone.set(to.zone, movable);
+      const movable = byZone.getOrInsertComputed(to.zone, () =>
+        movableToZoneOf(board, from.name, to.name),
+      );
       const step = movable.length > 0 && evenStepBetween(board, movable, from.name, to.name);
       if (step) return step;
     }

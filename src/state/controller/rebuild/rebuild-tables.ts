@@ -58,9 +58,7 @@ class Rebuilder {
     this.#nextShard = nextShard;
     for (const { group, shards } of survey.holdings) {
       for (const shard of shards) {
-        const copies = this.#copies.get(shard.table) ?? [];
-        this.#copies.set(shard.table, copies);
-        copies.push({ ...shard, group });
+        this.#copies.getOrInsert(shard.table, []).push({ ...shard, group });
       }
     }
   }

@@ -67,9 +67,7 @@ export function rollOverShards(
     if (!table || !stream || !rollsOver(table, stream)) continue;
     if (record?.epoch !== epoch || !isShardAtRest(record)) continue;
     const next: ShardRecord = { ...record, becomes: { kind: 'rollover', into: [nextShard++] } };
-    const own = changed.get(table) ?? [];
-    changed.set(table, own);
-    own.push(next);
+    changed.getOrInsert(table, []).push(next);
   }
   if (changed.size === 0) return DONE;
   const tables = Array.from(changed, ([table, own]) => ({

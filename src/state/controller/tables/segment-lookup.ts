@@ -50,8 +50,7 @@ export function withSegments(stream: Stream, changed: readonly SegmentRecord[]):
 
 /** The segments of these shards, in the order of the stream. */
 export function segmentsOf({ segments }: Stream, shards: Iterable<ShardId>): SegmentRecord[] {
-  const index = INDEXES.get(segments) ?? new StreamIndex();
-  INDEXES.set(segments, index);
+  const index = INDEXES.getOrInsertComputed(segments, () => new StreamIndex());
   index.turnTo(segments);
   return [...shards].flatMap((id) => index.byShard.get(id) ?? []).sort(byBirth);
 }

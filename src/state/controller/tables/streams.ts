@@ -213,8 +213,7 @@ function following(
   };
   const open = new Map<ShardId, SegmentRecord[]>();
   for (const segment of concerned) {
-    if (segment.state !== 'closed')
-      open.set(segment.shard, [...(open.get(segment.shard) ?? []), segment]);
+    if (segment.state !== 'closed') open.getOrInsert(segment.shard, []).push(segment);
   }
   const plans = new Map(removed.flatMap(({ id, becomes }) => (becomes ? [[id, becomes]] : [])));
   const known = new Set(concerned.map(shardOf));

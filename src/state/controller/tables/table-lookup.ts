@@ -29,12 +29,7 @@ export function withTableChanges(
 }
 
 function sharedBy(tables: readonly Table[]): TableLookup {
-  let lookup = LOOKUPS.get(tables);
-  if (!lookup) {
-    lookup = new TableLookup();
-    LOOKUPS.set(tables, lookup);
-  }
-  return lookup;
+  return LOOKUPS.getOrInsertComputed(tables, () => new TableLookup());
 }
 
 /** A global index that is being filled. */

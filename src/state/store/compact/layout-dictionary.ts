@@ -189,14 +189,12 @@ export class LayoutDictionary implements Layouts {
   }
 
   #tableOf(table: number): TableLayouts {
-    const known = this.#tables.get(table) ?? {
+    return this.#tables.getOrInsertComputed(table, () => ({
       ids: new Map(),
       bytes: 0,
       names: new NameDictionary(),
       nameBytes: 0,
-    };
-    this.#tables.set(table, known);
-    return known;
+    }));
   }
 
   #add(table: number, layout: Layout): number {

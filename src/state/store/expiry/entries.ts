@@ -43,11 +43,9 @@ export function secondOf(
   settings: ExpirySettings,
   layouts: Layouts,
 ): number | undefined {
-  let reader = READERS.get(settings);
-  if (!reader) {
-    reader = PathReader.ofNames([settings.attribute]);
-    READERS.set(settings, reader);
-  }
+  const reader = READERS.getOrInsertComputed(settings, () =>
+    PathReader.ofNames([settings.attribute]),
+  );
   const time = reader.read(openStoredValue(value, layouts)).get(settings.attribute);
   if (!time || time.type === 'NULL') return undefined;
   if (time.type !== 'N') return NOT_A_NUMBER;

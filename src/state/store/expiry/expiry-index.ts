@@ -101,11 +101,13 @@ export class ExpiryIndex {
   }
 
   #lowered(id: number, table: number, second: number) {
-    let schedule = this.#schedules.get(id);
-    if (!schedule) {
-      schedule = { id, table, next: second, changes: 0, expired: 0 };
-      this.#schedules.set(id, schedule);
-    }
+    const schedule = this.#schedules.getOrInsertComputed(id, () => ({
+      id,
+      table,
+      next: second,
+      changes: 0,
+      expired: 0,
+    }));
     schedule.next = Math.min(schedule.next, second);
     return schedule;
   }

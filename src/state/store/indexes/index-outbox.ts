@@ -153,8 +153,8 @@ export class IndexOutbox {
 
   /** Calls `listener` whenever a change of the table is gone, until the result is called. */
   onProgress(table: number, listener: () => void): () => void {
-    const listeners = this.#awaited.get(table) ?? new Set();
-    this.#awaited.set(table, listeners.add(listener));
+    const listeners = this.#awaited.getOrInsert(table, new Set());
+    listeners.add(listener);
     this.onDue();
     return () => {
       if (listeners.delete(listener) && listeners.size === 0) this.#awaited.delete(table);

@@ -18,10 +18,9 @@ export interface IndexedAttributes {
 const KNOWN = new WeakMap<ShardSettings, IndexedAttributes>();
 
 export function indexedAttributesOf(settings: ShardSettings): IndexedAttributes {
-  const known =
-    KNOWN.get(settings) ?? attributesFor([...settings.localIndexes, ...settings.globalIndexes]);
-  KNOWN.set(settings, known);
-  return known;
+  return KNOWN.getOrInsertComputed(settings, () =>
+    attributesFor([...settings.localIndexes, ...settings.globalIndexes]),
+  );
 }
 
 export function attributesFor(indexes: readonly SecondaryIndex[]): IndexedAttributes {

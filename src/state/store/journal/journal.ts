@@ -264,12 +264,9 @@ export class Journal {
   }
 
   #layoutsOf(tail: ByteWriter): EarlierLayouts {
-    let earlier = this.#layouts.get(tail);
-    if (!earlier) {
-      earlier = layoutsIn(tail.view(), placesIn(tail.view()));
-      this.#layouts.set(tail, earlier);
-    }
-    return earlier;
+    return this.#layouts.getOrInsertComputed(tail, () =>
+      layoutsIn(tail.view(), placesIn(tail.view())),
+    );
   }
 
   #hold(segment: Segment): Segment {

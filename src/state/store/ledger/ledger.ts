@@ -115,11 +115,7 @@ export class Ledger {
       this.remove(record.id);
       return;
     }
-    let records = attempts.get(sequence);
-    if (!records) {
-      records = new Map();
-      attempts.set(sequence, records);
-    }
+    const records = attempts.getOrInsertComputed(sequence, () => new Map());
     this.#release(records.get(position));
     records.set(position, record);
     this.#bytes += recordBytes(record);
@@ -203,12 +199,11 @@ export class Ledger {
   }
 
   #of(router: number): OfRouter {
-    let known = this.#routers.get(router);
-    if (!known) {
-      known = { floor: 0, keptUntil: 0, attempts: new Map() };
-      this.#routers.set(router, known);
-    }
-    return known;
+    return this.#routers.getOrInsertComputed(router, () => ({
+      floor: 0,
+      keptUntil: 0,
+      attempts: new Map(),
+    }));
   }
 
   #release(record: ItemRecord | undefined): void {

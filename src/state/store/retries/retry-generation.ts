@@ -205,11 +205,10 @@ export class RetryGeneration {
 
   #countOutcome(table: number, length: number): void {
     this.#storedBytes += length;
-    let sizes = this.#outcomeSizes.get(table);
-    if (!sizes) {
-      sizes = { retainedBytes: 0, excessBytes: 0 };
-      this.#outcomeSizes.set(table, sizes);
-    }
+    const sizes = this.#outcomeSizes.getOrInsertComputed(table, () => ({
+      retainedBytes: 0,
+      excessBytes: 0,
+    }));
     sizes.retainedBytes += length;
     sizes.excessBytes += Math.max(0, length - ORDINARY_RESPONSE_BYTES);
   }

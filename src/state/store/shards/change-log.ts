@@ -52,8 +52,8 @@ export class ChangeLog {
 
   /** Calls `listener` with each change of the shard that this replica applies, until the result is called. */
   listen(shard: number, listener: Listener): () => void {
-    const listeners = this.#listeners.get(shard) ?? new Set();
-    this.#listeners.set(shard, listeners.add(listener));
+    const listeners = this.#listeners.getOrInsert(shard, new Set());
+    listeners.add(listener);
     return () => {
       if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(shard);
     };

@@ -322,8 +322,7 @@ export class Shards {
     this.#digests.touch(shard.id);
     this.#sums.touch(shard.id);
     this.#shards.set(shard.id, shard);
-    const others = this.#ofTable.get(shard.table) ?? new Set();
-    this.#ofTable.set(shard.table, others.add(shard));
+    this.#ofTable.getOrInsert(shard.table, new Set()).add(shard);
     this.#bounds.set(shard.id, {
       start: parseBound(shard.hashStart),
       end: shard.hashEnd === '' ? undefined : parseBound(shard.hashEnd),

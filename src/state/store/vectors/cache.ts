@@ -196,9 +196,7 @@ export class GroupCodes {
   }
 
   of(shard: number): ShardCodes {
-    const codes = this.#shards.get(shard) ?? new ShardCodes(this.cache);
-    this.#shards.set(shard, codes);
-    return codes;
+    return this.#shards.getOrInsertComputed(shard, () => new ShardCodes(this.cache));
   }
 
   noteChange(shard: number, key: Uint8Array): void {
