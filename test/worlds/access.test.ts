@@ -86,7 +86,7 @@ test('[Z2] the entries of an index cannot be reached as a table', async () => {
   await call('n1', 'PutItem', { TableName: 'tab', Item: { ...keyOf('ann', '3'), open: S('o') } });
   expect(
     await call('n1', 'ExecuteStatement', { Statement: 'SELECT * FROM "tab/by-open"' }),
-  ).toEqual({ error: 'ResourceNotFoundException' });
+  ).toEqual({ error: 'ValidationException' });
 });
 
 test('[Z1] of two changes of one revision one is made, and every node follows the policy', async () => {

@@ -115,8 +115,8 @@ it('[S1] writes each row once although leaders are killed', async () => {
   store.mood = 'slow';
   for (const items of [1, 70]) {
     await world.until(() => (jobs()[0]?.counts.items ?? 0) >= items, 200_000);
-    // The leader is now past its checkpoint.
-    await world.run(100);
+    // The leader must have written rows that its checkpoint lacks.
+    while ((await one.scan('orders')).length <= (jobs()[0]?.counts.items ?? 0)) await world.run(20);
     await killLeader();
   }
   store.mood = 'well';
