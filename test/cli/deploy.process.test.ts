@@ -181,6 +181,21 @@ test('tables that were named without a stack keep their names after one adoption
     'Old: no change\nlocal-000000000000: no change\n',
   );
   expect((await apply(template, 'new')).stdout).toMatch(/^new-Old:\n.*\nnew-123456789012:\n/);
+  // A version without the adopted tables must not make the stack forget them.
+  await apply(templateWith({ Later: tableOf() }), 'old');
+  expect(await apply(templateWith({ Old: tableOf(), Later: tableOf() }), 'old')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('Old is named without its stack, and old-Later with it'),
+  });
+});
+
+test('apply refuses a misspelled setting in --overwrite, and a service whose stage has no value', async () => {
+  const Resources = { A: tableOf('never') };
+  const { stderr } = await apply(templateWith(Resources), 'shop', '--overwrite', 'never:polcy');
+  expect(stderr).toContain('never:polcy names no setting');
+  const provider = { stage: `\${env:NO_SUCH_STAGE}` };
+  const directory = projectWith({ service: { service: 'a', provider, resources: { Resources } } });
+  expect((await run('apply', join(directory, 'service'))).stderr).toContain('add --stack');
 });
 
 test('an invalid index in the second table fails the dry run, and the first table is not created', async () => {

@@ -7,6 +7,7 @@ import {
   deploymentOf,
   Ignored,
   isShown,
+  namesSetting,
   type Plan,
   planOf,
   type Step,
@@ -108,8 +109,7 @@ function refuseUnless(
   const stuck = plans.find(({ obstacle }) => obstacle !== undefined);
   if (stuck) throw new Error(`nothing was changed: ${stuck.table.name}: ${stuck.obstacle}`);
   const stray = overwrite.find(
-    (name) =>
-      !plans.some(({ table }) => name.split(/[:/]/)[0] === table.name && name !== table.name),
+    (name) => !plans.some(({ table }) => namesSetting(table.name, name)),
   );
   if (stray !== undefined)
     throw new Error(

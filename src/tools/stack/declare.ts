@@ -19,7 +19,7 @@ import {
 } from '../tables/index.ts';
 import type { Layer } from '../triggers/index.ts';
 import { type Code, codeOf, layerOf } from './code.ts';
-import { checkMapping, type Mapping, mappingOf } from './mapping.ts';
+import { type Mapping, mappingOf } from './mapping.ts';
 import { Properties } from './properties.ts';
 import { FUNCTION_TYPE, LAYER_TYPE, NoStream, References } from './references.ts';
 import { chosenFor, type Remote } from './remote.ts';
@@ -175,7 +175,6 @@ class Reader {
 
   /** `resource` is the one that has the mapping. */
   #note(id: string, resource: string, arn: unknown, settings: Members, target: () => string): void {
-    checkMapping(settings, ['Resources', resource]);
     const properties = new Properties(settings, this.#references.intrinsics);
     let table: string | undefined;
     let functionId: string;
@@ -186,15 +185,14 @@ class Reader {
     } catch (error) {
       // Only the mapping of a queue has no starting position.
       const mayBeStream = id !== resource || 'StartingPosition' in settings || table !== undefined;
-      if (
-        this.#remote &&
-        mayBeStream &&
-        !(error instanceof NoStream) &&
-        this.#isWanted(resource, properties, target)
-      )
-        throw new Error(
-          `the trigger ${id} cannot run: ${reasonOf(error)}. Correct that, or name the other functions with --functions`,
-        );
+      // A local cluster cannot be given a value that only AWS has, and cannot be told to run only other functions.
+      const canBeGiven = table === undefined && reasonOf(error).endsWith(' in the parameters');
+      const isNeeded = this.#remote ? !(error instanceof NoStream) : canBeGiven;
+      const advice = this.#remote
+        ? 'Correct that, or name the other functions with --functions'
+        : "If it is another stack's stream, add its table with --tables";
+      if (mayBeStream && isNeeded && this.#isWanted(resource, properties, target))
+        throw new Error(`the trigger ${id} cannot run: ${reasonOf(error)}. ${advice}`);
       this.#ignored.add('trigger', `${id}: ${reasonOf(error)}`);
       return;
     }
@@ -202,7 +200,7 @@ class Reader {
     const input = this.#tables.find(({ name }) => name === table)?.input;
     if (isOn === false) this.#ignored.add('disabled trigger', id);
     else if (!input && !this.#remote)
-      this.#ignored.add('trigger', `${id}: the template has no table ${table}`);
+      throw new Error(`the trigger ${id} cannot run: add its table ${table} with --tables`);
     else if (input && !input['StreamSpecification'])
       throw new Error(`the table ${table} has no StreamSpecification with a StreamViewType`);
     else {

@@ -1,13 +1,10 @@
 import type { TriggerOptions } from '../../public-types.ts';
-import { type Members, membersOf, objectsOf } from '../formats/index.ts';
-import { errorAt, isMisspelled, unknown } from '../tables/index.ts';
+import { membersOf, objectsOf } from '../formats/index.ts';
+import { errorAt, unknown } from '../tables/index.ts';
 import { compileFilters } from '../triggers/index.ts';
 import type { Properties } from './properties.ts';
 
-const SETTINGS =
-  `StartingPosition MaximumRetryAttempts MaximumRecordAgeInSeconds FunctionResponseTypes FilterCriteria BatchSize MaximumBatchingWindowInSeconds BisectBatchOnFunctionError Enabled DestinationConfig`.split(
-    ' ',
-  );
+const REPORTS_FAILURES = 'ReportBatchItemFailures';
 
 /** An event source mapping of Lambda: how the records of a table's stream reach a function. */
 export interface Mapping {
@@ -18,12 +15,6 @@ export interface Mapping {
   readonly reportsFailures: boolean;
 }
 
-/** Throws if a setting is misspelled, and would therefore be ignored. */
-export function checkMapping(settings: Members, path: readonly string[], known = SETTINGS): void {
-  const name = Object.keys(settings).find((one) => isMisspelled(one, known));
-  if (name !== undefined) throw unknown(name, known, [...path, name], 'setting of a trigger');
-}
-
 /** Reads the properties that `AWS::Lambda::EventSourceMapping` and SAM's event `DynamoDB` have in common. */
 export function mappingOf(id: string, table: string, properties: Properties): Mapping {
   const position = properties.text('StartingPosition') ?? 'TRIM_HORIZON';
@@ -31,7 +22,10 @@ export function mappingOf(id: string, table: string, properties: Properties): Ma
     throw new Error(`StartingPosition must be TRIM_HORIZON or LATEST, not ${position}`);
   const maxRetries = properties.limit('MaximumRetryAttempts', 0, 10_000);
   const age = properties.limit('MaximumRecordAgeInSeconds', 60, 604_800);
-  const types = [properties.value('FunctionResponseTypes')].flat();
+  const types = [properties.value('FunctionResponseTypes') ?? []].flat().map(String);
+  const stranger = types.find((type) => type !== REPORTS_FAILURES);
+  if (stranger !== undefined)
+    throw unknown(stranger, [REPORTS_FAILURES], ['FunctionResponseTypes'], 'type of response');
   return {
     id,
     options: {
@@ -44,7 +38,7 @@ export function mappingOf(id: string, table: string, properties: Properties): Ma
       maxRecordAgeMs: age && 1000 * age,
       bisect: properties.flag('BisectBatchOnFunctionError'),
     },
-    reportsFailures: types.includes('ReportBatchItemFailures'),
+    reportsFailures: types.length > 0,
   };
 }
 

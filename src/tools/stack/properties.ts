@@ -1,5 +1,5 @@
 import type { Members } from '../formats/index.ts';
-import { errorAt, type Ignored, type Intrinsics } from '../tables/index.ts';
+import { booleanOf, errorAt, type Ignored, type Intrinsics } from '../tables/index.ts';
 
 /** The properties of a function or a trigger. Each is evaluated only when it is asked for, and the others can be listed. */
 export class Properties {
@@ -35,8 +35,7 @@ export class Properties {
 
   flag(name: string): boolean | undefined {
     const text = this.text(name);
-    if (text === undefined) return undefined;
-    if (/^(true|yes|false|no)$/i.test(text)) return /^[ty]/i.test(text);
+    if (text === undefined || booleanOf(text) !== undefined) return booleanOf(text);
     throw new Error(`${name} must be true or false, not ${text}`);
   }
 

@@ -1,5 +1,6 @@
 import { isMembers, type Members, membersOf } from '../formats/index.ts';
 import {
+  checkNames,
   type Ignored,
   merged,
   sectionOf,
@@ -7,7 +8,6 @@ import {
   UNRESOLVED,
   unknown,
 } from '../tables/index.ts';
-import { checkMapping } from './mapping.ts';
 
 /** The settings of a `stream` event, and their names in SAM. */
 const OF_STREAM: Readonly<Record<string, string>> = {
@@ -21,6 +21,7 @@ const OF_STREAM: Readonly<Record<string, string>> = {
   maximumRetryAttempts: 'MaximumRetryAttempts',
   startingPosition: 'StartingPosition',
 };
+const STREAM_SETTINGS = `${Object.keys(OF_STREAM).join(' ')} filterPatterns destinations`;
 const OF_PROVIDER = [
   'name',
   'stage',
@@ -63,6 +64,7 @@ export function functionsOfService(
   const resources = Object.entries(sectionOf(configuration, 'functions')).map(([key, value]) => {
     const { handler, name, runtime, timeout, environment, events, layers, memorySize, ...others } =
       membersOf(value);
+    checkNames(others, 'events environment', ['functions', key]);
     if (UNRESOLVED in others) ignored.add('unreadable function', `${key}: ${others[UNRESOLVED]}`);
     const Properties = {
       ...others,
@@ -101,18 +103,14 @@ function variablesOf(environments: readonly unknown[], owner: string, ignored: I
 function eventOf(event: unknown): Members {
   const { stream, [UNRESOLVED]: reason } = membersOf(event);
   if (reason !== undefined) return { Type: 'DynamoDB', Properties: { Stream: event } };
-  checkMapping(membersOf(event), ['events'], ['stream']);
+  checkNames(membersOf(event), 'stream', ['events'], stream === undefined ? '' : STREAM_SETTINGS);
   if (stream === undefined) return { Type: Object.keys(membersOf(event))[0] ?? event };
   const isLong = isMembers(stream) && !(UNRESOLVED in stream);
   const { type = 'dynamodb', filterPatterns, ...settings } = isLong ? stream : { arn: stream };
   if (type !== 'dynamodb' && type !== 'kinesis')
     throw unknown(String(type), ['dynamodb', 'kinesis'], ['stream', 'type'], 'type of stream');
   if (type !== 'dynamodb') return { Type: type };
-  checkMapping(
-    settings,
-    ['events', 'stream'],
-    [...Object.keys(OF_STREAM), 'filterPatterns', 'destinations'],
-  );
+  checkNames(settings, STREAM_SETTINGS, ['events', 'stream']);
   const renamed = Object.entries(settings).map(([name, value]) => [OF_STREAM[name] ?? name, value]);
   const Filters = [filterPatterns ?? []].flat().map((pattern) => ({
     Pattern: unresolvedIn(pattern) ?? JSON.stringify(pattern),

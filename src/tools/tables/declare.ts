@@ -25,7 +25,7 @@ export interface DeclaredTable extends Provenance {
   /** The input of CreateTable. */
   readonly input: Members;
   /** The attribute that has the time at which an item expires. */
-  readonly timeToLive: string | undefined;
+  readonly timeToLive?: string | undefined;
   /** The period of point-in-time recovery, if that is on. */
   readonly recoveryDays?: number;
   /** Set if it is a global table. */

@@ -69,12 +69,12 @@ export const NUMBER_NAME = /Units(PerSecond)?$|^Dimensions$|InDays$/;
 export const BOOLEAN_NAME = /Enabled$/;
 export const INTEGER = /^-?\d+(\.0*)?$/;
 const TEXT_NAME = /Name$|^(Key|Value|NonKeyAttributes)$/;
-const BOOLEANS = new Map([
-  ['true', true],
-  ['yes', true],
-  ['false', false],
-  ['no', false],
-]);
+
+/** Undefined if the value is no Boolean, in any spelling. */
+export function booleanOf(value: unknown): boolean | undefined {
+  const text = String(value);
+  return /^(true|yes|false|no)$/i.test(text) ? /^[ty]/i.test(text) : undefined;
+}
 
 export interface Definition {
   /** The input of CreateTable. */
@@ -140,7 +140,8 @@ function timeToLiveOf(specification: unknown): string | undefined {
   if (specification === undefined) return undefined;
   const { Enabled, AttributeName } = membersOf(specification);
   if (Enabled === false) return undefined;
-  if (Enabled === true && typeof AttributeName === 'string') return AttributeName;
+  if (Enabled === true && typeof AttributeName === 'string' && AttributeName !== '')
+    return AttributeName;
   throw new Error(`${TIME_TO_LIVE} needs Enabled, as true or false, and an AttributeName`);
 }
 
@@ -177,5 +178,5 @@ function typed(value: unknown, name: string): unknown {
   if (value === null || value === undefined) return undefined;
   if (typeof value !== 'string') return TEXT_NAME.test(name) ? String(value) : value;
   if (NUMBER_NAME.test(name) && INTEGER.test(value)) return Number(value);
-  return BOOLEAN_NAME.test(name) ? (BOOLEANS.get(value.toLowerCase()) ?? value) : value;
+  return BOOLEAN_NAME.test(name) ? (booleanOf(value) ?? value) : value;
 }

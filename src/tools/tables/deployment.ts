@@ -6,7 +6,7 @@ import { type Declaration, declareTables, parametersOf, readTemplate } from './d
 import { TABLE_PREFIX } from './intrinsics.ts';
 import { describeTable, tagsOf } from './live-table.ts';
 import type { ApplyOptions } from './plan.ts';
-import { entryOfExport, recordIn, type TableRecord } from './record.ts';
+import { entryOfExport, recordIn } from './record.ts';
 
 const TABLES_IN_FLIGHT = 16;
 
@@ -32,7 +32,7 @@ export async function deploymentOf(
   const plain = parametersOf({ ...declaration, account: '000000000000' });
   const own = parametersOf(declaration);
   const template = await readTemplate(declaration.template, own).catch(() => undefined);
-  const stack = given ?? template?.parameters['AWS::StackName'];
+  const stack = given ?? own['AWS::StackName'] ?? template?.stack;
   const namesWith = async (parameters: typeof own) => {
     const reading = { ...declaration, parameters, mayBeEmpty: true };
     return new Map(
@@ -65,15 +65,21 @@ export async function deploymentOf(
     );
   const current = { stack, parameters: stack === undefined ? own : parameters };
   const find = (table: string) => describeTable(api, table).catch(ignoring('AccessDenied'));
-  if ((await forEach(renamed, TABLES_IN_FLIGHT, ({ next }) => find(next))).some(Boolean))
-    return current;
-  const records = await forEach(renamed, TABLES_IN_FLIGHT, async ({ old }) => {
-    const description = keep.includes(old) ? undefined : await find(old);
-    return description && recordIn(await tagsOf(api, description['TableArn']));
+  const found = await forEach(renamed, TABLES_IN_FLIGHT, async ({ old, next }) => {
+    const isCreated = (await find(next)) !== undefined;
+    const description = isCreated || keep.includes(old) ? undefined : await find(old);
+    const record = description && recordIn(await tagsOf(api, description['TableArn']));
+    return { old, next, isCreated, record };
   });
-  const free = renamed.find((_, i) => records[i] && records[i].stack === undefined);
-  const isOwn = (record?: TableRecord) => record && record.stack === (stack ?? record.stack);
-  if ((free && adopt) || records.some(isOwn)) return { stack, parameters: plain };
+  const free = found.find(({ record }) => record && record.stack === undefined);
+  const owned = found.find(({ record }) => record && record.stack === (stack ?? record.stack));
+  const adopted = owned ?? (adopt ? free : undefined);
+  const created = found.find(({ isCreated }) => isCreated);
+  if (adopted && created)
+    throw new Error(
+      `the table ${adopted.old} is named without its stack, and ${created.next} with it. To keep both, give one of them its present name as its TableName`,
+    );
+  if (adopted) return { stack, parameters: plain };
   if (!free) return current;
   throw new Error(
     `the table ${free.old} belongs to no stack, and may be the one that is now called ${free.next}. If it has the items of ${stack}, give --adopt to flotilla apply once, and it keeps its name. Otherwise give --keep ${free.old}, to create a new table beside it`,

@@ -13,6 +13,7 @@
 
 export { carryOut, checkPlan, type Plan, planOf, StepFailure, setSettings } from './apply.ts';
 export { type DeclaredTable, declareTables, parametersOf, readTemplate } from './declare.ts';
+export { booleanOf } from './definition.ts';
 export { deploymentOf, type Exports, exportsOn } from './deployment.ts';
 export { readDocuments } from './documents.ts';
 export { errorAt } from './error-at.ts';
@@ -26,9 +27,9 @@ export type { ApplyOptions } from './plan.ts';
 export { keyOf } from './plan-indexes.ts';
 export { createTables, deleteAllTables, TABLES_PENDING } from './provision.ts';
 export { recoveryOf } from './recovery.ts';
-export { isMisspelled, unknown } from './reference.ts';
+export { checkNames, unknown } from './reference.ts';
 export { createReplicas } from './replicas.ts';
 export { merged, sectionOf } from './service.ts';
-export { comparable } from './settings.ts';
+export { comparable, namesSetting } from './settings.ts';
 export { isShown, type Step } from './step.ts';
 export { REPLICA_TYPE, type Template } from './template.ts';

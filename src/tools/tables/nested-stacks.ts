@@ -6,6 +6,8 @@ import { readDocuments } from './documents.ts';
 import { Expansion } from './expansion.ts';
 import { Intrinsics, memberOf, UNRESOLVED } from './intrinsics.ts';
 import { withoutLoops } from './loops.ts';
+import { located, Mistake } from './mistake.ts';
+import { checkResource, checkTemplate, unknown } from './reference.ts';
 import type { Origin, Template } from './template.ts';
 
 const STACK_TYPE = /^AWS::(CloudFormation::Stack|Serverless::Application)$/;
@@ -36,6 +38,7 @@ export async function expanded(
       origins.set(id, { directory, globals: body['Globals'] });
     const { Type, Condition, Properties, Metadata } = membersOf(resource);
     if (!STACK_TYPE.test(String(Type))) continue;
+    checkResource(id, membersOf(resource));
     try {
       if (Condition !== undefined && !intrinsics.holds(Condition)) continue;
       const { TemplateURL, Location, Parameters } = membersOf(Properties);
@@ -45,6 +48,10 @@ export async function expanded(
       const file = resolve(directory, path);
       const passed = intrinsics.members(Parameters);
       const child = await childIn(file, passed, intrinsics, parents);
+      const known = Object.keys(membersOf(child.body['Parameters']));
+      const stranger = Object.keys(passed).find((name) => !known.includes(name));
+      if (stranger !== undefined)
+        throw unknown(stranger, known, [id, 'Parameters', stranger], `parameter of ${path}`);
       files.push(file, ...(child.files ?? []));
       const scoped = (value: unknown) => withPrefix(value, `${id}-`);
       for (const section of SECTIONS) {
@@ -64,6 +71,7 @@ export async function expanded(
       add('Resources', { [id]: { Outputs: scoped(child.body['Outputs']) } });
     } catch (error) {
       expansion.add();
+      if (error instanceof Mistake) throw error;
       add('Resources', { [id]: { Type, [UNRESOLVED]: (error as Error).message } });
     }
   }
@@ -91,12 +99,15 @@ async function childIn(
   const parameters = Object.fromEntries(
     ['AWS::Region', 'AWS::AccountId'].map((Ref) => [Ref, String(parent.evaluate({ Ref }))]),
   );
-  return expanded(
-    { body: { ...body, Parameters }, parameters },
-    dirname(file),
-    [...parents, file],
-    parent.expansion,
-  );
+  const template = { body: { ...body, Parameters }, parameters };
+  const child = await expanded(template, dirname(file), [...parents, file], parent.expansion);
+  try {
+    const intrinsics = new Intrinsics(child.body, parameters, undefined, parent.expansion);
+    checkTemplate(child.body, intrinsics, false);
+  } catch (error) {
+    throw new Mistake([], (await located(error, [file])).message);
+  }
+  return child;
 }
 
 /** Puts the prefix before each name of a parameter, mapping, condition or resource that the value refers to. */

@@ -13,7 +13,7 @@ const KINDS = [
   { list: 'VectorIndexes', updates: 'VectorIndexUpdates', most: VECTOR_INDEXES_MAX },
 ] as const;
 
-/** The members of each kind of throughput. A maximum of -1 is none, and a warm throughput that is not declared stays. */
+/** The members of each kind of throughput. A maximum of -1 is none, and warm throughput is only raised, as in DynamoDB. */
 const UNITS = {
   ProvisionedThroughput: { ReadCapacityUnits: undefined, WriteCapacityUnits: undefined },
   OnDemandThroughput: { MaxReadRequestUnits: -1, MaxWriteRequestUnits: -1 },
@@ -191,6 +191,12 @@ function planThroughput(
       const [units, now] = [declared, described].map(
         (owner): Members => ({ ...defaults, ...membersOf(owner[kind]) }),
       ) as [Members, Members];
+      if (kind === 'WarmThroughput') {
+        const names = Object.keys(defaults);
+        if (!names.some((name) => Number(units[name]) > Number(now[name] ?? 0))) return [];
+        const most = (name: string) => Math.max(Number(units[name] ?? 1), Number(now[name] ?? 1));
+        return [[kind, Object.fromEntries(names.map((name) => [name, most(name)]))]];
+      }
       const differs = (name: string) => units[name] !== undefined && units[name] !== now[name];
       return Object.keys(defaults).some(differs) ? [[kind, units]] : [];
     });

@@ -4,7 +4,7 @@ import { type Choices, compare, type Drift } from './drift.ts';
 import { inputOf, type LiveTable } from './live-table.ts';
 import { fixedDifference, keeping, planIndexes } from './plan-indexes.ts';
 import { entriesFor, entryOf, NO_RECORD, tagsOfRecord } from './record.ts';
-import { lostPolicy, planSettings, settingsOf, TAG } from './settings.ts';
+import { fullName, lostPolicy, planSettings, settingsOf, TAG } from './settings.ts';
 import { type Step, update } from './step.ts';
 
 /** The name of the entry that says which template is being applied. A run that finds another one there has been overtaken. */
@@ -43,7 +43,8 @@ export function planTable(
     return { steps: [], drift: [], result: table.input, obstacle };
   }
   // A table gets a stream with its first replica, and cannot end it.
-  const isImplied = objectsOf(description['Replicas']).length > 0 && !settingsOf(table)['stream'];
+  const isGlobal = objectsOf(description['Replicas']).length > 0;
+  const isImplied = isGlobal && !settingsOf(table)['stream'];
   const present = isImplied ? { ...settings, stream: undefined } : settings;
   const { wanted, drift, during, after } = compare(table, present, record, options);
   const reason = fixedDifference(table.input, description);
@@ -88,6 +89,10 @@ export function planTable(
   return {
     steps: [...(isNoted ? [] : [first]), ...changes, ...last],
     drift,
+    obstacle:
+      isGlobal && changes.some(({ loss }) => loss?.name === fullName(table.name, 'stream'))
+        ? `it has replicas in other regions, and so must keep its stream of ${settings['stream']}`
+        : undefined,
     result: { ...input, Tags: [...Tags, ...tagsOfRecord(stack, [...noted, ...after], record)] },
   };
 }

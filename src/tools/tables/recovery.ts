@@ -9,11 +9,12 @@ const RECOVERY_DAYS = 35;
 
 /** The period that a specification asks for. Undefined: recovery is off. */
 export function recoveryDaysOf(specification: unknown): number | undefined {
-  const { PointInTimeRecoveryEnabled, RecoveryPeriodInDays = RECOVERY_DAYS } =
-    membersOf(specification);
-  if (PointInTimeRecoveryEnabled !== true) return undefined;
-  if (Number(RecoveryPeriodInDays) >= 1) return Number(RecoveryPeriodInDays);
-  throw new Error(`RecoveryPeriodInDays must be at least 1, not ${RecoveryPeriodInDays}`);
+  const { PointInTimeRecoveryEnabled: isOn, RecoveryPeriodInDays: days } = membersOf(specification);
+  if (isOn === undefined && days !== undefined)
+    throw new Error('RecoveryPeriodInDays needs PointInTimeRecoveryEnabled');
+  if (isOn !== true) return undefined;
+  if (Number(days ?? RECOVERY_DAYS) >= 1) return Number(days ?? RECOVERY_DAYS);
+  throw new Error(`RecoveryPeriodInDays must be at least 1, not ${days}`);
 }
 
 /** 0: recovery is off. */

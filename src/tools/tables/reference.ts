@@ -2,7 +2,7 @@
 
 import { editDistance, nearestTo } from '../../base/options/index.ts';
 import { isMembers, type Members, membersOf } from '../formats/index.ts';
-import { BOOLEAN_NAME, INTEGER, NUMBER_NAME } from './definition.ts';
+import { BOOLEAN_NAME, booleanOf, INTEGER, NUMBER_NAME } from './definition.ts';
 import { type Intrinsics, isCall, TABLE_TYPE } from './intrinsics.ts';
 import { attempt, Mistake } from './mistake.ts';
 
@@ -20,7 +20,7 @@ const SECTIONS = `AWSTemplateFormatVersion Description Metadata Parameters Rules
  */
 const TYPES: Readonly<Record<string, string>> = {
   'AWS::DynamoDB::Table': `${TABLE} StreamSpecification SSESpecification ResourcePolicy ContributorInsightsSpecification KinesisStreamSpecification ImportSourceSpecification:Any`,
-  'AWS::DynamoDB::GlobalTable': `${KEYS} ${READS} ${WRITES} GlobalSecondaryIndexes[]:GlobalIndex StreamSpecification:GlobalStream SSESpecification Replicas[] MultiRegionConsistency GlobalTableWitnesses:Any GlobalTableSourceArn`,
+  'AWS::DynamoDB::GlobalTable': `${KEYS} ${READS} ${WRITES} GlobalSecondaryIndexes[]:GlobalIndex StreamSpecification:GlobalStream SSESpecification Replicas[] MultiRegionConsistency GlobalTableWitnesses:Any GlobalTableSourceArn TableType`,
   'AWS::Serverless::SimpleTable': `TableName PrimaryKey ProvisionedThroughput SSESpecification PointInTimeRecoverySpecification Tags:Map`,
   CreateTable: `${TABLE} StreamSpecification:ApiStream SSESpecification:ApiEncryption ResourcePolicy:Text Replicas:Any`,
   SimpleTable: 'SSESpecification',
@@ -65,10 +65,20 @@ const TYPES: Readonly<Record<string, string>> = {
   MultiRegionConsistency: '= EVENTUAL STRONG',
   DeletionPolicy: '= Delete Retain RetainExceptOnCreate Snapshot',
 };
-const RESOURCE_TYPES = [
-  ...Object.keys(TYPES).filter((type) => TABLE_TYPE.test(type)),
-  ...['AWS::Serverless::Function', 'AWS::Lambda::Function', 'AWS::Lambda::EventSourceMapping'],
-];
+const TRIGGER = `StartingPosition MaximumRetryAttempts MaximumRecordAgeInSeconds FunctionResponseTypes FilterCriteria BatchSize MaximumBatchingWindowInSeconds BisectBatchOnFunctionError Enabled DestinationConfig`;
+/** The other types of resources that are read, each with the properties whose absence would not be noticed. */
+const OTHER_TYPES = new Map([
+  ['AWS::Serverless::Function', 'Events Environment'],
+  ['AWS::Lambda::Function', 'Environment'],
+  ['AWS::Lambda::EventSourceMapping', TRIGGER],
+  ['AWS::CloudFormation::Stack', 'Parameters'],
+  ['AWS::Serverless::Application', 'Parameters'],
+]);
+const TABLE_TYPES = Object.keys(TYPES).filter((type) => TABLE_TYPE.test(type));
+const RESOURCE_TYPES = [...TABLE_TYPES, ...OTHER_TYPES.keys()];
+/** The properties that only a table has. */
+const OF_TABLE =
+  /^(KeySchema|GlobalSecondaryIndexes|BillingMode|(TimeToLive|PointInTimeRecovery|Stream|SSE)Specification|DeletionProtectionEnabled|ResourcePolicy)$/;
 
 /** Without `intrinsics`, the values of functions are not known or not used. Serverless Framework removes the members that are null. */
 type Context = { readonly intrinsics?: Intrinsics | undefined; readonly dropsNull: boolean };
@@ -76,27 +86,42 @@ type Context = { readonly intrinsics?: Intrinsics | undefined; readonly dropsNul
 /** Throws the first {@link Mistake} in the parameters and tables of a template, also in those that a condition leaves out. */
 export function checkTemplate(body: Members, intrinsics: Intrinsics, dropsNull: boolean): void {
   const context = { intrinsics, dropsNull };
-  checkStrangers(body, SECTIONS, []);
+  checkNames(body, SECTIONS, []);
+  checkPlaces(body, []);
   for (const [name, parameter] of Object.entries(membersOf(body['Parameters'])))
     check(parameter, 'Parameter', ['Parameters', name], context);
   intrinsics.checkGiven();
   const globals = membersOf(body['Globals']);
-  checkStrangers(globals, 'SimpleTable Function', ['Globals']);
+  checkNames(globals, 'SimpleTable Function', ['Globals']);
   check(globals['SimpleTable'], 'SimpleTable', ['Globals', 'SimpleTable'], context);
   for (const [id, given] of Object.entries(membersOf(body['Resources']))) {
-    const [resource, path] = [membersOf(given), ['Resources', id]];
-    const [type, { Condition, Properties }] = [String(resource['Type']), resource];
-    if (TABLE_TYPE.test(type)) {
+    const resource = membersOf(given);
+    const { Type, Condition } = resource;
+    if (TABLE_TYPE.test(String(Type))) {
       const isUsed = Condition === undefined || attempt(() => intrinsics.holds(Condition));
-      const members = `${ATTRIBUTES} Properties:${type}`;
-      checkMembers(resource, members, path, isUsed ? context : { dropsNull });
-      continue;
-    }
-    checkStrangers(resource, `${ATTRIBUTES} Properties`, path);
-    const isNear = /^AWS::DynamoDB::/i.test(type) || isMisspelled(type, RESOURCE_TYPES);
-    if (isNear) throw unknown(type, RESOURCE_TYPES, [...path, 'Type'], 'type of resource');
-    if (!('Type' in resource) && 'KeySchema' in membersOf(Properties))
-      throw new Mistake(path, `${id} has no Type`);
+      const members = `${ATTRIBUTES} Properties:${Type}`;
+      checkMembers(resource, members, ['Resources', id], isUsed ? context : { dropsNull });
+    } else checkResource(id, resource);
+  }
+}
+
+/** For a resource that is no table. Throws if it was meant to be one, or if a trigger or a nested stack would miss a setting. */
+export function checkResource(id: string, resource: Members): void {
+  const [type, path] = [String(resource['Type']), ['Resources', id]];
+  const [used, properties] = [OTHER_TYPES.get(type), membersOf(resource['Properties'])];
+  checkNames(resource, `${ATTRIBUTES} Properties`, path, used);
+  checkNames(properties, used ?? '', [...path, 'Properties']);
+  const hasKeys = 'Type' in resource && 'KeySchema' in properties && !/Custom|MODULE$/.test(type);
+  if (hasKeys || /^AWS::DynamoDB::/i.test(type) || isMisspelled(type, RESOURCE_TYPES))
+    throw unknown(type, RESOURCE_TYPES, [...path, 'Type'], 'type of resource');
+  // A service may change a resource of the framework without naming its type, but the framework makes no tables.
+  if (!('Type' in resource) && Object.keys(properties).some((name) => OF_TABLE.test(name)))
+    throw new Mistake(path, `${id} has the properties of a table, but no Type`);
+  for (const [name, event] of Object.entries(membersOf(used && properties['Events']))) {
+    const [{ Type, Properties }, at] = [membersOf(event), [...path, 'Events', name]];
+    if (Type !== 'DynamoDB') continue;
+    checkNames(membersOf(event), 'Properties', at, TRIGGER);
+    checkNames(membersOf(Properties), TRIGGER, at);
   }
 }
 
@@ -106,7 +131,7 @@ export function checkInput(input: Members): void {
 }
 
 /** Whether a word is not among the known ones, but within two letters of one. */
-export function isMisspelled(word: string, known: readonly string[]): boolean {
+function isMisspelled(word: string, known: readonly string[]): boolean {
   const isNear = (one: string) => editDistance(word.toLowerCase(), one.toLowerCase()) <= 2;
   return !known.includes(word) && known.some(isNear);
 }
@@ -117,14 +142,30 @@ export function unknown(word: string, known: readonly string[], path: string[], 
   return new Mistake(path, `${word} is no ${what}: ${advice}`, word);
 }
 
-/** Other tools add members here. Refused are only those that are misspelled, and resources that are indented wrongly. */
-function checkStrangers(owner: Members, members: string, path: string[]): void {
-  const known = members.split(' ').map((member) => member.replace(/:.*/, ''));
-  for (const [name, value] of Object.entries(owner)) {
+/**
+ * For an object to which other tools may add members. Refused are only those that are one of `members` misspelled, and those among `inner`,
+ * which belong one level further in. Both are lists with spaces.
+ */
+export function checkNames(owner: Members, members: string, path: string[], inner = ''): void {
+  const known = members.match(/(?<!:)\b\w+/g) ?? [];
+  for (const name of Object.keys(owner)) {
     const at = [...path, name];
     if (isMisspelled(name, known)) throw unknown(name, known, at, 'member of a template');
-    if (!known.includes(name) && TABLE_TYPE.test(String(membersOf(value)['Type'])))
-      throw new Mistake(at, `the table ${name} must be directly under Resources`);
+    if (inner.split(' ').includes(name))
+      throw new Mistake(at, `${name} must be indented below ${known.at(-1)}`);
+  }
+}
+
+/** Throws for a table that is indented wrongly, or was appended to another section. `Metadata` may have one for its anchor. */
+function checkPlaces(owner: Members, path: string[]): void {
+  for (const [name, value] of Object.entries(owner)) {
+    if (name === 'Metadata' || !isMembers(value)) continue;
+    // Further in, a connector of SAM may name the type of its destination.
+    const isTable =
+      TABLE_TYPE.test(String(value['Type'])) && (path.length < 3 || 'Properties' in value);
+    if (isTable && path.join() !== 'Resources')
+      throw new Mistake([...path, name], `the table ${name} must be directly under Resources`);
+    checkPlaces(value, [...path, name]);
   }
 }
 
@@ -156,7 +197,7 @@ function check(given: unknown, type: string, path: string[], context: Context): 
     need(typeof value !== 'object', 'a single value');
     const [word, words] = [String(value), text?.split(' ').slice(1)];
     if (words && !words.includes(word)) throw unknown(word, words, path, `value of ${name}`);
-    need(!BOOLEAN_NAME.test(type) || /^(true|false|yes|no)$/i.test(word), 'true or false');
+    need(!BOOLEAN_NAME.test(type) || booleanOf(word) !== undefined, 'true or false');
     need(!NUMBER_NAME.test(type) || INTEGER.test(word), 'a whole number');
   }
 }

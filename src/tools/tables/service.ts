@@ -31,6 +31,7 @@ export async function templateOfService(
   const name = membersOf(service['service'])['name'] ?? service['service'];
   const prefix = [name, stage].filter((part) => typeof part === 'string').join('-');
   const { stackName } = membersOf(service['provider']);
+  const parts = stackName ? [stackName] : [name, stage];
   const isOfTemplate = (one: string) =>
     !variables.asked.has(one) || Object.hasOwn(membersOf(body['Parameters']), one);
   return {
@@ -43,6 +44,7 @@ export async function templateOfService(
       ),
     },
     service: { configuration: service, prefix },
+    stack: parts.every((part) => typeof part === 'string') ? parts.join('-') : undefined,
     files: variables.files,
   };
 }

@@ -38,6 +38,15 @@ export function fullName(table: unknown, setting: string): string {
   return `${table}${setting.startsWith('/') ? '' : ':'}${setting}`;
 }
 
+/** Whether an option can mean a setting of the table by this name. */
+export function namesSetting(table: string, name: string): boolean {
+  const fixed = Object.keys(settingsOf({ input: {} }));
+  return (
+    fixed.some((setting) => name === fullName(table, setting)) ||
+    [TAG, '/'].some((start) => name.startsWith(fullName(table, start)))
+  );
+}
+
 /** The value of `--without` that leaves a setting out, if there is one of this name. */
 export function kindOf(setting: string): string {
   return setting.startsWith(TAG) ? 'tags' : setting.replace(/^stream-/, '');

@@ -1,5 +1,6 @@
 import { type Members, mapMembers, membersOf, objectsOf } from '../formats/index.ts';
 import {
+  booleanOf,
   CREATE_TABLE_MEMBERS,
   type Extra,
   PROVENANCE,
@@ -11,7 +12,7 @@ import type { Ignored } from './ignored.ts';
 import { Intrinsics, UNRESOLVED } from './intrinsics.ts';
 import { attempt, Mistake } from './mistake.ts';
 import { RECOVERY } from './recovery.ts';
-import { checkTemplate } from './reference.ts';
+import { checkTemplate, unknown } from './reference.ts';
 import { hasMembers, REPLICA_MEMBERS } from './replica-definitions.ts';
 
 export interface Template {
@@ -21,6 +22,8 @@ export interface Template {
   readonly parameters: Readonly<Record<string, string>>;
   /** The service of Serverless Framework that has this template, with its variables resolved. The names of its functions begin with `prefix`. */
   readonly service?: { readonly configuration: Members; readonly prefix: string };
+  /** The name that a service gives its stack, unless a variable in it has no value. */
+  readonly stack?: string | undefined;
   /** For each resource that a loop or a nested stack has added. If one of these cannot be read, it is listed, and the rest still runs. */
   readonly origins?: ReadonlyMap<string, Origin>;
   /** The files that it includes. */
@@ -44,11 +47,7 @@ const TYPES = new Map<unknown, (properties: Members) => Members>([
 ]);
 
 /** The members of a global table that ask for a kind of replication which Flotilla lacks. */
-const OTHER_REPLICATION = [
-  'MultiRegionConsistency',
-  'GlobalTableWitnesses',
-  'GlobalTableSourceArn',
-];
+const OTHER_REPLICATION = /^(MultiRegionConsistency|GlobalTable(Witnesses|SourceArn)|TableType)$/;
 
 export function isTemplate(document: Members): boolean {
   return 'Resources' in document || 'AWSTemplateFormatVersion' in document;
@@ -175,8 +174,10 @@ function ofGlobalTable(
 ): Members {
   const path = ['Resources', id, 'Properties'];
   const isDeployed = extras.includes('place');
-  const other = OTHER_REPLICATION.find(
-    (name) => (intrinsics.evaluate(table[name]) ?? 'EVENTUAL') !== 'EVENTUAL',
+  const other = Object.keys(table).find(
+    (name) =>
+      OTHER_REPLICATION.test(name) &&
+      (intrinsics.evaluate(table[name]) ?? 'EVENTUAL') !== 'EVENTUAL',
   );
   if (other && (!isDeployed || extras.includes('replicas')))
     throw new Mistake(
@@ -184,6 +185,8 @@ function ofGlobalTable(
       `${other} is not supported: replicas in other regions are eventually consistent`,
     );
   const names = replicas.map(({ Region }) => attempt(() => intrinsics.evaluate(Region)));
+  const repeated = names.find((name, i) => name && names.indexOf(name) < i);
+  if (repeated) throw new Mistake([...path, REPLICAS], `it has two Replicas in ${repeated}`);
   const here = [regions?.[0], intrinsics.evaluate({ Ref: 'AWS::Region' })].find(
     (name) => name && names.includes(name),
   );
@@ -193,9 +196,7 @@ function ofGlobalTable(
       `none of its Replicas is in ${regions?.[0]}, the region of this cluster. Add one, or give AWS::Region=${names[0] ?? 'NAME'} in the parameters to let that one stand for it`,
     );
   const recovering = replicas.find((one) =>
-    /^(true|yes)$/i.test(
-      String(intrinsics.evaluate(intrinsics.members(one[RECOVERY])['PointInTimeRecoveryEnabled'])),
-    ),
+    booleanOf(intrinsics.evaluate(intrinsics.members(one[RECOVERY])['PointInTimeRecoveryEnabled'])),
   );
   const own =
     (here === undefined ? (recovering ?? replicas[0]) : replicas[names.indexOf(here)]) ?? {};
@@ -216,10 +217,15 @@ function ofGlobalTable(
     const maximum = Object.assign({}, ...settings.map((one) => intrinsics.members(one)));
     return { ...owner, OnDemandThroughput: hasMembers(maximum) ? maximum : undefined };
   };
-  const ofReplica = (name: unknown) =>
-    listed(own['GlobalSecondaryIndexes'], intrinsics).find(
-      ({ IndexName }) => intrinsics.evaluate(IndexName) === intrinsics.evaluate(name),
-    );
+  const indexesOf = ({ GlobalSecondaryIndexes }: Members) =>
+    listed(GlobalSecondaryIndexes, intrinsics).filter(hasMembers);
+  const nameOf = ({ IndexName }: Members) => String(intrinsics.evaluate(IndexName));
+  const known = indexesOf(table).map(nameOf);
+  const stranger = replicas
+    .flatMap(indexesOf)
+    .map(nameOf)
+    .find((name) => !known.includes(name));
+  if (stranger) throw unknown(stranger, known, [...path, REPLICAS, 'IndexName'], 'index of it');
   const { Tags, DeletionProtectionEnabled, ResourcePolicy, ReplicaStreamSpecification } = own;
   return {
     ...withMaximum(table, own),
@@ -231,9 +237,12 @@ function ofGlobalTable(
       ...intrinsics.members(ReplicaStreamSpecification),
       ...intrinsics.members(table['StreamSpecification']),
     },
-    GlobalSecondaryIndexes: listed(table['GlobalSecondaryIndexes'], intrinsics)
-      .filter(hasMembers)
-      .map((index) => withMaximum(index, ofReplica(index['IndexName']))),
+    GlobalSecondaryIndexes: indexesOf(table).map((index) =>
+      withMaximum(
+        index,
+        indexesOf(own).find((one) => nameOf(one) === nameOf(index)),
+      ),
+    ),
   };
 }
 
@@ -268,8 +277,7 @@ function evaluated(
     else if (text !== '') policies[of] = text;
   };
   const result = mapMembers(properties, (value, name) => {
-    if (value === undefined || name === 'Region' || OTHER_REPLICATION.includes(name))
-      return undefined;
+    if (value === undefined || name === 'Region' || OTHER_REPLICATION.test(name)) return undefined;
     const isUsed = [...CREATE_TABLE_MEMBERS, TIME_TO_LIVE, RECOVERY, 'PrimaryKey'].includes(name);
     try {
       if (name === 'StreamSpecification') {

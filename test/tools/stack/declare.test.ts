@@ -43,7 +43,7 @@ test('SAM: globals, events and the entry points of esbuild', async () => {
       Web: { ...functionOf({ Events: { A: { Type: 'Api' } }, Handler: IN_AWS }), Condition: 'No' },
       Off: functionOf({}, { Enabled: false }),
       Absent: { ...functionOf(), Condition: 'Never' },
-      Foreign: functionOf({}, { Stream: IN_AWS }),
+      Foreign: functionOf({}, { Stream: '{{resolve:ssm:stream}}' }),
       Java: functionOf({ Runtime: 'java21' }),
       Remote: functionOf({ CodeUri: { Bucket: IN_AWS, Key: 'a' } }),
     }),
@@ -92,7 +92,7 @@ test('SAM: globals, events and the entry points of esbuild', async () => {
     'AWS::SQS::Queue (Queue)',
     'event Api (Web)',
     'disabled trigger (Off.Changes, Absent.Changes)',
-    'trigger (Foreign.Changes: Fn::ImportValue cannot be evaluated: give import:shared in the parameters)',
+    'trigger (Foreign.Changes: {{resolve:ssm:stream}} has a value only in AWS)',
     'variable QUEUE (Bill: Queue has a value only in AWS)',
     'Role (Bill)',
     'DestinationConfig (Bill.Changes)',
@@ -195,6 +195,11 @@ test.each([
   [{ Timeout: IN_AWS }, {}, 'Bill: Timeout: Fn::ImportValue cannot be evaluated'],
   [{}, { BatchSize: 0 }, 'BatchSize must be a whole number from 1 to 10000, not 0'],
   [{}, { FilterCritera: {} }, 'did you mean FilterCriteria?'],
+  [{}, { FunctionResponseTypes: ['ReportBatchItemFailure'] }, 'mean ReportBatchItemFailures?'],
+  [{ Event: {} }, {}, 'did you mean Events?'],
+  [{ Events: { A: { Type: 'DynamoDB', Enabled: false } } }, {}, 'indented below Properties'],
+  [{}, { Stream: IN_AWS }, 'Bill.Changes cannot run: Fn::ImportValue'],
+  [{}, { Stream: 'arn:aws:dynamodb:a:0:table/far/stream/1' }, 'add its table far with --tables'],
   [{}, { Enabled: 'maybe' }, 'Enabled must be true or false'],
   [{}, { StartingPosition: 'AT_TIMESTAMP' }, 'must be TRIM_HORIZON or LATEST'],
   [{}, { FilterCriteria: { Filters: [{ Pattern: { a: 1 } }] } }, 'a Pattern as JSON text'],
@@ -204,6 +209,14 @@ test.each([
   const Plain = { Type: 'AWS::Serverless::SimpleTable' };
   const template = withOrders({ Plain, Bill: functionOf(properties, event) });
   await expect(read(template)).rejects.toThrow(message);
+});
+
+test.each([
+  [{ event: [] }, 'did you mean events?'],
+  [{ events: [{ stream: { arn: STREAM }, filterPatterns: [] }] }, 'must be indented below stream'],
+])('the function %j of a service is refused', async (send, message) => {
+  const service = { service: 'shop', functions: { send }, resources: withOrders({}) };
+  await expect(read(service)).rejects.toThrow(message);
 });
 
 test.each([

@@ -296,6 +296,10 @@ test('a replica is added in another region', async () => {
       ]),
     },
   });
+  const viewed = await declared('global', stream('KEYS_ONLY'));
+  expect((await planOf(first, viewed, { stack, overwrite: true })).obstacle).toContain(
+    'must keep its stream',
+  );
 });
 
 test('a local cluster brings the tables of its template up to date, and deletes nothing', async () => {
@@ -368,6 +372,18 @@ test('what others have set stays, and is shown as drift, while the template chan
   expect(await itemsIn(TableName, 'one')).toBe(1);
   const overwrite = [`${TableName}:ttl`, `${TableName}/ops`];
   expect((await planOf(api, table, { stack, overwrite })).unallowed).toEqual(overwrite);
+});
+
+test('warm throughput is raised, but never lowered below what an operator has set', async () => {
+  const warm = (ReadUnitsPerSecond: number, WriteUnitsPerSecond: number) => ({
+    WarmThroughput: { ReadUnitsPerSecond, WriteUnitsPerSecond },
+  });
+  const table = await change(warm(15_000, 5_000), warm(15_000, 6_000));
+  await api.call('UpdateTable', { TableName: table.name, ...warm(30_000, 5_000) });
+  await carryOut(api, table, { stack }, () => {});
+  expect(await api.call('DescribeTable', { TableName: table.name })).toMatchObject({
+    Table: warm(30_000, 6_000),
+  });
 });
 
 test("a change to on demand takes an operator's index along", async () => {
@@ -500,7 +516,7 @@ test('the record of many settings takes several tags, which count towards the li
   await carryOut(api, table, { stack }, () => {});
   expect(await planOf(api, table, { stack })).toMatchObject({ steps: [], drift: [] });
   const full = await planOf(api, await declared(table.name, many(50)), { stack });
-  await expect(checkPlan(api, full)).rejects.toThrow('can have 50 tags');
+  await expect(checkPlan(api, full)).rejects.toThrow('Number of Tags exceed');
 });
 
 /** For each property, its values, each with what the cluster then shows. The first is the property's absence. */

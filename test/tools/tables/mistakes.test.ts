@@ -58,6 +58,12 @@ test.each([
   ['Default: dev', 'Default: Dev', /line 2: .* Stage must be one of dev, prod/],
   ['Conditions', 'Condition', /line 5: .* did you mean Conditions\?/],
   ['TableName: !Ref Team', "Tags: [{Key: 'flotilla:stack', Value: a}]", /is reserved/],
+  ['expires', "''", /needs Enabled, as true or false, and an AttributeName/],
+  [
+    'TableName: !Ref Team',
+    'PointInTimeRecoverySpecification: {RecoveryPeriodInDays: 7}',
+    /needs PointInTimeRecoveryEnabled/,
+  ],
 ])('a template with %j as %j is refused', async (right, wrong, message) => {
   await expect(read(VALID.replace(right, wrong))).rejects.toThrow(message);
 });
@@ -83,6 +89,36 @@ test('a mistake is found in the file that has it', async () => {
     await expect(read(main, {}, { 'child.yml': child })).rejects.toThrow(
       'child.yml: line 15: ViewType',
     );
+});
+
+const SIMPLE = '{Type: AWS::Serverless::SimpleTable}';
+const nested = (more: string, type = 'AWS::CloudFormation::Stack') =>
+  `  Data: {Type: ${type}, Properties: {TemplateURL: child.yml, ${more}}}`;
+const global = (replicas: string) =>
+  `  G: {Type: AWS::DynamoDB::GlobalTable, Properties: {Replicas: [${replicas}]}}`;
+
+test.each([
+  [`Outputs:\n  Late: ${SIMPLE}`, 'line 18: the table Late must be directly under Resources'],
+  [
+    `  Q: {Type: AWS::SQS::Queue, Properties: {Late: {Type: AWS::DynamoDB::Table, Properties: {}}}}`,
+    'directly under Resources',
+  ],
+  ['  B: {Type: AWS::Serverless::Table, Properties: {KeySchema: []}}', 'is no type of resource'],
+  ['  orders: {Properties: {TimeToLiveSpecification: {}}}', 'of a table, but no Type'],
+  [nested('', 'AWS::Cloudformation::Stack'), 'did you mean AWS::CloudFormation::Stack?'],
+  [nested('Parameters: {stage: prod}'), 'line 17: stage is no parameter of child.yml: did you'],
+  [nested('Parameter: {Stage: prod}'), 'did you mean Parameters?'],
+  [nested('').replace('child', 'typo'), 'typo.yml: line 1: SimpleTabel'],
+  [global('{Region: a}, {Region: a}'), 'it has two Replicas in a'],
+  [global('{Region: a, GlobalSecondaryIndexes: [{IndexName: b}]}'), 'b is no index'],
+])('a template that ends with %j is refused', async (end, message) => {
+  const files = { 'child.yml': VALID, 'typo.yml': 'Globals: {SimpleTabel: {}}\nResources: {}' };
+  await expect(read(VALID + end, {}, files)).rejects.toThrow(message);
+});
+
+test('a connector may name the type of a table', async () => {
+  const connector = `  C: {Type: AWS::Serverless::Connector, Properties: {Destination: ${SIMPLE}}}`;
+  expect(await read(VALID + connector)).toHaveLength(1);
 });
 
 const DEPLOYED = {
