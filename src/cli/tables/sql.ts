@@ -1,4 +1,5 @@
 import { buffer } from 'node:stream/consumers';
+import { markedEncoding } from '../../base/bytes/index.ts';
 import { type Item, sizeOfItem } from '../../state/item/index.ts';
 import {
   type ApiClient,
@@ -74,8 +75,21 @@ export async function sql(given: string, flags: SqlFlags): Promise<void> {
   };
   await Session.onCluster(flags, work, (error) => {
     const isOpen = mayHaveWritten && (error === INTERRUPTED || isTransient(error));
-    return `${reasonOf(error)}${isOpen ? '; the write may or may not have taken effect' : ''}`;
+    const reason = reasonOf(error);
+    if (isOpen) return `${reason}; the write may or may not have taken effect`;
+    // Like DynamoDB, the cluster does not say which character it cannot read.
+    return reason.trimEnd().endsWith("can't be processed:")
+      ? reason.trimEnd() + strayIn(Statement)
+      : reason;
   });
+}
+
+/** Names the first character outside quotes and comments that is not ASCII, such as a no-break space or a curly quote from a web page. */
+function strayIn(statement: string): string {
+  const bare = statement.replaceAll(/'[^']*'|"[^"]*"|--.*|\/\*[\s\S]*?\*\//g, '');
+  const [stray] = /[^\t-\r -~]/u.exec(bare) ?? [];
+  const code = stray?.codePointAt(0)?.toString(16).toUpperCase().padStart(4, '0');
+  return stray ? ` it has the character "${stray}" (U+${code}) outside straight quotes` : '';
 }
 
 /** A page may be empty and still have a successor. `Limit` is not sent, since it counts the items that are read, and not those that match. */
@@ -110,9 +124,11 @@ async function* pagesOf(
 async function statementIn(input: NodeJS.ReadableStream): Promise<string> {
   const bytes = await buffer(input);
   try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+    return new TextDecoder(markedEncoding(bytes), { fatal: true }).decode(bytes);
   } catch {
-    throw new Failure('the statement is not in UTF-8: save it as UTF-8');
+    throw new Failure(
+      'the statement is not in UTF-8, or in UTF-16 with a byte order mark: save it as UTF-8',
+    );
   }
 }
 

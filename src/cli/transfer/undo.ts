@@ -41,6 +41,7 @@ export async function undoChanges(name: string, flags: UndoFlags): Promise<void>
     const counts = await undo(table, {
       period,
       asked: `--from ${from.text} --to ${to.text}`,
+      hasMovingEnd: !/^\d{4}-/.test(to.text),
       isPreview: !yes,
       progressFile: state,
       onBegin(first, end, isResumed) {

@@ -29,6 +29,8 @@ export interface UndoOptions {
   readonly period: Period;
   /** The times as the user wrote them. A duration keeps its first meaning when the command is repeated. */
   readonly asked: string;
+  /** The end is `now` or a duration, so that the same words take in later writes each time. */
+  readonly hasMovingEnd: boolean;
   /** A preview writes nothing, and only reads the file. */
   readonly isPreview: boolean;
   readonly progressFile: string;
@@ -38,14 +40,16 @@ export interface UndoOptions {
   readonly notice: (message: string) => void;
 }
 
-/** A run that has begun to write, and has not put back all its items. */
+/** A run that has begun to write. After a success, it is kept only if its end moves. */
 interface Run extends Period {
   readonly table: string;
   readonly asked: string;
   readonly next: string | undefined;
   readonly counts: UndoCounts;
-  /** It has left some items alone. Its repetition must not take them for changes of a later period, and undo them. */
+  /** It has been through all its items. A repetition must not take later writes for changes of its period, and undo them. */
   readonly hasEnded?: boolean;
+  readonly hasMovingEnd?: boolean;
+  readonly hasSucceeded?: boolean;
 }
 
 /** The last run, and those that have ended before it. */
@@ -66,7 +70,8 @@ const NONE: UndoCounts = {
 /**
  * Puts back the items that changed in a period, each by one write whose condition is the whole item as the period has left it (P24). The
  * progress is saved before each page, whose items are found `unchanged` if it is repeated. The times of a run stay in the file until it
- * succeeds, and count for its preview too.
+ * succeeds, and count for its preview too. After that, words with a moving end are refused: nothing tells a script that runs twice from a
+ * person who means the later writes.
  */
 export async function undo(table: Table, options: UndoOptions): Promise<UndoCounts> {
   const { isPreview, progressFile, onBegin, onStep, notice } = options;
@@ -79,6 +84,7 @@ export async function undo(table: Table, options: UndoOptions): Promise<UndoCoun
     filter,
     table: table.identity,
     asked: own?.asked ?? options.asked,
+    hasMovingEnd: own?.hasMovingEnd || options.hasMovingEnd,
     next: own?.next,
     counts,
   };
@@ -98,9 +104,10 @@ export async function undo(table: Table, options: UndoOptions): Promise<UndoCoun
     run = { ...run, next: page.next };
   }
   await table.checkSame();
-  const failed =
-    counts.conflict + counts.invalid > 0 ? [{ ...run, counts: NONE, hasEnded: true }] : [];
-  if (!isPreview) await saveRuns(progressFile, [...failed, ...others]);
+  const hasSucceeded = counts.conflict + counts.invalid === 0;
+  const ended = { ...run, counts: NONE, hasEnded: true, hasSucceeded };
+  const kept = hasSucceeded && !run.hasMovingEnd ? [] : [ended];
+  if (!isPreview) await saveRuns(progressFile, [...kept, ...others]);
   return counts;
 }
 
@@ -114,11 +121,15 @@ async function savedRuns(
   const runs = [last, ...others];
   const micros = ({ from, to = 0 }: Period) =>
     `${Math.round(from * 1000)} ${Math.round(to * 1000)}`;
-  const own = runs.find(
-    (run) =>
-      table.is(run.table) &&
-      JSON.stringify(run.filter) === JSON.stringify(period.filter) &&
-      (run.asked === asked || micros(run) === micros(period)),
+  const alike = runs.filter(
+    (run) => table.is(run.table) && JSON.stringify(run.filter) === JSON.stringify(period.filter),
+  );
+  if (!isPreview && alike.some((run) => run.hasSucceeded && run.asked === asked))
+    throw new Error(
+      `an undo with ${asked} has succeeded before, and these words would now undo later writes too, so nothing was written. If you mean that, leave out --yes for a preview with exact times, or delete ${progressFile}`,
+    );
+  const own = alike.find(
+    (run) => !run.hasSucceeded && (run.asked === asked || micros(run) === micros(period)),
   );
   if (own !== last && !last.hasEnded) {
     const obstacle = `${progressFile} belongs to another undo, with ${last.asked}, which has not ended: repeat that command, or delete the file`;

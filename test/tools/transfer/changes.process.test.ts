@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cluster, startCluster } from '../../../src/index.ts';
 import type { ApiClient } from '../../../src/tools/client/index.ts';
@@ -284,7 +284,23 @@ test('[P24] after a denied undo, the preview shows the period that --yes undoes'
     '1 item put back',
     step,
   ]);
-  expect(existsSync(shell.path('flotilla-undo-denied.json'))).toBe(false);
+  expect((await shell.run(`${command} --yes`)).stderr).toContain('has succeeded before');
+});
+
+test('[P24] the repetition of a successful undo to now is refused, and exact times still work', async () => {
+  const from = await archived('twice', item('a', 'old'));
+  await put('twice', item('a', 'bad'));
+  const shell = shellOf();
+  const command = `flotilla undo twice --from ${from} --to now`;
+  expect(await shell.run(`${command} --yes`)).toMatchObject({ code: 0 });
+  await put('twice', item('a', 'good'));
+  const refusal = { code: 1, stdout: '', stderr: expect.stringContaining('nothing was written') };
+  expect(await shell.run(`${command} --yes`)).toMatchObject(refusal);
+  expect([...(await itemsIn(client, 'twice')).values()]).toEqual([item('a', 'good')]);
+  const advised = /repeat the command with (.*)/.exec((await shell.run(command)).stderr)?.[1];
+  expect(await shell.run(`flotilla undo twice ${advised}`)).toMatchObject({ code: 0 });
+  expect([...(await itemsIn(client, 'twice')).values()]).toEqual([item('a', 'old')]);
+  expect(await shell.run(`${command} --yes`)).toMatchObject(refusal);
 });
 
 /** Deletes a table, and makes an empty one of its name. */
@@ -369,4 +385,18 @@ test('sql refuses text in Windows-1252, and takes typed values', async () => {
     `flotilla sql "INSERT INTO encoded VALUE {'id': ?, 'v': ?}" --values '["a", {"S":"paid"}]'`,
   );
   expect([...(await itemsIn(client, 'encoded')).values()]).toEqual([item('a', 'paid')]);
+});
+
+test('sql reads a statement in the UTF-16 that Windows PowerShell writes', async () => {
+  await archived('wide');
+  const shell = shellOf();
+  const text = "\ufeffINSERT INTO wide\r\nVALUE {'id': 'a', 'v': 'café'}\r\n";
+  writeFileSync(shell.path('insert.sql'), text, 'utf16le');
+  expect(await shell.run('flotilla sql - < insert.sql')).toMatchObject({ code: 0 });
+  expect([...(await itemsIn(client, 'wide')).values()]).toEqual([item('a', 'café')]);
+});
+
+test('sql names a character that was pasted from a web page', async () => {
+  const { stderr } = await shellOf().run(`flotilla sql "SELECT * FROM t WHERE a='é' AND b=‘x’"`);
+  expect(stderr).toContain('it has the character "‘" (U+2018) outside straight quotes');
 });
