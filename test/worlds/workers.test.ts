@@ -31,10 +31,10 @@ test.each(['workers: a worker is late', 'workers: a worker dies'] as const)(
 );
 
 /** From now on, every worker dies with its first work. The seed must be one whose node has workers. */
-function killWorkers(world: World): void {
+function killWorkers(world: World, isDue = () => true): void {
   const site = 'workers: a worker dies';
   world.time.observe(() => {
-    for (const { forced } of world.machines) forced.set(site, () => {});
+    if (isDue()) for (const { forced } of world.machines) forced.set(site, () => {});
   });
 }
 
@@ -51,6 +51,16 @@ test('[Q4] an import whose worker always dies fails with that reason, and the do
     FailureCode: 'WorkerFailed',
     FailureMessage: expect.stringContaining('6 times at the same place, since a worker has died'),
   });
+});
+
+test('[Q4] an import whose worker dies only while it loads does not blame the backup store', async () => {
+  const { world, begin, ended, put } = await started(2, { nodes: 1 });
+  await put('in/a', lines(10, 'v'));
+  killWorkers(world, () =>
+    world.machines.some(({ node }) => node?.map.tables.some(({ restore }) => restore?.source)),
+  );
+  const arn = await begin('Import', importOf('in/'));
+  expect(await ended(arn)).toMatchObject({ FailureCode: 'WorkerFailed', ProcessedItemCount: 10 });
 });
 
 test('[Q4] a backup and a restore whose worker always dies fail with that reason', async () => {

@@ -1,3 +1,4 @@
+// Length: all commands of the controller are one union, whose members are read side by side.
 import { utf8, utf8Text } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 import type { FeatureLevel } from '../../base/levels/index.ts';
@@ -522,10 +523,11 @@ type BackupCommand =
   | { readonly kind: 'forget-calls' }
   /** The store has the record of a job that has ended. */
   | { readonly kind: 'transfer-recorded'; readonly id: string }
-  /** The table is deleted, since its source is damaged. */
+  /** The table is deleted, since its source is damaged. With `load-failures`, `code` may give an import another cause. */
   | {
       readonly kind: 'restore-failed';
       readonly table: TableId;
+      readonly code?: string;
       readonly reason: string;
       readonly time: number;
     };

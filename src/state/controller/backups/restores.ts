@@ -28,18 +28,13 @@ export function rangeLoaded(state: ControllerState, reports: Reports<'range-load
 
 export function restoreFailed(
   { map }: ControllerState,
-  { table: id, reason, time }: Command<'restore-failed'>,
+  { table: id, code = 'BackupStoreDamaged', reason, time }: Command<'restore-failed'>,
 ): Change {
   const table = recordWith(map.tables, id);
   if (!table?.restore || hasAllHashes(table.restore.loaded)) return DONE;
   const failure = { kind: 'restore', name: table.spec.name, time, reason } as const;
   const failed = importInto(map, id)
-    ? withFailedImports(
-        map,
-        (job) => job.table === id,
-        { code: 'BackupStoreDamaged', message: reason },
-        time,
-      )
+    ? withFailedImports(map, (job) => job.table === id, { code, message: reason }, time)
     : { failures: withFailure(backupsOf(map), failure) };
   return {
     ...DONE,
