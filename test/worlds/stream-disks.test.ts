@@ -143,7 +143,9 @@ describe('a stream', () => {
         await world.run(200);
       }
       expect([refusals(world, 'stream-full'), notices(world, 'disk full')]).toEqual([12, []]);
-      expect(await diskFindings(world)).toHaveLength(3);
+      const findings = await diskFindings(world);
+      expect(findings).toHaveLength(3);
+      if (how === 'is one of many') expect(findings[0]?.message).toContain('perhaps more tables');
     },
   );
 

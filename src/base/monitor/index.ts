@@ -31,6 +31,7 @@ export {
   type JobReport,
   Monitor,
   type NodeProfile,
+  REPORTED_STREAMS_MAX,
   type StreamSpace,
   streamSpaceUsed,
   type Vitals,

@@ -54,6 +54,9 @@ export interface VectorCacheReport {
   readonly maxBytes: number;
 }
 
+/** A node reports this many of its largest streams, and as many disabled ones. */
+export const REPORTED_STREAMS_MAX = 10;
+
 /** The records of a table's stream on a node, and the size from which the table is refused writes. */
 export interface StreamSpace {
   readonly table: string;

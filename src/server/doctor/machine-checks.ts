@@ -1,5 +1,9 @@
 import { sizeText } from '../../base/bytes/index.ts';
-import { streamSpaceUsed, validityTrouble } from '../../base/monitor/index.ts';
+import {
+  REPORTED_STREAMS_MAX,
+  streamSpaceUsed,
+  validityTrouble,
+} from '../../base/monitor/index.ts';
 import type { ClusterStatus, NodeVitals } from '../../cluster/node/index.ts';
 import { hostOf } from '../../state/controller/index.ts';
 import { type Finding, orOk, problem, skipped, unknown, warning } from './finding.ts';
@@ -11,6 +15,8 @@ const DAY_MS = 86_400_000;
 type Limits = readonly [warning: number, problem: number];
 
 const CLOCK_MS: Limits = [1_000, 60_000];
+/** Records that take less of a full disk are not its cause. */
+const RECORDS_SHARE = 0.05;
 const USED_SHARE: Limits = [0.8, 0.9];
 /** A compaction is advised if it halves the engine's file, and gains as much of the disk as lies between a warning and a problem. */
 const GAIN_SHARE = USED_SHARE[1] - USED_SHARE[0];
@@ -64,10 +70,11 @@ export function checkDisks(status: ClusterStatus): readonly Finding[] {
       ),
     ),
   ]);
+  const full = new Set(status.nodes.flatMap(({ name, diskFull }) => (diskFull ? name : [])));
   const measured = withVitals(status, (nodes) => {
     const findings = nodes.flatMap((node) => [
       ...roomOf(node),
-      ...streamsOf(node),
+      ...streamsOf(node, full.has(node.name)),
       ...gainOf(node),
       ...speedOf(node),
       ...scrubOf(node),
@@ -89,18 +96,27 @@ function roomOf({ name, disk, engine }: Measured): readonly Finding[] {
   return judged(used, USED_SHARE, message, 'Enlarge it, or add nodes.');
 }
 
-/** One finding for all records on a node. It names the largest stream, and the tables that are refused first. */
-function streamsOf({ name, streamSpace = [] }: Measured): readonly Finding[] {
+/**
+ * One finding for all records on a node. It names the largest stream, and the tables that are refused first. A full disk has no room for
+ * any stream, but refuses no table for that reason: either it refuses all, or the groups do without it.
+ */
+function streamsOf(
+  { name, disk, streamSpace = [] }: Measured,
+  isFull: boolean,
+): readonly Finding[] {
   const [largest] = streamSpace.toSorted((a, b) => b.bytes - a.bytes);
   if (!largest) return [];
-  const { table, bytes, allBytes = bytes, isDisabled, mayTrim } = largest;
-  const enabled = streamSpace.filter((stream) => !stream.isDisabled);
+  const { table, bytes, allBytes, isDisabled, mayTrim } = largest;
+  if (isFull && (allBytes ?? bytes) < RECORDS_SHARE * (disk?.sizeBytes ?? 0)) return [];
+  const enabled = isFull ? [] : streamSpace.filter((stream) => !stream.isDisabled);
   const [first] = enabled;
   const refused = enabled.filter((stream) => stream.bytes >= stream.bytesMax);
-  const sizes = `${isDisabled ? 'a former' : 'the'} stream of ${table} has ${sizeText(bytes)} on ${name}, where all streams have ${sizeText(allBytes)}`;
+  const ofAll = allBytes === undefined ? '' : `, where all streams have ${sizeText(allBytes)}`;
+  const sizes = `${isDisabled ? 'a former' : 'the'} stream of ${table} has ${sizeText(bytes)} on ${name}${ofAll}`;
+  const more = refused.length >= REPORTED_STREAMS_MAX ? ' and perhaps more tables' : '';
   const outlook =
     refused.length > 0
-      ? `writes to ${refused.map((stream) => stream.table).join(', ')} are refused`
+      ? `writes to ${refused.map((stream) => stream.table).join(', ')}${more} are refused`
       : first &&
         `${first.table} is refused writes after ${sizeText(first.bytesMax - first.bytes)} more`;
   const advice = mayTrim

@@ -1,4 +1,4 @@
-import type { StreamSpace } from '../../../base/monitor/index.ts';
+import { REPORTED_STREAMS_MAX, type StreamSpace } from '../../../base/monitor/index.ts';
 import {
   type ClusterMap,
   isOn,
@@ -17,8 +17,8 @@ const POOL = 4 / 5;
 const HEADROOM = 15 / 16;
 /** The full streams of a peer stay refused for ten minutes after it has left, since it would fill its disk when it catches up after a restart. */
 const AWAY_TICKS = 6_000;
-/** Once the records have used this fraction of their space, the status names the largest streams, and as many disabled ones. */
-const NOTABLE = { used: 1 / 4, streams: 10 };
+/** Once the records have used this fraction of their space, the status names the largest streams. */
+const NOTABLE_USE = 1 / 4;
 const NONE: ReadonlySet<number> = new Set();
 
 /** The records of one stream in all replicas of a node. */
@@ -124,7 +124,7 @@ export class FullStreams {
     const added = full.filter(({ stream }) => !before.has(stream));
     for (const { stream: id } of added) {
       const stream = recordWith(map().streams ?? [], id);
-      if (!stream || !isOn(stream)) continue;
+      if (isDiskFull || !stream || !isOn(stream)) continue;
       const table = stream.tableName;
       const message = `writes to ${table} are refused, since the disk of node ${node.identity.name} has no more room for the records of its stream`;
       node.monitor.events.record('stream-full', message, {
@@ -138,7 +138,7 @@ export class FullStreams {
   /** Records that are trimmed are worth a report only if they still keep a table from writing. */
   #notable(): StreamSpace[] {
     const { map, mayTrim } = this.#options;
-    const uses = mayTrim ? this.#uses(1).filter(isFull) : this.#uses(NOTABLE.used);
+    const uses = mayTrim ? this.#uses(1).filter(isFull) : this.#uses(NOTABLE_USE);
     const all = uses.flatMap(({ stream, ...sizes }): StreamSpace[] => {
       const record = recordWith(map().streams ?? [], stream);
       if (!record || sizes.allBytes === 0) return [];
@@ -146,7 +146,7 @@ export class FullStreams {
       return [{ table: record.tableName, ...sizes, ...flags }];
     });
     const kinds = Map.groupBy(all, ({ isDisabled }) => isDisabled);
-    return [...kinds.values()].flatMap((streams) => streams.slice(0, NOTABLE.streams));
+    return [...kinds.values()].flatMap((streams) => streams.slice(0, REPORTED_STREAMS_MAX));
   }
 
   #uses(used: number): readonly StreamUse[] {
