@@ -99,6 +99,41 @@ test('an import asks before it replaces a new item, and before another tab ends 
   expect(questions[0]).toContain('stops the import');
 });
 
+test('an import stops soon after its table is replaced, and so does an export', async () => {
+  const TableName = 'replaced';
+  await site.table(TableName);
+  await open(`#/tables/${TableName}/transfer`);
+  const replace = async () => {
+    await site.call('DeleteTable', { TableName });
+    await until(
+      'the table is gone',
+      async () => (await call(site.port, 'DescribeTable', { TableName })).status === 400,
+    );
+    await site.table(TableName);
+  };
+  const replaceAt = (operation: string) => {
+    let replaced: Promise<void> | undefined;
+    return page.route(API, async (route) => {
+      const isDue = route.request().headers()['x-amz-target']?.endsWith(operation);
+      if (isDue) replaced ??= replace();
+      await replaced;
+      await route.fallback();
+    });
+  };
+  const rows = Array.from({ length: 500 }, (_, i) => `{"pk":"${i}"}\n`);
+  await chooseFile(page, 'rows.jsonl', rows.join(''));
+  await replaceAt('BatchWriteItem');
+  await button(page, 'Import 500 items').click();
+  await sees(page, 'has been replaced by another one');
+  expect(await countOf(TableName)).toBeLessThanOrEqual(200);
+
+  await page.reload();
+  await button(page, 'Download').click({ trial: true });
+  await replaceAt('Scan');
+  await button(page, 'Download').click();
+  await sees(page, 'has been replaced by another one');
+});
+
 test('the CSV export tells of its apostrophes, and a restore of the moment that it takes', async () => {
   await site.table('told');
   await open('#/tables/told/transfer');

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, expect, test } from 'vitest';
 import { startCluster } from '../../../src/index.ts';
-import { clientOn, connect } from '../../../src/tools/client/index.ts';
+import { clientOn, connect, type Send } from '../../../src/tools/client/index.ts';
 import { compareReplicas } from '../../../src/tools/transfer/index.ts';
 import { freePorts, PROGRAM, until } from '../../process/processes.ts';
 
@@ -60,14 +60,12 @@ async function authors(client: DynamoDB): Promise<Record<string, string | undefi
   return Object.fromEntries(Items.map(({ id, by }) => [id?.S, by?.S]));
 }
 
-async function compare(patienceMs: number) {
-  const apis = Object.entries(cluster.regions).map(
-    ([region, { clientConfig }]) =>
-      [
-        region,
-        clientOn(connect(clientConfig), { pauseMsFirst: 10, pauseMsMax: 100, attemptsMax: 3 }),
-      ] as const,
-  );
+async function compare(patienceMs: number, wrap = (send: Send) => send) {
+  const apis = Object.entries(cluster.regions).map(([region, { clientConfig }]) => {
+    const transport = connect(clientConfig);
+    const retries = { pauseMsFirst: 10, pauseMsMax: 100, attemptsMax: 3 };
+    return [region, clientOn({ ...transport, send: wrap(transport.send) }, retries)] as const;
+  });
   return compareReplicas(TableName, new Map(apis), patienceMs).finally(() => {
     for (const [, api] of apis) api.close();
   });
@@ -144,6 +142,19 @@ test('flotilla regions compare passes over an endpoint that is down, and never c
   await expect(compareWith(own)).rejects.toThrow(
     'the endpoint of eu-west-1 leads to the region us-east-1',
   );
+});
+
+test('a comparison fails if a replica is another table at its end', async () => {
+  let hasScanned = false;
+  const replacing =
+    (send: Send): Send =>
+    async (target, ...rest) => {
+      const response = await send(target, ...rest);
+      hasScanned ||= target.endsWith('.Scan');
+      const text = response.text.replace('"TableId":"', '$&new');
+      return hasScanned ? { ...response, text } : response;
+    };
+  await expect(compare(0, replacing)).rejects.toThrow('replaced by another one of its name');
 });
 
 test('a reset ends a pause, and brings the first state back in all regions', async () => {

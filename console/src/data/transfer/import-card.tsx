@@ -97,7 +97,12 @@ function FileImport({ table, reload, file }: TableProps & { file: File }) {
         'The table has got items since the file was chosen. To import it, confirm that they may be replaced.',
       );
     }
-    const write = (requests: readonly object[]) => writeAll(table.TableName, requests, signal);
+    const write = async (requests: readonly object[]) => {
+      await Promise.all([
+        writeAll(table.TableName, requests, signal),
+        checkSameTable(table, signal),
+      ]);
+    };
     await importFile(file, checked.options, signal, write, onCount).finally(reload);
     await checkSameTable(table, signal);
   });
