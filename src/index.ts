@@ -10,6 +10,7 @@
 import type { Cluster, ClusterOptions, Trigger, TriggerOptions } from './public-types.ts';
 import {
   checkClusterOptions,
+  defaultNotice,
   duringResets,
   policiesOf,
   startLocalCluster,
@@ -26,7 +27,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   const { keys, template, notice } = options;
   const policies = keys === undefined ? undefined : policiesOf(keys);
   if (template === undefined) return startLocalCluster({ ...options, policies });
-  const warn = notice ?? ((message: string) => console.warn(`flotilla: ${message}`));
+  const warn = notice ?? defaultNotice;
   const { Stack } = await import('./tools/stack/index.ts');
   const stack = await Stack.of({ ...options, template }, warn, notice ?? (() => {}));
   const cluster = await startLocalCluster({ ...options, policies, stack });

@@ -1,9 +1,19 @@
 /**
- * Checks the names of the options that a program gives to a function of the package.
+ * Checks the names of the options that a program gives to a function of the package, and has the default that these functions share.
  *
  * In: the options as a caller without types may give them. Out: nothing, or a `TypeError`.
  * Promised: an option is never ignored because of its name. The message never contains a value, which may be a secret.
  */
+
+import { printable } from '../bytes/index.ts';
+
+/** Every runtime has it, but the types of the portable layers know no runtime. */
+declare const console: { warn(message: string): void };
+
+/** The default of the option `notice`. A message may quote a handler's error, a file or a server, which must not command the terminal. */
+export function defaultNotice(message: string): void {
+  console.warn(`flotilla: ${printable(message)}`);
+}
 
 /** Each option of a type. The compiler refuses such a table if it lacks an option or has a further one. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;

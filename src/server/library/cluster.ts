@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { placeOf } from '../../api/policy/index.ts';
+import { defaultNotice } from '../../base/options/index.ts';
 import type { Cluster } from '../../public-types.ts';
 import { REPLICATION_FACTORS } from '../../state/controller/index.ts';
 import { declareTables } from '../../tools/tables/index.ts';
@@ -13,7 +14,7 @@ const STARTS_MAX = 5;
 /** See `startCluster`. The API listens on `host`, which is the loopback address by default. */
 export async function startLocalCluster(options: LocalOptions, host?: string): Promise<Cluster> {
   const { nodes: count = 3, port } = options;
-  const { notice = (message: string) => console.warn(`flotilla: ${message}`) } = options;
+  const { notice = defaultNotice } = options;
   if (!Number.isInteger(count) || count < 1 || count > 9) {
     throw new RangeError(`nodes must be 1 to 9, not ${count}`);
   }

@@ -5,6 +5,7 @@
  * Promised: a start that fails leaves nothing running, and after `stop` nothing keeps the process alive. Calls that change the cluster
  * take effect one after the other.
  */
+export { defaultNotice } from '../../base/options/index.ts';
 export { startLocalCluster } from './cluster.ts';
 export { localKeysOf, type Policies, policiesOf } from './local-keys.ts';
 export {

@@ -1,5 +1,6 @@
 import type { Place } from '../../api/policy/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
+import { defaultNotice } from '../../base/options/index.ts';
 import { NO_TEST } from '../../base/ports/index.ts';
 import { spareVoters } from '../../cluster/node/portable.ts';
 import type {
@@ -117,7 +118,7 @@ export class LocalCluster {
         catchUp: async (since) => this.#members.flatMap((member) => member.catchUp(since) ?? []),
         replication,
       },
-      given ?? ((message) => console.warn(`flotilla: ${message}`)),
+      given ?? defaultNotice,
     );
     this.#strict = strict;
     this.#logRequest = logRequest;

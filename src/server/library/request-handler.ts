@@ -12,6 +12,10 @@ const IN_FLIGHT_MAX = 50;
 const QUEUE_WARNING_MS = { after: 3_000, every: 15_000 };
 /** Larger bodies go over HTTP, whose transport enforces the limits on their size and memory. */
 const BODY_BYTES_MAX = 1024 * 1024;
+/** Programs may match the messages of the SDK's timeouts, so these are the same, with this beginning. */
+const SDK = '@smithy/node-http-handler -';
+/** If a variable asks for it, the SDK's client of DynamoDB gives this socket timeout to its own handler, but not to another one. */
+const SOCKET_TIMEOUT = { variable: 'AWS_ENABLE_DEFAULT_SOCKET_TIMEOUT_2026', ms: 300_000 };
 
 type Signal = Pick<AbortSignal, 'aborted' | 'onabort'> & Partial<AbortSignal>;
 
@@ -50,7 +54,10 @@ export class NodeRequestHandler implements ClientRequestHandler {
   /** The functions that break the requests that have been passed to the node. */
   readonly #breaks = new Set<() => void>();
   readonly #agents = new Map<string, http.Agent>();
-  #config: HandlerConfig = {};
+  #config: HandlerConfig =
+    process.env[SOCKET_TIMEOUT.variable] === 'true'
+      ? { defaultSocketTimeout: SOCKET_TIMEOUT.ms }
+      : {};
   #inFlight = 0;
   #warnedAt = Number.NEGATIVE_INFINITY;
 
@@ -96,7 +103,7 @@ export class NodeRequestHandler implements ClientRequestHandler {
       const abort = () => leave(aborted(signal));
       const hangUp = () => leave(timeoutError('socket hang up', 'ECONNRESET'));
       const { connectionTimeout, socketTimeout = config.defaultSocketTimeout } = config;
-      const onSilence = () => leave(timeoutError(silenceText(socketTimeout)));
+      const onSilence = () => leave(timeoutError(silenceText(config)));
       const send = () => {
         const direct = body && this.#direct();
         if (direct) {
@@ -135,7 +142,8 @@ export class NodeRequestHandler implements ClientRequestHandler {
       });
       after(requestTimeout, () => {
         const text = `a request has exceeded the configured ${requestTimeout} ms requestTimeout.`;
-        if (config.throwOnRequestTimeout) leave(timeoutError(text, 'ETIMEDOUT'));
+        if (config.throwOnRequestTimeout)
+          leave(timeoutError(`${SDK} [ERROR] ${text}`, 'ETIMEDOUT'));
         else this.#warn(`${text} It goes on, since throwOnRequestTimeout is not set.`);
       });
       if (!takesSlot || this.#inFlight < IN_FLIGHT_MAX) return begin();
@@ -247,10 +255,13 @@ function timeoutError(message: string, code?: string): Error {
   return Object.assign(new Error(message), { name: 'TimeoutError' }, code && { code });
 }
 
-function silenceText(ms: number | undefined): string {
-  return `the request has timed out after ${ms} ms of inactivity.`;
+function silenceText({ socketTimeout, defaultSocketTimeout }: HandlerConfig): string {
+  const origin = socketTimeout
+    ? 'configured by client requestHandler'
+    : 'service default socket timeout';
+  return `${SDK} the request socket timed out after ${socketTimeout ?? defaultSocketTimeout} ms of inactivity (${origin}).`;
 }
 
 function unconnectedText(ms: number | undefined): string {
-  return `the request has got no connection within the configured timeout of ${ms} ms.`;
+  return `${SDK} the request socket did not establish a connection with the server within the configured timeout of ${ms} ms.`;
 }

@@ -1,4 +1,5 @@
 import { Semaphore } from '../../base/budgets/index.ts';
+import { defaultNotice } from '../../base/options/index.ts';
 import type { TriggerOptions } from '../../public-types.ts';
 import { compileFilters } from './filters.ts';
 
@@ -12,7 +13,7 @@ export type Settings = ReturnType<typeof settingsOf>;
 export function settingsOf(options: Omit<TriggerOptions, 'endpoint'>) {
   const { table, name, checkpointTable = 'flotilla-triggers', from = 'oldest' } = options;
   const { filters = [], bisect = false, onFailure } = options;
-  const { notice = (message: string) => console.warn(`flotilla: ${message}`) } = options;
+  const { notice = defaultNotice } = options;
   if (typeof table !== 'string') throw new TypeError('table must be the name of a table');
   if (typeof options.handler !== 'function') throw new TypeError('handler must be a function');
   if (name !== undefined && !(typeof name === 'string' && name.length > 0 && name.length <= 255))

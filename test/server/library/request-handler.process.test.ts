@@ -138,6 +138,11 @@ describe.each([
     });
   });
 
+  /** For a test that changes the settings of its handler. */
+  const withOwnHandler = () => ({
+    requestHandler: ('requestHandler' in way && cluster.clientConfig.requestHandler) || {},
+  });
+
   /** Makes a call that gets no response, and resolves when it has arrived. */
   async function stuck(client: DynamoDB, options: object) {
     const fault = await cluster.addFault({ fault: 'latency', ms: 600_000, times: 1 });
@@ -163,10 +168,7 @@ describe.each([
 
   test('requestTimeout warns, and fails the call only with throwOnRequestTimeout', async () => {
     const logger = { debug() {}, info() {}, error() {}, warn: vi.fn() };
-    const client = clientOf({
-      requestHandler: ('requestHandler' in way && cluster.clientConfig.requestHandler) || {},
-      logger,
-    });
+    const client = clientOf({ ...withOwnHandler(), logger });
     const { outcome, fault } = await stuck(client, { requestTimeout: 5 });
     await vi.waitUntil(() => logger.warn.mock.calls.length > 0, 30_000);
     expect(logger.warn).toHaveBeenCalledWith(expect.stringContaining('5 ms requestTimeout'));
@@ -180,9 +182,37 @@ describe.each([
     await expect(client.getItem({ TableName, Key }, { requestTimeout: 5 })).rejects.toMatchObject({
       name: 'TimeoutError',
       code: 'ETIMEDOUT',
+      message: expect.stringMatching(
+        /^@smithy\/node-http-handler - \[ERROR] a request has exceeded/,
+      ),
     });
     configure('socketTimeout', 5);
-    await expect(client.getItem({ TableName, Key })).rejects.toThrow('5 ms of inactivity');
+    await expect(client.getItem({ TableName, Key })).rejects.toThrow(
+      'the request socket timed out after 5 ms of inactivity (configured by client requestHandler).',
+    );
+  });
+
+  test('connectionTimeout ends a request that waits for a socket, and none that has one', async () => {
+    const client = clientOf(withOwnHandler());
+    const fault = await cluster.addFault({ fault: 'latency', ms: 600_000 });
+    const held = Array.from({ length: 50 }, () => client.getItem({ TableName, Key }));
+    await vi.waitUntil(() => fault.hits === 50, 30_000);
+    Object(client.config.requestHandler).updateHttpClientConfig('connectionTimeout', 5);
+    await expect(client.getItem({ TableName, Key })).rejects.toMatchObject({
+      name: 'TimeoutError',
+      message: expect.stringContaining('did not establish a connection with the server within'),
+    });
+    await fault.remove();
+    await Promise.all(held);
+  });
+
+  test("the SDK's variable brings a default socket timeout", async () => {
+    vi.stubEnv('AWS_ENABLE_DEFAULT_SOCKET_TIMEOUT_2026', 'true');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const client = clientOf(withOwnHandler());
+    await client.getItem({ TableName, Key });
+    const config = Object(client.config.requestHandler).httpHandlerConfigs();
+    expect(config.defaultSocketTimeout).toBe(300_000);
   });
 
   test('a middleware sees a response with its reason and a stream, and an invalid header is refused', async () => {

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { TriggerReport } from '../../../src/base/monitor/index.ts';
 import type { ClusterStatus } from '../../../src/cluster/node/index.ts';
 import { type Cluster, startCluster } from '../../../src/index.ts';
@@ -60,6 +60,16 @@ test('a failing trigger shows its holder and error, until it advances', async ()
   });
 });
 
+test("by default, a handler's error reaches the console with its control characters escaped", async () => {
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const scene = await Scene.on(cluster);
+  await scene.write([1]);
+  const handler = () => Promise.reject(new Error('\u001b[2J'));
+  await (await scene.trigger({ notice: undefined, maxRetries: 0, handler })).caughtUp();
+  expect(warn).toHaveBeenCalledWith(expect.stringMatching(/^flotilla: .*: \\u001b\[2J$/));
+});
+
 test('a stopped trigger lags by the records of new shards and of the next stream', async () => {
   for (const change of ['split', 'stream']) {
     const scene = await Scene.on(cluster);
@@ -105,10 +115,10 @@ test('the cluster reports a trigger that has given up records and stopped, witho
   const get = async (path: string) => (await fetch(`${own.endpoints[0]}${path}`)).text();
   const lag =
     /^flotilla_trigger_lag_seconds\{table="orders-\d+",trigger="mail",checkpoints="own"\} [1-9]\d*$/m;
-  await expect.poll(() => get('/metrics'), { interval: 500 }).toMatch(lag);
-  const text = await get('/_flotilla/status');
-  expect(text).not.toContain('a secret');
-  expect(checkStatus(JSON.parse(text), ['triggers'])).toMatchObject([
+  // A measurement from before the stop may have a lag too, and stays for ten seconds.
+  const findings = async () =>
+    checkStatus(JSON.parse(await get('/_flotilla/status')), ['triggers']);
+  await expect.poll(findings, { interval: 500 }).toMatchObject([
     {
       state: 'warning',
       message: expect.stringContaining('is not running, and a record has waited for'),
@@ -116,6 +126,8 @@ test('the cluster reports a trigger that has given up records and stopped, witho
     },
     { state: 'warning', message: expect.stringContaining('has given up records') },
   ]);
+  await expect.poll(() => get('/metrics'), { interval: 500 }).toMatch(lag);
+  expect(await get('/_flotilla/status')).not.toContain('a secret');
   await own.advanceTime('25h');
   const client = localClient(connect({ endpoint: own.clientConfig.endpoint }).send);
   expect(await triggerStatuses(client, 'own')).toMatchObject([{ report: { hasLost: true } }]);
