@@ -81,16 +81,26 @@ export function faultsOf(path, text) {
   return faults;
 }
 
-/** A fault for each circle of imports, between files or between modules. `texts` has each file's text by its path. */
+/**
+ * A fault for each circle of imports among the files and folders of one folder. A folder counts with all that is in it, so that this
+ * covers files, modules, and the folders within a module. `texts` has each file's text by its path.
+ */
 export function circlesOf(texts) {
-  const files = new Map(Array.from(texts, ([path, text]) => [path, targetsOf(path, text)]));
-  const modules = new Map();
-  for (const [path, targets] of files) {
-    const { module } = placeOf(path);
-    const others = targets.map((target) => placeOf(target).module).filter((one) => one !== module);
-    modules.set(module, new Set([...(modules.get(module) ?? []), ...others]));
+  const graph = new Map();
+  for (const [path, text] of texts) {
+    for (const target of targetsOf(path, text)) {
+      const [from, to] = siblingsOf(path, target);
+      graph.getOrInsert(from, new Set()).add(to);
+    }
   }
-  return [files, modules].flatMap(circlesIn);
+  return circlesIn(graph);
+}
+
+/** The entries of the innermost common folder that have these two files. */
+function siblingsOf(...paths) {
+  const [one, other] = paths.map((path) => path.split('/'));
+  const depth = one.findIndex((name, i) => name !== other[i]) + 1 || one.length;
+  return [one, other].map((names) => names.slice(0, depth).join('/'));
 }
 
 function circlesIn(graph) {

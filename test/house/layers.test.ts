@@ -84,14 +84,14 @@ describe('import directions', () => {
   test('finds a circle of files, those of types included', () => {
     const texts = new Map([
       ['src/raft/a.ts', "import { b } from './b.ts';\nimport { d } from './d.ts';"],
-      ['src/raft/b.ts', "import type { C } from './deep/c.ts';"],
-      ['src/raft/deep/c.ts', "export { a } from '../a.ts';"],
+      ['src/raft/b.ts', "import type { C } from './c.ts';"],
+      ['src/raft/c.ts', "export { a } from './a.ts';"],
       ['src/raft/d.ts', "import { b } from './b.ts';"],
     ]);
     expect(circlesOf(texts)).toEqual([
-      'a circle of imports: src/raft/a.ts → src/raft/b.ts → src/raft/deep/c.ts → src/raft/a.ts',
+      'a circle of imports: src/raft/a.ts → src/raft/b.ts → src/raft/c.ts → src/raft/a.ts',
     ]);
-    texts.set('src/raft/deep/c.ts', '');
+    texts.set('src/raft/c.ts', '');
     expect(circlesOf(texts)).toEqual([]);
   });
 
@@ -102,6 +102,16 @@ describe('import directions', () => {
     ]);
     expect(circlesOf(texts)).toEqual([
       'a circle of imports: src/state/item → src/state/store → src/state/item',
+    ]);
+  });
+
+  test('finds folders of one module that import each other, although no files do', () => {
+    const texts = new Map([
+      ['src/cli/start/a.ts', importOf('../status/b.ts')],
+      ['src/cli/status/c.ts', importOf('../start/d.ts')],
+    ]);
+    expect(circlesOf(texts)).toEqual([
+      'a circle of imports: src/cli/start → src/cli/status → src/cli/start',
     ]);
   });
 

@@ -15,7 +15,7 @@ export const SCREENS: readonly Screen[] = [
     path: 'tables',
     label: 'Tables',
     icon: 'table',
-    load: async () => (await import('../data/tables/screen.tsx')).TablesScreen,
+    load: async () => (await import('../data/table-screens/screen.tsx')).TablesScreen,
   },
   {
     path: 'partiql',

@@ -4,10 +4,10 @@ import type { Backups } from '../../cluster/backups/index.ts';
 import type { GlobalTables } from '../../cluster/regions/index.ts';
 import type { CallRegistry, Database, Origin } from '../../cluster/router/index.ts';
 import type { Caller, DynamoDbAction, EvaluationBudget, Place, Source } from '../policy/index.ts';
-import type { Trail } from './access/trail.ts';
-import type { BatchReads } from './plan/batch-reads.ts';
+import type { BatchReads } from './batch-reads.ts';
 import type { RouteQuestion } from './route-question.ts';
 import type { TableAttempt } from './table-attempt.ts';
+import type { Trail } from './trail.ts';
 
 /** Everything that the requests of one endpoint share. */
 export interface ApiContext {

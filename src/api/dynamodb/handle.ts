@@ -1,7 +1,6 @@
 import { ROUTE_HEADER } from '../../base/hints/index.ts';
 import { DEFAULT_PLACE, EvaluationBudget } from '../policy/index.ts';
 import { authorizeAccount } from './access/authorize.ts';
-import { Trail } from './access/trail.ts';
 import type { ApiContext, Call } from './call.ts';
 import { isTableName } from './decode/table-name.ts';
 import { JsonBody } from './encode/body.ts';
@@ -11,6 +10,7 @@ import { OPERATIONS, type OperationTraits, OWN_OPERATIONS, SERVICES } from './op
 import type { ReadProbe } from './read-probe.ts';
 import { RouteQuestion } from './route-question.ts';
 import { finished, tableCallOf, untilApplied } from './table-calls.ts';
+import { Trail } from './trail.ts';
 
 /** A request as it arrives over HTTP. */
 export interface ApiRequest

@@ -16,12 +16,12 @@
 
 export { mayScanKeys } from './access/may-scan-keys.ts';
 export { replicationGate } from './access/regions.ts';
-export { Trail } from './access/trail.ts';
 export { defaultArn, nameOf, tableArn } from './arn.ts';
 export { ROW_RULES } from './backups/row-rules.ts';
+export { BatchReads } from './batch-reads.ts';
 export type { ApiContext } from './call.ts';
 export { isTableName } from './decode/table-name.ts';
-export { DEFAULT_KMS_KEY, kmsKeyArn, ON_DEMAND_WARM } from './encode/table-description.ts';
+export { DEFAULT_KMS_KEY, kmsKeyArn } from './encode/table-description.ts';
 export { ApiError, codeOf, ERRORS, type ErrorName } from './errors.ts';
 export { keyEqualitiesOf } from './expression/key-equalities.ts';
 export { type ApiRequest, type ApiResponse, errorResponse, handle, operationOf } from './handle.ts';
@@ -29,11 +29,11 @@ export { withKeyRates } from './key-rates.ts';
 export { ITERATOR_EXPIRED, ITERATOR_LIFE_MS } from './operations/get-records.ts';
 export { isChanging, OPERATIONS } from './operations.ts';
 export { summaryOf } from './partiql/summary.ts';
-export { BatchReads } from './plan/batch-reads.ts';
 export { PAGE_ITEMS_MIN } from './plan/page-limits.ts';
 export { attemptNumber, mayBeRetry } from './plan/retry-token.ts';
 export { type EarlierItem, ReadProbe, type ReadReport } from './read-probe.ts';
-export { decodeIterator, END_POSITION } from './streams/names.ts';
+export { decodeIterator, END_POSITION } from './stream-names.ts';
 export { throttled } from './throttled-database.ts';
+export { Trail } from './trail.ts';
 export { cancellation, errorFor } from './transactions/cancellation.ts';
 export { tableNamedIn } from './usage.ts';

@@ -46,7 +46,6 @@ import { listChanges } from './operations/list-changes.ts';
 import { listStreams } from './operations/list-streams.ts';
 import { listTables } from './operations/list-tables.ts';
 import { listTagsOfResource } from './operations/list-tags-of-resource.ts';
-import type { Operation } from './operations/operation.ts';
 import { putItem } from './operations/put-item.ts';
 import { query } from './operations/query.ts';
 import { replaceItem } from './operations/replace-item.ts';
@@ -64,6 +63,7 @@ import { transactWriteItems } from './operations/transact-write-items.ts';
 import { untagResource } from './operations/untag-resource.ts';
 import { updateItem } from './operations/update-item.ts';
 import { updateTable } from './operations/update-table.ts';
+import type { Operation } from './request/operation.ts';
 
 /**
  * - `built`: does what DynamoDB does, with the exceptions in `notes`.

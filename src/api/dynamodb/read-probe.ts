@@ -18,7 +18,8 @@ import {
   WRITE_UNIT_BYTES,
 } from '../../state/item/index.ts';
 import { accept } from './decode/attributes.ts';
-import { keyAttributes, keyOfKey, matching } from './plan/key.ts';
+import { keyAttributes } from './key-attributes.ts';
+import { keyOfKey, matching } from './plan/key.ts';
 import { NO_LIMIT, PAGE_ITEMS_MIN } from './plan/page-limits.ts';
 
 /** An item as it was before a write, in the JSON of the API. `item` is undefined if there was none. */

@@ -7,7 +7,7 @@
  * canonical values, in which equal numbers and sets have equal forms, stored items, storage keys, operations and their outcomes.
  *
  * An item has two forms of bytes, which convert into each other exactly: the JSON of the protocol (stored-item.ts), and the compact form
- * in which shards store it (compact/format.ts). Expressions are evaluated on the values that a `PathReader` decodes from either.
+ * in which shards store it (compact-format.ts). Expressions are evaluated on the values that a `PathReader` decodes from either.
  *
  * Callers must make sure that conditions, updates and projections were parsed, that their paths do not overlap, that they have at
  * most `MAX_EXPRESSION_LEVELS` levels, and that keys have the types and lengths that their table requires. Then no function here
@@ -48,11 +48,11 @@ export {
 } from './codec-operation.ts';
 export { readList, readValue, writeValue } from './codec-value.ts';
 export { CompactItem, copyOfItem, jsonLengthOf } from './compact/compact-item.ts';
-export { afterVarint, putVarint, varintAt, varintBytes } from './compact/format.ts';
 export { ItemView, storedFormOf } from './compact/item-view.ts';
 export { JsonBuffer } from './compact/json-buffer.ts';
 export { Layout } from './compact/layout.ts';
 export { inForm, PACKED_JSON_BYTES_MAX, pack, packInput } from './compact/pack.ts';
+export { afterVarint, putVarint, varintAt, varintBytes } from './compact-format.ts';
 export { compareValues, equalValues, MAX_VALUE_LEVELS } from './compare.ts';
 export { scanDecimal } from './decimal.ts';
 export { ConditionEvaluator, countIn, MAX_EXPRESSION_LEVELS } from './evaluate.ts';

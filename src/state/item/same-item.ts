@@ -1,6 +1,6 @@
 import { murmur3 } from '../../base/bytes/index.ts';
 import { CompactItem, jsonLengthOf } from './compact/compact-item.ts';
-import { afterValue, afterVarint, LIST, MAP } from './compact/format.ts';
+import { afterValue, afterVarint, LIST, MAP } from './compact-format.ts';
 import { equalValues } from './compare.ts';
 import type { StoredItem } from './operation.ts';
 import { decodeStoredItem } from './stored-item.ts';

@@ -1,7 +1,7 @@
 import { byteLengthUtf8, equalBytes } from '../../base/bytes/index.ts';
-import { NumberList } from './compact/number-list.ts';
 import { equalValues } from './compare.ts';
 import { encodeKeyValue } from './key.ts';
+import { NumberList } from './number-list.ts';
 import type { IndexUnits } from './operation.ts';
 import { MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES, sizeOfValue } from './size.ts';
 import type { AttributeValue, Item, KeyType } from './value.ts';

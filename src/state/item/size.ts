@@ -1,5 +1,5 @@
 import { byteLengthUtf8 } from '../../base/bytes/index.ts';
-import { NumberList } from './compact/number-list.ts';
+import { NumberList } from './number-list.ts';
 import type { AttributeValue, Item } from './value.ts';
 
 /** The maximum size of an item in bytes, as {@link sizeOfItem} counts it. */

@@ -1,7 +1,7 @@
 import { byteLengthUtf8, dataViewOf } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
-import { NumberList } from './compact/number-list.ts';
 import { nearestDouble, parseNumber } from './number.ts';
+import { NumberList } from './number-list.ts';
 import { MAX_ITEM_BYTES, MAX_PARTITION_KEY_BYTES, sizeOfValue } from './size.ts';
 import type { AttributeValue, Item, KeyType } from './value.ts';
 

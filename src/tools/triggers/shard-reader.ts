@@ -252,7 +252,7 @@ export async function nextRecord(
   }
 }
 
-/** Flotilla's iterators name the record before them (dynamodb/streams/names.ts). The text is empty if there is none, or it is not decided yet. */
+/** Flotilla's iterators name the record before them (dynamodb/stream-names.ts). The text is empty if there is none, or it is not decided yet. */
 function sequenceIn(iterator: string): string | undefined {
   return /\|\d+\|(\d{35}|)\|[0-9a-f]{1,8}$/.exec(iterator)?.[1];
 }

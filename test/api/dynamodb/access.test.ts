@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import { OPERATIONS } from '../../../src/api/dynamodb/index.ts';
-import { encodeIterator } from '../../../src/api/dynamodb/streams/names.ts';
+import { encodeIterator } from '../../../src/api/dynamodb/stream-names.ts';
 import { DYNAMODB_ACTIONS, FURTHER_ACTIONS } from '../../../src/api/policy/actions.ts';
 import {
   allow,

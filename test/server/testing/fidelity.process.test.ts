@@ -238,7 +238,7 @@ test('decreases of throughput are counted until the day ends', async () => {
   expect(counts(await update(units(6)))).toEqual([1, 0]);
 });
 
-describe('aws-validation', () => {
+describe('as in DynamoDB', () => {
   const warm = { WarmThroughput: { ReadUnitsPerSecond: 8 } };
   const onDemand = { ...LOGS, TableName: 'New', BillingMode: 'PAY_PER_REQUEST' };
 
@@ -264,15 +264,11 @@ describe('aws-validation', () => {
       },
     ],
     ['ListStreams', 'less than or equal to 100', { Limit: 101 }],
-  ])('refuses a %s that is otherwise accepted: %s', async (operation, message, input) => {
-    const fault = await cluster.addFault({ fault: 'aws-validation' });
+  ])('refuses a %s: %s', async (operation, message, input) => {
     expect(await messageOf(operation, input)).toContain(message);
-    await fault.remove();
-    expect(await messageOf(operation, input)).toBeUndefined();
   });
 
   test('lets warm throughput rise, one member at a time', async () => {
-    await cluster.addFault({ fault: 'aws-validation' });
     const [read, write] = [{ ReadUnitsPerSecond: 13_000 }, { WriteUnitsPerSecond: 4_000 }];
     await raw(cluster, 'UpdateTable', { TableName, WarmThroughput: read });
     const { TableDescription } = await raw(cluster, 'UpdateTable', {
@@ -285,7 +281,7 @@ describe('aws-validation', () => {
     });
   });
 
-  test('allows one change of time to live in an hour', async () => {
+  test('aws-validation allows one change of time to live in an hour', async () => {
     await cluster.addFault({ fault: 'aws-validation' });
     const set = (Enabled: boolean) =>
       messageOf('UpdateTimeToLive', {

@@ -1,7 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toHex, utf8, utf8Text } from '../../../src/base/bytes/index.ts';
-import { NumberList } from '../../../src/state/item/compact/number-list.ts';
 import {
   type AttributeValue,
   attributeMapText,
@@ -15,6 +14,7 @@ import {
   parseAttributeMap,
   sizeOfValue,
 } from '../../../src/state/item/index.ts';
+import { NumberList } from '../../../src/state/item/number-list.ts';
 import { Prng } from '../../support/prng.ts';
 import { item, numberText, runs } from './arbitraries.ts';
 

@@ -2,7 +2,7 @@ import {
   END_POSITION,
   sequenceNumberOf,
   shardIdOf,
-} from '../../../src/api/dynamodb/streams/names.ts';
+} from '../../../src/api/dynamodb/stream-names.ts';
 import type { SimRandom } from '../../../src/sim/index.ts';
 
 type Members = Record<string, unknown>;

@@ -15,9 +15,9 @@ import {
 } from '../../ui/index.ts';
 import { checkSameTable, hasItems, writeAll } from '../calls.ts';
 import { ItemGrid } from '../items/grid.tsx';
+import { useJob } from '../job.ts';
 import { keyNamesOf, keyRulesOf, type TableProps } from '../tables/description.ts';
 import { type Checked, type Choices, checkFile, importFile } from './import.ts';
-import { useJob } from './job.ts';
 
 const ENCODINGS = [
   ['', 'Unicode'],

@@ -1,6 +1,6 @@
 import { Card, Notice } from '../../ui/index.ts';
+import { ExportForm } from '../items/export-form.tsx';
 import type { TableProps } from '../tables/description.ts';
-import { ExportForm } from './export-form.tsx';
 import { ImportCard } from './import-card.tsx';
 
 const BROWSER_BYTES_MAX = 500 * 1024 * 1024;

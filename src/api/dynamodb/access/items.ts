@@ -12,7 +12,7 @@ import {
 } from '../../../state/item/index.ts';
 import { type DynamoDbAction, EVERY, type Facts, type Values } from '../../policy/index.ts';
 import type { Call } from '../call.ts';
-import { keyAttributes } from '../plan/key.ts';
+import { keyAttributes } from '../key-attributes.ts';
 import { type Asking, authorize } from './authorize.ts';
 
 // The facts of reads and writes. They come from the parsed request, in which placeholders are replaced and legacy parameters are

@@ -1,7 +1,7 @@
 import type { Gate, Intent } from '../../../cluster/regions/index.ts';
 import { type Caller, REPLICATE, rightsOf, type Source } from '../../policy/index.ts';
 import { defaultArn } from '../arn.ts';
-import type { Trail } from './trail.ts';
+import type { Trail } from '../trail.ts';
 
 /** The actions under which the audit log records the messages of another region. */
 const ACTIONS: Readonly<Record<Intent, string>> = {

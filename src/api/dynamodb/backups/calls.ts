@@ -19,8 +19,8 @@ import type { Call } from '../call.ts';
 import { type Shape, string } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { ApiError, type ErrorName, validationError } from '../errors.ts';
-import { type Operation, operation, type Replay } from '../operations/operation.ts';
 import { describedTable, failureError } from '../plan/table.ts';
+import { type Operation, operation, type Replay } from '../request/operation.ts';
 
 // Helpers that the backup operations share.
 

@@ -5,13 +5,13 @@ import { accept } from '../decode/attributes.ts';
 import { optional, structure } from '../decode/collections.ts';
 import { type Decoded, string } from '../decode/shape.ts';
 import { parseCondition } from '../expression/condition.ts';
-import { expressionPlaceholders } from '../operations/parameters.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { planFilter, refuseKeyFilter } from '../plan/filter.ts';
 import { refuseNestedKeys } from '../plan/key.ts';
 import { keyConditionsOf, queryRange } from '../plan/key-conditions.ts';
 import { planProjection } from '../plan/projection.ts';
 import { sourceOf } from '../plan/source.ts';
+import { expressionPlaceholders } from '../request/parameters.ts';
 
 export const filterSpecification = structure('FilterSpecification', {
   KeyConditionExpression: optional(string()),

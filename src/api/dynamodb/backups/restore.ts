@@ -16,18 +16,14 @@ import { type Decoded, oneOf } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
 import { describeKey, describeTable } from '../encode/table-description.ts';
 import { ApiError, invalidValue } from '../errors.ts';
+import { definedBy } from '../key-attributes.ts';
 import { checkEncryption } from '../plan/encryption.ts';
 import { globalIndex, planIndexThroughput } from '../plan/global-indexes.ts';
 import { checkIndexes, planProjection } from '../plan/index-projection.ts';
 import { localIndexes } from '../plan/local-indexes.ts';
 import { planMaximum, planSettings, settingsParameters } from '../plan/table-settings.ts';
 import { capacity, throughput } from '../plan/throughput.ts';
-import {
-  checkVectorIndexes,
-  definedBy,
-  planVectorIndex,
-  vectorIndex,
-} from '../plan/vector-indexes.ts';
+import { checkVectorIndexes, planVectorIndex, vectorIndex } from '../plan/vector-indexes.ts';
 import { tableIn } from '../table-calls.ts';
 import { backupArn, backupsFor, presentTable } from './calls.ts';
 

@@ -4,10 +4,10 @@ import { optional, structure } from '../decode/collections.ts';
 import { string } from '../decode/shape.ts';
 import { partsOf, totalOf, writeCost } from '../encode/capacity.ts';
 import { ApiError } from '../errors.ts';
-import { expressionPlaceholders } from '../operations/parameters.ts';
 import { checkParameters } from '../plan/expressions.ts';
 import { keyOfItem, refuseIndexKeys, refuseNestedKeys } from '../plan/key.ts';
 import { planOverwrite } from '../plan/write.ts';
+import { expressionPlaceholders } from '../request/parameters.ts';
 
 const conditionShape = structure('Row', {
   ConditionExpression: optional(string()),

@@ -10,9 +10,9 @@ import {
 } from '../../../state/controller/index.ts';
 import type { Place } from '../../policy/index.ts';
 import { tableArn } from '../arn.ts';
-import { indexedAttributes } from '../plan/index-changes.ts';
-import { keyAttributes } from '../plan/key.ts';
-import { streamArn, streamLabel } from '../streams/names.ts';
+import { indexedAttributes, keyAttributes } from '../key-attributes.ts';
+import { streamArn, streamLabel } from '../stream-names.ts';
+import { warmUnits } from '../warm-throughput.ts';
 import { describeReplicas } from './replica-descriptions.ts';
 
 /** The counts of a table and its indexes, while the table can be used. */
@@ -224,21 +224,12 @@ export function kmsKeyArn({ region, account }: Place, key: string): string {
   return `arn:aws:kms:${region}:${account}:${resource}`;
 }
 
-/** The requests a second that a new on-demand table of DynamoDB takes at once. */
-export const ON_DEMAND_WARM = { read: 12_000, write: 4_000 };
-
 /** Every table has a WarmThroughput, since Terraform waits until its status is ACTIVE. */
-function describeWarmThroughput(
-  { spec, status }: Table,
-  { warmThroughput, readCapacity, writeCapacity }: IndexThroughput,
-): object {
-  const usual =
-    spec.billingMode === 'PAY_PER_REQUEST'
-      ? ON_DEMAND_WARM
-      : { read: readCapacity, write: writeCapacity };
+function describeWarmThroughput({ spec, status }: Table, throughput: IndexThroughput): object {
+  const { read, write } = warmUnits(spec.billingMode, throughput);
   return {
-    ReadUnitsPerSecond: warmThroughput?.read ?? usual.read,
-    WriteUnitsPerSecond: warmThroughput?.write ?? usual.write,
+    ReadUnitsPerSecond: read,
+    WriteUnitsPerSecond: write,
     Status: status === 'CREATING' ? 'UPDATING' : status,
   };
 }

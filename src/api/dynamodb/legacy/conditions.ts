@@ -2,7 +2,7 @@ import type { AttributeType, AttributeValue, Condition, Path } from '../../../st
 import { compareValues } from '../../../state/item/index.ts';
 import { accept } from '../decode/attributes.ts';
 import { invalidValue, validationError } from '../errors.ts';
-import type { KeyCondition, KeyConditions } from '../plan/key-conditions.ts';
+import type { KeyCondition, KeyConditions } from '../expression/key-condition.ts';
 import { attributeName } from './names.ts';
 import type {
   ComparisonOperator,

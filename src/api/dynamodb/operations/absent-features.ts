@@ -4,7 +4,7 @@ import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { ApiError, type ErrorName } from '../errors.ts';
 import { describedTable } from '../plan/table.ts';
-import { type Operation, operation } from './operation.ts';
+import { type Operation, operation } from '../request/operation.ts';
 
 // These operations only read, and concern features that Flotilla does not have yet. Graphical
 // clients and Terraform call them by themselves, so they are answered as DynamoDB answers for an

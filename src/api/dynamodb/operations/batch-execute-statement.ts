@@ -19,15 +19,15 @@ import { BatchCapacity, refuseDuplicates } from '../plan/batch.ts';
 import { BatchTurns } from '../plan/batch-turns.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { withTable } from '../plan/table.ts';
-import { charge } from '../usage.ts';
-import { operation } from './operation.ts';
-import { returnConsumedCapacity } from './parameters.ts';
+import { operation } from '../request/operation.ts';
+import { returnConsumedCapacity } from '../request/parameters.ts';
 import {
   consistentRead,
   onConditionFailure,
   statement,
   statementValues,
-} from './statement-parameters.ts';
+} from '../request/statement-parameters.ts';
+import { charge } from '../usage.ts';
 
 const STATEMENTS_MAX = 25;
 

@@ -8,6 +8,7 @@ import {
   type StoredItem,
 } from '../../../state/item/index.ts';
 import { authorizeGet } from '../access/items.ts';
+import { BatchReads } from '../batch-reads.ts';
 import type { Call } from '../call.ts';
 import { accept, attributeMap } from '../decode/attributes.ts';
 import { list, map, optional, required, structure } from '../decode/collections.ts';
@@ -24,16 +25,15 @@ import {
   refuseDuplicates,
   refuseIfAllFailed,
 } from '../plan/batch.ts';
-import { BatchReads } from '../plan/batch-reads.ts';
 import { ResponseTurns } from '../plan/batch-turns.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { type PlannedProjection, planProjection } from '../plan/projection.ts';
 import { checking, withTables } from '../plan/table.ts';
+import { operation } from '../request/operation.ts';
+import { expressionNames, returnConsumedCapacity } from '../request/parameters.ts';
 import { charge } from '../usage.ts';
 import { Sketch } from '../validate/violations.ts';
-import { operation } from './operation.ts';
-import { expressionNames, returnConsumedCapacity } from './parameters.ts';
 
 const KEYS_MAX = 100;
 /** The client has to ask again for the items beyond this size. */

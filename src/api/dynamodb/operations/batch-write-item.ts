@@ -31,9 +31,9 @@ import { keyOfBatchItem, keyOfKey, refuseIndexKeys } from '../plan/key.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { refuseLargeItem } from '../plan/sizes.ts';
 import { checking, failureError, type Tables, withTables } from '../plan/table.ts';
+import { operation } from '../request/operation.ts';
+import { returnConsumedCapacity, returnItemCollectionMetrics } from '../request/parameters.ts';
 import { charge } from '../usage.ts';
-import { operation } from './operation.ts';
-import { returnConsumedCapacity, returnItemCollectionMetrics } from './parameters.ts';
 
 const WRITES_MAX = 25;
 

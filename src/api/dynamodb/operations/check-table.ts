@@ -11,8 +11,8 @@ import { bindPolicy, planPolicy } from '../plan/resource-policy.ts';
 import { failureError } from '../plan/table.ts';
 import { settingsParameters } from '../plan/table-settings.ts';
 import { planTags, tagKey, tagList } from '../plan/tags.ts';
+import { operation } from '../request/operation.ts';
 import { createParameters, planTable } from './create-table.ts';
-import { operation } from './operation.ts';
 import { checkPeer } from './replica-updates.ts';
 
 /** Of the input of a call, the members that a cluster may refuse although the resulting table is valid. */

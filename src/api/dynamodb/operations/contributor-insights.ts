@@ -13,8 +13,8 @@ import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { ApiError } from '../errors.ts';
 import { failureError, tableNotFound } from '../plan/table.ts';
+import { operation } from '../request/operation.ts';
 import { tableIn } from '../table-calls.ts';
-import { operation } from './operation.ts';
 
 // The setting is kept for tools that manage it, and has no effect. The console shows the hot keys of all tables.
 

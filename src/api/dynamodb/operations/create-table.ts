@@ -7,6 +7,7 @@ import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { describeTable } from '../encode/table-description.ts';
 import { ApiError, INVALID_VALUE, invalidValue, notBuilt, validationError } from '../errors.ts';
+import { definedBy } from '../key-attributes.ts';
 import { checkEncryption } from '../plan/encryption.ts';
 import { globalIndex, planGlobalIndexes } from '../plan/global-indexes.ts';
 import { checkIndexes } from '../plan/index-projection.ts';
@@ -18,15 +19,11 @@ import { failureError } from '../plan/table.ts';
 import { planSettings, settingsParameters } from '../plan/table-settings.ts';
 import { planTags, tagList } from '../plan/tags.ts';
 import { capacity, throughput } from '../plan/throughput.ts';
-import {
-  checkVectorIndexes,
-  definedBy,
-  planVectorIndex,
-  vectorIndex,
-} from '../plan/vector-indexes.ts';
+import { checkVectorIndexes, planVectorIndex, vectorIndex } from '../plan/vector-indexes.ts';
+import { operation } from '../request/operation.ts';
+import { ofTable } from '../request/parameters.ts';
 import { tableIn } from '../table-calls.ts';
-import { operation } from './operation.ts';
-import { ofTable } from './parameters.ts';
+import { checkWarmThroughput } from '../warm-throughput.ts';
 
 export const createParameters = {
   TableName: required(managedTableName()),
@@ -96,7 +93,7 @@ export function planTable(parameters: Definition): TableSpec {
   const { SSESpecification, TableClass, OnDemandThroughput, WarmThroughput } = parameters;
   const tags = planTags(parameters.Tags ?? []);
   const billing = planBilling(parameters);
-  return {
+  const spec = {
     name: parameters.TableName,
     ...billing,
     ...planKey(parameters, billing.billingMode),
@@ -108,6 +105,8 @@ export function planTable(parameters: Definition): TableSpec {
     stream: parameters.StreamSpecification && planNewStream(parameters.StreamSpecification),
     tags,
   };
+  checkWarmThroughput('table', spec.billingMode, spec);
+  return spec;
 }
 
 function planBilling(

@@ -6,9 +6,9 @@ import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { withTable } from '../plan/table.ts';
 import { planOverwrite, write } from '../plan/write.ts';
-import { asOnlyError, validatedAs } from './older-validation.ts';
-import { operation } from './operation.ts';
-import { keyParameters, writeParameters } from './parameters.ts';
+import { asOnlyError, validatedAs } from '../request/older-validation.ts';
+import { operation } from '../request/operation.ts';
+import { keyParameters, writeParameters } from '../request/parameters.ts';
 
 const input = validatedAs(
   'DeleteItem',

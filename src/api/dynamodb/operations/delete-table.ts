@@ -14,9 +14,9 @@ import { jsonBytes } from '../encode/body.ts';
 import { describeDeletedTable } from '../encode/table-description.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { describedTable, failureError, tableInUse, tableNotFound } from '../plan/table.ts';
+import { operation } from '../request/operation.ts';
+import { ofTable } from '../request/parameters.ts';
 import { tableIn } from '../table-calls.ts';
-import { operation } from './operation.ts';
-import { ofTable } from './parameters.ts';
 
 const input = ofTable(structure('DeleteTableInput', { TableName: required(managedTableName()) }));
 

@@ -1,7 +1,7 @@
 import { isOfEveryMachine } from '../../../base/addresses/index.ts';
 import { structure } from '../decode/collections.ts';
 import { jsonBytes } from '../encode/body.ts';
-import { operation } from './operation.ts';
+import { operation } from '../request/operation.ts';
 
 /** Every node takes every request, so each names itself. One whose address tells a remote caller nothing takes the name by which it was reached. */
 export const describeEndpoints = operation(

@@ -1,6 +1,6 @@
 import { structure } from '../decode/collections.ts';
 import { jsonBytes } from '../encode/body.ts';
-import { operation } from './operation.ts';
+import { operation } from '../request/operation.ts';
 
 /** The defaults of AWS, since clients plan with them. None is enforced here. */
 export const describeLimits = operation(

@@ -4,7 +4,7 @@ import { integer, oneOf, string } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { describeKey } from '../encode/table-description.ts';
 import { validationError } from '../errors.ts';
-import { describedStream, positionAfter } from '../streams/find.ts';
+import { operation } from '../request/operation.ts';
 import {
   bornAtIn,
   END_POSITION,
@@ -12,8 +12,8 @@ import {
   shardIdOf,
   streamArn,
   streamLabel,
-} from '../streams/names.ts';
-import { operation } from './operation.ts';
+} from '../stream-names.ts';
+import { describedStream, positionAfter } from '../streams/find.ts';
 
 const SHARDS_MAX = 100;
 

@@ -6,8 +6,8 @@ import { jsonBytes } from '../encode/body.ts';
 import { describeTable as describe } from '../encode/table-description.ts';
 import { describedTable, failureError, tableNotFound } from '../plan/table.ts';
 import { startOfDay } from '../plan/throughput.ts';
-import { operation } from './operation.ts';
-import { ofTable } from './parameters.ts';
+import { operation } from '../request/operation.ts';
+import { ofTable } from '../request/parameters.ts';
 
 const input = ofTable(structure('DescribeTableInput', { TableName: required(managedTableName()) }));
 

@@ -1,25 +1,25 @@
 import { encodeAttributeMap } from '../../../state/item/index.ts';
-import { authorizeStatement } from '../access/statements.ts';
 import type { Call } from '../call.ts';
 import { optional, structure } from '../decode/collections.ts';
 import { type Decoded, integer } from '../decode/shape.ts';
 import { JsonBody } from '../encode/body.ts';
 import { consumedCapacity, totalOf, writeCost, writeUnits } from '../encode/capacity.ts';
+import { authorizeStatement } from '../partiql/authorize-statement.ts';
 import { requestOf, type SelectRequest, type WriteRequest } from '../partiql/requests.ts';
 import { selectPage } from '../partiql/selects.ts';
 import { planWrite, runWrite } from '../partiql/writes.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { withIndexedTable, withTable } from '../plan/table.ts';
-import { charge } from '../usage.ts';
-import { operation } from './operation.ts';
-import { returnConsumedCapacity } from './parameters.ts';
+import { operation } from '../request/operation.ts';
+import { returnConsumedCapacity } from '../request/parameters.ts';
 import {
   characters,
   consistentRead,
   onConditionFailure,
   statement,
   statementValues,
-} from './statement-parameters.ts';
+} from '../request/statement-parameters.ts';
+import { charge } from '../usage.ts';
 
 const input = structure('ExecuteStatementInput', {
   ReturnValuesOnConditionCheckFailure: onConditionFailure,

@@ -1,14 +1,17 @@
 import { sizeOfValue } from '../../../state/item/index.ts';
-import { authorizeStatement } from '../access/statements.ts';
 import { accept } from '../decode/attributes.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { batchMember } from '../decode/members.ts';
 import { type Decoded, string } from '../decode/shape.ts';
 import { ApiError, validationError } from '../errors.ts';
+import { authorizeStatement } from '../partiql/authorize-statement.ts';
 import { requestOf, type StatementRequest } from '../partiql/requests.ts';
 import { BatchTurns } from '../plan/batch-turns.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { type Tables, tableNotFound, withTables } from '../plan/table.ts';
+import { operation } from '../request/operation.ts';
+import { returnConsumedCapacity } from '../request/parameters.ts';
+import { onConditionFailure, statement, statementValues } from '../request/statement-parameters.ts';
 import { identityOf } from '../transactions/identity.ts';
 import {
   ACTIONS_MAX,
@@ -19,9 +22,6 @@ import {
   TOKEN_LENGTH_MAX,
 } from '../transactions/run.ts';
 import { isRead, planStatement } from '../transactions/statements.ts';
-import { operation } from './operation.ts';
-import { returnConsumedCapacity } from './parameters.ts';
-import { onConditionFailure, statement, statementValues } from './statement-parameters.ts';
 
 const member = batchMember(
   structure('ParameterizedStatement', {

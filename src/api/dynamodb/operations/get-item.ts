@@ -12,9 +12,9 @@ import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { planProjection } from '../plan/projection.ts';
 import { failureError, withTable } from '../plan/table.ts';
+import { operation } from '../request/operation.ts';
+import { expressionNames, keyParameters, returnConsumedCapacity } from '../request/parameters.ts';
 import { charge } from '../usage.ts';
-import { operation } from './operation.ts';
-import { expressionNames, keyParameters, returnConsumedCapacity } from './parameters.ts';
 
 const input = structure('GetItemInput', {
   ...keyParameters,

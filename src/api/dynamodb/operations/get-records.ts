@@ -3,11 +3,11 @@ import { integer, string } from '../decode/shape.ts';
 import { JsonBody } from '../encode/body.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { failureError } from '../plan/table.ts';
+import { operation } from '../request/operation.ts';
+import { decodeIterator, END_POSITION, encodeIterator } from '../stream-names.ts';
 import { isFollowedByGap } from '../streams/descendants.ts';
 import { findSegment, trimmedError } from '../streams/find.ts';
-import { decodeIterator, END_POSITION, encodeIterator } from '../streams/names.ts';
 import { recordJson } from '../streams/records.ts';
-import { operation } from './operation.ts';
 
 const RECORDS_MAX = 1_000;
 export const ITERATOR_LIFE_MS = 15 * 60_000;

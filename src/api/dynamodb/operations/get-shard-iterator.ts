@@ -12,10 +12,10 @@ import { type Decoded, oneOf, string, timestamp } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { ApiError, invalidValue, validationError } from '../errors.ts';
 import { failureError } from '../plan/table.ts';
+import { operation } from '../request/operation.ts';
+import { END_POSITION, encodeIterator, positionIn, streamArn } from '../stream-names.ts';
 import { findSegment, segmentNamed, trimmedError } from '../streams/find.ts';
-import { END_POSITION, encodeIterator, positionIn, streamArn } from '../streams/names.ts';
 import { shardId } from './describe-stream.ts';
-import { operation } from './operation.ts';
 
 /** The tolerated clock skew of a client that asks for the current time. */
 const AHEAD_MS_MAX = 1_000;

@@ -14,7 +14,7 @@ import { optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, integer, string, timestamp } from '../decode/shape.ts';
 import { tableName } from '../decode/table-name.ts';
 import { JsonBody } from '../encode/body.ts';
-import { operation } from './operation.ts';
+import { operation } from '../request/operation.ts';
 
 const RECORDS_MAX = 5_000;
 /** A page cannot end among the versions of one item. The tools wait for a minute. */

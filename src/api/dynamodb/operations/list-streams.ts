@@ -3,16 +3,15 @@ import { integer, string } from '../decode/shape.ts';
 import { isTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { validationError } from '../errors.ts';
+import { operation } from '../request/operation.ts';
+import { partsOfArn, streamArn, streamLabel } from '../stream-names.ts';
 import { newestStreams } from '../streams/find.ts';
-import { partsOfArn, streamArn, streamLabel } from '../streams/names.ts';
-import { operation } from './operation.ts';
 
 const STREAMS_MAX = 100;
 
 const input = structure('ListStreamsInput', {
   TableName: optional(string()),
-  // DynamoDB refuses more than 100. Refusing it here would break programs, and gain nothing.
-  Limit: optional(integer({ min: 1 })),
+  Limit: optional(integer({ min: 1, max: STREAMS_MAX })),
   ExclusiveStartStreamArn: optional(string({ min: 37, max: 1024 })),
 });
 
@@ -34,7 +33,7 @@ export const listStreams = operation('ListStreams', input, async (parameters, ca
     .map((stream) => ({ stream, tableName: stream.tableName, label: streamLabel(stream) }))
     .filter((one) => isBefore(after, one))
     .sort((a, b) => (isBefore(a, b) ? -1 : 1));
-  const page = found.slice(0, Math.min(limit, STREAMS_MAX)).map(({ stream }) => ({
+  const page = found.slice(0, limit).map(({ stream }) => ({
     StreamArn: streamArn(call.place, stream),
     TableName: stream.tableName,
     StreamLabel: streamLabel(stream),

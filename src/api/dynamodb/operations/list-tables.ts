@@ -3,7 +3,7 @@ import { integer } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { failureError } from '../plan/table.ts';
-import { operation } from './operation.ts';
+import { operation } from '../request/operation.ts';
 
 const NAMES_MAX = 100;
 

@@ -2,7 +2,7 @@ import { optional, required, structure } from '../decode/collections.ts';
 import { string } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { ofResource, tableOfArn } from '../plan/resource.ts';
-import { operation } from './operation.ts';
+import { operation } from '../request/operation.ts';
 
 const input = ofResource(
   structure('ListTagsOfResourceInput', {

@@ -9,9 +9,9 @@ import { attemptOf } from '../plan/retry-token.ts';
 import { refuseLargeItem } from '../plan/sizes.ts';
 import { withTable } from '../plan/table.ts';
 import { planOverwrite, write } from '../plan/write.ts';
-import { asOnlyError, validatedAs } from './older-validation.ts';
-import { operation } from './operation.ts';
-import { writeParameters } from './parameters.ts';
+import { asOnlyError, validatedAs } from '../request/older-validation.ts';
+import { operation } from '../request/operation.ts';
+import { writeParameters } from '../request/parameters.ts';
 
 const TableName = required(tableName());
 const Item = required(attributeMap());

@@ -4,20 +4,21 @@ import { optional, structure } from '../decode/collections.ts';
 import { boolean, type Decoded, string } from '../decode/shape.ts';
 import { validationError } from '../errors.ts';
 import { parseCondition } from '../expression/condition.ts';
+import type { KeyConditions } from '../expression/key-condition.ts';
 import type { Placeholders } from '../expression/placeholders.ts';
 import { keyConditionsOf as legacyKeyConditionsOf } from '../legacy/conditions.ts';
 import { conditionMap } from '../legacy/shapes.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { planFilter, refuseKeyFilter } from '../plan/filter.ts';
 import { refuseNestedKeys } from '../plan/key.ts';
-import { type KeyConditions, keyConditionsOf, queryRange } from '../plan/key-conditions.ts';
+import { keyConditionsOf, queryRange } from '../plan/key-conditions.ts';
 import { checkSelect, readPage } from '../plan/page.ts';
 import { planProjection } from '../plan/projection.ts';
 import { hasPages, refuseUnprojectedFilter, sourceOf } from '../plan/source.ts';
 import { restOfQuery } from '../plan/start-key.ts';
 import { withIndexedTable } from '../plan/table.ts';
-import { operation } from './operation.ts';
-import { pageParameters } from './parameters.ts';
+import { operation } from '../request/operation.ts';
+import { pageParameters } from '../request/parameters.ts';
 
 const input = structure('QueryInput', {
   ...pageParameters,

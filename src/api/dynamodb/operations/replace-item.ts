@@ -7,8 +7,8 @@ import { keyOfKey, refuseIndexKeys } from '../plan/key.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { withTable } from '../plan/table.ts';
 import { write } from '../plan/write.ts';
-import { operation } from './operation.ts';
-import { keyParameters } from './parameters.ts';
+import { operation } from '../request/operation.ts';
+import { keyParameters } from '../request/parameters.ts';
 
 const input = structure('FlotillaReplaceItemInput', {
   ...keyParameters,

@@ -3,7 +3,6 @@ import { optional, required, structure } from '../decode/collections.ts';
 import { boolean, string } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { ApiError } from '../errors.ts';
-import { policyHolderOf } from '../plan/policy-holder.ts';
 import {
   bindPolicy,
   changePolicy,
@@ -11,7 +10,8 @@ import {
   policyNotFound,
   shownPolicy,
 } from '../plan/resource-policy.ts';
-import { operation } from './operation.ts';
+import { operation } from '../request/operation.ts';
+import { policyHolderOf } from './policy-holder.ts';
 
 const ResourceArn = required(string({ min: 1, max: 1283 }));
 const ExpectedRevisionId = optional(string({ min: 1, max: 255 }));

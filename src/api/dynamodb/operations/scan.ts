@@ -12,8 +12,8 @@ import { checkSegment, segmentRange } from '../plan/scan-segment.ts';
 import { sourceOf } from '../plan/source.ts';
 import { restOfScan } from '../plan/start-key.ts';
 import { withIndexedTable } from '../plan/table.ts';
-import { operation } from './operation.ts';
-import { pageParameters } from './parameters.ts';
+import { operation } from '../request/operation.ts';
+import { pageParameters } from '../request/parameters.ts';
 
 const input = structure('ScanInput', {
   ...pageParameters,

@@ -35,8 +35,8 @@ import { encodePartition } from '../plan/key.ts';
 import { planProjection } from '../plan/projection.ts';
 import { parseSearchCondition, planSearchCondition } from '../plan/search-condition.ts';
 import { failureError, withIndexedTable } from '../plan/table.ts';
-import { operation } from './operation.ts';
-import { expressionPlaceholders, returnConsumedCapacity } from './parameters.ts';
+import { operation } from '../request/operation.ts';
+import { expressionPlaceholders, returnConsumedCapacity } from '../request/parameters.ts';
 
 const TOP_K_MAX = 100;
 /** What DynamoDB charges for a result beside its attributes. */

@@ -5,7 +5,7 @@ import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { validationError } from '../errors.ts';
 import { describedTable, failureError, tableInUse } from '../plan/table.ts';
-import { operation } from './operation.ts';
+import { operation } from '../request/operation.ts';
 
 const TableName = required(managedTableName());
 

@@ -8,11 +8,11 @@ import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { planProjection } from '../plan/projection.ts';
 import { checking, withTables } from '../plan/table.ts';
+import { operation } from '../request/operation.ts';
+import { expressionNames, returnConsumedCapacity } from '../request/parameters.ts';
 import { orKeyError } from '../transactions/cancellation.ts';
 import { ACTIONS_MAX, allFitting, type PlannedGet, runGets } from '../transactions/run.ts';
 import { returnedItem } from './get-item.ts';
-import { operation } from './operation.ts';
-import { expressionNames, returnConsumedCapacity } from './parameters.ts';
 
 const member = structure('TransactGetItem', {
   Get: required(

@@ -9,6 +9,8 @@ import { BatchTurns } from '../plan/batch-turns.ts';
 import { itemCollections } from '../plan/item-collections.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { withTables } from '../plan/table.ts';
+import { operation } from '../request/operation.ts';
+import { returnConsumedCapacity, returnItemCollectionMetrics } from '../request/parameters.ts';
 import { meaningOf, parseAction, planAction, transactWriteItem } from '../transactions/actions.ts';
 import { identityOf } from '../transactions/identity.ts';
 import {
@@ -19,8 +21,6 @@ import {
   TOKEN_LENGTH_MAX,
 } from '../transactions/run.ts';
 import { lengthAtLeast, lengthAtMost } from '../validate/violations.ts';
-import { operation } from './operation.ts';
-import { returnConsumedCapacity, returnItemCollectionMetrics } from './parameters.ts';
 
 const requestToken: ReturnType<typeof string> = {
   ...string(),

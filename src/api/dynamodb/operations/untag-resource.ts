@@ -2,7 +2,7 @@ import { list, required, structure } from '../decode/collections.ts';
 import { string } from '../decode/shape.ts';
 import { ofResource } from '../plan/resource.ts';
 import { changeTags, TAGS_CHANGED, tagKey } from '../plan/tags.ts';
-import { operation } from './operation.ts';
+import { operation } from '../request/operation.ts';
 
 const input = ofResource(
   structure('UntagResourceInput', {

@@ -15,9 +15,9 @@ import { checkUpdateSize } from '../plan/sizes.ts';
 import { withTable } from '../plan/table.ts';
 import { wordedForExpression } from '../plan/update-messages.ts';
 import { planCondition, write } from '../plan/write.ts';
-import { asOnlyError, validatedAs } from './older-validation.ts';
-import { operation } from './operation.ts';
-import { decisiveReturnValues, keyParameters, writeParameters } from './parameters.ts';
+import { asOnlyError, validatedAs } from '../request/older-validation.ts';
+import { operation } from '../request/operation.ts';
+import { decisiveReturnValues, keyParameters, writeParameters } from '../request/parameters.ts';
 
 const { Key } = keyParameters;
 const { ConditionalOperator, ReturnValues: _, ...parameters } = writeParameters;

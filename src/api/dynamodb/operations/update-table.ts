@@ -31,9 +31,10 @@ import { planStreamChange, streamSpecification } from '../plan/stream.ts';
 import { describedTable, failureError, tableInUse } from '../plan/table.ts';
 import { planMaximum, planSettings, settingsParameters } from '../plan/table-settings.ts';
 import { capacity, startOfDay, throughput } from '../plan/throughput.ts';
+import { operation } from '../request/operation.ts';
+import { ofTable } from '../request/parameters.ts';
 import { keepResponse } from '../table-calls.ts';
-import { operation } from './operation.ts';
-import { ofTable } from './parameters.ts';
+import { checkWarmThroughput } from '../warm-throughput.ts';
 import { checkReplicaChange, replicaChange, replicaUpdates } from './replica-updates.ts';
 
 /** These changes are not built yet, so that only their presence is checked. */
@@ -211,18 +212,18 @@ function requireChange(parameters: Parameters): void {
   if (parameters.TableClass) {
     throw invalidValue('TableClass modification must be the only operation in the request');
   }
-  if (
-    !updates?.some(({ Create, Delete }) => Create ?? Delete) &&
-    !isChange(others.VectorIndexUpdates)
-  )
-    return;
-  if (parameters.ProvisionedThroughput) {
+  const changesIndexes =
+    updates?.some(({ Create, Delete }) => Create ?? Delete) || isChange(others.VectorIndexUpdates);
+  if (changesIndexes && parameters.ProvisionedThroughput) {
     throw invalidValue('You cannot create or delete index while updating table IOPS');
   }
-  if (parameters.DeletionProtectionEnabled !== undefined) {
+  if (
+    (changesIndexes || parameters.StreamSpecification) &&
+    parameters.DeletionProtectionEnabled !== undefined
+  ) {
     throw invalidValue('DeletionProtection modification must be the only operation in the request');
   }
-  if (parameters.WarmThroughput) {
+  if (changesIndexes && parameters.WarmThroughput) {
     const action = updates?.some(({ Delete }) => Delete) ? 'Delete' : 'Create';
     throw invalidValue(
       `${action} global secondary index cannot be specified when updating WarmThroughput`,
@@ -240,8 +241,11 @@ function planChanges(parameters: Parameters, { spec, createdAt }: Table): Change
   const { OnDemandThroughput: maximum, ...others } = parameters;
   const settings = planSettings({ ...others, OnDemandThroughput: undefined }, billingMode);
   const switches = billingMode !== spec.billingMode;
+  const throughput = planThroughput(parameters, billingMode, spec);
+  const asked = { ...spec, ...throughput, warmThroughput: settings.warmThroughput };
+  checkWarmThroughput('table', billingMode, asked, spec);
   return {
-    ...planThroughput(parameters, billingMode, spec),
+    ...throughput,
     ...(switches && { onDemandMaximum: undefined }),
     // The description of a table that was once on demand keeps its BillingModeSummary.
     ...(switches &&

@@ -1,6 +1,6 @@
 import type { AttributeValue, Condition } from '../../../state/item/index.ts';
 import { equalValues, pathsOf } from '../../../state/item/index.ts';
-import type { KeyCondition } from '../plan/key-conditions.ts';
+import type { KeyCondition } from '../expression/key-condition.ts';
 import { isAttribute, type SourceKey, valuesFor } from './key-values.ts';
 
 /** One of the ways in which a WHERE can hold: at most one condition on each key, and a filter. */

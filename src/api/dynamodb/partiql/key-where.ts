@@ -6,7 +6,7 @@ import {
   type Item,
 } from '../../../state/item/index.ts';
 import { validationError } from '../errors.ts';
-import { keyAttributes } from '../plan/key.ts';
+import { keyAttributes } from '../key-attributes.ts';
 import { conjunctsOf } from './condition-paths.ts';
 import { requireKeyType, valuesFor } from './key-values.ts';
 

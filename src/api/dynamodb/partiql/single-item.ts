@@ -1,12 +1,12 @@
 import type { ClientAttempt } from '../../../cluster/router/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
 import type { ItemKey } from '../../../state/item/index.ts';
-import { authorizeStatement } from '../access/statements.ts';
 import type { Call } from '../call.ts';
 import { type Cost, readUnits, writeCost } from '../encode/capacity.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { keyOfKey } from '../plan/key.ts';
 import { failureError } from '../plan/table.ts';
+import { authorizeStatement } from './authorize-statement.ts';
 import { projectedItem, refuseUnsupportedColumns } from './columns.ts';
 import { splitWhere } from './key-where.ts';
 import type { SelectRequest, StatementRequest } from './requests.ts';

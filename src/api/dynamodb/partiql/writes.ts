@@ -10,8 +10,8 @@ import {
 } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
 import { ApiError, validationError } from '../errors.ts';
+import { keyAttributes } from '../key-attributes.ts';
 import {
-  keyAttributes,
   keyOfItem,
   keyOfKey,
   refuseIndexKeys,

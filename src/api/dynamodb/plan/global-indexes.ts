@@ -8,6 +8,7 @@ import { list, optional, required, structure } from '../decode/collections.ts';
 import type { Decoded } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
 import { invalidValue, validationError } from '../errors.ts';
+import { checkWarmThroughput } from '../warm-throughput.ts';
 import { planProjection, projection } from './index-projection.ts';
 import { keySchemaElement } from './key-schema.ts';
 import { planMaximum, settingsParameters } from './table-settings.ts';
@@ -95,10 +96,11 @@ export function planGlobalIndex(
 /** The throughput of the index according to the request. Units that it does not name are 0. */
 export function planIndexThroughput(
   {
+    IndexName,
     ProvisionedThroughput: units,
     OnDemandThroughput: maximum,
     WarmThroughput: warm,
-  }: Partial<Pick<Parameter, keyof typeof throughputParameters>>,
+  }: Partial<Pick<Parameter, 'IndexName' | keyof typeof throughputParameters>>,
   billingMode: BillingMode,
   before?: IndexThroughput,
 ): IndexThroughput {
@@ -108,7 +110,7 @@ export function planIndexThroughput(
   const onDemandMaximum = maximum
     ? planMaximum(maximum, billingMode, before?.onDemandMaximum)
     : before?.onDemandMaximum;
-  return {
+  const planned = {
     readCapacity: units
       ? capacity('ReadCapacityUnits', units.ReadCapacityUnits)
       : (before?.readCapacity ?? 0),
@@ -118,6 +120,8 @@ export function planIndexThroughput(
     ...(onDemandMaximum && { onDemandMaximum }),
     ...(warmThroughput && { warmThroughput }),
   };
+  if (warm) checkWarmThroughput(`index ${IndexName}`, billingMode, planned, before);
+  return planned;
 }
 
 /** The global indexes of a new table. Throws ValidationException. */

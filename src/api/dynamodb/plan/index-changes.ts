@@ -11,6 +11,7 @@ import { list, optional, required, structure } from '../decode/collections.ts';
 import type { Decoded } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
 import { ApiError, invalidValue, validationError } from '../errors.ts';
+import { definedBy, indexedAttributes } from '../key-attributes.ts';
 import {
   type AttributeTypes,
   changedIndex,
@@ -19,10 +20,8 @@ import {
   planIndexThroughput,
 } from './global-indexes.ts';
 import { checkIndexes } from './index-projection.ts';
-import { keyAttributes } from './key.ts';
 import {
   checkVectorIndexes,
-  definedBy,
   planVectorIndex,
   TOO_MANY_VECTOR_INDEXES,
   type VectorIndexParameter,
@@ -213,16 +212,6 @@ function refuseRedefinitions(index: GlobalIndexSpec, table: Table): void {
       );
     }
   }
-}
-
-/** The key attributes of the table and of all its indexes. */
-export function indexedAttributes(table: Table) {
-  const { localIndexes = [], globalIndexes = [] } = table.spec;
-  return [
-    ...keyAttributes(table),
-    ...localIndexes.map(({ sortKey }) => sortKey),
-    ...globalIndexes.flatMap(definedBy),
-  ];
 }
 
 function requireIndex({ spec }: Table, name: string, action: 'delete' | 'update'): void {

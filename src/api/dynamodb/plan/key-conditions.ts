@@ -7,18 +7,9 @@ import {
   successor,
 } from '../../../state/item/index.ts';
 import { invalidValue, validationError } from '../errors.ts';
+import type { KeyCondition, KeyConditions } from '../expression/key-condition.ts';
 import { encodePartition, encodeSort } from './key.ts';
 import { partitionOf, type Source, sortBounds, sourceKeys, sourcePrefix } from './source.ts';
-
-/** The condition of a Query on one key attribute. */
-export interface KeyCondition {
-  readonly operator: '=' | '<' | '<=' | '>' | '>=' | 'between' | 'begins_with';
-  /** Two values for `between`, otherwise one. */
-  readonly values: readonly [AttributeValue, ...AttributeValue[]];
-}
-
-/** Conditions by the names of their attributes. */
-export type KeyConditions = ReadonlyMap<string, KeyCondition>;
 
 /**
  * Takes a parsed KeyConditionExpression apart: an AND of simple conditions, one for each attribute.

@@ -17,6 +17,7 @@ import {
   type Update,
 } from '../../../state/item/index.ts';
 import { invalidValue, validationError } from '../errors.ts';
+import { keyAttributes } from '../key-attributes.ts';
 
 /** The message for a Key whose attributes or types are not those of the table's key. */
 export const KEY_MISMATCH = 'The provided key element does not match the schema';
@@ -130,9 +131,4 @@ export function refuseKeyUpdates(table: Table, actions: Update): void {
     if (!actions.some(({ path }) => path[0] === name)) continue;
     throw invalidValue(`Cannot update attribute ${name}. This attribute is part of the key`);
   }
-}
-
-export function keyAttributes(table: Table): readonly KeyAttribute[] {
-  const { partitionKey, sortKey } = table.spec;
-  return sortKey ? [partitionKey, sortKey] : [partitionKey];
 }

@@ -137,7 +137,6 @@ export async function fetchPage(
 ): Promise<FetchedPage> {
   const { select, limit, consistent, bytesBefore = 0, stepsBefore = 0 } = plan;
   const read = planRead(source, { select, projection: plan.projection });
-  // Node.js 20 gives each object a hidden class of its own if it adds names to a spread, which slows all code that reads it.
   const page = await pageOf(
     call,
     source.reads,
@@ -149,9 +148,7 @@ export async function fetchPage(
       reverse: plan.reverse,
       countOnly: select === 'COUNT',
       filter: plan.filter.condition,
-      projection: read.projection,
-      index: read.index,
-      lastKey: read.lastKey,
+      ...read,
       budget: PAGE_STEPS_MAX - stepsBefore,
     },
     consistent,

@@ -1,4 +1,5 @@
 import { byteLengthUtf8 } from '../../../base/bytes/index.ts';
+import type { SetPolicyOutcome } from '../../../cluster/router/index.ts';
 import type { TablePolicy } from '../../../state/controller/index.ts';
 import {
   accountMistake,
@@ -10,7 +11,6 @@ import {
 import type { Call } from '../call.ts';
 import { isObject } from '../decode/json.ts';
 import { ApiError, invalidValue } from '../errors.ts';
-import type { PolicyHolder } from './policy-holder.ts';
 import { failureError } from './table.ts';
 
 /** A valid policy that is not checked against the cluster yet. */
@@ -120,4 +120,19 @@ export async function changePolicy(
     default:
       throw failureError(outcome, 'write');
   }
+}
+
+/** A table or a stream, as far as the operations on its resource policy need it. */
+export interface PolicyHolder {
+  readonly policy: TablePolicy | undefined;
+  readonly revision: string;
+  /** This member and the next one are for errors. */
+  readonly arn: string;
+  readonly subject: string;
+  /** Why the policy cannot be changed now. */
+  readonly obstacle?: Error | undefined;
+  /** Whether the caller could replace this policy again. */
+  isReplaceable(policy: TablePolicy): boolean;
+  /** The receipt notes the new revision, or else the one that is deleted. */
+  store(policy: TablePolicy | undefined, expected: string | undefined): Promise<SetPolicyOutcome>;
 }

@@ -29,7 +29,8 @@ import {
   successor,
 } from '../../../state/item/index.ts';
 import { invalidValue, validationError } from '../errors.ts';
-import { encodeSort, KEY_MISMATCH, keyAttributes, keyOfKey, matching } from './key.ts';
+import { keyAttributes } from '../key-attributes.ts';
+import { encodeSort, KEY_MISMATCH, keyOfKey, matching } from './key.ts';
 
 /** The source of a Query or Scan: a table, or one of its secondary indexes. */
 export interface Source {

@@ -9,6 +9,7 @@ import { list, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, long, oneOf } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
 import { invalidValue } from '../errors.ts';
+import { definedBy } from '../key-attributes.ts';
 import type { AttributeTypes } from './global-indexes.ts';
 import { planProjection, projection } from './index-projection.ts';
 import { attributeName } from './key-schema.ts';
@@ -71,11 +72,6 @@ export function planVectorIndex(
     throughput: { readCapacity: 0, writeCapacity: 0 },
     vector: { attribute, dimensions, distance: given.DistanceFunction, filters },
   };
-}
-
-/** The attributes of an index that AttributeDefinitions must have. */
-export function definedBy({ partitionKey, sortKey, vector }: GlobalIndexSpec): KeyAttribute[] {
-  return [...partitionKey, ...sortKey, ...(vector?.filters ?? [])];
 }
 
 export const TOO_MANY_VECTOR_INDEXES = `VectorIndex count exceeds the per-table limit of ${VECTOR_INDEXES_MAX}`;

@@ -4,7 +4,7 @@ import { authorizeStream, type Guarded } from '../access/authorize.ts';
 import type { Call } from '../call.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { failureError } from '../plan/table.ts';
-import { partsOfArn, shardIdOf, streamLabel } from './names.ts';
+import { partsOfArn, shardIdOf, streamLabel } from '../stream-names.ts';
 
 /** The streams as of a moment not before the call. */
 export async function newestStreams({ database, trace }: Call): Promise<readonly Stream[]> {

@@ -9,7 +9,7 @@ import {
 } from '../../../state/item/index.ts';
 import type { JournalRecord } from '../../../state/store/index.ts';
 import type { Place } from '../../policy/index.ts';
-import { eventIdOf, sequenceNumberOf, streamRegion } from './names.ts';
+import { eventIdOf, sequenceNumberOf, streamRegion } from '../stream-names.ts';
 
 const SOURCE = '"eventVersion":"1.1","eventSource":"aws:dynamodb"';
 const SERVICE = ',"userIdentity":{"PrincipalId":"dynamodb.amazonaws.com","Type":"Service"}';

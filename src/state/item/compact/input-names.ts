@@ -1,5 +1,5 @@
 import { nameOf, utf8Text } from '../../../base/bytes/index.ts';
-import { afterVarint, varintAt } from './format.ts';
+import { afterVarint, varintAt } from '../compact-format.ts';
 import type { Layout, Shape } from './layout.ts';
 
 /** Up to this many names are compared in pairs. */

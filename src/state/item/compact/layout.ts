@@ -1,5 +1,5 @@
 import { crc32c } from '../../../base/bytes/index.ts';
-import { afterVarint, damaged, varintAt } from './format.ts';
+import { afterVarint, damaged, varintAt } from '../compact-format.ts';
 
 /** The names of one map: for each of them, where it begins and where it ends in the bytes of the layout. */
 export type Shape = readonly number[];

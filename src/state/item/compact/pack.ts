@@ -1,14 +1,4 @@
 import { utf8, utf8TextIn } from '../../../base/bytes/index.ts';
-import { MAX_VALUE_LEVELS } from '../compare.ts';
-import { afterBlanks } from '../json-strings.ts';
-import type { Reading } from '../number.ts';
-import type { StoredItem } from '../operation.ts';
-import { parseAttributeValue } from '../parse-value.ts';
-import { sortedNumbers } from '../sets.ts';
-import { CONTAINER_BYTES, ELEMENT_BYTES, MAX_ATTRIBUTE_NAME_BYTES, sizeOfValue } from '../size.ts';
-import { unescaped, valueText } from '../stored-item.ts';
-import type { AttributeValue } from '../value.ts';
-import { CompactItem, jsonLengthOf } from './compact-item.ts';
 import {
   afterVarint,
   BINARY_SET,
@@ -20,7 +10,17 @@ import {
   NUMBER_SET,
   STRING_SET,
   TRUE,
-} from './format.ts';
+} from '../compact-format.ts';
+import { MAX_VALUE_LEVELS } from '../compare.ts';
+import { afterBlanks } from '../json-strings.ts';
+import type { Reading } from '../number.ts';
+import type { StoredItem } from '../operation.ts';
+import { parseAttributeValue } from '../parse-value.ts';
+import { sortedNumbers } from '../sets.ts';
+import { CONTAINER_BYTES, ELEMENT_BYTES, MAX_ATTRIBUTE_NAME_BYTES, sizeOfValue } from '../size.ts';
+import { unescaped, valueText } from '../stored-item.ts';
+import type { AttributeValue } from '../value.ts';
+import { CompactItem, jsonLengthOf } from './compact-item.ts';
 import { hasPlainNames } from './input-names.ts';
 import { InputText } from './input-text.ts';
 import type { Layout } from './layout.ts';

@@ -1,6 +1,6 @@
+import { afterValue, afterVarint, damaged, LIST, MAP, varintAt } from '../compact-format.ts';
 import type { Path } from '../expression.ts';
 import { makePathTree, type PathTree, positions } from '../path.ts';
-import { afterValue, afterVarint, damaged, LIST, MAP, varintAt } from './format.ts';
 import type { Layout } from './layout.ts';
 import { NameFinder } from './name-finder.ts';
 

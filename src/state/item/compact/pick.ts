@@ -1,9 +1,4 @@
 import { characterCodes, utf8Text, utf8TextIn } from '../../../base/bytes/index.ts';
-import { MAX_VALUE_LEVELS } from '../compare.ts';
-import type { Path } from '../expression.ts';
-import { decodeStoredValueText, unescaped } from '../stored-item.ts';
-import type { AttributeMap, AttributeValue, Item } from '../value.ts';
-import type { CompactItem } from './compact-item.ts';
 import {
   afterValue,
   afterVarint,
@@ -23,9 +18,14 @@ import {
   TEXT_BYTES_MAX,
   TRUE,
   UUID,
-} from './format.ts';
+} from '../compact-format.ts';
+import { MAX_VALUE_LEVELS } from '../compare.ts';
+import type { Path } from '../expression.ts';
+import { NumberList } from '../number-list.ts';
+import { decodeStoredValueText, unescaped } from '../stored-item.ts';
+import type { AttributeMap, AttributeValue, Item } from '../value.ts';
+import type { CompactItem } from './compact-item.ts';
 import { NameFinder } from './name-finder.ts';
-import { NumberList } from './number-list.ts';
 import { PathNode } from './path-node.ts';
 import { unpackValue } from './unpack.ts';
 

@@ -1,9 +1,9 @@
 import { ByteWriter, concatBytes, utf8 } from '../../../base/bytes/index.ts';
+import { afterValue } from '../compact-format.ts';
 import { sizeOfItem } from '../size.ts';
 import { valueText } from '../stored-item.ts';
 import type { AttributeValue, Item } from '../value.ts';
 import { CompactItem } from './compact-item.ts';
-import { afterValue } from './format.ts';
 import { Layout } from './layout.ts';
 import { NameFinder, storedName } from './name-finder.ts';
 import { packValue } from './pack.ts';

@@ -1,6 +1,5 @@
 import { copyBytes, utf8 } from '../../../base/bytes/index.ts';
 import { encodeBase64Into } from '../base64.ts';
-import { MAX_VALUE_LEVELS } from '../compare.ts';
 import {
   afterValue,
   afterVarint,
@@ -27,7 +26,8 @@ import {
   UUID_BYTES,
   UUID_HYPHENS,
   varintAt,
-} from './format.ts';
+} from '../compact-format.ts';
+import { MAX_VALUE_LEVELS } from '../compare.ts';
 import { Layout } from './layout.ts';
 import type { PathNode } from './path-node.ts';
 import { Scratch } from './scratch.ts';

@@ -19,7 +19,7 @@ import {
   UUID_HYPHENS,
   UUID_LENGTH,
   varintBytes,
-} from './format.ts';
+} from '../compact-format.ts';
 import { Layout } from './layout.ts';
 import { Scratch } from './scratch.ts';
 

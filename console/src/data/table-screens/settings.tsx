@@ -14,10 +14,10 @@ import {
 } from '../../ui/index.ts';
 import { RecoveryCard } from '../backups/recovery.tsx';
 import { StreamCard } from '../stream/setting.tsx';
-import { KeyNames } from './badges.tsx';
-import { isOnDemand, keysOf, type TableProps } from './description.ts';
+import { KeyNames } from '../tables/badges.tsx';
+import { isOnDemand, keysOf, type TableProps } from '../tables/description.ts';
+import { SwitchCard } from '../tables/switch-card.tsx';
 import { DescriptionCard, TagsCard } from './details.tsx';
-import { SwitchCard } from './switch-card.tsx';
 
 export function SettingsTab(props: TableProps) {
   const { table, reload } = props;

@@ -1,6 +1,6 @@
-import { allocateBytes, copyBytes, dataViewOf, utf8Text } from '../../../base/bytes/index.ts';
-import type { AttributeValue } from '../value.ts';
-import { charactersOf, DIGITS, damaged, HEX_TEXT, NUMBER } from './format.ts';
+import { allocateBytes, copyBytes, dataViewOf, utf8Text } from '../../base/bytes/index.ts';
+import { charactersOf, DIGITS, damaged, HEX_TEXT, NUMBER } from './compact-format.ts';
+import type { AttributeValue } from './value.ts';
 
 /** A shorter list is decoded eagerly. */
 const BYTES_MIN = 32;

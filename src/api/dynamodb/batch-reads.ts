@@ -1,4 +1,4 @@
-import { MAX_ITEM_BYTES } from '../../../state/item/index.ts';
+import { MAX_ITEM_BYTES } from '../../state/item/index.ts';
 
 /** The memory reserved for a small or missing item. */
 const ITEM_BYTES_MIN = 1024;

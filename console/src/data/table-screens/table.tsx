@@ -17,9 +17,9 @@ import { BackupsTab } from '../backups/tab.tsx';
 import { describeTable } from '../calls.ts';
 import { ItemsTab } from '../items/tab.tsx';
 import { StreamTab } from '../stream/tab.tsx';
+import { StatusBadge } from '../tables/badges.tsx';
+import { isChanging, type TableProps } from '../tables/description.ts';
 import { TransferTab } from '../transfer/tab.tsx';
-import { StatusBadge } from './badges.tsx';
-import { isChanging, type TableProps } from './description.ts';
 import { IndexesTab } from './indexes.tsx';
 import { SettingsTab } from './settings.tsx';
 

@@ -1,6 +1,6 @@
-import { crc32c, utf8 } from '../../../base/bytes/index.ts';
-import type { SegmentRecord, ShardEpoch, Stream } from '../../../state/controller/index.ts';
-import { type Place, REGION } from '../../policy/index.ts';
+import { crc32c, utf8 } from '../../base/bytes/index.ts';
+import type { SegmentRecord, ShardEpoch, Stream } from '../../state/controller/index.ts';
+import { type Place, REGION } from '../policy/index.ts';
 
 // The texts by which clients know streams, their shards and their records.
 

@@ -1,11 +1,11 @@
 import type { Table } from '../../../state/controller/index.ts';
 import type { AttributeValue, Condition } from '../../../state/item/index.ts';
+import { authorizePage, authorizeWrite, type Partitions } from '../access/items.ts';
 import type { Call } from '../call.ts';
-import { projectionOf } from '../partiql/columns.ts';
-import { partitionsOf } from '../partiql/key-reads.ts';
-import { valuesFor } from '../partiql/key-values.ts';
-import type { StatementRequest } from '../partiql/requests.ts';
-import { authorizePage, authorizeWrite, type Partitions } from './items.ts';
+import { projectionOf } from './columns.ts';
+import { partitionsOf } from './key-reads.ts';
+import { valuesFor } from './key-values.ts';
+import type { StatementRequest } from './requests.ts';
 
 /** Authorizes a statement of PartiQL. With `returnsOld`, it returns the item if its condition fails. */
 export function authorizeStatement(

@@ -1,7 +1,7 @@
 // The cards of the settings that only show something.
 import { dynamodb } from '../../api/index.ts';
 import { Await, Card, CodeBlock, CopyButton, Table, useLoad } from '../../ui/index.ts';
-import type { TableProps } from './description.ts';
+import type { TableProps } from '../tables/description.ts';
 
 interface Tag {
   readonly Key: string;

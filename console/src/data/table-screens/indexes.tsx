@@ -12,8 +12,8 @@ import {
   Table,
   toast,
 } from '../../ui/index.ts';
-import { KeyNames, StatusBadge } from './badges.tsx';
-import { createIndexInput, NEW_INDEX } from './definition.ts';
+import { KeyNames, StatusBadge } from '../tables/badges.tsx';
+import { createIndexInput, NEW_INDEX } from '../tables/definition.ts';
 import {
   allIndexesOf,
   type IndexDescription,
@@ -21,7 +21,7 @@ import {
   keysOf,
   type TableProps,
   type VectorIndexDescription,
-} from './description.ts';
+} from '../tables/description.ts';
 import { IndexFields } from './fields.tsx';
 import { CreateVectorIndex, DISTANCES } from './vector-index.tsx';
 

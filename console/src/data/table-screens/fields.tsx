@@ -1,6 +1,11 @@
 import { SelectField, TextField } from '../../ui/index.ts';
-import { type IndexDraft, type KeyDraft, nameProblem, type ProjectionDraft } from './definition.ts';
-import { KEY_TYPES } from './description.ts';
+import {
+  type IndexDraft,
+  type KeyDraft,
+  nameProblem,
+  type ProjectionDraft,
+} from '../tables/definition.ts';
+import { KEY_TYPES } from '../tables/description.ts';
 
 const PROJECTIONS = [
   ['ALL', 'All attributes'],

@@ -4,10 +4,10 @@ import { counted } from '../../format.ts';
 import { Button, ErrorNotice, Notice, SelectField } from '../../ui/index.ts';
 import { checkSameTable } from '../calls.ts';
 import type { Request } from '../code/snippets.ts';
-import { type PageOfItems, readPage } from '../items/pages.ts';
+import { useJob } from '../job.ts';
 import { keyNamesOf, type TableDescription } from '../tables/description.ts';
 import type { Item } from '../values/wire.ts';
-import { useJob } from './job.ts';
+import { type PageOfItems, readPage } from './pages.ts';
 
 type Format = WriteOptions['format'];
 

@@ -17,9 +17,9 @@ import {
 } from '../../ui/index.ts';
 import { describeTable, listTables } from '../calls.ts';
 import { ShortenedName } from '../items/shortened.tsx';
+import { KeyNames, StatusBadge } from '../tables/badges.tsx';
+import { allIndexesOf, isChanging, keysOf, type TableDescription } from '../tables/description.ts';
 import { type SizedColumn, VirtualTable } from '../virtual-table.tsx';
-import { KeyNames, StatusBadge } from './badges.tsx';
-import { allIndexesOf, isChanging, keysOf, type TableDescription } from './description.ts';
 import { createSample, SAMPLE_TABLE } from './sample.ts';
 
 /** Rows that only pass by in a scroll are not described. */

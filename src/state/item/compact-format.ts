@@ -1,4 +1,4 @@
-import { InvariantError } from '../../../base/invariant/index.ts';
+import { InvariantError } from '../../base/invariant/index.ts';
 
 /*
  * The compact form of an item has two parts. Its **layout** has the names, and is the same for most items of a table:

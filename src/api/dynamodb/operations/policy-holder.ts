@@ -1,32 +1,14 @@
-import { noting, type SetPolicyOutcome } from '../../../cluster/router/index.ts';
-import {
-  policyRevision,
-  streamPolicyRevision,
-  type TablePolicy,
-} from '../../../state/controller/index.ts';
+import { noting } from '../../../cluster/router/index.ts';
+import { policyRevision, streamPolicyRevision } from '../../../state/controller/index.ts';
 import { isAllowed, mayUseStream } from '../access/authorize.ts';
 import { isArn } from '../arn.ts';
 import type { Call } from '../call.ts';
 import { invalidValue } from '../errors.ts';
+import { tableNameOf } from '../plan/resource.ts';
+import type { PolicyHolder } from '../plan/resource-policy.ts';
+import { describedTable, tableInUse } from '../plan/table.ts';
+import { partsOfArn, streamLabel } from '../stream-names.ts';
 import { describedStream, guardOf } from '../streams/find.ts';
-import { partsOfArn, streamLabel } from '../streams/names.ts';
-import { tableNameOf } from './resource.ts';
-import { describedTable, tableInUse } from './table.ts';
-
-/** A table or a stream, as far as the operations on its resource policy need it. */
-export interface PolicyHolder {
-  readonly policy: TablePolicy | undefined;
-  readonly revision: string;
-  /** This member and the next one are for errors. */
-  readonly arn: string;
-  readonly subject: string;
-  /** Why the policy cannot be changed now. */
-  readonly obstacle?: Error | undefined;
-  /** Whether the caller could replace this policy again. */
-  isReplaceable(policy: TablePolicy): boolean;
-  /** The receipt notes the new revision, or else the one that is deleted. */
-  store(policy: TablePolicy | undefined, expected: string | undefined): Promise<SetPolicyOutcome>;
-}
 
 /** Finds what the ARN names, and authorizes the operation. Rejects with an ApiError. */
 export async function policyHolderOf(call: Call, arn: string): Promise<PolicyHolder> {

@@ -1,7 +1,7 @@
 import { attributesOf } from '../../../../src/tools/formats/portable.ts';
 import { dynamodb, pause } from '../../api/index.ts';
 import { describeTable, writeAll } from '../calls.ts';
-import { createTableInput, NEW_INDEX, NEW_TABLE } from './definition.ts';
+import { createTableInput, NEW_INDEX, NEW_TABLE } from '../tables/definition.ts';
 
 export const SAMPLE_TABLE = 'Voyages';
 

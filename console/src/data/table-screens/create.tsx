@@ -20,7 +20,7 @@ import {
   NEW_TABLE,
   nameProblem,
   type TableDraft,
-} from './definition.ts';
+} from '../tables/definition.ts';
 import { IndexFields, KeyFields } from './fields.tsx';
 
 export function CreateTable() {

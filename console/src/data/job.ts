@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { counted } from '../../format.ts';
-import { askBeforeLeaving } from '../../router.ts';
-import { toast, useAction } from '../../ui/index.ts';
+import { counted } from '../format.ts';
+import { askBeforeLeaving } from '../router.ts';
+import { toast, useAction } from '../ui/index.ts';
 
 /** Long work in the browser, with a count of what is done. It stops when the user says so, or confirms to leave the screen. */
 export function useJob(

@@ -8,8 +8,8 @@ import {
   NO_KEY,
   nameProblem,
   type VectorIndexDraft,
-} from './definition.ts';
-import type { TableProps } from './description.ts';
+} from '../tables/definition.ts';
+import type { TableProps } from '../tables/description.ts';
 import { KeyFields, ProjectionFields } from './fields.tsx';
 
 export const DISTANCES = [
