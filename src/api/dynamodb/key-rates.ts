@@ -25,11 +25,7 @@ export function withKeyRates(
     if (caller?.rate === undefined) return handle(request);
     const now = clock.monotonic();
     const most = Math.max(1, caller.rate);
-    let bucket = buckets.get(caller.name);
-    if (!bucket) {
-      bucket = new TokenBucket(most, now);
-      buckets.set(caller.name, bucket);
-    }
+    const bucket = buckets.getOrInsertComputed(caller.name, () => new TokenBucket(most, now));
     if (bucket.refill(now, caller.rate, most) < 1) {
       onRefusal?.(request);
       return Promise.resolve(errorResponse(EXCEEDED, operationOf(request.target).name));

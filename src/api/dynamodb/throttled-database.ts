@@ -184,11 +184,7 @@ class CapacityLease {
       this.#leases.delete(name);
       return false;
     }
-    let lease = this.#leases.get(name);
-    if (!lease) {
-      lease = { units: 0, taking: undefined };
-      this.#leases.set(name, lease);
-    }
+    const lease = this.#leases.getOrInsertComputed(name, () => ({ units: 0, taking: undefined }));
     if (lease.units > 0) return false;
     lease.taking ??= this.#take(id, use, rate, lease);
     await lease.taking;

@@ -13,8 +13,7 @@ export class Constants {
   shared(value: AttributeValue): AttributeValue {
     if (!this.#shared.has(value)) {
       const hash = hashOf(value, 0);
-      const first = this.#byHash.get(hash) ?? value;
-      this.#byHash.set(hash, first);
+      const first = this.#byHash.getOrInsert(hash, value);
       this.#shared.set(value, equalValues(first, value) ? first : undefined);
     }
     // Comparing all values with one hash could take quadratic time. These get a new identity each time instead.

@@ -160,9 +160,7 @@ function once<Result>(compute: (name: string) => Result): (name: string) => Resu
   let known: Map<string, Result> | undefined;
   return (name) => {
     known ??= new Map();
-    const result = known.get(name) ?? compute(name);
-    known.set(name, result);
-    return result;
+    return known.getOrInsertComputed(name, () => compute(name));
   };
 }
 

@@ -32,11 +32,11 @@ export class PathTree {
       if (sibling !== undefined && typeof sibling[0] !== typeof part) {
         return { issue: 'conflict', other: sibling[1].first };
       }
-      let next = branch.children.get(part);
-      if (next === undefined) {
-        next = { first: path, ends: false, children: new Map() };
-        branch.children.set(part, next);
-      }
+      const next = branch.children.getOrInsertComputed(part, () => ({
+        first: path,
+        ends: false,
+        children: new Map(),
+      }));
       branch = next;
     }
     if (branch.first !== path) return { issue: 'overlap', other: branch.first };

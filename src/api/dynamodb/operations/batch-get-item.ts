@@ -224,9 +224,7 @@ async function run(
     const item: StoredItem | undefined = outcome?.kind === 'found' ? outcome.item : undefined;
     responseBytes += item?.size ?? 0;
     if (outcome?.kind !== 'found' || responseBytes > RESPONSE_BYTES_MAX) {
-      const left = unprocessed.get(read.tableName);
-      if (left) left.push(read.attributes);
-      else unprocessed.set(read.tableName, [read.attributes]);
+      unprocessed.getOrInsert(read.tableName, []).push(read.attributes);
       charge(call, read.table.spec.name, 'unprocessed', 1);
       continue;
     }

@@ -51,8 +51,7 @@ export async function itemCollections(
   const byTable = new Map<string, Map<string, Promise<Uint8Array | undefined>>>();
   for (const { table, tableName, key } of writes) {
     if (!wantsCollections(asked, table)) continue;
-    const ofTable = byTable.get(tableName) ?? new Map();
-    byTable.set(tableName, ofTable);
+    const ofTable = byTable.getOrInsert(tableName, new Map());
     const partition = nameOf(key.partition);
     if (!ofTable.has(partition)) ofTable.set(partition, itemCollection(call, table, key));
   }
