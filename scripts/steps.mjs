@@ -56,7 +56,8 @@ export async function runSteps(steps) {
     const [status] = await once(spawn(process.execPath, args, { stdio: 'inherit', env }), 'exit');
     const seconds = ((performance.now() - started) / 1000).toFixed(1);
     console.log(`${status === 0 ? 'ok' : 'FAILED'}: ${name} (${seconds} s)`);
-    if (status !== 0) failed.push(step);
+    if (status === 0) step.onPassed?.();
+    else failed.push(step);
   }
   return failed;
 }

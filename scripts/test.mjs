@@ -1,7 +1,8 @@
 // `npm test`: the quick tier of test/tiers.ts, or the static checks and the tier that TESTS names. A failed step does not stop the
-// later ones. The last line is "N passed, N failed".
+// later ones. The last line is "N passed, N failed". In the tier `release`, the arguments choose among the parts of test/release-parts.ts.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
+import { Passes, testParts } from '../test/release-parts.ts';
 import { BUILD, runLanes, runSteps, STATIC_CHECKS, vitestStep } from './steps.mjs';
 
 const TIER = ['all', 'release'].find((tier) => tier === process.env.TESTS) ?? 'quick';
@@ -14,21 +15,6 @@ const TIMINGS = `${REPORTS}/timings.txt`;
 /** With this control group, the simulations run beside the other steps, on idle processor time (test/simulation-setup.ts). */
 const { IDLE_CGROUP } = process.env;
 
-const simulations = testStep(
-  'the MIT suite and simulated clusters',
-  '--project=mit',
-  '--project=sim',
-);
-const foreground = [
-  ...(TIER === 'quick' ? [] : STATIC_CHECKS),
-  testStep('unit tests', '--project=unit'),
-  testStep('tests on real processes', '--project=process', '--project=alone'),
-];
-const clients = { name: 'real clients', args: ['test/clients/main.ts'] };
-const containers = {
-  name: 'real engines and kubelets',
-  args: ['test/containers/main.ts'],
-};
 // A random world finds the first one, and a directed test the second.
 const mutants = {
   name: 'one mutant of each kind',
@@ -38,21 +24,24 @@ const mutants = {
     '--only=a group goes while it holds a shard',
   ],
 };
-if (TIER !== 'quick') foreground.push(mutants);
-if (TIER === 'release') foreground.push(clients, containers);
-const steps = [...foreground, simulations];
+const passes = TIER === 'release' ? new Passes('.') : undefined;
+/** The number of tests in the parts that need not run again. */
+let passedBefore = 0;
+const steps = passes ? releaseSteps(process.argv.slice(2)) : usualSteps();
+const { foreground = [], simulations = [] } = Object.groupBy(steps, ({ isSimulated }) =>
+  isSimulated ? 'simulations' : 'foreground',
+);
 
 rmSync(REPORTS, { recursive: true, force: true });
 mkdirSync(REPORTS, { recursive: true });
-const failedSteps = [
-  ...(await runSteps([BUILD])),
-  ...(await (IDLE_CGROUP ? runLanes(foreground, [simulations]) : runSteps(steps))),
-];
+const failedSteps = await runSteps([BUILD]);
+const lanes = IDLE_CGROUP ? [foreground, simulations] : [[...foreground, ...simulations]];
+failedSteps.push(...(await runLanes(...lanes)));
 recordDurations(steps.flatMap(durationsOf));
 
 const tests = steps.flatMap(testsOf);
 recordTimings(tests);
-const passed = tests.filter(({ status }) => status === 'passed');
+const passed = passedBefore + tests.filter(({ status }) => status === 'passed').length;
 const skipped = tests.filter(({ status }) => status !== 'passed' && status !== 'failed');
 // A step can fail without a failed test: by a linter's finding, a file that does not load, or an unhandled error.
 const failures = failedSteps.flatMap((step) => {
@@ -62,9 +51,57 @@ const failures = failedSteps.flatMap((step) => {
 for (const { fullName } of skipped) console.log(`skipped: ${fullName}`);
 for (const name of failures) console.log(`failed: ${name}`);
 console.log(
-  `${passed.length} passed, ${failures.length} failed${skipped.length > 0 ? `, ${skipped.length} skipped` : ''}`,
+  `${passed} passed, ${failures.length} failed${skipped.length > 0 ? `, ${skipped.length} skipped` : ''}`,
 );
-process.exitCode = failures.length > 0 || passed.length === 0 ? 1 : 0;
+process.exitCode =
+  failures.length > 0 || (passed === 0 && steps.some(({ report }) => report)) ? 1 : 0;
+
+function usualSteps() {
+  return [
+    ...(TIER === 'quick' ? [] : STATIC_CHECKS),
+    testStep('unit tests', ['unit']),
+    testStep('tests on real processes', ['process', 'alone']),
+    ...(TIER === 'quick' ? [] : [mutants]),
+    testStep('the MIT suite and simulated clusters', ['mit', 'sim']),
+  ];
+}
+
+/** The steps for those of the named parts, or of all, that have not passed for the present source. */
+function releaseSteps(names) {
+  const program = (name, script, entry) => ({
+    name,
+    files: [entry],
+    steps: [{ name, args: [script] }],
+  });
+  const parts = [
+    { name: 'checks', files: ['scripts/steps.mjs'], steps: [...STATIC_CHECKS, mutants] },
+    ...testParts(),
+    program('clients', 'test/clients/main.ts', 'test/clients/main.ts'),
+    program('containers', 'test/containers/main.ts', 'test/containers/play.ts'),
+  ];
+  const known = parts.map(({ name }) => name);
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown) throw new Error(`there is no part ${unknown}: the parts are ${known.join(', ')}`);
+  return parts.flatMap(({ name, projects, files, steps }) => {
+    if (names.length > 0 && !names.includes(name)) return [];
+    const due = passes.due(name, files);
+    if (due.length === 0) {
+      console.log(`ok: ${name} (has passed before)`);
+      passedBefore += passes.tests(name);
+      return [];
+    }
+    const waiting = new Set(steps ?? [testStep(name, projects, due)]);
+    return Array.from(waiting, (step) => ({
+      ...step,
+      onPassed() {
+        const tests = testsOf(step);
+        if (tests.every(({ status }) => status === 'passed')) waiting.delete(step);
+        // Tests of an older build would prove nothing about this source.
+        if (waiting.size === 0 && !failedSteps.includes(BUILD)) passes.record(name, tests.length);
+      },
+    }));
+  });
+}
 
 /** The name and the beginning of the error, whose full text may be thousands of lines further up. */
 function failureOf({ fullName, failureMessages }) {
@@ -72,11 +109,17 @@ function failureOf({ fullName, failureMessages }) {
   return [fullName, ...lines.map((line) => line.trim().slice(0, ERROR_COLUMNS))].join('\n  ');
 }
 
-function testStep(name, ...selection) {
+function testStep(name, projects, files = []) {
+  const selection = [...projects.map((project) => `--project=${project}`), ...files];
   const report = `${REPORTS}/${name.replaceAll(' ', '-')}.json`;
   const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
   const variables = { TESTS: TIER, PROCESSOR_TIMES: resolve(`${report}.times`) };
-  return { ...vitestStep(name, ...reporters, ...selection), report, variables };
+  return {
+    ...vitestStep(name, ...reporters, ...selection),
+    report,
+    variables,
+    isSimulated: projects.includes('sim'),
+  };
 }
 
 function filesOf({ report }) {
