@@ -307,8 +307,7 @@ class Reader {
   }
 
   #exists(id: string): boolean {
-    const { Condition } = this.#resource(id);
-    return Condition === undefined || this.#references.intrinsics.holds(Condition);
+    return this.#references.intrinsics.exists(this.#resource(id));
   }
 
   #at<T>(id: string, read: () => T): T | undefined {

@@ -1,18 +1,18 @@
 import { type ApiClient, ApiRefusal, isRefusal, pause } from '../client/index.ts';
 import type { DeclaredTable } from './declare.ts';
-import { errorAt } from './error-at.ts';
-import { describeTable, liveSettings, liveTable, POLL_MS } from './live-table.ts';
+import { errorAt, failingAt } from './error-at.ts';
+import { describeTable, isEmpty, liveTable, POLL_MS, settledTable } from './live-table.ts';
 import { type ApplyOptions, planTable, type TablePlan } from './plan.ts';
 import { kindOf, planSettings, type Settings } from './settings.ts';
 import { isShown, type Step } from './step.ts';
 
 const POLL_MS_MAX = 2_000;
-/** The operations that read a table's settings, each with the value of `--without` that spares it. */
+/** The operation that reads each kind of setting. `--without` spares it, but the tags also have the record. */
 const READS = {
-  ListTagsOfResource: '',
-  DescribeTimeToLive: '',
-  DescribeContinuousBackups: 'recovery',
-  GetResourcePolicy: 'policy',
+  tags: 'ListTagsOfResource',
+  ttl: 'DescribeTimeToLive',
+  recovery: 'DescribeContinuousBackups',
+  policy: 'GetResourcePolicy',
 };
 
 export interface Plan extends TablePlan {
@@ -40,16 +40,28 @@ export async function planOf(
   options: ApplyOptions,
 ): Promise<Plan> {
   const { allowDelete = [], without = [] } = options;
-  const live = await liveTable(api, table.name, table.timeToLive, without).catch(
-    (error: unknown) => {
-      throw errorAt(`the table ${table.name} cannot be read`, error);
-    },
+  const { name, timeToLive } = table;
+  const needed = Object.entries(READS).filter(
+    ([kind]) => kind === 'tags' || !without.includes(kind),
   );
+  const read = async () => {
+    const description = await settledTable(api, name);
+    if (!description) return undefined;
+    const live = await liveTable(
+      api,
+      description,
+      needed.map(([kind]) => kind),
+    );
+    const beginsExpiry = timeToLive !== undefined && timeToLive !== live.settings['ttl'];
+    return { ...live, hasItems: !beginsExpiry || !(await isEmpty(api, name)) };
+  };
+  const live = await read().catch(failingAt(`the table ${name} cannot be read`));
   const plan = planTable(table, live, options);
   const losses = new Set(plan.steps.flatMap(({ loss }) => loss?.name ?? []));
-  const reads = Object.entries(READS)
-    .filter(([, setting]) => !without.includes(setting))
-    .map(([name, setting]): Step => ({ text: 'read its settings', call: [name, {}], setting }));
+  const reads = needed.map(([kind, operation]): Step => {
+    const setting = kind === 'recovery' || kind === 'policy' ? kind : '';
+    return { text: 'read its settings', call: [operation, {}], setting };
+  });
   const unallowed = [...losses].filter((name) => !allowDelete.includes(name));
   return { ...plan, table, unallowed, reads };
 }
@@ -79,24 +91,27 @@ export async function checkPlan(
  * Gives a table these settings at any endpoint, and leaves the others. It may be repeated. A longer period of recovery stays, since a shorter
  * one would delete the table's history, and so does a stream of another view.
  */
-export async function setSettings(api: ApiClient, name: string, wanted: Settings): Promise<void> {
-  const plan = async () => {
+export function setSettings(api: ApiClient, name: string, wanted: Settings): Promise<void> {
+  return takeSteps(api, async () => {
     const description = await describeTable(api, name);
     if (!description) throw new Error(`the table ${name} is gone`);
-    const present = await liveSettings(api, description, [
-      'stream',
-      ...Object.keys(wanted).map(kindOf),
-    ]);
-    const kept = present['stream'] && { stream: present['stream'] };
-    const steps = planSettings(description, present, { ...wanted, ...kept });
+    const { settings } = await liveTable(api, description, Object.keys(wanted).map(kindOf));
+    const kept = settings['stream'] && { stream: settings['stream'] };
+    const steps = planSettings(description, settings, { ...wanted, ...kept });
     return steps.filter(({ setting, loss }) => !(setting === 'recovery' && loss));
-  };
-  for (const { text, call } of await plan())
-    await api.call(...(call as [string, object]), 'ResourceInUse').catch(async (error: unknown) => {
+  });
+}
+
+/** Makes each call of a plan once, at any endpoint. It does not wait for their effects, which DynamoDB may show only later. */
+export async function takeSteps(api: ApiClient, plan: () => Promise<Step[]>): Promise<void> {
+  for (const { text, call } of await plan()) {
+    if (!call) continue;
+    await api.call(...call, 'ResourceInUse').catch(async (error: unknown) => {
       // A call that is repeated after an error is refused if the first one took effect.
       if (!(error instanceof ApiRefusal) || (await plan()).some((step) => step.text === text))
         throw error;
     });
+  }
 }
 
 /**

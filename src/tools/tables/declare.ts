@@ -7,37 +7,25 @@ import {
   PROVENANCE,
   type Provenance,
   REPORTED,
+  type Target,
 } from './definition.ts';
 import { readDocuments } from './documents.ts';
 import { Ignored } from './ignored.ts';
 import { placeOfItems, typedItems } from './items.ts';
 import { located } from './mistake.ts';
 import { expanded } from './nested-stacks.ts';
-import { isOfRecord } from './record.ts';
 import { checkInput } from './reference.ts';
-import type { DeclaredReplica } from './replica-definitions.ts';
 import { isService, templateOfService } from './service.ts';
 import { isTemplate, type Template, tablesOfTemplate } from './template.ts';
 import { isModel, SAMPLE_ITEMS, tablesOfModel } from './workbench.ts';
 
-export interface DeclaredTable extends Provenance {
-  readonly name: string;
-  /** The input of CreateTable. */
-  readonly input: Members;
-  /** The attribute that has the time at which an item expires. */
-  readonly timeToLive?: string | undefined;
-  /** The period of point-in-time recovery, if that is on. */
-  readonly recoveryDays?: number;
-  /** Set if it is a global table. */
-  readonly replicas?: readonly DeclaredReplica[];
-  /** Its replicas in the regions of other clusters. */
-  readonly elsewhere?: readonly DeclaredReplica[];
+export interface DeclaredTable extends Definition, Provenance {
   /** Set if it comes from the option `template`. A local cluster changes only such a table if it exists. */
-  readonly isOfTemplate?: true;
+  readonly isOfTemplate?: boolean;
   /** Typed items, in the JSON of the API. */
   readonly items: readonly Members[];
   /** The file that has the items, if they come from one. */
-  readonly itemsFile?: string;
+  readonly itemsFile?: string | undefined;
 }
 
 type Parameters = Readonly<Record<string, string>>;
@@ -69,11 +57,8 @@ interface Reading {
   readonly files: string[];
 }
 
-type Found = Definition & {
-  readonly samples: unknown;
-  readonly file: string | undefined;
-  readonly provenance: Provenance | undefined;
-};
+/** Its items are not typed yet. */
+type Found = Omit<DeclaredTable, 'items'> & { readonly items: unknown };
 
 /** The parameters with the region and the account of the cluster. The default region leaves a service its own. */
 export function parametersOf({ parameters, region = 'local', account }: Declaration): Parameters {
@@ -90,14 +75,8 @@ export async function declareTables(
   notice: (message: string) => void,
   ignored = new Ignored(),
 ): Promise<DeclaredTable[]> {
-  const {
-    tables = [],
-    template,
-    items = {},
-    regions,
-    extras = ['policy'],
-    mayBeEmpty,
-  } = declaration;
+  const { tables = [], template, regions, extras = ['policy'], mayBeEmpty } = declaration;
+  const target = { regions, extras, ignored };
   const parameters = parametersOf(declaration);
   const inputs = new Map<string, Found>();
   for (const source of new Set([template ?? tables, tables])) {
@@ -107,33 +86,24 @@ export async function declareTables(
     const files = isFile ? [source] : [];
     const reading = { directory: isFile ? dirname(source) : '.', parameters, isSecond, files };
     try {
-      const found = await tablesIn(documents, reading, ignored, regions, extras);
-      for (const [
-        i,
-        { [SAMPLE_ITEMS]: samples, [PROVENANCE]: provenance, ...table },
-      ] of found.entries()) {
-        const definition = definitionOf(table, regions, extras);
-        const name = definition.input['TableName'];
-        if (typeof name !== 'string') throw new Error(`table ${i + 1} has no TableName`);
+      const found = await tablesIn(documents, reading, target);
+      for (const [i, table] of found.entries()) {
+        const { [SAMPLE_ITEMS]: items, [PROVENANCE]: provenance, ...given } = table;
+        const definition = definitionOf(given, target);
+        if (!definition) throw new Error(`table ${i + 1} has no TableName`);
+        const { name } = definition;
         if (inputs.has(name)) throw new Error(`there are two tables of the name ${name}`);
-        const reserved = objectsOf(definition.input['Tags']).find(({ Key }) =>
-          isOfRecord(String(Key)),
-        );
-        if (reserved) throw new Error(`the tag ${reserved['Key']} of ${name} is reserved`);
+        const [isOfTemplate, itemsFile] = [source === template, items ? files[0] : undefined];
         inputs.set(name, {
           ...definition,
-          samples,
-          file: files[0],
-          provenance: provenance as Provenance | undefined,
+          ...(provenance as Provenance),
+          isOfTemplate,
+          items,
+          itemsFile,
         });
-        for (const setting of definition.ignored) ignored.add(setting, name);
       }
-      if (
-        isFile &&
-        found.length === 0 &&
-        !mayBeEmpty &&
-        source === (declaration.tables ?? template)
-      )
+      const needsTable = isFile && !mayBeEmpty && source === (declaration.tables ?? template);
+      if (needsTable && found.length === 0)
         throw new Error(['there is no table in it', ...ignored.list()].join('; ignored: '));
     } catch (error) {
       throw await located(error, files);
@@ -141,18 +111,15 @@ export async function declareTables(
   }
   const parts = ignored.list();
   if (parts.length > 0) notice(`these settings are ignored: ${parts.join('; ')}`);
-  return withItems(inputs, items, declaration);
+  return withItems(inputs, declaration);
 }
 
 /** Reads a file that has one template, or one service of Serverless Framework. */
 export async function readTemplate(file: string, parameters: Parameters): Promise<Template> {
   const [document, ...others] = await documentsIn(file);
   try {
-    const template = await templateIn(membersOf(document), {
-      directory: dirname(file),
-      parameters,
-      files: [],
-    });
+    const reading = { directory: dirname(file), parameters, files: [] };
+    const template = await templateIn(membersOf(document), reading);
     if (template && others.length === 0) return template;
     throw new Error('expected one template of CloudFormation or SAM, or a serverless.yml');
   } catch (error) {
@@ -186,17 +153,10 @@ async function templateIn(
   return expanded({ ...template, parameters: Object.fromEntries(own) }, directory);
 }
 
-async function tablesIn(
-  document: unknown,
-  reading: Reading,
-  ignored: Ignored,
-  regions: readonly string[] | undefined,
-  extras: readonly Extra[],
-): Promise<Members[]> {
+async function tablesIn(document: unknown, reading: Reading, target: Target): Promise<Members[]> {
   if (Array.isArray(document)) {
     const tables: Members[] = [];
-    for (const one of document)
-      tables.push(...(await tablesIn(one, reading, ignored, regions, extras)));
+    for (const one of document) tables.push(...(await tablesIn(one, reading, target)));
     return tables;
   }
   if (!isMembers(document)) {
@@ -204,7 +164,7 @@ async function tablesIn(
   }
   const template = 'TableName' in document ? undefined : await templateIn(document, reading);
   reading.files.push(...(template?.files ?? []));
-  if (template) return tablesOfTemplate(template, ignored, regions, extras);
+  if (template) return tablesOfTemplate(template, target);
   if (isModel(document)) return tablesOfModel(document);
   // These are the outputs of DescribeTable and CreateTable.
   const described = document['Table'] ?? document['TableDescription'];
@@ -215,8 +175,7 @@ async function tablesIn(
 
 function withItems(
   inputs: ReadonlyMap<string, Found>,
-  items: unknown,
-  { itemsFile: fileOfItems, template }: Declaration,
+  { items = {}, itemsFile: fileOfItems }: Declaration,
 ): DeclaredTable[] {
   if (!isMembers(items)) throw new TypeError('items must be an object with a list for each table');
   const lists = new Map(Object.entries(items));
@@ -228,23 +187,10 @@ function withItems(
     );
   }
   return [...inputs].map(([name, found]) => {
-    const { input, timeToLive, recoveryDays, replicas, elsewhere, provenance, samples, file } =
-      found;
-    const keyNames = objectsOf(input['KeySchema']).map((key) => String(key['AttributeName']));
+    const keyNames = objectsOf(found.input['KeySchema']).map((key) => String(key['AttributeName']));
     // Without a key, CreateTable will say what is wrong.
-    const list = keyNames.length > 0 ? (lists.get(name) ?? samples ?? []) : [];
-    const itemsFile = lists.has(name) ? fileOfItems : samples ? file : undefined;
-    return {
-      name,
-      input,
-      timeToLive,
-      ...(recoveryDays !== undefined && { recoveryDays }),
-      ...(replicas.length > 0 && { replicas }),
-      ...(elsewhere.length > 0 && { elsewhere }),
-      ...provenance,
-      ...(template !== undefined && file === template && { isOfTemplate: true as const }),
-      items: typedItems(list, keyNames, name, itemsFile),
-      ...(itemsFile !== undefined && { itemsFile }),
-    };
+    const list = keyNames.length > 0 ? (lists.get(name) ?? found.items ?? []) : [];
+    const itemsFile = lists.has(name) ? fileOfItems : found.itemsFile;
+    return { ...found, items: typedItems(list, keyNames, name, itemsFile), itemsFile };
   });
 }

@@ -1,4 +1,6 @@
 import { isMembers, type Members, mapMembers, membersOf, objectsOf } from '../formats/index.ts';
+import type { Ignored } from './ignored.ts';
+import { isOfRecord } from './record.ts';
 import { RECOVERY, recoveryDaysOf } from './recovery.ts';
 import { type DeclaredReplica, hasMembers, replicaOf } from './replica-definitions.ts';
 
@@ -37,7 +39,7 @@ export interface Provenance {
   readonly id?: string;
   readonly policies?: Policies;
   /** Set if its `UpdateReplacePolicy` keeps the old table when it is replaced. */
-  readonly isRetained?: true;
+  readonly isRetained?: boolean;
   /** For each name under which other stacks can import the table, the attribute that they get: `Ref`, `Arn` or `StreamArn`. */
   readonly exports?: Readonly<Record<string, string>>;
 }
@@ -77,62 +79,62 @@ export function booleanOf(value: unknown): boolean | undefined {
 }
 
 export interface Definition {
+  readonly name: string;
   /** The input of CreateTable. */
   readonly input: Members;
   /** The attribute that has the time at which an item expires. */
-  readonly timeToLive: string | undefined;
+  readonly timeToLive?: string | undefined;
   /** The period of point-in-time recovery, if that is on. */
-  readonly recoveryDays: number | undefined;
+  readonly recoveryDays?: number | undefined;
   /** The replicas in the regions of the cluster, in their order. None unless one of them is in another region than the first. */
-  readonly replicas: readonly DeclaredReplica[];
+  readonly replicas?: readonly DeclaredReplica[];
   /** The replicas in other regions than those of the cluster, if the caller has asked for them. */
-  readonly elsewhere: readonly DeclaredReplica[];
-  /** The names of the settings that have no effect. */
-  readonly ignored: readonly string[];
+  readonly elsewhere?: readonly DeclaredReplica[];
 }
 
-/** Reads the input of CreateTable, or the description of a table. The result shares no object with it. `regions` are those of the cluster. */
+/** What the readers of tables need to know of the cluster and the caller. */
+export interface Target {
+  /** Those of the cluster, with its own first. */
+  readonly regions: readonly string[] | undefined;
+  readonly extras: readonly Extra[];
+  /** Gets the settings that have no effect. */
+  readonly ignored: Ignored;
+}
+
+/** Reads the input of CreateTable, or the description of a table. The result shares no object with it. Undefined: it has no name. */
 export function definitionOf(
   given: Members,
-  regions: readonly string[] = [],
-  extras: readonly Extra[] = [],
-): Definition {
+  { regions = [], extras, ignored }: Target,
+): Definition | undefined {
   const table = typed(given, '') as Members;
-  const named = regions.length > 0 ? objectsOf(table[REPLICAS]).map(replicaOf) : [];
-  const absent = named.filter(({ region }) => !regions.includes(region));
+  const name = table['TableName'];
+  if (typeof name !== 'string') return undefined;
+  const named = objectsOf(table[REPLICAS]).map(replicaOf);
+  const absent = named.filter(({ region }) => regions.length > 0 && !regions.includes(region));
   const elsewhere = extras.includes('replicas') ? absent : [];
-  const replicas = regions.flatMap((name) => named.find(({ region }) => region === name) ?? []);
+  const replicas = regions.flatMap((one) => named.find(({ region }) => region === one) ?? []);
   const own = replicas.find(({ region }) => region === regions[0]);
-  const isAlone = replicas.every((replica) => replica === own);
-  const used = [TIME_TO_LIVE, RECOVERY, ...(regions.length > 0 ? [REPLICAS] : [])];
-  const ignored = Object.keys(table).filter(
-    (name) =>
-      !CREATE_TABLE_MEMBERS.includes(name) && !REPORTED.includes(name) && !used.includes(name),
-  );
-  const input = mapMembers(table, (value, name) =>
-    CREATE_TABLE_MEMBERS.includes(name) ? value : undefined,
-  );
+  const used = [TIME_TO_LIVE, RECOVERY, ...REPORTED, ...(regions.length > 0 ? [REPLICAS] : [])];
+  const passed = mapMembers(table, (value, member) => {
+    if (CREATE_TABLE_MEMBERS.includes(member)) return value;
+    return used.includes(member) ? undefined : ignored.add(member, name);
+  });
+  if (elsewhere !== absent)
+    for (const { region } of absent) ignored.add(`the replica in ${region}`, name);
+  if (elsewhere.length > 0 && own && hasMembers(own.overrides))
+    ignored.add('the overrides of this replica', name);
+  const input: Members = { ...passed, ...summarized(table), ...billingOf(table), ...own?.regional };
+  const reserved = objectsOf(input['Tags']).find(({ Key }) => isOfRecord(String(Key)));
+  if (reserved) throw new Error(`the tag ${reserved['Key']} of ${name} is reserved`);
+  // If the first region of a local cluster has no replica, its table stands for those that are declared.
+  const standIn = extras.includes('place') ? undefined : named.find((one) => one.recoveryDays);
   return {
-    input: { ...input, ...summarized(table), ...billingOf(table), ...own?.regional },
+    name,
+    input,
     timeToLive: timeToLiveOf(table[TIME_TO_LIVE]),
-    // If the first region has no replica, its table stands for those that are declared.
-    recoveryDays:
-      recoveryDaysOf(table[RECOVERY]) ??
-      (
-        own ??
-        objectsOf(table[REPLICAS])
-          .map(replicaOf)
-          .find((one) => one.recoveryDays)
-      )?.recoveryDays,
-    replicas: isAlone ? [] : replicas,
+    recoveryDays: recoveryDaysOf(table[RECOVERY]) ?? (own ?? standIn)?.recoveryDays,
+    replicas: replicas.every((replica) => replica === own) ? [] : replicas,
     elsewhere,
-    ignored: [
-      ...ignored,
-      ...(elsewhere === absent ? [] : absent).map(({ region }) => `the replica in ${region}`),
-      ...(elsewhere.length > 0 && own && hasMembers(own.overrides)
-        ? ['the overrides of this replica']
-        : []),
-    ],
   };
 }
 

@@ -5,3 +5,10 @@ export function errorAt(place: string, error: unknown): Error {
   const reason = error instanceof ApiRefusal ? error.reason : (error as Error).message;
   return new Error(`${place}: ${reason}`, { cause: error });
 }
+
+/** For `catch`: rejects with the place before the message. */
+export function failingAt(place: string): (error: unknown) => never {
+  return (error) => {
+    throw errorAt(place, error);
+  };
+}

@@ -11,7 +11,15 @@
  * `settings.ts` make the steps, and `apply.ts` takes them.
  */
 
-export { carryOut, checkPlan, type Plan, planOf, StepFailure, setSettings } from './apply.ts';
+export {
+  carryOut,
+  checkPlan,
+  type Plan,
+  planOf,
+  StepFailure,
+  setSettings,
+  takeSteps,
+} from './apply.ts';
 export { type DeclaredTable, declareTables, parametersOf, readTemplate } from './declare.ts';
 export { booleanOf } from './definition.ts';
 export { deploymentOf, type Exports, exportsOn } from './deployment.ts';
@@ -20,16 +28,16 @@ export { errorAt } from './error-at.ts';
 export { Ignored } from './ignored.ts';
 export { type Attributes, IMPORT, Intrinsics, TABLE_TYPE, UNRESOLVED } from './intrinsics.ts';
 export { readSeedItems } from './items.ts';
-export { inputOf, liveSettings, settledTable, timeToLiveOf } from './live-table.ts';
+export { inputOf, liveTable, settledTable, timeToLiveOf } from './live-table.ts';
 export { localClient } from './local-client.ts';
 export { attempt, located } from './mistake.ts';
 export type { ApplyOptions } from './plan.ts';
-export { keyOf } from './plan-indexes.ts';
+export { createIndex, deleteIndex, keyOf } from './plan-indexes.ts';
 export { createTables, deleteAllTables, TABLES_PENDING } from './provision.ts';
 export { recoveryOf } from './recovery.ts';
 export { checkNames, unknown } from './reference.ts';
 export { createReplicas } from './replicas.ts';
 export { merged, sectionOf } from './service.ts';
-export { comparable, namesSetting } from './settings.ts';
+export { comparable, kindOf, namesSetting } from './settings.ts';
 export { isShown, type Step } from './step.ts';
 export { REPLICA_TYPE, type Template } from './template.ts';

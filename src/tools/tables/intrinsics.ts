@@ -94,12 +94,22 @@ export class Intrinsics {
     return this.#call(name, value[name]);
   }
 
-  /** The members of an object, or of the one that `Fn::If` chooses. They are not evaluated, since not all may be needed. */
-  members(value: unknown): Members {
-    if (!isMembers(value) || !isCall(value)) return membersOf(value);
-    const choice = value['Fn::If'];
-    if (!Array.isArray(choice) || choice.length !== 3) return membersOf(this.evaluate(value));
-    return this.members(choice[this.holds(choice[0]) ? 1 : 2]);
+  /** The value, or the one that `Fn::If` chooses. It is not evaluated, since not all of it may be needed. */
+  chosen(value: unknown): unknown {
+    const choice = membersOf(value)['Fn::If'];
+    if (!Array.isArray(choice) || choice.length !== 3) return value;
+    return this.chosen(choice[this.holds(choice[0]) ? 1 : 2]);
+  }
+
+  /** The members of an object, which are not evaluated either. */
+  members(given: unknown): Members {
+    const value = membersOf(this.chosen(given));
+    return isCall(value) ? membersOf(this.evaluate(value)) : value;
+  }
+
+  /** Whether a resource or an output has no `Condition`, or one that holds. */
+  exists({ Condition }: Members): boolean {
+    return Condition === undefined || this.holds(Condition);
   }
 
   /** Whether the condition of this name holds. */

@@ -1,28 +1,22 @@
 import { type ApiClient, ignoring, pause } from '../client/index.ts';
-import { type Members, membersOf, objectsOf } from '../formats/index.ts';
+import { type Members, mapMembers, membersOf, objectsOf } from '../formats/index.ts';
+import { keyNamesIn } from './plan-indexes.ts';
 import { isOfRecord, recordIn, type TableRecord } from './record.ts';
 import { recoveryOf } from './recovery.ts';
-import { kindOf, type Settings, settingsOf } from './settings.ts';
+import { type Settings, settingsOf } from './settings.ts';
 
 export const POLL_MS = 200;
 /** A service that does not know an operation has no such setting. */
 const lacking = ignoring('UnknownOperation', 'UnsupportedOperation', 'PolicyNotFound');
-const VECTOR_INDEX_MEMBERS = [
-  'IndexName',
-  'VectorAttribute',
-  'Dimensions',
-  'DistanceFunction',
-  'SearchSchema',
-  'Projection',
-];
+/** What a description and an input of CreateTable have in common, for each kind of index. */
+const INDEX_MEMBERS =
+  /^(IndexName|KeySchema|Projection|VectorAttribute|Dimensions|DistanceFunction|SearchSchema)$/;
 
 /** A table as the cluster has it now. */
 export interface LiveTable {
   readonly description: Members;
   readonly settings: Settings;
   readonly record: TableRecord;
-  /** False only if it is known to be empty. That is asked only where it matters. */
-  readonly hasItems: boolean;
 }
 
 /** Undefined: there is no such table. */
@@ -49,65 +43,41 @@ export async function timeToLiveOf(api: ApiClient, TableName: string): Promise<s
   return isOn ? String(AttributeName) : undefined;
 }
 
-/** Undefined: there is no such table. Settings that are omitted are not read, so that the key needs no right to them. */
+/**
+ * The kinds of settings that take a call of their own are read only if they are among `kinds`, so that the key needs no right to the others.
+ * The tags of a record are not settings.
+ */
 export async function liveTable(
-  api: ApiClient,
-  name: string,
-  wantedTtl: string | undefined,
-  omitted: readonly string[],
-): Promise<LiveTable | undefined> {
-  const description = await settledTable(api, name);
-  if (!description) return undefined;
-  const kinds = ['ttl', 'recovery', 'policy'].filter((kind) => !omitted.includes(kind));
-  const read = await liveSettings(api, description, kinds);
-  // The record is read last, so that it is never older than a change of another run that was seen.
-  const tags = await tagsOf(api, description['TableArn']);
-  const settings = {
-    ...settingsOf({ input: describedIn(description, tags), timeToLive: undefined }),
-    ...read,
-  };
-  const hasItems =
-    wantedTtl === undefined || wantedTtl === read['ttl'] || !(await isEmpty(api, name));
-  return { description, settings, record: recordIn(tags), hasItems };
-}
-
-/** Reads only the settings of these kinds. The tags of a record are not settings. */
-export async function liveSettings(
   api: ApiClient,
   description: Members,
   kinds: readonly string[],
-): Promise<Settings> {
+): Promise<LiveTable> {
   const { TableName, TableArn, LatestStreamArn, StreamSpecification } = description;
   const policyOf = async (ResourceArn: unknown) => {
-    const output =
-      kinds.includes('policy') && ResourceArn
-        ? await api.call('GetResourcePolicy', { ResourceArn }).catch(lacking)
-        : undefined;
+    if (!kinds.includes('policy') || !ResourceArn) return undefined;
+    const output = await api.call('GetResourcePolicy', { ResourceArn }).catch(lacking);
     return output?.['Policy'] as string | undefined;
   };
-  const [timeToLive, recoveryDays = 0, tags, table, stream] = await Promise.all([
+  const [timeToLive, recoveryDays, table, stream] = await Promise.all([
     kinds.includes('ttl') ? timeToLiveOf(api, String(TableName)) : undefined,
     kinds.includes('recovery') ? recoveryOf(api, String(TableName)).catch(lacking) : undefined,
-    kinds.includes('tags') ? tagsOf(api, TableArn) : undefined,
     policyOf(TableArn),
     policyOf(membersOf(StreamSpecification)['StreamEnabled'] && LatestStreamArn),
   ]);
-  const input = describedIn(description, tags);
-  const all = settingsOf({ input, timeToLive, recoveryDays, policies: { table, stream } });
-  return Object.fromEntries(Object.entries(all).filter(([name]) => kinds.includes(kindOf(name))));
-}
-
-function describedIn(description: Members, tags = new Map<string, string>()): Members {
-  return {
+  // The record is read last, so that it is never older than a change of another run that was seen.
+  const tags = kinds.includes('tags') ? await tagsOf(api, TableArn) : new Map<string, string>();
+  const input = {
     ...description,
     ...inputOf(description),
     SSESpecification: { Enabled: description['SSEDescription'] },
     Tags: [...tags].flatMap(([Key, Value]) => (isOfRecord(Key) ? [] : { Key, Value })),
   };
+  const settings = settingsOf({ input, timeToLive, recoveryDays, policies: { table, stream } });
+  return { description, settings, record: recordIn(tags) };
 }
 
 /** The ItemCount of a description leaves out a shard while that moves. */
-async function isEmpty(api: ApiClient, TableName: string): Promise<boolean> {
+export async function isEmpty(api: ApiClient, TableName: string): Promise<boolean> {
   const input = { TableName, Select: 'COUNT', Limit: 1, ConsistentRead: true };
   const page = await api.call('Scan', input).catch(ignoring('AccessDenied'));
   return page?.['Count'] === 0 && !page['LastEvaluatedKey'];
@@ -137,33 +107,28 @@ export function inputOf(table: Members): Members {
     );
     return limits.length > 0 ? { OnDemandThroughput: Object.fromEntries(limits) } : {};
   };
-  const indexOf = ({ IndexName, KeySchema, Projection }: Members) => ({
-    IndexName,
-    KeySchema,
-    Projection,
-  });
-  const local = objectsOf(table['LocalSecondaryIndexes']).map(indexOf);
-  const global = objectsOf(table['GlobalSecondaryIndexes'])
-    .filter((index) => index['IndexStatus'] !== 'DELETING')
-    .map((index) => ({ ...indexOf(index), ...throughputOf(index) }));
-  const vectors = objectsOf(table['VectorIndexes'])
-    .filter((index) => index['IndexStatus'] !== 'DELETING')
-    .map((index) =>
-      Object.fromEntries(VECTOR_INDEX_MEMBERS.map((member) => [member, index[member]])),
-    );
-  const used = [table, ...local, ...global, ...vectors].flatMap(
-    ({ KeySchema, SearchSchema }: Members) =>
-      objectsOf(KeySchema ?? SearchSchema).map((key) => key['AttributeName']),
-  );
+  const indexesIn = (list: string, unitsOf = (_: Members) => ({})) => {
+    const indexes = objectsOf(table[list])
+      .filter((index) => index['IndexStatus'] !== 'DELETING')
+      .map((index) => ({
+        ...mapMembers(index, (value, name) => (INDEX_MEMBERS.test(name) ? value : undefined)),
+        ...unitsOf(index),
+      }));
+    return indexes.length > 0 ? indexes : undefined;
+  };
+  const lists = {
+    LocalSecondaryIndexes: indexesIn('LocalSecondaryIndexes'),
+    GlobalSecondaryIndexes: indexesIn('GlobalSecondaryIndexes', throughputOf),
+    VectorIndexes: indexesIn('VectorIndexes'),
+  };
+  const used = keyNamesIn([table, ...Object.values(lists).flatMap(objectsOf)]);
   return {
     TableName: table['TableName'],
     KeySchema: table['KeySchema'],
     AttributeDefinitions: objectsOf(table['AttributeDefinitions']).filter((one) =>
-      used.includes(one['AttributeName']),
+      used.has(one['AttributeName']),
     ),
-    LocalSecondaryIndexes: local.length > 0 ? local : undefined,
-    GlobalSecondaryIndexes: global.length > 0 ? global : undefined,
-    VectorIndexes: vectors.length > 0 ? vectors : undefined,
+    ...lists,
     BillingMode: isOnDemand ? 'PAY_PER_REQUEST' : 'PROVISIONED',
     ...throughputOf(table),
     TableClass: membersOf(table['TableClassSummary'])['TableClass'],

@@ -36,11 +36,11 @@ export async function expanded(
   for (const [id, resource] of Object.entries(membersOf(body['Resources']))) {
     if (!memberOf(written['Resources'], id))
       origins.set(id, { directory, globals: body['Globals'] });
-    const { Type, Condition, Properties, Metadata } = membersOf(resource);
+    const { Type, Properties, Metadata } = membersOf(resource);
     if (!STACK_TYPE.test(String(Type))) continue;
     checkResource(id, membersOf(resource));
     try {
-      if (Condition !== undefined && !intrinsics.holds(Condition)) continue;
+      if (!intrinsics.exists(membersOf(resource))) continue;
       const { TemplateURL, Location, Parameters } = membersOf(Properties);
       const path = membersOf(Metadata)['aws:asset:path'] ?? TemplateURL ?? Location;
       if (typeof path !== 'string' || path.includes('://'))

@@ -5,12 +5,8 @@ import { type Members, membersOf, objectsOf, vectorIndexIn } from '../formats/in
 import { type Step, update } from './step.ts';
 
 const KINDS = [
-  {
-    list: 'GlobalSecondaryIndexes',
-    updates: 'GlobalSecondaryIndexUpdates',
-    most: GLOBAL_INDEXES_MAX,
-  },
-  { list: 'VectorIndexes', updates: 'VectorIndexUpdates', most: VECTOR_INDEXES_MAX },
+  { list: 'GlobalSecondaryIndexes', most: GLOBAL_INDEXES_MAX },
+  { list: 'VectorIndexes', most: VECTOR_INDEXES_MAX },
 ] as const;
 
 /** The members of each kind of throughput. A maximum of -1 is none, and warm throughput is only raised, as in DynamoDB. */
@@ -37,6 +33,12 @@ export function keyOf(table: Members, { KeySchema } = table): string {
       .map(({ AttributeName: name }) => `${name}:${types.get(name)}`)
       .join('+');
   return [part('HASH'), part('RANGE')].filter((text) => text !== '').join(', ');
+}
+
+/** The attributes in the keys of these tables and indexes. */
+export function keyNamesIn(owners: readonly Members[]): Set<unknown> {
+  const keys = owners.flatMap((one) => objectsOf(one['KeySchema'] ?? one['SearchSchema']));
+  return new Set(keys.map((key) => key['AttributeName']));
 }
 
 /** Why the table can become what is wanted only by being created again, if that is so. */
@@ -89,20 +91,14 @@ export function keeping(wanted: Members, live: Members, stays: (name: string) =>
     const list = indexes.filter((index) => index.kind === kind).map(({ members }) => members);
     return [kind.list, list.length > 0 ? list : undefined];
   });
-  const namesIn = (owners: readonly Members[]) =>
-    new Set(
-      owners
-        .flatMap((one) => objectsOf(one['KeySchema'] ?? one['SearchSchema']))
-        .map((key) => key['AttributeName']),
-    );
-  const used = namesIn([
+  const used = keyNamesIn([
     wanted,
     ...objectsOf(wanted['LocalSecondaryIndexes']),
     ...indexes.map(({ members }) => members),
   ]);
   // An attribute that the template defines and never uses stays, so that the definition is refused.
-  const unused = namesIn(declared.map(({ members }) => members)).difference(used);
-  const added = namesIn(foreign.map(({ members }) => members)).difference(typesOf(wanted));
+  const unused = keyNamesIn(declared.map(({ members }) => members)).difference(used);
+  const added = keyNamesIn(foreign.map(({ members }) => members)).difference(typesOf(wanted));
   const AttributeDefinitions = [
     ...objectsOf(wanted['AttributeDefinitions']).filter((one) => !unused.has(one['AttributeName'])),
     ...objectsOf(live['AttributeDefinitions']).filter((one) => added.has(one['AttributeName'])),
@@ -126,19 +122,9 @@ export function planIndexes(wanted: Members, live: Members): Step[] {
       (kind) => [...present, ...added].filter((one) => one.kind === kind).length > kind.most,
     );
   const successorsOf = ({ name }: Index) => added.filter((one) => one.name === name);
-  const remove = (index: Index) => {
-    const { name, kind } = index;
-    const isChanged = successorsOf(index).length > 0;
-    const text = `delete the index ${name}${isChanged ? ', whose definition has changed' : ''}`;
-    const what = `its queries fail${isChanged ? ' until it is built again' : ''}`;
-    const loss = { name: `${wanted['TableName']}/${name}`, what };
-    return update(wanted, text, { [kind.updates]: [{ Delete: { IndexName: name } }] }, { loss });
-  };
-  const create = ({ name, kind, members }: Index) =>
-    update(wanted, `build the index ${name}`, {
-      AttributeDefinitions: wanted['AttributeDefinitions'],
-      [kind.updates]: [{ Create: members }],
-    });
+  const remove = (index: Index) =>
+    deleteIndex(wanted, index.members, successorsOf(index).length > 0);
+  const create = ({ members }: Index) => createIndex(wanted, members);
   // Nobody needs to wait for an index that is to go. Any other one serves its queries for as long as possible.
   const abandoned = obsolete.filter(({ members }) => members['IndexStatus'] === 'CREATING');
   const complete = obsolete.filter((index) => !abandoned.includes(index));
@@ -158,6 +144,25 @@ export function planIndexes(wanted: Members, live: Members): Step[] {
     ...added.filter((index) => !rebuilt.includes(index)).map(create),
     ...late.flatMap((index) => [remove(index), ...successorsOf(index).map(create)]),
   ];
+}
+
+/** `table` has the name, and the definitions of the index's attributes. */
+export function createIndex(table: Members, index: Members): Step {
+  const { AttributeDefinitions } = table;
+  const input = { AttributeDefinitions, [updatesOf(index)]: [{ Create: index }] };
+  return update(table, `build the index ${index['IndexName']}`, input);
+}
+
+export function deleteIndex(table: Members, index: Members, isRebuilt: boolean): Step {
+  const { IndexName } = index;
+  const text = `delete the index ${IndexName}${isRebuilt ? ', whose definition has changed' : ''}`;
+  const what = `its queries fail${isRebuilt ? ' until it is built again' : ''}`;
+  const loss = { name: `${table['TableName']}/${IndexName}`, what };
+  return update(table, text, { [updatesOf(index)]: [{ Delete: { IndexName } }] }, { loss });
+}
+
+function updatesOf({ VectorAttribute }: Members): string {
+  return VectorAttribute ? 'VectorIndexUpdates' : 'GlobalSecondaryIndexUpdates';
 }
 
 /** One call changes all, since a change of the billing mode must name the throughput of each index. */

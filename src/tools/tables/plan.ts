@@ -4,6 +4,7 @@ import { type Choices, compare, type Drift } from './drift.ts';
 import { inputOf, type LiveTable } from './live-table.ts';
 import { fixedDifference, keeping, planIndexes } from './plan-indexes.ts';
 import { entriesFor, entryOf, NO_RECORD, tagsOfRecord } from './record.ts';
+import type { DeclaredReplica } from './replica-definitions.ts';
 import { fullName, lostPolicy, planSettings, settingsOf, TAG } from './settings.ts';
 import { type Step, update } from './step.ts';
 
@@ -30,7 +31,8 @@ export interface TablePlan {
 
 export function planTable(
   table: DeclaredTable,
-  live: LiveTable | undefined,
+  /** `hasItems` is false only if the table is known to be empty. */
+  live: (LiveTable & { readonly hasItems: boolean }) | undefined,
   options: ApplyOptions,
 ): TablePlan {
   if (!live) return planCreation(table, options);
@@ -65,7 +67,7 @@ export function planTable(
     ...planSettings(description, present, wanted, live.hasItems),
     // These take long, and a policy must not wait for them.
     ...planIndexes(input, description),
-    ...planReplicas(table, description),
+    ...planReplicas(description, table.elsewhere),
   ];
   const write = (
     text: string,
@@ -100,11 +102,11 @@ export function planTable(
 function planCreation(table: DeclaredTable, options: ApplyOptions): TablePlan {
   const { stack, without = [] } = options;
   const Tags = without.includes('tags') ? [] : objectsOf(table.input['Tags']);
-  const created = settingsOf({ input: { ...table.input, Tags }, timeToLive: undefined });
+  const created = settingsOf({ input: { ...table.input, Tags } });
   const { wanted, during, after } = compare(table, created, NO_RECORD, { without });
   const changes = [
     ...planSettings(table.input, created, wanted, false),
-    ...planReplicas(table, {}),
+    ...planReplicas(table.input, table.elsewhere),
   ];
   const entries = changes.length > 0 ? [...after, ...during, entryOf(RUN, after.join())] : after;
   const result = { ...table.input, Tags: [...Tags, ...tagsOfRecord(stack, entries)] };
@@ -129,20 +131,18 @@ function guardOf({ isRetained }: DeclaredTable, description: Members): string | 
 }
 
 /** Replicas are only added. A region that is left out of the template keeps its table. */
-function planReplicas({ input, elsewhere = [] }: DeclaredTable, description: Members): Step[] {
+export function planReplicas(
+  description: Members,
+  wanted: readonly DeclaredReplica[] = [],
+): Step[] {
   const replicas = objectsOf(description['Replicas']);
-  return elsewhere.flatMap(({ region: RegionName, overrides }) => {
+  return wanted.flatMap(({ region: RegionName, overrides }) => {
     const present = replicas.find((one) => one['RegionName'] === RegionName);
     if (present?.['ReplicaStatus'] === 'CREATING')
       return { text: `wait until the replica in ${RegionName} is filled` };
     if (present) return [];
     const ReplicaUpdates = [{ Create: { RegionName, ...overrides } }];
-    const text = `add a replica in ${RegionName}`;
-    return update(
-      input,
-      text,
-      { ReplicaUpdates },
-      { setting: 'replicas', facts: { Region: RegionName } },
-    );
+    const more = { setting: 'replicas', facts: { Region: RegionName } };
+    return update(description, `add a replica in ${RegionName}`, { ReplicaUpdates }, more);
   });
 }

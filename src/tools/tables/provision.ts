@@ -1,11 +1,19 @@
-import { type ApiClient, type ApiRefusal, forEach, isRefusal, pause } from '../client/index.ts';
+import {
+  type ApiClient,
+  type ApiRefusal,
+  forEach,
+  ignoring,
+  isRefusal,
+  pause,
+} from '../client/index.ts';
 import { type Members, membersOf, objectsOf, vectorIndexesOf } from '../formats/index.ts';
 import { carryOut, checkPlan, planOf, StepFailure, setSettings } from './apply.ts';
 import type { DeclaredTable } from './declare.ts';
-import { errorAt } from './error-at.ts';
+import { errorAt, failingAt } from './error-at.ts';
 import { faultyPathIn, placeOfItems } from './items.ts';
 import { describeTable } from './live-table.ts';
 import { planTable } from './plan.ts';
+import { keyNamesIn } from './plan-indexes.ts';
 
 /** Why a node reports that it is not ready until {@link createTables} is done. */
 export const TABLES_PENDING = 'the tables are being created';
@@ -42,26 +50,24 @@ export async function createTables(
   await forEach(tables, TABLES_IN_FLIGHT, async (table) => {
     const { name, timeToLive: ttl } = table;
     const input = hasRecord(table) ? planTable(table, undefined, LOCAL).result : table.input;
-    const isNew = await create(api, input).catch((error: unknown) => {
-      throw errorAt(`the table ${name} cannot be created`, error);
-    });
+    const isNew = await create(api, input).catch(failingAt(`the table ${name} cannot be created`));
     await whenActive(api, name);
     if (!isNew) {
       existing.push(name);
       return;
     }
     // Items that expired while the indexes are awaited would never be found there.
-    const prepared = seed(api, others, table).then(async () => {
-      if (ttl === undefined) return;
-      await setSettings(api, name, { ttl }).catch((error: unknown) => {
-        throw errorAt(`the table ${name} cannot get its time to live`, error);
-      });
-    });
-    await prepared.catch(async (error: unknown) => {
+    try {
+      await seed(api, others, table);
+      if (ttl !== undefined)
+        await setSettings(api, name, { ttl }).catch(
+          failingAt(`the table ${name} cannot get its time to live`),
+        );
+    } catch (error) {
       // The next start would find the table and leave it half filled.
       await remove(api, name).catch(() => {});
       throw error;
-    });
+    }
   });
   // This comes after the items, so that the earliest time that can be restored has them.
   await forEach(tables, TABLES_IN_FLIGHT, (table) => startRecovery(api, table, recoveryDaysIn));
@@ -127,10 +133,9 @@ export async function deleteAllTables(nodes: readonly ApiClient[]): Promise<void
     const names = (await api.call('ListTables', {}))['TableNames'] as readonly string[];
     if (names.length === 0) return learnMap(others);
     await forEach(names, TABLES_IN_FLIGHT, (name) =>
-      remove(api, name).catch((error: unknown) => {
-        if (isRefusal(error, 'ResourceNotFound')) return;
-        throw errorAt(`the table ${name} cannot be deleted`, error);
-      }),
+      remove(api, name)
+        .catch(ignoring('ResourceNotFound'))
+        .catch(failingAt(`the table ${name} cannot be deleted`)),
     );
   }
 }
@@ -162,9 +167,7 @@ async function startRecovery(
   call.catch(() => {});
   for (; !hasEnded; await pause(RECOVERY_POLL_MS))
     if (recoveryDaysIn(name) === recoveryDays) return;
-  await call.catch((error: unknown) => {
-    throw errorAt(`the table ${name} cannot get point-in-time recovery`, error);
-  });
+  await call.catch(failingAt(`the table ${name} cannot get point-in-time recovery`));
 }
 
 async function remove(api: ApiClient, TableName: string): Promise<void> {
@@ -209,44 +212,31 @@ async function seed(
   });
   // After these, even an eventually consistent read finds the items. A consistent read lets a node's replicas catch up.
   await learnMap(others);
-  const indexes = objectsOf(input['GlobalSecondaryIndexes']);
   await Promise.all([
-    ...[api, ...others].flatMap((node) => indexes.map((index) => whenIndexed(node, table, index))),
-    ...[api, ...others].map((node) => whenSearchable(node, table)),
+    ...[api, ...others].map((node) => whenIndexed(node, table)),
     ...others.map((other) => count(other, { TableName, ConsistentRead: true })),
   ]);
 }
 
 /** Reads of indexes may not wait for writes, or not long enough, so the entries are counted. */
-async function whenIndexed(
-  api: ApiClient,
-  { name, items }: DeclaredTable,
-  index: Members,
-): Promise<void> {
-  const { IndexName, KeySchema } = index;
-  const keys = objectsOf(KeySchema).map(({ AttributeName }) => String(AttributeName));
-  const entries = items.filter((item) => keys.every((key) => item[key] !== undefined)).length;
-  const backoff = api.backoff();
-  while ((await count(api, { TableName: name, IndexName })) < entries) {
-    if (!(await backoff.pause())) throw new Error(`the index ${IndexName} of ${name} lacks items`);
-  }
-}
-
-/** Like `whenIndexed`, for vector indexes, which cannot be scanned. */
-async function whenSearchable(
-  api: ApiClient,
-  { name, input, items }: DeclaredTable,
-): Promise<void> {
-  for (const { name: index, partition, vector } of vectorIndexesOf(input)) {
-    const needed = [vector.attribute, ...partition.map((key) => key.name)];
-    const entries = items.filter((item) => needed.every((key) => item[key] !== undefined)).length;
-    const isComplete = (one: Members) =>
-      one['IndexName'] === index && Number(one['ItemCount']) >= entries;
-    const backoff = api.backoff();
-    while (!objectsOf((await whenActive(api, name))['VectorIndexes']).some(isComplete)) {
+async function whenIndexed(api: ApiClient, { name, input, items }: DeclaredTable): Promise<void> {
+  const whenFilled = async (index: unknown, keys: unknown[], entries: () => Promise<number>) => {
+    const wanted = items.filter((item) => keys.every((key) => item[String(key)] !== undefined));
+    for (const backoff = api.backoff(); (await entries()) < wanted.length; )
       if (!(await backoff.pause())) throw new Error(`the index ${index} of ${name} lacks items`);
-    }
+  };
+  for (const index of objectsOf(input['GlobalSecondaryIndexes'])) {
+    const { IndexName } = index;
+    await whenFilled(IndexName, [...keyNamesIn([index])], () =>
+      count(api, { TableName: name, IndexName }),
+    );
   }
+  // A vector index cannot be scanned.
+  for (const { name: index, partition, vector } of vectorIndexesOf(input))
+    await whenFilled(index, [vector.attribute, ...partition.map((key) => key.name)], async () => {
+      const described = objectsOf((await whenActive(api, name))['VectorIndexes']);
+      return Number(described.find((one) => one['IndexName'] === index)?.['ItemCount'] ?? 0);
+    });
 }
 
 async function count(api: ApiClient, input: Members): Promise<number> {

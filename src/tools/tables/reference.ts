@@ -96,9 +96,9 @@ export function checkTemplate(body: Members, intrinsics: Intrinsics, dropsNull: 
   check(globals['SimpleTable'], 'SimpleTable', ['Globals', 'SimpleTable'], context);
   for (const [id, given] of Object.entries(membersOf(body['Resources']))) {
     const resource = membersOf(given);
-    const { Type, Condition } = resource;
+    const { Type } = resource;
     if (TABLE_TYPE.test(String(Type))) {
-      const isUsed = Condition === undefined || attempt(() => intrinsics.holds(Condition));
+      const isUsed = attempt(() => intrinsics.exists(resource));
       const members = `${ATTRIBUTES} Properties:${Type}`;
       checkMembers(resource, members, ['Resources', id], isUsed ? context : { dropsNull });
     } else checkResource(id, resource);

@@ -1,4 +1,4 @@
-import { type Members, membersOf, objectsOf } from '../formats/index.ts';
+import { type Members, mapMembers, membersOf, objectsOf } from '../formats/index.ts';
 import { RECOVERY, recoveryDaysOf } from './recovery.ts';
 
 /** One replica of a global table. */
@@ -59,6 +59,6 @@ function readsOf(given: Members): Members {
   });
 }
 
-function defined(members: Members): Members {
-  return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined));
+export function defined(members: Members): Members {
+  return mapMembers(members, (value) => value);
 }

@@ -2,14 +2,14 @@ import { type Members, mapMembers, membersOf, objectsOf } from '../formats/index
 import {
   booleanOf,
   CREATE_TABLE_MEMBERS,
-  type Extra,
   PROVENANCE,
   REPLICAS,
+  type Target,
   TIME_TO_LIVE,
 } from './definition.ts';
 import { errorAt } from './error-at.ts';
 import type { Ignored } from './ignored.ts';
-import { Intrinsics, UNRESOLVED } from './intrinsics.ts';
+import { Intrinsics, TABLE_TYPE, UNRESOLVED } from './intrinsics.ts';
 import { attempt, Mistake } from './mistake.ts';
 import { RECOVERY } from './recovery.ts';
 import { checkTemplate, unknown } from './reference.ts';
@@ -39,13 +39,6 @@ export interface Origin {
 /** The CDK makes such a resource for each of the `replicationRegions` of a table. */
 export const REPLICA_TYPE = 'Custom::DynamoDBReplica';
 
-/** For each type of resource that is a table, how its evaluated properties become an input of CreateTable. */
-const TYPES = new Map<unknown, (properties: Members) => Members>([
-  ['AWS::DynamoDB::Table', ofTable],
-  ['AWS::DynamoDB::GlobalTable', ofTable],
-  ['AWS::Serverless::SimpleTable', ofSimpleTable],
-]);
-
 /** The members of a global table that ask for a kind of replication which Flotilla lacks. */
 const OTHER_REPLICATION = /^(MultiRegionConsistency|GlobalTable(Witnesses|SourceArn)|TableType)$/;
 
@@ -53,13 +46,9 @@ export function isTemplate(document: Members): boolean {
   return 'Resources' in document || 'AWSTemplateFormatVersion' in document;
 }
 
-/** The tables of a CloudFormation template as inputs of CreateTable. `regions` are those of the cluster, with its own first. */
-export function tablesOfTemplate(
-  { body, parameters, origins, service }: Template,
-  ignored: Ignored,
-  regions?: readonly string[],
-  extras: readonly Extra[] = [],
-): Members[] {
+/** The tables of a CloudFormation template as inputs of CreateTable. */
+export function tablesOfTemplate(template: Template, target: Target): Members[] {
+  const [{ body, parameters, origins, service }, { regions, ignored }] = [template, target];
   const intrinsics = new Intrinsics(body, parameters);
   checkTemplate(body, intrinsics, service !== undefined);
   const exports = exportsIn(body, parameters, intrinsics);
@@ -70,27 +59,19 @@ export function tablesOfTemplate(
   // The template's own tables have the first claim to a name.
   resources.sort(([a], [b]) => rank(a) - rank(b));
   const tables = resources.flatMap(([id, resource]) => {
-    const {
-      Type,
-      Condition,
-      Properties,
-      UpdateReplacePolicy,
-      IgnoreGlobals,
-      [UNRESOLVED]: reason,
-    } = membersOf(resource);
+    const { Type, Properties, UpdateReplacePolicy, IgnoreGlobals } = membersOf(resource);
+    const reason = membersOf(resource)[UNRESOLVED];
     if (reason !== undefined) ignored.add('unreadable resource', `${id}: ${reason}`);
     else if (id.startsWith('Fn::')) ignored.add('macro', id);
-    const convert = TYPES.get(Type);
-    if (!convert) return [];
+    if (!TABLE_TYPE.test(String(Type))) return [];
+    const isSimple = Type === 'AWS::Serverless::SimpleTable';
     try {
-      if (Condition !== undefined && !intrinsics.holds(Condition)) {
+      if (!intrinsics.exists(membersOf(resource))) {
         ignored.add('table whose condition is false', id);
         return [];
       }
       const globals = origins?.get(id) ? origins.get(id)?.globals : body['Globals'];
-      const hasGlobals =
-        Type === 'AWS::Serverless::SimpleTable' &&
-        !/\*|SSESpecification/.test(String(IgnoreGlobals));
+      const hasGlobals = isSimple && !/\*|SSESpecification/.test(String(IgnoreGlobals));
       const shared = membersOf(hasGlobals && membersOf(globals)['SimpleTable']);
       const { [REPLICAS]: replicas, ...own } = {
         ...shared,
@@ -98,10 +79,10 @@ export function tablesOfTemplate(
       } as Members;
       const all =
         Type === 'AWS::DynamoDB::GlobalTable'
-          ? ofGlobalTable(id, own, listed(replicas, intrinsics), intrinsics, regions, extras)
+          ? ofGlobalTable(id, own, listed(replicas, intrinsics), intrinsics, target)
           : own;
-      const { policies, ...properties } = evaluated(all, intrinsics, id, ignored, extras);
-      const table = convert(properties);
+      const { policies, ...properties } = evaluated(all, intrinsics, id, target);
+      const table = isSimple ? ofSimpleTable(properties) : properties;
       const TableName = table['TableName'] ?? intrinsics.nameFor(id);
       if (origins?.has(id) && names.has(TableName))
         throw new Error(`another table has the name ${TableName}`);
@@ -111,14 +92,8 @@ export function tablesOfTemplate(
         ...custom.filter((one) => one['TableName'] === TableName),
       ];
       if (!regions && replicas) ignored.add(REPLICAS, String(TableName));
-      const provenance = {
-        id,
-        ...(policies !== undefined && { policies }),
-        ...((intrinsics.evaluate(UpdateReplacePolicy) ?? 'Delete') !== 'Delete' && {
-          isRetained: true,
-        }),
-        ...(exports.has(id) && { exports: exports.get(id) }),
-      };
+      const isRetained = (intrinsics.evaluate(UpdateReplacePolicy) ?? 'Delete') !== 'Delete';
+      const provenance = { id, policies, isRetained, exports: exports.get(id) };
       // The parameter AWS::Region may let another region's replica stand for this cluster.
       const here = regions?.includes(String(all['Region'])) ? undefined : all['Region'];
       const others = named.filter(({ Region }) => Region !== here);
@@ -145,10 +120,8 @@ function exportsIn(body: Members, parameters: Template['parameters'], intrinsics
   const exports = new Map<string, Record<string, string>>();
   for (const owner of [body, ...Object.values(membersOf(body['Resources']))])
     for (const [key, output] of Object.entries(membersOf(membersOf(owner)['Outputs']))) {
-      const { Condition, Value, Export } = membersOf(output);
-      const value = attempt(
-        () => (Condition === undefined || intrinsics.holds(Condition)) && marking.evaluate(Value),
-      );
+      const { Value, Export } = membersOf(output);
+      const value = attempt(() => intrinsics.exists(membersOf(output)) && marking.evaluate(Value));
       const [, id, attribute] = /^\0([^\0]+)\0(Ref|Arn|StreamArn)$/.exec(String(value)) ?? [];
       if (!id || !attribute) continue;
       const ofStack = owner === body ? { 'Fn::Sub': `\${AWS::StackName}.${key}` } : undefined;
@@ -169,8 +142,7 @@ function ofGlobalTable(
   table: Members,
   replicas: readonly Members[],
   intrinsics: Intrinsics,
-  regions: readonly string[] | undefined,
-  extras: readonly Extra[],
+  { regions, extras }: Target,
 ): Members {
   const path = ['Resources', id, 'Properties'];
   const isDeployed = extras.includes('place');
@@ -248,10 +220,10 @@ function ofGlobalTable(
 
 function customReplicas(body: Members, intrinsics: Intrinsics, ignored: Ignored): Members[] {
   return Object.entries(membersOf(body['Resources'])).flatMap(([id, resource]) => {
-    const { Type, Condition, Properties } = membersOf(resource);
+    const { Type, Properties } = membersOf(resource);
     if (Type !== REPLICA_TYPE) return [];
     try {
-      if (Condition !== undefined && !intrinsics.holds(Condition)) return [];
+      if (!intrinsics.exists(membersOf(resource))) return [];
       const { TableName, Region } = membersOf(Properties);
       return [membersOf(intrinsics.evaluate({ TableName, Region }))];
     } catch (error) {
@@ -266,8 +238,7 @@ function evaluated(
   properties: Members,
   intrinsics: Intrinsics,
   id: string,
-  ignored: Ignored,
-  extras: readonly Extra[],
+  { ignored, extras }: Target,
 ): Members {
   const unused: string[] = [];
   const policies: Record<string, string> = {};
@@ -284,7 +255,8 @@ function evaluated(
         const { StreamViewType, ResourcePolicy, Tags } = intrinsics.members(value);
         if (Tags) unused.push("a stream's Tags");
         if (ResourcePolicy) readPolicy('stream', 'ResourcePolicy of a stream', ResourcePolicy);
-        return intrinsics.evaluate({ StreamViewType });
+        const view = intrinsics.evaluate(StreamViewType);
+        return view ? { StreamEnabled: true, StreamViewType: view } : undefined;
       }
       if (name === 'ResourcePolicy') return readPolicy('table', name, value);
       if (name === 'SSESpecification' && extras.includes('encryption')) {
@@ -339,19 +311,10 @@ function replicasOf(
     .filter(({ Region }) => Region !== undefined);
 }
 
-function listed(list: unknown, intrinsics: Intrinsics): Members[] {
-  const choice = membersOf(list)['Fn::If'];
-  if (Array.isArray(choice) && choice.length === 3)
-    return listed(choice[intrinsics.holds(choice[0]) ? 1 : 2], intrinsics);
-  return objectsOf(Array.isArray(list) ? list : intrinsics.evaluate(list)).map((one) =>
-    intrinsics.members(one),
-  );
-}
-
-function ofTable(table: Members): Members {
-  const { StreamViewType } = membersOf(table['StreamSpecification']);
-  const stream = StreamViewType ? { StreamEnabled: true, StreamViewType } : undefined;
-  return { ...table, StreamSpecification: stream };
+function listed(given: unknown, intrinsics: Intrinsics): Members[] {
+  const list = intrinsics.chosen(given);
+  const elements = objectsOf(Array.isArray(list) ? list : intrinsics.evaluate(list));
+  return elements.map((one) => intrinsics.members(one));
 }
 
 function ofSimpleTable({ PrimaryKey, Tags, ...table }: Members): Members {

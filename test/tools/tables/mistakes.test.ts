@@ -165,6 +165,13 @@ test('a global table gets the settings of its replica here, and is refused witho
   );
 });
 
+test('a replica that stands for this region does not get the recovery of another one', async () => {
+  const other = `  - {Region: ap-south-1, PointInTimeRecoverySpecification: {PointInTimeRecoveryEnabled: true}}`;
+  const options = { ...DEPLOYED, parameters: { 'AWS::Region': 'us-east-1' } };
+  const [table] = await read(globalIn('us-east-1', other), options);
+  expect([table?.name, table?.recoveryDays]).toEqual(['Users', undefined]);
+});
+
 test('a simple table gets the encryption of Globals', async () => {
   const text = `Globals: {SimpleTable: {SSESpecification: {SSEEnabled: true}}}\nResources: {T: {Type: AWS::Serverless::SimpleTable}}`;
   expect(await read(text, DEPLOYED)).toMatchObject([

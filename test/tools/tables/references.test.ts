@@ -7,9 +7,10 @@ const table = (TableName?: unknown) => ({
   Properties: { TableName },
 });
 const namesIn = (Resources: object) =>
-  tablesOfTemplate({ body: { Resources }, parameters: {} }, new Ignored()).map(
-    (one) => one['TableName'],
-  );
+  tablesOfTemplate(
+    { body: { Resources }, parameters: {} },
+    { ignored: new Ignored(), regions: undefined, extras: [] },
+  ).map((one) => one['TableName']);
 
 test('a name may refer to another table or to the id of the stack', () => {
   const joined = (part: unknown) => ({ 'Fn::Join': ['-', [part, 'old']] });

@@ -1,21 +1,13 @@
 import { indexProblem, type KeyType } from '../../../state/item/index.ts';
 import { pause } from '../../client/index.ts';
 import { type Members, objectsOf, vectorIndexIn } from '../../formats/index.ts';
-import { inputOf } from '../../tables/index.ts';
+import { createIndex, deleteIndex, inputOf, takeSteps } from '../../tables/index.ts';
 import { itemOf, Table } from '../table.ts';
 import type { GlobalIndex, State } from './state.ts';
 
 const POLL_MS = 200;
 /** The type of a vector, which AttributeDefinitions does not have. */
 const LIST = 'L';
-
-/** The parameter of UpdateTable for this kind of index. */
-export function updatesOf({ definition }: GlobalIndex): string {
-  return definition['VectorAttribute'] ? 'VectorIndexUpdates' : 'GlobalSecondaryIndexUpdates';
-}
-
-/** Keyed by the names of the indexes. */
-type Statuses = ReadonlyMap<unknown, unknown>;
 
 /**
  * The global and vector indexes of the target. An item that is older than an index may have a value that cannot be the index's key. No table takes such
@@ -68,10 +60,12 @@ export class Indexes {
     this.#notice(`the item ${key} does not fit the index ${name}, which is therefore built anew`);
     saved.dropped = [...(saved.dropped ?? []).filter((one) => one.name !== name), index];
     await this.#state.save();
-    await this.#change(
-      { [updatesOf(index)]: [{ Delete: { IndexName: name } }] },
-      (now) => !now.has(name) || now.get(name) === 'DELETING',
-    );
+    await takeSteps(this.#target.client, async () => {
+      const status = (await this.#statuses()).get(name) ?? 'DELETING';
+      return status === 'DELETING'
+        ? []
+        : [deleteIndex(this.#target.description, index.definition, true)];
+    });
     while ((await this.#statuses()).has(name)) await this.#pause();
   }
 
@@ -82,36 +76,28 @@ export class Indexes {
     const statuses = await this.#statuses();
     saved.dropped = saved.dropped.filter(({ name }) => statuses.get(name) !== 'ACTIVE');
     const [next] = saved.dropped;
-    const defined = next?.keys.filter(({ type }) => type !== LIST) ?? [];
-    if (next && [...statuses.values()].every((status) => status === 'ACTIVE'))
-      await this.#change(
-        {
-          AttributeDefinitions:
-            defined.length === 0
-              ? undefined
-              : defined.map(({ name, type }) => ({
-                  AttributeName: name,
-                  AttributeType: type,
-                })),
-          [updatesOf(next)]: [{ Create: next.definition }],
-        },
-        (now) => now.has(next.name),
+    if (!next) return true;
+    const defined = next.keys.flatMap(({ name, type }) =>
+      type === LIST ? [] : { AttributeName: name, AttributeType: type },
+    );
+    const AttributeDefinitions = defined.length > 0 ? defined : undefined;
+    const step = createIndex(
+      { TableName: this.#target.name, AttributeDefinitions },
+      next.definition,
+    );
+    if ([...statuses.values()].every((status) => status === 'ACTIVE'))
+      await takeSteps(this.#target.client, async () =>
+        (await this.#statuses()).has(next.name) ? [] : [step],
       );
-    return !next;
+    return false;
   }
 
   async rebuildAll(): Promise<void> {
     while (!(await this.rebuild())) await this.#pause();
   }
 
-  /** `isDone` tells whether a call that was refused had taken effect at an earlier attempt. */
-  async #change(input: object, isDone: (statuses: Statuses) => boolean): Promise<void> {
-    await this.#target.call('UpdateTable', input, 'ResourceInUse').catch(async (error: unknown) => {
-      if (!isDone(await this.#statuses())) throw error;
-    });
-  }
-
-  async #statuses(): Promise<Statuses> {
+  /** Keyed by the names of the indexes. */
+  async #statuses(): Promise<Map<unknown, unknown>> {
     const { GlobalSecondaryIndexes, VectorIndexes } = (await this.#described()).description;
     const indexes = [GlobalSecondaryIndexes, VectorIndexes].flatMap(objectsOf);
     return new Map(indexes.map(({ IndexName, IndexStatus }) => [IndexName, IndexStatus]));

@@ -5,7 +5,7 @@ import type { Members } from '../../formats/index.ts';
 import type { ReadLimit } from '../read-limit.ts';
 import { type Cursor, onlyKeys, type Page, pagesOf, readEach } from '../reading.ts';
 import { itemOf, type Table } from '../table.ts';
-import { type Indexes, updatesOf } from './indexes.ts';
+import type { Indexes } from './indexes.ts';
 import { PIECE_LENGTH_MAX, putInPieces, updateAround } from './pieces.ts';
 
 /** Items by their keys, as `Table.keyOf` gives them. Undefined: there is no item. */
@@ -115,7 +115,7 @@ export class Pair {
       // Only a vector index takes an update that leaves its wrong attributes alone.
       if (
         old &&
-        updatesOf(index) === 'VectorIndexUpdates' &&
+        index.definition['VectorAttribute'] &&
         areEqual(only(names, old), only(names, item))
       )
         kept.push(...names);

@@ -1,6 +1,6 @@
 import { reasonOf } from '../../client/index.ts';
 import { membersOf, objectsOf } from '../../formats/index.ts';
-import { comparable, liveSettings, setSettings } from '../../tables/index.ts';
+import { comparable, kindOf, liveTable, setSettings } from '../../tables/index.ts';
 import type { Safeguard } from '../portable.ts';
 import { Table } from '../table.ts';
 import { streamOf } from './schema.ts';
@@ -33,10 +33,10 @@ export async function ensureSafeguards(
 }
 
 async function copy(kind: string, source: Table, target: Table): Promise<void> {
-  const settings = await liveSettings(source.client, source.description, [kind]);
+  const { settings } = await liveTable(source.client, source.description, [kind]);
   // Only AWS may set tags with its prefix.
   const own = Object.entries(settings).filter(
-    ([name, value]) => value !== undefined && !name.startsWith('tag:aws:'),
+    ([name, value]) => value !== undefined && kindOf(name) === kind && !name.startsWith('tag:aws:'),
   );
   if (own.length > 0) await setSettings(target.client, target.name, Object.fromEntries(own));
 }
@@ -45,15 +45,13 @@ async function copy(kind: string, source: Table, target: Table): Promise<void> {
 async function copyPolicies(source: Table, stale: Table): Promise<void> {
   const target = (await Table.find(stale.client, stale.name)) ?? stale;
   const [from = '', to] = [streamOf(source), streamOf(target)];
-  const written = await liveSettings(source.client, source.description, ['policy']);
+  const { settings: written } = await liveTable(source.client, source.description, ['policy']);
   for (const name of to === undefined ? ['policy'] : ['stream-policy', 'policy']) {
     const text = name === 'policy' ? written[name] : written[name]?.replaceAll(from, String(to));
     if (text === undefined) continue;
     const renamed = { [name]: text.replaceAll(arnOf(source), arnOf(target)) };
-    const present = comparable(
-      await liveSettings(target.client, target.description, ['policy']),
-      name,
-    );
+    const { settings } = await liveTable(target.client, target.description, ['policy']);
+    const present = comparable(settings, name);
     if (present === undefined) await setSettings(target.client, target.name, renamed);
     else if (![written, renamed].some((one) => comparable(one, name) === present))
       throw new Error(
