@@ -71,6 +71,10 @@ test('[Q4] a backup and a restore whose worker always dies fail with that reason
   await one.ok('CreateBackup', { TableName: 'orders', BackupName: 'nightly' });
   const restore = { SourceTableName: 'orders', TargetTableName: 'copy' };
   await one.ok('RestoreTableToPointInTime', { ...restore, UseLatestRestorableTime: true });
+  await world.run(20_000);
+  const findings = (await findingsOf(one)).join('\n');
+  for (const work of ['backup of table orders', 'restore of table copy'])
+    expect(findings).toContain(`warning: the ${work} waits on n1: a worker has died`);
   await world.run(300_000);
   const failures = (await statusOf(world, 'n1')).backups?.failures ?? [];
   const given = failures.filter(({ reason }) => reason.includes('6 times at the same place'));

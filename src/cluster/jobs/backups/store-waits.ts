@@ -45,6 +45,14 @@ export class StoreWaits {
     }
   }
 
+  /** Reports a call to a worker if it fails. Its duration says nothing about the store. */
+  ofWorker<T>(waiter: Waiter, call: Promise<T>): Promise<T> {
+    call.catch((error: unknown) => {
+      if (error instanceof WorkerLostError) this.failed(waiter, error);
+    });
+    return call;
+  }
+
   failed(waiter: Waiter, error: unknown): void {
     const hasDied = error instanceof WorkerLostError && !error.hasStarved;
     if (hasDied || error instanceof StoreError || error instanceof MissingKeyError)

@@ -153,7 +153,8 @@ export class TableCopier extends JobBase {
         !head || hashIn(head.key) >= (lastHash || range.hashStart),
         `the copy of shard ${shard} has gone back`,
       );
-      if (head) await added.push(writer.call('add', encodeRawItems(items)));
+      if (head)
+        await added.push(this.#waits.ofWorker(waiter, writer.call('add', encodeRawItems(items))));
       stamp = Math.max(stamp, slice.stamp);
       const last = items.at(-1);
       if (last) lastHash = hashIn(last.key);
@@ -176,7 +177,7 @@ export class TableCopier extends JobBase {
       // The scan is in the middle of a large partition.
       if (!endsAfter({ hashEnd }, lastHash)) return;
       const beganAt = clock.monotonic();
-      const { files, items, bytes } = await writer.call('files');
+      const { files, items, bytes } = await this.#waits.ofWorker(waiter, writer.call('files'));
       if (items > 0) this.#deadline.stored();
       const part = { hashStart, hashEnd, files, items, bytes, stamp };
       this.#deadline.record({ items: 0, bytes: 0, spent: 0, ms: clock.monotonic() - beganAt });

@@ -126,7 +126,7 @@ export class TableLoader extends JobBase {
     return {
       step: async (_, first) => {
         const batch = await batches.pull(() =>
-          reader.call('next', this.node.background.sliceOf(full)),
+          this.#waits.ofWorker(waiter, reader.call('next', this.node.background.sliceOf(full))),
         );
         if (!(await inFlight)) return undefined;
         if (!batch) return { next: undefined, bytes: 0 };
