@@ -1,4 +1,4 @@
-// Routing by key for dynamodb.go, as docs/routing.md specifies it. The table has a string as its partition key, and is never replaced.
+// Routing by key for dynamodb.go, as docs/internals/routing.md specifies it. The table has a string as its partition key, and is never replaced.
 package main
 
 import (

@@ -1,4 +1,4 @@
-/** The marked parts of docs/benchmarks.md that the results of one run become. */
+/** The marked parts of docs/benchmarks.md and bench/README.md that the results of one run become. */
 import { ratioWithSpread, tableOf } from '../harness/comparison.ts';
 import { median } from '../harness/ratios.ts';
 import { figure, table } from '../harness/tables.ts';

@@ -42,6 +42,7 @@ export function filesOf(tree: string, report: Report): Record<string, string> {
   return {
     'README.md': pageOf('README.md'),
     'docs/benchmarks.md': pageOf('docs/benchmarks.md'),
+    'bench/README.md': pageOf('bench/README.md'),
     'docs/benchmarks.svg': chartOf(report),
     'docs/scaling.svg': scalingChartOf(report['scale-out']),
   };

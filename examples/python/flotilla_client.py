@@ -3,7 +3,7 @@
     database = with_failover(boto3.resource("dynamodb", ...), endpoints=["http://10.0.0.2:8000"])
 
 boto3 still signs, sends and retries each request, and this file chooses the node of each attempt. It needs only
-boto3. docs/routing.md specifies the routing, and docs/internals/failover.md the rules FO1 to FO4.
+boto3. docs/internals/routing.md specifies the routing, and docs/internals/failover.md the rules FO1 to FO4.
 """
 
 import base64

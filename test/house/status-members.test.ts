@@ -70,7 +70,7 @@ const TABLES = [
     ),
   ],
   [
-    'member of `vitals`',
+    '## The vitals of a node',
     membersOf<NonNullable<NodeStatus['vitals']>>()(
       'clock',
       'disk',
@@ -137,8 +137,10 @@ const TABLES = [
   ],
 ] as const;
 
-test.each(TABLES)('docs/administration-api.md lists every member after "%s"', (lead, members) => {
-  const page = readFileSync('docs/administration-api.md', 'utf8');
+test.each(TABLES)('the manual lists every member after "%s"', (lead, members) => {
+  const page = ['docs/administration-api.md', 'docs/internals/console.md']
+    .map((file) => readFileSync(file, 'utf8'))
+    .join('\n');
   const [table = ''] = /^\| `.*?\n\n/ms.exec(page.slice(page.indexOf(lead))) ?? [];
   const listed = table.split('\n').flatMap((row) => row.split('|')[1]?.match(/\w+/g) ?? []);
   expect(listed.sort()).toEqual(members.toSorted());

@@ -1,5 +1,5 @@
 /**
- * The format of routing hints, which nodes write and clients read. docs/routing.md specifies it for other languages.
+ * The format of routing hints, which nodes write and clients read. docs/internals/routing.md specifies it for other languages.
  *
  * In and out: the texts of one header, in a request and in its response.
  * Promised: a hint is printable ASCII. Reading one never throws, and refuses whatever does not have this form.

@@ -30,7 +30,6 @@ test.each([
   ['in-tests.md', 'jest/ships.test.js'],
   ['in-tests.md', 'vitest/template.yaml'],
   ['test-failures.md', 'vitest/failures.test.js'],
-  ['test-failures.md', 'python/test_failures.py'],
 ])('docs/%s shows examples/%s as it is', async (page, file) => {
   const text = await readFile(join(EXAMPLES, file), 'utf8');
   expect(blockWith(page, text)).toBe(text);

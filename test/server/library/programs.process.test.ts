@@ -36,7 +36,6 @@ test('the programs in docs/library.md work as pasted', async () => {
 test.each([
   ['ListTablesCommand', '3 nodes, 0 tables\n'],
   ['Stockholm', '2 ships\n'],
-  ['second.isolate()', 'n2 has vasa\n'],
   ['auditor', 'AccessDeniedException\n'],
 ])('the program with %s in docs/start-cluster.md works as pasted', async (subject, output) => {
   await writeFile(join(project, 'program.mjs'), blockWith('start-cluster.md', subject));

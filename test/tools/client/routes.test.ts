@@ -21,7 +21,7 @@ import { RANGES_MAX, RouteCache } from '../../../src/tools/client/routes/route-c
 
 type Value = Partial<Record<HintedAttribute['type'], string | Uint8Array>>;
 
-const PAGE = readFileSync('docs/routing.md', 'utf8');
+const PAGE = readFileSync('docs/internals/routing.md', 'utf8');
 const KEY = [{ name: 'pk', type: 'S' }] as const;
 const hex = (value: number) => value.toString(16).padStart(16, '0');
 

@@ -6,7 +6,7 @@ import { encodeOrderedNumber, hashToHex, scanDecimal } from '../../../state/item
 export type AttributeOf = (attribute: string) => unknown;
 
 /**
- * The hash of a partition key as 16 hexadecimal digits, as docs/routing.md specifies it. Undefined if the request lacks an attribute, or
+ * The hash of a partition key as 16 hexadecimal digits, as docs/internals/routing.md specifies it. Undefined if the request lacks an attribute, or
  * has it with another type.
  */
 export function keyHash(

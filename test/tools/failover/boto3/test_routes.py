@@ -5,7 +5,7 @@ import flotilla_client as flotilla
 import pytest
 from conftest import REPOSITORY
 
-VECTORS = re.findall(r"^\| `([\[{].*)` \| `(\w+)` \| `(\w{16})` \|$", (REPOSITORY / "docs/routing.md").read_text("utf-8"), re.M)
+VECTORS = re.findall(r"^\| `([\[{].*)` \| `(\w+)` \| `(\w{16})` \|$", (REPOSITORY / "docs/internals/routing.md").read_text("utf-8"), re.M)
 # Its hash is 7fa09ea6c795411c.
 KEY = flotilla.Key("Ships", None, {"pk": {"S": "a"}})
 
