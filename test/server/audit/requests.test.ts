@@ -90,6 +90,7 @@ test('[SEC-O1] the smallest scope has every change of a table and every refusal'
   const { send, scripted } = await listener('control');
   for (const { name, operation } of OPERATIONS) if (operation) await send(name, bodyFor('tab'));
   expect(scripted.records.map(({ action }) => action)).toEqual([
+    'CancelBulkOperation',
     'CreateBackup',
     'CreateTable',
     'DeleteBackup',
@@ -100,6 +101,7 @@ test('[SEC-O1] the smallest scope has every change of a table and every refusal'
     'PutResourcePolicy',
     'RestoreTableFromBackup',
     'RestoreTableToPointInTime',
+    'StartBulkPutItems',
     'TagResource',
     'UntagResource',
     'UpdateContinuousBackups',
