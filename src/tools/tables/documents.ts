@@ -5,7 +5,7 @@ import { checkDecoded, checkJson, readUserFile } from '../../platform/system/ind
 import { exactJson } from '../formats/index.ts';
 import { errorAt } from './error-at.ts';
 import { Expansion } from './expansion.ts';
-import { booleanText, UNRESOLVED } from './intrinsics.ts';
+import { booleanText, TABLE_TYPE, UNRESOLVED } from './intrinsics.ts';
 import { keepDigits } from './yaml-numbers.ts';
 
 /** The functions of CloudFormation that have a short tag, such as `!Sub` for `Fn::Sub`. */
@@ -106,6 +106,18 @@ async function readYaml(
       const isTemplate = schema === 'failsafe' && document.has('Resources');
       const error = document.errors.find(({ code }) => !isTemplate || code !== 'DUPLICATE_KEY');
       if (error) throw error;
+      const resources = document.get('Resources');
+      const pairs = isMap(resources) ? resources.items : [];
+      const last = new Map(pairs.map(({ key, value }) => [String(key), value]));
+      for (const { key, value } of pairs)
+        if (
+          isMap(value) &&
+          TABLE_TYPE.test(String(value.get('Type'))) &&
+          last.get(String(key)) !== value
+        )
+          throw new Error(
+            `the table ${key} has the same id as a later resource, which would hide it`,
+          );
       visit(isTemplate ? document : null, {
         Scalar(role, node, path) {
           const { type, tag, value: text } = node;

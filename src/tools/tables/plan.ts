@@ -40,7 +40,7 @@ export function planTable(
   const { stack, adopt } = options;
   if (record.stack === undefined ? !adopt : record.stack !== stack) {
     const obstacle = record.stack
-      ? `it belongs to the stack ${record.stack}. Give this stack's table another name`
+      ? `it belongs to the stack ${record.stack}. Give this stack's table another name, or hand that one over by removing its tag flotilla:stack`
       : `it exists, and belongs to no stack. If it is the table of ${stack}, add --adopt once`;
     return { steps: [], drift: [], result: table.input, obstacle };
   }

@@ -139,7 +139,11 @@ function isMisspelled(word: string, known: readonly string[]): boolean {
 export function unknown(word: string, known: readonly string[], path: string[], what: string) {
   const nearest = nearestTo(word, known);
   const advice = nearest ? `did you mean ${nearest}?` : `expected one of ${known.join(', ')}`;
-  return new Mistake(path, `${word} is no ${what}: ${advice}`, word);
+  return new Mistake(
+    path,
+    `${word} is no ${what}: ${known.length > 0 ? advice : 'there is none'}`,
+    word,
+  );
 }
 
 /**

@@ -12,21 +12,6 @@ export interface DeclaredReplica {
   readonly recoveryDays?: number | undefined;
 }
 
-/** The members of a replica that have an effect, by their names in CloudFormation and in descriptions. */
-export const REPLICA_MEMBERS: readonly string[] = [
-  'Region',
-  'RegionName',
-  'Tags',
-  'DeletionProtectionEnabled',
-  RECOVERY,
-  'TableClass',
-  'ReplicaTableClassSummary',
-  'ReadOnDemandThroughputSettings',
-  'OnDemandThroughputOverride',
-  'ProvisionedThroughputOverride',
-  'GlobalSecondaryIndexes',
-];
-
 /** Reads an element of `Replicas`, from CloudFormation or from a description. */
 export function replicaOf(replica: Members): DeclaredReplica {
   const { Region, RegionName, Tags, DeletionProtectionEnabled, TableClass } = replica;

@@ -13,7 +13,7 @@ import { Intrinsics, TABLE_TYPE, UNRESOLVED } from './intrinsics.ts';
 import { attempt, Mistake } from './mistake.ts';
 import { RECOVERY } from './recovery.ts';
 import { checkTemplate, unknown } from './reference.ts';
-import { hasMembers, REPLICA_MEMBERS } from './replica-definitions.ts';
+import { hasMembers } from './replica-definitions.ts';
 
 export interface Template {
   /** The sections of a CloudFormation template. */
@@ -41,6 +41,10 @@ export const REPLICA_TYPE = 'Custom::DynamoDBReplica';
 
 /** The members of a global table that ask for a kind of replication which Flotilla lacks. */
 const OTHER_REPLICATION = /^(MultiRegionConsistency|GlobalTable(Witnesses|SourceArn)|TableType)$/;
+
+/** The members of a replica and of its indexes that have an effect, besides its recovery. */
+const OF_REPLICA =
+  /^(Region|Tags|DeletionProtectionEnabled|TableClass|ReadOnDemandThroughputSettings|IndexName)$/;
 
 export function isTemplate(document: Members): boolean {
   return 'Resources' in document || 'AWSTemplateFormatVersion' in document;
@@ -197,7 +201,8 @@ function ofGlobalTable(
     .flatMap(indexesOf)
     .map(nameOf)
     .find((name) => !known.includes(name));
-  if (stranger) throw unknown(stranger, known, [...path, REPLICAS, 'IndexName'], 'index of it');
+  if (stranger)
+    throw unknown(stranger, known, [...path, REPLICAS, 'IndexName'], 'index of the table');
   const { Tags, DeletionProtectionEnabled, ResourcePolicy, ReplicaStreamSpecification } = own;
   return {
     ...withMaximum(table, own),
@@ -298,7 +303,7 @@ function replicasOf(
       try {
         if (name === 'GlobalSecondaryIndexes') return listed(value, intrinsics).map(used);
         if (name === 'ResourcePolicy' || name === 'ReplicaStreamSpecification') return undefined;
-        if (name === 'IndexName' || REPLICA_MEMBERS.includes(name))
+        if (name === RECOVERY || OF_REPLICA.test(name))
           return intrinsics.evaluate(value) ?? undefined;
       } catch (error) {
         if (name !== 'Tags') throw errorAt(`${name} of a replica`, error);

@@ -109,6 +109,7 @@ test.each([
   [nested('Parameters: {stage: prod}'), 'line 17: stage is no parameter of child.yml: did you'],
   [nested('Parameter: {Stage: prod}'), 'did you mean Parameters?'],
   [nested('').replace('child', 'typo'), 'typo.yml: line 1: SimpleTabel'],
+  [`  Orders: ${SIMPLE}`, 'the table Orders has the same id as a later resource'],
   [global('{Region: a}, {Region: a}'), 'it has two Replicas in a'],
   [global('{Region: a, GlobalSecondaryIndexes: [{IndexName: b}]}'), 'b is no index'],
 ])('a template that ends with %j is refused', async (end, message) => {
