@@ -177,7 +177,7 @@ async function startServers(tree: string, regions: readonly string[]): Promise<S
         admin: undefined,
         zone: 'default',
         initialCluster: [{ name, address: peer }],
-        place: { region: regions[i] as string, account: '000000000000' },
+        arnScope: { region: regions[i] as string, account: '000000000000' },
         peers: all.filter((_, j) => j !== i),
         backupStore: storeInMemory(),
         waitForIndexes: true,

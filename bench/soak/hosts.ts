@@ -1,5 +1,5 @@
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
-import { crowding } from '../../src/state/controller/placement/hosts.ts';
+import { hostConflict } from '../../src/state/controller/placement/hosts.ts';
 import { isWhole } from '../../test/support/status.ts';
 import { sleep } from '../harness/proc.ts';
 import type { Scenario } from '../harness/scenario.ts';
@@ -36,7 +36,7 @@ async function perform(stage: Stage): Promise<void> {
       const status = await cluster.status('', witness.port);
       // While a group changes its members, the status lists the old voters and the new ones.
       for (const { id, voters } of status.groups.filter((group) => group.voters.length <= 3))
-        if (crowding(status.nodes, voters)) crowded.add(id);
+        if (hostConflict(status.nodes, voters)) crowded.add(id);
       if (isDone(status)) return status;
       await sleep(POLL_MS);
     }

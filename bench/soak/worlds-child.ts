@@ -2,7 +2,7 @@
 
 import '../../test/nightly/record-calls.ts';
 import { createInterface } from 'node:readline';
-import type { Drawn, Outcome } from '../../src/sim/index.ts';
+import type { DrawnOptions, Outcome } from '../../src/sim/index.ts';
 import { SimRandom } from '../../src/sim/random.ts';
 import { SimBuggify } from '../../src/sim/run/buggify.ts';
 import { drawBackups } from '../../src/sim/run/drawn.ts';
@@ -27,7 +27,7 @@ export interface WorldKind {
   readonly emptied: boolean;
   readonly trusting: boolean;
   /** The rare events that all worlds have, besides those of their seeds. */
-  readonly sites: Drawn['buggify'];
+  readonly sites: DrawnOptions['buggify'];
   readonly midway: boolean;
   readonly regions: boolean;
   /** The released build with which the worlds begin. */
@@ -58,7 +58,7 @@ const DELETIONS = {
   searchesPerSecond: 0,
   expiringPerSecond: 0,
   beginsOld: false,
-} as const satisfies Partial<Drawn>;
+} as const satisfies Partial<DrawnOptions>;
 
 /** The operator's stops depend on faults and members, so that few clients are enough. */
 const TRUSTING = {
@@ -76,7 +76,7 @@ const TRUSTING = {
   attemptDelayMs: 0,
   beginsOld: false,
   endsInDisaster: false,
-} as const satisfies Partial<Drawn>;
+} as const satisfies Partial<DrawnOptions>;
 
 // Ctrl-C in a terminal reaches this process, too. The process that asks for worlds decides when this one ends; if it is gone, writing to
 // stdout fails.
@@ -137,18 +137,18 @@ for await (const line of createInterface({ input: process.stdin })) {
   console.log(JSON.stringify(result));
 }
 
-function hostsOf(seed: number): Partial<Drawn> {
+function hostsOf(seed: number): Partial<DrawnOptions> {
   const isShared = kind.trusting && !released && new SimRandom(seed, 'shared hosts').once(2);
   return isShared ? { processes: [2, 1, 2] } : {};
 }
 
 /** A world that has a store keeps its moods. */
-function archivesOf(seed: number): Partial<Drawn> {
+function archivesOf(seed: number): Partial<DrawnOptions> {
   const { storeMoods = BULK.storeMoods } = drawBackups(new SimRandom(seed, 'backups'));
   return kind.archives ? { storeMoods, hasTransfers: true } : {};
 }
 
-function sitesOf(seed: number): Drawn['buggify'] {
+function sitesOf(seed: number): DrawnOptions['buggify'] {
   return [...new Set([...new SimBuggify(new SimRandom(seed, 'buggify')).sites, ...sites])];
 }
 

@@ -1,6 +1,6 @@
 import type { Core, FollowerRole, Votes } from './core.ts';
 import { becomeLeader } from './leader.ts';
-import { knock, wake } from './quiescence.ts';
+import { probeLeader, wake } from './quiescence.ts';
 import { voteResult, voters } from './quorum.ts';
 import type { ReplicaId, Term, VoteRequest, VoteResponse } from './types.ts';
 
@@ -186,7 +186,7 @@ export function tickElection(core: Core): void {
   if (core.failover && core.failover.ticks-- === 0) core.failover = undefined;
   if (core.electionElapsed >= core.electionTimeout) {
     if (core.promotable) campaign(core, false);
-    else knock(core);
+    else probeLeader(core);
   } else if (core.failover && core.role.name === 'pre-candidate') {
     // A voter ignores the request until it has lost the leader, too.
     requestVotes(core, 'pre-vote-request', false);

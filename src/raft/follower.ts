@@ -15,7 +15,7 @@ import type {
 // A follower's reactions to the leader of its term: Raft paper figure 2, "AppendEntries RPC, receiver implementation".
 
 /** Handles any message from the leader of this term: a candidate becomes a follower, and the election timer is reset. */
-export function hearLeader(core: Core, leader: ReplicaId): void {
+export function noteLeaderContact(core: Core, leader: ReplicaId): void {
   const { role } = core;
   if (role.name === 'follower' && role.leader === leader) core.electionElapsed = 0;
   else core.becomeFollower(core.term, leader);

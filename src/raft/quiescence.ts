@@ -82,7 +82,7 @@ export function handleQuiesce(core: Core, message: Quiesce): void {
  * log was damaged. The replica reports to all members, since the leader may sleep. Until a leader answers, it knows of none: it may
  * have been removed from the group.
  */
-export function knock(core: Core): void {
+export function probeLeader(core: Core): void {
   core.becomeFollower(core.term, 0);
   core.resetElectionTimer();
   if (core.options.quiesceTicks === 0) return;

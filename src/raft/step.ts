@@ -11,7 +11,7 @@ import {
   handleCommitNotice,
   handleHeartbeat,
   handleSnapshotRequest,
-  hearLeader,
+  noteLeaderContact,
   rejectOldLeader,
 } from './follower.ts';
 import { assertNever, broken } from './invariant.ts';
@@ -156,7 +156,7 @@ function stepFromLeader(core: Core, message: LeaderMessage): void {
   if (leader !== 0 && leader !== message.from) {
     throw broken('two leaders in one term', { term: core.term, leader, other: message.from });
   }
-  hearLeader(core, message.from);
+  noteLeaderContact(core, message.from);
   switch (message.type) {
     case 'append-request':
       handleAppend(core, message);

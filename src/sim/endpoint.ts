@@ -22,16 +22,16 @@ type Parcel =
  */
 const SLOW_START_MS = 2_000;
 
-interface Place {
+interface QueueNode {
   readonly parcel: Parcel;
   readonly at: number;
-  next: Place | undefined;
+  next: QueueNode | undefined;
 }
 
 /** A queue. A JavaScript array would allocate memory again for each parcel that is added while it is empty. */
 class Parcels {
-  #first: Place | undefined;
-  #last: Place | undefined;
+  #first: QueueNode | undefined;
+  #last: QueueNode | undefined;
 
   get isEmpty(): boolean {
     return this.#first === undefined;
@@ -48,7 +48,7 @@ class Parcels {
   }
 
   push(parcel: Parcel, at = 0): void {
-    const place: Place = { parcel, at, next: undefined };
+    const place: QueueNode = { parcel, at, next: undefined };
     if (this.#last) this.#last.next = place;
     else this.#first = place;
     this.#last = place;

@@ -1,10 +1,10 @@
 import {
   type Api,
   type Arrival,
-  type Front,
   isThrottling,
   RequestRecorder,
   requestPipeline,
+  type TransportStages,
 } from '../api/admission/index.ts';
 import { type ApiRequest, type ApiResponse, mayBeRetry } from '../api/dynamodb/index.ts';
 import type { Budgets } from '../base/budgets/index.ts';
@@ -24,7 +24,7 @@ interface SimRequest extends Arrival {
   readonly reject: (error: unknown) => void;
 }
 
-const FRONT: Front<SimRequest> = {
+const FRONT: TransportStages<SimRequest> = {
   isOfApi: () => true,
   targetOf: ({ request }) => request.target,
   mayBeRetry: ({ request }) => mayBeRetry(request),

@@ -26,7 +26,7 @@ export {
 export * from './public.ts';
 export { type RegionRunReport, runRegionWorld } from './regions/run.ts';
 export { SimBuggify } from './run/buggify.ts';
-export type { Drawn } from './run/drawn.ts';
+export type { DrawnOptions } from './run/drawn.ts';
 export type { SimulatedEvent } from './run/run.ts';
 export { PRESENT, type Software } from './software.ts';
 export { SimStore } from './store/sim-store.ts';

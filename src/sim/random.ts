@@ -56,7 +56,7 @@ export class SimRandom implements Random {
 }
 
 /** Draws `count` distinct members, or all. */
-export function someOf<T>(all: readonly T[], count: number, random: SimRandom): T[] {
+export function drawSome<T>(all: readonly T[], count: number, random: SimRandom): T[] {
   const rest = [...all];
   return all.slice(0, count).flatMap(() => rest.splice(random.below(rest.length), 1));
 }

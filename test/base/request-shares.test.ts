@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { fairChoice, type KeptRequest, RecentRequests } from '../../src/base/monitor/index.ts';
+import { type KeptRequest, RecentRequests, sampleFairly } from '../../src/base/monitor/index.ts';
 
 test('[O10] failed conditions do not push a server error of their table out of the list', () => {
   const recent = new RecentRequests({ monotonic: () => 0, wall: () => 0 });
@@ -14,5 +14,5 @@ test('[O10] failed conditions do not push a server error of their table out of t
   recent.add(error);
   for (let at = 1; at <= 3_000; at++)
     recent.add({ ...failed, id: `${at}`, outcome: 'ConditionalCheckFailedException', at });
-  expect(fairChoice(recent.all(), 50)).toContain(error);
+  expect(sampleFairly(recent.all(), 50)).toContain(error);
 });

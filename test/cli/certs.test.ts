@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { addCertsCommand } from '../../src/cli/certs/command.ts';
 import { createCertificates } from '../../src/cli/certs/create.ts';
 import { CommandWithExample } from '../../src/cli/options/help.ts';
-import { clustersOf } from '../../src/platform/system/index.ts';
+import { clusterNamesOf } from '../../src/platform/system/index.ts';
 import { makeCertificates } from '../support/certificates.ts';
 
 test('[Z4] a renewal keeps authority, cluster and hosts, and keys are private', async () => {
@@ -62,7 +62,7 @@ async function makeUnnamed() {
       { dir, cluster, days: 30 },
     );
   const clusterOf = (name: string) =>
-    clustersOf(new X509Certificate(readFileSync(join(dir, `${name}.crt`)))).join();
+    clusterNamesOf(new X509Certificate(readFileSync(join(dir, `${name}.crt`)))).join();
   await create(['n1']);
   return { dir, create, clusterOf };
 }

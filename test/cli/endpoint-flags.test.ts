@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { ConfigurableCommand } from '../../src/cli/client/settings.ts';
-import { askingAnywhere } from '../../src/cli/transfer/endpoint-flags.ts';
+import { addClusterOrAwsFlags } from '../../src/cli/transfer/endpoint-flags.ts';
 
 const OWN = 'http://127.0.0.1:8000';
 const OF_AWS = 'https://dynamodb.xx-test-1.amazonaws.com';
@@ -11,7 +11,7 @@ afterEach(() => void vi.unstubAllEnvs());
 /** The endpoint that a command would use. This one has no action that sends anything. */
 function endpointFor(variables: Record<string, string>, ...flags: string[]): unknown {
   for (const name of VARIABLES) vi.stubEnv(name, variables[name]);
-  const command = askingAnywhere(new ConfigurableCommand('import'))
+  const command = addClusterOrAwsFlags(new ConfigurableCommand('import'))
     .exitOverride()
     .configureOutput({ writeErr() {} })
     .action(() => {});

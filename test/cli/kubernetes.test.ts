@@ -13,7 +13,7 @@ import { AdminClient } from '../../src/cli/client/admin-client.ts';
 import { AccessKeys } from '../../src/cli/kubernetes/access-keys.ts';
 import { type ConfigureOptions, configure } from '../../src/cli/kubernetes/configure.ts';
 import { Installation } from '../../src/cli/kubernetes/installation.ts';
-import { bytesOf, type StatefulSet } from '../../src/cli/kubernetes/objects.ts';
+import { parseQuantity, type StatefulSet } from '../../src/cli/kubernetes/objects.ts';
 import { type Plan, policyOf } from '../../src/cli/kubernetes/plan.ts';
 import { type PrepareOptions, prepare } from '../../src/cli/kubernetes/prepare.ts';
 import { awaitPlan, report } from '../../src/cli/kubernetes/progress.ts';
@@ -22,7 +22,7 @@ import { ensureSecrets } from '../../src/cli/kubernetes/secrets.ts';
 import { reasonToStay } from '../../src/cli/kubernetes/turn.ts';
 import { updateClaims } from '../../src/cli/kubernetes/volumes.ts';
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
-import { clustersOf } from '../../src/platform/system/index.ts';
+import { clusterNamesOf } from '../../src/platform/system/index.ts';
 import { MasterKeys } from '../../src/server/auth/index.ts';
 import { claimOf, MockKubernetes, PLAN, SELECTED } from './mock-kubernetes.ts';
 
@@ -110,7 +110,7 @@ test('the certificate is renewed for a new host and near its end, with its CA, c
     'db',
     'db.example',
   ]);
-  expect(clustersOf(certificate())).toEqual(['shop']);
+  expect(clusterNamesOf(certificate())).toEqual(['shop']);
   expect(mock.filesOf('tls')['ca.crt']).toBe(ca);
 });
 
@@ -360,7 +360,7 @@ test('claims grow, and never shrink', async () => {
   expect(mock.all('persistentvolumeclaims')).toMatchObject(
     ['1.5Gi', '1536Mi', '1T', '1Gi'].map((storage, i) => claimOf(`data-db-${i}`, storage)),
   );
-  expect(['2e9', '2G', '2000000k', '2000000000', '2000000000000m'].map(bytesOf)).toEqual(
+  expect(['2e9', '2G', '2000000k', '2000000000', '2000000000000m'].map(parseQuantity)).toEqual(
     Array(5).fill(2e9),
   );
 });

@@ -1,6 +1,6 @@
 import { globSync, readFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { adminFor } from '../../src/cli/client/asking.ts';
+import { adminFor } from '../../src/cli/client/connection-flags.ts';
 import { notice } from '../../src/cli/output/fail.ts';
 import { print, printData, printJson, printPage, styled } from '../../src/cli/output/print.ts';
 import { table } from '../../src/cli/output/table.ts';

@@ -5,7 +5,7 @@ import https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { adminFor } from '../../src/cli/client/asking.ts';
+import { adminFor } from '../../src/cli/client/connection-flags.ts';
 import { makeCertificates } from '../support/certificates.ts';
 
 type Reply = readonly [status: number, headers?: http.OutgoingHttpHeaders, body?: string | Buffer];

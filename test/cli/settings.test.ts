@@ -79,7 +79,7 @@ test.each([
   ['zone = ["a", "b"]', /It must be a string or a number/],
   ['zone = true', /It must be a string or a number/],
   ['join = [{ a = 1 }]', /It must be a list of strings/],
-  ['zone = west', /^error: can not read .*, line 5: [^\n]*$/],
+  ['zone = west', /^error: cannot read .*, line 5: [^\n]*$/],
 ])('the file may not have %j', (line, message) => {
   expect(() => optionsOf(`start --config ${file}`, {}, REQUIRED + line)).toThrow(message);
 });
@@ -115,7 +115,7 @@ test.each([
 });
 
 test('a missing file, a missing option and a wrong variable are named', () => {
-  expect(() => optionsOf(`start --config ${file}.gone`)).toThrow(/can not read .*gone: ENOENT/);
+  expect(() => optionsOf(`start --config ${file}.gone`)).toThrow(/cannot read .*gone: ENOENT/);
   expect(() => optionsOf(`start --config ${file}`, {}, '')).toThrow(/required option '--node/);
   expect(() => optionsOf('start', { FLOTILLA_ENFORCE_THROUGHPUT: 'maybe' })).toThrow(
     'FLOTILLA_ENFORCE_THROUGHPUT is invalid. It must be true or false.',

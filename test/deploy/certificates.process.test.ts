@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { clustersOf } from '../../src/platform/system/index.ts';
+import { clusterNamesOf } from '../../src/platform/system/index.ts';
 import { blockWith } from '../support/manual.ts';
 import { runFlotillaLines } from './manual.ts';
 
@@ -16,7 +16,7 @@ function emptyDirectory(): string {
 test('[Z4] the commands of security.md and then tls.md, in one folder, keep the cluster name', () => {
   const directory = emptyDirectory();
   const clusterOf = (node: string) =>
-    clustersOf(new X509Certificate(readFileSync(join(directory, `certs/${node}.crt`))));
+    clusterNamesOf(new X509Certificate(readFileSync(join(directory, `certs/${node}.crt`))));
   runFlotillaLines(blockWith('security.md', 'certs create'), directory);
   const cluster = clusterOf('n1');
   for (const text of ['--dir certs --cluster', 'n4=db4']) {

@@ -8,7 +8,7 @@ import {
   miscounted,
   misindexed,
 } from '../../src/sim/check/contents.ts';
-import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
+import { indexDifferences, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import { type FaultKind, Faults } from '../../src/sim/faults/faults.ts';
 import { NETWORK_FAULTS } from '../../src/sim/faults/network-faults.ts';
 import { Operator } from '../../src/sim/faults/operator.ts';
@@ -93,7 +93,7 @@ export class FaultyTarget implements Target {
     const crashes = world.failures.map(({ reason }) => reason);
     if (!isAtRest(world))
       return ['it does not come to rest', ...unsettledIndexes(world), ...crashes];
-    const checks = [unlikeTheirTables, misindexed, miscounted, differences];
+    const checks = [indexDifferences, misindexed, miscounted, differences];
     return [...crashes, ...checks.flatMap((check) => check(world))];
   }
 

@@ -6,7 +6,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = [
     name: 'expiry deletes an item that was refreshed meanwhile',
     rule: 'X2',
     file: 'state/store/commands/expire-items.ts',
-    from: 'const isRefreshed = !value || secondOf(value, settings, group.layouts) !== second;',
+    from: 'const isRefreshed = !value || expirySecondOf(value, settings, group.layouts) !== second;',
     to: 'const isRefreshed = !value;',
   },
   {

@@ -44,7 +44,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
     name: 'the end of a stream looks only at the shards that have changed',
     rule: 'Y4',
     file: 'state/controller/tables/streams.ts',
-    from: 'changes && isWanted === isOn(stream) && ',
+    from: 'changes && isWanted === isStreamEnabled(stream) && ',
     to: 'changes && ',
     test: model,
   },

@@ -116,7 +116,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     test: { file: WORLDS, name: 'returns to a recent disk' },
     rule: 'U4',
     file: 'state/controller/replica-members.ts',
-    from: 'restartOf({ members }, peer) > restartOf(replication, peer)',
+    from: 'restartNumberOf({ members }, peer) > restartNumberOf(replication, peer)',
     to: 'false',
   },
   {

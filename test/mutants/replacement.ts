@@ -7,7 +7,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'the first nodes form a cluster without an answer from the others',
     rule: 'C7',
-    file: 'cluster/node/members/newcomer.ts',
+    file: 'cluster/node/members/cluster-discovery.ts',
     from: ".filter((one) => one !== 'self');",
     to: ".filter((one) => one !== 'self').filter((one) => one);",
     test: { file, name: 'form no second cluster' },
@@ -15,7 +15,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a node that has asked nobody forms a cluster',
     rule: 'C7',
-    file: 'cluster/node/members/newcomer.ts',
+    file: 'cluster/node/members/cluster-discovery.ts',
     from: 'this.solitude !== undefined || ',
     to: '',
     test: { file, name: 'the emptied founder' },

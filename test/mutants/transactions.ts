@@ -83,7 +83,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     name: 'a transaction reads its items only once',
     rule: 'T5',
     file: 'cluster/router/transactions/coordinator.ts',
-    from: 'if (!isOneMoment(first)) {',
+    from: 'if (!isAtomicRead(first)) {',
     to: 'if (false) {',
   },
   {
@@ -104,7 +104,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   {
     name: 'a transaction commits after its call was cancelled',
     rule: 'T7',
-    file: 'state/store/transactions/ballot.ts',
+    file: 'state/store/transactions/cast-votes.ts',
     from: 'if (denial) return',
     to: 'if (false) return',
   },

@@ -64,7 +64,7 @@ export const ADVICE_MUTANTS: readonly Mutant[] = [
     name: 'a replacement counts a node that has lost its directory',
     rule: 'C18',
     file: 'cluster/node/members/replacer.ts',
-    from: '(acknowledges(one) ? [] : one.name)',
+    from: '(canAcknowledge(one) ? [] : one.name)',
     to: '[]',
     test: { file, name: 'without its mount' },
   },

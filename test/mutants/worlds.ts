@@ -1,4 +1,4 @@
-import type { Drawn } from '../../src/sim/index.ts';
+import type { DrawnOptions } from '../../src/sim/index.ts';
 import { STEADY_LOAD } from '../../src/sim/run/workloads.ts';
 import { TRANSACTING } from '../support/transacting.ts';
 
@@ -317,6 +317,6 @@ export const WORLDS = {
     clients: 2,
     operationsPerSecond: 10,
   },
-} as const satisfies Record<string, Partial<Drawn>>;
+} as const satisfies Record<string, Partial<DrawnOptions>>;
 
 export type WorldKind = keyof typeof WORLDS;

@@ -40,7 +40,7 @@ test('[F9] [R8] [F45] a node whose disk takes 300 ms a write leads nothing, and 
   await writers.goOn(1_000);
   expect(await groupsLedBy(victim, other)).toBe(0);
   expect(cluster.process(victim).stderr).toMatch(
-    /others shall lead for a while: (a write to the log takes|the log has been writing for) \d+ ms/,
+    /transferring leadership for a while: (a write to the log takes|the log has been writing for) \d+ ms/,
   );
   faulty.inject({ kind: 'slow-log', ms: 0 });
   await writers.goOn(500);

@@ -7,7 +7,7 @@ import { json } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
-import { crowding, nodeOfProcess } from '../../src/state/controller/index.ts';
+import { hostConflict, nodeOfProcess } from '../../src/state/controller/index.ts';
 import { NODES_PATH, parseNodeList } from '../../src/tools/client/node-list.ts';
 import { makeCertificates } from '../support/certificates.ts';
 import { releasedTree } from '../support/released.ts';
@@ -60,7 +60,7 @@ async function untilStatus(host: ClusterNode, condition: (status: ClusterStatus)
     const hosts = new Set(status.nodes.map(({ name, host }) => host ?? name)).size;
     const isJoint = (voters: readonly string[]) => voters.length > Math.min(3, hosts);
     for (const { voters } of status.groups.filter((group) => !isJoint(group.voters)))
-      expect(crowding(status.nodes, voters)).toBeUndefined();
+      expect(hostConflict(status.nodes, voters)).toBeUndefined();
     return status.configNumber > 0 && condition(status);
   };
   await until(`${condition}`, isTrue, TIMEOUT_MS);
@@ -280,7 +280,7 @@ test('[O3] [O1] the processes share TLS, the listener for administration and the
   const blocked = await start(host, flags).finished;
   other.close();
   expect(blocked.code).toBe(1);
-  expect(blocked.stderr).toContain(`can not listen on 127.0.0.1:${ports[1]}: the port is in use`);
+  expect(blocked.stderr).toContain(`cannot listen on 127.0.0.1:${ports[1]}: the port is in use`);
   expect(existsSync(host.directory)).toBe(false);
 
   const running = start(host, [...flags, ...certificates.flagsOf('n1')]);

@@ -114,7 +114,7 @@ describe('shards', () => {
     const [first] = (await shards()) as [ListedShard];
     const to = destination(first) === 1 ? 2 : 1;
     const said = await say('shards', 'move', `${first.id}`, '--to', `${to}`);
-    expect(said).toBe(`shard ${first.id} is to be on group ${to}\n`);
+    expect(said).toBe(`shard ${first.id} is assigned to group ${to}\n`);
     await until('it moves, or is there', async () => {
       const { group, movingTo } = (await shards()).find(({ id }) => id === first.id) as ListedShard;
       if (movingTo !== to && group !== to) return false;
@@ -141,7 +141,7 @@ describe('shards', () => {
     // The shard may still be leaving one of the groups that have left, and is not split while it moves.
     await expect
       .poll(() => run('shards', 'split', `${last.id}`, '--at', at))
-      .toMatchObject({ code: 0, stdout: `shard ${last.id} is to be split at ${at}\n`, stderr: '' });
+      .toMatchObject({ code: 0, stdout: `shard ${last.id} will be split at ${at}\n`, stderr: '' });
     await expect
       .poll(ofShips)
       .toEqual(['0000000000000000', '5555555555555555', 'aaaaaaaaaaaaaaaa', at]);

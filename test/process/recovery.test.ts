@@ -74,7 +74,7 @@ test('[C10] [C11] nodes forget keeps the items of a split that the controller ha
   const [, lost = ''] = /flotilla shards reopen (\d+)/.exec((await doctor()).stdout) ?? [];
   expect(await flotilla(n5, 'shards', 'reopen', '--table', 'later')).toMatchObject({
     code: 0,
-    stdout: `shard ${lost} is to be served again, without the items that were lost\n`,
+    stdout: `shard ${lost} will be served again, without the items that were lost\n`,
   });
   await expect.poll(doctor, { timeout: TIMEOUT_MS }).toMatchObject({ code: 0 });
   expect((await flotilla(n5, 'shards', 'reopen', lost)).stderr).toContain(`${lost} is not lost`);

@@ -57,7 +57,7 @@ test('[C7] [C18] with one configuration for life, emptied hosts wait, and one ta
   await untilWhole(3);
   expect(await cluster.lost(c, 'kept', new Map([['key', 'value']]))).toEqual([]);
   const logs = [a, b].map((node) => cluster.process(node).stderr).join();
-  expect(logs).toContain('n3 has taken the place of its former self');
+  expect(logs).toContain('n3 has been replaced by a node of the same name');
 
   await cluster.process(c).end('SIGKILL');
   const { code, stderr } = await start({ ...c, directory: `${c.directory}.old` }, 2).finished;

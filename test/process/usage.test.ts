@@ -89,7 +89,7 @@ test.each(['--http', '--peer', '--admin'])(
     if (flag === '--peer') change['--initial-cluster'] = `a=${address}`;
     const { code, stderr } = await run(...(await startArguments(directory, change)));
     expect(code).toBe(1);
-    expect(stderr).toBe(`flotilla: can not listen on ${address}: the port is in use\n`);
+    expect(stderr).toBe(`flotilla: cannot listen on ${address}: the port is in use\n`);
     await expect(stat(directory)).rejects.toThrow('ENOENT');
     await new Promise((resolve) => taken.close(resolve));
   },
@@ -117,7 +117,7 @@ test('a data directory that can not be made is refused with the reason, also whe
   const { code, stderr } = await run(...(await startArguments('/proc/flotilla/a')));
   expect(code).toBe(1);
   expect(stderr).toMatch(
-    /^flotilla: can not use the data directory \/proc\/flotilla\/a: ENOENT.*\n$/,
+    /^flotilla: cannot use the data directory \/proc\/flotilla\/a: ENOENT.*\n$/,
   );
 });
 

@@ -46,7 +46,7 @@ describe.runIf(probe && canContain)('an unprivileged node on a fresh ext4 volume
   }
 
   const denied = (path: string) =>
-    `flotilla: can not use the data directory ${node.directory}: ${path} belongs to the user 0, and the user ${NOBODY} may not read and write it\n`;
+    `flotilla: cannot use the data directory ${node.directory}: ${path} belongs to the user 0, and the user ${NOBODY} may not read and write it\n`;
 
   test("starts and restarts beside root's lost+found", async () => {
     chownSync(volume.directory, NOBODY, NOBODY);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { nodeHost } from '../../src/platform/system/index.ts';
-import { type Drawn, FAULTS, type FaultKind, runWorld } from '../../src/sim/index.ts';
+import { type DrawnOptions, FAULTS, type FaultKind, runWorld } from '../../src/sim/index.ts';
 import { cases } from '../tiers.ts';
 
 /** Faults that do not prevent each other, and the conditions under which they can occur. */
@@ -9,7 +9,7 @@ interface Group {
   readonly seed?: number;
   readonly nodes?: number;
   readonly minutes?: number;
-  readonly drawn?: Partial<Drawn>;
+  readonly drawn?: Partial<DrawnOptions>;
 }
 
 /** A world can have only one of these. Each is the base of a group that takes some of the faults without conditions. */

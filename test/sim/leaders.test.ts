@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { RaftView } from '../../src/raft/index.ts';
 import type { World } from '../../src/sim/index.ts';
 import { checkUncommitted } from '../../src/sim/invariants/checks.ts';
-import { Deposed } from '../../src/sim/invariants/deposed.ts';
+import { StepDownCheck } from '../../src/sim/invariants/step-down-check.ts';
 
 /** A replica of group 1, and the time. */
 function watched() {
@@ -17,7 +17,7 @@ function watched() {
   };
   const time = { now: 0 };
   const group = { newest: 3 };
-  const deposed = new Deposed(
+  const deposed = new StepDownCheck(
     { time, machines: [machine] } as unknown as World,
     () => group.newest,
   );

@@ -1,4 +1,4 @@
-import type { Drawn } from '../../src/sim/index.ts';
+import type { DrawnOptions } from '../../src/sim/index.ts';
 
 /** Imports, exports, backups, restores and backfills beside live writes. The other clients are few, so that a world takes less time. */
 export const BULK = {
@@ -10,7 +10,7 @@ export const BULK = {
   transactionsPerSecond: 2,
   steadyWriters: 0,
   searchesPerSecond: 0,
-} as const satisfies Partial<Drawn>;
+} as const satisfies Partial<DrawnOptions>;
 
 /** The same with hardly any other work, for many worlds with late and dying workers. */
 export const ONLY_BULK = {
@@ -22,4 +22,4 @@ export const ONLY_BULK = {
   expiringPerSecond: 0,
   beginsOld: false,
   endsInDisaster: false,
-} as const satisfies Partial<Drawn>;
+} as const satisfies Partial<DrawnOptions>;

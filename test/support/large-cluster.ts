@@ -15,9 +15,9 @@ import { collectStatus, type StatusPage } from '../../src/cluster/node/status/re
 import {
   type ClusterMap,
   type GroupRecord,
-  holdersOf,
   type MemberRecord,
   nodeOfProcess,
+  replicaNodesOf,
   type ShardRecord,
 } from '../../src/state/controller/index.ts';
 import { formed } from '../state/controller/support.ts';
@@ -90,7 +90,7 @@ export class MadeUpNodes implements Pick<Rpc, 'ask'> {
     this.#map = map;
     this.#down = new Set(map.nodes.filter(isDown).map(({ name }) => name));
     this.#groups = grouped(
-      map.groups.flatMap((one) => holdersOf(one).map((node) => [node, one] as const)),
+      map.groups.flatMap((one) => replicaNodesOf(one).map((node) => [node, one] as const)),
     );
     this.#shards = grouped(
       map.tables.flatMap(({ shards }) => shards.map((one) => [one.group, one] as const)),
@@ -118,7 +118,7 @@ export class MadeUpNodes implements Pick<Rpc, 'ask'> {
 
   #report(node: string, { tables, onlyLed, nodes }: BriefRequest): NodeStatus {
     const groups = (this.#groups.get(node) ?? []).flatMap((group) => {
-      const voters = holdersOf(group);
+      const voters = replicaNodesOf(group);
       const up = voters.filter((one) => !this.#down.has(one));
       const isLeader = up.length > 1 && up[0] === node;
       if (onlyLed && !isLeader) return [];

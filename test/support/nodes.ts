@@ -7,8 +7,8 @@ import {
   type ClusterMap,
   type ControllerCommand,
   type ControllerOutcome,
-  holdersOf,
   nextSteps,
+  replicaNodesOf,
 } from '../../src/state/controller/index.ts';
 import { SMALL } from './scenario.ts';
 import type { Workload } from './workload.ts';
@@ -82,7 +82,7 @@ export function isSettled(world: World): boolean {
 
 export function holds(world: World, name: string): boolean {
   const { groups } = mapOf(world);
-  return groups.some((group) => holdersOf(group).includes(name));
+  return groups.some((group) => replicaNodesOf(group).includes(name));
 }
 
 /** Whether all nodes that may have replicas have equally many, with a difference of one, and each group has three. */

@@ -3,7 +3,11 @@ import { nodeHost } from '../../src/platform/system/index.ts';
 import { checkStatus } from '../../src/server/doctor/index.ts';
 import type { WorldOptions } from '../../src/sim/index.ts';
 import { RegionWorlds } from '../../src/sim/regions/region-worlds.ts';
-import { tableIn, unlikeReplicas, unsettledReplica } from '../../src/sim/regions/replica-check.ts';
+import {
+  replicaDifferences,
+  tableIn,
+  unsettledReplica,
+} from '../../src/sim/regions/replica-check.ts';
 import { statusOf } from './world.ts';
 
 export const TableName = 'orders';
@@ -116,7 +120,7 @@ export class Regions {
     for (let looks = 0; looks === 0 || (looks < 200 && unsettled().length > 0); looks++)
       await this.pass(300);
     expect(unsettled()).toEqual([]);
-    expect(unlikeReplicas(worlds, TableName)).toEqual([]);
+    expect(replicaDifferences(worlds, TableName)).toEqual([]);
     expect(this.worlds.failures).toEqual([]);
   }
 

@@ -1,4 +1,4 @@
-import type { Drawn } from '../../src/sim/index.ts';
+import type { DrawnOptions } from '../../src/sim/index.ts';
 
 /** Worlds in which the level rises while shards move, split and merge, and while streams are read and backups are made. */
 export const UPGRADING = {
@@ -14,4 +14,4 @@ export const UPGRADING = {
   operationsPerSecond: 10,
   transactionsPerSecond: 1,
   tablesPerSecond: 0,
-} as const satisfies Partial<Drawn>;
+} as const satisfies Partial<DrawnOptions>;

@@ -6,7 +6,7 @@ import { requestOf } from '../../src/sim/clients/requests.ts';
 import { SdkClients } from '../../src/sim/clients/sdk-clients.ts';
 import { Processors } from '../../src/sim/faults/processors.ts';
 import { SimRandom } from '../../src/sim/index.ts';
-import { termsOf } from '../../src/sim/run/overload.ts';
+import { sumOfTerms } from '../../src/sim/run/overload.ts';
 import { createTable, formedWorld } from '../support/world.ts';
 
 const itemOf = (key: string, bytes: number) => ({
@@ -32,7 +32,7 @@ test.each([
       limits: { memtableBytes: 16 << 20, logSegmentBytes: 16 << 20 },
     });
     for (const table of ['burst', 'quiet']) await createTable(world, table);
-    const terms = termsOf(world);
+    const terms = sumOfTerms(world);
     const processors = new Processors(world, slowdown);
     const clients = new SdkClients(
       world,
@@ -58,7 +58,7 @@ test.each([
     );
     expect(clients.attempts).toEqual({ success: expect.any(Number) });
     expect(unprocessed).toBe(0);
-    expect(termsOf(world)).toBe(terms);
+    expect(sumOfTerms(world)).toBe(terms);
     expect(world.failures).toEqual([]);
   },
 );

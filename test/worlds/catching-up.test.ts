@@ -3,7 +3,7 @@ import { PROBATION_MS } from '../../src/base/timing/index.ts';
 import { quarantineAll } from '../../src/cluster/node/index.ts';
 import { CatchUpCheck } from '../../src/cluster/service/index.ts';
 import type { World } from '../../src/sim/index.ts';
-import { type GroupRecord, holdersOf } from '../../src/state/controller/index.ts';
+import { type GroupRecord, replicaNodesOf } from '../../src/state/controller/index.ts';
 import { SMALL } from '../support/scenario.ts';
 import { Workload } from '../support/workload.ts';
 import { createTable, formedWorld, makeWorld, nodeOf } from '../support/world.ts';
@@ -75,11 +75,11 @@ test('[O9] a node has not caught up while it has no link to a member that runs',
 test('[O9] a group without a majority keeps its last node waiting only for a while', async () => {
   const world = await formedWorld(5, { nodes: 7, groups: 14 });
   const { groups } = nodeOf(world, 'n1').map;
-  const controllers = holdersOf(groups[0] as (typeof groups)[0]);
+  const controllers = replicaNodesOf(groups[0] as (typeof groups)[0]);
   const others = (names: readonly string[]) => names.filter((name) => !controllers.includes(name));
-  const group = groups.find((one) => others(holdersOf(one)).length >= 2) as (typeof groups)[0];
-  const gone = others(holdersOf(group)).slice(0, 2);
-  const last = holdersOf(group).find((name) => !gone.includes(name)) as string;
+  const group = groups.find((one) => others(replicaNodesOf(one)).length >= 2) as (typeof groups)[0];
+  const gone = others(replicaNodesOf(group)).slice(0, 2);
+  const last = replicaNodesOf(group).find((name) => !gone.includes(name)) as string;
   for (const name of [...gone, last]) world.kill(name);
   await world.start(last);
   const check = checkOf(world, last);
@@ -92,7 +92,7 @@ test('[O9] a group without a majority keeps its last node waiting only for a whi
 
 test('[O9] a node catches up although the controller has no majority', async () => {
   const world = await formedWorld(6, { nodes: 7 });
-  const controllers = nodeOf(world, 'n1').map.groups.slice(0, 1).flatMap(holdersOf);
+  const controllers = nodeOf(world, 'n1').map.groups.slice(0, 1).flatMap(replicaNodesOf);
   const name = world.machines.find((one) => !controllers.includes(one.name))?.name ?? '';
   for (const one of [...controllers.slice(0, 2), name]) world.kill(one);
   await world.start(name);
@@ -103,7 +103,7 @@ test('[O9] a node catches up although the controller has no majority', async () 
 
 test('[O9] a group whose other replicas are damaged keeps its last node waiting only for a while', async () => {
   const world = await formedWorld(5, { nodes: 7, groups: 14 });
-  const [controllers = [], ...data] = nodeOf(world, 'n1').map.groups.map(holdersOf);
+  const [controllers = [], ...data] = nodeOf(world, 'n1').map.groups.map(replicaNodesOf);
   const others = (names: readonly string[]) => names.filter((name) => !controllers.includes(name));
   const holders = data.find((names) => others(names).length >= 2) ?? [];
   const damaged = others(holders).slice(0, 2);

@@ -4,7 +4,7 @@ import { utf8 } from '../../src/base/bytes/index.ts';
 import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { checkDisks } from '../../src/server/doctor/machine-checks.ts';
 import { areAtHome, areCaughtUp } from '../../src/sim/check/contents.ts';
-import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
+import { indexDifferences } from '../../src/sim/check/global-indexes.ts';
 import type { World } from '../../src/sim/index.ts';
 import { tableOf } from '../api/dynamodb/helpers.ts';
 import { ask } from '../support/nodes.ts';
@@ -69,7 +69,7 @@ async function expectRoom(world: World): Promise<void> {
     expect(await put(world, 'other', i)).toBe('{}');
     await world.run(200);
   }
-  expect(unlikeTheirTables(world)).toEqual([]);
+  expect(indexDifferences(world)).toEqual([]);
 }
 
 test.each([

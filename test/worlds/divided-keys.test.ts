@@ -7,7 +7,7 @@ import { RoutingTable } from '../../src/cluster/router/routing-table.ts';
 import { nodeHost } from '../../src/platform/system/index.ts';
 import { areAtHome } from '../../src/sim/check/contents.ts';
 import { checkShown, strayEntries, undivided } from '../../src/sim/check/divided-keys.ts';
-import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
+import { indexDifferences } from '../../src/sim/check/global-indexes.ts';
 import { indexDefinition, tableDefinition } from '../../src/sim/definitions.ts';
 import { runWorld, type World, type WorldOptions } from '../../src/sim/index.ts';
 import { lookupOf, type Table } from '../../src/state/controller/index.ts';
@@ -96,7 +96,7 @@ describe('a large key of a global index', () => {
     const index = tableIn(world);
     const parts = longBoundsIn(world);
     expect(new Set(parts.map(({ group }) => group)).size).toBeGreaterThan(2);
-    expect([...unlikeTheirTables(world), ...strayEntries(world)]).toEqual([]);
+    expect([...indexDifferences(world), ...strayEntries(world)]).toEqual([]);
     for (const Limit of [1, 7, undefined]) {
       expect(await read(world, 'open', { Limit })).toEqual(numbers(100));
       expect(await read(world, 'open', { Limit, ScanIndexForward: false })).toEqual(

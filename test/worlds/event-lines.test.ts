@@ -125,7 +125,7 @@ describe('[O4] the logs of the other nodes tell of', () => {
     );
     expectStory(
       logOf('n2'),
-      /^others shall lead for a while: the log has been writing/,
+      /^transferring leadership for a while: the log has been writing/,
       /fit to lead again/,
     );
   });

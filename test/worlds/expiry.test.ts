@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { checkExpiry } from '../../src/server/doctor/expiry-checks.ts';
 import { expiryMetrics } from '../../src/server/http/metrics/expiry-metrics.ts';
 import { mislisted, unsettledExpiry } from '../../src/sim/check/expiry.ts';
-import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
+import { indexDifferences } from '../../src/sim/check/global-indexes.ts';
 import type { World } from '../../src/sim/index.ts';
 import { ask, mapOf } from '../support/nodes.ts';
 import { callApi, formedWorld, nodeOf, sendApi, statusOf } from '../support/world.ts';
@@ -57,7 +57,7 @@ async function rest(world: World): Promise<void> {
   await world.run(3_000);
   await world.until(() => unsettledExpiry(world).length === 0);
   await world.run(500);
-  expect([...mislisted(world), ...unlikeTheirTables(world)]).toEqual([]);
+  expect([...mislisted(world), ...indexDifferences(world)]).toEqual([]);
 }
 
 const expiryOf = (world: World) =>

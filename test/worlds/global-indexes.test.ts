@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
+import { indexDifferences, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import type { World } from '../../src/sim/index.ts';
 import { callApi, formedWorld, tryApi } from '../support/world.ts';
 
@@ -84,7 +84,7 @@ describe('a table with a global index', () => {
     await settles(world);
     expect(await query(world, 'new')).toEqual(['order 2']);
     expect(await query(world, 'paid')).toEqual(['order 1']);
-    expect(unlikeTheirTables(world)).toEqual([]);
+    expect(indexDifferences(world)).toEqual([]);
   });
 
   test('[I2] shows a write on every node of an idle cluster within 50 ms', async () => {
@@ -152,7 +152,7 @@ describe('a table with a global index', () => {
     }
     await becomesActive(world);
     await settles(world);
-    expect(unlikeTheirTables(world)).toEqual([]);
+    expect(indexDifferences(world)).toEqual([]);
     const tables = world.machine('n1').node?.map.tables ?? [];
     expect(tables.map(({ spec }) => spec.name)).toEqual(['orders', 'orders/by-state']);
     for (const { shards } of tables) expect(shards.length).toBeGreaterThan(3);

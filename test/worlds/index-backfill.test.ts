@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { READ_COST, STEP } from '../../src/cluster/jobs/indexes/backfill-round.ts';
 import { backfillsOf } from '../../src/cluster/node/report/backfills.ts';
-import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
+import { indexDifferences, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
 import type { ShardRecord, Table } from '../../src/state/controller/index.ts';
-import { deleted } from '../../src/state/controller/tables/indexes.ts';
-import { shareOf } from '../../src/state/item/index.ts';
+import { markDeleted } from '../../src/state/controller/tables/indexes.ts';
+import { hashFraction } from '../../src/state/item/index.ts';
 import { ENTRY_LIFE_MS } from '../../src/state/store/index.ts';
 import { ask, mapOf } from '../support/nodes.ts';
 import { seeds } from '../support/seeds.ts';
@@ -74,7 +74,7 @@ async function addIndex(world: World): Promise<void> {
 async function expectComplete(world: World, entries?: number): Promise<void> {
   await world.until(() => world.isReady && unsettledIndexes(world).length === 0, 120_000);
   await world.run(1_000);
-  expect(unlikeTheirTables(world)).toEqual([]);
+  expect(indexDifferences(world)).toEqual([]);
   expect(world.failures).toEqual([]);
   if (entries === undefined) return;
   const page = await callApi(world, 'Scan', { TableName, IndexName, Select: 'COUNT' });
@@ -256,7 +256,7 @@ test('the status shows how far an index is within a round, and counts its entrie
     expect([backfill.table, backfill.index, other]).toEqual([TableName, IndexName, undefined]);
     const { filled = [] } = mapOf(world).tables[0]?.spec.globalIndexes?.[0] ?? {};
     const { done, pace } = backfill;
-    seen.push({ at: world.time.now, done, isKnown: done <= shareOf(filled), ...pace });
+    seen.push({ at: world.time.now, done, isKnown: done <= hashFraction(filled), ...pace });
   }
   // Otherwise shards would split and move for the entries.
   expect(perSecond).toBe(0);
@@ -290,7 +290,7 @@ test('the status has no backfill for a table that is being deleted, as after a c
   await addIndex(world);
   const map = mapOf(world);
   expect(backfillsOf(map, [])).toHaveLength(1);
-  const tables = map.tables.map((table) => deleted(table, 'cancelled'));
+  const tables = map.tables.map((table) => markDeleted(table, 'cancelled'));
   expect(backfillsOf({ ...map, tables }, [])).toEqual([]);
 });
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { utf8Text } from '../../src/base/bytes/index.ts';
 import { FLOOR_LEVEL } from '../../src/base/levels/index.ts';
-import { creationOf, LATE_CALLS, LATE_TABLE } from '../../src/sim/clients/late-calls.ts';
+import { createTableRequest, LATE_CALLS, LATE_TABLE } from '../../src/sim/clients/late-calls.ts';
 import { LateClient } from '../../src/sim/clients/late-client.ts';
 import { type Request, Requests, requestOf, uuid } from '../../src/sim/clients/requests.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
@@ -143,8 +143,8 @@ describe('an attempt that waits in a proxy', () => {
       GlobalSecondaryIndexUpdates: [isOn ? { Create } : { Delete: { IndexName: 'index' } }],
     }));
     const pairs = [
-      [creationOf('other'), requestOf('DeleteTable', { TableName: 'other' })],
-      [requestOf('DeleteTable', { TableName }), creationOf(TableName)],
+      [createTableRequest('other'), requestOf('DeleteTable', { TableName: 'other' })],
+      [requestOf('DeleteTable', { TableName }), createTableRequest(TableName)],
       indexes,
       toggle('UpdateTable', (isOn) => ({ DeletionProtectionEnabled: isOn })),
       toggle('UpdateTimeToLive', (Enabled) => ({
@@ -246,7 +246,7 @@ describe('a node that does not know the level yet', () => {
     const name = await startCutOff(world, world.add().name);
     const KeySchema = [{ AttributeName: 'pk', KeyType: 'HASH' }];
     const creation = requestOf('CreateTable', {
-      ...JSON.parse(utf8Text(creationOf(TableName).body)),
+      ...JSON.parse(utf8Text(createTableRequest(TableName).body)),
       GlobalSecondaryIndexes: [
         { IndexName: 'index', KeySchema, Projection: { ProjectionType: 'ALL' } },
       ],
@@ -278,7 +278,7 @@ describe('a node that does not know the level yet', () => {
     await world.settle(nodeOf(world, 'n1').prepareLevel('n1', world.newestLevel));
     world.kill('n1');
     await world.start('n1');
-    expect((await ask(world, 'n1', creationOf(TableName))).error).toBeUndefined();
+    expect((await ask(world, 'n1', createTableRequest(TableName))).error).toBeUndefined();
     expect(world.map?.level).toBe(FLOOR_LEVEL);
   });
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { utf8Text } from '../../src/base/bytes/index.ts';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
-import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
+import { indexDifferences } from '../../src/sim/check/global-indexes.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
 import { hashToHex } from '../../src/state/item/index.ts';
 import { gaugesOf } from '../support/gauges.ts';
@@ -196,7 +196,7 @@ test('[I2] [Q1] the index of a quiet table does not wait for the changes of a ho
   expect(await call(world, 'Scan', scan)).toContain('"Count":1');
   expect(await world.settle(burst)).toEqual(Array(100).fill('{}'));
   await world.run(100);
-  expect(unlikeTheirTables(world)).toEqual([]);
+  expect(indexDifferences(world)).toEqual([]);
 });
 
 test('[L4] [I6] what is owed to indexes never takes the reserve of a disk', async () => {
@@ -222,7 +222,7 @@ test('[L4] [I6] what is owed to indexes never takes the reserve of a disk', asyn
   await world.run(10_000);
   expect(await world.settle(putLarge(world, 20 * KB))).toBe('{}');
   await world.run(1_000);
-  expect(unlikeTheirTables(world)).toEqual([]);
+  expect(indexDifferences(world)).toEqual([]);
   expect(world.failures).toEqual([]);
 });
 

@@ -25,7 +25,7 @@ test('[R8] [F9] a node that comes back and can not apply what it has in its log 
   expect(workload.longestGapMs).toBeLessThan(1_000);
   expect(replicas().some(({ isLeader }) => isLeader)).toBe(false);
   expect(machine.notices.at(-1)).toMatch(
-    /^others shall lead .* nothing could be applied for \d+ ms/,
+    /^transferring leadership .* nothing could be applied for \d+ ms/,
   );
   machine.holdEngine = undefined;
   for (const step of held) step();

@@ -5,7 +5,7 @@ import {
   QUIET_KEEP_ALIVE_MS,
 } from '../../src/base/timing/index.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
-import { controllersOf, EMPTY_MAP, holdersOf } from '../../src/state/controller/index.ts';
+import { controllerNodesOf, EMPTY_MAP, replicaNodesOf } from '../../src/state/controller/index.ts';
 import { createTable, formedWorld, get, makeWorld, nodeOf, routerOf } from '../support/world.ts';
 
 const NODES = 18;
@@ -21,13 +21,13 @@ async function idleWorld(seed: number, options: Partial<WorldOptions> = {}): Pro
 }
 
 const namesOf = (world: World) => world.machines.map(({ name }) => name);
-const lookoutsOf = (world: World) => controllersOf(world.map ?? EMPTY_MAP);
+const lookoutsOf = (world: World) => controllerNodesOf(world.map ?? EMPTY_MAP);
 const reaches = (world: World, from: string, to: string) =>
   nodeOf(world, from).levelOf(to) !== undefined;
 
 /** The nodes that share no group with this one, and have no replica of the controller. */
 function strangersOf(world: World, name: string): string[] {
-  const groups = nodeOf(world, name).map.groups.map(holdersOf);
+  const groups = nodeOf(world, name).map.groups.map(replicaNodesOf);
   const known = [...lookoutsOf(world), ...groups.filter((nodes) => nodes.includes(name)).flat()];
   return world.others(name).filter((other) => !known.includes(other));
 }

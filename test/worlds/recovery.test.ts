@@ -4,7 +4,7 @@ import { SEES_ALL } from '../../src/cluster/node/index.ts';
 import { checkShards } from '../../src/server/doctor/cluster-checks.ts';
 import { areAtHome, areCaughtUp, differences, miscounted } from '../../src/sim/check/contents.ts';
 import { undeleted } from '../../src/sim/check/dropped.ts';
-import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
+import { indexDifferences, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import type { World } from '../../src/sim/index.ts';
 import {
   findShard,
@@ -254,7 +254,7 @@ describe.each([
     expect(tableOf(world).spec.globalIndexes).toMatchObject([
       { ...INDEX, table: expect.any(Number) },
     ]);
-    expect([...unsettledIndexes(world), ...unlikeTheirTables(world)]).toEqual([]);
+    expect([...unsettledIndexes(world), ...indexDifferences(world)]).toEqual([]);
     expect(areAtHome(world)).toBe(true);
   });
 
@@ -366,7 +366,7 @@ test.each([
     const { spec, archive } = tableOf(world, 'orders');
     expect(spec.globalIndexes).toEqual(before.spec.globalIndexes);
     expect(archive?.id !== before.archive?.id).toBe(isRenewed);
-    expect(unlikeTheirTables(world)).toEqual([]);
+    expect(indexDifferences(world)).toEqual([]);
     if (isRenewed) return;
     await one.fill('orders', 10, 'second');
     expect(await one.restored({ SourceTableName: 'orders', RestoreDateTime })).toEqual(items);

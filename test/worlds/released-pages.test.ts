@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nameOf, utf8Text } from '../../src/base/bytes/index.ts';
+import { toLatin1, utf8Text } from '../../src/base/bytes/index.ts';
 import type { Software } from '../../src/sim/index.ts';
 import { Writer } from '../model/expressions.ts';
 import { randomCondition, randomProjection } from '../model/random-expressions.ts';
@@ -119,7 +119,7 @@ async function responsesOf(seed: number, software?: Software): Promise<string[]>
     do {
       const sent = sendApi(world, operation, { ...body, ExclusiveStartKey }, nodeFor(i));
       const response = (await world.settle(sent)).body;
-      responses.push(`${JSON.stringify(body)} ${nameOf(response)}`);
+      responses.push(`${JSON.stringify(body)} ${toLatin1(response)}`);
       ExclusiveStartKey = JSON.parse(utf8Text(response)).LastEvaluatedKey;
     } while (ExclusiveStartKey && 'Limit' in body);
   }

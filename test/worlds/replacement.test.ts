@@ -197,7 +197,7 @@ describe('a node replaces itself', () => {
       empty(world, name);
       await world.start(name);
       await world.until(() => mapOf(world).removed.length === 2 && isWhole(world), 30_000);
-      expect(logOf(world)).toContain(`${name} has taken the place of its former self`);
+      expect(logOf(world)).toContain(`${name} has been replaced by a node of the same name`);
       const [newest] = empty(world, name);
       const machine = world.machine(name);
       machine.mount(old);

@@ -1,7 +1,7 @@
 // An SDK loses the response of an operation on a table or backup, and sends the call again after others have acted.
 import { describe, expect, test } from 'vitest';
 import { utf8Text } from '../../src/base/bytes/index.ts';
-import { creationOf } from '../../src/sim/clients/late-calls.ts';
+import { createTableRequest } from '../../src/sim/clients/late-calls.ts';
 import { type Request, requestOf, uuid } from '../../src/sim/clients/requests.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
 import { SimStore } from '../../src/sim/store/sim-store.ts';
@@ -23,7 +23,7 @@ async function scene(seed: number, options: Partial<WorldOptions> = {}) {
     expect(error, `${request.operation}: ${text}`).toBeUndefined();
     return text === '' ? {} : JSON.parse(text);
   };
-  await succeed(creationOf(TableName));
+  await succeed(createTableRequest(TableName));
   return { world, random, succeed };
 }
 
@@ -72,7 +72,7 @@ describe('a retry after a lost response', () => {
       ],
       [requestOf('RestoreTableFromBackup', { BackupArn, TargetTableName: 'copy' }), deleteCopy],
       [BACK_UP, requestOf('DeleteBackup', { BackupArn })],
-      [DELETE, creationOf(TableName)],
+      [DELETE, createTableRequest(TableName)],
     ];
     const backups = () => succeed(requestOf('ListBackups', {}));
     for (const pair of pairs) {
@@ -112,7 +112,7 @@ describe('a retry after a lost response', () => {
     const { world, random, succeed } = await scene(4);
     const id = uuid(random);
     const first = await succeed(DELETE, id);
-    await succeed(creationOf(TableName));
+    await succeed(createTableRequest(TableName));
     const tables = tablesOf(world);
     for (const { name } of world.machines) await world.stop(name);
     await world.run(3_600_000);
@@ -128,7 +128,7 @@ describe('a retry after a lost response', () => {
     for (let round = 0; round < 2; round++) {
       await succeed(DELETE, id);
       expect(tablesOf(world)).toEqual([]);
-      await succeed(creationOf(TableName), id);
+      await succeed(createTableRequest(TableName), id);
       expect(tablesOf(world)).toHaveLength(1);
     }
   });

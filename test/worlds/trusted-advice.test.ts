@@ -5,7 +5,7 @@ import { areCaughtUp } from '../../src/sim/check/contents.ts';
 import { misplaced } from '../../src/sim/check/placement.ts';
 import { type Permission, TrustingOperator } from '../../src/sim/faults/trusting-operator.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
-import { type GroupRecord, holdersOf } from '../../src/state/controller/index.ts';
+import { type GroupRecord, replicaNodesOf } from '../../src/state/controller/index.ts';
 import { ask, holds, mapOf } from '../support/nodes.ts';
 import { LAST_RELEASED } from '../support/released.ts';
 import { releasedSoftware } from '../support/released-software.ts';
@@ -122,7 +122,8 @@ describe('when the product says that a host may stop, it may', () => {
     ] as const) {
       await ask(world, { kind: 'move-replica', group: id, from, to: 'n4' });
       await world.until(
-        () => isWhole(world) && holdersOf(mapOf(world).groups[id] as GroupRecord).includes('n4'),
+        () =>
+          isWhole(world) && replicaNodesOf(mapOf(world).groups[id] as GroupRecord).includes('n4'),
       );
     }
     await limitCopies(world, true);
@@ -140,7 +141,7 @@ describe('when the product says that a host may stop, it may', () => {
 
   test('[O9] a host starts without one of its members', async () => {
     const { world, operator } = await cluster(5, { processes: [1, 1, 2], groups: 6 });
-    expect(mapOf(world).groups.flatMap(holdersOf)).toContain('n3.2');
+    expect(mapOf(world).groups.flatMap(replicaNodesOf)).toContain('n3.2');
     world.powerOff('n3', 'n3.2');
     await world.start('n3');
     expect(await operator.stopHost(stopping('n1', 'caught-up'))).toBeUndefined();

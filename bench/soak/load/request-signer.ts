@@ -1,5 +1,9 @@
 import { createHash } from 'node:crypto';
-import { type Credentials, SigningKey, timeText } from '../../../src/platform/sigv4/index.ts';
+import {
+  type Credentials,
+  formatSigningTime,
+  SigningKey,
+} from '../../../src/platform/sigv4/index.ts';
 
 const HEAD_END = '\r\n\r\n';
 const HASH = 'x-amz-content-sha256';
@@ -16,7 +20,7 @@ export class RequestSigner {
 
   #time(): string {
     const now = Date.now();
-    if (now - this.#second.at >= 1000) this.#second = { at: now, text: timeText(now) };
+    if (now - this.#second.at >= 1000) this.#second = { at: now, text: formatSigningTime(now) };
     return this.#second.text;
   }
 

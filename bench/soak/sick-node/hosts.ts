@@ -44,7 +44,7 @@ export class Host {
     this.#command = command;
     this.#server = this.#launch(this.name, this.#command);
     this.#server.stderr?.on('data', (text: string) => {
-      for (const [notice] of text.matchAll(/others shall lead[^"]*/g))
+      for (const [notice] of text.matchAll(/transferring leadership[^"]*/g))
         process.stderr.write(`${this.name}: ${notice}\n`);
     });
     return this.#server;

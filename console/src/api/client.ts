@@ -3,8 +3,8 @@ import {
   ApiRefusal,
   apiHeaders,
   isRead,
-  jsonIn,
   type Send,
+  tryParseJson,
   Unreachable,
 } from '../../../src/tools/client/portable.ts';
 import { chosenKey } from './chosen-key.ts';
@@ -160,14 +160,14 @@ async function send(call: Call, signer: Signer | undefined): Promise<Reply> {
 }
 
 function outputOf<T>(path: string, response: Reply): T {
-  const output = jsonIn(response.text);
+  const output = tryParseJson(response.text);
   if (response.status < 300 && output instanceof Object) return output as T;
   throw refusalOf(path, response);
 }
 
 /** The administration API says `outcome` and `reason` where DynamoDB has a name and a message, which some errors spell `Message`. */
 function refusalOf(path: string, { status, text }: Reply): ApiRefusal {
-  const body: Record<string, unknown> = Object(jsonIn(text));
+  const body: Record<string, unknown> = Object(tryParseJson(text));
   const { outcome = 'UnknownError', reason = `The response has the status ${status}.` } = body;
   return new ApiRefusal(
     path,

@@ -3,9 +3,9 @@ import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js';
 import {
   type Credentials,
+  credentialScope,
   derivedKey,
   type Hashes,
-  scopeOf,
   sign,
   type Unsigned,
 } from '../../../src/platform/sigv4/portable.ts';
@@ -32,7 +32,7 @@ export interface Signer extends Omit<SignIn, 'secretAccessKey'> {
 /** Returns a signer for the present day in UTC and the next one. */
 export function signerOf({ secretAccessKey, ...rest }: SignIn, nowMs: number): Signer {
   const keys = [nowMs, nowMs + DAY_MS].map((ms) => {
-    const scope = scopeOf(ms, rest.region);
+    const scope = credentialScope(ms, rest.region);
     return [dayOf(scope), bytesToHex(derivedKey(HASHES, secretAccessKey, scope))] as const;
   });
   return { ...rest, keys: Object.fromEntries(keys) };
@@ -44,7 +44,7 @@ export function signedHeaders(
   signer: Signer,
   nowMs: number,
 ): Record<string, string> | undefined {
-  const scope = scopeOf(nowMs, signer.region);
+  const scope = credentialScope(nowMs, signer.region);
   const key = signer.keys[dayOf(scope)];
   if (key === undefined) return undefined;
   return sign(HASHES, request, { ...signer, scope, key: hexToBytes(key) }, nowMs);

@@ -1,6 +1,6 @@
 import { invariant } from '../../base/invariant/index.ts';
 import { IN_FLIGHT_MAX, type RequestClass } from './classes.ts';
-import { tableOf } from './queue-key.ts';
+import { tableKeyOfQueue } from './queue-key.ts';
 import type { Arrival, Responder, Response } from './types.ts';
 
 /** Requests that begin within this time stop counting together, which saves a timer for each. */
@@ -64,14 +64,15 @@ export class ConcurrencyLimiter {
   /** Whether the requests of a queue's table leave room for another one. Without a queue, this says whether all queues have room. */
   hasRoomFor(queue?: number): boolean {
     return (
-      (queue === undefined ? this.#open : (this.#openOf.get(tableOf(queue)) ?? 0)) < IN_FLIGHT_MAX
+      (queue === undefined ? this.#open : (this.#openOf.get(tableKeyOfQueue(queue)) ?? 0)) <
+      IN_FLIGHT_MAX
     );
   }
 
   #countOpen(queue: number | undefined, weight: number): void {
     this.#open += weight;
     if (queue === undefined) return;
-    const table = tableOf(queue);
+    const table = tableKeyOfQueue(queue);
     this.#openOf.set(table, (this.#openOf.get(table) ?? 0) + weight);
   }
 

@@ -14,7 +14,7 @@
 export { Admission } from './admission.ts';
 export { LARGE_BYTES } from './classes.ts';
 export { OVERLOADED } from './lane.ts';
-export { type Api, type Front, requestPipeline } from './pipeline.ts';
+export { type Api, requestPipeline, type TransportStages } from './pipeline.ts';
 export { RequestRecorder } from './request-recorder.ts';
 export { isThrottling, type ThrottleDelay } from './throttle-delay.ts';
 export { type Arrival, type EventLoop, REQUEST_OVERHEAD_BYTES } from './types.ts';

@@ -15,12 +15,12 @@ import type { AdmissionCounters, Arrival, EventLoop, Handler } from './types.ts'
 export type Api = (request: ApiRequest) => Promise<ApiResponse>;
 
 /** The stages that belong to a transport. The server's are the audit log, routes and authentication. The simulator has none. */
-export interface Front<Request> extends Classifier<Request> {
+export interface TransportStages<Request> extends Classifier<Request> {
   serve(api: Api): Handler<Request>;
 }
 
 export interface PipelineOptions<Request> {
-  readonly front: Front<Request>;
+  readonly front: TransportStages<Request>;
   readonly api: Api;
   readonly loop: EventLoop;
   readonly counters: AdmissionCounters;

@@ -27,7 +27,7 @@ export function tableNameIn(body: Uint8Array): string | undefined {
 }
 
 /** The same number for both queues of a table. */
-export function tableOf(queue: number): number {
+export function tableKeyOfQueue(queue: number): number {
   return queue % TABLE_QUEUES;
 }
 

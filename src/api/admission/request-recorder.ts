@@ -1,17 +1,17 @@
 import { utf8Text } from '../../base/bytes/index.ts';
 import {
   type KeptRequest,
-  LAP_MIN_MS,
   type RecentRequests,
   SLOW_MS,
+  SPAN_MIN_MS,
   Trace,
 } from '../../base/monitor/index.ts';
 import { isTableName, operationOf } from '../dynamodb/index.ts';
-import { brokenRule } from './broken-rule.ts';
 import { OVERLOADED } from './lane.ts';
 import { tableNameIn } from './queue-key.ts';
 import { isThrottling } from './throttle-delay.ts';
 import type { Arrival, EventLoop, Responder, Response } from './types.ts';
+import { validationReason } from './validation-reason.ts';
 
 /** Traces the requests of a listener, and keeps those that were slow, throttled or failed under the ids that their clients get (O10). */
 export class RequestRecorder {
@@ -58,11 +58,11 @@ export class RequestRecorder {
     const { error, requestId: id = this.#nextId() } = response;
     const named = trace.table ?? trace.guessedTable;
     const found = named === undefined ? undefined : this.#recent.tableOf(named);
-    const place = typeof named === 'string' ? found : (found ?? response.table);
+    const tableOrIndex = typeof named === 'string' ? found : (found ?? response.table);
     // A statement may have any text in the place of a name.
     const { missingTable = '' } = trace;
     const isMissing = error?.endsWith('NotFoundException') && isTableName(missingTable);
-    const [table, index] = (isMissing ? undefined : place)?.split('/') ?? [];
+    const [table, index] = (isMissing ? undefined : tableOrIndex)?.split('/') ?? [];
     let reason = hasLeftOut && error === undefined ? trace.refusal : undefined;
     if (isThrottling(response)) reason = JSON.parse(utf8Text(response.body)).message;
     this.#recent.add({
@@ -71,7 +71,7 @@ export class RequestRecorder {
       operation,
       outcome: error ?? 'success',
       reason,
-      rule: error === 'ValidationException' ? brokenRule(response.body) : undefined,
+      rule: error === 'ValidationException' ? validationReason(response.body) : undefined,
       missingTable: isMissing ? missingTable : undefined,
       accessKey,
       table,
@@ -86,17 +86,17 @@ export class RequestRecorder {
   }
 }
 
-/** Adds up the laps of the same step and node. */
+/** Adds up the spans of the same step and node. */
 function waitsOf({ last }: Trace, ms: number): KeptRequest['waits'] {
   const waits: KeptRequest['waits'][number][] = [];
   let restMs = ms;
-  for (let lap = last; lap; lap = lap.before) {
-    const { step, node } = lap;
+  for (let span = last; span; span = span.before) {
+    const { step, node } = span;
     const same = waits.find((wait) => wait.step === step && wait.node === node);
-    if (same) same.ms += lap.ms;
-    else waits.push({ step, node, ms: lap.ms });
-    restMs -= lap.ms;
+    if (same) same.ms += span.ms;
+    else waits.push({ step, node, ms: span.ms });
+    restMs -= span.ms;
   }
-  if (restMs >= LAP_MIN_MS) waits.push({ step: 'rest', node: undefined, ms: restMs });
+  if (restMs >= SPAN_MIN_MS) waits.push({ step: 'rest', node: undefined, ms: restMs });
   return waits.sort((a, b) => b.ms - a.ms);
 }

@@ -1,20 +1,20 @@
-import { DEFAULT_PLACE, type Place } from '../policy/index.ts';
+import { type ArnScope, DEFAULT_ARN_SCOPE } from '../policy/index.ts';
 import { ApiError, validationError } from './errors.ts';
 
-export function tableArn({ region, account }: Place, name: string): string {
+export function tableArn({ region, account }: ArnScope, name: string): string {
   return `arn:aws:dynamodb:${region}:${account}:table/${name}`;
 }
 
 /** The ARN that is the same on every node: for policies, the audit log, and whatever is stored. */
 export function defaultArn(name: string): string {
-  return tableArn(DEFAULT_PLACE, name);
+  return tableArn(DEFAULT_ARN_SCOPE, name);
 }
 
 /** A resource that begins with a {@link defaultArn}, as this node shows it. Any other stays as it is. */
-export function shownArn(place: Place, resource: string): string {
+export function shownArn(arnScope: ArnScope, resource: string): string {
   return resource.replace(
     defaultArn('').slice(0, -'table/'.length),
-    tableArn(place, '').slice(0, -'table/'.length),
+    tableArn(arnScope, '').slice(0, -'table/'.length),
   );
 }
 
@@ -28,7 +28,7 @@ export const ARN_FORMAT =
   'Resource name must satisfy regular expression pattern: [a-zA-Z0-9_.-]+';
 export const MALFORMED_ARN = `Valid ARN ${ARN_FORMAT}`;
 
-interface Fields extends Place {
+interface Fields extends ArnScope {
   readonly partition: string;
   readonly vendor: string;
   readonly type: string;
@@ -42,16 +42,16 @@ function fieldsOf(arn: string): Fields | undefined {
 }
 
 /** The default ARN of a table stays valid when its cluster gets a region and an account. */
-function has(own: Place, named: Place, what: 'region' | 'account'): boolean {
+function has(own: ArnScope, named: ArnScope, what: 'region' | 'account'): boolean {
   const isDefault =
-    named.region === DEFAULT_PLACE.region && named.account === DEFAULT_PLACE.account;
+    named.region === DEFAULT_ARN_SCOPE.region && named.account === DEFAULT_ARN_SCOPE.account;
   return isDefault || own.takesAnyArn === true || named[what] === own[what];
 }
 
 const WRONG_REGION = 'Invalid AWS region';
 
 /** The constraints of a table's ARN, in the order in which DynamoDB checks them. */
-const CONSTRAINTS: readonly (readonly [string, (arn: Fields, own: Place) => boolean])[] = [
+const CONSTRAINTS: readonly (readonly [string, (arn: Fields, own: ArnScope) => boolean])[] = [
   ['Invalid AWS partition', ({ partition }) => PARTITION.test(partition)],
   ['Invalid vendor code', ({ vendor }) => vendor === 'dynamodb'],
   [WRONG_REGION, (arn, own) => has(own, arn, 'region')],
@@ -73,30 +73,30 @@ export function isArn(text: string): boolean {
 }
 
 /** The first constraint that the ARN breaks. Undefined: it names a table of this region, in some account. */
-export function brokenConstraint(arn: string, own: Place): string | undefined {
+export function violatedConstraint(arn: string, own: ArnScope): string | undefined {
   const fields = fieldsOf(arn);
   if (!fields) return MALFORMED_ARN;
   const broken = CONSTRAINTS.find(([, holds]) => !holds(fields, own))?.[0];
   // No region of AWS has the default name, so this is the only message that need not be DynamoDB's.
-  return broken === WRONG_REGION && own.region === DEFAULT_PLACE.region
+  return broken === WRONG_REGION && own.region === DEFAULT_ARN_SCOPE.region
     ? `${broken} (this cluster is in ${own.region}: name the table without an ARN, or give all nodes --region and --account)`
     : broken;
 }
 
 /** Returns the table's name in an ARN. Any other text is returned unchanged. */
-export function nameOf(nameOrArn: string): string {
+export function tableNameOfArn(nameOrArn: string): string {
   if (!isArn(nameOrArn)) return nameOrArn;
   const fields = fieldsOf(nameOrArn);
   return fields?.type === 'table' ? fields.name : nameOrArn;
 }
 
-function accountOf(nameOrArn: string, own: Place): string {
+function accountOf(nameOrArn: string, own: ArnScope): string {
   const fields = isArn(nameOrArn) ? fieldsOf(nameOrArn) : undefined;
   return !fields || has(own, fields, 'account') ? own.account : fields.account;
 }
 
 /** Throws an ApiError if one of the tables, whose names or ARNs are valid, belongs to another account. */
-export function refuseOtherAccounts(tables: readonly string[], own: Place): void {
+export function refuseOtherAccounts(tables: readonly string[], own: ArnScope): void {
   const accounts = new Set(tables.map((table) => accountOf(table, own)));
   if (accounts.size > 1)
     throw validationError(
@@ -111,8 +111,8 @@ export function refuseOtherAccounts(tables: readonly string[], own: Place): void
 }
 
 /** Throws an ApiError unless a well-formed ARN is that of a table here, as operations on tables do before anything else. */
-export function refuseForeignArn(arn: string, own: Place): void {
-  const broken = brokenConstraint(arn, own);
+export function refuseForeignArn(arn: string, own: ArnScope): void {
+  const broken = violatedConstraint(arn, own);
   if (broken === MALFORMED_ARN) return;
   if (broken) throw validationError(`${broken} in '${arn.slice(0, 1024)}'`);
   refuseOtherAccounts([arn], own);

@@ -3,11 +3,17 @@ import type { TestSettings } from '../../base/ports/index.ts';
 import type { Backups } from '../../cluster/backups/index.ts';
 import type { GlobalTables } from '../../cluster/regions/index.ts';
 import type { CallRegistry, Database, Origin } from '../../cluster/router/index.ts';
-import type { Caller, DynamoDbAction, EvaluationBudget, Place, Source } from '../policy/index.ts';
+import type {
+  ArnScope,
+  Caller,
+  DynamoDbAction,
+  EvaluationBudget,
+  Source,
+} from '../policy/index.ts';
+import type { AuditTrail } from './audit-trail.ts';
 import type { BatchReads } from './batch-reads.ts';
 import type { RouteQuestion } from './route-question.ts';
 import type { TableAttempt } from './table-attempt.ts';
-import type { Trail } from './trail.ts';
 
 /** Everything that the requests of one endpoint share. */
 export interface ApiContext {
@@ -23,7 +29,7 @@ export interface ApiContext {
   /** `host:port` under which clients reach this endpoint, for DescribeEndpoints. */
   readonly address: string;
   /** The region and the account of the ARNs in responses, if they are not the defaults. */
-  readonly place?: Place | undefined;
+  readonly arnScope?: ArnScope | undefined;
   /** Without it, each batch is bounded by itself. */
   readonly batchReads?: BatchReads | undefined;
   /** The name of a table as the node's map has it, if it has one of this name. Without it, a request that fails before it looks for its table has none. */
@@ -53,7 +59,7 @@ export interface Call extends Omit<ApiContext, 'isAudited' | 'knownTable'>, Orig
   /** The name of the operation, such as `PutItem`. */
   readonly operation: string;
   readonly access: Access;
-  readonly place: Place;
+  readonly arnScope: ArnScope;
   /**
    * The body as it was sent. It is empty as soon as the operation has returned its promise: it lies
    * in a chunk of the socket, which may be large and must not stay in memory until the response is
@@ -86,7 +92,7 @@ export interface Call extends Omit<ApiContext, 'isAudited' | 'knownTable'>, Orig
   /** Undefined if there is no caller. */
   readonly budget: EvaluationBudget | undefined;
   /** Undefined if the node has no audit log. */
-  readonly trail: Trail | undefined;
+  readonly trail: AuditTrail | undefined;
   /** Undefined unless the client routes its requests by their keys. */
   readonly route?: RouteQuestion | undefined;
 }

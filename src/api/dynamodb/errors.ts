@@ -114,7 +114,7 @@ export function notBuilt(what: string): ApiError {
 }
 
 /** The name of an error within a response: `DuplicateItem`, `ValidationError`. */
-export function codeOf(name: ErrorName): string {
+export function shortErrorName(name: ErrorName): string {
   const short = name.replace(/Exception$/, '');
   return short === 'Validation' || short === 'Throttling' ? `${short}Error` : short;
 }

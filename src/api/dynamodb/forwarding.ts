@@ -1,5 +1,5 @@
 import { utf8, utf8Text } from '../../base/bytes/index.ts';
-import { type Place, REGION } from '../policy/index.ts';
+import { type ArnScope, REGION } from '../policy/index.ts';
 import { authorize, authorizeTable } from './access/authorize.ts';
 import { defaultArn, tableArn } from './arn.ts';
 import type { Call } from './call.ts';
@@ -42,13 +42,14 @@ export function forwarded(call: Call, { region, send }: Forwarding): Promise<Uin
     ? Object(parseBody(call.body))
     : {};
   const updates = operation === 'UpdateTable' ? parameters['ReplicaUpdates'] : undefined;
-  const action = updates === undefined ? undefined : actionOnOwnReplica(updates, call.place.region);
+  const action =
+    updates === undefined ? undefined : actionOnOwnReplica(updates, call.arnScope.region);
   if (!FORWARDED.has(operation) || (updates !== undefined && !action))
     throw validationError(
-      `The request is signed for ${region}, and this endpoint serves ${call.place.region}. Send ${operation} to an endpoint of ${region}, or sign it for ${call.place.region} or ${REGION}`,
+      `The request is signed for ${region}, and this endpoint serves ${call.arnScope.region}. Send ${operation} to an endpoint of ${region}, or sign it for ${call.arnScope.region} or ${REGION}`,
     );
   const name = tableNameIn(parameters);
-  const body = forPeer(parameters, { ...call.place, region }) ?? utf8Text(call.body);
+  const body = forPeer(parameters, { ...call.arnScope, region }) ?? utf8Text(call.body);
   const answer = async () => {
     const found = await call.database.catalogue.describeTable(name);
     if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
@@ -72,7 +73,10 @@ export function forwarded(call: Call, { region, send }: Forwarding): Promise<Uin
  * Tools make the ARN of a replica from that of this region's table, but the peer may have another account. It knows the table by its
  * default ARN, too. Undefined if the request has no such ARN.
  */
-function forPeer(parameters: Readonly<Record<string, unknown>>, peer: Place): string | undefined {
+function forPeer(
+  parameters: Readonly<Record<string, unknown>>,
+  peer: ArnScope,
+): string | undefined {
   const name = tableNameIn(parameters);
   const member = ['TableName', 'ResourceArn'].find(
     (one) => parameters[one] === tableArn(peer, name),

@@ -1,6 +1,7 @@
 import { ROUTE_HEADER } from '../../base/hints/index.ts';
-import { DEFAULT_PLACE, EvaluationBudget } from '../policy/index.ts';
+import { DEFAULT_ARN_SCOPE, EvaluationBudget } from '../policy/index.ts';
 import { authorizeAccount } from './access/authorize.ts';
+import { AuditTrail } from './audit-trail.ts';
 import type { ApiContext, Call } from './call.ts';
 import { isTableName } from './decode/table-name.ts';
 import { JsonBody } from './encode/body.ts';
@@ -9,8 +10,7 @@ import { type Forwarding, forwarded } from './forwarding.ts';
 import { OPERATIONS, type OperationTraits, OWN_OPERATIONS, SERVICES } from './operations.ts';
 import type { ReadProbe } from './read-probe.ts';
 import { RouteQuestion } from './route-question.ts';
-import { finished, tableCallOf, untilApplied } from './table-calls.ts';
-import { Trail } from './trail.ts';
+import { fenceOtherAttempts, tableCallOf, untilApplied } from './table-calls.ts';
 
 /** A request as it arrives over HTTP. */
 export interface ApiRequest
@@ -42,7 +42,7 @@ export interface ApiResponse {
   /** See `Call`. */
   readonly table?: string | undefined;
   readonly usage?: Call['usage'];
-  readonly trail?: Trail | undefined;
+  readonly trail?: AuditTrail | undefined;
   /** Further headers: name, value, name, value. */
   readonly headers?: readonly string[] | undefined;
 }
@@ -77,7 +77,7 @@ const RELEASED = new Uint8Array();
 
 /** Handles one request. Rejects only on an internal error, never because of the client or the cluster. */
 export function handle(request: ApiRequest, context: ApiContext): Promise<ApiResponse> {
-  const trail = context.isAudited ? new Trail() : undefined;
+  const trail = context.isAudited ? new AuditTrail() : undefined;
   const route = request.route === undefined ? undefined : new RouteQuestion(request.route);
   const response = respond(request, context, trail, route);
   if (!trail && !route) return response;
@@ -91,7 +91,7 @@ export function handle(request: ApiRequest, context: ApiContext): Promise<ApiRes
 function respond(
   request: ApiRequest,
   context: ApiContext,
-  trail: Trail | undefined,
+  trail: AuditTrail | undefined,
   route: RouteQuestion | undefined,
 ): Promise<ApiResponse> {
   const { target, body, invocationId, attempt, caller, source, host, onBackoff } = request;
@@ -104,7 +104,14 @@ function respond(
     const obstacle = mayChange ? context.writeObstacle?.() : undefined;
     if (obstacle !== undefined)
       throw new ApiError('InternalServerError', `Nothing was changed, because ${obstacle}`);
-    const { database, backups, globalTables, address, place = DEFAULT_PLACE, batchReads } = context;
+    const {
+      database,
+      backups,
+      globalTables,
+      address,
+      arnScope = DEFAULT_ARN_SCOPE,
+      batchReads,
+    } = context;
     const call = {
       operation: name,
       access,
@@ -133,7 +140,7 @@ function respond(
       backups,
       globalTables,
       address,
-      place,
+      arnScope,
       batchReads,
       hasPlainVolumes: context.hasPlainVolumes,
     };
@@ -145,7 +152,7 @@ function respond(
       ? forwarded(call, request.forwarding)
       : operation.answer(call);
     call.body = RELEASED;
-    return (call.tableCall ? finished(call, answer) : answer).then(
+    return (call.tableCall ? fenceOtherAttempts(call, answer) : answer).then(
       (output) => success(output, call),
       (error: unknown) => failure(error, tableOf(call, context)),
     );

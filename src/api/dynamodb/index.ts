@@ -16,13 +16,14 @@
 
 export { mayScanKeys } from './access/may-scan-keys.ts';
 export { replicationGate } from './access/regions.ts';
-export { defaultArn, nameOf, tableArn } from './arn.ts';
+export { defaultArn, tableArn, tableNameOfArn } from './arn.ts';
+export { AuditTrail } from './audit-trail.ts';
 export { ROW_RULES } from './backups/row-rules.ts';
 export { BatchReads } from './batch-reads.ts';
 export type { ApiContext } from './call.ts';
 export { isTableName } from './decode/table-name.ts';
 export { DEFAULT_KMS_KEY, kmsKeyArn } from './encode/table-description.ts';
-export { ApiError, codeOf, ERRORS, type ErrorName } from './errors.ts';
+export { ApiError, ERRORS, type ErrorName, shortErrorName } from './errors.ts';
 export { keyEqualitiesOf } from './expression/key-equalities.ts';
 export { type ApiRequest, type ApiResponse, errorResponse, handle, operationOf } from './handle.ts';
 export { withKeyRates } from './key-rates.ts';
@@ -34,6 +35,5 @@ export { attemptNumber, mayBeRetry } from './plan/retry-token.ts';
 export { type EarlierItem, ReadProbe, type ReadReport } from './read-probe.ts';
 export { decodeIterator, END_POSITION } from './stream-names.ts';
 export { throttled } from './throttled-database.ts';
-export { Trail } from './trail.ts';
 export { cancellation, errorFor } from './transactions/cancellation.ts';
 export { tableNamedIn } from './usage.ts';

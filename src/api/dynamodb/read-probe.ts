@@ -19,7 +19,7 @@ import {
 } from '../../state/item/index.ts';
 import { accept } from './decode/attributes.ts';
 import { keyAttributes } from './key-attributes.ts';
-import { keyOfKey, matching } from './plan/key.ts';
+import { checkedKeyValue, keyOfKey } from './plan/key.ts';
 import { NO_LIMIT, PAGE_ITEMS_MIN } from './plan/page-limits.ts';
 
 /** An item as it was before a write, in the JSON of the API. `item` is undefined if there was none. */
@@ -125,12 +125,12 @@ export class ReadProbe {
     const locate = (item: Item) => {
       const key = keyOfKey(
         table,
-        new Map(keyAttributes(table).map((one) => [one.name, matching(one, item)])),
+        new Map(keyAttributes(table).map((one) => [one.name, checkedKeyValue(one, item)])),
       );
       const own = storageKey(table.id, key);
       if (!index) return [{ key, at: own, cursor: own }];
       if (!sortKey || !item.has(sortKey.name)) return [];
-      const at = indexEntryKey(index.id, key, encodeKeyValue(matching(sortKey, item)));
+      const at = indexEntryKey(index.id, key, encodeKeyValue(checkedKeyValue(sortKey, item)));
       return [{ key, at, cursor: encodeIndexPlace(at, own) }];
     };
     const order = (a: Uint8Array, b: Uint8Array) =>

@@ -1,11 +1,11 @@
 import { crc32c, utf8 } from '../../base/bytes/index.ts';
 import type { SegmentRecord, ShardEpoch, Stream } from '../../state/controller/index.ts';
-import { type Place, REGION } from '../policy/index.ts';
+import { type ArnScope, REGION } from '../policy/index.ts';
 
 // The texts by which clients know streams, their shards and their records.
 
 /** The Kinesis adapter for DynamoDB Streams accepts only regions of AWS, and `ddblocal`. Requests may name any. */
-export function streamRegion({ region }: Place): string {
+export function streamRegion({ region }: ArnScope): string {
   return region === REGION ? 'ddblocal' : region;
 }
 
@@ -20,8 +20,8 @@ export function streamLabel({ createdAt }: Pick<Stream, 'createdAt'>): string {
   return new Date(createdAt).toISOString().slice(0, -1);
 }
 
-export function streamArn(place: Place, stream: StreamName): string {
-  return `arn:aws:dynamodb:${streamRegion(place)}:${place.account}:table/${stream.tableName}/stream/${streamLabel(stream)}`;
+export function streamArn(arnScope: ArnScope, stream: StreamName): string {
+  return `arn:aws:dynamodb:${streamRegion(arnScope)}:${arnScope.account}:table/${stream.tableName}/stream/${streamLabel(stream)}`;
 }
 
 /** Undefined if the text is not the ARN of a stream. */
@@ -54,7 +54,7 @@ export function sequenceNumberOf({ shard, epoch }: ShardEpoch, position: number)
 }
 
 /** Undefined if the text is not a sequence number of this segment. */
-export function positionIn(text: string, segment: ShardEpoch): number | undefined {
+export function parseSequenceNumber(text: string, segment: ShardEpoch): number | undefined {
   const position = /^\d{35}$/.test(text) ? Number(text.slice(10, 25)) : undefined;
   return position !== undefined && sequenceNumberOf(segment, position) === text
     ? position

@@ -1,6 +1,6 @@
 import { toHex, utf8Text } from '../../base/bytes/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
-import { asStep, noting, type Origin, UNAVAILABLE } from '../../cluster/router/index.ts';
+import { asStep, type Origin, UNAVAILABLE, withReceiptNote } from '../../cluster/router/index.ts';
 import type { CallReceipt, Table } from '../../state/controller/index.ts';
 import type { Call } from './call.ts';
 import { ApiError, ERRORS } from './errors.ts';
@@ -32,7 +32,7 @@ export function untilApplied(hasLeft: Origin['hasLeft']): Pick<Origin, 'hasLeft'
  * Holds back the response of a retry until the controller refuses the other attempts. If another attempt has taken effect, its response
  * replaces the outcome of this one, which may well be an error such as that the table is gone.
  */
-export async function finished(
+export async function fenceOtherAttempts(
   { calls, tableCall }: Call,
   answer: Promise<Uint8Array>,
 ): Promise<Uint8Array> {
@@ -61,7 +61,7 @@ export async function refuseIfLate(call: Call): Promise<void> {
  * of a repeated change.
  */
 export async function keepResponse(call: Call, response: Uint8Array): Promise<void> {
-  await call.calls?.mayProceed(noting(call, utf8Text(response)));
+  await call.calls?.mayProceed(withReceiptNote(call, utf8Text(response)));
 }
 
 export function tableIn({ table }: CallReceipt): Table {

@@ -4,7 +4,7 @@ import type { IndexThroughput, Table, TableId } from '../../state/controller/ind
 import type { WriteOutcome } from '../../state/item/index.ts';
 import {
   type Cost,
-  partsOf,
+  costBreakdown,
   readUnits,
   transactionReadUnits,
   transactionWriteCost,
@@ -163,7 +163,7 @@ class CapacityLease {
   }
 
   useForWrite({ id, spec }: Table, cost: Cost): void {
-    const { table, local, global } = partsOf(cost);
+    const { table, local, global } = costBreakdown(cost);
     this.use(
       id,
       'write',

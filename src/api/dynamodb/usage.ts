@@ -1,5 +1,5 @@
 import type { TableUsage } from '../../base/monitor/index.ts';
-import { nameOf } from './arn.ts';
+import { tableNameOfArn } from './arn.ts';
 import type { Call } from './call.ts';
 import { isObject, type JsonObject } from './decode/json.ts';
 import { memberIn } from './decode/members.ts';
@@ -25,10 +25,10 @@ export function charge(
 /** The first table that the parameters of a request name, before they are validated. Statements of PartiQL are not parsed for this. */
 export function tableNamedIn(json: JsonObject): string | undefined {
   const { TableName, RequestItems, TransactItems } = json;
-  if (typeof TableName === 'string') return nameOf(TableName);
-  if (isObject(RequestItems)) return nameOf(Object.keys(RequestItems)[0] ?? '');
+  if (typeof TableName === 'string') return tableNameOfArn(TableName);
+  if (isObject(RequestItems)) return tableNameOfArn(Object.keys(RequestItems)[0] ?? '');
   const member = Array.isArray(TransactItems) ? memberIn(TransactItems[0]) : undefined;
   const action = isObject(member) ? Object.values(member).find(isObject) : undefined;
   const name = action?.['TableName'];
-  return typeof name === 'string' ? nameOf(name) : undefined;
+  return typeof name === 'string' ? tableNameOfArn(name) : undefined;
 }

@@ -3,7 +3,7 @@ import { PolicyError } from './json.ts';
 const MAPPED = 0xffffn;
 
 /** An address in 128 bits. One of IPv4 is mapped (`::ffff:10.0.0.1`), as a listener for both versions reports it. */
-export function addressOf(text: string): bigint | undefined {
+export function parseIpAddress(text: string): bigint | undefined {
   const [plain = ''] = text.split('%');
   const halves = (plain.includes(':') ? plain : `::ffff:${plain}`).split('::');
   if (halves.length > 2 || !/[:.]/.test(plain)) return undefined;
@@ -27,10 +27,10 @@ function groupsOf(text: string): number[] {
 }
 
 /** The test for a range such as `10.0.0.0/8`, or for one address. A range of IPv6 has no addresses of IPv4. */
-export function rangeOf(text: string): (address: bigint) => boolean {
+export function cidrMatcher(text: string): (address: bigint) => boolean {
   const width = text.includes(':') ? 128 : 32;
   const [first = '', bits = String(width), ...rest] = text.split('/');
-  const base = addressOf(first);
+  const base = parseIpAddress(first);
   if (base === undefined || rest.length > 0 || !/^\d{1,3}$/.test(bits) || Number(bits) > width) {
     throw new PolicyError(`${text} is not a range of IP addresses`);
   }

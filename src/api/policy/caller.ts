@@ -1,4 +1,4 @@
-import { ACCOUNT } from './place.ts';
+import { ACCOUNT } from './arn-scope.ts';
 
 /** The name of the caller that has the master key. No access key may have it. */
 export const ROOT = 'root';

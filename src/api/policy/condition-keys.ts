@@ -1,6 +1,6 @@
+import { ACCOUNT } from './arn-scope.ts';
 import { principalArn, type Source } from './caller.ts';
 import { PolicyError } from './json.ts';
-import { ACCOUNT } from './place.ts';
 
 /** The request may reach any value: a Scan reads every partition key, and a read of whole items every attribute. */
 export const EVERY = Symbol('every value');
@@ -11,7 +11,7 @@ export type Values = readonly string[] | typeof EVERY;
 type Tags = readonly { readonly key: string; readonly value: string }[];
 
 /** The values that conditions can test for one action on one resource. */
-export interface Facts {
+export interface RequestContext {
   readonly source?: Source | undefined;
   readonly leadingKeys?: Values | undefined;
   /** The values of the second, third and fourth attribute of the partition key of a global index. */
@@ -29,7 +29,7 @@ export interface Facts {
   readonly tagKeys?: readonly string[] | undefined;
 }
 
-type Reader = (facts: Facts, name: string) => Values;
+type Reader = (facts: RequestContext, name: string) => Values;
 
 const one = (value: string | boolean | undefined): Values =>
   value === undefined ? [] : [String(value)];

@@ -1,14 +1,14 @@
-import { addressOf, rangeOf } from './addresses.ts';
-import { EVERY, type Facts, readerOf } from './condition-keys.ts';
+import { cidrMatcher, parseIpAddress } from './addresses.ts';
+import { EVERY, type RequestContext, readerOf } from './condition-keys.ts';
 import type { EvaluationBudget } from './evaluation-budget.ts';
-import type { Needs } from './grammar.ts';
-import { membersOf, PolicyError, textsOf } from './json.ts';
+import type { PolicyRequirements } from './grammar.ts';
+import { asStrings, membersOf, PolicyError } from './json.ts';
 import { matches, patternOf, substituted, type Variables } from './pattern.ts';
 
 /** Undefined if it may hold for one part of the request and not for another. That is enough for a Deny, but not for an Allow. */
 type Truth = boolean | undefined;
 
-export type Condition = (facts: Facts, budget: EvaluationBudget) => Truth;
+export type Condition = (facts: RequestContext, budget: EvaluationBudget) => Truth;
 
 /** The steps of looking at one value, tag or range, and of reading one character of an address. */
 const LOOKUP_STEPS = 10;
@@ -45,10 +45,10 @@ const bool: Comparison = (wanted) => {
 };
 
 const inRange: Comparison = (wanted) => {
-  const ranges = wanted.map(rangeOf);
+  const ranges = wanted.map(cidrMatcher);
   return (value, budget) => {
     budget.spend(ADDRESS_STEPS * value.length + LOOKUP_STEPS * ranges.length);
-    const address = addressOf(value);
+    const address = parseIpAddress(value);
     return address === undefined ? undefined : ranges.some((has) => has(address));
   };
 };
@@ -75,14 +75,14 @@ export function conditionsOf(
   json: unknown,
   name: string,
   variables: Variables | undefined,
-  needs: Needs,
+  needs: PolicyRequirements,
 ): Condition[] {
   return [...membersOf(json, 'Condition')].flatMap(([operator, block]) =>
     [...membersOf(block, operator)].map(([key, wanted]): Condition => {
-      const holds = testOf(operator, textsOf(wanted, key), variables);
+      const holds = testOf(operator, asStrings(wanted, key), variables);
       const read = readerOf(key);
       if (/^aws:principal(account|arn)$/i.test(key))
-        needs.principalValues.push(...textsOf(wanted, key));
+        needs.principalValues.push(...asStrings(wanted, key));
       return (facts, budget) => {
         const tags = (facts.requestTags?.length ?? 0) + (facts.resourceTags?.length ?? 0);
         budget.spend(LOOKUP_STEPS * (1 + tags));
@@ -99,7 +99,7 @@ export function returnValuesNamedIn(json: unknown): string[] {
     .filter(([operator]) => !operator.includes('Not'))
     .flatMap(([operator, block]) => [...membersOf(block, operator)])
     .filter(([key]) => key.toLowerCase() === 'dynamodb:returnvalues')
-    .flatMap(([key, wanted]) => textsOf(wanted, key).map((text) => text.toUpperCase()));
+    .flatMap(([key, wanted]) => asStrings(wanted, key).map((text) => text.toUpperCase()));
 }
 
 function testOf(

@@ -1,9 +1,10 @@
 import { byteLengthUtf8 } from '../../base/bytes/index.ts';
 import { actionPattern, isOfBuckets, isOfOtherService } from './actions.ts';
+import { ACCOUNT } from './arn-scope.ts';
 import { type Condition, conditionsOf, returnValuesNamedIn } from './conditions.ts';
 import type { EvaluationBudget } from './evaluation-budget.ts';
-import { Needs } from './grammar.ts';
-import { listOf, membersOf, PolicyError, parseJson, textsOf } from './json.ts';
+import { PolicyRequirements } from './grammar.ts';
+import { asList, asStrings, membersOf, PolicyError, parseJson } from './json.ts';
 import {
   matches,
   matchesAllFrom,
@@ -12,8 +13,7 @@ import {
   type Variables,
   variablesOf,
 } from './pattern.ts';
-import { ACCOUNT } from './place.ts';
-import { coverageOf } from './principals.ts';
+import { matchPrincipal } from './principals.ts';
 import { BUCKET_ARN, resourcePattern } from './resources.ts';
 
 /** A policy belongs to a key or a session, or else to a table. Only the latter names principals. */
@@ -45,8 +45,8 @@ const DENY_ALL: Statement = {
  * Returns the cluster features that a policy requires. A string is the reason why the text is not a valid policy, as a sentence
  * without full stop.
  */
-export function checkPolicy(text: string, kind: PolicyKind): Readonly<Needs> | string {
-  const needs = new Needs();
+export function checkPolicy(text: string, kind: PolicyKind): Readonly<PolicyRequirements> | string {
+  const needs = new PolicyRequirements();
   const parsed = tryToParse(text, kind, '', needs);
   return typeof parsed === 'string' ? parsed : needs;
 }
@@ -61,7 +61,10 @@ export function policyMistake(text: string): string | undefined {
  * Conditions see the default account, whichever one the node shows. A new policy that waits for the shown one would never hold, and its Deny
  * would protect nothing. Returns that as a sentence without full stop, or undefined.
  */
-export function accountMistake(needs: Readonly<Needs>, account: string): string | undefined {
+export function accountMistake(
+  needs: Readonly<PolicyRequirements>,
+  account: string,
+): string | undefined {
   const value = needs.principalValues.find((text) => text.split(':').includes(account));
   if (value === undefined || account === ACCOUNT) return undefined;
   return `A condition on ${value} would match no key: in conditions, write the account as ${ACCOUNT}`;
@@ -74,7 +77,7 @@ export function storedPolicy(text: string): string {
 
 /** The statements for the caller of this name, with the variables replaced. A policy with a mistake denies everything. */
 export function statementsOf(text: string, kind: PolicyKind, name: string): readonly Statement[] {
-  const parsed = tryToParse(text, kind, name, new Needs());
+  const parsed = tryToParse(text, kind, name, new PolicyRequirements());
   return typeof parsed === 'string' ? [DENY_ALL] : parsed;
 }
 
@@ -82,7 +85,7 @@ function tryToParse(
   text: string,
   kind: PolicyKind,
   name: string,
-  needs: Needs,
+  needs: PolicyRequirements,
 ): Statement[] | string {
   try {
     return parse(text, kind, name, needs);
@@ -94,7 +97,12 @@ function tryToParse(
 
 const MEMBERS = ['Sid', 'Effect', 'Action', 'NotAction', 'Resource', 'NotResource', 'Condition'];
 
-function parse(text: string, kind: PolicyKind, name: string, needs: Needs): Statement[] {
+function parse(
+  text: string,
+  kind: PolicyKind,
+  name: string,
+  needs: PolicyRequirements,
+): Statement[] {
   checkSize(text, kind);
   const policy = membersOf(parseJson(text), 'The policy', ['Version', 'Id', 'Statement']);
   const version = policy.get('Version');
@@ -103,12 +111,12 @@ function parse(text: string, kind: PolicyKind, name: string, needs: Needs): Stat
   }
   const variables = version === '2012-10-17' ? variablesOf(name) : undefined;
   const known = kind === 'resource' ? [...MEMBERS, 'Principal'] : MEMBERS;
-  return listOf(policy.get('Statement'), 'Statement').flatMap((json) => {
+  return asList(policy.get('Statement'), 'Statement').flatMap((json) => {
     const members = membersOf(json, 'A statement', known);
     const statement = statementOf(members, name, variables, needs);
     if (kind === 'identity') return statement ?? [];
     const isDeny = members.get('Effect') === 'Deny';
-    const coverage = coverageOf(members.get('Principal'), name, isDeny, needs);
+    const coverage = matchPrincipal(members.get('Principal'), name, isDeny, needs);
     return statement && coverage ? { ...statement, isByName: coverage === 'named' } : [];
   });
 }
@@ -146,7 +154,7 @@ function statementOf(
   members: ReadonlyMap<string, unknown>,
   name: string,
   variables: Variables | undefined,
-  needs: Needs,
+  needs: PolicyRequirements,
 ): Statement | undefined {
   const effect = members.get('Effect');
   if (effect !== 'Allow' && effect !== 'Deny') {
@@ -208,7 +216,7 @@ function selectionOf(members: ReadonlyMap<string, unknown>, member: string): Sel
     throw new PolicyError(`A statement must have either ${member} or Not${member}`);
   }
   const given = isNegated ? `Not${member}` : member;
-  return { texts: textsOf(members.get(given), given), isNegated };
+  return { texts: asStrings(members.get(given), given), isNegated };
 }
 
 function testOf(

@@ -1,5 +1,5 @@
 /** Collects what a policy needs of the cluster while it is parsed. */
-export class Needs {
+export class PolicyRequirements {
   /** The keys that are named as principals. */
   readonly keys = new Set<string>();
   /** The values with which conditions compare the account or the ARN of the caller. */

@@ -8,12 +8,19 @@
  */
 export type { AdminAction, BackupAction, BucketAction, DynamoDbAction } from './actions.ts';
 export { DYNAMODB_ACTIONS, REPLICATE } from './actions.ts';
+export {
+  ARN_SCOPE_FORMS,
+  type ArnScope,
+  arnScopeForTests,
+  checkedArnScope,
+  DEFAULT_ARN_SCOPE,
+  REGION,
+} from './arn-scope.ts';
 export { type Caller, LOCAL_IDENTITY, principalArn, ROOT, type Source } from './caller.ts';
-export { EVERY, type Facts, type Values } from './condition-keys.ts';
+export { EVERY, type RequestContext, type Values } from './condition-keys.ts';
 export { accountMistake, checkPolicy, policyMistake, storedPolicy } from './document.ts';
 export { EvaluationBudget } from './evaluation-budget.ts';
 export { NAMED_POLICIES, namedPolicyOf } from './named-policies.ts';
-export { DEFAULT_PLACE, PLACE_FORMS, type Place, placeForTests, placeOf, REGION } from './place.ts';
 export { BUCKET_ARN } from './resources.ts';
 export {
   type AccessDecision,

@@ -45,7 +45,7 @@ export function membersOf(
 }
 
 /** IAM takes one value in place of a list. */
-export function listOf(json: unknown, what: string): readonly unknown[] {
+export function asList(json: unknown, what: string): readonly unknown[] {
   if (json === undefined) throw new PolicyError(`${what} is missing`);
   if (!Array.isArray(json)) return [json];
   if (json.length === 0) throw new PolicyError(`${what} is empty`);
@@ -53,8 +53,8 @@ export function listOf(json: unknown, what: string): readonly unknown[] {
 }
 
 /** Booleans and integers count as their texts. Other numbers may have lost digits. */
-export function textsOf(json: unknown, what: string): string[] {
-  return listOf(json, what).map((each) => {
+export function asStrings(json: unknown, what: string): string[] {
+  return asList(json, what).map((each) => {
     if (typeof each === 'string' || typeof each === 'boolean' || Number.isSafeInteger(each))
       return String(each);
     throw new PolicyError(`${what} must be a string or a list of strings`);

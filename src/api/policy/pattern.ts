@@ -1,7 +1,7 @@
+import { ACCOUNT } from './arn-scope.ts';
 import { principalArn } from './caller.ts';
 import type { EvaluationBudget } from './evaluation-budget.ts';
 import { PolicyError } from './json.ts';
-import { ACCOUNT } from './place.ts';
 
 const ANY_TEXT = -1;
 const ANY_CHARACTER = -2;

@@ -1,6 +1,6 @@
 import { principalArn } from './caller.ts';
-import type { Needs } from './grammar.ts';
-import { membersOf, PolicyError, textsOf } from './json.ts';
+import type { PolicyRequirements } from './grammar.ts';
+import { asStrings, membersOf, PolicyError } from './json.ts';
 
 /** The kinds of principals beside `AWS`. None of them is a key. */
 const OTHER_KINDS = ['Service', 'Federated', 'CanonicalUser'];
@@ -11,22 +11,32 @@ const ROLE =
   /^arn:aws[\w-]*:(iam::\d{12}:role|sts::\d{12}:(assumed-role|federated-user))\/[^*?$]+$/;
 
 /** How the `Principal` of a statement covers a key: as one of many, by its name, or not at all. */
-export type Coverage = 'anybody' | 'named' | undefined;
+export type PrincipalMatch = 'anybody' | 'named' | undefined;
 
 /** As in AWS, an Allow for the account leaves the decision to the policies of its keys, and a Deny for it meets all of them. */
-export function coverageOf(json: unknown, name: string, isDeny: boolean, needs: Needs): Coverage {
+export function matchPrincipal(
+  json: unknown,
+  name: string,
+  isDeny: boolean,
+  needs: PolicyRequirements,
+): PrincipalMatch {
   if (json === '*') return 'anybody';
   if (json === undefined) throw new PolicyError('Principal is missing');
   const members = membersOf(json, 'Principal', ['AWS', ...OTHER_KINDS]);
   const found = [...members].flatMap(([kind, given]) =>
-    textsOf(given, 'Principal').map((text) =>
+    asStrings(given, 'Principal').map((text) =>
       kind === 'AWS' ? coverageBy(text, name, isDeny, needs) : undefined,
     ),
   );
   return found.includes('anybody') ? 'anybody' : found.find((one) => one !== undefined);
 }
 
-function coverageBy(text: string, name: string, isDeny: boolean, needs: Needs): Coverage {
+function coverageBy(
+  text: string,
+  name: string,
+  isDeny: boolean,
+  needs: PolicyRequirements,
+): PrincipalMatch {
   if (text === '*') return 'anybody';
   const user = USER.exec(text)?.[1];
   if (WHOLE_ACCOUNT.test(text)) return isDeny ? 'anybody' : undefined;

@@ -1,6 +1,6 @@
+import { ACCOUNT, REGION } from './arn-scope.ts';
 import { PolicyError } from './json.ts';
 import { matches, type Pattern, patternOf, type Variables } from './pattern.ts';
-import { ACCOUNT, REGION } from './place.ts';
 
 const ARN_FIELDS = ['arn', 'aws', 'dynamodb', REGION, ACCOUNT, 'table'];
 /** The positions of partition, region and account, which separate nothing here. */

@@ -1,5 +1,5 @@
 import { type Caller, principalArn, type Source } from './caller.ts';
-import type { Facts } from './condition-keys.ts';
+import type { RequestContext } from './condition-keys.ts';
 import type { Condition } from './conditions.ts';
 import type { Statement } from './document.ts';
 import { BudgetSpentError, EvaluationBudget } from './evaluation-budget.ts';
@@ -15,7 +15,8 @@ export type AccessDecision =
   | 'too-costly';
 
 /** The verdict of the policies on one action of one caller on one resource. It is a function if conditions have a part in it. */
-export type Rights = AccessDecision | ((facts: Facts, budget?: EvaluationBudget) => AccessDecision);
+export type Rights =
+  AccessDecision | ((facts: RequestContext, budget?: EvaluationBudget) => AccessDecision);
 
 type Policy = readonly Statement[];
 
@@ -87,7 +88,7 @@ function readsOfUpdates(statements: Policy, budget: EvaluationBudget): Policy {
 }
 
 function rightsBy(key: Policy, table: Policy, sessions: readonly Policy[]): Rights {
-  const decide = (facts: Facts, budget = new EvaluationBudget()): AccessDecision => {
+  const decide = (facts: RequestContext, budget = new EvaluationBudget()): AccessDecision => {
     try {
       if (denies(key, facts, budget)) return 'denied-by-key';
       if (denies(table, facts, budget)) return 'denied-by-table';
@@ -111,7 +112,7 @@ function tooCostly(error: unknown): AccessDecision {
   throw error;
 }
 
-function denies(policy: Policy, facts: Facts, budget: EvaluationBudget): boolean {
+function denies(policy: Policy, facts: RequestContext, budget: EvaluationBudget): boolean {
   budget.spend(policy.length);
   return policy.some(
     ({ isDeny, conditions }) =>
@@ -119,7 +120,7 @@ function denies(policy: Policy, facts: Facts, budget: EvaluationBudget): boolean
   );
 }
 
-function allows(policy: Policy, facts: Facts, budget: EvaluationBudget): boolean {
+function allows(policy: Policy, facts: RequestContext, budget: EvaluationBudget): boolean {
   return policy.some(
     ({ isDeny, conditions }) =>
       !isDeny && conditions.every((holds) => holds(facts, budget) === true),

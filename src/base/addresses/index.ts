@@ -36,12 +36,12 @@ export function isUnspecified(address: string): boolean {
 }
 
 /** Whether it is a loopback or an unspecified address, both of which lead every caller to its own machine. */
-export function isOfEveryMachine(address: string): boolean {
+export function isLoopbackOrUnspecified(address: string): boolean {
   return scopeOf(address) !== undefined;
 }
 
 /** The host that a connection to `host` reaches. One to an unspecified address goes to the caller's own machine. */
-export function reachedAt(host: string): string {
+export function connectableHost(host: string): string {
   if (!isUnspecified(host)) return host;
   return host.includes(':') ? '[::1]' : '127.0.0.1';
 }

@@ -45,16 +45,16 @@ export function toHex(bytes: Uint8Array): string {
 const ARGUMENTS_MAX = 4096;
 
 /** A text with one character for each byte, under which a key can be kept in a `Map`. */
-export function nameOf(key: Uint8Array): string {
+export function toLatin1(key: Uint8Array): string {
   if (key.length <= ARGUMENTS_MAX) return Reflect.apply(String.fromCharCode, undefined, key);
   let name = '';
   for (let at = 0; at < key.length; at += ARGUMENTS_MAX)
-    name += nameOf(key.subarray(at, at + ARGUMENTS_MAX));
+    name += toLatin1(key.subarray(at, at + ARGUMENTS_MAX));
   return name;
 }
 
-/** The inverse of {@link nameOf}. */
-export function bytesOfName(name: string): Uint8Array {
+/** The inverse of {@link toLatin1}. */
+export function fromLatin1(name: string): Uint8Array {
   const key = allocateBytes(name.length);
   for (let i = 0; i < key.length; i++) key[i] = name.charCodeAt(i);
   return key;

@@ -11,7 +11,7 @@ export function markedEncoding([first, second, third]: Uint8Array) {
 const SHOWN_LENGTH_MAX = 60;
 
 /** A text of a file for a message: short, and in quotes. */
-export function shown(text: string): string {
+export function quotedExcerpt(text: string): string {
   const cut = text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text;
   return JSON.stringify(cut);
 }

@@ -7,18 +7,18 @@
 
 export {
   afterKey,
-  bytesOfName,
   compareBytes,
   concatBytes,
   equalBytes,
   fromHex,
-  nameOf,
+  fromLatin1,
   startsWith,
   toHex,
+  toLatin1,
 } from './compare.ts';
 export { crc32c, useNativeCrc32c } from './crc32c.ts';
 export { Crc32cBatch } from './crc32c-batch.ts';
-export { markedEncoding, shown, UNDECODABLE } from './encodings.ts';
+export { markedEncoding, quotedExcerpt, UNDECODABLE } from './encodings.ts';
 export { type Hash64, hash32, hash64, mix128, murmur3, murmur3In, state128 } from './hash.ts';
 export { printable } from './printable.ts';
 export { ByteReader, MalformedError } from './reader.ts';

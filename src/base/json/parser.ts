@@ -1,4 +1,4 @@
-import { shown } from '../bytes/index.ts';
+import { quotedExcerpt } from '../bytes/index.ts';
 
 type Members = Readonly<Record<string, unknown>>;
 
@@ -134,7 +134,8 @@ export class JsonParser {
       // The first name may be that of a type.
       if (count++ > 0) this.#weigh(name.length || 1);
       const value = this.value(depth + 1);
-      if (Object.hasOwn(members, name)) this.problem ??= `the name ${shown(name)} occurs twice`;
+      if (Object.hasOwn(members, name))
+        this.problem ??= `the name ${quotedExcerpt(name)} occurs twice`;
       if (name !== '__proto__') members[name] = value;
       else Object.defineProperty(members, name, { value, enumerable: true, configurable: true });
     } while (this.goesOn('}'));
@@ -167,7 +168,7 @@ export class JsonParser {
     this.at = start;
     if (word === '') this.fail('a value');
     if (this.match(NUMBER) === word) return new ExactNumber(word);
-    throw new SyntaxFault(`expected a value, found ${shown(word)}`, start);
+    throw new SyntaxFault(`expected a value, found ${quotedExcerpt(word)}`, start);
   }
 
   /** Takes what a sticky pattern matches, which may be nothing. The character after it is known. */

@@ -62,10 +62,10 @@ export class History {
     const at = this.#clock.monotonic();
     const before = this.#totals;
     const responses = KINDS.flatMap((kind) => {
-      const grown = grownBuckets(totals.responses[kind], before?.responses[kind]);
+      const grown = bucketDeltas(totals.responses[kind], before?.responses[kind]);
       return grown ? [[kind, grown] as const] : [];
     });
-    const throttled = grownCounts(totals.throttled, before?.throttled);
+    const throttled = countDeltas(totals.throttled, before?.throttled);
     const failures = totals.failures - (before?.failures ?? 0);
     const processorMs = Math.round((totals.processorMs ?? 0) - (before?.processorMs ?? 0));
     const keysOf = (use: keyof KeyUses) => ({
@@ -99,7 +99,7 @@ export class History {
 }
 
 /** How much each bucket has grown, without trailing zeros. Undefined if none has. */
-export function grownBuckets(
+export function bucketDeltas(
   now: readonly number[],
   before: readonly number[] = [],
 ): readonly number[] | undefined {
@@ -109,7 +109,7 @@ export function grownBuckets(
 }
 
 /** The counts that have grown, and by how much. Undefined if none has. */
-export function grownCounts(
+export function countDeltas(
   now: Readonly<Record<string, number>>,
   before: Readonly<Record<string, number>> = {},
 ): Readonly<Record<string, number>> | undefined {

@@ -1,6 +1,6 @@
 import type { Hash64 } from '../bytes/index.ts';
 import type { Clock } from '../ports/index.ts';
-import { Recent } from './recent.ts';
+import { RollingWindow } from './rolling-window.ts';
 
 /** On average, one in this many accesses is sampled. */
 const SAMPLE = 64;
@@ -26,13 +26,13 @@ interface Counted extends Pick<KeyRate, 'table' | 'hash'> {
 /** Finds the most used partition keys in a sample of the uses (Misra and Gries, "Finding repeated elements", 1982). */
 export class HotKeys {
   readonly #clock: Pick<Clock, 'monotonic'>;
-  readonly #counted: Recent<Counted[]>;
+  readonly #counted: RollingWindow<Counted[]>;
   #untilSample = SAMPLE;
   #state = 1;
 
   constructor(clock: Pick<Clock, 'monotonic'>) {
     this.#clock = clock;
-    this.#counted = new Recent<Counted[]>(PERIOD_MS, clock.monotonic(), () => []);
+    this.#counted = new RollingWindow<Counted[]>(PERIOD_MS, clock.monotonic(), () => []);
   }
 
   use(table: number, hash: Hash64, key: Uint8Array): void {

@@ -37,15 +37,15 @@ export {
   type Vitals,
 } from './monitor.ts';
 export {
-  fairChoice,
   type KeptRequest,
   REQUESTS_KEPT,
   REQUESTS_LIMIT_MAX,
   RecentRequests,
   SLOW_MS,
+  sampleFairly,
   TROUBLES,
 } from './recent-requests.ts';
-export { type RegionReport, regionsIn, worstByRegion } from './regions.ts';
+export { type RegionReport, regionReportsIn, worstByRegion } from './regions.ts';
 export { type Cause, STEPS, type Step } from './steps.ts';
 export {
   PUBLISHED_TABLES,
@@ -53,5 +53,5 @@ export {
   TableTraffic,
   type TableUsage,
 } from './table-traffic.ts';
-export { LAP_MIN_MS, Trace } from './trace.ts';
+export { SPAN_MIN_MS, Trace } from './trace.ts';
 export type { TriggerReport, TriggerVitals } from './triggers.ts';

@@ -97,7 +97,7 @@ export class RecentRequests {
 }
 
 /** The newest requests of all shares in turn, up to the limit. They are sorted with the oldest first. */
-export function fairChoice<Request extends Shared & Pick<KeptRequest, 'at'>>(
+export function sampleFairly<Request extends Shared & Pick<KeptRequest, 'at'>>(
   requests: readonly Request[],
   limit: number,
 ): Request[] {

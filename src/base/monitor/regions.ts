@@ -24,7 +24,7 @@ export interface RegionReport {
 }
 
 /** Collects the nodes' reports on the other regions from a status. */
-export function regionsIn(
+export function regionReportsIn(
   nodes: readonly {
     readonly vitals: { readonly regions?: readonly RegionReport[] } | null;
   }[],

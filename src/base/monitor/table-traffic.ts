@@ -1,8 +1,8 @@
 import type { Clock } from '../ports/index.ts';
 import { Histogram } from './histogram.ts';
 import {
-  grownBuckets,
-  grownCounts,
+  bucketDeltas,
+  countDeltas,
   HISTORY_MS,
   type RequestKind,
   SAMPLE_MS,
@@ -67,15 +67,15 @@ export class TableCounts {
     const sample: { -readonly [Name in keyof TableSample]: TableSample[Name] } = { time, ms };
     for (const [kind, { counts }] of this.durations) {
       const buckets = Array.from(counts);
-      const grown = grownBuckets(buckets, this.#buckets.get(kind));
+      const grown = bucketDeltas(buckets, this.#buckets.get(kind));
       if (grown) sample[kind] = grown;
       this.#buckets.set(kind, buckets);
     }
     const allErrors: Record<string, number> = {};
     for (const { failed = [] } of this.operations.values())
       for (const [name, count] of failed) allErrors[name] = (allErrors[name] ?? 0) + count;
-    const errors = grownCounts(allErrors, this.#errors);
-    const usage = grownCounts(this.usage, this.#usage);
+    const errors = countDeltas(allErrors, this.#errors);
+    const usage = countDeltas(this.usage, this.#usage);
     if (errors) sample.errors = errors;
     if (usage) sample.usage = usage;
     this.#errors = allErrors;

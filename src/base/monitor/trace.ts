@@ -2,23 +2,23 @@ import type { Clock } from '../ports/index.ts';
 import type { Step } from './steps.ts';
 
 /** A shorter step is not noted, so that a fast request allocates nothing for its steps. */
-export const LAP_MIN_MS = 10;
+export const SPAN_MIN_MS = 10;
 
-/** One step of a request. Laps form a list that never changes, so that concurrent parts of a request share its beginning. */
-export interface Lap {
+/** One step of a request. Spans form a list that never changes, so that concurrent parts of a request share its beginning. */
+export interface Span {
   readonly step: Step;
   readonly ms: number;
   /** Undefined for the node that has the trace. */
   readonly node: string | undefined;
-  readonly before: Lap | undefined;
+  readonly before: Span | undefined;
 }
 
 /**
  * Measures where the time of one request goes. Each concurrent part of a batch or a transaction gets a branch, and the one that ends last
- * replaces the others. The laps are therefore the critical path, and never add up to more than the request has taken.
+ * replaces the others. The spans are therefore the critical path, and never add up to more than the request has taken.
  */
 export class Trace {
-  last: Lap | undefined;
+  last: Span | undefined;
   /** The id of the table or global index, and the encoded partition key. With several, it is the one that was refused or has waited most. */
   table: number | undefined;
   key: Uint8Array | undefined;
@@ -31,25 +31,25 @@ export class Trace {
   /** The monotonic time at which the present step began. */
   since: number;
   readonly #clock: Pick<Clock, 'monotonic'>;
-  /** The sum of its own laps, and the largest such sum of a branch. */
+  /** The sum of its own spans, and the largest such sum of a branch. */
   #waitedMs = 0;
   #worstMs = 0;
 
-  constructor(clock: Pick<Clock, 'monotonic'>, now = clock.monotonic(), last?: Lap) {
+  constructor(clock: Pick<Clock, 'monotonic'>, now = clock.monotonic(), last?: Span) {
     this.#clock = clock;
     this.since = now;
     this.last = last;
   }
 
   /** Ends the present step. */
-  lap(step: Step, node?: string): void {
+  endSpan(step: Step, node?: string): void {
     this.add(step, this.#clock.monotonic() - this.since, node);
   }
 
   /** Attributes a part of the present step. */
   add(step: Step, ms: number, node?: string): void {
     this.since += ms;
-    if (ms < LAP_MIN_MS) return;
+    if (ms < SPAN_MIN_MS) return;
     this.#waitedMs += ms;
     this.last = { step, ms, node, before: this.last };
   }
@@ -81,7 +81,7 @@ export class Trace {
   during<T>(step: Step, wait: Promise<T>): Promise<T> {
     const branch = this.branch();
     return wait.finally(() => {
-      branch.lap(step);
+      branch.endSpan(step);
       this.join(branch);
     });
   }

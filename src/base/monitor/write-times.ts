@@ -1,6 +1,6 @@
 import type { Clock } from '../ports/index.ts';
 import { Histogram } from './histogram.ts';
-import { Recent } from './recent.ts';
+import { RollingWindow } from './rolling-window.ts';
 
 const PERIOD_MS = 60_000;
 /** A write of this length is a stall. So many of them outlast any attempt of a request. */
@@ -11,13 +11,13 @@ const STALLS_KEPT = 64;
 export class WriteTimes {
   readonly durations = new Histogram();
   readonly #clock: Pick<Clock, 'monotonic'>;
-  readonly #sums: Recent<{ count: number; ms: number }>;
+  readonly #sums: RollingWindow<{ count: number; ms: number }>;
   readonly #stalls: (readonly [from: number, to: number])[] = [];
   #beganAt: number | undefined;
 
   constructor(clock: Pick<Clock, 'monotonic'>) {
     this.#clock = clock;
-    this.#sums = new Recent(PERIOD_MS, clock.monotonic(), () => ({ count: 0, ms: 0 }));
+    this.#sums = new RollingWindow(PERIOD_MS, clock.monotonic(), () => ({ count: 0, ms: 0 }));
   }
 
   /** For how long the present write has been in progress. A disk that hangs shows only here. */

@@ -52,15 +52,15 @@ export interface PoolOptions<Tools> {
   readonly minimumRate: () => number;
 }
 
-/** A worker or the event loop, as a place for sessions. */
-interface Place {
+/** A worker or the event loop, as the executor of sessions. */
+interface Executor {
   readonly send: (message: ToWorker) => void;
   readonly sessions: Map<number, Pick<Endpoint<object>, 'isWaiting' | 'receive' | 'close'>>;
   /** For how much longer it may be waited for without progress. */
   creditMs: number;
 }
 
-interface Member extends Place {
+interface PooledWorker extends Executor {
   readonly worker: Worker;
   readonly priority: WorkerPriority;
   isReady: boolean;
@@ -74,8 +74,8 @@ interface Member extends Place {
  */
 export class WorkerPool<Tools> {
   readonly #options: PoolOptions<Tools>;
-  readonly #members = new Set<Member>();
-  #loop: Place | undefined;
+  readonly #workers = new Set<PooledWorker>();
+  #loop: Executor | undefined;
   #sessions = 0;
   #starvedAt = Number.NEGATIVE_INFINITY;
   #unableAt = Number.NEGATIVE_INFINITY;
@@ -95,8 +95,8 @@ export class WorkerPool<Tools> {
     const { routines, errors } = this.#options.table;
     const position = routines.indexOf(routine);
     invariant(position >= 0, 'a routine is not in the table');
-    const place = this.#placeFor(bytes);
-    const { send, sessions } = place;
+    const executor = this.#executorFor(bytes);
+    const { send, sessions } = executor;
     const session = ++this.#sessions;
     const serve = async (method: string, parameters: readonly unknown[]) =>
       invoke(calls, method, parameters);
@@ -107,7 +107,7 @@ export class WorkerPool<Tools> {
       call: (method, ...parameters) => endpoint.call(method, ...parameters),
       progressed: (done) => {
         const earnedMs = (1000 * done) / this.#options.minimumRate();
-        place.creditMs = Math.min(place.creditMs + earnedMs, CREDIT_MS.max);
+        executor.creditMs = Math.min(executor.creditMs + earnedMs, CREDIT_MS.max);
       },
       close: () => {
         if (sessions.delete(session)) send({ kind: 'close', session });
@@ -118,11 +118,11 @@ export class WorkerPool<Tools> {
 
   /** Ends all workers, and fails their sessions with the error. None starts afterwards. */
   close(error: Error): void {
-    for (const member of this.#members) this.#end(member, error);
+    for (const pooled of this.#workers) this.#end(pooled, error);
     this.#unableAt = Number.POSITIVE_INFINITY;
   }
 
-  #placeFor(bytes: number): Place {
+  #executorFor(bytes: number): Executor {
     const { clock, workers, workersMax } = this.#options;
     const now = clock.monotonic();
     if (!workers || bytes < workers.worthBytes || now - this.#unableAt < PROBATION_MS) {
@@ -130,35 +130,35 @@ export class WorkerPool<Tools> {
       return this.#loop;
     }
     const priority = now - this.#starvedAt < PROBATION_MS ? 'usual' : this.#options.priority;
-    const [least] = [...this.#members]
-      .filter((member) => member.priority === priority)
+    const [least] = [...this.#workers]
+      .filter((pooled) => pooled.priority === priority)
       .sort((a, b) => a.sessions.size - b.sessions.size);
-    const isFull = this.#members.size >= workersMax;
+    const isFull = this.#workers.size >= workersMax;
     return least && (isFull || least.sessions.size === 0) ? least : this.#start(workers, priority);
   }
 
-  #openLoop(): Place {
+  #openLoop(): Executor {
     const { table, tools } = this.#options;
-    const sessions: Place['sessions'] = new Map();
+    const sessions: Executor['sessions'] = new Map();
     const send = serveRoutines(table, tools, (message) => deliver(sessions, message));
     return { send, sessions, creditMs: 0 };
   }
 
-  #start(workers: Workers, priority: WorkerPriority): Member {
+  #start(workers: Workers, priority: WorkerPriority): PooledWorker {
     const { clock } = this.#options;
     const worker = workers.start(priority, {
       onMessage: (message) => {
-        member.isReady = true;
-        member.silentMs = 0;
-        deliver(member.sessions, message);
+        pooled.isReady = true;
+        pooled.silentMs = 0;
+        deliver(pooled.sessions, message);
       },
       onExit: (reason) => {
-        if (!member.isReady) this.#unableAt = clock.monotonic();
-        const what = member.isReady ? 'has died' : 'could not start';
-        this.#end(member, new WorkerLostError(`a worker ${what}: ${reason}`));
+        if (!pooled.isReady) this.#unableAt = clock.monotonic();
+        const what = pooled.isReady ? 'has died' : 'could not start';
+        this.#end(pooled, new WorkerLostError(`a worker ${what}: ${reason}`));
       },
     });
-    const member: Member = {
+    const pooled: PooledWorker = {
       worker,
       priority,
       send: (message) => worker.send(message),
@@ -168,44 +168,44 @@ export class WorkerPool<Tools> {
       idleMs: 0,
       silentMs: 0,
     };
-    this.#members.add(member);
+    this.#workers.add(pooled);
     this.#timer ??= clock.after(CHECK_MS, () => this.#check());
-    return member;
+    return pooled;
   }
 
   #check(): void {
     const { clock } = this.#options;
     this.#timer = clock.after(CHECK_MS, () => this.#check());
-    for (const member of this.#members) {
-      const { sessions, priority } = member;
-      member.idleMs = sessions.size === 0 ? member.idleMs + CHECK_MS : 0;
-      if (sessions.size === 0) member.creditMs = Math.max(member.creditMs, CREDIT_MS.first);
+    for (const pooled of this.#workers) {
+      const { sessions, priority } = pooled;
+      pooled.idleMs = sessions.size === 0 ? pooled.idleMs + CHECK_MS : 0;
+      if (sessions.size === 0) pooled.creditMs = Math.max(pooled.creditMs, CREDIT_MS.first);
       if ([...sessions.values()].some(({ isWaiting }) => isWaiting)) {
-        member.silentMs += CHECK_MS;
-        member.creditMs -= CHECK_MS;
+        pooled.silentMs += CHECK_MS;
+        pooled.creditMs -= CHECK_MS;
       }
-      const isSilent = member.silentMs >= SILENT_MS;
-      if (member.idleMs >= IDLE_MS) this.#end(member);
-      else if (priority === 'lowest' && (member.creditMs <= 0 || isSilent)) {
+      const isSilent = pooled.silentMs >= SILENT_MS;
+      if (pooled.idleMs >= IDLE_MS) this.#end(pooled);
+      else if (priority === 'lowest' && (pooled.creditMs <= 0 || isSilent)) {
         this.#starvedAt = clock.monotonic();
-        this.#end(member, new WorkerLostError('a worker has got too little processor time', true));
+        this.#end(pooled, new WorkerLostError('a worker has got too little processor time', true));
       } else if (isSilent)
-        this.#end(member, new WorkerLostError(`a worker was silent for ${SILENT_MS / 1000} s`));
+        this.#end(pooled, new WorkerLostError(`a worker was silent for ${SILENT_MS / 1000} s`));
     }
   }
 
-  #end(member: Member, error?: Error): void {
-    member.worker.kill();
-    for (const endpoint of member.sessions.values()) void endpoint.close(error);
-    member.sessions.clear();
-    this.#members.delete(member);
-    if (this.#members.size > 0) return;
+  #end(pooled: PooledWorker, error?: Error): void {
+    pooled.worker.kill();
+    for (const endpoint of pooled.sessions.values()) void endpoint.close(error);
+    pooled.sessions.clear();
+    this.#workers.delete(pooled);
+    if (this.#workers.size > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
   }
 }
 
-function deliver(sessions: Place['sessions'], received: unknown): void {
+function deliver(sessions: Executor['sessions'], received: unknown): void {
   const message = received as FromWorker;
   if (message.kind !== 'ready') sessions.get(message.session)?.receive(message);
 }

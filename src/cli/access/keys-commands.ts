@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { asking } from '../client/asking.ts';
+import { addConnectionFlags } from '../client/connection-flags.ts';
 import { duration, lazily, pause, wholeNumber } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
 
@@ -33,7 +33,7 @@ export function addKeysCommands(program: CommandWithExample): void {
     .argument('<file>', 'a file outside the data directory')
     .option('--add', 'add a key to an existing file, to rotate the master key')
     .action(lazily(async () => (await keys()).writeMasterKey));
-  asking(command.command('create'))
+  addConnectionFlags(command.command('create'))
     .description('create a key, and print its secret this one time')
     .example('flotilla keys create shop --policy read-write')
     .argument(...NAME)
@@ -42,19 +42,19 @@ export function addKeysCommands(program: CommandWithExample): void {
     .option(...RATE)
     .option(...AS_JSON)
     .action(lazily(async () => (await keys()).createKey));
-  asking(command.command('list'))
+  addConnectionFlags(command.command('list'))
     .description('list the keys without their secrets')
     .example('flotilla keys list')
     .option(...AS_JSON)
     .action(lazily(async () => (await keys()).listKeys));
-  asking(command.command('update'))
+  addConnectionFlags(command.command('update'))
     .description('change the policy or the rate of a key')
     .example('flotilla keys update shop --rate 500')
     .argument(...NAME)
     .option(...POLICY)
     .option(...RATE)
     .action(lazily(async () => (await keys()).updateKey));
-  asking(command.command('rotate'))
+  addConnectionFlags(command.command('rotate'))
     .description('give a key a new id and secret')
     .example('flotilla keys rotate shop --grace 1h')
     .argument(...NAME)
@@ -69,16 +69,16 @@ export function addKeysCommands(program: CommandWithExample): void {
     .option(...SAME_AS)
     .option(...AS_JSON)
     .action(lazily(async () => (await keys()).rotateKey));
-  asking(command.command('revoke'))
+  addConnectionFlags(command.command('revoke'))
     .description('delete a key and end its sessions; the exit code is 1 while a node may accept it')
     .example('flotilla keys revoke shop')
     .argument(...NAME)
     .action(lazily(async () => (await keys()).revokeKey));
-  asking(command.command('allow-unsigned'))
+  addConnectionFlags(command.command('allow-unsigned'))
     .description('let the cluster serve everybody again, once no node runs with --auth')
     .example('flotilla keys allow-unsigned --master-key master.key')
     .action(lazily(async () => (await keys()).allowUnsigned));
-  asking(command.command('reseal'))
+  addConnectionFlags(command.command('reseal'))
     .description('encrypt all secrets with the newest master key')
     .example('flotilla keys reseal --master-key master.key')
     .action(lazily(async () => (await keys()).resealKeys));

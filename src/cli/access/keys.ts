@@ -9,7 +9,7 @@ import {
   openSession,
   SESSION_POLICY_BYTES_MAX,
 } from '../../server/auth/index.ts';
-import { jsonIn } from '../../tools/client/index.ts';
+import { tryParseJson } from '../../tools/client/index.ts';
 import type { AdminClient } from '../client/admin-client.ts';
 import { credentialsOf, readMasterKeys } from '../client/credentials.ts';
 import { readJsonText, readText } from '../options/user-files.ts';
@@ -38,7 +38,7 @@ export async function writeMasterKey(
     if (add) appendLineSync(file, key.trimEnd());
     else writeFileSync(file, key, { flag: 'wx', mode: 0o600, flush: true });
   } catch (error) {
-    fail(`can not write ${file}: ${(error as Error).message}`);
+    fail(`cannot write ${file}: ${(error as Error).message}`);
   }
   const { newest } = await readMasterKeys(file);
   print(`${file} has the master key ${newest.id}: copy the file to every node`);
@@ -171,7 +171,7 @@ function printCredentials(credentials: Credentials, asJson = false): void {
 /** The node checks the form. The parser's message would quote the secret. */
 function sameAs({ sameAs: file }: KeyOptions): Credentials | undefined {
   if (file === undefined) return undefined;
-  return (jsonIn(readText(file)) as Credentials | undefined) ?? fail(`${file} is not JSON`);
+  return (tryParseJson(readText(file)) as Credentials | undefined) ?? fail(`${file} is not JSON`);
 }
 
 function policyOf(nameOrFile: string): string {

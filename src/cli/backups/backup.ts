@@ -8,7 +8,7 @@ import type { BackupProgress } from '../../state/controller/index.ts';
 import type { AdminClient } from '../client/admin-client.ts';
 import { fail } from '../output/fail.ts';
 import { print, printError, printJson, printPage, styled } from '../output/print.ts';
-import { counted } from '../output/progress.ts';
+import { pluralized } from '../output/progress.ts';
 import { table } from '../output/table.ts';
 import { paceText, percent, progressLines } from './backup-status.ts';
 
@@ -98,7 +98,7 @@ export async function createBackup({
   );
   if (!leftOut) return;
   for (const one of leftOut) printError(`table ${one.name} is left out: ${one.reason}`);
-  fail(`the backup lacks ${counted(leftOut.length, 'table')}`);
+  fail(`the backup lacks ${pluralized(leftOut.length, 'table')}`);
 }
 
 export async function listBackups({ admin, json }: Asking): Promise<void> {
@@ -177,7 +177,7 @@ export async function scheduleBackups({
   });
   print(
     schedule
-      ? `the cluster is backed up every ${schedule.everyMs / 1000} s, and keeps ${counted(schedule.keep, 'backup')}`
+      ? `the cluster is backed up every ${schedule.everyMs / 1000} s, and keeps ${pluralized(schedule.keep, 'backup')}`
       : `the schedule ${off ? 'has ended' : 'is set'}`,
   );
 }

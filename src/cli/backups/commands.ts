@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { asking } from '../client/asking.ts';
+import { addConnectionFlags } from '../client/connection-flags.ts';
 import { duration, lazily, names, timeOr, wholeNumber } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
 import { addReaderFlags } from '../options/store-flags.ts';
@@ -11,7 +11,7 @@ const NO_WAIT = ['--no-wait', 'exit when the cluster goes on by itself'] as cons
 /** Adds `flotilla backup` and `flotilla restore`. */
 export function addBackupCommands(program: CommandWithExample): void {
   const command = program.command('backup').description('backups in the backup store');
-  asking(command.command('create', { isDefault: true }))
+  addConnectionFlags(command.command('create', { isDefault: true }))
     .description('back up tables at one instant; this is what `flotilla backup` alone does')
     .example('flotilla backup create --name before-release')
     .option(
@@ -23,19 +23,19 @@ export function addBackupCommands(program: CommandWithExample): void {
     .option(...NO_WAIT)
     .option(...AS_JSON)
     .action(lazily(async () => (await backup()).createBackup));
-  asking(command.command('list'))
+  addConnectionFlags(command.command('list'))
     .description('list the backups and archives in the store, also those of other clusters')
     .example('flotilla backup list')
     .option(...AS_JSON)
     .action(lazily(async () => (await backup()).listBackups));
-  asking(command.command('delete'))
+  addConnectionFlags(command.command('delete'))
     .description(
       'delete a backup, cancel a backup or an export in progress, or delete an archive that is no longer written',
     )
     .example('flotilla backup delete 01798867136606-f831cf0c')
     .argument('<id>', 'id of the backup or the archive')
     .action(lazily(async () => (await backup()).deleteBackup));
-  asking(command.command('schedule'))
+  addConnectionFlags(command.command('schedule'))
     .description('back up the whole cluster regularly; what you do not name stays as it is')
     .example('flotilla backup schedule --every 24h --keep 7')
     .addOption(
@@ -78,7 +78,7 @@ export function addBackupCommands(program: CommandWithExample): void {
     )
     .action(lazily(async () => (await import('./drill/drill.ts')).drill));
 
-  asking(program.command('restore'))
+  addConnectionFlags(program.command('restore'))
     .description(
       'create tables and keys from a backup, or from an archive as of a time; the exit code is 1 if a table is left out',
     )

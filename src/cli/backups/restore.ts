@@ -5,7 +5,7 @@ import { type BackupProgress, weightedShare } from '../../state/controller/index
 import type { AdminClient } from '../client/admin-client.ts';
 import { fail } from '../output/fail.ts';
 import { print, printError } from '../output/print.ts';
-import { counted } from '../output/progress.ts';
+import { pluralized } from '../output/progress.ts';
 import { askBackups, awaitProgress, progressPrinter } from './backup.ts';
 import { backfillLines, paceOfAll, paceText, percent } from './backup-status.ts';
 
@@ -39,7 +39,7 @@ export async function restore(
   });
   const { source } = plan;
   print(
-    `restoring ${counted(plan.tables.length, 'table')} as of ${timeText(plan.time)} from the ${'backup' in source ? `backup ${source.backup}` : `archive ${source.archive}`}`,
+    `restoring ${pluralized(plan.tables.length, 'table')} as of ${timeText(plan.time)} from the ${'backup' in source ? `backup ${source.backup}` : `archive ${source.archive}`}`,
   );
   for (const line of plan.warnings ?? []) printError(`warning: ${line}`);
   for (const line of plan.omissions) print(line);
@@ -84,7 +84,7 @@ export async function restore(
       `table ${name} was not restored: ${failures.findLast((one) => one.name === name)?.reason ?? 'it has been deleted'}`,
     );
   if (failed.length > 0)
-    fail(`${failed.length} of ${counted(names.size, 'table')} could not be restored`);
+    fail(`${failed.length} of ${pluralized(names.size, 'table')} could not be restored`);
   // Only now, since a scheduled backup of an empty cluster would count for the retention.
   if (withKeys && plan.schedule && schedule) {
     // Another retention could delete backups at once.
@@ -93,7 +93,7 @@ export async function restore(
     await askBackups(admin, { kind: 'schedule', schedule: plan.schedule });
     print('the schedule of backups is restored');
   }
-  print(`${counted(names.size, 'table')} restored`);
+  print(`${pluralized(names.size, 'table')} restored`);
   failIfIncomplete();
 }
 
@@ -103,7 +103,7 @@ async function progressText(
   restores: BackupProgress['restores'],
 ): Promise<string[]> {
   const share = weightedShare(restores);
-  const loading = `${counted(restores.length, 'table')} left, ${percent(share)} of their items loaded${paceText(paceOfAll(restores))}`;
+  const loading = `${pluralized(restores.length, 'table')} left, ${percent(share)} of their items loaded${paceText(paceOfAll(restores))}`;
   const { backfills = [], nodes = [] } = await admin
     .send('/_flotilla/status?limit=0')
     .then(({ text }) => JSON.parse(text) as Partial<ClusterStatus>)

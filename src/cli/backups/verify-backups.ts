@@ -15,7 +15,7 @@ import { nodeClock, nodeRandom } from '../../platform/system/index.ts';
 import type { MasterKeys } from '../../server/auth/index.ts';
 import { fail } from '../output/fail.ts';
 import { print } from '../output/print.ts';
-import { counted } from '../output/progress.ts';
+import { pluralized } from '../output/progress.ts';
 import { openForReading, type ReaderFlags } from './store-reader.ts';
 
 /** The ids of the master keys of the files that were read. Undefined stands for plain files. */
@@ -79,7 +79,7 @@ async function verifyAll(
         ? 'DAMAGED'
         : locked > 0
           ? 'NOT CHECKED'
-          : `ok, ${counted(files, 'file')}, ${sizeText(bytes)}, ${counted(records, 'record')}`;
+          : `ok, ${pluralized(files, 'file')}, ${sizeText(bytes)}, ${pluralized(records, 'record')}`;
     print(
       `${isArchive ? 'archive' : 'backup'} ${name}: ${verdict}`,
       ...[...problems, ...keyLines(use, keys)].map((line) => `  ${line}`),

@@ -1,11 +1,11 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { certificatesIn, clustersOf, readTextFileSync } from '../../platform/system/index.ts';
+import { certificatesIn, clusterNamesOf, readTextFileSync } from '../../platform/system/index.ts';
 
 // Nodes refuse a certificate that names another cluster, so the names that are in use must be kept.
 
 /** The cluster of each node that has a certificate in the directory. */
-export function clustersIn(dir: string): Map<string, string> {
+export function clusterNamesByNode(dir: string): Map<string, string> {
   const clusters = new Map<string, string>();
   for (const file of existsSync(dir) ? readdirSync(dir) : []) {
     if (!file.endsWith('.crt')) continue;
@@ -19,7 +19,7 @@ export function clustersIn(dir: string): Map<string, string> {
 function clusterOfNode(file: string): string | undefined {
   try {
     const [certificate] = certificatesIn(readTextFileSync(file), file);
-    return certificate.ca ? undefined : clustersOf(certificate)[0];
+    return certificate.ca ? undefined : clusterNamesOf(certificate)[0];
   } catch {
     return undefined;
   }

@@ -3,11 +3,11 @@ import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   certificatesIn,
-  clustersOf,
+  clusterNamesOf,
   makeDirectories,
   readTextFileSync,
 } from '../../platform/system/index.ts';
-import { clustersIn, usualCluster } from './cluster-names.ts';
+import { clusterNamesByNode, usualCluster } from './cluster-names.ts';
 import { LOOPBACK } from './defaults.ts';
 import { hostsOf, issueAuthority, issueNode, type Pair } from './issue.ts';
 
@@ -39,7 +39,7 @@ export async function createCertificates(
   const ca = join(dir, 'ca');
   const isNew = !existsSync(`${ca}.crt`) && !existsSync(`${ca}.key`);
   const found = isNew ? undefined : readAuthority(ca);
-  const existing = clustersIn(dir);
+  const existing = clusterNamesByNode(dir);
   const names = nodes.map(({ name }) => name);
   for (const name of names) checkSameCluster(join(dir, name), existing.get(name), options.cluster);
   const isRenewal = names.every((name) => existing.has(name));
@@ -101,7 +101,7 @@ function readAuthority(path: string): Pair & { readonly cluster: string } {
   );
   if (certificate === undefined) throw new Error(`${keyFile} is not the key of ${certFile}`);
   if (Date.parse(certificate.validTo) < Date.now()) throw new Error(`${certFile} has expired`);
-  const [cluster] = clustersOf(certificate);
+  const [cluster] = clusterNamesOf(certificate);
   if (cluster === undefined) throw new Error(`${certFile} was not made by this command`);
   return { cert: certificate.toString(), key, cluster };
 }

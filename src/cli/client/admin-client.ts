@@ -1,6 +1,6 @@
 import type { ClusterStatus, StatusPage } from '../../cluster/node/index.ts';
 import type { CommandAnswer, OperatorCommand } from '../../server/http/index.ts';
-import { jsonIn, NODES_PATH, type NodeList } from '../../tools/client/portable.ts';
+import { NODES_PATH, type NodeList, tryParseJson } from '../../tools/client/portable.ts';
 import { Failure } from '../output/fail.ts';
 import { type Answer, send, type Trust } from './send.ts';
 
@@ -74,7 +74,7 @@ export class AdminClient {
   ): Promise<Done> {
     const { status, text } = await this.ask(path, document);
     // The text may not be that of a node that knows these commands.
-    const answer: Partial<Done> = Object(jsonIn(text));
+    const answer: Partial<Done> = Object(tryParseJson(text));
     const { outcome, reason } = answer;
     if (outcome === 'done') return answer as Done;
     if (!outcome) throw new Failure(`${this.endpoint} answers ${status}: ${text}`);
@@ -106,7 +106,7 @@ export class AdminClient {
 
   async #jsonWith<Body>(member: keyof Body, path: string): Promise<Body> {
     const { status, text } = await this.ask(path);
-    const body: Body = Object(jsonIn(text));
+    const body: Body = Object(tryParseJson(text));
     if (status >= 300 || !body[member])
       throw new Failure(`${this.endpoint} answers ${status}: ${text}`);
     return body;

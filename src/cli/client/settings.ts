@@ -4,7 +4,7 @@ import { UNDECODABLE } from '../../base/bytes/index.ts';
 import { readTextFileSync } from '../../platform/system/index.ts';
 import { CommandWithExample } from '../options/help.ts';
 import { STORE_FLAGS } from '../options/store-flags.ts';
-import { asking } from './asking.ts';
+import { addConnectionFlags } from './connection-flags.ts';
 
 const PREFIX = 'FLOTILLA_';
 /** The option that names the file. */
@@ -50,7 +50,7 @@ export class ConfigurableCommand extends CommandWithExample {
   #settings(): readonly Option[] {
     const names = this.options.map((option) => option.name());
     if (names.includes(CONFIG)) return this.options;
-    const shared = asking(new Command()).options.map((option) => option.name());
+    const shared = addConnectionFlags(new Command()).options.map((option) => option.name());
     if (!shared.every((name) => names.includes(name)))
       return this.options.filter((option) => STORE_FLAGS.includes(option.name()));
     return this.options.filter((option) => shared.includes(option.name()));
@@ -86,7 +86,7 @@ export class ConfigurableCommand extends CommandWithExample {
       // The further lines quote the file, which may be one with secrets that was named by mistake.
       const [reason] = (error as Error).message.split('\n');
       const line = error instanceof TomlError ? `, line ${error.line}` : '';
-      return this.error(`error: can not read ${file}${line}: ${reason}`);
+      return this.error(`error: cannot read ${file}${line}: ${reason}`);
     }
   }
 

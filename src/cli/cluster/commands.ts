@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { asking } from '../client/asking.ts';
+import { addConnectionFlags } from '../client/connection-flags.ts';
 import {
   duration,
   eachNodeName,
@@ -29,18 +29,18 @@ const ID_MAX = 0xffff_ffff;
 
 export function addClusterCommands(program: CommandWithExample): void {
   const nodesCommand = program.command('nodes').description('nodes of the cluster');
-  asking(nodesCommand.command('list'))
+  addConnectionFlags(nodesCommand.command('list'))
     .description('list the nodes with their states and numbers of replicas')
     .example('flotilla nodes list')
     .option('--json', 'print JSON')
     .action(listNodes);
-  asking(nodesCommand.command('drain'))
+  addConnectionFlags(nodesCommand.command('drain'))
     .description('move all replicas of a node, or of all nodes of a host, to the other nodes')
     .example('flotilla nodes drain c --wait')
     .argument('<name>', 'name of the node, or of a host for all its nodes', nodeName)
     .option('--wait', 'show bytes left, rate and estimated time until the node is empty')
     .action(drainNode);
-  asking(nodesCommand.command('compact'))
+  addConnectionFlags(nodesCommand.command('compact'))
     .description('give free pages back to the file system, and erase the items of deleted tables')
     .example('flotilla nodes compact --dry-run')
     .argument('[names...]', 'names of the nodes or their hosts; by default all', eachNodeName)
@@ -52,7 +52,7 @@ export function addClusterCommands(program: CommandWithExample): void {
     )
     .option('--json', 'print JSON')
     .action(lazily(async () => (await import('./compact.ts')).compactNodes));
-  asking(nodesCommand.command('limit'))
+  addConnectionFlags(nodesCommand.command('limit'))
     .description(
       'limit the rate at which each node copies, moves and deletes data in the background',
     )
@@ -61,12 +61,12 @@ export function addClusterCommands(program: CommandWithExample): void {
       text === 'none' ? text : wholeNumber(1, 1_000_000)(text),
     )
     .action(limitNodes);
-  asking(nodesCommand.command('prefer'))
+  addConnectionFlags(nodesCommand.command('prefer'))
     .description('let the nodes of one zone lead the groups, as long as they can')
     .example('flotilla nodes prefer east')
     .argument('<zone>', 'the zone, or none')
     .action(preferZone);
-  asking(nodesCommand.command('replicas'))
+  addConnectionFlags(nodesCommand.command('replicas'))
     .description(
       'show or set the number of replicas of each group; five survive the loss of two hosts',
     )
@@ -74,18 +74,18 @@ export function addClusterCommands(program: CommandWithExample): void {
     .argument('[n]', '3 or 5', replicationFactor)
     .option('--json', 'print JSON')
     .action(replicasOfNodes);
-  asking(nodesCommand.command('undrain'))
+  addConnectionFlags(nodesCommand.command('undrain'))
     .description('end the draining of a node, which gets its share of the replicas again')
     .example('flotilla nodes undrain c')
     .argument('<name>', 'name of the node, or of a host for all its nodes', nodeName)
     .action(undrainNode);
-  asking(nodesCommand.command('remove'))
+  addConnectionFlags(nodesCommand.command('remove'))
     .description('remove a node or a host that holds no replicas any more')
     .example('flotilla nodes remove c')
     .argument('<name>', 'name of the node, or of a host for all its nodes', nodeName)
     .action(removeNode);
 
-  asking(nodesCommand.command('forget'))
+  addConnectionFlags(nodesCommand.command('forget'))
     .description(
       'give up nodes or hosts that are lost for good, where groups have lost their majority',
     )
@@ -96,43 +96,43 @@ export function addClusterCommands(program: CommandWithExample): void {
     .action(forgetNodes);
 
   const groups = program.command('groups').description('Raft groups, which hold the shards');
-  asking(groups.command('list'))
+  addConnectionFlags(groups.command('list'))
     .description('list the groups with their leaders, nodes and numbers of shards')
     .example('flotilla groups list')
     .option('--json', 'print JSON')
     .action(listGroups);
-  asking(groups.command('join'))
+  addConnectionFlags(groups.command('join'))
     .description('give a new group, or one that had left, its share of the shards')
     .example('flotilla groups join 4 --nodes a,b,c')
     .argument('<id>', 'number of the group', wholeNumber(1, ID_MAX))
     .option('--nodes <list>', 'nodes that get the replicas of a new group: NAME,NAME,…', nodeNames)
     .action(joinGroup);
-  asking(groups.command('leave'))
+  addConnectionFlags(groups.command('leave'))
     .description('move all shards of these groups to the other groups')
     .example('flotilla groups leave 2 3')
     .argument('<ids...>', 'numbers of the groups', wholeNumbers(1, ID_MAX))
     .action(leaveGroups);
 
   const shards = program.command('shards').description('shards, the hash ranges of tables');
-  asking(shards.command('list'))
+  addConnectionFlags(shards.command('list'))
     .description('list the shards with their groups, moves, sizes and loads')
     .example('flotilla shards list --table orders')
     .option('--table <name>', 'only the shards of this table')
     .option('--json', 'print JSON')
     .action(listShards);
-  asking(shards.command('move'))
+  addConnectionFlags(shards.command('move'))
     .description('move a shard to another group; the balancer may move it again')
     .example('flotilla shards move 17 --to 4')
     .argument('<shard>', 'number of the shard', wholeNumber(1, ID_MAX))
     .requiredOption('--to <group>', 'number of the group', wholeNumber(1, ID_MAX))
     .action(moveShard);
-  asking(shards.command('split'))
+  addConnectionFlags(shards.command('split'))
     .description('split a shard in the middle of its range or at a hash')
     .example('flotilla shards split 17')
     .argument('<shard>', 'number of the shard', wholeNumber(1, ID_MAX))
     .option('--at <hash>', 'first hash of the upper shard, 16 hex digits', hash)
     .action(splitShard);
-  asking(shards.command('merge'))
+  addConnectionFlags(shards.command('merge'))
     .description('merge two neighbouring shards of one group')
     .example('flotilla shards merge 20 21')
     .argument('<shard>', 'number of the shard with the lower hashes', wholeNumber(1, ID_MAX))
@@ -142,7 +142,7 @@ export function addClusterCommands(program: CommandWithExample): void {
       wholeNumber(1, ID_MAX),
     )
     .action(mergeShards);
-  asking(shards.command('reopen'))
+  addConnectionFlags(shards.command('reopen'))
     .description(
       'serve a shard again that `nodes forget` has left as a hole, without its lost items',
     )
@@ -152,7 +152,7 @@ export function addClusterCommands(program: CommandWithExample): void {
     .action(reopenShards);
 
   const regions = program.command('regions').description('global tables');
-  asking(regions.command('compare'))
+  addConnectionFlags(regions.command('compare'))
     .description('compare the replicas of a global table; the exit code is 1 if they differ')
     .example('flotilla regions compare orders --peers peers.toml')
     .argument('<table>', 'name of the table')
@@ -168,7 +168,7 @@ export function addClusterCommands(program: CommandWithExample): void {
     )
     .option('--json', 'print the result as JSON')
     .action(lazily(async () => (await import('./regions.ts')).compare));
-  asking(regions.command('import'))
+  addConnectionFlags(regions.command('import'))
     .description(
       'apply the writes that compare --removed has printed, unless their items have changed since',
     )
@@ -176,13 +176,13 @@ export function addClusterCommands(program: CommandWithExample): void {
     .argument('<table>', 'name of the table')
     .argument('<files...>', 'the reviewed lines of all removed regions')
     .action(lazily(async () => (await import('./regions.ts')).importWrites));
-  asking(regions.command('remove'))
+  addConnectionFlags(regions.command('remove'))
     .description('end the replication with a region without asking it; it keeps its table')
     .example('flotilla regions remove orders eu-west-1')
     .argument('<table>', 'name of the table')
     .argument('<region>', 'the other region')
     .action(lazily(async () => (await import('./regions.ts')).remove));
-  asking(regions.command('abandon'))
+  addConnectionFlags(regions.command('abandon'))
     .description('finish the deletion of a replica now, and lose the writes that it has not sent')
     .example('flotilla regions abandon orders')
     .argument('<table>', 'name of the table')

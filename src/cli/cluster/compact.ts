@@ -11,7 +11,7 @@ import {
 import { hostOf, type NodeName, nodesNamed } from '../../state/controller/index.ts';
 import { forEach, pause } from '../../tools/client/index.ts';
 import type { AdminClient } from '../client/admin-client.ts';
-import type { Asked } from '../client/asking.ts';
+import type { ConnectionFlags } from '../client/connection-flags.ts';
 import { fail } from '../output/fail.ts';
 import { print, printError, printJson, printPage } from '../output/print.ts';
 import { table } from '../output/table.ts';
@@ -35,7 +35,7 @@ const PHASES: Readonly<Partial<Record<CompactionProgress['phase'], string>>> = {
   replacing: 'replacing the file',
 };
 
-interface Options extends Asked {
+interface Options extends ConnectionFlags {
   readonly dryRun?: true;
   readonly cancel?: true;
   readonly json?: true;

@@ -1,7 +1,7 @@
 import { grouped } from '../../base/collections/index.ts';
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import type { GroupId, NodeName } from '../../state/controller/index.ts';
-import { type Asked, command } from '../client/asking.ts';
+import { type ConnectionFlags, command } from '../client/connection-flags.ts';
 import { printJson, printPage, styled } from '../output/print.ts';
 import { table } from '../output/table.ts';
 
@@ -18,7 +18,9 @@ interface ListedGroup {
 }
 
 /** `flotilla groups list` */
-export async function listGroups(options: Asked & { readonly json?: boolean }): Promise<void> {
+export async function listGroups(
+  options: ConnectionFlags & { readonly json?: boolean },
+): Promise<void> {
   const groups = groupsOf(await options.admin.status());
   if (options.json) printJson(groups);
   else printPage(render(groups));
@@ -27,13 +29,16 @@ export async function listGroups(options: Asked & { readonly json?: boolean }): 
 /** `flotilla groups join` */
 export async function joinGroup(
   id: GroupId,
-  { admin, nodes = [] }: Asked & { readonly nodes?: readonly NodeName[] },
+  { admin, nodes = [] }: ConnectionFlags & { readonly nodes?: readonly NodeName[] },
 ): Promise<void> {
   await command(admin, { kind: 'join', groups: [{ id, nodes }] }, `group ${id} has joined`);
 }
 
 /** `flotilla groups leave` */
-export async function leaveGroups(groups: readonly GroupId[], { admin }: Asked): Promise<void> {
+export async function leaveGroups(
+  groups: readonly GroupId[],
+  { admin }: ConnectionFlags,
+): Promise<void> {
   const subject =
     groups.length === 1 ? `group ${groups[0]} has` : `groups ${groups.join(', ')} have`;
   await command(admin, { kind: 'leave', groups }, `${subject} left`);

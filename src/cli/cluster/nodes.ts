@@ -9,11 +9,11 @@ import {
   type ReplicationFactor,
 } from '../../state/controller/index.ts';
 import type { AdminClient } from '../client/admin-client.ts';
-import { type Asked, command } from '../client/asking.ts';
+import { type ConnectionFlags, command } from '../client/connection-flags.ts';
 import { fail } from '../output/fail.ts';
 import { hostColumn } from '../output/host-column.ts';
 import { print, printJson, printPage, styled } from '../output/print.ts';
-import { counted, progressText, resizingText } from '../output/progress.ts';
+import { pluralized, progressText, resizingText } from '../output/progress.ts';
 import { table } from '../output/table.ts';
 
 const POLL_MS = 1_000;
@@ -35,7 +35,9 @@ interface ListedNode {
 }
 
 /** `flotilla nodes list` */
-export async function listNodes(options: Asked & { readonly json?: boolean }): Promise<void> {
+export async function listNodes(
+  options: ConnectionFlags & { readonly json?: boolean },
+): Promise<void> {
   const nodes = nodesOf(await options.admin.status({ limit: 0 }));
   if (options.json) printJson(nodes);
   else printPage(render(nodes));
@@ -44,7 +46,7 @@ export async function listNodes(options: Asked & { readonly json?: boolean }): P
 /** `flotilla nodes drain` */
 export async function drainNode(
   node: NodeName,
-  { admin, wait }: Asked & { readonly wait?: true },
+  { admin, wait }: ConnectionFlags & { readonly wait?: true },
 ): Promise<void> {
   const done = `node ${node} is being emptied: flotilla nodes list shows the replicas that it still has`;
   await command(admin, { kind: 'drain-node', node }, done);
@@ -82,17 +84,20 @@ async function followDrain(name: NodeName, admin: AdminClient): Promise<void> {
 }
 
 /** `flotilla nodes limit`. The limit is in MiB a second. */
-export async function limitNodes(limit: number | 'none', { admin }: Asked): Promise<void> {
+export async function limitNodes(
+  limit: number | 'none',
+  { admin }: ConnectionFlags,
+): Promise<void> {
   const bytesPerSecond = limit === 'none' ? null : limit * 1024 * 1024;
   const done =
     limit === 'none'
-      ? 'background work takes what clients leave'
+      ? 'background work uses the capacity that requests leave free'
       : `background work is limited to ${limit} MiB/s on each node`;
   await command(admin, { kind: 'limit-background', bytesPerSecond }, done);
 }
 
 /** `flotilla nodes prefer` */
-export async function preferZone(name: string, { admin }: Asked): Promise<void> {
+export async function preferZone(name: string, { admin }: ConnectionFlags): Promise<void> {
   const zone = name === 'none' ? null : name;
   const done =
     zone === null ? 'leaders are spread over all nodes' : `leaders move to the zone ${zone}`;
@@ -102,14 +107,14 @@ export async function preferZone(name: string, { admin }: Asked): Promise<void> 
 /** `flotilla nodes replicas` */
 export async function replicasOfNodes(
   wanted: ReplicationFactor | undefined,
-  { admin, json }: Asked & { readonly json?: true },
+  { admin, json }: ConnectionFlags & { readonly json?: true },
 ): Promise<void> {
   const status = await admin.status({ limit: 0 });
   if (status.configNumber === 0) fail('the node has no map of a cluster yet');
   const hosts = countHosts(status.nodes.filter(({ drain }) => !drain));
   const replicas = wanted ?? status.replicas ?? REPLICAS;
   const shortage =
-    hosts < replicas ? `; with only ${counted(hosts, 'host')}, each group has ${hosts}` : '';
+    hosts < replicas ? `; with only ${pluralized(hosts, 'host')}, each group has ${hosts}` : '';
   if (wanted === undefined) {
     const { resizing } = status;
     const lines = [
@@ -129,13 +134,13 @@ export async function replicasOfNodes(
 }
 
 /** `flotilla nodes undrain` */
-export async function undrainNode(node: NodeName, { admin }: Asked): Promise<void> {
+export async function undrainNode(node: NodeName, { admin }: ConnectionFlags): Promise<void> {
   const done = `node ${node} keeps what it still has, and gets its share again`;
   await command(admin, { kind: 'undrain-node', node }, done);
 }
 
 /** `flotilla nodes remove` */
-export async function removeNode(node: NodeName, { admin }: Asked): Promise<void> {
+export async function removeNode(node: NodeName, { admin }: ConnectionFlags): Promise<void> {
   await command(admin, { kind: 'remove-node', node }, `node ${node} is removed`);
 }
 
@@ -146,7 +151,7 @@ export async function forgetNodes(
     admin,
     loseData = false,
     loseGroups,
-  }: Asked & { readonly loseData?: boolean; readonly loseGroups?: true },
+  }: ConnectionFlags & { readonly loseData?: boolean; readonly loseGroups?: true },
 ): Promise<void> {
   const done = `the cluster goes on without ${nodes.join(', ')}, and without what only they had`;
   await command(

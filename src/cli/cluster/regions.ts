@@ -5,10 +5,10 @@ import { receivedItem } from '../../cluster/regions/index.ts';
 import {
   type ApiClient,
   clientOn,
-  jsonIn,
+  errorSummary,
   type RegionAccess,
   RegionEndpoints,
-  reasonOf,
+  tryParseJson,
 } from '../../tools/client/index.ts';
 import { membersOf, objectsOf, readLines } from '../../tools/formats/index.ts';
 import {
@@ -19,7 +19,7 @@ import {
   type UnsentWrite,
   unsentWrites,
 } from '../../tools/transfer/index.ts';
-import { type Asked, command } from '../client/asking.ts';
+import { type ConnectionFlags, command } from '../client/connection-flags.ts';
 import { credentialsOf } from '../client/credentials.ts';
 import { readPeers } from '../options/peers-file.ts';
 import { readText } from '../options/user-files.ts';
@@ -29,7 +29,7 @@ import { print, printData, printError, printJson } from '../output/print.ts';
 const RETRIES = { pauseMsFirst: 50, pauseMsMax: 2_000, waitMsMax: 30_000 };
 const KEYS_SHOWN = 20;
 
-interface CompareOptions extends Asked {
+interface CompareOptions extends ConnectionFlags {
   readonly peers: string;
   readonly removed?: string;
   /** Milliseconds. */
@@ -83,7 +83,7 @@ async function listUnsent(table: string, region: string, options: CompareOptions
 export async function importWrites(
   table: string,
   files: readonly string[],
-  options: Asked,
+  options: ConnectionFlags,
 ): Promise<void> {
   try {
     const irregular = files.find((file) => !statSync(file).isFile());
@@ -101,7 +101,7 @@ export async function importWrites(
 }
 
 /** `flotilla regions remove` */
-export function remove(table: string, peer: string, { admin }: Asked): Promise<void> {
+export function remove(table: string, peer: string, { admin }: ConnectionFlags): Promise<void> {
   return command(
     admin,
     { kind: 'remove-replica', table, peer },
@@ -110,7 +110,7 @@ export function remove(table: string, peer: string, { admin }: Asked): Promise<v
 }
 
 /** `flotilla regions abandon` */
-export function abandon(table: string, { admin }: Asked): Promise<void> {
+export function abandon(table: string, { admin }: ConnectionFlags): Promise<void> {
   return command(
     admin,
     { kind: 'abandon-replica', table },
@@ -123,7 +123,7 @@ async function* writesIn(file: string, table: string): AsyncGenerator<UnsentWrit
   for await (const line of readLines(createReadStream(file), file)) {
     number++;
     if (line.trim() === '') continue;
-    const write = Object(jsonIn(line));
+    const write = Object(tryParseJson(line));
     const isWrite =
       write.Key &&
       Number.isInteger(write.timestamp) &&
@@ -136,7 +136,7 @@ async function* writesIn(file: string, table: string): AsyncGenerator<UnsentWrit
       for (const attributes of [write.Key, write.Item ?? {}])
         receivedItem(utf8(JSON.stringify(attributes)));
     } catch (error) {
-      throw new Error(`${file}, line ${number}: ${reasonOf(error)}`);
+      throw new Error(`${file}, line ${number}: ${errorSummary(error)}`);
     }
     yield write;
   }
@@ -159,7 +159,7 @@ async function replicasOf(table: string, options: CompareOptions): Promise<Map<s
   return regions;
 }
 
-async function ownClient(TableName: string, { endpoint, masterKey, tlsCa }: Asked) {
+async function ownClient(TableName: string, { endpoint, masterKey, tlsCa }: ConnectionFlags) {
   const client = clientOf({
     endpoints: [endpoint],
     credentials: await credentialsOf(masterKey),
@@ -183,5 +183,5 @@ function clientOf(access: RegionAccess): Omit<RecoveryClient, 'region'> {
 }
 
 function giveUp(error: unknown): never {
-  fail(reasonOf(error));
+  fail(errorSummary(error));
 }

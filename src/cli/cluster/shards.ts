@@ -2,7 +2,7 @@ import type { ClusterStatus } from '../../cluster/node/index.ts';
 import type { GroupId, ShardId } from '../../state/controller/index.ts';
 import { forEach } from '../../tools/client/index.ts';
 import type { AdminClient } from '../client/admin-client.ts';
-import { type Asked, command } from '../client/asking.ts';
+import { type ConnectionFlags, command } from '../client/connection-flags.ts';
 import { fail } from '../output/fail.ts';
 import { printJson, printPage } from '../output/print.ts';
 import { SHARD_HEAD, shardCells } from '../output/shard-cells.ts';
@@ -15,7 +15,7 @@ type ListedShard = ClusterStatus['tables'][number]['shards'][number] & { readonl
 
 /** `flotilla shards list` */
 export async function listShards(
-  options: Asked & { readonly table?: string; readonly json?: boolean },
+  options: ConnectionFlags & { readonly table?: string; readonly json?: boolean },
 ): Promise<void> {
   const shards = await fetchShards(options.admin, options.table);
   if (options.json) printJson(shards);
@@ -33,31 +33,31 @@ async function fetchShards(admin: AdminClient, wanted: string | undefined): Prom
 /** `flotilla shards move` */
 export async function moveShard(
   shard: ShardId,
-  { admin, to }: Asked & { readonly to: GroupId },
+  { admin, to }: ConnectionFlags & { readonly to: GroupId },
 ): Promise<void> {
-  const done = `shard ${shard} is to be on group ${to}`;
+  const done = `shard ${shard} is assigned to group ${to}`;
   await command(admin, { kind: 'move-shard', shard, to }, done);
 }
 
 /** `flotilla shards split` */
 export async function splitShard(
   shard: ShardId,
-  { admin, at }: Asked & { readonly at?: string },
+  { admin, at }: ConnectionFlags & { readonly at?: string },
 ): Promise<void> {
-  const done = `shard ${shard} is to be split ${at === undefined ? 'in the middle' : `at ${at}`}`;
+  const done = `shard ${shard} will be split ${at === undefined ? 'in the middle' : `at ${at}`}`;
   await command(admin, { kind: 'split-shard', shard, ...(at !== undefined && { at }) }, done);
 }
 
 /** `flotilla shards merge` */
-export async function mergeShards(shard: ShardId, next: ShardId, { admin }: Asked) {
-  const done = `shards ${shard} and ${next} are to be one`;
+export async function mergeShards(shard: ShardId, next: ShardId, { admin }: ConnectionFlags) {
+  const done = `shards ${shard} and ${next} will be merged`;
   await command(admin, { kind: 'merge-shards', shard, next }, done);
 }
 
 /** `flotilla shards reopen` */
 export async function reopenShards(
   named: ShardId | undefined,
-  { admin, table: name }: Asked & { readonly table?: string },
+  { admin, table: name }: ConnectionFlags & { readonly table?: string },
 ): Promise<void> {
   if ((named === undefined) === (name === undefined)) fail('name either a shard or a --table');
   const holes =
@@ -66,7 +66,7 @@ export async function reopenShards(
       : [{ id: named }];
   if (holes.length === 0) fail(`table ${name} has no hole`);
   await forEach(holes, COMMANDS_IN_FLIGHT, async ({ id: shard }) => {
-    const done = `shard ${shard} is to be served again, without the items that were lost`;
+    const done = `shard ${shard} will be served again, without the items that were lost`;
     await command(admin, { kind: 'reopen-shard', shard }, done);
   });
 }

@@ -1,6 +1,6 @@
 import { ApiError, errorResponse } from '../../api/dynamodb/index.ts';
-import { reachedAt } from '../../base/addresses/index.ts';
-import { codeOf, nodeRandom } from '../../platform/system/index.ts';
+import { connectableHost } from '../../base/addresses/index.ts';
+import { nodeRandom, systemErrorCode } from '../../platform/system/index.ts';
 import { CONSOLE_PATH, startHttpServer } from '../../server/http/index.ts';
 import type { SeparateKeys } from '../../server/library/index.ts';
 import { Controls } from './controls.ts';
@@ -43,9 +43,9 @@ export async function serveConsole(
       onFatal: () => {},
     });
   const { address } = await listen(consolePort).catch((error: unknown) => {
-    if (!['EADDRINUSE', 'EACCES'].includes(codeOf(error))) throw error;
+    if (!['EADDRINUSE', 'EACCES'].includes(systemErrorCode(error))) throw error;
     say(`port ${consolePort} is not free, so the console takes another one`);
     return listen(0);
   });
-  return `http://${reachedAt(host)}${address.slice(host.length)}${CONSOLE_PATH}`;
+  return `http://${connectableHost(host)}${address.slice(host.length)}${CONSOLE_PATH}`;
 }

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { type Place, placeForTests, placeOf } from '../../api/policy/index.ts';
+import { type ArnScope, arnScopeForTests, checkedArnScope } from '../../api/policy/index.ts';
 import { isOfTopology } from '../../base/monitor/index.ts';
 import type { DevNodeState, NodeAction } from '../../server/http/index.ts';
 import {
@@ -17,7 +17,7 @@ import type { DevNodes } from './nodes.ts';
 import { say } from './say.ts';
 import { TestedProcesses } from './tested-processes.ts';
 
-export interface DevSupervisorOptions extends Place {
+export interface DevSupervisorOptions extends ArnScope {
   readonly data: string;
   readonly replicas?: 3 | 5;
   readonly corsOrigins?: readonly string[];
@@ -49,7 +49,7 @@ export class DevSupervisor implements DevNodes {
   constructor(nodes: readonly LocalNode[], options: DevSupervisorOptions) {
     this.all = nodes;
     this.#options = options;
-    this.tests = new TestedProcesses(placeOf(options));
+    this.tests = new TestedProcesses(checkedArnScope(options));
   }
 
   start(): void {
@@ -122,7 +122,7 @@ export class DevSupervisor implements DevNodes {
     const role = { kind: 'dev', notReady: this.#hasTables ? undefined : TABLES_PENDING } as const;
     const child: Child = new Child(this.#settingsOf(node), role, {
       onLog: (line) => {
-        const text = textOf(line);
+        const text = logLineMessage(line);
         if (text !== undefined) show(node, text);
       },
       serves: this.tests.callsOf(() => child.calls),
@@ -158,7 +158,7 @@ export class DevSupervisor implements DevNodes {
       enforceThroughput,
       waitForIndexes,
       streamShards: LOCAL_STREAM_SHARDS,
-      place: placeForTests(this.#options),
+      arnScope: arnScopeForTests(this.#options),
       rootStatus: this.#options.rootStatus,
       policies: this.#options.policies,
     };
@@ -194,7 +194,7 @@ function show({ name }: LocalNode, text: string): void {
 }
 
 /** The human-readable part of a log line. Undefined for the news of connections, leaders and moves, which `flotilla events` shows. */
-function textOf(line: string): string | undefined {
+function logLineMessage(line: string): string | undefined {
   type Logged = { level: number; event?: string; msg?: string; err?: { message: string } };
   try {
     const { level, event = '', msg = line, err } = JSON.parse(line) as Logged;

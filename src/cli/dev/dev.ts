@@ -10,7 +10,7 @@ import {
   SeparateKeys,
   startLocalCluster,
 } from '../../server/library/index.ts';
-import { clientOn, connect, reasonOf, type Send } from '../../tools/client/index.ts';
+import { clientOn, connect, errorSummary, type Send } from '../../tools/client/index.ts';
 import type { Stack } from '../../tools/stack/index.ts';
 import {
   createTables,
@@ -22,7 +22,7 @@ import {
 import { AdminClient } from '../client/admin-client.ts';
 import { fail } from '../output/fail.ts';
 import { printError, printPage, styled } from '../output/print.ts';
-import { lineOf } from '../testing/test-commands.ts';
+import { formatRequest } from '../testing/test-commands.ts';
 import { type ConsoleOptions, serveConsole } from './console-server.ts';
 import { DevSupervisor, type DevSupervisorOptions } from './dev-supervisor.ts';
 import { nodesInMemory } from './nodes.ts';
@@ -150,7 +150,7 @@ async function devInOneProcess(options: DevOptions, stack: Stack | undefined): P
   await checkReplicas(options, cluster.clientConfig.endpoint);
   for (const name of regions ?? [])
     say(`${name} is on ${cluster.regions[name]?.endpoints.join(', ')}`);
-  const nodes = nodesInMemory(cluster, (error) => say(reasonOf(error)));
+  const nodes = nodesInMemory(cluster, (error) => say(errorSummary(error)));
   welcome(cluster.endpoints, await serveConsole(nodes, options, keys).catch(giveUp), stack);
 }
 
@@ -175,7 +175,9 @@ async function separateKeysOf(options: DevOptions): Promise<SeparateKeys | undef
     // The main cluster prints the notices about the same files.
     tables: await declareTables(options, () => {}),
     notice: say,
-    logRequest: logRequests ? (request, owner) => say(`${owner}: ${lineOf(request)}`) : undefined,
+    logRequest: logRequests
+      ? (request, owner) => say(`${owner}: ${formatRequest(request)}`)
+      : undefined,
   });
 }
 
@@ -202,7 +204,7 @@ function stopOnSignals(stack: Stack | undefined, stopCluster: () => Promise<numb
 }
 
 function logOf({ logRequests }: DevOptions): ((request: RecordedRequest) => void) | undefined {
-  return logRequests ? (request) => say(lineOf(request)) : undefined;
+  return logRequests ? (request) => say(formatRequest(request)) : undefined;
 }
 
 async function whenReady(send: Send): Promise<void> {

@@ -4,10 +4,10 @@ import {
   type ApiClient,
   clientOn,
   connect,
+  errorSummary,
   ignoring,
   isRefusal,
   pause,
-  reasonOf,
   type Transport,
 } from '../../tools/client/index.ts';
 
@@ -63,7 +63,7 @@ export class SampleLoad {
     try {
       await this.#replaceTable();
     } catch (error) {
-      return `the table ${TABLE} could not be created: ${reasonOf(error)}`;
+      return `the table ${TABLE} could not be created: ${errorSummary(error)}`;
     }
     this.#beganAt = Date.now();
     this.#writers = Promise.all(Array.from({ length: WRITERS }, (_, node) => this.#write(node)));
@@ -85,7 +85,7 @@ export class SampleLoad {
   /** Resolves with the reason if the table could not be read. */
   check(): Promise<string | undefined> {
     const done = this.#checks.then(async () => {
-      this.#checkError = await this.#compare().then(() => '', reasonOf);
+      this.#checkError = await this.#compare().then(() => '', errorSummary);
       return this.#checkError || undefined;
     });
     this.#checks = done;

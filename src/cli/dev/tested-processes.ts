@@ -1,4 +1,4 @@
-import type { Place } from '../../api/policy/index.ts';
+import type { ArnScope } from '../../api/policy/index.ts';
 import { NO_TEST } from '../../base/ports/index.ts';
 import type { Caller } from '../../base/workers/index.ts';
 import { runTestCommand, TestControls } from '../../server/testing/index.ts';
@@ -18,10 +18,10 @@ export class TestedProcesses {
   readonly #isResponsive = new Map<Link, boolean>();
   #settings = NO_TEST;
 
-  readonly #place: Place;
+  readonly #arnScope: ArnScope;
 
-  constructor(place: Place) {
-    this.#place = place;
+  constructor(arnScope: ArnScope) {
+    this.#arnScope = arnScope;
     this.controls = new TestControls(
       {
         publish: async (settings) => {
@@ -38,7 +38,7 @@ export class TestedProcesses {
   callsOf(link: () => Link): TestOwnerCalls {
     return {
       intercept: (trip, request) =>
-        this.controls.intercept({ ...request, place: this.#place }, (passed) =>
+        this.controls.intercept({ ...request, arnScope: this.#arnScope }, (passed) =>
           link().call('serve', trip, passed),
         ),
       command: (command, requestsMax) => runTestCommand(this.controls, command, requestsMax),

@@ -2,7 +2,7 @@ import type { KeyAnswer, KeyRequest } from '../../server/auth/index.ts';
 import type { AdminClient } from '../client/admin-client.ts';
 import { print } from '../output/print.ts';
 import type { Kubernetes } from './api.ts';
-import { encoded, fileIn, type Secret, type Strings } from './objects.ts';
+import { encoded, type Secret, type Strings, secretValue } from './objects.ts';
 import type { Outcome } from './obstacle.ts';
 import { type DeclaredKey, metadataOf, type Plan, policyOf } from './plan.ts';
 
@@ -58,7 +58,7 @@ export class AccessKeys {
     }
     const secret = await this.#api.get<Secret>('secrets', key.secret);
     const fresh = this.#unsaved.get(name);
-    const id = fileIn(secret, 'AWS_ACCESS_KEY_ID');
+    const id = secretValue(secret, 'AWS_ACCESS_KEY_ID');
     if (!fresh && !present?.ids.some(({ accessKeyId }) => accessKeyId === id)) {
       const text = `the cluster has a key ${name}, but the secret ${key.secret} lacks its credentials: put them there, or run flotilla keys revoke ${name} to get new ones`;
       return { text, needsOperator: true };

@@ -4,7 +4,7 @@ import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { exchange } from '../../platform/exchange/index.ts';
 import { readUserFile } from '../../platform/system/index.ts';
-import { jsonIn } from '../../tools/client/portable.ts';
+import { tryParseJson } from '../../tools/client/portable.ts';
 import { Failure } from '../output/fail.ts';
 import type { Resource } from './objects.ts';
 import { pause } from './waiting.ts';
@@ -63,7 +63,7 @@ export class Kubernetes {
 
   /** Resolves with undefined if there is none. */
   get<One extends Resource>(kind: Kind, name: string): Promise<One | undefined> {
-    return unless(404, this.#request<One>('GET', this.#path(kind, name)));
+    return ignoringStatus(404, this.#request<One>('GET', this.#path(kind, name)));
   }
 
   async list<One extends Resource>(kind: Kind, selector: string): Promise<readonly One[]> {
@@ -91,7 +91,7 @@ export class Kubernetes {
   async delete(kind: Kind, { metadata }: Resource, propagationPolicy?: 'Orphan'): Promise<void> {
     const options = { preconditions: { uid: metadata.uid }, propagationPolicy };
     const request = this.#request('DELETE', this.#path(kind, metadata.name), options);
-    await unless(404, unless(409, request));
+    await ignoringStatus(404, ignoringStatus(409, request));
   }
 
   #path(kind: Kind, name?: string): string {
@@ -142,7 +142,7 @@ export class Kubernetes {
         `Kubernetes does not answer at ${this.#origin}: ${error.message || error.code}`,
       );
     });
-    const answer: { message?: string; reason?: string } = Object(jsonIn(body.toString()));
+    const answer: { message?: string; reason?: string } = Object(tryParseJson(body.toString()));
     if (status < 300) return answer as Answer;
     throw new Refusal(
       status,
@@ -153,7 +153,10 @@ export class Kubernetes {
 }
 
 /** Resolves with undefined instead of a refusal that has this status. */
-export async function unless<T>(status: number, request: Promise<T>): Promise<T | undefined> {
+export async function ignoringStatus<T>(
+  status: number,
+  request: Promise<T>,
+): Promise<T | undefined> {
   try {
     return await request;
   } catch (error) {

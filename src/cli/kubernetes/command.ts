@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { asking } from '../client/asking.ts';
+import { addConnectionFlags } from '../client/connection-flags.ts';
 import type { ConfigurableCommand } from '../client/settings.ts';
 import {
   duration,
@@ -69,7 +69,7 @@ export function addKubernetesCommands(
     .option('--zone <zone>', 'instead of --machine: the value of that label on the pod')
     .option(...SERVICE_ACCOUNT)
     .action(lazily(async () => (await import('./configure.ts')).configure));
-  asking(kubernetes.command('await-turn'))
+  addConnectionFlags(kubernetes.command('await-turn'))
     .description('before a pod stops: wait while a group needs it for its majority')
     .example('flotilla kubernetes await-turn flotilla-2')
     .argument('<pod>', 'name of the pod', nodeName)

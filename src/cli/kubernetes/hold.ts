@@ -1,7 +1,7 @@
 // A StatefulSet gets the size 1 when it is created without one, and when a tool removes a size that it had applied before. It would then
 // delete all further pods. It leaves alone pods that have another controller, so they are given one until the size is right again.
 
-import { unless } from './api.ts';
+import { ignoringStatus } from './api.ts';
 import { type Installation, sizeWith } from './installation.ts';
 import { annotationOf, isDeleted } from './objects.ts';
 import { metadataOf } from './plan.ts';
@@ -22,7 +22,8 @@ export async function holdPods({ api, plan, members, pods }: Installation): Prom
     annotations: { [HELD_FOR]: plan.id },
     ownerReferences: [{ apiVersion: 'v1', kind: 'ConfigMap', name, uid, controller: true }],
   };
-  for (const pod of running) await unless(404, api.patch('pods', pod.metadata.name, { metadata }));
+  for (const pod of running)
+    await ignoringStatus(404, api.patch('pods', pod.metadata.name, { metadata }));
 }
 
 export function hasHeldPods({ pods }: Installation): boolean {
@@ -43,6 +44,7 @@ export async function releasePods(installation: Installation, isNewest: boolean)
   const replicas = Math.max(installation.size, sizeWith(held.map(([ordinal]) => ordinal)));
   await installation.change({ replicas, ...pausedAt(replicas) });
   const metadata = { annotations: { [HELD_FOR]: null }, ownerReferences: null };
-  for (const [, pod] of held) await unless(404, api.patch('pods', pod.metadata.name, { metadata }));
+  for (const [, pod] of held)
+    await ignoringStatus(404, api.patch('pods', pod.metadata.name, { metadata }));
   return true;
 }

@@ -101,7 +101,7 @@ export function isReady(pod: Pod | undefined): boolean {
   return conditions.some(({ type, status }) => type === 'Ready' && status === 'True');
 }
 
-export function fileIn(secret: Secret | undefined, name: string): string {
+export function secretValue(secret: Secret | undefined, name: string): string {
   return Buffer.from(secret?.data?.[name] ?? '', 'base64').toString();
 }
 
@@ -112,7 +112,7 @@ export function encoded(files: Strings): Strings {
 }
 
 /** The bytes of a quantity such as `1.5Gi`, `500G` or `2e9`. The API server rewrites quantities, so their texts cannot be compared. */
-export function bytesOf(quantity: string): number {
+export function parseQuantity(quantity: string): number {
   const [, number, unit, binary] = /^([\d.]+(?:[eE]\d+)?)([mkKMGTPE])?(i)?$/.exec(quantity) ?? [];
   const power = unit === 'm' ? -1 : 'KMGTPE'.indexOf(unit?.toUpperCase() ?? ' ') + 1;
   return Math.ceil(Number(number) * (binary ? 1024 : 1000) ** power);

@@ -1,6 +1,6 @@
 // Kubernetes records which client has set each field. Helm 4 refuses to change a field of another client, and never deletes one.
 
-import { type Kind, type Kubernetes, unless } from './api.ts';
+import { ignoringStatus, type Kind, type Kubernetes } from './api.ts';
 import type { FieldOwner, FieldSet, StatefulSet, Strings } from './objects.ts';
 
 const HELM = 'helm';
@@ -21,7 +21,12 @@ export async function handToHelm(api: Kubernetes, kind: Kind, name: string): Pro
     const merged = { ...taken[0], manager: HELM, operation: 'Apply', fieldsV1 };
     const managedFields = [merged, ...owners.filter((one) => !isTaken(one))];
     // A controller may have written the status meanwhile.
-    if (await unless(409, api.patch(kind, name, { metadata: { resourceVersion, managedFields } })))
+    if (
+      await ignoringStatus(
+        409,
+        api.patch(kind, name, { metadata: { resourceVersion, managedFields } }),
+      )
+    )
       return;
   }
 }

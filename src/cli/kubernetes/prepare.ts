@@ -1,6 +1,6 @@
 import { parse } from 'smol-toml';
 import { Failure } from '../output/fail.ts';
-import { type Kubernetes, unless } from './api.ts';
+import { ignoringStatus, type Kubernetes } from './api.ts';
 import { holdPods } from './hold.ts';
 import { Installation } from './installation.ts';
 import { annotationOf } from './objects.ts';
@@ -39,7 +39,7 @@ export async function prepare(api: Kubernetes, plan: Plan, options: PrepareOptio
   if (mayLoseSize || !installation.set) await holdPods(installation);
   if (installation.isCurrent) return;
   await replaceClaimTemplates(installation);
-  await unless(404, api.patch('statefulsets', name, { spec: pausedAt(installation.size) }));
+  await ignoringStatus(404, api.patch('statefulsets', name, { spec: pausedAt(installation.size) }));
   if (!isTakeover) return;
   await handToHelm(api, 'statefulsets', name);
   await handToHelm(api, 'poddisruptionbudgets', name);

@@ -1,6 +1,6 @@
 // The job that reconciles reports in an annotation of the StatefulSet, and a hook passes that on to whoever has run Helm.
 
-import { jsonIn } from '../../tools/client/portable.ts';
+import { tryParseJson } from '../../tools/client/portable.ts';
 import { Failure } from '../output/fail.ts';
 import { print } from '../output/print.ts';
 import type { Kubernetes } from './api.ts';
@@ -39,7 +39,7 @@ export async function awaitPlan(
   let [shown, changedAt, calmAt] = ['', performance.now(), performance.now()];
   for (; ; await pause()) {
     const set = await api.get('statefulsets', plan.name);
-    const progress: Partial<Progress> = Object(jsonIn(annotationOf(set, PROGRESS) ?? ''));
+    const progress: Partial<Progress> = Object(tryParseJson(annotationOf(set, PROGRESS) ?? ''));
     const obstacles = (progress.plan === plan.id && progress.obstacles) || [
       { text: `the job ${plan.name}-reconcile-${plan.id} has not begun` },
     ];

@@ -6,7 +6,7 @@ import type { CommandAnswer } from '../../server/http/index.ts';
 import type { BackupProgress } from '../../state/controller/index.ts';
 import { askBackups } from '../backups/backup.ts';
 import { type AdminClient, ClusterRefusal } from '../client/admin-client.ts';
-import { command } from '../client/asking.ts';
+import { command } from '../client/connection-flags.ts';
 import { duration } from '../options/arguments.ts';
 import { Failure } from '../output/fail.ts';
 import { print } from '../output/print.ts';

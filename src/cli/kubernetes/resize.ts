@@ -4,10 +4,10 @@ import type { AdminClient } from '../client/admin-client.ts';
 
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { countHosts, hostOf, REPLICAS } from '../../state/controller/index.ts';
-import { command } from '../client/asking.ts';
+import { command } from '../client/connection-flags.ts';
 import { print } from '../output/print.ts';
 import { progressText } from '../output/progress.ts';
-import { unless } from './api.ts';
+import { ignoringStatus } from './api.ts';
 import { type Installation, ordinalOf, ordinals, sizeWith } from './installation.ts';
 import { isSingle, writeMembers } from './members.ts';
 import { annotationOf } from './objects.ts';
@@ -180,5 +180,5 @@ function markOf(installation: Installation, ordinal: number): string | undefined
 async function mark(installation: Installation, ordinal: number, value: Mark | null) {
   const name = `data-${installation.podName(ordinal)}`;
   const metadata = { annotations: { [LEAVING]: value } };
-  await unless(404, installation.api.patch('persistentvolumeclaims', name, { metadata }));
+  await ignoringStatus(404, installation.api.patch('persistentvolumeclaims', name, { metadata }));
 }

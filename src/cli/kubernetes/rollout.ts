@@ -6,7 +6,7 @@ import { Installation, ordinals } from './installation.ts';
 import { annotationOf, isDeleted, isReady, type Pod } from './objects.ts';
 import type { Obstacle, Outcome } from './obstacle.ts';
 import { reasonToStay } from './turn.ts';
-import { waitOut } from './waiting.ts';
+import { pollUntilClear } from './waiting.ts';
 
 /** The annotation of the StatefulSet with the last revision that was given to the pods which were down. */
 const REPAIRED = 'flotilla/repaired';
@@ -79,7 +79,7 @@ async function repair(installation: Installation, revision: string): Promise<Obs
   for (const pod of down.flatMap((ordinal) => pods.get(ordinal) ?? []))
     await api.delete('pods', pod);
   const names = down.map((ordinal) => installation.podName(ordinal));
-  await waitOut(performance.now() + REPAIR_MS, async () => {
+  await pollUntilClear(performance.now() + REPAIR_MS, async () => {
     for (const name of names)
       if (!hasRevision(await api.get('pods', name), revision)) return `${name} is being replaced`;
     return undefined;

@@ -2,14 +2,14 @@
 // delete them, and no release of Helm has a copy.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { clustersOf, nodeRandom } from '../../platform/system/index.ts';
+import { clusterNamesOf, nodeRandom } from '../../platform/system/index.ts';
 import { newMasterKey } from '../../server/auth/index.ts';
 import { CERTIFICATE_DAYS, LOOPBACK } from '../certs/defaults.ts';
 import { hostsOf, issueAuthority, issueNode, type Pair } from '../certs/issue.ts';
 import { Failure } from '../output/fail.ts';
 import { print } from '../output/print.ts';
 import type { Kubernetes } from './api.ts';
-import { encoded, fileIn, type Secret } from './objects.ts';
+import { encoded, type Secret, secretValue } from './objects.ts';
 import { metadataOf, type Plan } from './plan.ts';
 
 /** A certificate is renewed when less than this part of its lifetime is left, which is before the doctor warns of it. */
@@ -38,7 +38,7 @@ export async function ensureCertificate(api: Kubernetes, plan: Plan): Promise<vo
   const wanted = [...hosts, ...LOOPBACK];
   if (present) return renew(api, present, authority, wanted);
   if (!authority) throw new Failure(`the secret ${caName} has no CA in tls.crt and tls.key`);
-  const [named = cluster] = clustersOf(new X509Certificate(authority.cert));
+  const [named = cluster] = clusterNamesOf(new X509Certificate(authority.cert));
   const files = await issue(authority, named, wanted);
   await create(api, plan, name, 'kubernetes.io/tls', { 'ca.crt': authority.cert, ...files });
 }
@@ -51,7 +51,7 @@ async function renew(
 ): Promise<void> {
   const { name, resourceVersion } = secret.metadata;
   const certificate = certificateIn(secret);
-  const [cluster] = certificate ? clustersOf(certificate) : [];
+  const [cluster] = certificate ? clusterNamesOf(certificate) : [];
   const issuer = authority && new X509Certificate(authority.cert).publicKey;
   if (!authority || !issuer || cluster === undefined || !certificate?.verify(issuer)) {
     print(`the secret ${name} is not renewed here, since the key of its CA is elsewhere`);
@@ -78,7 +78,7 @@ async function issue(authority: Pair, cluster: string, all: readonly string[]) {
 function authorityIn(secret: Secret | undefined): Pair | undefined {
   const certificate = secret && certificateIn(secret);
   if (!secret || !certificate?.ca) return undefined;
-  const key = fileIn(secret, 'tls.key');
+  const key = secretValue(secret, 'tls.key');
   try {
     return certificate.checkPrivateKey(createPrivateKey(key))
       ? { cert: certificate.toString(), key }
@@ -90,7 +90,7 @@ function authorityIn(secret: Secret | undefined): Pair | undefined {
 
 function certificateIn(secret: Secret): X509Certificate | undefined {
   try {
-    return new X509Certificate(fileIn(secret, 'tls.crt'));
+    return new X509Certificate(secretValue(secret, 'tls.crt'));
   } catch {
     return undefined;
   }

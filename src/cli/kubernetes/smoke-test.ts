@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import { jsonIn } from '../../tools/client/portable.ts';
+import { tryParseJson } from '../../tools/client/portable.ts';
 import { Failure } from '../output/fail.ts';
 import { print } from '../output/print.ts';
 import type { Kubernetes } from './api.ts';
 import type { Plan } from './plan.ts';
 import { rootClient } from './trust.ts';
-import { waitOut } from './waiting.ts';
+import { pollUntilClear } from './waiting.ts';
 
 const PATIENCE_MS = 120_000;
 
@@ -18,7 +18,7 @@ export async function smokeTest(api: Kubernetes, plan: Plan): Promise<void> {
       throw new Failure(`no node answers ${operation} at ${endpoint}: ${error.message}`);
     });
     if (status !== 200) throw new Failure(`${operation} has failed with ${status}: ${text}`);
-    return Object(jsonIn(text));
+    return Object(tryParseJson(text));
   };
   await until(async () => {
     const status = await admin.trust().then(
@@ -51,6 +51,6 @@ export async function smokeTest(api: Kubernetes, plan: Plan): Promise<void> {
 }
 
 async function until(obstacle: () => Promise<string | undefined>): Promise<void> {
-  const left = await waitOut(performance.now() + PATIENCE_MS, obstacle);
+  const left = await pollUntilClear(performance.now() + PATIENCE_MS, obstacle);
   if (left !== undefined) throw new Failure(left);
 }

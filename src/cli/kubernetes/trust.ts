@@ -4,7 +4,7 @@ import { MasterKeys } from '../../server/auth/index.ts';
 import { AdminClient } from '../client/admin-client.ts';
 import { Failure } from '../output/fail.ts';
 import type { Kubernetes } from './api.ts';
-import { type ConfigMap, fileIn } from './objects.ts';
+import { type ConfigMap, secretValue } from './objects.ts';
 import { metadataOf, type Plan } from './plan.ts';
 
 /** A client that asks the cluster as `root`. Its `trust` rejects while a secret is missing. */
@@ -28,7 +28,7 @@ export async function publishAuthority(api: Kubernetes, plan: Plan): Promise<voi
 }
 
 async function fileOf(api: Kubernetes, secret: string, file: string): Promise<string> {
-  const text = fileIn(await api.get('secrets', secret), file);
+  const text = secretValue(await api.get('secrets', secret), file);
   if (text === '') throw new Failure(`there is no secret ${secret} with the file ${file}`);
   return text;
 }

@@ -2,14 +2,14 @@ import { lookup } from 'node:dns/promises';
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { awaitedText, quorumsNeeding } from '../../cluster/node/portable.ts';
 import { countHosts, hostOf, REPLICAS } from '../../state/controller/index.ts';
-import type { Asked } from '../client/asking.ts';
+import type { ConnectionFlags } from '../client/connection-flags.ts';
 import { Failure } from '../output/fail.ts';
-import { waitOut } from './waiting.ts';
+import { pollUntilClear } from './waiting.ts';
 
 /** No pod may be ready for a moment, and DNS servers remember a missing name for 30 s. */
 const DESERTED_MS = 45_000;
 
-interface TurnOptions extends Asked {
+interface TurnOptions extends ConnectionFlags {
   readonly timeout: number;
   readonly readyPods?: string;
 }
@@ -21,7 +21,7 @@ interface TurnOptions extends Asked {
 export async function awaitTurn(pod: string, options: TurnOptions): Promise<void> {
   const { admin, timeout, readyPods } = options;
   let servedAt = performance.now();
-  const left = await waitOut(performance.now() + timeout, async () => {
+  const left = await pollUntilClear(performance.now() + timeout, async () => {
     const status = await admin.tryStatus();
     // A node that does not work is of no use to its groups, and its stop may be the repair.
     const reason = typeof status === 'string' ? undefined : reasonToStay(status, pod);

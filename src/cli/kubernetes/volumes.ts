@@ -6,9 +6,9 @@ import { print } from '../output/print.ts';
 import { Refusal } from './api.ts';
 import { holdPods } from './hold.ts';
 import type { Installation } from './installation.ts';
-import { bytesOf, type Claim, type StatefulSet, type Strings } from './objects.ts';
+import { type Claim, parseQuantity, type StatefulSet, type Strings } from './objects.ts';
 import { withoutSize } from './ownership.ts';
-import { waitOut } from './waiting.ts';
+import { pollUntilClear } from './waiting.ts';
 
 const DELETION_MS = 120_000;
 
@@ -30,7 +30,7 @@ export async function replaceClaimTemplates(installation: Installation): Promise
   await api.create('statefulsets', copy);
   await holdPods(installation);
   await api.delete('statefulsets', set, 'Orphan');
-  const left = await waitOut(performance.now() + DELETION_MS, async () =>
+  const left = await pollUntilClear(performance.now() + DELETION_MS, async () =>
     (await api.get('statefulsets', name))?.metadata.uid === uid
       ? `the StatefulSet ${name} is being replaced, and its pods keep running`
       : undefined,
@@ -55,7 +55,7 @@ export async function updateClaims(installation: Installation): Promise<void> {
       // Kubernetes enlarges only a claim that has a volume.
       if (ordinal >= size || !status?.capacity) continue;
       const sizes = [spec.resources.requests.storage, status.capacity.storage];
-      if (sizes.some((one) => bytesOf(one) >= bytesOf(storage))) continue;
+      if (sizes.some((one) => parseQuantity(one) >= parseQuantity(storage))) continue;
       await patch({ spec: { resources: { requests: { storage } } } }).catch((error: Error) => {
         if (!(error instanceof Refusal)) throw error;
         const advice = 'Set the former size, or replace the volumes one at a time';
@@ -69,7 +69,7 @@ export async function updateClaims(installation: Installation): Promise<void> {
 
 /** What the chart sets in a template. The server adds defaults. */
 function essenceOf({ metadata: { name, labels = {}, annotations = {} }, spec }: Claim) {
-  const bytes = bytesOf(spec.resources.requests.storage);
+  const bytes = parseQuantity(spec.resources.requests.storage);
   return { name, labels, annotations, bytes, className: spec.storageClassName };
 }
 

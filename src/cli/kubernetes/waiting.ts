@@ -10,7 +10,7 @@ export function pause(ms = POLL_MS): Promise<void> {
  * Polls until `obstacle` finds none, and prints each new one. Resolves with the last obstacle if it is still there at the deadline, which is a
  * time of `performance.now()`.
  */
-export async function waitOut(
+export async function pollUntilClear(
   deadline: number,
   obstacle: () => Promise<string | undefined>,
 ): Promise<string | undefined> {

@@ -2,7 +2,7 @@
 
 import { isIPv6 } from 'node:net';
 import { InvalidArgumentError } from 'commander';
-import { PLACE_FORMS } from '../../api/policy/index.ts';
+import { ARN_SCOPE_FORMS } from '../../api/policy/index.ts';
 import { MEMORY_LIMIT_MIN } from '../../base/budgets/index.ts';
 import type { EntryName } from '../../cluster/group/index.ts';
 import { splitAddress } from '../../platform/system/index.ts';
@@ -49,8 +49,8 @@ export function wholeNumbers(
   return (text, before = []) => [...before, parse(text)];
 }
 
-export function partOfArns(name: keyof typeof PLACE_FORMS): (text: string) => string {
-  const [form, words] = PLACE_FORMS[name];
+export function partOfArns(name: keyof typeof ARN_SCOPE_FORMS): (text: string) => string {
+  const [form, words] = ARN_SCOPE_FORMS[name];
   return (text) => {
     if (!form.test(text)) throw new InvalidArgumentError(`It must be ${words}.`);
     return text;

@@ -1,4 +1,4 @@
-import { DEFAULT_PLACE } from '../../api/policy/index.ts';
+import { DEFAULT_ARN_SCOPE } from '../../api/policy/index.ts';
 import { hosts, partOfArns, webSites } from './arguments.ts';
 
 // The options that `dev` and `start` share.
@@ -24,12 +24,12 @@ export const REGION = [
   '--region <name>',
   'region in ARNs',
   partOfArns('region'),
-  DEFAULT_PLACE.region,
+  DEFAULT_ARN_SCOPE.region,
 ] as const;
 
 export const ACCOUNT = [
   '--account <digits>',
   'account in ARNs',
   partOfArns('account'),
-  DEFAULT_PLACE.account,
+  DEFAULT_ARN_SCOPE.account,
 ] as const;

@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import { parse, TomlError } from 'smol-toml';
-import { PLACE_FORMS, REGION } from '../../api/policy/index.ts';
+import { ARN_SCOPE_FORMS, REGION } from '../../api/policy/index.ts';
 import { readUserFile } from '../../platform/system/index.ts';
 import type { PeerRegion } from '../../server/startup/index.ts';
 
@@ -35,7 +35,7 @@ function tablesIn(file: string): Readonly<Record<string, unknown>> {
 }
 
 function peerOf(region: string, table: unknown, directory: string): PeerRegion {
-  const [form, words] = PLACE_FORMS.region;
+  const [form, words] = ARN_SCOPE_FORMS.region;
   if (!form.test(region)) throw new Error(`a region must have ${words}`);
   if (typeof table !== 'object' || table === null || Array.isArray(table))
     throw new Error('it must be a table');

@@ -2,7 +2,7 @@ import { sizeText } from '../../base/bytes/index.ts';
 import type { CopyProgress } from '../../cluster/node/index.ts';
 
 /** For example "1 row" and "2 rows". */
-export function counted(count: number, noun: string): string {
+export function pluralized(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
@@ -16,7 +16,7 @@ export function progressText(
   { groups, bytesLeft, bytesPerSecond, secondsLeft, withoutRoom }: CopyProgress,
   noun = 'replica',
 ): string {
-  const left = `${counted(groups, noun)} and ${sizeText(bytesLeft)} left`;
+  const left = `${pluralized(groups, noun)} and ${sizeText(bytesLeft)} left`;
   if (withoutRoom) return `${left}, but the disk has no room for group ${withoutRoom.join(', ')}`;
   if (secondsLeft === null) return left;
   return `${left}, ${sizeText(bytesPerSecond)}/s, about ${timeText(secondsLeft)}`;

@@ -31,7 +31,7 @@ export interface NodeLog {
 export function openLog(base: Readonly<Record<string, string>>): NodeLog {
   const log = pino({ name: 'flotilla', base }, STDERR);
   const fatal = (error: unknown): never => {
-    log.fatal({ err: error }, 'the node stops: something that must not fail did');
+    log.fatal({ err: error }, 'the node stops after a fatal error');
     process.exit(1);
   };
   process.on('uncaughtException', fatal);

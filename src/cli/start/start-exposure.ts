@@ -1,5 +1,9 @@
 import { isLoopback } from '../../base/addresses/index.ts';
-import { advertisedOf, type PeerRegion, type ServerOptions } from '../../server/startup/index.ts';
+import {
+  advertisedAddress,
+  type PeerRegion,
+  type ServerOptions,
+} from '../../server/startup/index.ts';
 
 // Finds what a node would leave open to other machines. `flotilla start` refuses each of these without `--insecure` (A9).
 
@@ -21,7 +25,7 @@ export function exposuresOf(settings: Listeners): Exposure[] {
   const beyondLoopback = (flag: string, address: string | undefined) => {
     if (address === undefined) return [];
     // A listener on a loopback address is open, too, if a forwarder leads to it.
-    const outer = isLoopback(address) ? advertisedOf(settings, address) : address;
+    const outer = isLoopback(address) ? advertisedAddress(settings, address) : address;
     return isLoopback(outer) ? [] : [`${outer} (${flag})`];
   };
   const unsigned = [

@@ -1,4 +1,4 @@
-import { type Place, placeOf } from '../../api/policy/index.ts';
+import { type ArnScope, checkedArnScope } from '../../api/policy/index.ts';
 import type { EntryName } from '../../cluster/group/index.ts';
 import { splitAddress } from '../../platform/system/index.ts';
 import { CONSOLE_PATH } from '../../server/http/index.ts';
@@ -14,7 +14,7 @@ import type { NodeLog } from './node-log.ts';
 import { withPort } from './ports.ts';
 import { exposuresOfRegions, refusalOf } from './start-exposure.ts';
 
-export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags, Partial<Place> {
+export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags, Partial<ArnScope> {
   /** Milliseconds. */
   readonly archiveInterval: number;
   readonly node: string;
@@ -96,7 +96,7 @@ export function settingsOf(options: StartOptions): NodeSettings {
     publicLocalnodes: options.publicLocalnodes,
     masterKey: options.masterKey,
     authRegion: options.authRegion,
-    place: placeOf(options),
+    arnScope: checkedArnScope(options),
     peers: peersOf(options),
     peersFile: options.peers,
     peer: options.peer,
@@ -149,10 +149,10 @@ function advertisedIn(
 
 /** Settings reach further processes as JSON, so that each process makes this function itself. */
 export function peersReaderOf(settings: NodeSettings): ServerOptions['readPeers'] {
-  const { peersFile, place, insecure } = settings;
+  const { peersFile, arnScope, insecure } = settings;
   if (peersFile === undefined) return undefined;
   return () => {
-    const peers = readPeers(peersFile, place?.region);
+    const peers = readPeers(peersFile, arnScope?.region);
     const refusal = insecure ? undefined : refusalOf(exposuresOfRegions(peers));
     if (refusal !== undefined) throw new Error(refusal);
     return peers;
@@ -163,7 +163,7 @@ function peersOf(options: StartOptions): NodeSettings['peers'] {
   try {
     return options.peers === undefined
       ? undefined
-      : readPeers(options.peers, placeOf(options).region);
+      : readPeers(options.peers, checkedArnScope(options).region);
   } catch (error) {
     return fail((error as Error).message);
   }

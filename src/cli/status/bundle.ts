@@ -7,7 +7,7 @@ import type {
   ClusterStatus,
 } from '../../cluster/node/index.ts';
 import { bundleOf, type Fetched } from '../../server/doctor/index.ts';
-import { jsonIn } from '../../tools/client/portable.ts';
+import { tryParseJson } from '../../tools/client/portable.ts';
 import type { AdminClient } from '../client/admin-client.ts';
 import { fail } from '../output/fail.ts';
 import { printError } from '../output/print.ts';
@@ -58,7 +58,7 @@ async function fetchPart<T>(admin: AdminClient, path: string): Promise<Fetched<T
   const { origin } = new URL(admin.endpoint);
   try {
     const { status, text } = await admin.send(path);
-    const value = jsonIn(text);
+    const value = tryParseJson(text);
     if (status === 200 && Array.isArray(Object(value).nodes)) return { value: value as T };
     if (status === 404) return { failure: `${origin} does not serve administration` };
     if (status === 403 && /Signature (expired|not yet current)/.test(text))

@@ -1,5 +1,5 @@
 import { EVENTS_LIMIT_MAX } from '../../base/monitor/index.ts';
-import { asking } from '../client/asking.ts';
+import { addConnectionFlags } from '../client/connection-flags.ts';
 import { duration, names, wholeNumber } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
 import { addDoctor } from './doctor.ts';
@@ -10,7 +10,7 @@ import { status } from './status.ts';
 const ID_MAX = 0xffff_ffff;
 
 export function addStatusCommands(program: CommandWithExample, version: string): void {
-  asking(program.command('status'))
+  addConnectionFlags(program.command('status'))
     .description('show the nodes, groups, tables and shards of a cluster')
     .example('flotilla status --endpoint http://10.0.0.1:8000')
     .option('--json', 'print JSON')
@@ -24,7 +24,7 @@ export function addStatusCommands(program: CommandWithExample, version: string):
     .option('--all', 'in a large cluster, list every node, group and shard instead of summaries')
     .action(status);
 
-  asking(program.command('events'))
+  addConnectionFlags(program.command('events'))
     .description('show what has happened to the nodes of a cluster, in one order')
     .example('flotilla events --since 10m --warnings')
     .option('--json', 'print JSON; with --follow, one event on each line')

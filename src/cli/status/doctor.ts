@@ -21,7 +21,7 @@ import {
   withKey,
 } from '../../server/doctor/index.ts';
 import type { AdminClient } from '../client/admin-client.ts';
-import { asking } from '../client/asking.ts';
+import { addConnectionFlags } from '../client/connection-flags.ts';
 import type { CommandWithExample } from '../options/help.ts';
 import { fail } from '../output/fail.ts';
 import { print, printError, printJson, styled } from '../output/print.ts';
@@ -53,7 +53,7 @@ const STATE_WIDTH = 9;
 const CHECK_WIDTH = 14;
 
 export function addDoctor(program: CommandWithExample, version: string): void {
-  asking(program.command('doctor'))
+  addConnectionFlags(program.command('doctor'))
     .description(
       'check a cluster and say what to do; the exit code is 1 if there is a problem, or a check cannot be made',
     )

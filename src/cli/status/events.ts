@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { EVENTS_LIMIT_MAX, eventText } from '../../base/monitor/index.ts';
 import type { ClusterEvent, ClusterEvents } from '../../cluster/node/index.ts';
 import { ABSENCES } from '../../server/doctor/index.ts';
-import { jsonIn } from '../../tools/client/portable.ts';
+import { tryParseJson } from '../../tools/client/portable.ts';
 import type { AdminClient } from '../client/admin-client.ts';
 import { fail, notice } from '../output/fail.ts';
 import { print, printJson, styled } from '../output/print.ts';
@@ -82,7 +82,7 @@ function pathOf(
 }
 
 function eventsIn(status: number, text: string): ClusterEvents | undefined {
-  const answer: Partial<ClusterEvents> = Object(jsonIn(text));
+  const answer: Partial<ClusterEvents> = Object(tryParseJson(text));
   return status === 200 && answer.events && answer.nodes ? (answer as ClusterEvents) : undefined;
 }
 

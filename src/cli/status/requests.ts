@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import { REQUESTS_LIMIT_MAX, TROUBLES } from '../../base/monitor/index.ts';
 import type { ClusterRequest, ClusterRequests } from '../../cluster/node/index.ts';
 import { ABSENCES, causeOf, keyText, verdictOf } from '../../server/doctor/portable.ts';
-import { type Asked, asking } from '../client/asking.ts';
+import { addConnectionFlags, type ConnectionFlags } from '../client/connection-flags.ts';
 import { wholeNumber } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
 import { fail, notice } from '../output/fail.ts';
@@ -10,7 +10,7 @@ import { print, printJson, printPage } from '../output/print.ts';
 import { clipped, table } from '../output/table.ts';
 
 interface RequestsOptions
-  extends Asked,
+  extends ConnectionFlags,
     Partial<Pick<ClusterRequest, 'kind' | 'table' | 'accessKey'>> {
   readonly json?: boolean;
   readonly limit: number;
@@ -23,7 +23,7 @@ const UNKNOWN =
 const HEAD = 'time,operation,table,access key,partition key,outcome,ms,cause,id'.split(',');
 
 export function addRequests(program: CommandWithExample): void {
-  asking(program.command('requests'))
+  addConnectionFlags(program.command('requests'))
     .description('list the slow, throttled and failed requests of the last hour, or explain one')
     .example('flotilla requests --kind throttled')
     .argument('[id]', "a request id from the list, or from an SDK's error")

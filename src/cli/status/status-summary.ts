@@ -4,7 +4,7 @@ import { groupsByNode, hasMajority, isBusy, missingVoters } from '../../cluster/
 import { checkStatus } from '../../server/doctor/index.ts';
 import { hostOf } from '../../state/controller/index.ts';
 import { styled } from '../output/print.ts';
-import { counted } from '../output/progress.ts';
+import { pluralized } from '../output/progress.ts';
 import { table } from '../output/table.ts';
 
 // The sections by which `flotilla status` sums up a large cluster.
@@ -15,7 +15,7 @@ const HOSTS_SHOWN = 40;
 const LINES_SHOWN = 12;
 
 /** The doctor's findings about nodes, groups and disks, the problems first. */
-export function whatIsWrong(cluster: ClusterStatus): string {
+export function findingsText(cluster: ClusterStatus): string {
   const findings = checkStatus(cluster, [
     'nodes',
     'groups',
@@ -38,7 +38,7 @@ export function whatIsWrong(cluster: ClusterStatus): string {
 export function firstLines(section: string): string {
   const lines = section.split('\n');
   const more = lines.splice(LINES_SHOWN).length;
-  return [...lines, ...(more > 0 ? [`and ${counted(more, 'more line')}`] : [])].join('\n');
+  return [...lines, ...(more > 0 ? [`and ${pluralized(more, 'more line')}`] : [])].join('\n');
 }
 
 export function groupCounts({ groups }: ClusterStatus): string {
@@ -50,11 +50,11 @@ export function groupCounts({ groups }: ClusterStatus): string {
   ] as const;
   const some = counts.flatMap(([what, { length }]) => (length > 0 ? `${length} ${what}` : []));
   const leader = groups.find(({ id }) => id === 0)?.leader || 'no node';
-  return `${[counted(groups.length, 'group'), ...some].join(', ')}; ${leader} leads the controller`;
+  return `${[pluralized(groups.length, 'group'), ...some].join(', ')}; ${leader} leads the controller`;
 }
 
 /** A table of the zones, and one of the hosts, in which those with trouble come first. */
-export function places({ nodes, groups }: ClusterStatus): string[] {
+export function zoneAndHostTables({ nodes, groups }: ClusterStatus): string[] {
   const held = groupsByNode(groups);
   const head = ['nodes', 'state', 'replicas', 'leads', 'used'];
   const cellsOf = (some: Nodes) => [
@@ -81,7 +81,7 @@ export function places({ nodes, groups }: ClusterStatus): string[] {
       ['zone', 'hosts', ...head],
       zones.map(([zone, some]) => [zone, `${new Set(some.map(hostOf)).size}`, ...cellsOf(some)]),
     ),
-    more > 0 ? `${hostTable}\nand ${counted(more, 'more host')}` : hostTable,
+    more > 0 ? `${hostTable}\nand ${pluralized(more, 'more host')}` : hostTable,
   ];
 }
 

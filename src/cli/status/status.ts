@@ -1,5 +1,5 @@
 import { sizeText } from '../../base/bytes/index.ts';
-import { regionsIn } from '../../base/monitor/index.ts';
+import { regionReportsIn } from '../../base/monitor/index.ts';
 import type { ClusterStatus, NodeVitals } from '../../cluster/node/index.ts';
 import { isLarge } from '../../cluster/node/portable.ts';
 import { REPLICAS } from '../../state/controller/index.ts';
@@ -7,11 +7,17 @@ import { backfillLines, backupLines } from '../backups/backup-status.ts';
 import type { AdminClient } from '../client/admin-client.ts';
 import { hostColumn } from '../output/host-column.ts';
 import { clearScreen, printJson, printPage, styled } from '../output/print.ts';
-import { counted, progressText, resizingText } from '../output/progress.ts';
+import { pluralized, progressText, resizingText } from '../output/progress.ts';
 import { SHARD_HEAD, shardCells } from '../output/shard-cells.ts';
 import { table } from '../output/table.ts';
 import { hotKeys, slowRequests, withHotKeys } from './status-load.ts';
-import { firstLines, groupCounts, places, tableSums, whatIsWrong } from './status-summary.ts';
+import {
+  findingsText,
+  firstLines,
+  groupCounts,
+  tableSums,
+  zoneAndHostTables,
+} from './status-summary.ts';
 
 export interface StatusOptions {
   readonly admin: AdminClient;
@@ -71,7 +77,7 @@ function losses({ lostShards = [], recovering }: ClusterStatus): string[] {
     ...(recovering ? ['`nodes forget` has not ended, and the map cannot change'] : []),
     ...lostShards.map(
       ({ table: name, shards }) =>
-        `table ${name} has ${counted(shards, 'hole')}, where requests fail: flotilla doctor says what to do`,
+        `table ${name} has ${pluralized(shards, 'hole')}, where requests fail: flotilla doctor says what to do`,
     ),
   ];
   return lines.length > 0 ? [firstLines(lines.map((line) => styled('red', line)).join('\n'))] : [];
@@ -115,7 +121,7 @@ function backgroundLines(cluster: ClusterStatus) {
   const progress = nodes.flatMap(({ name, receiving, drain, recordsToDelete }) => [
     ...(recordsToDelete
       ? [
-          `${name} frees the space of deleted tables: about ${counted(recordsToDelete, 'record')} left`,
+          `${name} frees the space of deleted tables: about ${pluralized(recordsToDelete, 'record')} left`,
         ]
       : []),
     ...(receiving ? [`${name} receives copies: ${progressText(receiving)}`] : []),
@@ -136,7 +142,7 @@ function backgroundLines(cluster: ClusterStatus) {
     ),
   );
   const lines = [...backupLines(cluster), ...backfillLines(cluster.backfills)];
-  for (const { region, lagMs, trouble } of regionsIn(nodes)) {
+  for (const { region, lagMs, trouble } of regionReportsIn(nodes)) {
     const lag = `the region ${region} lags by ${(lagMs / 1000).toFixed(1)} s`;
     lines.push(trouble === undefined ? lag : styled('yellow', `${lag}: ${trouble}`));
   }
@@ -196,10 +202,10 @@ function renderLarge(cluster: ClusterStatus): string {
   return [
     title(cluster),
     ...losses(cluster),
-    whatIsWrong(cluster),
+    findingsText(cluster),
     ...damage(cluster).map(firstLines),
     groupCounts(cluster),
-    ...places(cluster),
+    ...zoneAndHostTables(cluster),
     ...contention(cluster),
     ...slowRequests(cluster),
     ...hotKeys(cluster),

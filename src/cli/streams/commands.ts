@@ -1,8 +1,8 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { duration, lazily, names, pause, timeOr, wholeNumber } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
-import { FUNCTION_URLS, PARAMETERS, patient, STACK } from '../tables/commands.ts';
-import { askingApi } from '../transfer/endpoint-flags.ts';
+import { addSessionFlags, FUNCTION_URLS, PARAMETERS, STACK } from '../tables/commands.ts';
+import { addApiFlags } from '../transfer/endpoint-flags.ts';
 
 const CHECKPOINT_TABLE = [
   '--checkpoint-table <name>',
@@ -79,14 +79,14 @@ export function addStreamsCommands(program: CommandWithExample): void {
     .option('--bisect', 'halve a failing batch until the failing records are alone')
     .option('--on-failure <file or url>', 'append or post the records that are given up')
     .action(lazily(async () => (await import('./streams.ts')).trigger));
-  patient(streams.command('status'))
+  addSessionFlags(streams.command('status'))
     .description('show the state, lag, holder and last error of each trigger')
     .example('flotilla streams status')
     .argument('[table]', 'only the triggers of this table')
     .option(...CHECKPOINT_TABLE)
     .option('--json', 'print JSON')
     .action(lazily(async () => (await import('./trigger-status.ts')).showTriggers));
-  patient(streams.command('forget'))
+  addSessionFlags(streams.command('forget'))
     .description('delete the checkpoints of a trigger that is not running')
     .example('flotilla streams forget orders mail')
     .argument('<table>', 'name of the table')
@@ -96,7 +96,7 @@ export function addStreamsCommands(program: CommandWithExample): void {
 }
 
 function reading<C extends Command>(command: C, from: string): C {
-  return askingApi(command)
+  return addApiFlags(command)
     .option('--region <name>', 'with dev --separate-keys: the region of the table')
     .option(
       '--from <start>',

@@ -1,14 +1,14 @@
 import type { TriggerOptions } from '../../public-types.ts';
-import { clientOn, connect, reasonOf } from '../../tools/client/index.ts';
+import { clientOn, connect, errorSummary } from '../../tools/client/index.ts';
 import { Stack } from '../../tools/stack/index.ts';
 import { deploymentOf } from '../../tools/tables/index.ts';
-import type { Asked } from '../client/asking.ts';
+import type { ConnectionFlags } from '../client/connection-flags.ts';
 import { credentialsIn } from '../client/credentials.ts';
 import { fail, notice } from '../output/fail.ts';
 
 const RETRIES = { pauseMsFirst: 100, pauseMsMax: 1_000, waitMsMax: 30_000 };
 
-export interface StackFlags extends Asked {
+export interface StackFlags extends ConnectionFlags {
   readonly name?: string;
   readonly stack?: string;
   readonly checkpointTable: string;
@@ -42,7 +42,7 @@ export async function startStack(
     .then(({ parameters }) =>
       Stack.of({ template, parameters, functionUrls, ...place, remote }, notice),
     )
-    .catch((error: unknown) => fail(reasonOf(error)));
+    .catch((error: unknown) => fail(errorSummary(error)));
   await stack.start(endpoint).catch(async (error: Error) => {
     await stack.stop();
     fail(error.message);

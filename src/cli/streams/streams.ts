@@ -4,19 +4,19 @@ import { resolve } from 'node:path';
 import { setTimeout } from '../../platform/timers/index.ts';
 import type { Trigger, TriggerOptions } from '../../public-types.ts';
 import {
+  caEnvironment,
   compileFilters,
   HandlerPool,
   isEmulator,
   LOAD_MS,
+  lambdaVariables,
   patternsIn,
   post,
   startTrigger,
   TIMEOUT_MS,
-  trusting,
   urlHandler,
-  variablesOf,
 } from '../../tools/triggers/index.ts';
-import type { Asked } from '../client/asking.ts';
+import type { ConnectionFlags } from '../client/connection-flags.ts';
 import { credentialsOf } from '../client/credentials.ts';
 import { readJsonText, readText } from '../options/user-files.ts';
 import { fail, notice } from '../output/fail.ts';
@@ -27,7 +27,7 @@ const DESTINATION_TIMEOUT_MS = 30_000;
 /** Signals within this time count as one. Wrappers such as `timeout` and `npx` pass on a signal that the whole process group gets, too. */
 const SAME_SIGNAL_MS = 2_000;
 
-interface ReadingFlags extends Asked {
+interface ReadingFlags extends ConnectionFlags {
   readonly region?: string;
   readonly from?: TriggerOptions['from'];
   readonly filter?: readonly string[];
@@ -179,9 +179,9 @@ async function startPool(
     AWS_REGION: region,
     AWS_ENDPOINT_URL_DYNAMODB: endpoint,
     AWS_ENDPOINT_URL_DYNAMODB_STREAMS: endpoint,
-    ...variablesOf(triggerName),
+    ...lambdaVariables(triggerName),
     ...process.env,
-    ...trusting(endpoint.startsWith('https:') ? tlsCa : undefined, process.env),
+    ...caEnvironment(endpoint.startsWith('https:') ? tlsCa : undefined, process.env),
   };
   const pool = new HandlerPool({ file, name, environment, timeoutMs });
   await pool.start().catch((error: Error) => fail(error.message));
@@ -211,7 +211,7 @@ function destinationAt(place: string | undefined): TriggerOptions['onFailure'] {
   try {
     appendFileSync(place, '', options);
   } catch (error) {
-    fail(`can not write ${place}: ${(error as Error).message}`);
+    fail(`cannot write ${place}: ${(error as Error).message}`);
   }
   // A long line is written in pieces, which must not mix with those of another shard.
   let last: Promise<unknown> = Promise.resolve();

@@ -1,6 +1,6 @@
 import { forgetTrigger, type TriggerStatus, triggerStatuses } from '../../tools/triggers/index.ts';
 import { print, printJson } from '../output/print.ts';
-import { counted, timeText } from '../output/progress.ts';
+import { pluralized, timeText } from '../output/progress.ts';
 import { table as grid } from '../output/table.ts';
 import { type ClusterFlags, Session } from '../transfer/session.ts';
 
@@ -49,7 +49,7 @@ function remarksOf({
   const remarks = [
     lastError && `last error, ${ago((Date.now() - lastError.time) / 1000)}: ${lastError.message}`,
     givenUp &&
-      `has given up ${counted(givenUp.records, 'record')}, the last ${ago(givenUp.seconds)}`,
+      `has given up ${pluralized(givenUp.records, 'record')}, the last ${ago(givenUp.seconds)}`,
     hasLost && 'records that it has not read may have expired',
   ];
   return remarks.flatMap((remark) => (remark ? `${name} of ${table}: ${remark}` : []));

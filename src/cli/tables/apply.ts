@@ -1,4 +1,4 @@
-import { type ApiClient, forEach, reasonOf } from '../../tools/client/index.ts';
+import { type ApiClient, errorSummary, forEach } from '../../tools/client/index.ts';
 import {
   type ApplyOptions,
   carryOut,
@@ -15,7 +15,7 @@ import {
 } from '../../tools/tables/index.ts';
 import { backfillLines } from '../backups/backup-status.ts';
 import { print, printJson, styled } from '../output/print.ts';
-import { counted, timeText } from '../output/progress.ts';
+import { pluralized, timeText } from '../output/progress.ts';
 import { type ClusterFlags, INTERRUPTED, Session } from '../transfer/session.ts';
 
 const TABLES_IN_FLIGHT = 8;
@@ -65,7 +65,7 @@ export function apply(template: string, flags: ApplyFlags): Promise<void> {
     if (changed.length === 0) return session.notice('there is nothing to do');
     if (flags.dryRun) return session.notice('this is a dry run, so nothing was changed');
     session.notice(
-      `changed ${counted(changed.length, 'table')}; all are now as ${template} declares them${drift.length > 0 ? ', apart from these settings' : ''}`,
+      `changed ${pluralized(changed.length, 'table')}; all are now as ${template} declares them${drift.length > 0 ? ', apart from these settings' : ''}`,
     );
   };
   return Session.onCluster(flags, work, explain);
@@ -192,6 +192,6 @@ function explain(error: unknown): string {
   if (error === INTERRUPTED)
     return 'interrupted: the cluster finishes the step that it has begun, and the same command takes the others';
   const setting = error instanceof StepFailure ? error.step.setting : undefined;
-  const reason = reasonOf(error).replace(/\.$/, '');
+  const reason = errorSummary(error).replace(/\.$/, '');
   return setting ? `${reason}. Correct that, or add --without ${setting}` : reason;
 }

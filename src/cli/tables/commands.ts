@@ -3,7 +3,7 @@ import { assignments, lazily, wholeNumber } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
 import { valueList } from '../options/values.ts';
 import { patienceOption } from '../transfer/commands.ts';
-import { askingApi } from '../transfer/endpoint-flags.ts';
+import { addApiFlags } from '../transfer/endpoint-flags.ts';
 
 /** The parts of a template that `apply` can do without. */
 const OPTIONAL: readonly string[] = [
@@ -56,7 +56,7 @@ export const FUNCTION_URLS = [
 
 /** Adds `flotilla apply`, `flotilla tables` and `flotilla sql`. */
 export function addTableCommands(program: CommandWithExample): void {
-  patient(program.command('apply'))
+  addSessionFlags(program.command('apply'))
     .description('create and change tables until they are as a template declares them')
     .example('flotilla apply template.yaml --stack shop-prod --parameters Stage=prod')
     .argument('<template>', 'a file as for dev --template or dev --tables')
@@ -70,12 +70,12 @@ export function addTableCommands(program: CommandWithExample): void {
     .option('--without <list>', `leave these out: ${OPTIONAL.join(',')}`, optional)
     .option('--json', 'print the plan as JSON')
     .action(lazily(async () => (await import('./apply.ts')).apply));
-  patient(program.command('tables'))
+  addSessionFlags(program.command('tables'))
     .description('list the tables with their keys, sizes, indexes and settings')
     .example('flotilla tables')
     .option('--json', 'print JSON')
     .action(lazily(async () => (await import('./tables.ts')).listTables));
-  patient(program.command('sql'))
+  addSessionFlags(program.command('sql'))
     .description('run a statement of PartiQL, and print all pages of its result')
     .example(`flotilla sql 'SELECT * FROM orders'`)
     .argument('<statement>', 'SELECT, INSERT, UPDATE or DELETE; - reads it from standard input')
@@ -96,8 +96,8 @@ export function addTableCommands(program: CommandWithExample): void {
 }
 
 /** Adds the options of a command that calls the API through a `Session`. */
-export function patient<C extends Command>(command: C): C {
-  return askingApi(command).addOption(patienceOption());
+export function addSessionFlags<C extends Command>(command: C): C {
+  return addApiFlags(command).addOption(patienceOption());
 }
 
 function listed(text: string, before: readonly string[] = []): string[] {

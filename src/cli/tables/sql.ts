@@ -3,16 +3,16 @@ import { markedEncoding } from '../../base/bytes/index.ts';
 import { type Item, sizeOfItem } from '../../state/item/index.ts';
 import {
   type ApiClient,
+  errorSummary,
   isRead,
   isRefusal,
   isTransient,
-  reasonOf,
 } from '../../tools/client/index.ts';
 import { type Members, plainText, writeItems } from '../../tools/formats/index.ts';
 import { itemOf } from '../../tools/transfer/index.ts';
 import { Failure } from '../output/fail.ts';
 import { printData, printPage } from '../output/print.ts';
-import { counted } from '../output/progress.ts';
+import { pluralized } from '../output/progress.ts';
 import { clipped, table } from '../output/table.ts';
 import { type ClusterFlags, INTERRUPTED, Session } from '../transfer/session.ts';
 
@@ -71,11 +71,12 @@ export async function sql(given: string, flags: SqlFlags): Promise<void> {
         }
     }
     if (rows.length > 0) await printGrid();
-    if (format === 'grid') session.notice(count > 0 || isSelect ? counted(count, 'item') : 'done');
+    if (format === 'grid')
+      session.notice(count > 0 || isSelect ? pluralized(count, 'item') : 'done');
   };
   await Session.onCluster(flags, work, (error) => {
     const isOpen = mayHaveWritten && (error === INTERRUPTED || isTransient(error));
-    const reason = reasonOf(error);
+    const reason = errorSummary(error);
     if (isOpen) return `${reason}; the write may or may not have taken effect`;
     // Like DynamoDB, the cluster does not say which character it cannot read.
     return reason.trimEnd().endsWith("can't be processed:")
@@ -110,7 +111,7 @@ async function* pagesOf(
         // A token holds only for the table that has given it.
         if (!NextToken || !isRefusal(error, 'Validation', 'ResourceNotFound')) throw error;
         throw new Error(
-          `the result is incomplete, since the table may have been deleted or replaced: ${reasonOf(error)}`,
+          `the result is incomplete, since the table may have been deleted or replaced: ${errorSummary(error)}`,
         );
       });
     const items = page.Items ?? [];

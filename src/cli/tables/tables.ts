@@ -1,7 +1,7 @@
 import { sizeText } from '../../base/bytes/index.ts';
 import { type ApiClient, forEach, ignoring, isRefusal } from '../../tools/client/index.ts';
 import { membersOf, objectsOf } from '../../tools/formats/index.ts';
-import { keyOf, recoveryOf, timeToLiveOf } from '../../tools/tables/index.ts';
+import { keySchemaText, liveRecoveryDays, timeToLiveOf } from '../../tools/tables/index.ts';
 import { printJson, printPage } from '../output/print.ts';
 import { table } from '../output/table.ts';
 import { type ClusterFlags, Session } from '../transfer/session.ts';
@@ -39,7 +39,7 @@ async function listed(api: ApiClient, name: string) {
   return {
     name,
     status: String(described['TableStatus']),
-    key: keyOf(described),
+    key: keySchemaText(described),
     items: Number(described['ItemCount']),
     bytes: Number(described['TableSizeBytes']),
     indexes: ['GlobalSecondaryIndexes', 'LocalSecondaryIndexes', 'VectorIndexes']
@@ -50,7 +50,7 @@ async function listed(api: ApiClient, name: string) {
       })),
     stream: (membersOf(described['StreamSpecification'])['StreamViewType'] as string) ?? null,
     timeToLive: await setting(timeToLiveOf(api, name)),
-    recoveryDays: await setting(recoveryOf(api, name)),
+    recoveryDays: await setting(liveRecoveryDays(api, name)),
   };
 }
 

@@ -3,9 +3,9 @@ import type { RecordedRequest } from '../../public-types.ts';
 import type { CommandAnswer } from '../../server/http/index.ts';
 import type { TestReport } from '../../server/testing/index.ts';
 import { discardedText } from '../../server/testing/portable.ts';
-import { jsonIn } from '../../tools/client/portable.ts';
+import { tryParseJson } from '../../tools/client/portable.ts';
 import type { AdminClient } from '../client/admin-client.ts';
-import { asking } from '../client/asking.ts';
+import { addConnectionFlags } from '../client/connection-flags.ts';
 import { wholeNumber } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
 import { fail } from '../output/fail.ts';
@@ -33,7 +33,7 @@ function run({ admin, key, region }: Asked, command?: object) {
 
 /** Adds the options of a command that can apply to one key of `--separate-keys`. */
 function ofKey<C extends Command>(command: C): C {
-  return asking(command)
+  return addConnectionFlags(command)
     .option('--key <id>', 'with dev --separate-keys: the access key whose cluster is meant')
     .option('--region <name>', "the region of that key (default: the key's only one)");
 }
@@ -47,7 +47,7 @@ export function addTestCommands(program: CommandWithExample): void {
     .example(`flotilla test add-fault '{"fault": "throttle", "times": 2}'`)
     .argument('<rule>', 'JSON, such as {"fault": "throttle", "times": 2}')
     .action(async (text: string, options: Asked) => {
-      const rule = jsonIn(text) ?? fail('the rule is not JSON');
+      const rule = tryParseJson(text) ?? fail('the rule is not JSON');
       print(`${(await run(options, { kind: 'add-fault', rule })).id}`);
     });
   ofKey(test.command('remove-fault'))
@@ -64,30 +64,30 @@ export function addTestCommands(program: CommandWithExample): void {
     .description('forget the recorded requests, and record all further ones')
     .example('flotilla test record-requests')
     .action((options: Asked) => run(options, { kind: 'record-requests' }).then());
-  asking(test.command('pause-replication'))
+  addConnectionFlags(test.command('pause-replication'))
     .description('cut a region of --regions off from the others')
     .example('flotilla test pause-replication eu-west-1')
     .argument('[region]', 'by default, all from each other')
     .action((region: string | undefined, options: Asked) =>
       run(options, { kind: 'pause-replication', region }).then(),
     );
-  asking(test.command('resume-replication'))
+  addConnectionFlags(test.command('resume-replication'))
     .description('end the pause of a region')
     .example('flotilla test resume-replication eu-west-1')
     .argument('[region]', 'by default, of all')
     .action((region: string | undefined, options: Asked) =>
       run(options, { kind: 'resume-replication', region }).then(),
     );
-  asking(test.command('delay-replication'))
+  addConnectionFlags(test.command('delay-replication'))
     .description('set the time that each message between regions takes')
     .example('flotilla test delay-replication 500')
     .argument('<ms>', 'milliseconds', wholeNumber(0, Number.MAX_SAFE_INTEGER))
     .action((ms: number, options: Asked) => run(options, { kind: 'delay-replication', ms }).then());
-  asking(test.command('await-replication'))
+  addConnectionFlags(test.command('await-replication'))
     .description('wait until every region has all earlier writes')
     .example('flotilla test await-replication')
     .action((options: Asked) => run(options, { kind: 'await-replication' }).then());
-  asking(test.command('await-triggers'))
+  addConnectionFlags(test.command('await-triggers'))
     .description('wait until the triggers have all earlier changes')
     .example('flotilla test await-triggers')
     .option(
@@ -125,11 +125,11 @@ async function show(options: Asked & { readonly json?: boolean }): Promise<void>
   if (aheadMs > 0) print(`the clock is ahead by ${aheadMs / 1000} s`);
   if (!requests) print('requests are not recorded');
   if (droppedRequests > 0) print(`${droppedRequests} earlier requests are left out`);
-  for (const request of requests ?? []) print(lineOf(request));
+  for (const request of requests ?? []) print(formatRequest(request));
 }
 
 /** One line for a person. */
-export function lineOf(request: RecordedRequest): string {
+export function formatRequest(request: RecordedRequest): string {
   const { operation, tables, index, keys, error, count, scannedCount, capacityUnits, faults } =
     request;
   const [key] = keys;

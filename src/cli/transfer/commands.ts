@@ -3,8 +3,8 @@ import type { ColumnType } from '../../tools/formats/index.ts';
 import { SAFEGUARDS, type Safeguard } from '../../tools/transfer/portable.ts';
 import { duration, endpoint, lazily, timeOr, wholeNumber } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
-import { askingAnywhere, askingApi } from './endpoint-flags.ts';
-import { filtering } from './filter-flags.ts';
+import { addApiFlags, addClusterOrAwsFlags } from './endpoint-flags.ts';
+import { addFilterFlags } from './filter-flags.ts';
 import type { KeyFlag } from './import.ts';
 import type { GivenTime } from './undo.ts';
 
@@ -25,7 +25,7 @@ const A_TIME = '2026-01-31T12:00:00Z, or 10m for that long ago';
 /** Adds `flotilla import`, `flotilla export`, `flotilla undo` and `flotilla migrate`. */
 export function addTransferCommands(program: CommandWithExample): void {
   common(
-    askingAnywhere(program.command('import'))
+    addClusterOrAwsFlags(program.command('import'))
       .description('check files of items and write them to a table; an interrupted import resumes')
       .example('flotilla import ships.csv --table ships --create id')
       .argument(
@@ -102,7 +102,7 @@ export function addTransferCommands(program: CommandWithExample): void {
   ).action(lazily(async () => (await import('./import.ts')).importFiles));
 
   common(
-    filtering(askingAnywhere(program.command('export')))
+    addFilterFlags(addClusterOrAwsFlags(program.command('export')))
       .description('write the items of a table, or its changes between two times, to a file')
       .example('flotilla export ships --output ships.json')
       .argument('<table>', 'name of the table')
@@ -136,7 +136,7 @@ export function addTransferCommands(program: CommandWithExample): void {
       .option(...SEGMENTS),
   ).action(lazily(async () => (await import('./export.ts')).exportTable));
 
-  const undo = askingApi(program.command('undo'))
+  const undo = addApiFlags(program.command('undo'))
     .description(
       'put back the items that changed between two times, unless they have changed since; without --yes it only prints what it would do',
     )
@@ -146,7 +146,7 @@ export function addTransferCommands(program: CommandWithExample): void {
     .requiredOption('--to <time>', 'only changes before then; or now', withText(timeOr('now')))
     .option('--yes', 'write the items; the exit code is 1 if one cannot be put back')
     .option('--state <file>', 'file of the progress (default: flotilla-undo-TABLE.json)');
-  common(filtering(undo)).action(lazily(async () => (await import('./undo.ts')).undoChanges));
+  common(addFilterFlags(undo)).action(lazily(async () => (await import('./undo.ts')).undoChanges));
 
   const migrate = program
     .command('migrate')

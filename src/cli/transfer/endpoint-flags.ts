@@ -1,18 +1,18 @@
 import type { Command } from 'commander';
 import { awsHost, dynamoDbRegionOf, isAwsRegion } from '../../platform/aws/index.ts';
-import { adminFor, asking } from '../client/asking.ts';
+import { addConnectionFlags, adminFor } from '../client/connection-flags.ts';
 
 /** Whoever has set one of these may well mean that endpoint, and give `--region` only as for the AWS CLI. */
 const ENDPOINT_VARIABLES = ['FLOTILLA_ENDPOINT', 'AWS_ENDPOINT_URL_DYNAMODB', 'AWS_ENDPOINT_URL'];
 
 /** Adds the options of a command that calls only the DynamoDB API of a cluster. */
-export function askingApi<C extends Command>(command: C): C {
-  return asking(command).hook('preAction', () => checkAuthority(command));
+export function addApiFlags<C extends Command>(command: C): C {
+  return addConnectionFlags(command).hook('preAction', () => checkAuthority(command));
 }
 
 /** Adds the options of a command that asks a cluster, or DynamoDB itself. */
-export function askingAnywhere<C extends Command>(command: C): C {
-  return asking(command)
+export function addClusterOrAwsFlags<C extends Command>(command: C): C {
+  return addConnectionFlags(command)
     .option(
       '--region <name>',
       'use DynamoDB in this region of AWS; with --endpoint, only sign for the region',

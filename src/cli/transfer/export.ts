@@ -3,7 +3,7 @@ import { timeText } from '../../cluster/backups/index.ts';
 import { Export, type ExportOptions } from '../../tools/transfer/index.ts';
 import { fail } from '../output/fail.ts';
 import { print, printData, printJson } from '../output/print.ts';
-import { counted } from '../output/progress.ts';
+import { pluralized } from '../output/progress.ts';
 import { type FilterFlags, filterOf } from './filter-flags.ts';
 import { type ClusterFlags, Session } from './session.ts';
 
@@ -66,14 +66,14 @@ export async function exportTable(table: string, flags: ExportFlags): Promise<vo
     if (output !== undefined || !process.stdout.isTTY) {
       session.showProgress(() => {
         const whole = status.expected > status.items ? ` of about ${status.expected}` : '';
-        return `exporting: ${counted(status.items, noun)}${whole}, ${sizeText(status.bytes)} written`;
+        return `exporting: ${pluralized(status.items, noun)}${whole}, ${sizeText(status.bytes)} written`;
       });
     }
     await running.run();
     session.endProgress();
     const { items, bytes } = status;
     const times = period && { from: timeText(period.from), to: timeText(status.to ?? 0) };
-    const what = `${counted(items, noun)}${times ? ` (--from ${times.from} --to ${times.to})` : ''}`;
+    const what = `${pluralized(items, noun)}${times ? ` (--from ${times.from} --to ${times.to})` : ''}`;
     if (flags.json) printJson({ table, output, format, items, bytes, ...times }, 2);
     else if (output !== undefined) print(`exported ${what} to ${output}, ${sizeText(bytes)}`);
     // The next export begins where this one has ended.

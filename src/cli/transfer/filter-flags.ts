@@ -10,7 +10,7 @@ export interface FilterFlags {
 }
 
 /** Adds the options that choose among the changes of a period. */
-export function filtering<C extends Command>(command: C): C {
+export function addFilterFlags<C extends Command>(command: C): C {
   return command
     .option('--key <expression>', 'only the changes that meet this key condition, as in a Query')
     .option(

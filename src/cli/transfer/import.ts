@@ -1,6 +1,6 @@
 import { appendFileSync, closeSync, openSync, statSync } from 'node:fs';
 import { sizeText } from '../../base/bytes/index.ts';
-import { reasonOf } from '../../tools/client/index.ts';
+import { errorSummary } from '../../tools/client/index.ts';
 import { FormatError } from '../../tools/formats/index.ts';
 import { declareTables, Ignored } from '../../tools/tables/index.ts';
 import {
@@ -10,7 +10,7 @@ import {
   TableReplaced,
 } from '../../tools/transfer/index.ts';
 import { print, printJson } from '../output/print.ts';
-import { counted, timeText } from '../output/progress.ts';
+import { pluralized, timeText } from '../output/progress.ts';
 import { type ClusterFlags, Session } from './session.ts';
 
 const PROBLEMS_SHOWN = 20;
@@ -58,7 +58,7 @@ export async function importFiles(paths: readonly string[], flags: ImportFlags):
     const remedy =
       error instanceof FormatError && error.remedy ? `: ${REMEDIES[error.remedy]}` : '';
     const hasWritten = running?.status.phase === 'writing' && !(error instanceof TableReplaced);
-    return `${reasonOf(error)}${remedy}${hasWritten ? '; the same command resumes the import' : ''}`;
+    return `${errorSummary(error)}${remedy}${hasWritten ? '; the same command resumes the import' : ''}`;
   };
   await session.run(async () => {
     const { table, report } = flags;
@@ -97,8 +97,8 @@ export async function importFiles(paths: readonly string[], flags: ImportFlags):
     if (flags.json) printJson({ table, ...result, problems }, 2);
     const { outcome, rows, imported, bad, duplicates } = result;
     const left = [
-      bad > 0 && counted(bad, 'bad row'),
-      duplicates > 0 && counted(duplicates, 'duplicate key'),
+      bad > 0 && pluralized(bad, 'bad row'),
+      duplicates > 0 && pluralized(duplicates, 'duplicate key'),
     ]
       .filter(Boolean)
       .join(' and ');
@@ -113,10 +113,10 @@ export async function importFiles(paths: readonly string[], flags: ImportFlags):
     }
     const done =
       outcome === 'checked'
-        ? `checked ${counted(rows, 'row')} for`
-        : `imported ${counted(imported, 'item')} into`;
+        ? `checked ${pluralized(rows, 'row')} for`
+        : `imported ${pluralized(imported, 'item')} into`;
     if (!flags.json) print(`${done} ${table}${left && `, without ${left}`}`);
-    if (outcome === 'partial') session.fail(`the table has refused ${counted(bad, 'row')}`);
+    if (outcome === 'partial') session.fail(`the table has refused ${pluralized(bad, 'row')}`);
   }, explain);
 }
 
@@ -176,7 +176,7 @@ function progressOf(running: Import): () => string {
     if (now.phase !== first.phase) first = now;
     const { phase, rows, bytesRead, bytes } = now;
     const share = `${Math.floor((100 * bytesRead) / Math.max(1, bytes))} % of ${sizeText(bytes)}`;
-    const text = `${phase}: ${rows > 0 ? `${counted(rows, 'row')}, ` : ''}${share}`;
+    const text = `${phase}: ${rows > 0 ? `${pluralized(rows, 'row')}, ` : ''}${share}`;
     if (rows <= first.rows || bytesRead <= first.bytesRead) return text;
     const seconds = (now.at - first.at) / 1000;
     const left = Math.ceil(((bytes - bytesRead) * seconds) / (bytesRead - first.bytesRead));

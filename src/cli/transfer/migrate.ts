@@ -1,13 +1,18 @@
 import { sizeText } from '../../base/bytes/index.ts';
 import { dynamoDbRegionOf } from '../../platform/aws/index.ts';
-import { type ApiRefusal, type Endpoint, isRefusal, reasonOf } from '../../tools/client/index.ts';
+import {
+  type ApiRefusal,
+  type Endpoint,
+  errorSummary,
+  isRefusal,
+} from '../../tools/client/index.ts';
 import { Migration, type TableStatus } from '../../tools/transfer/index.ts';
 import type { Safeguard } from '../../tools/transfer/portable.ts';
 import { credentialsIn, credentialsOf } from '../client/credentials.ts';
 import { readText } from '../options/user-files.ts';
 import { fail } from '../output/fail.ts';
 import { print, printJson } from '../output/print.ts';
-import { counted, timeText } from '../output/progress.ts';
+import { pluralized, timeText } from '../output/progress.ts';
 import { INTERRUPTED, Session, type SessionFlags } from './session.ts';
 
 const JSON_MS = 1_000;
@@ -36,7 +41,7 @@ export async function migrate(flags: MigrateFlags): Promise<void> {
     const cause = error instanceof Error ? error.cause : undefined;
     const lacksStreams =
       isRefusal(cause, 'UnknownOperation') && (cause as ApiRefusal).operation === 'ListStreams';
-    return `${reasonOf(error)}${lacksStreams ? ': name the endpoint of its streams with --from-streams' : ''}`;
+    return `${errorSummary(error)}${lacksStreams ? ': name the endpoint of its streams with --from-streams' : ''}`;
   };
   await session.run(async () => {
     const migration = new Migration({
@@ -126,10 +131,10 @@ function lineOf({
 }: TableStatus): string {
   const parts = [
     phase,
-    lagSeconds === null ? items > 0 && counted(items, 'item') : `lag ${timeText(lagSeconds)}`,
-    changes > 0 && `${counted(changes, 'change')} replayed`,
+    lagSeconds === null ? items > 0 && pluralized(items, 'item') : `lag ${timeText(lagSeconds)}`,
+    changes > 0 && `${pluralized(changes, 'change')} replayed`,
     spoolBytes > 0 && `${sizeText(spoolBytes)} to replay`,
-    differences > 0 && counted(differences, 'difference'),
+    differences > 0 && pluralized(differences, 'difference'),
   ];
   return `${table}: ${parts.filter(Boolean).join(', ')}`;
 }

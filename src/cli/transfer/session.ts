@@ -1,8 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { dynamoDbRegionOf } from '../../platform/aws/index.ts';
-import { type ApiClient, type Endpoint, reasonOf } from '../../tools/client/index.ts';
+import { type ApiClient, type Endpoint, errorSummary } from '../../tools/client/index.ts';
 import { retryingClient } from '../../tools/transfer/index.ts';
-import type { Asked } from '../client/asking.ts';
+import type { ConnectionFlags } from '../client/connection-flags.ts';
 import { readText } from '../options/user-files.ts';
 import { notice } from '../output/fail.ts';
 import { endProgressLine, printError, showProgressLine } from '../output/print.ts';
@@ -20,7 +20,7 @@ export interface SessionFlags {
   readonly json?: boolean;
 }
 
-export interface ClusterFlags extends SessionFlags, Asked {
+export interface ClusterFlags extends SessionFlags, ConnectionFlags {
   readonly region?: string;
 }
 
@@ -56,7 +56,7 @@ export class Session {
    */
   async run(
     work: () => Promise<void>,
-    explain: (error: unknown) => string = reasonOf,
+    explain: (error: unknown) => string = errorSummary,
   ): Promise<void> {
     const onSignal = () => {
       for (const signal of SIGNALS) process.off(signal, onSignal);

@@ -1,5 +1,5 @@
 import { timeText } from '../../cluster/backups/index.ts';
-import { type ApiClient, reasonOf } from '../../tools/client/index.ts';
+import { type ApiClient, errorSummary } from '../../tools/client/index.ts';
 import {
   Table,
   TableReplaced,
@@ -8,7 +8,7 @@ import {
   undo,
 } from '../../tools/transfer/index.ts';
 import { print, printJson } from '../output/print.ts';
-import { counted } from '../output/progress.ts';
+import { pluralized } from '../output/progress.ts';
 import { type FilterFlags, filterOf } from './filter-flags.ts';
 import { type ClusterFlags, Session } from './session.ts';
 
@@ -65,12 +65,12 @@ export async function undoChanges(name: string, flags: UndoFlags): Promise<void>
     else print(summaryOf(counts, yes === true));
     const left = counts.conflict + counts.invalid;
     const exact = `--from ${times?.from} --to ${times?.to}`;
-    if (yes && left > 0) session.fail(`${counted(left, 'item')} could not be put back`);
+    if (yes && left > 0) session.fail(`${pluralized(left, 'item')} could not be put back`);
     if (!yes)
       session.notice(`nothing was written. To do it, repeat the command with ${exact} --yes`);
   };
   await Session.onCluster(flags, work, (error) => {
-    const reason = reasonOf(error);
+    const reason = errorSummary(error);
     return yes && times && !(error instanceof TableReplaced)
       ? `${reason}; the same command resumes`
       : reason;
@@ -85,7 +85,7 @@ function lineOf({ action, key, attributes, reason }: UndoStep): string {
 function summaryOf(counts: UndoCounts, isDone: boolean): string {
   const { revert, recreate, delete: deleted, unchanged, conflict, invalid } = counts;
   return [
-    `${counted(revert + recreate + deleted, 'item')} ${isDone ? 'put back' : 'to put back'}`,
+    `${pluralized(revert + recreate + deleted, 'item')} ${isDone ? 'put back' : 'to put back'}`,
     ...(unchanged > 0 ? [`${unchanged} as before already`] : []),
     ...(conflict > 0 ? [`${conflict} changed since and left alone`] : []),
     ...(invalid > 0 ? [`${invalid} refused by the table`] : []),

@@ -155,6 +155,6 @@ export function runsToMerge({ bases, runs }: Pick<ArchiveIndex, 'bases' | 'runs'
 }
 
 /** The name prefixes of all files that an index references, except for the data files of joined runs. */
-export function ownersOf({ bases, runs }: ArchiveIndex): string[] {
+export function referencedOwners({ bases, runs }: ArchiveIndex): string[] {
   return [...bases, ...runs].map(({ owner }) => owner);
 }

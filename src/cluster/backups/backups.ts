@@ -41,7 +41,7 @@ import {
   definitionOf,
   deletedTableBackup,
   folderOf,
-  idOf,
+  formatId,
   RECOVERY_DAYS_MAX,
   settingsOf,
 } from './format.ts';
@@ -245,7 +245,7 @@ export class Backups {
     const { access } = this.catalogue;
     const map = await this.map();
     const { chosen, leftOut } = tables ? { chosen: tables, leftOut: undefined } : allTablesOf(map);
-    const id = idOf(this.now(), access.random.uint32());
+    const id = formatId(this.now(), access.random.uint32());
     const folder = new Folder(access, folderOf({ clusterId: storeIdOf(map), id }));
     const contents: BackupHeader = {
       tables: chosen.map(definitionOf),

@@ -6,7 +6,7 @@ import { ALL_HASHES, changeText } from '../../state/item/index.ts';
 import type { Backups } from './backups.ts';
 import { type ExportFilter, ExportRows } from './buckets/export-rows.ts';
 import { type ChangeFiles, changesOf } from './changes.ts';
-import { callsOf, type FolderCalls, LentFolder } from './folder.ts';
+import { callsOf, type FolderCalls, RemoteFolder } from './folder.ts';
 import { bytesOfSource, listIn, type SourceList } from './merge.ts';
 
 // The records of an incremental export as pages for a client. A worker merges the files.
@@ -76,7 +76,7 @@ export function changePageRoutine(
   node: Caller<PageCalls>,
   { codec }: { readonly codec: FileCodec },
 ) {
-  const folder = new LentFolder(node, source.path, codec);
+  const folder = new RemoteFolder(node, source.path, codec);
   const rows = new ExportRows(filter);
   return {
     async run(): Promise<ChangePage> {

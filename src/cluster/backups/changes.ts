@@ -5,7 +5,7 @@ import type { DataFile, FileList, FileRef } from '../../state/controller/index.t
 import { type HashRange, isSameItem, overlapping } from '../../state/item/index.ts';
 import { type DataFolder, Folder, type StoreAccess } from './folder.ts';
 import { type ArchivedTable, type ArchiveIndex, archiveFolder } from './format.ts';
-import { baseFor, filesOfBase, merged, RUNS_BYTES, type SourceFiles } from './merge.ts';
+import { baseFor, filesOfBase, mergeSorted, RUNS_BYTES, type SourceFiles } from './merge.ts';
 import { filesOf, hashOf, type KeyVersion, readDataFile, readRun } from './runs.ts';
 import { isRestorableTo } from './snapshots.ts';
 
@@ -87,7 +87,7 @@ export async function filesOfChanges(
   const folder = new Folder(access, source.folder);
   const index = await folder.getDocument<ArchiveIndex>(source.index);
   const found = beginning(index, from, stamp);
-  if (!found) throw folder.damaged(source.index, `lacks the changes from the stamp ${from} on`);
+  if (!found) throw folder.damaged(source.index, `lacks the changes from the timestamp ${from} on`);
   const { partitionKey, sortKey } = index.table.spec;
   return {
     ...(await filesOfBase(folder, index, found.base, stamp)),
@@ -122,7 +122,7 @@ export async function* changesOf(
     let [bytes, key] = [0, from];
     start = undefined;
     const share = RUNS_BYTES / recent.length;
-    for await (const batch of merged(
+    for await (const batch of mergeSorted(
       recent.map((run) => readFrom(folder, [run.files], range, from, share)),
     )) {
       for (const record of batch) {
@@ -162,7 +162,7 @@ async function* compared(
   let older: KeyVersion | undefined;
   let newer: KeyVersion | undefined;
   let changes: Change[] = [];
-  for await (const batch of merged(sources, () => STEP)) {
+  for await (const batch of mergeSorted(sources, () => STEP)) {
     for (const record of batch) {
       if (compareBytes(record.key, last) > 0) break;
       if (!equalBytes(record.key, key)) {

@@ -7,13 +7,19 @@ import { Folder } from './folder.ts';
 import { archiveFolder, type ClusterSettings, type HeadSettings } from './format.ts';
 import {
   checkpointsWarning,
-  heldBack,
+  laggingArchiveWarnings,
   type Omission,
   omissionLines,
   omittedFromArchive,
 } from './omissions.ts';
 import { type ClusterSource, findSource, type SourceRequest } from './restore-source.ts';
-import { isSameKey, type KeysOfSource, NO_KEY, rebound, renamed } from './restored-policy.ts';
+import {
+  isSameKey,
+  type KeysOfSource,
+  NO_KEY,
+  rebindPolicyKeys,
+  renamePolicyTable,
+} from './restored-policy.ts';
 import { settingsAt } from './settings-history.ts';
 import { snapshotInArchive, snapshotInBackup, type TableSnapshot, tablesAt } from './snapshots.ts';
 
@@ -178,7 +184,9 @@ export class ClusterRestore {
       ...(encryption && !dropsEncryption && { encryption }),
       tags,
       deletionProtection,
-      ...(policy && { policy: rebound(renamed(policy, name, name + suffix), open, map) }),
+      ...(policy && {
+        policy: rebindPolicyKeys(renamePolicyTable(policy, name, name + suffix), open, map),
+      }),
     };
     const expiryAttribute = withTtl ? timeToLive?.attribute : undefined;
     const { id } = await this.#backups.restore(snapshot, spec, {
@@ -265,7 +273,7 @@ export class ClusterRestore {
       tables: present.length > 0 ? present.map(({ name }) => name) : [...tables.keys()],
       omitted: (isLatest) =>
         omittedFromArchive(head, isLatest ? newest : settings, stamp, isLatest),
-      heldBack: heldBack(head),
+      heldBack: laggingArchiveWarnings(head),
       settings,
       clusterId: head.clusterId,
       keyIds: settings.keys,

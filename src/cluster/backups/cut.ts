@@ -8,8 +8,8 @@ import {
   asStep,
   type ClusterClient,
   ControllerClient,
-  noting,
   type Origin,
+  withReceiptNote,
 } from '../router/index.ts';
 import { randomHex } from './folder.ts';
 
@@ -69,7 +69,7 @@ export async function takeCut(
     if (map && job && cutAt !== undefined) {
       const noted = await controller.command(
         { kind: 'backup-cut', cut: job.cut, time: cutAt },
-        noting(origin, noteOf(map, job, cutAt)),
+        withReceiptNote(origin, noteOf(map, job, cutAt)),
       );
       if (!noted) break;
       if (noted.kind === 'done') return { kind: 'cut', job: { ...job, cutAt } };

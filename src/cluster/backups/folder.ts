@@ -86,7 +86,7 @@ export abstract class DataFolder {
 export type FolderCalls = Pick<DataFolder, 'put' | 'get'>;
 
 /** A folder as a routine sees it. Only the node has the credentials of the store and the master keys, and verifies the checksums. */
-export class LentFolder extends DataFolder {
+export class RemoteFolder extends DataFolder {
   /** The size of all files that were decompressed. */
   bytesRead = 0;
   readonly #job: Caller<FolderCalls>;
@@ -111,7 +111,7 @@ export class LentFolder extends DataFolder {
   }
 }
 
-/** The calls behind a {@link LentFolder}. `watched` gets each of them. */
+/** The calls behind a {@link RemoteFolder}. `watched` gets each of them. */
 export function callsOf(
   folder: DataFolder,
   watched: <Result>(call: Promise<Result>) => Promise<Result> = (call) => call,
@@ -249,7 +249,7 @@ export class Folder extends DataFolder {
   }
 
   #repeated<T>(call: () => Promise<T>): Promise<T> {
-    return repeated(this.#access.clock, call);
+    return withStoreRetries(this.#access.clock, call);
   }
 }
 
@@ -290,7 +290,10 @@ export class DraftFolder extends Folder {
 }
 
 /** Makes a call to a store up to three times. */
-export async function repeated<T>(clock: StoreAccess['clock'], call: () => Promise<T>): Promise<T> {
+export async function withStoreRetries<T>(
+  clock: StoreAccess['clock'],
+  call: () => Promise<T>,
+): Promise<T> {
   for (const pauseMs of PAUSES_MS) {
     try {
       return await call();

@@ -68,7 +68,7 @@ export function headsFolder(name: string): string {
 }
 
 /** The id of a backup, or the name of an archive: 14 digits of milliseconds, a dash and 8 hexadecimal digits, as in DynamoDB's ARNs. */
-export function idOf(time: number, suffix: number): string {
+export function formatId(time: number, suffix: number): string {
   return `${String(Math.floor(time)).padStart(14, '0')}-${hexU32(suffix)}`;
 }
 
@@ -229,17 +229,17 @@ export interface Head {
   /** The archives that this one follows, oldest first. */
   readonly after?: readonly EndedArchive[] | undefined;
   /** The most recent intervals that no round observed, because the cluster was down or its clock jumped forward. */
-  readonly leaps?: readonly Leap[] | undefined;
+  readonly leaps?: readonly ClockJump[] | undefined;
   /**
    * The intervals of the last hour that ended with another process taking over the archive. The clock may have been set ahead during
    * them.
    */
-  readonly takeovers?: readonly Leap[] | undefined;
+  readonly takeovers?: readonly ClockJump[] | undefined;
   /** The times that the clock had reached before it went back. If it later jumps over one of them, it was running behind. */
   readonly passed?: readonly number[] | undefined;
 }
 
-export interface Leap {
+export interface ClockJump {
   readonly from: number;
   readonly to: number;
   /** The number of the first head after it. */
@@ -286,5 +286,5 @@ export function settingsOf({ keys = [], backups }: ClusterMap): ClusterSettings 
 
 /** The name under which DynamoDB lists the last state of a deleted table, and its id. */
 export function deletedTableBackup({ id, name, deletedAt = 0 }: ArchivedTable) {
-  return { id: idOf(deletedAt, id), name: `${name}$DeletedTableBackup` };
+  return { id: formatId(deletedAt, id), name: `${name}$DeletedTableBackup` };
 }

@@ -17,7 +17,7 @@ export {
   mayBeginBase,
   needsBase,
   needsChanges,
-  ownersOf,
+  referencedOwners,
   runsToMerge,
   windowsOf,
   withAmbiguous,
@@ -62,8 +62,8 @@ export {
   DamagedError,
   DraftFolder,
   Folder,
-  LentFolder,
   ownerOf,
+  RemoteFolder,
   randomHex,
   unlessDamaged,
 } from './folder.ts';
@@ -80,10 +80,10 @@ export {
   definitionOf,
   type EndedArchive,
   folderOf,
+  formatId,
   type Head,
   type HeadSettings,
   headsFolder,
-  idOf,
   isId,
   type Manifest,
   numberedName,
@@ -106,7 +106,7 @@ export {
   itemsFrom,
   itemsOf,
   listIn,
-  merged,
+  mergeSorted,
   ownerOfCopy,
   partsOf,
   putBase,
@@ -133,7 +133,7 @@ export {
   withoutTable,
   withTable,
 } from './runs.ts';
-export type { Dated, FlatSettings } from './settings-history.ts';
+export type { FlatSettings, Timestamped } from './settings-history.ts';
 export {
   commonSettings,
   commonSpec,
@@ -157,7 +157,13 @@ export {
 } from './snapshots.ts';
 export { isPresent, mayAdopt, presenceOfClaim } from './store-presence.ts';
 export type { Timeline } from './timeline.ts';
-export { advanced, afterClockRegression, agedTo, aheadSince, wasBehind } from './timeline.ts';
+export {
+  afterClockRegression,
+  aheadSince,
+  nextTimeline,
+  retentionTime,
+  wasBehind,
+} from './timeline.ts';
 export type {
   ExportedFile,
   FileRow,

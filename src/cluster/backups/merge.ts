@@ -28,7 +28,7 @@ export const RUNS_BYTES = 32 * 1024 * 1024;
 export const WHOLE_FILES_MAX = 12;
 
 /** Merges sorted sources in batches, and removes duplicate records. */
-export async function* merged(
+export async function* mergeSorted(
   sources: readonly Source[],
   nextLimits = () => BATCH,
 ): AsyncGenerator<readonly KeyVersion[], void> {
@@ -134,7 +134,7 @@ export async function* itemsOf(
     ...runs.map(({ files }) => readRun(folder, [files], range, RUNS_BYTES / runs.length)),
   ];
   let newest: KeyVersion | undefined;
-  for await (const batch of merged(sources)) {
+  for await (const batch of mergeSorted(sources)) {
     const items: KeyVersion[] = [];
     for (const record of batch) {
       if (record.stamp > stamp || (record.stamp > 0 && record.stamp <= after)) continue;
@@ -160,7 +160,7 @@ export async function filesOfSource(
   const { stamp } = source;
   const index = await folder.getDocument<ArchiveIndex>(source.index);
   const base = baseFor(index, stamp);
-  if (!base) throw folder.damaged(source.index, `has no base for the stamp ${stamp}`);
+  if (!base) throw folder.damaged(source.index, `has no base for the timestamp ${stamp}`);
   return filesOfBase(folder, index, base, stamp);
 }
 

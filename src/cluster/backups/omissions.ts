@@ -76,7 +76,7 @@ export function checkpointsWarning({ name }: Omission): string {
 }
 
 /** Names the tables whose archives end first, if others extend much further. `--time latest` then omits the later changes. */
-export function heldBack({ tables }: NamedHead): string[] {
+export function laggingArchiveWarnings({ tables }: NamedHead): string[] {
   const ends = tables.flatMap(({ name, deletedAt, windows }) =>
     deletedAt === undefined ? windows.slice(-1).map(([, end]) => ({ name, end })) : [],
   );

@@ -20,7 +20,7 @@ export function isSameKey(a: KeyIds, b: KeyIds): boolean {
  * A name stays bound to the same key if that is here, and otherwise to none (Z6). In its own cluster, a key keeps its id through rotations.
  * A key that was restored has another id, and is known by its secrets.
  */
-export function rebound(
+export function rebindPolicyKeys(
   policy: TablePolicy,
   { clusterId, keyIds }: KeysOfSource,
   map: ClusterMap,
@@ -36,7 +36,7 @@ export function rebound(
 }
 
 /** Gives the table its new name in all resources that have the old one. A Deny would otherwise match nothing. */
-export function renamed(policy: TablePolicy, name: string, target: string): TablePolicy {
+export function renamePolicyTable(policy: TablePolicy, name: string, target: string): TablePolicy {
   if (name === target) return policy;
   const inResource = (resource: unknown) =>
     typeof resource === 'string'

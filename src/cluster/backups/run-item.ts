@@ -21,7 +21,7 @@ import type { KeyVersion } from './runs.ts';
 
 const COMPACT = 0;
 
-/** Encodes the item in the form that it has: see `inForm`. */
+/** Encodes the item in the form that it has: see `formForReceiver`. */
 export function runItemOf(item: StoredItem): Uint8Array {
   if (!(item instanceof CompactItem)) return item.json;
   const { jsonLength, values } = item;

@@ -10,7 +10,7 @@ import type { ClusterSettings, HeadSettings, Undo } from './format.ts';
 // (P18).
 
 /** A value, and the timestamp from which it applies. */
-export interface Dated<Value> {
+export interface Timestamped<Value> {
   readonly stamp: number;
   readonly value: Value;
 }
@@ -19,7 +19,7 @@ export interface Dated<Value> {
 export function withUndos<Value extends object>(
   undos: readonly Undo[] | undefined,
   first: Value,
-  changes: readonly Dated<Value>[],
+  changes: readonly Timestamped<Value>[],
 ): readonly Undo[] | undefined {
   let [all, before] = [undos, membersOf(first)];
   for (const { stamp, value } of changes) {
@@ -40,7 +40,7 @@ export function withUndos<Value extends object>(
 }
 
 /** The value as it was at a timestamp. */
-export function undone<Value extends object>(
+export function valueAsOf<Value extends object>(
   value: Value,
   undos: readonly Undo[] | undefined,
   at: number,
@@ -72,13 +72,13 @@ export function flatSettings({ keys, schedule }: ClusterSettings): FlatSettings 
 }
 
 export function settingsAt(settings: HeadSettings, stamp: number): HeadSettings {
-  const { schedule, ...keys } = undone(flatSettings(settings), settings.earlier, stamp);
+  const { schedule, ...keys } = valueAsOf(flatSettings(settings), settings.earlier, stamp);
   return {
     keys: (Object.values(keys) as AccessKey[]).sort((a, b) => a.id - b.id),
     schedule: schedule as BackupSchedule | undefined,
     checkpointTables: settings.checkpointTables,
     unarchived: Object.keys(
-      undone(namesOf(settings.unarchived), settings.earlierUnarchived, stamp),
+      valueAsOf(namesOf(settings.unarchived), settings.earlierUnarchived, stamp),
     ),
   };
 }

@@ -12,7 +12,7 @@ import type {
 } from './format.ts';
 import { archiveFolder, folderOf } from './format.ts';
 import { baseFor } from './merge.ts';
-import { undone } from './settings-history.ts';
+import { valueAsOf } from './settings-history.ts';
 
 /** A table as a backup or an archive has it at one instant: everything that a restore needs. */
 export interface TableSnapshot {
@@ -71,7 +71,7 @@ export async function snapshotInArchive(
   const source = { folder: folder.path, index: table.index, stamp: Math.min(stamp, table.sealed) };
   const { bytes = 0, items = 0 } = baseFor(index, source.stamp) ?? {};
   const origin = { tableName: table.name, time: toMs(stamp) };
-  const definition = { ...index.table, spec: undone(index.table.spec, index.earlier, stamp) };
+  const definition = { ...index.table, spec: valueAsOf(index.table.spec, index.earlier, stamp) };
   return { definition, source, origin, bytes, items };
 }
 

@@ -1,5 +1,5 @@
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS } from '../../base/ports/index.ts';
-import { DAY_MS, type Head, type Leap } from './format.ts';
+import { type ClockJump, DAY_MS, type Head } from './format.ts';
 
 // The history of the cluster's clock in the heads of an archive, and the conclusions drawn from it (P17). A single host cannot tell
 // a wrong clock from downtime, until the clock is corrected. All functions are pure.
@@ -14,7 +14,7 @@ const JUMPS_KEPT = 16;
 const TAKEOVER_MS = 3_600_000;
 
 /** The timeline of the next head. `inherited` is for the first head of an archive, and `isTakeover` for that of a process. */
-export function advanced(
+export function nextTimeline(
   head: Head | undefined,
   time: number,
   inherited: Timeline['passed'],
@@ -38,7 +38,7 @@ function kept<Item>(all: readonly Item[]): readonly Item[] | undefined {
 }
 
 /** The first of the forward jumps that may have put the clock ahead by `aheadMs`. The later ones may be ordinary stops while it was wrong. */
-function suspectOf(leaps: readonly Leap[], aheadMs: number): Leap | undefined {
+function suspectOf(leaps: readonly ClockJump[], aheadMs: number): ClockJump | undefined {
   return leaps.find(({ from, to }) => 2 * (to - from) >= aheadMs);
 }
 
@@ -78,7 +78,7 @@ export function afterClockRegression(
  * The time by which old changes are dropped. After a jump of more than a day it is frozen for some heads, so that a clock which is far
  * ahead does not empty the archive that is needed to undo what it has caused.
  */
-export function agedTo(
+export function retentionTime(
   { leaps = [] }: Timeline,
   number: number,
   confirmed: number,

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/ports/index.ts';
-import type { Work } from '../../storage/engine/index.ts';
+import type { WorkCounter } from '../../storage/engine/index.ts';
 
-/** Applying lets the event loop read its sockets after this many milliseconds, or units of `Work`. */
+/** Applying lets the event loop read its sockets after this many milliseconds, or units of `WorkCounter`. */
 const SLICE_MS = 5;
 const SLICE_UNITS = 4_000;
 /**
@@ -13,7 +13,7 @@ const SLICE_MS_MAX = 100;
 /** The amount that all replicas of a node together may apply in one turn (E9). */
 export class ApplySlice {
   readonly #clock: Clock;
-  readonly #work: Work;
+  readonly #work: WorkCounter;
   readonly #unitsBefore: number;
   readonly #beganAt: number;
   readonly #limitMs: number;
@@ -22,7 +22,7 @@ export class ApplySlice {
   #isOver = false;
 
   /** `previous` is the slice before this one, if it has left entries. */
-  constructor(clock: Clock, work: Work, previous: ApplySlice | undefined) {
+  constructor(clock: Clock, work: WorkCounter, previous: ApplySlice | undefined) {
     this.#clock = clock;
     this.#work = work;
     this.#unitsBefore = work.units;

@@ -8,7 +8,7 @@ import {
 import type { Backlog } from './backlog.ts';
 import type { LogTrimming, PartOptions } from './log-trimming.ts';
 import { isNeededToCommit, restoresRedundancy } from './retention.ts';
-import { NEED, type Need } from './snapshot-work.ts';
+import { NEED, type SnapshotNeed } from './snapshot-work.ts';
 import type { Snapshots } from './snapshots.ts';
 
 /**
@@ -126,7 +126,7 @@ export class CatchUp {
     schedule();
   }
 
-  #needOf(to: ReplicaId): Need {
+  #needOf(to: ReplicaId): SnapshotNeed {
     const { raft, silentTicksMax, isClosed } = this.#options;
     const status = raft.status();
     const waits = status.followers.some(({ id, state }) => id === to && state === 'snapshot');

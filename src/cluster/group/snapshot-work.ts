@@ -16,7 +16,7 @@ const URGED_MS = 1_000;
 
 /** The priority of a snapshot depends on its purpose. Snapshots with a higher number are sent first. */
 export const NEED = { move: 0, redundancy: 1, majority: 2 } as const;
-export type Need = (typeof NEED)[keyof typeof NEED];
+export type SnapshotNeed = (typeof NEED)[keyof typeof NEED];
 
 const NO_TURN = Promise.resolve(() => {});
 
@@ -48,7 +48,7 @@ export class SnapshotWork {
   }
 
   /** Resolves when a snapshot may be offered to the node, with a function that must be called once when it is sent or withdrawn. */
-  turnToSend(group: number, node: string, need: () => Need): Promise<() => void> {
+  turnToSend(group: number, node: string, need: () => SnapshotNeed): Promise<() => void> {
     if (group === this.#smallGroup) return NO_TURN;
     const turns = this.#sending.getOrInsertComputed(node, () => new Semaphore(1));
     return turns.take(need);

@@ -5,7 +5,7 @@ import type { ReplicaHost } from './options.ts';
 import { SnapshotBackoff } from './snapshot-backoff.ts';
 import { fetchPieces, SnapshotUnavailableError } from './snapshot-pieces.ts';
 import { SnapshotStream } from './snapshot-stream.ts';
-import { NEED, type Need } from './snapshot-work.ts';
+import { NEED, type SnapshotNeed } from './snapshot-work.ts';
 
 /** A snapshot that its follower neither reads nor waits for is withdrawn after this time, in milliseconds. A lost connection may come back. */
 const UNREAD_MS_MAX = 10_000;
@@ -22,7 +22,7 @@ interface Offer {
   /** The leader's term when it last made this offer. */
   offeredIn: Term;
   readAt: number;
-  readonly need: () => Need;
+  readonly need: () => SnapshotNeed;
   /** Its own need, or the higher one of a snapshot that is queued behind it. */
   inheritedNeed: number;
 }
@@ -33,7 +33,7 @@ export interface OfferOptions {
   /** A follower can continue from the log after any snapshot at or above this index. */
   readonly storedIndex: Index;
   isWanted(): boolean;
-  need(): Need;
+  need(): SnapshotNeed;
 }
 
 /** The snapshots of one replica (E3): those that it sends to followers, and the one that it fetches from its leader. */

@@ -78,7 +78,7 @@ export interface LocalNode {
   >;
   /** Hands over all groups, and takes none back before the work has ended. */
   whileAside(work: () => Promise<void>): Promise<void>;
-  /** See `Continuity` in node/. */
+  /** See `FullRestartDetector` in node/. */
   readonly continuity: { isKnown: boolean; ask(nodes: readonly NodeName[]): Promise<void> };
   /**
    * Calls back when the map has changed or the node begins to lead a group, and every two seconds

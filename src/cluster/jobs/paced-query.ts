@@ -1,4 +1,4 @@
-import { type Query, withAhead } from '../../state/store/index.ts';
+import { type Query, withPrefetch } from '../../state/store/index.ts';
 import type { JobRunner } from './job-runner.ts';
 import type { LedGroup } from './local-node.ts';
 
@@ -11,7 +11,7 @@ export async function pacedQuery<Result>(
   runner: JobRunner,
   query: Query<Result | 'more'>,
 ): Promise<Result | undefined> {
-  const oneSlice = withAhead(query.ahead, (...on) => ({ outcome: query(...on) }));
+  const oneSlice = withPrefetch(query.ahead, (...on) => ({ outcome: query(...on) }));
   for (;;) {
     const slice = await group.inSlices(oneSlice);
     if (slice?.outcome !== 'more') return slice?.outcome;

@@ -8,10 +8,10 @@ import {
 } from '../../state/controller/index.ts';
 import {
   endsAfter,
+  firstGapIn,
   type HashRange,
   hashToHex,
   keyBoundsOf,
-  missingIn,
   storagePlace,
 } from '../../state/item/index.ts';
 import type { Shard } from '../../state/store/index.ts';
@@ -183,5 +183,5 @@ export class RangeScanner extends JobBase {
 
 function missingOf(work: RangeWork, shard: Readonly<Shard>): HashRange | undefined {
   const done = work.done(shard);
-  return done && missingIn(shard, done);
+  return done && firstGapIn(shard, done);
 }

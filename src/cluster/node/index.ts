@@ -21,7 +21,7 @@
 export type { PeerAddress } from '../wire/index.ts';
 export type { CompactionAnswer, CompactionRequest } from './compaction/compactor.ts';
 export type { CompactionPlan } from './compaction/plan.ts';
-export { hostsToSpare, reachesMajority } from './hosting/majority.ts';
+export { localFaultTolerance, reachesMajority } from './hosting/majority.ts';
 export type { DataReplica } from './hosting/replicas.ts';
 export { Node, type NodeStartOptions } from './node.ts';
 export type { NodeLimits } from './options.ts';
@@ -31,7 +31,7 @@ export { openIdentity, readCluster, readIdentity, refuseForeign } from './record
 export { quarantineAll } from './records/lost-engine.ts';
 export { readRoster } from './records/roster.ts';
 export { StartError } from './records/start-error.ts';
-export { type Consent, forgetNodes } from './repair/forget.ts';
+export { type AcceptedLoss, forgetNodes } from './repair/forget.ts';
 export type { ClusterStatus, ShardRange } from './report/cluster-status.ts';
 export { type CompactionProgress, isRunning } from './report/compaction-progress.ts';
 export type { CopyProgress } from './report/copies.ts';
@@ -39,7 +39,7 @@ export type { Hole } from './report/holes.ts';
 export type { LargePartition } from './report/large-partitions.ts';
 export { quorumsIn, quorumsNeeding, toleranceOf } from './report/tolerance.ts';
 export type { NodeVitals } from './report/vitals.ts';
-export type { Absence } from './rpc/answers.ts';
+export type { NoAnswerReason } from './rpc/answers.ts';
 export {
   type ArchiveTask,
   type ArchiveTasks,

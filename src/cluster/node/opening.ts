@@ -15,9 +15,9 @@ import {
   completeIdentity,
   isComplete,
   readCluster,
-  whereThereIsRoom,
+  refusingFullDisk,
 } from './records/identity.ts';
-import { beginAfterLoss, type Lineage, leaveLogBehind, readLineage } from './records/lineage.ts';
+import { beginAfterLoss, dropOlderLineage, type Lineage, readLineage } from './records/lineage.ts';
 import {
   completeQuarantine,
   type QuarantineRecord,
@@ -98,7 +98,7 @@ export async function openDirectory(
 
   // Builds before 0.2.0 kept snapshots in files.
   await disk.remove('snapshots');
-  const opened = await whereThereIsRoom(() =>
+  const opened = await refusingFullDisk(() =>
     openLog(disk, LOG_DIRECTORY, {
       onFatal: fatal,
       onFound,
@@ -119,7 +119,7 @@ export async function openDirectory(
   if (lost !== undefined) await beginAfterLoss(disk, own, lost);
   const lineage = await readLineage(disk);
   const recovered = lineage.leavesLog
-    ? await leaveLogBehind(disk, lineage, log, opened.replicas)
+    ? await dropOlderLineage(disk, lineage, log, opened.replicas)
     : opened.replicas;
   if (isRosterLost)
     notice('the file replicas is missing: this node asks the cluster what it holds');

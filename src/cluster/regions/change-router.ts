@@ -1,4 +1,4 @@
-import { compareBytes, nameOf } from '../../base/bytes/index.ts';
+import { compareBytes, toLatin1 } from '../../base/bytes/index.ts';
 import { wait } from '../../base/ports/index.ts';
 import type { GroupId, TableId } from '../../state/controller/index.ts';
 import { storagePlace } from '../../state/item/index.ts';
@@ -75,7 +75,7 @@ export async function applyChanges(
 function newestOf(changes: Changes): Changes {
   const newest = new Map<string, ReplicatedChange>();
   for (const change of changes) {
-    const name = nameOf(change.key);
+    const name = toLatin1(change.key);
     const known = newest.get(name);
     if (!known || compareVersions(change, known) > 0) newest.set(name, change);
   }
@@ -85,11 +85,11 @@ function newestOf(changes: Changes): Changes {
 /** The items whose expiries are among the newest changes. */
 function expiredItemsIn(changes: Changes, newest: Changes): Changes {
   const expiries = new Map(
-    newest.filter(isExpiry).map(({ key, timestamp }) => [nameOf(key), timestamp]),
+    newest.filter(isExpiry).map(({ key, timestamp }) => [toLatin1(key), timestamp]),
   );
   if (expiries.size === 0) return [];
   return changes.filter(
-    ({ key, item, timestamp }) => item && expiries.get(nameOf(key)) === timestamp,
+    ({ key, item, timestamp }) => item && expiries.get(toLatin1(key)) === timestamp,
   );
 }
 

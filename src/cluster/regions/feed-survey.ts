@@ -8,7 +8,12 @@ import {
   type ShardRecord,
   type Table,
 } from '../../state/controller/index.ts';
-import { type FeedSegment, type FeedState, feedOf, lowestShard } from '../../state/store/index.ts';
+import {
+  type FeedSegment,
+  type FeedState,
+  feedIdOf,
+  lowestShard,
+} from '../../state/store/index.ts';
 import type { ClusterClient } from '../router/index.ts';
 import { feedsOfTable } from './feeds.ts';
 
@@ -33,9 +38,9 @@ export class FeedSurvey {
           segment.acknowledged <= segment.last,
           '[U4] a feed is acknowledged beyond its end',
         );
-        const others = this.#segments.get(feedOf(segment)) ?? new Map<string, FeedSegment>();
+        const others = this.#segments.get(feedIdOf(segment)) ?? new Map<string, FeedSegment>();
         this.#segments.set(
-          feedOf(segment),
+          feedIdOf(segment),
           others.set(`${group} ${segment.shard} ${segment.epoch}`, segment),
         );
       }

@@ -1,7 +1,7 @@
 import { wait } from '../../base/ports/index.ts';
 import {
   type ControllerCommand,
-  dependentOf,
+  dependentReplica,
   isDraining,
   lookupOf,
   mergedMembers,
@@ -214,7 +214,7 @@ export class GlobalTables {
     byPeer?: PeerDeletion,
   ): Promise<DeleteReplicaOutcome> {
     const mayGo = visibleStatus(table) === 'ACTIVE' && !table.spec.deletionProtection;
-    const dependent = mayGo ? await this.#waitWhile(table, dependentOf) : undefined;
+    const dependent = mayGo ? await this.#waitWhile(table, dependentReplica) : undefined;
     if (dependent) {
       const reason = `it is the source of the replica that is being created in ${dependent.region}`;
       return { kind: 'needed', reason };

@@ -13,6 +13,6 @@ export { type Feed, feedsOf, feedsOfTable } from './feeds.ts';
 export { GlobalTables, LAST_REPLICA, type ReplicaOutcome } from './global-tables.ts';
 export { decodeMessage, encodeMessage, type Message } from './messages.ts';
 export { needsOperator, RegionLinks } from './region-links.ts';
-export { type Gate, type Intent, RegionReceiver } from './region-receiver.ts';
+export { type Gate, type MessageEffect, RegionReceiver } from './region-receiver.ts';
 export { reportFor } from './reports.ts';
 export { receivedItem, type SentChange, sentBytes, sentChange } from './sent-changes.ts';

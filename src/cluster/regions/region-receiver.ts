@@ -9,8 +9,8 @@ import {
   membershipOfSender,
   mergedMembers,
   mergedSettings,
-  outlasts,
-  restartOf,
+  refusesDeletion,
+  restartNumberOf,
   sharedValue,
   stateOf,
   type Table,
@@ -36,13 +36,13 @@ const STARTING: Response = { kind: 'busy', reason: 'the node that has answered i
 const NO_CONTROLLER: Response = { kind: 'busy', reason: 'the controller does not answer' };
 
 /** The effect that a message would have on its table. A report is a change of `settings` only if it updates them or the members. */
-export type Intent = 'create' | 'delete' | 'settings' | 'write' | 'read';
+export type MessageEffect = 'create' | 'delete' | 'settings' | 'write' | 'read';
 
 /** Authorizes a message. It gets the table's record if there is one. */
 export type Gate = (
   name: string,
   table: Table | undefined,
-  intent: Intent,
+  intent: MessageEffect,
 ) => boolean | 'protected';
 
 /** Handles the messages of other regions, on any node. */
@@ -217,7 +217,7 @@ export class RegionReceiver {
         reason: 'the request is late, or the clocks of the two regions differ',
       };
     const refusalBy = (known: Table): Response | undefined =>
-      outlasts(known, { ballot }, this.#client.timeOfDay())
+      refusesDeletion(known, { ballot }, this.#client.timeOfDay())
         ? {
             kind: ballot ? 'outvoted' : 'busy',
             reason: 'it must stay, since other replicas are being deleted',
@@ -244,7 +244,7 @@ export class RegionReceiver {
 const NOT_YET: Response = { kind: 'busy', reason: 'it has not heard of this replica yet' };
 const RESTARTED: Response = { kind: 'busy', reason: 'it knows a later start of this region' };
 
-function intentOf({ body, changes }: Message, table: Table | undefined): Intent {
+function intentOf({ body, changes }: Message, table: Table | undefined): MessageEffect {
   if (body.kind === 'create' || body.kind === 'delete') return body.kind;
   if (body.kind === 'stay') return 'settings';
   if (body.kind !== 'report') return changes.length > 0 ? 'write' : 'read';
@@ -269,7 +269,8 @@ function memberIn(
   const isRemovalNotice = body.kind === 'report' && stateOf(body, address.from) === 'removed';
   // The backfills after the sender's restart may have passed these keys, so that no other region would get them.
   const isLate =
-    table.replication && (address.restartedAt ?? 0) < restartOf(table.replication, address.from);
+    table.replication &&
+    (address.restartedAt ?? 0) < restartNumberOf(table.replication, address.from);
   if (membership === 'member' && isLate) return RESTARTED;
   if (membership === 'member' || (membership === 'removed' && isRemovalNotice)) return table;
   return membership === 'unknown' ? NOT_YET : { kind: membership };

@@ -45,10 +45,13 @@ export class BatchRequest extends SessionWrite<BatchOutcome> {
     }));
   }
 
-  override judge(reply: GroupReply, attempts: RetryState): RetryDecision<BatchOutcome | Failure> {
+  override handleReply(
+    reply: GroupReply,
+    attempts: RetryState,
+  ): RetryDecision<BatchOutcome | Failure> {
     // The command was sent for the first key, but any of them may be the cause.
     if (attempts.trace && this.#hasSeveralKeys) attempts.trace.key = undefined;
-    if (this.isUncertain || !this.#mayPassAlone(reply)) return super.judge(reply, attempts);
+    if (this.isUncertain || !this.#mayPassAlone(reply)) return super.handleReply(reply, attempts);
     return { kind: 'answer', answer: ALL_ALONE };
   }
 

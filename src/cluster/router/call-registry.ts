@@ -58,7 +58,7 @@ export function asStep(origin: Origin | undefined): Origin {
 }
 
 /** The origin of a command whose receipt has this note. */
-export function noting(origin: Origin | undefined, note: string): Origin {
+export function withReceiptNote(origin: Origin | undefined, note: string): Origin {
   const call = origin?.tableCall;
   return { ...origin, tableCall: call?.completes ? { ...call, completes: { note } } : call };
 }

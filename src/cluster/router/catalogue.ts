@@ -16,11 +16,11 @@ import {
   type TableSpec,
   type Tag,
 } from '../../state/controller/index.ts';
-import { noting } from './call-registry.ts';
+import { withReceiptNote } from './call-registry.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import { ControllerClient } from './controller-client.ts';
 import { NO_TABLE, UNAVAILABLE } from './shard-request.ts';
-import { countIn, TableCounter } from './table-counter.ts';
+import { countInGroup, TableCounter } from './table-counter.ts';
 import { tableSettled } from './table-settled.ts';
 import type {
   AlterTableOutcome,
@@ -51,7 +51,7 @@ export class ClusterCatalogue implements Catalogue {
     this.#counter = new TableCounter({
       clock: client.clock,
       groupsOf: (table) => new Set(client.routing.routes(table).map(({ shard }) => shard.group)),
-      countIn: (group, table, localIndex) => countIn(client, group, table, localIndex),
+      countIn: (group, table, localIndex) => countInGroup(client, group, table, localIndex),
     });
     this.#streamShards = streamShards;
   }
@@ -182,7 +182,7 @@ export class ClusterCatalogue implements Catalogue {
     const outcome = await this.#alter(
       spec.name,
       { kind: 'set-table-policy', request, table, policy, expected },
-      policy ? noting(origin, revision) : origin,
+      policy ? withReceiptNote(origin, revision) : origin,
     );
     if (outcome.kind === 'altered') return { kind: 'done', revision };
     return outcome.kind === 'busy' ? { kind: 'refused' } : outcome;
@@ -198,7 +198,10 @@ export class ClusterCatalogue implements Catalogue {
     const policy = given && { ...given, revision };
     const request = this.#uuid();
     const command = { kind: 'set-stream-policy', request, stream, policy, expected } as const;
-    const outcome = await this.#submit(command, policy ? noting(origin, revision) : origin);
+    const outcome = await this.#submit(
+      command,
+      policy ? withReceiptNote(origin, revision) : origin,
+    );
     if (outcome.kind !== 'done') return outcome;
     // This node must enforce the new policy as soon as it has responded.
     return (await this.#client.refreshMap()) ? { kind: 'done', revision } : UNAVAILABLE;

@@ -13,13 +13,13 @@ import {
   CONTROLLER_GROUP,
   type ControllerReply,
   type ControllerRequest,
-  controllersOf,
+  controllerNodesOf,
   type GroupId,
   type NodeName,
 } from '../../state/controller/index.ts';
 import type { AttemptId, GroupReply, GroupRequest } from '../../state/store/index.ts';
 import type { Cluster } from './cluster.ts';
-import { Departures } from './departures.ts';
+import { CommandWithdrawer } from './command-withdrawer.ts';
 import { Leaders } from './leaders.ts';
 import { ReadLanes } from './read-lanes.ts';
 import { Refusals } from './refusals.ts';
@@ -27,10 +27,10 @@ import { RequestTime } from './request-time.ts';
 import {
   AGAIN,
   AT_ONCE,
+  type NoReply,
   type RetriedRequest,
   type RetryDecision,
   STALE,
-  type Unknown,
 } from './retried-request.ts';
 import { RetryState } from './retry-state.ts';
 import { RoutingTable } from './routing-table.ts';
@@ -72,7 +72,7 @@ export class ClusterClient {
   readonly isLocal: boolean;
   readonly timestamps = new SeenTimestamps(() => this.timeOfDay());
   readonly #sleepers = new Set<() => void>();
-  readonly #departures: Departures;
+  readonly #departures: CommandWithdrawer;
   /** Requests for a group that does not respond must not take the memory that those for other groups need (Q1). */
   #backoffBytesFree: number;
   #routing: RoutingTable | undefined;
@@ -95,7 +95,7 @@ export class ClusterClient {
     this.time = new RequestTime(clock);
     this.leaders = new Leaders(cluster, clock);
     this.lanes = new ReadLanes(cluster, clock);
-    this.#departures = new Departures(cluster);
+    this.#departures = new CommandWithdrawer(cluster);
     this.cluster = cluster;
     cluster.onChange?.(() => {
       for (const wake of this.#sleepers) wake();
@@ -158,7 +158,7 @@ export class ClusterClient {
       const { changes } = this.leaders;
       const sent = request.send(attempts);
       const verdict =
-        sent instanceof Promise ? request.judge(this.#received(await sent), attempts) : sent;
+        sent instanceof Promise ? request.handleReply(this.#received(await sent), attempts) : sent;
       attempts.inFlight = undefined;
       if (verdict.kind === 'answer') return ended(verdict.answer, attempts, waiter);
       if (verdict.kind === 'at-once' && attempts.mayRetryAtOnce()) continue;
@@ -172,14 +172,14 @@ export class ClusterClient {
       if (verdict.kind !== 'stale') waiter?.onBackoff?.(verdict.kind === 'no-room');
       try {
         const map = verdict.kind === 'stale' ? await this.refreshMap() : undefined;
-        const onMap = map && request.judgeMap?.(map);
+        const onMap = map && request.handleMap?.(map);
         if (onMap?.kind === 'answer') return ended(onMap.answer, attempts, waiter);
         await this.leaders.pause(attempts, changes);
       } finally {
         this.#backoffBytesFree += bytes;
       }
-      if (verdict.kind === 'no-room') attempts.trace?.lap('room', attempts.asked);
-      else attempts.trace?.lap(verdict.kind === 'stale' ? 'move' : 'election');
+      if (verdict.kind === 'no-room') attempts.trace?.endSpan('room', attempts.asked);
+      else attempts.trace?.endSpan(verdict.kind === 'stale' ? 'move' : 'election');
     }
     return ended(late, attempts, waiter);
   }
@@ -210,7 +210,7 @@ export class ClusterClient {
   askController(request: ControllerRequest, origin?: Origin): Promise<ControllerReply | undefined> {
     const send = (attempts: RetryState) => {
       if (attempts.isAbandoned) return GIVE_UP;
-      const controllers = controllersOf(this.cluster.map);
+      const controllers = controllerNodesOf(this.cluster.map);
       // There is no map until the cluster is formed. The command that forms it must be the first
       // one, so that no leader may be asked before, even if this node knows it.
       if (controllers.length === 0) return AGAIN;
@@ -313,8 +313,8 @@ export class ClusterClient {
     send: (attempts: RetryState) => Promise<Reply> | RetryDecision<undefined>,
     origin?: Origin,
   ): Promise<Reply | undefined> {
-    const judge = (reply: Reply | Unknown, attempts: RetryState): RetryDecision<Reply> => {
-      attempts.trace?.lap('controller');
+    const handleReply = (reply: Reply | NoReply, attempts: RetryState): RetryDecision<Reply> => {
+      attempts.trace?.endSpan('controller');
       this.leaders.learn(group, reply, attempts);
       switch (reply.kind) {
         case 'not-leader':
@@ -328,13 +328,13 @@ export class ClusterClient {
       }
     };
     const attempts = this.begin(this.deadlineFor(origin), origin?.hasLeft);
-    return this.run<Reply, Reply | undefined>({ send, judge }, undefined, attempts, {
+    return this.run<Reply, Reply | undefined>({ send, handleReply }, undefined, attempts, {
       trace: origin?.trace,
     });
   }
 
   /** Any reply may be lost in transit. */
-  #received<Reply>(reply: Reply): Reply | Unknown {
+  #received<Reply>(reply: Reply): Reply | NoReply {
     return this.buggify('router: miss the answer') ? { kind: 'unknown' } : reply;
   }
 }

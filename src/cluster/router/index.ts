@@ -18,15 +18,15 @@ export {
   TRANSACTION_BYTES_MAX,
   tokenOf,
 } from '../../state/store/index.ts';
-export { asStep, CallRegistry, noting } from './call-registry.ts';
+export { asStep, CallRegistry, withReceiptNote } from './call-registry.ts';
 export { ClusterCatalogue } from './catalogue.ts';
 export type { Cluster } from './cluster.ts';
 export { ClusterClient } from './cluster-client.ts';
 export { ControllerClient } from './controller-client.ts';
 export { Fence } from './fence.ts';
 export { whenDelivered } from './indexes/delivery-request.ts';
-export { heldBeside, heldIndexesOf } from './indexes/held-indexes.ts';
-export { nodesWithout } from './map-spread.ts';
+export { heldIndexesOf, heldSiblingIndexes } from './indexes/held-indexes.ts';
+export { awaitMapEverywhere } from './map-spread.ts';
 export { onlyPartition } from './page-parts.ts';
 export { Router } from './router.ts';
 export { RoutingTable } from './routing-table.ts';

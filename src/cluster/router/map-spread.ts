@@ -9,7 +9,7 @@ const PAUSE_MS = 50;
  * Waits until every node has this map or a newer one, and has recorded that on its disk. Resolves with the nodes that have not
  * confirmed it in time.
  */
-export async function nodesWithout(
+export async function awaitMapEverywhere(
   map: ClusterMap,
   { cluster, clock }: ClusterClient,
 ): Promise<NodeName[]> {

@@ -10,7 +10,7 @@ import {
   tableEnd,
 } from '../../state/item/index.ts';
 import type { RetryState } from './retry-state.ts';
-import { positionIn, type Route, type RoutingTable } from './routing-table.ts';
+import { findRouteIndex, type Route, type RoutingTable } from './routing-table.ts';
 
 /**
  * The length of the id of the table and the hash of the partition key (u64), with which every
@@ -75,7 +75,7 @@ export function firstPiece(
   const id = idInKeys(table, operation);
   const { reverse } = operation;
   const first = reverse ? operation.to : operation.from;
-  let at = positionIn(routes, (start) => compareBytes(boundKey(id, start), first) <= 0);
+  let at = findRouteIndex(routes, (start) => compareBytes(boundKey(id, start), first) <= 0);
   for (let route = routes[at]; route; route = routes[reverse ? --at : ++at]) {
     const from = later(operation.from, boundKey(id, route.start));
     const to = earlier(operation.to, route.end ? boundKey(id, route.end) : tableEnd(id));

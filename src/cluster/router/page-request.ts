@@ -7,7 +7,7 @@ import { onlyHash, onlyPartition, type PagePart, pieceFor, type ShardRange } fro
 import { ReplicaRead } from './replica-read.ts';
 import { type RetriedRequest, type RetryDecision, STALE } from './retried-request.ts';
 import type { RetryState } from './retry-state.ts';
-import { judgeMap, judgeRefusal, type RouterMemory } from './shard-request.ts';
+import { handleMap, handleRefusal, type RouterMemory } from './shard-request.ts';
 import type { Failure } from './types.ts';
 
 /** A read of the part of a page that one shard has: the first one in the direction of the page. */
@@ -49,9 +49,9 @@ export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failur
     return client.sendTo(replica, request, attempts);
   }
 
-  judge(reply: GroupReply, attempts: RetryState): RetryDecision<PagePart | Failure> {
+  handleReply(reply: GroupReply, attempts: RetryState): RetryDecision<PagePart | Failure> {
     this.#read.hear(reply, attempts);
-    if (reply.kind !== 'page') return judgeRefusal(this.#memory.client, reply);
+    if (reply.kind !== 'page') return handleRefusal(this.#memory.client, reply);
     if (!this.#piece) throw new InvariantError('a page that was not asked for was answered');
     const { from, to } = this.#piece;
     return { kind: 'answer', answer: { kind: 'part', page: reply.page, from, to } };
@@ -61,7 +61,7 @@ export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failur
     return this.#memory.client.refusals.because('no-leader');
   }
 
-  judgeMap(map: ClusterMap): RetryDecision<Failure> {
-    return judgeMap(map, this.#table);
+  handleMap(map: ClusterMap): RetryDecision<Failure> {
+    return handleMap(map, this.#table);
   }
 }

@@ -7,7 +7,7 @@ import type { GroupSession, GroupSessions } from './group-session.ts';
 export type Done = Extract<CommandResult, { kind: 'done' }>;
 
 /** The meaning of a group's result for the router. */
-export type Judged =
+export type ResultDecision =
   | Done
   /**
    * `time-unknown`: the group did nothing, because the deadline was not in its session time. That
@@ -98,7 +98,7 @@ export class PendingWrite implements SessionTag {
   }
 
   /** Interprets the result of the group that was asked last. */
-  judge(encoded: Uint8Array): Judged {
+  interpretResult(encoded: Uint8Array): ResultDecision {
     const result = decodeResult(encoded);
     // A replayed response carries the time of the original.
     this.#asked.learn(result.sessionTime, this.#begunAt);

@@ -4,7 +4,7 @@ import type { GroupReply } from '../../state/store/index.ts';
 import { ReplicaRead } from './replica-read.ts';
 import { type RetriedRequest, type RetryDecision, STALE } from './retried-request.ts';
 import type { RetryState } from './retry-state.ts';
-import { judgeMap, judgeRefusal, type RouterMemory, shardOf } from './shard-request.ts';
+import { handleMap, handleRefusal, type RouterMemory, shardOf } from './shard-request.ts';
 import type { Failure, Found } from './types.ts';
 
 /** A read of one item. */
@@ -36,9 +36,9 @@ export class ReadRequest implements RetriedRequest<GroupReply, Found | Failure> 
     return client.sendTo(read.replica, request, attempts);
   }
 
-  judge(reply: GroupReply, attempts: RetryState): RetryDecision<Found | Failure> {
+  handleReply(reply: GroupReply, attempts: RetryState): RetryDecision<Found | Failure> {
     this.#read.hear(reply, attempts);
-    if (reply.kind !== 'item') return judgeRefusal(this.#memory.client, reply);
+    if (reply.kind !== 'item') return handleRefusal(this.#memory.client, reply);
     return { kind: 'answer', answer: { kind: 'found', item: reply.item } };
   }
 
@@ -46,7 +46,7 @@ export class ReadRequest implements RetriedRequest<GroupReply, Found | Failure> 
     return this.#memory.client.refusals.because('no-leader');
   }
 
-  judgeMap(map: ClusterMap): RetryDecision<Failure> {
-    return judgeMap(map, this.#table);
+  handleMap(map: ClusterMap): RetryDecision<Failure> {
+    return handleMap(map, this.#table);
   }
 }

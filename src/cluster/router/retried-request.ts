@@ -23,7 +23,7 @@ export const NO_ROOM: RetryDecision<never> = { kind: 'no-room' };
 export const STALE: RetryDecision<never> = { kind: 'stale' };
 
 /** No reply came, so that the attempt may have taken effect or not. */
-export interface Unknown {
+export interface NoReply {
   readonly kind: 'unknown';
 }
 
@@ -35,12 +35,12 @@ export interface RetriedRequest<Reply, Answer> {
    */
   send(attempts: RetryState): Promise<Reply> | RetryDecision<Answer>;
   /** Interprets the reply to the last attempt. */
-  judge(reply: Reply | Unknown, attempts: RetryState): RetryDecision<Answer>;
+  handleReply(reply: Reply | NoReply, attempts: RetryState): RetryDecision<Answer>;
   /**
    * Interprets a new map after the verdict `stale`. Only requests for shards need it: such a
    * request ends if its table is gone, and is sent again otherwise.
    */
-  judgeMap?(map: ClusterMap): RetryDecision<Answer>;
+  handleMap?(map: ClusterMap): RetryDecision<Answer>;
   /**
    * The response if too many requests are in backoff already. Without this method the request always waits, which is for those that their
    * senders bound.

@@ -128,16 +128,19 @@ function nodesOf(group: GroupRecord): readonly NodeName[] {
 }
 
 function routeIn(routes: readonly Route[], hash: Hash64, key?: Uint8Array): Route | undefined {
-  return routes[positionIn(routes, (start) => !isBelow(start, hash, key))];
+  return routes[findRouteIndex(routes, (start) => !isBelow(start, hash, key))];
 }
 
 /** The position of {@link RoutingTable.lastRoute}. */
 export function lastPositionOf(routes: readonly Route[], hash: Hash64): number {
-  return positionIn(routes, (start) => compareHash(start, hash) <= 0);
+  return findRouteIndex(routes, (start) => compareHash(start, hash) <= 0);
 }
 
 /** The position of the last route whose start is reached; 0 if there is none. */
-export function positionIn(routes: readonly Route[], isReached: (start: Bound) => boolean): number {
+export function findRouteIndex(
+  routes: readonly Route[],
+  isReached: (start: Bound) => boolean,
+): number {
   let low = 0;
   let high = routes.length - 1;
   while (low < high) {

@@ -13,7 +13,7 @@ import type { ClusterClient } from './cluster-client.ts';
 import type { GroupSessions } from './group-session.ts';
 import type { OwnWrites } from './own-writes.ts';
 import type { ResponseRelease } from './response-release.ts';
-import { AGAIN, AT_ONCE, type RetryDecision, STALE, type Unknown } from './retried-request.ts';
+import { AGAIN, AT_ONCE, type NoReply, type RetryDecision, STALE } from './retried-request.ts';
 import type { RetryState } from './retry-state.ts';
 import type { Failure } from './types.ts';
 
@@ -76,9 +76,9 @@ export function shardOf(
 }
 
 /** Interprets a reply that is not the expected response. */
-export function judgeRefusal(
+export function handleRefusal(
   { refusals }: ClusterClient,
-  reply: GroupReply | Unknown,
+  reply: GroupReply | NoReply,
 ): RetryDecision<Failure> {
   switch (reply.kind) {
     case 'not-leader':
@@ -98,8 +98,8 @@ export function judgeRefusal(
   }
 }
 
-/** See `RetriedRequest.judgeMap`. */
-export function judgeMap(map: ClusterMap, table: Table): RetryDecision<Failure> {
+/** See `RetriedRequest.handleMap`. */
+export function handleMap(map: ClusterMap, table: Table): RetryDecision<Failure> {
   const record = recordWith(map.tables, table.id);
   return record && visibleStatus(record) === 'ACTIVE'
     ? AGAIN

@@ -68,7 +68,7 @@ export class TableCounter {
 }
 
 /** Any replica may count, also while others are unreachable. */
-export function countIn(
+export function countInGroup(
   client: ClusterClient,
   group: GroupId,
   table: TableId,
@@ -79,7 +79,8 @@ export function countIn(
       const replica = client.nextReplica(group, attempts);
       return client.sendTo(replica, { kind: 'statistics', group, table, localIndex }, attempts);
     },
-    judge: (reply) => (reply.kind === 'statistics' ? { kind: 'answer', answer: reply } : AGAIN),
+    handleReply: (reply) =>
+      reply.kind === 'statistics' ? { kind: 'answer', answer: reply } : AGAIN,
   };
   return client.run(request, UNAVAILABLE);
 }

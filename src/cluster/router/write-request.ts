@@ -8,8 +8,8 @@ import type {
   Table,
 } from '../../state/controller/index.ts';
 import {
+  formForReceiver,
   type ItemKey,
-  inForm,
   storageKey,
   type WriteOperation,
   type WriteOutcome,
@@ -35,8 +35,8 @@ import {
   COMMAND_BYTES_MAX,
   COMMAND_TOO_LARGE,
   CONFLICT,
-  judgeMap,
-  judgeRefusal,
+  handleMap,
+  handleRefusal,
   type RouterMemory,
   SUPERSEDED,
   shardOf,
@@ -90,14 +90,14 @@ export abstract class SessionWrite<Outcome>
     return client.propose(group, command, this.#pending, attempts);
   }
 
-  judge(reply: GroupReply, attempts: RetryState): RetryDecision<Outcome | Failure> {
+  handleReply(reply: GroupReply, attempts: RetryState): RetryDecision<Outcome | Failure> {
     const pending = this.#pending;
     if (!pending)
       throw new InvariantError(`a write that was not sent was answered with ${reply.kind}`);
     this.#memory.client.leaders.learn(this.#group, reply, attempts);
     switch (reply.kind) {
       case 'result':
-        return this.#judgeResult(pending, reply.result, attempts);
+        return this.#handleResult(pending, reply.result, attempts);
       case 'unknown':
         pending.isLost();
         return AGAIN;
@@ -114,12 +114,12 @@ export abstract class SessionWrite<Outcome>
         return givesUp ? overloaded(pending, CONFLICT) : AT_ONCE;
       }
       default:
-        return judgeRefusal(this.#memory.client, reply);
+        return handleRefusal(this.#memory.client, reply);
     }
   }
 
-  judgeMap(map: ClusterMap): RetryDecision<Failure> {
-    return judgeMap(map, this.#table);
+  handleMap(map: ClusterMap): RetryDecision<Failure> {
+    return handleMap(map, this.#table);
   }
 
   /** Must be called when the write is never sent again. */
@@ -186,16 +186,16 @@ export abstract class SessionWrite<Outcome>
     return encodeCommand(this.command(head, this.#memory.client.timestamps.before(this.#table)));
   }
 
-  #judgeResult(
+  #handleResult(
     pending: PendingWrite,
     result: Uint8Array,
     attempts: RetryState,
   ): RetryDecision<Outcome | Failure> {
-    const judged = pending.judge(result);
-    switch (judged.kind) {
+    const decision = pending.interpretResult(result);
+    switch (decision.kind) {
       case 'done':
         this.#responseBytes = result.length;
-        return { kind: 'answer', answer: this.answer(judged, attempts) };
+        return { kind: 'answer', answer: this.answer(decision, attempts) };
       case 'wrong-shard':
         return STALE;
       case 'time-unknown':
@@ -265,7 +265,7 @@ export class WriteRequest extends SessionWrite<WriteOutcome> {
 /** The item of a put is packed once before it is sent, and not by each replica. Log and network then carry the shorter form as well. */
 export function asSent(operation: WriteOperation): WriteOperation {
   if (operation.kind !== 'put') return operation;
-  const item = inForm(operation.item, true);
+  const item = formForReceiver(operation.item, true);
   if (item === operation.item) return operation;
   const { kind, condition, returnItemOnConditionFailure, returnValues } = operation;
   return { kind, condition, returnItemOnConditionFailure, returnValues, item };

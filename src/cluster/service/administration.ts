@@ -2,8 +2,8 @@ import { toHex } from '../../base/bytes/index.ts';
 import type { Random } from '../../base/ports/index.ts';
 import type { ControllerOutcome, NodeName, OperatorRequest } from '../../state/controller/index.ts';
 import {
+  type AcceptedLoss,
   type ClusterStatus,
-  type Consent,
   forgetNodes,
   type MayScan,
   type Node,
@@ -45,7 +45,10 @@ export class Administration {
   }
 
   /** Lets the cluster continue without nodes that are lost permanently. See `forgetNodes` in node/. */
-  forgetNodes(lost: readonly NodeName[], consent: Consent): Promise<ControllerOutcome | undefined> {
+  forgetNodes(
+    lost: readonly NodeName[],
+    consent: AcceptedLoss,
+  ): Promise<ControllerOutcome | undefined> {
     return forgetNodes(this.#node.rescueHost(this.#newToken()), lost, consent);
   }
 

@@ -5,13 +5,13 @@ import {
   CONTROLLER_GROUP,
   type GroupId,
   type GroupRecord,
-  holdersOf,
   hostsIn,
   type NodeName,
   nodeOfProcess,
   REPLICAS,
   type ReplicaRecord,
   recordWith,
+  replicaNodesOf,
   replicasWanted,
 } from '../../state/controller/index.ts';
 import { membersOf, type Node, quorumsIn } from '../node/index.ts';
@@ -80,7 +80,7 @@ export class CatchUpCheck {
       await pause();
     }
     const { groups } = map ?? node.replicas.roster;
-    const own = groups.filter((group) => holdersOf(group).includes(node.self));
+    const own = groups.filter((group) => replicaNodesOf(group).includes(node.self));
     const behind = new Set(own.map(({ id }) => id));
     const owed = new Set(this.#groupsOfFormerSelves());
     const awaited = () =>
@@ -138,7 +138,7 @@ export class CatchUpCheck {
   #ownGroupsWith(isWanted: (member: NodeName) => boolean): readonly GroupId[] {
     const { self, replicas } = this.#node;
     return replicas.roster.groups.flatMap((group) => {
-      const holders = holdersOf(group);
+      const holders = replicaNodesOf(group);
       return holders.includes(self) && holders.some(isWanted) ? group.id : [];
     });
   }

@@ -8,7 +8,7 @@
  */
 export { Administration } from './administration.ts';
 export { CatchUpCheck } from './catch-up-check.ts';
-export { forgetPast } from './forget-past.ts';
+export { deleteTablesAndHistory } from './delete-history.ts';
 export {
   type Differences,
   IndexCheck,

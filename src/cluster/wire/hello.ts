@@ -19,14 +19,14 @@ export interface Progress {
 }
 
 /** A node's knowledge of another node's progress (F28). */
-export interface Witnessed extends Progress {
+export interface ObservedProgress extends Progress {
   readonly incarnation: string;
   /** See `Hello`. */
   readonly run: string;
 }
 
 /** Shows the controller's leader that a hello is recent. It has the leader's term, and the time by its monotonic clock. */
-export interface Ticket {
+export interface FreshnessToken {
   readonly term: number;
   readonly at: number;
 }
@@ -37,7 +37,7 @@ export interface Claim {
   readonly host?: string | undefined;
   /** The number of processes that its host runs. */
   readonly processes: number;
-  readonly ticket?: Ticket | undefined;
+  readonly ticket?: FreshnessToken | undefined;
 }
 
 /** The response to a {@link Claim}. */
@@ -45,7 +45,7 @@ export interface Referral {
   /** The addresses of the controller's nodes. */
   readonly controllers: readonly string[];
   /** Only the leader issues one. */
-  readonly ticket?: Ticket;
+  readonly ticket?: FreshnessToken;
 }
 
 /** The first message of each side. */
@@ -75,7 +75,7 @@ export interface Hello {
    * The progress of all nodes as far as this node knows, including that of the receiver, which may have lost a part of its own
    * (F28).
    */
-  readonly witnessed?: readonly Witnessed[];
+  readonly witnessed?: readonly ObservedProgress[];
   /** The cluster's time of day as the node knows it, from which a receiver learns that it was frozen (S9). */
   readonly time?: number | undefined;
   readonly claim?: Claim | undefined;
@@ -134,13 +134,13 @@ function isClaim(value: unknown): value is Claim {
   return typeof host === 'string' && isCount && (ticket === undefined || isTicket(ticket));
 }
 
-function isTicket(value: unknown): value is Ticket {
-  const { term, at } = (value ?? {}) as Partial<Ticket>;
+function isTicket(value: unknown): value is FreshnessToken {
+  const { term, at } = (value ?? {}) as Partial<FreshnessToken>;
   return Number.isFinite(term) && Number.isFinite(at);
 }
 
-function isWitnessed(value: unknown): value is Witnessed {
-  const { incarnation, run } = (value ?? {}) as Partial<Witnessed>;
+function isWitnessed(value: unknown): value is ObservedProgress {
+  const { incarnation, run } = (value ?? {}) as Partial<ObservedProgress>;
   return typeof incarnation === 'string' && typeof run === 'string' && isProgress(value);
 }
 

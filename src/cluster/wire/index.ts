@@ -14,12 +14,12 @@ export { callsOfRound } from './calls.ts';
 export { NO_CLUSTER, PROTOCOL_VERSION } from './frame.ts';
 export {
   type Claim,
+  type FreshnessToken,
   type Hello,
   newestLevelOf,
+  type ObservedProgress,
   type PeerRejection,
   type Progress,
-  type Ticket,
-  type Witnessed,
 } from './hello.ts';
 export type { Responder } from './link.ts';
 export { BASELINE_RISE_MS, TURNS_PER_TRIP } from './link-probe.ts';
@@ -27,5 +27,5 @@ export { lookupText } from './lookups.ts';
 export type { DiskState } from './peer-reports.ts';
 export { Peers } from './peers.ts';
 export type { ClosedLink, PeerReply } from './peers-options.ts';
-export { type Interests, SMALL_CLUSTER_NODES } from './quiet-links.ts';
+export { type LinkNeeds, SMALL_CLUSTER_NODES } from './quiet-links.ts';
 export { Relay } from './relay.ts';

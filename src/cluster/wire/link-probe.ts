@@ -34,7 +34,7 @@ const LOSS = { memoryMs: 30_000, delayMs: 250, cutMs: 1_000 };
 const LARGE_BYTES = 32 * 1024;
 
 const IS_WATCHED = 1;
-const IS_DEAF = 2;
+const HAS_RECEIVE_TIMEOUT = 2;
 const HAS_ECHO = 4;
 const HAS_OTHERS = 8;
 /** The upper half of the flags has the whole ticks for which the sender has received nothing. */
@@ -98,8 +98,8 @@ export class LinkProbe {
   #peerWatchesTicks = 0;
   #silentTicks = 0;
   #peerSilentTicks = 0;
-  #isDeaf = false;
-  #isPeerDeaf = false;
+  #hasReceiveTimeout = false;
+  #peerHasReceiveTimeout = false;
 
   constructor(now: number) {
     this.#origin = now;
@@ -108,7 +108,7 @@ export class LinkProbe {
 
   /** Whether this node receives nothing from the peer, or the peer has reported the same about this node. */
   get isSuspect(): boolean {
-    return this.#isDeaf || this.#isPeerDeaf;
+    return this.#hasReceiveTimeout || this.#peerHasReceiveTimeout;
   }
 
   get hasTrips(): boolean {
@@ -154,7 +154,7 @@ export class LinkProbe {
 
   onData(): void {
     this.#silentTicks = 0;
-    this.#isDeaf = false;
+    this.#hasReceiveTimeout = false;
   }
 
   /** Must be called with each tick of the node, for which a stall of its own counts as one (R10). Returns whether a frame must leave. */
@@ -169,10 +169,10 @@ export class LinkProbe {
     const silentTicks = ++this.#silentTicks + this.#peerSilentTicks;
     // A peer that has just stalled for a whole tick may be overloaded. Its rarer stalls are several times as long, and no reason to replace it.
     const leastTicks = this.#peerStallMs >= TICK_MS ? ELECTION_TICKS : SILENT_TICKS;
-    if (silentTicks >= leastTicks && !this.#isDeaf) {
+    if (silentTicks >= leastTicks && !this.#hasReceiveTimeout) {
       const extraTicks = Math.floor(this.#allowanceMs / TRIP_MS_PER_TICK);
-      this.#isDeaf = silentTicks >= SILENT_TICKS + extraTicks;
-      if (this.#isDeaf) this.#sentAt = Number.NEGATIVE_INFINITY;
+      this.#hasReceiveTimeout = silentTicks >= SILENT_TICKS + extraTicks;
+      if (this.#hasReceiveTimeout) this.#sentAt = Number.NEGATIVE_INFINITY;
     }
     return this.isDue(now);
   }
@@ -198,7 +198,9 @@ export class LinkProbe {
     const [echo, delayMs] = [this.#unechoed, this.ownDelayMs];
     this.#sentAt = now;
     this.#unechoed = undefined;
-    const state = (this.#watchedTicks > 0 ? IS_WATCHED : 0) | (this.#isDeaf ? IS_DEAF : 0);
+    const state =
+      (this.#watchedTicks > 0 ? IS_WATCHED : 0) |
+      (this.#hasReceiveTimeout ? HAS_RECEIVE_TIMEOUT : 0);
     const silence = Math.min(Math.max(0, this.#silentTicks - 1), PEER_SILENT_TICKS_MAX);
     writer.u8(
       state |
@@ -216,7 +218,7 @@ export class LinkProbe {
     const time = reader.varint();
     this.#peerStallMs = reader.varint();
     this.#unechoed ??= { time, receivedAt: now };
-    this.#isPeerDeaf = (flags & IS_DEAF) !== 0;
+    this.#peerHasReceiveTimeout = (flags & HAS_RECEIVE_TIMEOUT) !== 0;
     this.#peerSilentTicks = flags >> SILENCE_SHIFT;
     this.#peerWatchesTicks = flags & IS_WATCHED ? WATCHED_TICKS : 0;
     if (flags & HAS_ECHO) {

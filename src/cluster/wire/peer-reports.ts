@@ -17,8 +17,8 @@ export type DiskState = (typeof DISK_STATES)[number];
  * In the order of their codes. `recovering`: the node is on probation, but its fault is over (R8). `stopping`: it is about to close its
  * links on purpose.
  */
-const STANDINGS = ['usual', 'recovering', 'stopping'] as const;
-export type Standing = (typeof STANDINGS)[number];
+const PEER_HEALTHS = ['usual', 'recovering', 'stopping'] as const;
+export type PeerHealth = (typeof PEER_HEALTHS)[number];
 
 /** What the disk of a node has left for journals (Y5). */
 export interface JournalRoom {
@@ -48,9 +48,9 @@ export class PeerReports {
   #isSick = false;
   /** Undefined until this node has been sick. */
   #sentSickness: boolean | undefined;
-  #standing: Standing = 'usual';
+  #standing: PeerHealth = 'usual';
   /** Undefined until this node has had another standing than the usual one. */
-  #sentStanding: Standing | undefined;
+  #sentStanding: PeerHealth | undefined;
   #diskState: DiskState = 'roomy';
   #journalRoom: JournalRoom | undefined;
   /** Undefined until this node has run low on disk space. */
@@ -72,7 +72,7 @@ export class PeerReports {
     return this.#isSick;
   }
 
-  get standing(): Standing {
+  get standing(): PeerHealth {
     return this.#standing;
   }
 
@@ -96,10 +96,10 @@ export class PeerReports {
     this.#send(SICKNESS, (writer) => writer.boolean(isSick));
   }
 
-  sendStanding(standing: Standing): void {
+  sendStanding(standing: PeerHealth): void {
     if (!this.#peer()) return;
     this.#sentStanding = standing;
-    this.#send(STANDING, (writer) => writer.u8(STANDINGS.indexOf(standing)));
+    this.#send(STANDING, (writer) => writer.u8(PEER_HEALTHS.indexOf(standing)));
   }
 
   sendDiskState(state: DiskState): void {
@@ -142,7 +142,7 @@ export class PeerReports {
         this.#isSick = reader.boolean();
         break;
       case STANDING: {
-        const standing = STANDINGS[reader.u8()];
+        const standing = PEER_HEALTHS[reader.u8()];
         if (standing === undefined) throw new MalformedError('unknown standing');
         this.#standing = standing;
         break;

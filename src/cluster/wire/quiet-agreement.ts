@@ -95,17 +95,17 @@ export class QuietAgreement {
 }
 
 /** A node from which nothing has arrived for this many milliseconds. */
-export interface Overdue {
+export interface OverdueNode {
   readonly name: string;
   readonly silentMs: number;
 }
 
-export function writeOverdue(writer: ByteWriter, nodes: readonly Overdue[]): void {
+export function writeOverdue(writer: ByteWriter, nodes: readonly OverdueNode[]): void {
   for (const { name, silentMs } of nodes) writer.text(name).varint(Math.round(silentMs));
 }
 
-export function readOverdue(reader: ByteReader): Overdue[] {
-  const nodes: Overdue[] = [];
+export function readOverdue(reader: ByteReader): OverdueNode[] {
+  const nodes: OverdueNode[] = [];
   while (reader.remaining > 0) nodes.push({ name: reader.text(), silentMs: reader.varint() });
   return nodes;
 }

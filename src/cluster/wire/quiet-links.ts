@@ -1,13 +1,13 @@
 import type { Buggify } from '../../base/ports/index.ts';
 import { KEEP_ALIVE_MS, QUIET_KEEP_ALIVE_MS } from '../../base/timing/index.ts';
 import type { Link } from './link.ts';
-import type { Overdue } from './quiet-agreement.ts';
+import type { OverdueNode } from './quiet-agreement.ts';
 
 /** In a cluster of up to this many nodes, no link is quiet. */
 export const SMALL_CLUSTER_NODES = 12;
 
 /** What a member of a cluster needs its links for. */
-export interface Interests {
+export interface LinkNeeds {
   /** The nodes with which it shares a group. */
   readonly partners: ReadonlySet<string>;
   /** Whether it has a replica of the controller. */
@@ -32,11 +32,11 @@ export class QuietLinks {
   /** The others, in the order of their next keep-alives. */
   readonly #resting = new Set<Link>();
   /** Undefined while the node belongs to no cluster. */
-  #interests: Interests | undefined;
+  #interests: LinkNeeds | undefined;
   #needsAll = true;
   #lookouts: readonly Link[] = [];
   #steady: readonly string[] | undefined;
-  #overdue: Overdue[] = [];
+  #overdue: OverdueNode[] = [];
   /** The number of resting links whose keep-alives are due. */
   #dueKeepAlives = 0;
 
@@ -58,7 +58,7 @@ export class QuietLinks {
     return this.#steady;
   }
 
-  keep(interests: Interests): void {
+  keep(interests: LinkNeeds): void {
     this.#interests = interests;
     this.#steady = undefined;
     for (const name of interests.partners) this.#links.get(name)?.need();
@@ -80,7 +80,7 @@ export class QuietLinks {
     if (this.#isLookout) this.#overdue.push({ name, silentMs });
   }
 
-  onOverdue(nodes: readonly Overdue[]): void {
+  onOverdue(nodes: readonly OverdueNode[]): void {
     for (const { name, silentMs } of nodes) this.#links.get(name)?.doubt(silentMs);
   }
 

@@ -1,5 +1,5 @@
 import type { Credentials } from '../sigv4/index.ts';
-import { kept } from './kept.ts';
+import { cachedCredentials } from './cached-credentials.ts';
 import { SDK_HANDLER } from './sdk-handler.ts';
 
 /** Called for each request, and caches its result. With `forceRefresh`, it queries its source again. */
@@ -101,7 +101,7 @@ async function chainOf(profile: string, recipient: Recipient): Promise<Credentia
   // The SDK's chain cannot be configured to stop before the metadata services.
   const { fromIni } = await import('@aws-sdk/credential-provider-ini');
   const { fromTokenFile } = await import('@aws-sdk/credential-provider-web-identity');
-  return kept(() =>
+  return cachedCredentials(() =>
     fromIni(settings)({ callerClientConfig }).catch((error: { tryNextLink?: boolean }) => {
       if (!error.tryNextLink || !process.env['AWS_WEB_IDENTITY_TOKEN_FILE']) throw error;
       return fromTokenFile(settings)({ callerClientConfig });

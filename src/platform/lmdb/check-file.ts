@@ -55,7 +55,7 @@ export async function readHead(file: OpenFile): Promise<FileHead | undefined> {
     if (root >= 2 && root <= last && (root + 1) * pageSize <= size) continue;
     // LMDB alternates between the two meta pages.
     const page = head.transaction % 2n;
-    throw new DamagedFileError(`page ${page} tells of a tree at page ${root} of ${last}`);
+    throw new DamagedFileError(`page ${page} points to a tree at page ${root} of ${last}`);
   }
   return head;
 }
@@ -83,6 +83,6 @@ function checkKind(meta: Buffer, page: number): void {
   if (version !== DATA_VERSION) throw new Error(`it has version ${version} of LMDB's format`);
   const pageSize = meta.readUInt32LE(PAGE_SIZE);
   if (pageSize !== ENVIRONMENT.pageSize) {
-    throw new DamagedFileError(`page ${page} tells of pages of ${pageSize} bytes`);
+    throw new DamagedFileError(`page ${page} gives a page size of ${pageSize} bytes`);
   }
 }

@@ -29,13 +29,13 @@ export function writeDamageNote(directory: string, text: string): void {
   }
 }
 
-export function asideOf(directory: string): string {
+export function setAsidePath(directory: string): string {
   return `${directory}.damaged`;
 }
 
 /** Moves a damaged environment to `DIRECTORY.damaged`, where an operator can examine it. An empty one is opened next. */
 export async function setAside(directory: string): Promise<void> {
-  const aside = asideOf(directory);
+  const aside = setAsidePath(directory);
   await rm(aside, { recursive: true, force: true });
   await rename(directory, aside);
   await syncDirectory(dirname(directory));

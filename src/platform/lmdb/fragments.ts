@@ -44,7 +44,7 @@ export function fragmentKey(key: Uint8Array, number: number): Uint8Array {
 }
 
 /** The key of the value that a record belongs to. */
-export function ownerOf(key: Uint8Array): Uint8Array {
+export function owningKey(key: Uint8Array): Uint8Array {
   return isAmongFragments(key) ? key.subarray(FRAGMENTS.length, -NUMBER_BYTES) : key;
 }
 

@@ -1,7 +1,7 @@
 import { decodeStub, fragmentKey, type Stub, stubBytes } from './fragments.ts';
 import type { Tree } from './page-format.ts';
 import * as format from './page-format.ts';
-import { childFor, indexOf } from './tree-reader.ts';
+import { findChildIndex, findLeafIndex } from './tree-reader.ts';
 
 /** Without `waits`, a read gives up if it would have to wait for the disk. Reads throw if a page is not what it should be. */
 export interface LookupFile {
@@ -35,7 +35,7 @@ export function advance(file: LookupFile, lookup: Lookup, waitsOnce: boolean): b
     const page = file.page(lookup.number, lookup.level, tree, waits);
     if (!page) return false;
     if (lookup.level === tree.depth) findValue(lookup, page);
-    else lookup.number = format.child(page, childFor(page, key));
+    else lookup.number = format.child(page, findChildIndex(page, key));
   }
   for (; lookup.number < lookup.end; waits = false) {
     const count = file.pages(lookup.number, lookup.end, waits);
@@ -63,7 +63,7 @@ export function fragmentLookups(key: Uint8Array, { checksums }: Stub, tree: Tree
 }
 
 function findValue(lookup: Lookup, leaf: Buffer): void {
-  const i = indexOf(leaf, lookup.key);
+  const i = findLeafIndex(leaf, lookup.key);
   const isThere = i < format.count(leaf) && format.compare(leaf, i, lookup.key) === 0;
   const run = isThere ? format.valueRun(leaf, i) : undefined;
   lookup.number = run?.from ?? 0;

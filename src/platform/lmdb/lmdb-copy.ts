@@ -5,18 +5,18 @@ import { invariant } from '../../base/invariant/index.ts';
 import { DiskError } from '../../base/ports/index.ts';
 import type { CopyStep, EngineCopy } from '../../storage/engine/index.ts';
 import { isThere } from '../system/index.ts';
-import { asideOf } from './damage-note.ts';
+import { setAsidePath } from './damage-note.ts';
 import { type Environment, openEnvironment } from './environment.ts';
 import { copyAttributes, replacementObstacle } from './file-attributes.ts';
 import { isFull } from './free-space.ts';
-import { anyCodeOf, reasonOf } from './lmdb-error.ts';
+import { anyCodeOf, lmdbErrorMessage } from './lmdb-error.ts';
 import { COPY_DIRECTORY, DATA_FILE, LOCK_FILE } from './options.ts';
-import type { Answer, CopyOrder } from './writer-thread.ts';
+import type { Answer, CopyRequest } from './writer-thread.ts';
 
 /** The part of the engine that its copy uses. */
 export interface CopiedEngine {
   readonly directory: string;
-  ask(order: CopyOrder): Promise<Answer>;
+  ask(order: CopyRequest): Promise<Answer>;
   /** Reads from this environment from now on. Resolves when no snapshot and no reader thread has the one before open. */
   use(environment: Environment): Promise<void>;
   isOpen(): boolean;
@@ -32,13 +32,13 @@ export function removeCopy(directory: string): Promise<void> {
 
 /** See `Engine.copyObstacle`. */
 export function copyObstacle(directory: string): string | undefined {
-  const aside = asideOf(directory);
+  const aside = setAsidePath(directory);
   if (isThere(aside)) return `${aside} may hold deleted items: delete it, or move it elsewhere`;
   return REPLACED_FILES.flatMap((name) => replacementObstacle(join(directory, name)) ?? [])[0];
 }
 
 /** Whether a directory beside that of the engine is on another file system. Either may be a link or a mount point. */
-export async function isApart(directory: string, neighbour: string): Promise<boolean> {
+export async function isOnOtherFileSystem(directory: string, neighbour: string): Promise<boolean> {
   const [own, other] = await Promise.all([
     stat(directory),
     stat(join(dirname(directory), neighbour)),
@@ -108,7 +108,7 @@ export class LmdbCopy implements EngineCopy {
       await assertRoom(directory);
       return await openEnvironment(join(directory, COPY_DIRECTORY));
     } catch (error) {
-      throw await this.#failure(anyCodeOf(error), reasonOf(error));
+      throw await this.#failure(anyCodeOf(error), lmdbErrorMessage(error));
     }
   }
 
@@ -120,11 +120,11 @@ export class LmdbCopy implements EngineCopy {
       );
       return (await Promise.all(copies)).every(Boolean);
     } catch (error) {
-      throw await this.#failure(anyCodeOf(error), reasonOf(error));
+      throw await this.#failure(anyCodeOf(error), lmdbErrorMessage(error));
     }
   }
 
-  async #ask(order: CopyOrder): Promise<Answer> {
+  async #ask(order: CopyRequest): Promise<Answer> {
     const answer = await this.#engine.ask(order);
     if (answer.kind === 'failed') throw await this.#failure(answer.code, answer.message);
     return answer;

@@ -24,11 +24,11 @@ import {
 import { endCleanly } from './check-directory.ts';
 import { writeDamageNote } from './damage-note.ts';
 import type { Environment } from './environment.ts';
-import { FRAGMENT_BYTES, ownerOf } from './fragments.ts';
+import { FRAGMENT_BYTES, owningKey } from './fragments.ts';
 import { FreePages, type PageStats, usageOf } from './free-pages.ts';
 import { freeBytes, isFull } from './free-space.ts';
-import { copyObstacle, isApart, LmdbCopy } from './lmdb-copy.ts';
-import { codeOf, isDamageCode, reasonOf } from './lmdb-error.ts';
+import { copyObstacle, isOnOtherFileSystem, LmdbCopy } from './lmdb-copy.ts';
+import { isDamageCode, lmdbErrorCode, lmdbErrorMessage } from './lmdb-error.ts';
 import { SMALL_COMMIT_BYTES } from './options.ts';
 import { packWrites, WriteBuffers } from './packed-writes.ts';
 import type { ReaderPool } from './reader-pool.ts';
@@ -44,7 +44,7 @@ import type { ScrubRecord } from './scrub-record.ts';
 import { ScrubSchedule } from './scrub-schedule.ts';
 import type { ScrubStep } from './scrubber.ts';
 import { UsedEnvironment } from './used-environment.ts';
-import type { Answer, Failed, Order, WriterThread } from './writer-thread.ts';
+import type { Answer, Failed, WriterRequest, WriterThread } from './writer-thread.ts';
 
 /** If the file system has this much free space, that within the file is not worth asking for. */
 const PLENTY_BYTES = 4 * 1024 ** 3;
@@ -76,7 +76,7 @@ interface Waiting {
  */
 export class LmdbEngine implements Engine {
   readonly maxKeyBytes = MAX_KEY_BYTES;
-  readonly hasStrictLoans = false;
+  readonly poisonsBuffers = false;
   onFailure: ((error: DiskError) => void) | undefined;
   onScrubbed: ((records: number) => void) | undefined;
   isGarbage: (key: Uint8Array) => boolean = () => false;
@@ -135,7 +135,8 @@ export class LmdbEngine implements Engine {
 
   #toUse(environment: Environment): UsedEnvironment {
     const faults: ReadFaults = {
-      unreadable: (key, error) => this.#unreadable(key, codeOf(error), reasonOf(error)),
+      unreadable: (key, error) =>
+        this.#unreadable(key, lmdbErrorCode(error), lmdbErrorMessage(error)),
       damaged: (key, reason, isOneRecord) => this.#damaged(key, reason, isOneRecord),
     };
     const present = () => {
@@ -194,7 +195,7 @@ export class LmdbEngine implements Engine {
     try {
       return this.#records.useReadTransaction();
     } catch (error) {
-      throw this.#unreadable(NO_KEY, codeOf(error), reasonOf(error));
+      throw this.#unreadable(NO_KEY, lmdbErrorCode(error), lmdbErrorMessage(error));
     }
   }
 
@@ -245,7 +246,7 @@ export class LmdbEngine implements Engine {
     return {
       freeBytes: await freeBytes(directory),
       sharers,
-      isApart: await isApart(directory, neighbour),
+      isApart: await isOnOtherFileSystem(directory, neighbour),
     };
   }
 
@@ -276,7 +277,7 @@ export class LmdbEngine implements Engine {
     return answer.step;
   }
 
-  #ask(order: Order): Promise<Answer> {
+  #ask(order: WriterRequest): Promise<Answer> {
     return new Promise((resolve, reject) => {
       this.#inOrder(async () => {
         if (this.#failure) throw this.#failure;
@@ -317,7 +318,7 @@ export class LmdbEngine implements Engine {
     try {
       return { ...this.#records.getStats(), digests: this.#used.digests.getStats() };
     } catch (error) {
-      this.#unreadable(NO_KEY, codeOf(error), reasonOf(error));
+      this.#unreadable(NO_KEY, lmdbErrorCode(error), lmdbErrorMessage(error));
       return undefined;
     }
   }
@@ -345,8 +346,8 @@ export class LmdbEngine implements Engine {
 
   /** Reports damage; see `OnDamage`. The caller throws the result. */
   #damaged(key: Uint8Array, reason: string, isOneRecord = false): EngineDamagedError {
-    const damage = { file: this.#file, key: ownerOf(key).slice(), reason };
-    if (isOneRecord && this.isGarbage(ownerOf(key))) return new EngineDamagedError(damage);
+    const damage = { file: this.#file, key: owningKey(key).slice(), reason };
+    if (isOneRecord && this.isGarbage(owningKey(key))) return new EngineDamagedError(damage);
     this.#isDamaged = true;
     writeDamageNote(dirname(this.#file), damageText(damage));
     this.#onDamage?.(damage);
@@ -447,7 +448,11 @@ export class LmdbEngine implements Engine {
     try {
       this.#records.getBinaryFast(ANY_KEY);
     } catch (error) {
-      return this.#unreadable(ANY_KEY, codeOf(error), `${reasonOf(error)}, after: ${message}`);
+      return this.#unreadable(
+        ANY_KEY,
+        lmdbErrorCode(error),
+        `${lmdbErrorMessage(error)}, after: ${message}`,
+      );
     }
     const full = await isFull(code, dirname(this.#file));
     return new DiskError(full ? 'full' : 'failed', `${this.#file}: ${message}`);

@@ -21,17 +21,17 @@ export function isDamageCode(code: number | undefined): boolean {
  * Returns the code of an error. LMDB's own codes are negative, those of the system positive. Returns undefined if the error is not
  * one of LMDB.
  */
-export function codeOf(error: unknown): number | undefined {
+export function lmdbErrorCode(error: unknown): number | undefined {
   if (!Error.isError(error) || !('code' in error)) return undefined;
   return typeof error.code === 'number' ? error.code : undefined;
 }
 
-/** Like {@link codeOf}, but also for the errors of Node.js's own calls to the system. */
+/** Like {@link lmdbErrorCode}, but also for the errors of Node.js's own calls to the system. */
 export function anyCodeOf(error: unknown): number | undefined {
   const errno = Error.isError(error) ? (error as NodeJS.ErrnoException).errno : undefined;
-  return codeOf(error) ?? (errno === undefined ? undefined : -errno);
+  return lmdbErrorCode(error) ?? (errno === undefined ? undefined : -errno);
 }
 
-export function reasonOf(error: unknown): string {
+export function lmdbErrorMessage(error: unknown): string {
   return Error.isError(error) ? error.message : String(error);
 }

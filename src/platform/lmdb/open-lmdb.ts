@@ -9,7 +9,7 @@ import { setAside } from './damage-note.ts';
 import { openEnvironment } from './environment.ts';
 import { removeCopy } from './lmdb-copy.ts';
 import { LmdbEngine } from './lmdb-engine.ts';
-import { reasonOf } from './lmdb-error.ts';
+import { lmdbErrorMessage } from './lmdb-error.ts';
 import { DATA_FILE } from './options.ts';
 import { ReaderPool } from './reader-pool.ts';
 import { readScrubRecord, writeScrubRecord } from './scrub-record.ts';
@@ -84,5 +84,5 @@ export async function openLmdb(directory: string, options: LmdbOptions = {}): Pr
 
 function notOpened(file: string, error: unknown): Error {
   if (error instanceof DamagedFileError) return error;
-  return new Error(`${file} can not be opened: ${reasonOf(error)}`);
+  return new Error(`${file} cannot be opened: ${lmdbErrorMessage(error)}`);
 }

@@ -9,7 +9,7 @@ import {
 } from './key-lookups.ts';
 import type { PageRun, Tree } from './page-format.ts';
 import * as format from './page-format.ts';
-import { eachLeaf, indexOf, type PageAt } from './tree-reader.ts';
+import { eachLeaf, findLeafIndex, type PageAt } from './tree-reader.ts';
 
 export interface RangeFile extends LookupFile {
   readonly pageAt: PageAt;
@@ -50,8 +50,8 @@ function fetchAll(file: RangeFile, tree: Tree, range: WantedRange, leavesMin: nu
   eachLeaf(file.pageAt, tree, { start: reverse ? to : from, reverse }, (number) => {
     const leaf = file.pageAt(number, tree.depth, tree);
     const count = format.count(leaf);
-    const low = indexOf(leaf, from);
-    const high = indexOf(leaf, to);
+    const low = findLeafIndex(leaf, from);
+    const high = findLeafIndex(leaf, to);
     for (let n = 0; n < high - low; n++) {
       const i = reverse ? high - 1 - n : low + n;
       const run = format.valueRun(leaf, i);

@@ -4,7 +4,7 @@ import { FETCHES_MAX, type Wanted, type WantedRange } from '../../storage/engine
 import { clearInterval, performance, setImmediate, setInterval } from '../timers/index.ts';
 import { ColdDetector } from './cold-detector.ts';
 import { type FetchJob, type FetchResult, FetchSlots, SLOTS } from './fetch-slots.ts';
-import { reasonOf } from './lmdb-error.ts';
+import { lmdbErrorMessage } from './lmdb-error.ts';
 import { ReaderDemand } from './reader-demand.ts';
 import { startReaderThread } from './reader-thread.ts';
 
@@ -228,7 +228,9 @@ export class ReaderPool {
   #onError(workers: Workers, error: unknown): void {
     if (workers !== this.#workers) return;
     this.#threadsMax = workers.threads.length >> 1;
-    this.#notice(`${this.#threadsMax} threads are left to read ${this.#file}: ${reasonOf(error)}`);
+    this.#notice(
+      `${this.#threadsMax} threads are left to read ${this.#file}: ${lmdbErrorMessage(error)}`,
+    );
     this.#dismiss();
     this.#skip(workers.jobs.map(({ done }) => done));
   }

@@ -12,7 +12,7 @@ import { decodeStub } from './fragments.ts';
 import { CHECKSUM_BYTES, DIGESTS, RECORDS } from './options.ts';
 import * as format from './page-format.ts';
 import { type FileHead, HEAD_BYTES, PAGE_BYTES } from './page-format.ts';
-import { indexOf, type LeafPlace, leaves, namedTree, type PageAt } from './tree-reader.ts';
+import { findLeafIndex, type LeafPlace, leaves, namedTree, type PageAt } from './tree-reader.ts';
 
 export interface ScrubberOptions {
   readonly file: DirectFile;
@@ -182,7 +182,7 @@ export class Scrubber {
     for (const place of leaves(this.#pageAt, tree, { start, hasNumbers })) {
       const leaf = this.#pageAt(place.number, tree.depth, tree);
       const count = format.count(leaf);
-      let i = start ? indexOf(leaf, start, hasNumbers) : 0;
+      let i = start ? findLeafIndex(leaf, start, hasNumbers) : 0;
       if (start && last && i < count && format.compare(leaf, i, last, hasNumbers) === 0) i++;
       start = undefined;
       checked = undefined;

@@ -42,7 +42,7 @@ function* below(
   const branch = pageAt(place.number, level, tree);
   const last = format.count(branch) - 1;
   const { start, hasNumbers } = walk;
-  const first = start ? childFor(branch, start, hasNumbers) : 0;
+  const first = start ? findChildIndex(branch, start, hasNumbers) : 0;
   for (let i = first; i <= last; i++) {
     const child = {
       number: format.child(branch, i),
@@ -74,8 +74,8 @@ export function eachLeaf(
     if (level >= tree.depth) return visit(number);
     const branch = pageAt(number, level, tree);
     const step = reverse ? -1 : 1;
-    const last = end ? childFor(branch, end) : reverse ? 0 : format.count(branch) - 1;
-    for (let i = childFor(branch, start); step * i <= step * last; i += step) {
+    const last = end ? findChildIndex(branch, end) : reverse ? 0 : format.count(branch) - 1;
+    for (let i = findChildIndex(branch, start); step * i <= step * last; i += step) {
       if (!descend(format.child(branch, i), level + 1)) return false;
     }
     return true;
@@ -117,11 +117,11 @@ function search(
 }
 
 /** The index of the node of a branch below which the key belongs. */
-export function childFor(branch: Buffer, key: Uint8Array, hasNumbers = false): number {
+export function findChildIndex(branch: Buffer, key: Uint8Array, hasNumbers = false): number {
   return search(branch, 1, key, true, hasNumbers) - 1;
 }
 
 /** The index of the first node of a leaf whose key is not below `key`. */
-export function indexOf(leaf: Buffer, key: Uint8Array, hasNumbers = false): number {
+export function findLeafIndex(leaf: Buffer, key: Uint8Array, hasNumbers = false): number {
   return search(leaf, 0, key, false, hasNumbers);
 }

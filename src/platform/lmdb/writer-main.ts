@@ -13,7 +13,7 @@ import { anyCodeOf } from './lmdb-error.ts';
 import { BUFFERS_MAX, ENVIRONMENT, SMALL_COMMIT_BYTES } from './options.ts';
 import type { ThreadDatabase } from './thread-database.ts';
 import { yieldToMainThread } from './thread-priority.ts';
-import type { Answer, Order, Part, WriterData } from './writer-thread.ts';
+import type { Answer, Part, WriterData, WriterRequest } from './writer-thread.ts';
 import { WrittenDatabase } from './written-database.ts';
 
 const NICENESS = 5;
@@ -54,10 +54,10 @@ class Writer {
     this.#sent = sent;
   }
 
-  onOrder(first: Order): void {
+  onOrder(first: WriterRequest): void {
     this.#received++;
     const together: Part[] = [];
-    let order: Order | undefined = first;
+    let order: WriterRequest | undefined = first;
     while (order && isSmall(order)) {
       together.push(order);
       order = together.length === BUFFERS_MAX ? undefined : this.#receive();
@@ -67,7 +67,7 @@ class Writer {
     this.#copy?.afterCommit();
   }
 
-  #take(order: Order): void {
+  #take(order: WriterRequest): void {
     const database = this.#database;
     if (order.kind === 'part') {
       tell(this.#commit(order));
@@ -124,8 +124,8 @@ class Writer {
     this.#replaced = undefined;
   }
 
-  #receive(): Order | undefined {
-    const order = receiveMessageOnPort(PORT)?.message as Order | undefined;
+  #receive(): WriterRequest | undefined {
+    const order = receiveMessageOnPort(PORT)?.message as WriterRequest | undefined;
     if (order) this.#received++;
     return order;
   }
@@ -195,7 +195,7 @@ class Writer {
  * Whether the request is a complete small commit. Large commits are not combined, so that they do not make others fail if the disk
  * is full.
  */
-function isSmall(order: Order): order is Part {
+function isSmall(order: WriterRequest): order is Part {
   return (
     order.kind === 'part' &&
     order.isLast &&
@@ -219,5 +219,5 @@ function tell(answer: Answer, transfer: ArrayBuffer[] = []): void {
 yieldToMainThread(NICENESS);
 const writer = new Writer(DATA);
 if (sampler) setInterval(() => sampler.poll(), SAMPLE_MS).unref();
-PORT.on('message', (order: Order) => writer.onOrder(order));
+PORT.on('message', (order: WriterRequest) => writer.onOrder(order));
 tell({ kind: 'ready' });

@@ -18,16 +18,16 @@ export interface Part {
  * `stored` commits the writes that are stored in values of the database. `delete` commits the deletion of the beginning of a range. `scrub` is one step of the search for damage.
  * With `inFragments`, long values are stored as fragments.ts describes.
  */
-export type Order =
+export type WriterRequest =
   | Part
   | { readonly kind: 'stored'; readonly keys: readonly Uint8Array[]; readonly inFragments: boolean }
   | { readonly kind: 'delete'; readonly range: WantedRange }
   | { readonly kind: 'scrub'; readonly from: Uint8Array; readonly bytesMax: number }
-  | CopyOrder
+  | CopyRequest
   | { readonly kind: 'close' };
 
 /** The methods of `EngineCopy`. They are answered with `copied`, `replaced` and `done`. A failure concerns only the copy. */
-export type CopyOrder =
+export type CopyRequest =
   | { readonly kind: 'copy-step'; readonly bytesMax: number }
   | { readonly kind: 'copy-replace' | 'copy-end' };
 
@@ -58,7 +58,7 @@ export interface Failed {
 /** Sends requests to the thread, also during a commit. */
 export interface WriterThread {
   readonly worker: Worker;
-  send(order: Order, transfer: readonly ArrayBuffer[]): void;
+  send(order: WriterRequest, transfer: readonly ArrayBuffer[]): void;
 }
 
 export interface WriterData {

@@ -1,5 +1,5 @@
 import { isObjectKey, StoreError } from '../../base/ports/index.ts';
-import { codeOf } from '../system/index.ts';
+import { systemErrorCode } from '../system/index.ts';
 
 /** A call that takes longer fails, in milliseconds. */
 export const CALL_MS_MAX = 60_000;
@@ -12,7 +12,7 @@ export function checkName(name: string): void {
 }
 
 /** Runs a call with a timeout, and turns whatever it throws into a `StoreError`. The call may continue after the signal. */
-export async function bounded<T>(
+export async function callWithTimeout<T>(
   what: string,
   limitMs: number,
   call: (signal: AbortSignal) => Promise<T>,
@@ -28,9 +28,9 @@ export async function bounded<T>(
   try {
     return await Promise.race([call(abort.signal), late]);
   } catch (error) {
-    const denied = DENIALS.includes(codeOf(error)) ? 'denied' : undefined;
+    const denied = DENIALS.includes(systemErrorCode(error)) ? 'denied' : undefined;
     throw new StoreError(
-      `${what}: ${(Error.isError(error) && error.message) || codeOf(error) || String(error)}`,
+      `${what}: ${(Error.isError(error) && error.message) || systemErrorCode(error) || String(error)}`,
       error instanceof StoreError ? error.refusal : denied,
       error instanceof StoreError ? error.s3Code : undefined,
     );

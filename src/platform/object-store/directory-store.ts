@@ -14,8 +14,8 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { Semaphore } from '../../base/budgets/index.ts';
 import { type BackupStore, type BucketObject, StoreError } from '../../base/ports/index.ts';
-import { codeOf, syncDirectory } from '../system/index.ts';
-import { bounded, CALL_MS_MAX, checkName } from './calls.ts';
+import { syncDirectory, systemErrorCode } from '../system/index.ts';
+import { CALL_MS_MAX, callWithTimeout, checkName } from './calls.ts';
 import { NODE_CODEC } from './codec.ts';
 
 /** The suffix of a file that is being written, or whose writer was killed. */
@@ -151,7 +151,7 @@ export class DirectoryStore implements BackupStore {
   }
 
   #bounded<T>(verb: string, path: string, call: (path: string) => Promise<T>): Promise<T> {
-    return bounded(`${verb} ${path}`, this.#limitMs, async (signal) => {
+    return callWithTimeout(`${verb} ${path}`, this.#limitMs, async (signal) => {
       const end = await turnOf(this.#turns, signal);
       try {
         return await call(path);
@@ -200,13 +200,13 @@ function versionOf({ size, mtimeMs }: Stats): string {
 }
 
 function unlessMissing(error: unknown): undefined {
-  if (codeOf(error) === 'ENOENT') return undefined;
+  if (systemErrorCode(error) === 'ENOENT') return undefined;
   throw error;
 }
 
 /** Some systems cannot sync a directory. */
 async function syncFolder(path: string): Promise<void> {
   await syncDirectory(path).catch((error: unknown) => {
-    if (!['EINVAL', 'EISDIR', 'EPERM', 'ENOTSUP'].includes(codeOf(error))) throw error;
+    if (!['EINVAL', 'EISDIR', 'EPERM', 'ENOTSUP'].includes(systemErrorCode(error))) throw error;
   });
 }

@@ -61,9 +61,9 @@ export class S3Fault {
   constructor({ status, headers, body }: Response) {
     const text = new TextDecoder().decode(body);
     this.#status = status;
-    [this.#message] = textsOf(text, 'Message');
-    this.code = textsOf(text, 'Code')[0] ?? CODES.get(status);
-    const region = String(headers['x-amz-bucket-region'] ?? textsOf(text, 'Region')[0] ?? '');
+    [this.#message] = elementTexts(text, 'Message');
+    this.code = elementTexts(text, 'Code')[0] ?? CODES.get(status);
+    const region = String(headers['x-amz-bucket-region'] ?? elementTexts(text, 'Region')[0] ?? '');
     this.region = isRegionName(region) ? region : undefined;
     this.time = Date.parse(headers.date ?? '');
   }
@@ -97,7 +97,7 @@ export function isErrorDocument(body: Buffer): boolean {
 
 /** Returns the decoder for the keys of this page. A service may ignore `encoding-type`, and then does not name it. */
 export function keyDecoderOf(page: string): (text: string) => string {
-  if (textsOf(page, 'EncodingType')[0] !== 'url') return (text) => text;
+  if (elementTexts(page, 'EncodingType')[0] !== 'url') return (text) => text;
   return (text) => {
     try {
       return decodeURIComponent(text.replaceAll('+', ' '));
@@ -116,7 +116,7 @@ const ENTITIES: Readonly<Record<string, string>> = {
 };
 
 /** The contents of the elements of this name that have no children. */
-export function textsOf(xml: string, name: string): string[] {
+export function elementTexts(xml: string, name: string): string[] {
   const unescaped = (text = '') =>
     text.replace(/&(?:(\w+)|#(\d{1,6}|x[\da-fA-F]{1,5}));/g, (all, entity = '', number?: string) =>
       number === undefined ? (ENTITIES[entity] ?? all) : String.fromCodePoint(Number(`0${number}`)),

@@ -1,7 +1,7 @@
 import type { CredentialProvider, Recipient } from '../aws/index.ts';
 import { awsCredentials, CredentialsError, credentialsIn } from '../aws/index.ts';
 import type { Credentials } from '../sigv4/index.ts';
-import { codeOf, readTextFile } from '../system/index.ts';
+import { readTextFile, systemErrorCode } from '../system/index.ts';
 import { clearTimeout, performance, setTimeout } from '../timers/index.ts';
 
 /** The interval at which a credentials file is reloaded. */
@@ -55,7 +55,7 @@ function rereading(path: string): CredentialProvider {
 /** Takes the profile `default`, or else the first one. No message quotes the file. */
 async function fromFile(path: string): Promise<Credentials> {
   const text = await readTextFile(path).catch((error: unknown) => {
-    throw new Error(`the credentials in ${path} cannot be read: ${codeOf(error)}`);
+    throw new Error(`the credentials in ${path} cannot be read: ${systemErrorCode(error)}`);
   });
   const profiles = text.split(/^(?=[ \t]*\[)/m).filter((part) => /aws_access_key_id/i.test(part));
   const profile = profiles.find((part) => /^\s*\[default\]/.test(part)) ?? profiles[0] ?? '';

@@ -4,9 +4,9 @@ import {
   type BucketTerms,
   StoreError,
 } from '../../base/ports/index.ts';
-import { bounded, CALL_MS_MAX, checkName } from './calls.ts';
+import { CALL_MS_MAX, callWithTimeout, checkName } from './calls.ts';
 import { NODE_CODEC } from './codec.ts';
-import { keyDecoderOf, textsOf } from './s3-answers.ts';
+import { elementTexts, keyDecoderOf } from './s3-answers.ts';
 import type { S3Client, S3Request } from './s3-client.ts';
 
 export interface S3Options {
@@ -45,7 +45,7 @@ export class S3Store implements BackupStore {
   async *list(folder: string): AsyncIterable<string> {
     const prefix = `${this.#keyOf(folder)}/`;
     for await (const page of this.#pages(folder, { prefix, delimiter: '/' })) {
-      const keys = [...textsOf(page, 'Key'), ...textsOf(page, 'Prefix')];
+      const keys = [...elementTexts(page, 'Key'), ...elementTexts(page, 'Prefix')];
       for (const key of keys.map(keyDecoderOf(page))) {
         if (key.startsWith(prefix) && key !== prefix)
           yield key.slice(prefix.length).replace(/\/$/, '');
@@ -59,7 +59,7 @@ export class S3Store implements BackupStore {
       const decoded = keyDecoderOf(page);
       for (const entry of page.split('<Contents>').slice(1)) {
         const [text, size, version] = ['Key', 'Size', 'ETag'].map(
-          (name) => textsOf(entry, name)[0],
+          (name) => elementTexts(entry, name)[0],
         );
         const key = text && decoded(text);
         if (!key?.startsWith(prefix + start) || !/^\d{1,15}$/.test(size ?? ''))
@@ -105,10 +105,10 @@ export class S3Store implements BackupStore {
         await this.#call('listing', name, { method: 'GET', key: '', query, terms }),
       );
       const last = token;
-      [token] = textsOf(page, 'NextContinuationToken');
+      [token] = elementTexts(page, 'NextContinuationToken');
       const isWhole =
         page.includes('</ListBucketResult>') &&
-        (token ? token !== last : textsOf(page, 'IsTruncated')[0] !== 'true');
+        (token ? token !== last : elementTexts(page, 'IsTruncated')[0] !== 'true');
       if (!isWhole)
         throw new StoreError(
           `listing ${this.location}/${name}: the answer is not a complete list of S3`,
@@ -125,7 +125,7 @@ export class S3Store implements BackupStore {
   #call(verb: string, name: string, request: S3Request): Promise<Uint8Array | undefined> {
     // The owners of a bucket choose its keys, which must not break the lines of a log.
     const what = `${verb} ${this.location}/${name}`;
-    return bounded(what, this.#options.limitMs ?? CALL_MS_MAX, (signal) =>
+    return callWithTimeout(what, this.#options.limitMs ?? CALL_MS_MAX, (signal) =>
       this.#client.call(request, signal),
     );
   }

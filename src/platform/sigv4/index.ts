@@ -15,4 +15,10 @@ export { digestOf, HEX_DIGITS, isHexOf, writeHex } from './digest.ts';
 export { signedHeaders } from './node-signer.ts';
 export { ALGORITHM, type Credentials, SERVICE, TERMINATOR } from './sign.ts';
 export { isSame, SigningKey } from './signing-key.ts';
-export { TIME_LENGTH, timeInRefusal, timeOf, timeOfDate, timeText } from './signing-time.ts';
+export {
+  formatSigningTime,
+  parseSigningTime,
+  signingTimeOfDate,
+  TIME_LENGTH,
+  timeInRefusal,
+} from './signing-time.ts';

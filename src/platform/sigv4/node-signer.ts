@@ -1,5 +1,12 @@
 import { createHmac, hash } from 'node:crypto';
-import { type Credentials, derivedKey, type Hashes, scopeOf, sign, type Unsigned } from './sign.ts';
+import {
+  type Credentials,
+  credentialScope,
+  derivedKey,
+  type Hashes,
+  sign,
+  type Unsigned,
+} from './sign.ts';
 
 export const NODE_HASHES: Hashes = {
   sha256: (message) => hash('sha256', message, 'buffer'),
@@ -15,7 +22,7 @@ export function signedHeaders(
   region = 'local',
   service?: string,
 ): Record<string, string> {
-  const scope = scopeOf(now, region, service);
+  const scope = credentialScope(now, region, service);
   const key = derivedKey(NODE_HASHES, secretAccessKey, scope);
   return sign(NODE_HASHES, request, { ...credentials, scope, key }, now);
 }

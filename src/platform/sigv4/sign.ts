@@ -1,5 +1,5 @@
 import { canonicalRequest, HeaderList } from './canonical-request.ts';
-import { timeText } from './signing-time.ts';
+import { formatSigningTime } from './signing-time.ts';
 
 export const ALGORITHM = 'AWS4-HMAC-SHA256';
 export const SERVICE = 'dynamodb';
@@ -29,15 +29,15 @@ export interface Unsigned {
 
 /** Signs for one service in one region on one day, without the secret. */
 export interface DayKey extends Omit<Credentials, 'secretAccessKey'> {
-  /** See {@link scopeOf}. */
+  /** See {@link credentialScope}. */
   readonly scope: string;
   /** See {@link derivedKey}. */
   readonly key: Uint8Array;
 }
 
 /** Returns a text such as `20150830/us-east-1/dynamodb/aws4_request` for a time in milliseconds since the epoch. */
-export function scopeOf(now: number, region: string, service = SERVICE): string {
-  return `${timeText(now).slice(0, 8)}/${region}/${service}/${TERMINATOR}`;
+export function credentialScope(now: number, region: string, service = SERVICE): string {
+  return `${formatSigningTime(now).slice(0, 8)}/${region}/${service}/${TERMINATOR}`;
 }
 
 /** The secret cannot be computed from this key. */
@@ -54,7 +54,7 @@ export function sign(
   now: number,
 ): Record<string, string> {
   const hashOf = (message: string | Uint8Array) => hashes.hex(hashes.sha256(message));
-  const time = timeText(now);
+  const time = formatSigningTime(now);
   const headers: Record<string, string> = { ...given, host: url.host, 'x-amz-date': time };
   if (sessionToken) headers['x-amz-security-token'] = sessionToken;
   const names = Object.keys(headers).sort();

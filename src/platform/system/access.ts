@@ -1,6 +1,6 @@
 import { accessSync, constants, type Dirent, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { codeOf } from './errors.ts';
+import { systemErrorCode } from './errors.ts';
 
 /**
  * Finds a file that this process may not read and write, for example because a node was once started as root. It looks at the directory
@@ -32,7 +32,7 @@ function denied(path: string, needed: number): string | undefined {
     accessSync(path, needed);
     return undefined;
   } catch (error) {
-    if (codeOf(error) !== 'EACCES') throw error;
+    if (systemErrorCode(error) !== 'EACCES') throw error;
     const owner = statSync(path).uid;
     return `${path} belongs to the user ${owner}, and the user ${process.getuid?.()} may not read and write it`;
   }

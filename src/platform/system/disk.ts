@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type Disk, DiskError, type DiskErrorCode, type DiskFile } from '../../base/ports/index.ts';
-import { codeOf } from './errors.ts';
+import { systemErrorCode } from './errors.ts';
 import { uncached } from './uncached-file.ts';
 
 const open = promisify(fs.open);
@@ -68,7 +68,8 @@ export function nodeDisk(root: string, system = HERE): Disk {
         ({ dev, ino }) => `${dev} ${ino}`,
         (error: unknown) => {
           // A file has taken the place of a directory on the path.
-          if (codeOf(error) === 'ENOTDIR') throw new DiskError('not-found', `${path}: ENOTDIR`);
+          if (systemErrorCode(error) === 'ENOTDIR')
+            throw new DiskError('not-found', `${path}: ENOTDIR`);
           throw diskError(path, error);
         },
       ),
@@ -247,7 +248,7 @@ async function attempt<T>(path: string, work: () => Promise<T>): Promise<T> {
 }
 
 function diskError(path: string, error: unknown): DiskError {
-  const code = codeOf(error);
+  const code = systemErrorCode(error);
   return new DiskError(
     CODES.get(code) ?? 'failed',
     `${path || 'the data directory'}: ${code || String(error)}`,

@@ -4,7 +4,7 @@ export { trimHeapRegularly } from './allocator.ts';
 export { nodeClock } from './clock.ts';
 export { isThere, makeDirectories, readIfThere, syncDirectory } from './directory.ts';
 export { type DiskSystem, fileSystemRoom, nodeDisk } from './disk.ts';
-export { codeOf } from './errors.ts';
+export { systemErrorCode } from './errors.ts';
 export { limitExit } from './exit-deadline.ts';
 export { nodeHost } from './host.ts';
 export { pathOfKoffi } from './koffi.ts';
@@ -22,7 +22,7 @@ export {
   readTextFileSync,
 } from './text-file.ts';
 export { TlsAcceptor } from './tls/acceptor.ts';
-export { CLUSTER_URI, certificatesIn, clustersOf, subjectOf } from './tls/certificates.ts';
+export { CLUSTER_URI, certificatesIn, clusterNamesOf, subjectOf } from './tls/certificates.ts';
 export { Credentials, type TlsLog } from './tls/credentials.ts';
 export { TLS_MODES, type TlsMode, TlsNetwork } from './tls/network.ts';
 export { checkDecoded, checkJson, readUserFile } from './user-file.ts';

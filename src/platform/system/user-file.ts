@@ -9,7 +9,7 @@ export function readUserFile(file: string): string {
   try {
     return readTextFileSync(file);
   } catch (error) {
-    throw new Error(`can not read ${file}: ${(error as Error).message}`);
+    throw new Error(`cannot read ${file}: ${(error as Error).message}`);
   }
 }
 

@@ -5,13 +5,13 @@ import {
   canonicalRequest,
   HEX_DIGITS,
   isSame,
+  parseSigningTime,
   SERVICE,
   type SignedRequest,
   SigningKey,
-  timeOf,
 } from '../../platform/sigv4/index.ts';
 import { AuthFailure, EXPIRED, invalid, MISMATCH, UNDECIDED, UNKNOWN_KEY } from './auth-failure.ts';
-import { type Claim, readSigned, timeIn } from './claim.ts';
+import { type Claim, readSigned, signedTimeIn } from './claim.ts';
 import type { Identity, KeyRing } from './key-ring.ts';
 import type { MapCheck } from './map-check.ts';
 import { type KnownSigner, PlainCheck } from './plain-check.ts';
@@ -58,7 +58,7 @@ export class Authenticator {
    */
   identify(request: SignedRequest, takesPassword = false): AuthOutcome | undefined {
     const now = this.#clock.wall();
-    const verdict = this.#judge(request, takesPassword, now);
+    const verdict = this.#check(request, takesPassword, now);
     if (verdict === UNKNOWN_KEY) return undefined;
     return verdict instanceof AuthFailure || this.#map.admit() ? verdict : undefined;
   }
@@ -76,7 +76,7 @@ export class Authenticator {
 
   /** The body of the request must stay valid until the promise is settled. */
   identifyLater(request: SignedRequest, takesPassword = false): Promise<AuthOutcome> {
-    return this.#withNewMap((now) => this.#judge(request, takesPassword, now));
+    return this.#withNewMap((now) => this.#check(request, takesPassword, now));
   }
 
   /**
@@ -98,18 +98,18 @@ export class Authenticator {
     });
   }
 
-  async #withNewMap(judge: (now: number) => AuthOutcome): Promise<AuthOutcome> {
+  async #withNewMap(check: (now: number) => AuthOutcome): Promise<AuthOutcome> {
     if (!this.#map.admit()) {
       await this.#map.latest;
-      const early = judge(this.#clock.wall());
+      const early = check(this.#clock.wall());
       if (early !== UNKNOWN_KEY) return early;
     }
     const isNewest = await this.#map.check();
-    const verdict = judge(this.#clock.wall());
+    const verdict = check(this.#clock.wall());
     return verdict === UNKNOWN_KEY && !isNewest ? UNDECIDED : verdict;
   }
 
-  #judge(request: SignedRequest, takesPassword: boolean, now: number): AuthOutcome {
+  #check(request: SignedRequest, takesPassword: boolean, now: number): AuthOutcome {
     this.#updateKeys();
     return this.#byLatestSigner(request, now) ?? this.#byHeaders(request, takesPassword, now);
   }
@@ -138,7 +138,7 @@ export class Authenticator {
         this.#latest = known;
         return verdictOn(known.identity, true, now);
       }
-      const time = timeIn(request, known.claim.isDateSigned) ?? '';
+      const time = signedTimeIn(request, known.claim.isDateSigned) ?? '';
       return this.#verify(request, known, time, header.slice(-HEX_DIGITS), now);
     }
     const signed = readSigned(request, { region: this.#region, service: SERVICE });
@@ -169,7 +169,7 @@ export class Authenticator {
     now: number,
   ): AuthOutcome {
     const refusal =
-      timeRefusal(timeOf(time), claim.lifeMs, now) ?? claimRefusal(request, claim, time);
+      timeRefusal(parseSigningTime(time), claim.lifeMs, now) ?? claimRefusal(request, claim, time);
     if (refusal) return refusal;
     // The hash is always that of the body, whatever X-Amz-Content-Sha256 claims (A3).
     const bodyHash = hash('sha256', request.sentBody);

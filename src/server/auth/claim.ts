@@ -3,8 +3,8 @@ import {
   ALGORITHM,
   HeaderList,
   type SignedRequest,
+  signingTimeOfDate,
   TERMINATOR,
-  timeOfDate,
 } from '../../platform/sigv4/index.ts';
 import { AuthFailure, incomplete, invalid, UNSIGNED } from './auth-failure.ts';
 import { SKEW_MS } from './time-refusal.ts';
@@ -67,7 +67,8 @@ function inHeaders(authorization: string, request: SignedRequest): Parameters {
   const [algorithm, ...pairs] = authorization.split(/[ ,]+/);
   const get: Parameters = (name) => {
     if (name === 'Algorithm') return algorithm;
-    if (name === 'Date') return timeIn(request, signsDate(get('SignedHeaders')?.split(';') ?? []));
+    if (name === 'Date')
+      return signedTimeIn(request, signsDate(get('SignedHeaders')?.split(';') ?? []));
     if (name === 'Security-Token') return request.headerValues('x-amz-security-token');
     const [only, second] = pairs.filter((pair) => pair.startsWith(`${name}=`));
     return second === undefined ? only?.slice(name.length + 1) : undefined;
@@ -80,11 +81,11 @@ function signsDate(signedHeaders: readonly string[]): boolean {
 }
 
 /** The time of a signature in the headers. `Date` counts only if it is signed and there is no `X-Amz-Date` (A2). */
-export function timeIn(request: SignedRequest, isDateSigned: boolean): string | undefined {
+export function signedTimeIn(request: SignedRequest, isDateSigned: boolean): string | undefined {
   const time = request.headerValues('x-amz-date');
   if (time !== undefined || !isDateSigned) return time;
   const date = request.headerValues('date');
-  return date && timeOfDate(date);
+  return date && signingTimeOfDate(date);
 }
 
 function signedBy(get: Parameters, lifeMs: number, scope: Scope): Signed | AuthFailure {

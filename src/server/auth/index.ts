@@ -12,7 +12,7 @@
 
 export { AuthFailure } from './auth-failure.ts';
 export { Authenticator, type AuthOutcome } from './authenticator.ts';
-export { type KeyAnswer, KeyCommands, type KeySurroundings } from './key-commands.ts';
+export { type KeyAnswer, type KeyCommandContext, KeyCommands } from './key-commands.ts';
 export { type KeyRequest, readKeyRequest } from './key-request.ts';
 export { KeyRequirement } from './key-requirement.ts';
 export { KeyRing } from './key-ring.ts';

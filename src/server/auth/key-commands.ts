@@ -1,12 +1,16 @@
 import {
   accountMistake,
   checkPolicy,
-  DEFAULT_PLACE,
+  DEFAULT_ARN_SCOPE,
   storedPolicy,
 } from '../../api/policy/index.ts';
 import { type Backups, isBackupFailure, recordEnded } from '../../cluster/backups/index.ts';
 import type { ClusterStatus } from '../../cluster/node/index.ts';
-import { type ClusterClient, ControllerClient, nodesWithout } from '../../cluster/router/index.ts';
+import {
+  awaitMapEverywhere,
+  type ClusterClient,
+  ControllerClient,
+} from '../../cluster/router/index.ts';
 import type { Credentials } from '../../platform/sigv4/index.ts';
 import {
   type AccessKey,
@@ -26,7 +30,7 @@ const SECRETS_MAX = 4;
 const STORE_MS_MAX = 5_000;
 
 /** The parts of a node, apart from the controller, that commands on keys need. */
-export interface KeySurroundings {
+export interface KeyCommandContext {
   readonly backups: Backups;
   nodes(): Promise<ClusterStatus['nodes']>;
 }
@@ -67,14 +71,14 @@ const OTHER_MASTER = refused('the keys of the cluster need a master key that thi
 export class KeyCommands {
   readonly #client: ClusterClient;
   readonly #masters: () => MasterKeys;
-  readonly #surroundings: KeySurroundings;
+  readonly #surroundings: KeyCommandContext;
   readonly #account: string;
 
   constructor(
     client: ClusterClient,
     masters: () => MasterKeys,
-    surroundings: KeySurroundings,
-    { account } = DEFAULT_PLACE,
+    surroundings: KeyCommandContext,
+    { account } = DEFAULT_ARN_SCOPE,
   ) {
     this.#surroundings = surroundings;
     this.#account = account;
@@ -99,7 +103,7 @@ export class KeyCommands {
     if (answer.outcome !== 'done') return answer;
     const after = await this.#client.refreshMap();
     const [unreached, unrecorded] = await Promise.all([
-      after ? nodesWithout(after, this.#client) : before.nodes.map(({ name }) => name),
+      after ? awaitMapEverywhere(after, this.#client) : before.nodes.map(({ name }) => name),
       this.#record(after ? endedBy(request, after) : []),
     ]);
     return { ...answer, unreached, ...(unrecorded !== undefined && { unrecorded }) };

@@ -4,8 +4,8 @@ import {
   digestOf,
   HEX_DIGITS,
   isHexOf,
+  parseSigningTime,
   TIME_LENGTH,
-  timeOf,
   writeHex,
 } from '../../platform/sigv4/index.ts';
 import type { Claim } from './claim.ts';
@@ -96,7 +96,7 @@ export class PlainCheck {
     this.#timeSpan = spanOf('x-amz-date');
     this.#authorizationSpan = spanOf('authorization');
     this.#day = constantOf(claim.day).bytes.getFloat64(0, true);
-    this.#dayMs = timeOf(`${claim.day}T000000Z`);
+    this.#dayMs = parseSigningTime(`${claim.day}T000000Z`);
   }
 
   /** Whether the request names this signer. */

@@ -1,7 +1,7 @@
-import type { Absence } from '../../cluster/node/index.ts';
+import type { NoAnswerReason } from '../../cluster/node/index.ts';
 
 /** Why a node has contributed nothing to the events or to a bundle. Each text follows the name of the node. */
-export const ABSENCES: Readonly<Record<Absence, string>> = {
+export const ABSENCES: Readonly<Record<NoAnswerReason, string>> = {
   down: 'cannot be reached from the node that was asked',
   old: 'runs an older release',
   slow: 'has not answered in time',

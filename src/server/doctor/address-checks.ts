@@ -1,4 +1,4 @@
-import { isOfEveryMachine } from '../../base/addresses/index.ts';
+import { isLoopbackOrUnspecified } from '../../base/addresses/index.ts';
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { hostOf } from '../../state/controller/index.ts';
 import { type Finding, warning } from './finding.ts';
@@ -11,7 +11,7 @@ export function checkAddresses({ nodes }: ClusterStatus): readonly Finding[] {
   for (const node of nodes) {
     for (const address of [node.http, node.processHttp]) {
       // Clients get other addresses in place of those that every machine has.
-      if (address === undefined || isOfEveryMachine(address)) continue;
+      if (address === undefined || isLoopbackOrUnspecified(address)) continue;
       hostsAt.set(address, (hostsAt.get(address) ?? new Set<string>()).add(hostOf(node)));
     }
   }

@@ -1,13 +1,13 @@
 import { FLOOR_LEVEL } from '../../base/levels/index.ts';
 import type { ClusterStatus, Hole } from '../../cluster/node/index.ts';
 import {
+  faultTolerance,
   hasMajority,
   isLarge,
   membersOf,
   missingVoters,
   type Quorum,
   quorumsIn,
-  spareIn,
 } from '../../cluster/node/portable.ts';
 import { hostOf, nameAlone, REPLICAS } from '../../state/controller/index.ts';
 import { rangeText } from '../../state/item/index.ts';
@@ -157,7 +157,7 @@ function troubleOf(
     );
   }
   if (missing.length > 0) {
-    const advice = spareIn(quorum) > 0 ? SPARE : WAIT;
+    const advice = faultTolerance(quorum) > 0 ? SPARE : WAIT;
     return problem(`no working replica on ${missing.join(', ')}`, advice);
   }
   const [cut] = quorum.cuts ?? [];

@@ -41,7 +41,7 @@ export function checkClocks(status: ClusterStatus): readonly Finding[] {
     const findings = nodes.flatMap(({ name, clock }) => {
       const ms = clock.offsetMs - median.clock.offsetMs;
       const distance = `${(Math.abs(ms) / 1000).toFixed(1)} s ${ms > 0 ? 'ahead of' : 'behind'}`;
-      return judged(
+      return byThreshold(
         Math.abs(ms) - clock.errorMs - median.clock.errorMs,
         CLOCK_MS,
         `the clock of ${name} is ${distance} that of ${median.name}`,
@@ -93,7 +93,7 @@ function roomOf({ name, disk, engine }: Measured): readonly Finding[] {
   const freeBytes = disk.freeBytes + (engine?.reusableBytes ?? 0);
   const used = 1 - freeBytes / disk.sizeBytes;
   const message = `the disk of ${name} is ${Math.round(100 * used)} % full, with ${sizeText(freeBytes)} free`;
-  return judged(used, USED_SHARE, message, 'Enlarge it, or add nodes.');
+  return byThreshold(used, USED_SHARE, message, 'Enlarge it, or add nodes.');
 }
 
 /**
@@ -124,7 +124,7 @@ function streamsOf(
     : 'Records stay for 24 hours, even if their stream is disabled. Enlarge the disk, or add nodes. With --stream-size, the oldest records are deleted instead.';
   const limits: Limits = first ? STREAM_SPACE : [STREAM_SPACE[0], Number.POSITIVE_INFINITY];
   const message = outlook ? `${sizes}: ${outlook}` : sizes;
-  return judged(streamSpaceUsed(first ?? largest), limits, message, advice);
+  return byThreshold(streamSpaceUsed(first ?? largest), limits, message, advice);
 }
 
 /** A disk that is large enough needs no compaction, since new items take the free pages. */
@@ -144,8 +144,13 @@ function speedOf({ name, logWrites: { meanMs, pendingMs } }: Measured): readonly
   const advice =
     'Look for other load on its disk and processors, or move the node to a faster disk.';
   return [
-    ...judged(meanMs ?? 0, WRITE_MS, `a write on ${name} takes ${meanMs?.toFixed(0)} ms`, advice),
-    ...judged(
+    ...byThreshold(
+      meanMs ?? 0,
+      WRITE_MS,
+      `a write on ${name} takes ${meanMs?.toFixed(0)} ms`,
+      advice,
+    ),
+    ...byThreshold(
       pendingMs,
       PENDING_WRITE_MS,
       `a write on ${name} has not ended for ${pendingMs.toFixed(0)} ms`,
@@ -157,7 +162,7 @@ function speedOf({ name, logWrites: { meanMs, pendingMs } }: Measured): readonly
 function scrubOf({ name, scrub }: Measured): readonly Finding[] {
   if (!scrub) return [];
   const days = Math.floor(scrub.ageMs / DAY_MS);
-  return judged(
+  return byThreshold(
     scrub.ageMs,
     SCRUB_MS,
     `${name} has not checked all its data for ${days} days`,
@@ -184,7 +189,7 @@ export function checkFiles(status: ClusterStatus): readonly Finding[] {
     const advice =
       'Raise the limit to 65536 (LimitNOFILE of systemd, or ulimit -n), and restart the node.';
     const findings = limited.flatMap(({ name, open, max }) => [
-      ...judged(open / max, USED_SHARE, `${name} has ${open} of ${max} files open`, advice),
+      ...byThreshold(open / max, USED_SHARE, `${name} has ${open} of ${max} files open`, advice),
       ...(max < FILES_WANTED ? [warning(`${name} may open only ${max} files`, advice)] : []),
     ]);
     const left = Math.min(...limited.map(({ open, max }) => max - open));
@@ -200,7 +205,7 @@ export function checkVectorCaches({ nodes }: ClusterStatus): readonly Finding[] 
   return nodes.flatMap(({ name, vitals }) => {
     if (!vitals?.vectorCache) return [];
     const used = vitals.vectorCache.activeBytes / vitals.vectorCache.maxBytes;
-    return judged(
+    return byThreshold(
       used,
       [USED_SHARE[0], Number.POSITIVE_INFINITY],
       `recently searched vectors fill ${Math.round(100 * used)} % of the vector cache of ${name}`,
@@ -298,7 +303,7 @@ function lacking(nodes: readonly Measured[], member: 'disk' | 'files', text: str
   return [unknown(`${names.join(', ')}: ${text}`)];
 }
 
-function judged(
+function byThreshold(
   value: number,
   [low, high]: Limits,
   message: string,

@@ -1,4 +1,4 @@
-import { type RegionReport, regionsIn } from '../../base/monitor/index.ts';
+import { type RegionReport, regionReportsIn } from '../../base/monitor/index.ts';
 import { CLOCK_ERROR_MS } from '../../base/ports/index.ts';
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
@@ -10,7 +10,7 @@ const UNHEARD_MS_MAX = 5 * 60_000;
 
 /** A cluster without global tables has no findings. */
 export function checkRegions({ nodes }: ClusterStatus): readonly Finding[] {
-  return regionsIn(nodes).flatMap((report) => {
+  return regionReportsIn(nodes).flatMap((report) => {
     const findings = [
       ...lossOf(report),
       ...deliveryOf(report),

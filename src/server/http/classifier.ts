@@ -1,4 +1,4 @@
-import type { Front } from '../../api/admission/index.ts';
+import type { TransportStages } from '../../api/admission/index.ts';
 import { mayBeRetry } from '../../api/dynamodb/index.ts';
 import { CONSOLE_API_PATH } from './console/paths.ts';
 import { invocationOf } from './handlers/api.ts';
@@ -9,7 +9,7 @@ import { ADMIN_PREFIX } from './routes.ts';
  * Classifies an HTTP request for admission control. Health checks, metrics and administration are not part of the API, and never
  * wait.
  */
-export const HTTP_CLASSIFIER: Omit<Front<HttpRequest>, 'serve'> = {
+export const HTTP_CLASSIFIER: Omit<TransportStages<HttpRequest>, 'serve'> = {
   isOfApi: ({ method, path }) =>
     method === 'POST' &&
     (path === '/' || !path.startsWith(ADMIN_PREFIX) || path === CONSOLE_API_PATH),

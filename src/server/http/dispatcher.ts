@@ -58,7 +58,7 @@ export function dispatcher(options: DispatcherOptions): RequestHandler {
     paths.get(path) ?? (path.startsWith(CONSOLE_PATH) ? paths.get(CONSOLE_FILES) : undefined);
   const sts: Endpoint = {
     pages: 'named',
-    answer: stsAnswer(options.authentication, requestIds(options.random), options.place),
+    answer: stsAnswer(options.authentication, requestIds(options.random), options.arnScope),
   };
   const kms: Endpoint = { pages: 'named', answer: kmsAnswer(options) };
   const { localBuckets } = options;

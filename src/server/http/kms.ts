@@ -1,7 +1,7 @@
 // DescribeKey of AWS KMS, for DynamoDB's default key only. Terraform compares it with the key of a table, and cannot read a replica without it.
 
 import { DEFAULT_KMS_KEY, kmsKeyArn } from '../../api/dynamodb/index.ts';
-import { DEFAULT_PLACE, type Place } from '../../api/policy/index.ts';
+import { type ArnScope, DEFAULT_ARN_SCOPE } from '../../api/policy/index.ts';
 import { utf8, utf8Text } from '../../base/bytes/index.ts';
 import { AuthFailure } from '../auth/index.ts';
 import { type Answer, type Authentication, CANNOT_CHECK } from './guard.ts';
@@ -14,7 +14,7 @@ const BODY_BYTES_MAX = 4096;
 
 interface KmsOptions extends Pick<Service, 'regions'> {
   readonly authentication?: Authentication | undefined;
-  readonly place?: Place | undefined;
+  readonly arnScope?: ArnScope | undefined;
 }
 
 export function isForKms(request: HttpRequest): boolean {
@@ -22,10 +22,14 @@ export function isForKms(request: HttpRequest): boolean {
 }
 
 /** Handles the requests for which {@link isForKms} holds, with the ARN that DescribeTable shows. Any valid key may ask (A11). */
-export function kmsAnswer({ authentication, regions, place = DEFAULT_PLACE }: KmsOptions): Answer {
+export function kmsAnswer({
+  authentication,
+  regions,
+  arnScope = DEFAULT_ARN_SCOPE,
+}: KmsOptions): Answer {
   return (request) => {
-    const region = (regions && peerOf(request, regions)) ?? place.region;
-    const answer = () => describeKey(keyIdIn(request.body), { ...place, region });
+    const region = (regions && peerOf(request, regions)) ?? arnScope.region;
+    const answer = () => describeKey(keyIdIn(request.body), { ...arnScope, region });
     if (!authentication?.isRequired) return answer();
     if (!authentication.authenticator) return errorReply(CANNOT_CHECK.error, CANNOT_CHECK.message);
     request.keepBody();
@@ -45,8 +49,8 @@ function keyIdIn(body: Uint8Array): unknown {
   }
 }
 
-function describeKey(id: unknown, place: Place): HttpReply {
-  const Arn = kmsKeyArn(place, DEFAULT_KMS_KEY);
+function describeKey(id: unknown, arnScope: ArnScope): HttpReply {
+  const Arn = kmsKeyArn(arnScope, DEFAULT_KMS_KEY);
   if (id !== DEFAULT_KMS_KEY && id !== Arn)
     return reply(400, {
       __type: 'NotFoundException',
@@ -54,7 +58,7 @@ function describeKey(id: unknown, place: Place): HttpReply {
     });
   return reply(200, {
     KeyMetadata: {
-      AWSAccountId: place.account,
+      AWSAccountId: arnScope.account,
       KeyId: DEFAULT_KMS_KEY,
       Arn,
       Enabled: true,

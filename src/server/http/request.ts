@@ -1,4 +1,4 @@
-import type { Trail } from '../../api/dynamodb/index.ts';
+import type { AuditTrail } from '../../api/dynamodb/index.ts';
 import type { Caller, Source } from '../../api/policy/index.ts';
 import { ROUTE_HEADER } from '../../base/hints/index.ts';
 import type { TableUsage, Trace } from '../../base/monitor/index.ts';
@@ -70,7 +70,7 @@ export interface HttpReply {
   readonly usage?: readonly TableUsage[] | undefined;
   readonly error?: string | undefined;
   /** For the audit log: what a client or an administrator has asked for. Neither has a secret. */
-  readonly trail?: Trail | undefined;
+  readonly trail?: AuditTrail | undefined;
   readonly command?: object;
   /** The id under which the audit log or `flotilla requests` has the request. */
   readonly requestId?: string;

@@ -1,5 +1,5 @@
 import type { ApiRequest, ApiResponse } from '../../api/dynamodb/index.ts';
-import type { Place } from '../../api/policy/index.ts';
+import type { ArnScope } from '../../api/policy/index.ts';
 import type { TestSettings } from '../../base/ports/index.ts';
 import type { BackupAdministration, Backups } from '../../cluster/backups/index.ts';
 import type { MayScan, Node, StatusPage } from '../../cluster/node/index.ts';
@@ -29,7 +29,7 @@ export interface Service {
   readonly counters: HttpCounters;
   readonly health: Health;
   /** The region and the account of the ARNs in responses, if they are not the defaults. */
-  readonly place?: Place | undefined;
+  readonly arnScope?: ArnScope | undefined;
   /** The status of `GET /` while the node is ready. The default is 200, as in DynamoDB. */
   readonly rootStatus?: 200 | 400 | undefined;
   /** Undefined if the node has no peers in other regions. */

@@ -1,6 +1,6 @@
 // GetCallerIdentity of AWS STS, in its query protocol. Tools that have one endpoint for all services call it before anything else.
 
-import { type Caller, DEFAULT_PLACE, principalArn, ROOT } from '../../api/policy/index.ts';
+import { type Caller, DEFAULT_ARN_SCOPE, principalArn, ROOT } from '../../api/policy/index.ts';
 import { utf8 } from '../../base/bytes/index.ts';
 import { AuthFailure } from '../auth/index.ts';
 import { type Answer, type Authentication, CANNOT_CHECK, isChecked } from './guard.ts';
@@ -30,13 +30,13 @@ export function isForSts(request: HttpRequest): boolean {
 export function stsAnswer(
   authentication: Authentication | undefined,
   nextId: () => string,
-  place = DEFAULT_PLACE,
+  arnScope = DEFAULT_ARN_SCOPE,
 ): Answer {
   return (request) => {
     const action = actionOf(request);
     const answer = (caller: Caller | undefined) =>
       action === 'GetCallerIdentity'
-        ? identityReply(caller, place.account, nextId())
+        ? identityReply(caller, arnScope.account, nextId())
         : errorReply(400, 'InvalidAction', 'Flotilla answers only GetCallerIdentity', nextId());
     if (!authentication || !isChecked(request, authentication)) return answer(undefined);
     if (!authentication.authenticator) return refusalReply(CANNOT_CHECK, nextId());

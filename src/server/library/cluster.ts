@@ -1,12 +1,12 @@
 import { inspect } from 'node:util';
-import { placeOf } from '../../api/policy/index.ts';
+import { checkedArnScope } from '../../api/policy/index.ts';
 import { defaultNotice } from '../../base/options/index.ts';
 import type { Cluster } from '../../public-types.ts';
 import { REPLICATION_FACTORS } from '../../state/controller/index.ts';
 import { declareTables } from '../../tools/tables/index.ts';
 import { StartError } from '../startup/index.ts';
 import type { LocalOptions } from './local-cluster.ts';
-import { LocalRegions, regionsOf } from './local-regions.ts';
+import { LocalRegions, regionNamesOf } from './local-regions.ts';
 
 /** A port that was free a moment ago may have been taken by the cluster of another worker of the test runner. */
 const STARTS_MAX = 5;
@@ -24,8 +24,8 @@ export async function startLocalCluster(options: LocalOptions, host?: string): P
     throw new RangeError(
       `rootStatus must be 200 or 400, not ${JSON.stringify(options.rootStatus)}`,
     );
-  placeOf(options);
-  const [region] = regionsOf(options);
+  checkedArnScope(options);
+  const [region] = regionNamesOf(options);
   const { strict = false } = options;
   if (typeof strict !== 'boolean' && !(Number.isSafeInteger(strict) && strict >= 0)) {
     throw new RangeError(`strict must be true, false or a seed from 0, not ${inspect(strict)}`);

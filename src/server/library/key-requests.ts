@@ -2,7 +2,7 @@
 
 import { REGION } from '../../api/policy/index.ts';
 import { utf8Text } from '../../base/bytes/index.ts';
-import { jsonIn, REGION_HEADER } from '../../tools/client/index.ts';
+import { REGION_HEADER, tryParseJson } from '../../tools/client/index.ts';
 import { ADMIN_PREFIX, type HttpRequest, unreadable } from '../http/index.ts';
 
 /** The manual uses these keys. They have all rights and belong to the main cluster, like requests without a signature. */
@@ -48,5 +48,5 @@ function regionOfTool(header: string): string | undefined {
 export function isReset(request: HttpRequest): boolean {
   const { method, path, body } = request;
   if (method !== 'POST' || path !== `${ADMIN_PREFIX}test` || unreadable(request)) return false;
-  return Object(jsonIn(utf8Text(body))).kind === 'reset';
+  return Object(tryParseJson(utf8Text(body))).kind === 'reset';
 }

@@ -1,8 +1,8 @@
-import type { Place } from '../../api/policy/index.ts';
+import type { ArnScope } from '../../api/policy/index.ts';
 import { invariant } from '../../base/invariant/index.ts';
 import { defaultNotice } from '../../base/options/index.ts';
 import { NO_TEST } from '../../base/ports/index.ts';
-import { spareVoters } from '../../cluster/node/portable.ts';
+import { toleratedVoterFailures } from '../../cluster/node/portable.ts';
 import type {
   ClientConfig,
   ClusterNode,
@@ -61,7 +61,7 @@ export class LocalCluster {
   readonly #members: readonly Member[];
   readonly #tables: readonly DeclaredTable[];
   readonly #notice: (message: string) => void;
-  readonly #place: Place;
+  readonly #arnScope: ArnScope;
   readonly #controls: TestControls;
   readonly #logRequest: LocalOptions['logRequest'];
   readonly #ofTables: Pick<LocalOptions, 'allowDelete'> & { readonly memory: boolean };
@@ -77,7 +77,7 @@ export class LocalCluster {
   constructor(
     layout: readonly LocalNode[],
     tables: readonly DeclaredTable[],
-    place: Place,
+    arnScope: ArnScope,
     {
       replicas,
       corsOrigins,
@@ -107,7 +107,7 @@ export class LocalCluster {
       settings: NO_TEST,
       // Only the main cluster of `--separate-keys` has a wrapped handler, and the others are behind it.
       separatesKeys: wrapHandler !== undefined || front !== undefined,
-      intercept: (request, serve) => this.#controls.intercept({ ...request, place }, serve),
+      intercept: (request, serve) => this.#controls.intercept({ ...request, arnScope }, serve),
       command: (command, requestsMax) => runTestCommand(this.#controls, command, requestsMax),
     };
     this.#controls = new TestControls(
@@ -135,7 +135,7 @@ export class LocalCluster {
       waitForIndexes,
       streamShards: LOCAL_STREAM_SHARDS,
       rootStatus,
-      place,
+      arnScope,
       notice,
       peers,
       wrapRegions,
@@ -157,7 +157,7 @@ export class LocalCluster {
     };
     this.#members = layout.map((node) => new Member(node, shared));
     this.#tables = tables;
-    this.#place = place;
+    this.#arnScope = arnScope;
     this.#notice = notice;
   }
 
@@ -216,7 +216,7 @@ export class LocalCluster {
     const endpoints = nodes.map(({ endpoint }) => endpoint);
     return {
       endpoints,
-      clientConfig: clientConfigOf(this.#members[0] as Member, this.#place),
+      clientConfig: clientConfigOf(this.#members[0] as Member, this.#arnScope),
       nodes,
       addFault: (rule) =>
         this.#inTurn(async () => this.#handleOfFault(await this.#controls.addFault(rule))),
@@ -230,7 +230,7 @@ export class LocalCluster {
     return {
       name,
       endpoint,
-      clientConfig: clientConfigOf(member, this.#place),
+      clientConfig: clientConfigOf(member, this.#arnScope),
       stop: () => this.#stopping ?? this.#inTurn(() => this.#stopOne(member)),
       restart: () =>
         this.#inTurn(async () => {
@@ -306,7 +306,7 @@ export class LocalCluster {
   /** A group may have its replicas on any of the nodes, and so on all that are down. */
   #hasMajorities({ fewestReplicas = 1 }: Member): boolean {
     const down = this.#members.length - this.#connected();
-    return spareVoters([...Array(fewestReplicas).keys()], (voter) => voter >= down) >= 0;
+    return toleratedVoterFailures([...Array(fewestReplicas).keys()], (voter) => voter >= down) >= 0;
   }
 
   #apis(): ApiClient[] {
@@ -325,7 +325,7 @@ export class LocalCluster {
  * A copy of the result lacks the handler, since it may be meant for another endpoint, another process or another library. Each client that
  * reads the handler gets its own, so that its delayed requests hold up no other client.
  */
-function clientConfigOf(member: Member, { region }: Place): ClientConfig {
+function clientConfigOf(member: Member, { region }: ArnScope): ClientConfig {
   const credentials = { accessKeyId: 'any', secretAccessKey: 'any' };
   const config = { endpoint: member.layout.endpoint, region, credentials };
   return Object.defineProperty(config, 'requestHandler', {

@@ -9,12 +9,12 @@ import { OF_MAIN, signerOf } from './key-requests.ts';
 /** The JSON of each key's policy, by the name of the key. */
 export type Policies = Readonly<Record<string, string>>;
 
-/** Throws a TypeError that names the key with a mistake. `place` is what the error calls the option. */
-export function policiesOf(keys: unknown, place = 'keys'): Policies {
+/** Throws a TypeError that names the key with a mistake. `optionName` is what the error calls the option. */
+export function policiesOf(keys: unknown, optionName = 'keys'): Policies {
   if (!isMembers(keys))
-    throw new TypeError(`${place} must be an object with a policy for the name of each key`);
+    throw new TypeError(`${optionName} must be an object with a policy for the name of each key`);
   const policies = Object.entries(keys).map(([name, given]) => {
-    const wrong = (reason: string) => new TypeError(`${place}: ${name}: ${reason}`);
+    const wrong = (reason: string) => new TypeError(`${optionName}: ${name}: ${reason}`);
     if ([...OF_MAIN, ROOT].includes(name)) throw wrong('this name is reserved');
     if (!/^[\w+.@-]{1,64}$/.test(name)) throw wrong('a name has 1 to 64 letters, digits or _+.@-');
     const text = isMembers(given) ? JSON.stringify(given) : NAMED_POLICIES.get(`${given}`);

@@ -7,7 +7,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
-import { reachedAt } from '../../base/addresses/index.ts';
+import { connectableHost } from '../../base/addresses/index.ts';
 import { foreignNames } from '../../cluster/node/index.ts';
 import { isThere, makeDirectories, splitAddress } from '../../platform/system/index.ts';
 import { StartError } from '../startup/index.ts';
@@ -65,7 +65,7 @@ export async function layOut(
       name,
       http: `${host}:${apiPort}`,
       httpAlso: host === LOOPBACK ? `[::1]:${apiPort}` : undefined,
-      endpoint: `http://${reachedAt(host)}:${apiPort}`,
+      endpoint: `http://${connectableHost(host)}:${apiPort}`,
       peer,
       directory: directory === undefined ? undefined : join(directory, name),
     };

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { placeForTests, placeOf, REGION } from '../../api/policy/index.ts';
+import { arnScopeForTests, checkedArnScope, REGION } from '../../api/policy/index.ts';
 import type { Cluster, ClusterOptions, ClusterRegion, Replication } from '../../public-types.ts';
 import type { Stack } from '../../tools/stack/index.ts';
 import { createReplicas, type DeclaredTable } from '../../tools/tables/index.ts';
@@ -15,7 +15,7 @@ const REGIONS_MAX = 9;
 const CATCH_UP_MS = 60_000;
 
 /** The names of the regions, of which there is one unless `regions` is set. Throws RangeError if the options are invalid. */
-export function regionsOf({
+export function regionNamesOf({
   regions,
   region = REGION,
   replicationDelay,
@@ -28,7 +28,7 @@ export function regionsOf({
     throw new RangeError(
       `regions must be 2 to ${REGIONS_MAX} different names other than ${REGION}, not ${JSON.stringify(regions)}`,
     );
-  for (const name of regions) placeOf({ region: name ?? '' });
+  for (const name of regions) checkedArnScope({ region: name ?? '' });
   if (region !== REGION && region !== regions[0])
     throw new RangeError('region must be the first of the regions');
   return regions;
@@ -57,7 +57,7 @@ export class LocalRegions {
   ): Promise<LocalRegions> {
     const { port, directory, regions } = options;
     const layouts = new Map<string, readonly LocalNode[]>();
-    for (const [i, name] of regionsOf(options).entries()) {
+    for (const [i, name] of regionNamesOf(options).entries()) {
       const own = regions && directory !== undefined ? join(directory, name) : directory;
       layouts.set(
         name,
@@ -93,7 +93,7 @@ export class LocalRegions {
       };
       return [
         region,
-        new LocalCluster(layout, i === 0 ? tables : [], placeForTests({ ...options, region }), {
+        new LocalCluster(layout, i === 0 ? tables : [], arnScopeForTests({ ...options, region }), {
           ...options,
           ...own,
           owner,

@@ -25,7 +25,7 @@ export type SharedOptions = Pick<
   | 'waitForIndexes'
   | 'streamShards'
   | 'rootStatus'
-  | 'place'
+  | 'arnScope'
   | 'peers'
   | 'wrapRegions'
   | 'wrapApi'

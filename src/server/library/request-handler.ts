@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { clearTimeout, performance, setTimeout } from '../../platform/timers/index.ts';
 import type { ClientRequestHandler, SdkRequest, SdkResponse } from '../../public-types.ts';
 import type { Direct } from '../http/index.ts';
-import { bytesOf, sendOverHttp } from './sdk-http.ts';
+import { copyOfBody, sendOverHttp } from './sdk-http.ts';
 
 /** The SDK's own handler has as many sockets, and lets further requests wait. */
 const IN_FLIGHT_MAX = 50;
@@ -216,7 +216,7 @@ function plainBodyOf(request: SdkRequest): Uint8Array | undefined {
   if (!isPlain || (username ?? password ?? fragment) !== undefined) return undefined;
   if (headers['content-encoding'] !== undefined) return undefined;
   if (typeof body !== 'string' && !ArrayBuffer.isView(body)) return undefined;
-  const bytes = bytesOf(body);
+  const bytes = copyOfBody(body);
   // A middleware may have changed the body, but not its length.
   const isAnnounced = Number(headers['content-length'] ?? bytes.length) === bytes.length;
   return isAnnounced && bytes.length <= BODY_BYTES_MAX ? bytes : undefined;

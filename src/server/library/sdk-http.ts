@@ -31,12 +31,12 @@ export function sendOverHttp(
     end(isTimeout ? Object.assign(error, { name: 'TimeoutError' }) : error);
   });
   if (body instanceof Readable) body.pipe(sent);
-  else sent.end(bytesOf(body));
+  else sent.end(copyOfBody(body));
   return sent;
 }
 
 /** A copy of a body that is no stream. */
-export function bytesOf(body: unknown): Buffer {
+export function copyOfBody(body: unknown): Buffer {
   if (!ArrayBuffer.isView(body)) return Buffer.from((body ?? '') as string);
   return Buffer.from(new Uint8Array(body.buffer, body.byteOffset, body.byteLength));
 }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import { PLACE_FORMS, placeOf, REGION } from '../../api/policy/index.ts';
+import { ARN_SCOPE_FORMS, checkedArnScope, REGION } from '../../api/policy/index.ts';
 import type { RecordedRequest } from '../../public-types.ts';
-import { reasonOf } from '../../tools/client/index.ts';
+import { errorSummary } from '../../tools/client/index.ts';
 import type { DeclaredTable } from '../../tools/tables/index.ts';
 import {
   errorReply,
@@ -153,7 +153,7 @@ export class SeparateKeys {
       ({ cluster }) => cluster.answer(request, { respond }),
       (error: unknown) =>
         respond(
-          errorReply('InternalServerError', `No cluster could be started: ${reasonOf(error)}`),
+          errorReply('InternalServerError', `No cluster could be started: ${errorSummary(error)}`),
         ),
     );
   }
@@ -197,7 +197,7 @@ export class SeparateKeys {
         const ofKey = idOf(tenant.key);
         this.#dropped.getOrInsert(ofKey, []).push(tenant.region);
       }
-      tenant.cluster?.stop().catch((error: unknown) => notice(reasonOf(error)));
+      tenant.cluster?.stop().catch((error: unknown) => notice(errorSummary(error)));
     }
   }
 
@@ -210,12 +210,12 @@ export class SeparateKeys {
   async #start(): Promise<Started> {
     const { front, tables, notice, logRequest, ...options } = this.#options;
     // A node reads its place for each response, so that the place can follow the owner.
-    const place: { region: string; account: string } = { ...placeOf(options) };
+    const arnScope: { region: string; account: string } = { ...checkedArnScope(options) };
     let owner: string | undefined;
     const cluster: LocalCluster = new LocalCluster(
       await layOut(1, undefined, undefined),
       tables,
-      place,
+      arnScope,
       {
         ...options,
         front,
@@ -231,8 +231,8 @@ export class SeparateKeys {
     });
     const assign = ({ key, region }: KeyChoice) => {
       owner = `${key} in ${region}`;
-      if (PLACE_FORMS.region[0].test(region)) place.region = region;
-      if (PLACE_FORMS.account[0].test(key)) place.account = key;
+      if (ARN_SCOPE_FORMS.region[0].test(region)) arnScope.region = region;
+      if (ARN_SCOPE_FORMS.account[0].test(key)) arnScope.account = key;
     };
     return { cluster, assign };
   }

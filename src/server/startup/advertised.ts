@@ -7,7 +7,7 @@ import type { ServerTls } from './tls.ts';
 type Advertising = Pick<ServerOptions, 'advertised'>;
 
 /** The address at which others reach the listener on `address`. */
-export function advertisedOf({ advertised }: Advertising, address: string): string {
+export function advertisedAddress({ advertised }: Advertising, address: string): string {
   return advertised?.[address] ?? address;
 }
 

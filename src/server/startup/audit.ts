@@ -11,7 +11,7 @@ import { AuditFiles, AuditLog } from '../audit/index.ts';
 import type { Audit } from '../http/index.ts';
 import type { AuditOptions, ServerOptions } from './options.ts';
 import { isWithin } from './paths.ts';
-import { reasonOf } from './system-errors.ts';
+import { systemErrorText } from './system-errors.ts';
 
 /** Opens the audit log of a node. Rejects with `StartError` if its directory cannot be used. */
 export async function openAudit(
@@ -33,7 +33,7 @@ export async function openAudit(
   } catch (error) {
     await lock?.release();
     const reason =
-      error instanceof DirectoryLockedError ? 'another process uses it' : reasonOf(error);
+      error instanceof DirectoryLockedError ? 'another process uses it' : systemErrorText(error);
     throw new StartError(`the audit log cannot be in ${directory}: ${reason}`);
   }
   if (files.head.seq > 0) tell(files.head);

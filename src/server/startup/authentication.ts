@@ -1,20 +1,20 @@
 import type { ClusterClient } from '../../cluster/router/index.ts';
 import {
   Authenticator,
+  type KeyCommandContext,
   KeyCommands,
   KeyRing,
-  type KeySurroundings,
   MapCheck,
 } from '../auth/index.ts';
 import type { MasterKeyFile } from './master-key-file.ts';
 import type { ServerOptions } from './options.ts';
 
 /** Assembles the parts that a node with a master key needs to check signatures and to administer keys. */
-export function authenticationOf(
+export function createAuthentication(
   file: Pick<MasterKeyFile, 'keys'>,
   client: ClusterClient,
-  surroundings: KeySurroundings,
-  { authRegion, place, warn }: Pick<ServerOptions, 'authRegion' | 'place' | 'warn'>,
+  surroundings: KeyCommandContext,
+  { authRegion, arnScope, warn }: Pick<ServerOptions, 'authRegion' | 'arnScope' | 'warn'>,
 ): {
   readonly authenticator: Authenticator;
   readonly keys: KeyCommands;
@@ -41,7 +41,7 @@ export function authenticationOf(
   return {
     authenticator: new Authenticator(ring, map, { wall: timeOfDay }, authRegion),
     timeOfDay,
-    keys: new KeyCommands(client, masters, surroundings, place),
+    keys: new KeyCommands(client, masters, surroundings, arnScope),
     trouble() {
       const lacked = ring.lackedMasters(timeOfDay());
       return lacked.length > 0 ? `it lacks the master key ${lacked.join(' and ')}` : undefined;

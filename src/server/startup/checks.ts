@@ -9,7 +9,7 @@ import {
   openFilesMax,
 } from '../../platform/system/index.ts';
 import { DEFAULT_LIMITS } from '../http/index.ts';
-import { advertisedOf } from './advertised.ts';
+import { advertisedAddress } from './advertised.ts';
 import { ADMINISTRATORS_MAX } from './listeners.ts';
 import type { ServerOptions } from './options.ts';
 import { notUsable } from './storage.ts';
@@ -36,7 +36,7 @@ export async function checkClusterOptions(
   isOfMember = false,
 ): Promise<void> {
   const { name, directory, initialCluster, join = [] } = options;
-  const peer = advertisedOf(options, options.peer);
+  const peer = advertisedAddress(options, options.peer);
   if (isUnspecified(peer)) {
     throw new StartError(
       `other nodes cannot reach this one at ${peer}: give --peer an address of this machine, or add --advertise-peer`,

@@ -7,7 +7,7 @@
  * opened.
  */
 export { StartError } from '../../cluster/node/index.ts';
-export { advertisedOf } from './advertised.ts';
+export { advertisedAddress } from './advertised.ts';
 export { storeInMemory } from './backup-store.ts';
 export {
   checkAddresses,

@@ -9,7 +9,7 @@ import {
 } from '../../api/dynamodb/index.ts';
 import { budgetsOf } from '../../base/budgets/index.ts';
 import type { Service } from '../../cluster/service/index.ts';
-import { codeOf, nodeRandom } from '../../platform/system/index.ts';
+import { nodeRandom, systemErrorCode } from '../../platform/system/index.ts';
 import { lookupOf } from '../../state/controller/index.ts';
 import {
   type Administration,
@@ -24,9 +24,9 @@ import {
   type PeerRegions,
   startHttpServer,
 } from '../http/index.ts';
-import { advertisedOf } from './advertised.ts';
+import { advertisedAddress } from './advertised.ts';
 import type { ServerOptions } from './options.ts';
-import { cannotListen, reasonOf } from './system-errors.ts';
+import { cannotListen, systemErrorText } from './system-errors.ts';
 import type { ServerTls } from './tls.ts';
 
 export const ADMINISTRATORS_MAX = 64;
@@ -67,14 +67,14 @@ export async function startListeners(
 ): Promise<readonly [HttpServer, ...HttpServer[]]> {
   const database = options.enforceThroughput ? throttled(router) : router;
   const budgets = budgetsOf(options.memoryLimit);
-  const advertised = advertisedOf(options, options.http);
+  const advertised = advertisedAddress(options, options.http);
   const context: ApiContext = {
     database,
     backups,
     globalTables,
     calls,
     address: advertised,
-    place: options.place,
+    arnScope: options.arnScope,
     batchReads: new BatchReads(budgets.batchReads),
     writeObstacle: () => node.lostDirectory,
     knownTable: (name) => lookupOf(node.map.tables).named(name)?.spec.name,
@@ -101,7 +101,7 @@ export async function startListeners(
     timeOfDay,
     audit,
     consoleHosts: options.consoleHosts,
-    place: options.place,
+    arnScope: options.arnScope,
   };
   const site = { node: options.name, endpoint: `${tls ? 'https' : 'http'}://${advertised}` };
   const serve: Api = (request) => handle(request, context);
@@ -183,7 +183,7 @@ async function listenAlso(
   try {
     await api.listenAlso(address);
   } catch (error) {
-    if (NOT_HERE.includes(codeOf(error))) return;
-    notice(`the API is not on ${address}, too: ${reasonOf(error)}`);
+    if (NOT_HERE.includes(systemErrorCode(error))) return;
+    notice(`the API is not on ${address}, too: ${systemErrorText(error)}`);
   }
 }

@@ -5,7 +5,7 @@ import { clearTimeout, setTimeout } from '../../platform/timers/index.ts';
 import { MasterKeys } from '../auth/index.ts';
 import type { ServerOptions } from './options.ts';
 import { isWithin } from './paths.ts';
-import { reasonOf } from './system-errors.ts';
+import { systemErrorText } from './system-errors.ts';
 
 const READ_EVERY_MS = 1_000;
 const OTHERS_MAY_READ = 0o004;
@@ -72,7 +72,7 @@ export class MasterKeyFile {
 }
 
 async function read(path: string): Promise<MasterKeys | string> {
-  const found = await readTextFile(path).then((text) => MasterKeys.parse(text), reasonOf);
+  const found = await readTextFile(path).then((text) => MasterKeys.parse(text), systemErrorText);
   return typeof found === 'string' ? `the master key ${path} cannot be used: ${found}` : found;
 }
 

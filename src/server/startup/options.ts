@@ -1,5 +1,5 @@
 import type { Api } from '../../api/admission/index.ts';
-import type { Place } from '../../api/policy/index.ts';
+import type { ArnScope } from '../../api/policy/index.ts';
 import type { BackupStore, Clock, Disk, Network, Regions } from '../../base/ports/index.ts';
 import type { ServiceOptions } from '../../cluster/service/index.ts';
 import type { StoreOptions } from '../../platform/object-store/index.ts';
@@ -51,9 +51,9 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   /** The region that signatures must name. By default they may name any. */
   readonly authRegion?: string | undefined;
   /** See `Service` of http/. */
-  readonly place?: Place | undefined;
+  readonly arnScope?: ArnScope | undefined;
   readonly rootStatus?: 200 | 400 | undefined;
-  /** The clusters of other regions, in which tables may have replicas. The region of `place` is the name of this one. */
+  /** The clusters of other regions, in which tables may have replicas. The region of `arnScope` is the name of this one. */
   readonly peers?: readonly PeerRegion[] | undefined;
   readonly readPeers?: PeerOptions['readPeers'];
   /** Refuse requests above the throughput of their table, as DynamoDB does. */

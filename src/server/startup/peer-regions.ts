@@ -5,13 +5,13 @@ import type { Response } from '../../platform/exchange/index.ts';
 import { timeInRefusal } from '../../platform/sigv4/index.ts';
 import { clearInterval, setInterval } from '../../platform/timers/index.ts';
 import {
+  errorSummary,
   isTlsFailure,
-  jsonIn,
   REGIONS_PATH,
   type RegionAccess,
   RegionEndpoints,
-  reasonOf,
   type Send,
+  tryParseJson,
 } from '../../tools/client/index.ts';
 import { MESSAGE_TYPE } from '../http/index.ts';
 
@@ -75,7 +75,7 @@ export class PeerConnections implements Regions {
     } catch (error) {
       return {
         kind: 'unreachable',
-        reason: reasonOf(error),
+        reason: errorSummary(error),
         ...(isTlsFailure(error) && { isUnserved: true }),
       };
     }
@@ -89,7 +89,7 @@ export class PeerConnections implements Regions {
       this.#mistake = undefined;
       if (changed.length > 0) notice(`peers were reloaded: ${changed.join(', ')}`);
     } catch (error) {
-      const mistake = reasonOf(error);
+      const mistake = errorSummary(error);
       if (mistake !== this.#mistake) warn(`peers were not reloaded: ${mistake}`);
       this.#mistake = mistake;
     }
@@ -144,7 +144,7 @@ function failureIn({ status, body }: Response, peer: PeerRegion): RegionFailure 
       reason: 'its endpoint is no node with --peers',
       isUnserved: true,
     };
-  const { __type: type, message, Message } = Object(jsonIn(body.toString()));
+  const { __type: type, message, Message } = Object(tryParseJson(body.toString()));
   const reason = `the response has the status ${status}: ${String(message ?? Message ?? 'it is no node').slice(0, 200)}`;
   if (!REFUSALS.test(String(type))) return { kind: type ? 'busy' : 'unreachable', reason };
   return { kind: 'refused', reason: emptyKeyText(peer) ?? reason, time: timeInRefusal(reason) };

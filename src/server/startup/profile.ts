@@ -19,7 +19,7 @@ const PLAIN = [
   'initialReplicas',
   'join',
   'replaceSelf',
-  'place',
+  'arnScope',
   'auth',
   'authRegion',
   'publicLocalnodes',

@@ -6,7 +6,7 @@ import { BackupAdministration, type Backups } from '../../cluster/backups/index.
 import { type Node, SEES_ALL } from '../../cluster/node/index.ts';
 import {
   CatchUpCheck,
-  forgetPast,
+  deleteTablesAndHistory,
   IndexCheck,
   openService,
   type Service,
@@ -33,7 +33,7 @@ import {
   nodeMetrics,
   ownMetrics,
 } from '../http/index.ts';
-import { advertisedOf, behindAdvertised, warnOfUncertifiedHost } from './advertised.ts';
+import { advertisedAddress, behindAdvertised, warnOfUncertifiedHost } from './advertised.ts';
 import { type Stores, storesOf } from './backup-store.ts';
 import { checkAddresses, checkClusterOptions, connectionsMax } from './checks.ts';
 import { sampleHistory } from './history-sampler.ts';
@@ -70,7 +70,7 @@ export interface Server {
   handle(request: ApiRequest): Promise<ApiResponse>;
   /** See `HttpServer`. */
   readonly direct: Direct;
-  /** See `forgetPast` in service/. */
+  /** See `deleteTablesAndHistory` in service/. */
   forgetPast(deleteTables: () => Promise<void>): Promise<void>;
   /**
    * Hands leadership to other nodes and keeps serving until load balancers know that the node is stopping. Then it completes the
@@ -113,7 +113,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     if (tls) opened.push(tls.watch());
     if (tls) warnOfUncertifiedHost(tls, options);
     const peers = options.peers?.length
-      ? new PeerConnections(options.place?.region ?? REGION, options.peers, options)
+      ? new PeerConnections(options.arnScope?.region ?? REGION, options.peers, options)
       : undefined;
     opened.push(() => peers?.close());
     const regions = peers && (options.wrapRegions?.(peers) ?? peers);
@@ -128,7 +128,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     };
     const signatures =
       masterKey &&
-      (await import('./authentication.ts')).authenticationOf(
+      (await import('./authentication.ts')).createAuthentication(
         masterKey,
         service.client,
         surroundings,
@@ -169,8 +169,8 @@ export async function startServer(options: ServerOptions): Promise<Server> {
         database: service.router,
         backups: service.backups,
         globalTables: service.globalTables,
-        address: advertisedOf(options, options.http),
-        place: options.place,
+        address: advertisedAddress(options, options.http),
+        arnScope: options.arnScope,
       });
     opened.push(watchTriggers(node, handleHere));
     const parts = { administration, health, counters, connections, tls, authentication, audit };
@@ -199,7 +199,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       globalTables: service.globalTables,
       handle: handleHere,
       direct: listeners[0].direct,
-      forgetPast: (deleteTables) => forgetPast(service.backups, deleteTables),
+      forgetPast: (deleteTables) => deleteTablesAndHistory(service.backups, deleteTables),
       stop,
       state: () => ({
         hasMap: node.map.number > 0,
@@ -249,9 +249,9 @@ async function openOn(
   };
   return openService(ports, {
     ...options,
-    http: advertisedOf(options, options.http),
-    peer: advertisedOf(options, options.peer),
-    processHttp: options.processHttp && advertisedOf(options, options.processHttp),
+    http: advertisedAddress(options, options.http),
+    peer: advertisedAddress(options, options.peer),
+    processHttp: options.processHttp && advertisedAddress(options, options.processHttp),
     boundLoopback: await boundLoopback(options),
     isSameAddress,
     processes: options.shared?.processes,

@@ -21,7 +21,7 @@ import {
 import type { Engine } from '../../storage/engine/index.ts';
 import { MemoryStorage } from './memory-storage.ts';
 import type { ServerOptions } from './options.ts';
-import { reasonOf } from './system-errors.ts';
+import { systemErrorText } from './system-errors.ts';
 
 const ENGINE_DIRECTORY = 'engine';
 
@@ -110,8 +110,8 @@ function inaccessibleIn(directory: string): string | undefined {
 export function notUsable(directory: string, error: unknown): StartError {
   if (error instanceof StartError) return error;
   const isDenied = error instanceof DiskError && error.code === 'denied';
-  const reason = (isDenied && ownersOfDenied(directory)) || reasonOf(error);
-  return new StartError(`can not use the data directory ${directory}: ${reason}`);
+  const reason = (isDenied && ownersOfDenied(directory)) || systemErrorText(error);
+  return new StartError(`cannot use the data directory ${directory}: ${reason}`);
 }
 
 /** Names the file that was denied, with its owner. Returns undefined if the cause is another one, such as a read-only file system. */

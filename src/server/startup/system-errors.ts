@@ -1,10 +1,10 @@
 import { StartError } from '../../cluster/node/index.ts';
-import { codeOf } from '../../platform/system/index.ts';
+import { systemErrorCode } from '../../platform/system/index.ts';
 
 /** The reason of an error in words for an operator, in one line. */
-export function reasonOf(error: unknown): string {
+export function systemErrorText(error: unknown): string {
   if (!Error.isError(error)) return String(error);
-  switch (codeOf(error)) {
+  switch (systemErrorCode(error)) {
     case 'EADDRINUSE':
       return 'the port is in use';
     case 'EADDRNOTAVAIL':
@@ -23,5 +23,5 @@ export function reasonOf(error: unknown): string {
 }
 
 export function cannotListen(address: string, error: unknown): StartError {
-  return new StartError(`can not listen on ${address}: ${reasonOf(error)}`);
+  return new StartError(`cannot listen on ${address}: ${systemErrorText(error)}`);
 }

@@ -13,7 +13,7 @@ import {
 import { clearInterval, setInterval } from '../../platform/timers/index.ts';
 import { type CertificateInfo, DEFAULT_LIMITS, type ListenerTls } from '../http/index.ts';
 import { CertificateWatch } from './certificate-watch.ts';
-import { reasonOf } from './system-errors.ts';
+import { systemErrorText } from './system-errors.ts';
 
 /** The paths of PEM files, and the mode (docs/tls.md). */
 export interface TlsOptions {
@@ -45,7 +45,7 @@ const WATCH_MS = 2_000;
 export async function loadTls(options: TlsOptions, log: TlsLog): Promise<ServerTls> {
   const { mode = 'require' } = options;
   const refuse = (error: unknown): never => {
-    throw new StartError(`cannot use TLS: ${reasonOf(error)}`);
+    throw new StartError(`cannot use TLS: ${systemErrorText(error)}`);
   };
   const node = await Credentials.load(options, log).catch(refuse);
   const api = options.api && (await Credentials.load(options.api, log).catch(refuse));

@@ -4,7 +4,7 @@ import type { TriggerReport, TriggerVitals } from '../../base/monitor/index.ts';
 import { checkpointTablesIn } from '../../cluster/backups/index.ts';
 import type { Node } from '../../cluster/node/index.ts';
 import { performance } from '../../platform/timers/index.ts';
-import { clientOn, reasonOf, type Send } from '../../tools/client/index.ts';
+import { clientOn, errorSummary, type Send } from '../../tools/client/index.ts';
 
 /** The pause after a measurement is this long, or as long as the measurement if that is more. */
 const PAUSE_MS = 10_000;
@@ -44,7 +44,7 @@ export function watchTriggers(
     isMeasuring = true;
     vitals = await measure().then(
       (reports) => ({ reports }),
-      (error: unknown) => ({ ...vitals, error: reasonOf(error) }),
+      (error: unknown) => ({ ...vitals, error: errorSummary(error) }),
     );
     isMeasuring = false;
     dueAt = performance.now() + Math.max(PAUSE_MS, performance.now() - began);

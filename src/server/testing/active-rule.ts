@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto';
 import type { ExpiryDelay, IndexChoice } from '../../base/ports/index.ts';
 import { nodeClock } from '../../platform/system/index.ts';
 import type { FaultRule } from '../../public-types.ts';
-import type { Passage, Stage, Surroundings } from './faults/fault-kind.ts';
+import type { MatchedRequest, RuleContext, Stage } from './faults/fault-kind.ts';
 import { FAULT_KINDS, type Part, STRICT } from './faults/kinds.ts';
 import type { Outcome, SeenRequest, Serve } from './seen-request.ts';
 import { isChosen, targetsOf } from './targets.ts';
 
 /** One request as it passes through the rules. */
-export interface Trip {
+export interface RequestRun {
   readonly serve: Serve;
   /** The faults that have happened to it. */
   readonly faults: string[];
@@ -43,7 +43,7 @@ export class ActiveRule {
 
   /** `publish` tells the nodes which indexes are held. */
   async begin(
-    shared: Pick<Surroundings, 'schemas' | 'standIns' | 'now'>,
+    shared: Pick<RuleContext, 'schemas' | 'standIns' | 'now'>,
     publish: () => Promise<void>,
   ): Promise<void> {
     const hold = async (choice: IndexChoice) => {
@@ -83,7 +83,7 @@ export class ActiveRule {
   }
 
   /** Passes the request through the parts from `position` on, and then to `last`. */
-  async pass(request: SeenRequest, trip: Trip, last: Next, position = 0): Promise<Outcome> {
+  async pass(request: SeenRequest, trip: RequestRun, last: Next, position = 0): Promise<Outcome> {
     const { part, stage } = this.#stages[position] ?? {};
     if (!part || !stage || this.#isOver) return last(request);
     const next: Next = (passed) => this.pass(passed, trip, last, position + 1);
@@ -117,7 +117,7 @@ export class ActiveRule {
       count();
       return true;
     };
-    const chosen: Passage['chosen'] = [first, ...others];
+    const chosen: MatchedRequest['chosen'] = [first, ...others];
     return stage({ request, targets, chosen, strikes, count, random, next, serve: trip.serve });
   }
 

@@ -2,7 +2,7 @@ import type { Replication } from '../../public-types.ts';
 import type { Owner, TestControls } from './controls.ts';
 import { type DiscardedRecords, discardedText, type TestReport } from './portable.ts';
 import { ControlError } from './rule.ts';
-import { type Document, objectOf } from './seen-request.ts';
+import { asObject, type Document } from './seen-request.ts';
 
 /** The members that a command adds to the report. */
 type Added = Pick<TestReport, 'id' | 'discarded'>;
@@ -96,7 +96,7 @@ export async function runTestCommand(
 ): Promise<TestReport | string> {
   let added: Added | undefined;
   if (command !== undefined) {
-    const { kind, ...members } = objectOf(command);
+    const { kind, ...members } = asObject(command);
     const [, [names, run] = []] = Object.entries(COMMANDS).find(([name]) => name === kind) ?? [];
     if (!names || !run) return `kind must be one of ${Object.keys(COMMANDS).join(', ')}`;
     const unknown = Object.keys(members).find((name) => !names.includes(name));

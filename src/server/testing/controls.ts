@@ -4,14 +4,20 @@ import { type Advance, olderThan, type TestSettings, wait } from '../../base/por
 import type { JobProgress } from '../../cluster/jobs/index.ts';
 import { nodeClock } from '../../platform/system/index.ts';
 import type { RecordedRequest, Replication } from '../../public-types.ts';
-import { ActiveRule, type Next, type Trip } from './active-rule.ts';
+import { ActiveRule, type Next, type RequestRun } from './active-rule.ts';
 import { iteratorExpired } from './faults/failures.ts';
 import { KeySchemas } from './key-schemas.ts';
 import type { DiscardedRecords } from './portable.ts';
-import { recorded, unitsOf } from './recording.ts';
+import { capacityUnitsOf, recorded } from './recording.ts';
 import { RequestTokens } from './request-tokens.ts';
 import { ControlError, checkedDuration, checkedRule } from './rule.ts';
-import { type Intercepted, type Outcome, SeenRequest, type Serve, textOf } from './seen-request.ts';
+import {
+  asString,
+  type Intercepted,
+  type Outcome,
+  SeenRequest,
+  type Serve,
+} from './seen-request.ts';
 import { StandIns } from './stand-ins.ts';
 
 /** The nodes of the cluster, in this process or in others. */
@@ -227,13 +233,13 @@ export class TestControls {
   async intercept(raw: Intercepted, serve: Serve): Promise<Outcome> {
     const seen = SeenRequest.of(raw);
     if (!seen) return serve(raw);
-    const trip: Trip = { serve, faults: [], units: 0 };
+    const trip: RequestRun = { serve, faults: [], units: 0 };
     const last: Next = async (request) => {
       const outcome = this.#hasOldIterator(request)
         ? iteratorExpired(request)
         : await serve(request.raw);
       this.#schemas.note(request);
-      trip.units += unitsOf(outcome);
+      trip.units += capacityUnitsOf(outcome);
       return outcome;
     };
     const first = this.#rules.reduceRight<Next>(
@@ -255,7 +261,7 @@ export class TestControls {
   }
 
   #hasOldIterator({ input }: SeenRequest): boolean {
-    const iterator = decodeIterator(textOf(input['ShardIterator']) ?? '');
+    const iterator = decodeIterator(asString(input['ShardIterator']) ?? '');
     if (!iterator) return false;
     return iterator.issuedAt < olderThan(ITERATOR_LIFE_MS, nodeClock.wall(), this.#settings());
   }

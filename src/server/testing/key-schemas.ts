@@ -1,9 +1,9 @@
 import {
   ask,
+  asList,
+  asObject,
   type Document,
   type Item,
-  listOf,
-  objectOf,
   type SeenRequest,
   type Serve,
 } from './seen-request.ts';
@@ -30,10 +30,10 @@ export class KeySchemas {
     let names = this.#names.get(source);
     if (!names?.every((name) => name in item)) {
       const { Table } = (await ask(serve, 'DescribeTable', { TableName: table })) ?? {};
-      const described = index === undefined ? Table : indexIn(Table, index);
+      const described = index === undefined ? Table : findIndexDescription(Table, index);
       if (!described) return undefined;
-      names = listOf(objectOf(described)['KeySchema']).map(
-        (one) => `${objectOf(one)['AttributeName']}`,
+      names = asList(asObject(described)['KeySchema']).map(
+        (one) => `${asObject(one)['AttributeName']}`,
       );
       this.#names.set(source, names);
     }
@@ -48,8 +48,8 @@ export function nameOfKey(table: string | undefined, key: Item | undefined): str
 }
 
 /** Finds a secondary index in the description of its table. */
-export function indexIn(table: unknown, name: unknown): Document | undefined {
-  const { GlobalSecondaryIndexes, LocalSecondaryIndexes } = objectOf(table);
-  const indexes = [GlobalSecondaryIndexes, LocalSecondaryIndexes].flatMap(listOf).map(objectOf);
+export function findIndexDescription(table: unknown, name: unknown): Document | undefined {
+  const { GlobalSecondaryIndexes, LocalSecondaryIndexes } = asObject(table);
+  const indexes = [GlobalSecondaryIndexes, LocalSecondaryIndexes].flatMap(asList).map(asObject);
   return indexes.find(({ IndexName }) => IndexName === name);
 }

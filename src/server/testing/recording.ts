@@ -1,21 +1,21 @@
 import { utf8Text } from '../../base/bytes/index.ts';
 import type { RecordedRequest } from '../../public-types.ts';
-import type { Next, Trip } from './active-rule.ts';
+import type { Next, RequestRun } from './active-rule.ts';
 import { isWrite } from './faults/fault-kind.ts';
 import { type KeySchemas, nameOfKey } from './key-schemas.ts';
 import {
+  asList,
+  asObject,
   type Document,
   type Item,
-  listOf,
   type Outcome,
-  objectOf,
   outputOf,
   type SeenRequest,
 } from './seen-request.ts';
 import { targetsOf } from './targets.ts';
 
 /** The capacity of a response of the node, including that of conditions that have failed. */
-export function unitsOf(outcome: Outcome): number {
+export function capacityUnitsOf(outcome: Outcome): number {
   if (outcome === 'disconnect') return 0;
   const { usage = [], reads } = outcome;
   return usage.reduce((sum, { read, write }) => sum + read + write, reads?.failedUnits ?? 0);
@@ -24,7 +24,7 @@ export function unitsOf(outcome: Outcome): number {
 /** Passes a request on, and describes it with its outcome. */
 export async function recorded(
   request: SeenRequest,
-  trip: Trip,
+  trip: RequestRun,
   next: Next,
   schemas: KeySchemas,
 ): Promise<readonly [Outcome, RecordedRequest]> {
@@ -61,13 +61,13 @@ export async function recorded(
 /** The number of items or records that a response returns, or that it has counted. */
 function countIn({ Count, Item, Items, Records, Responses, SearchResults }: Document): number {
   if (typeof Count === 'number') return Count;
-  if (Array.isArray(Responses)) return Responses.filter((one) => objectOf(one)['Item']).length;
-  const lists = [Items, Records, SearchResults, ...Object.values(objectOf(Responses))];
-  return lists.flatMap(listOf).length + (Item ? 1 : 0);
+  if (Array.isArray(Responses)) return Responses.filter((one) => asObject(one)['Item']).length;
+  const lists = [Items, Records, SearchResults, ...Object.values(asObject(Responses))];
+  return lists.flatMap(asList).length + (Item ? 1 : 0);
 }
 
 function errorOf(outcome: Outcome): string | undefined {
   if (outcome === 'disconnect') return 'Disconnected';
   if (outcome.status === 200) return undefined;
-  return `${objectOf(JSON.parse(utf8Text(outcome.body)))['__type']}`.split('#').at(-1);
+  return `${asObject(JSON.parse(utf8Text(outcome.body)))['__type']}`.split('#').at(-1);
 }

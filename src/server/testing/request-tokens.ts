@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { olderThan, type TestSettings } from '../../base/ports/index.ts';
 import { TOKEN_WINDOW_MS } from '../../state/store/index.ts';
-import { type SeenRequest, textOf } from './seen-request.ts';
+import { asString, type SeenRequest } from './seen-request.ts';
 
 const TOKEN_LENGTH_MAX = 36;
 
@@ -18,7 +18,7 @@ export class RequestTokens {
   }
 
   resolve(request: SeenRequest, now: number, settings: TestSettings): SeenRequest {
-    const token = textOf(request.input['ClientRequestToken']);
+    const token = asString(request.input['ClientRequestToken']);
     const [firstAdvance] = settings.advances;
     if (!firstAdvance || !token || token.length > TOKEN_LENGTH_MAX) return request;
     const expiredBefore = olderThan(TOKEN_WINDOW_MS, now, settings);

@@ -4,7 +4,7 @@ import type { FaultRule, StreamValue } from '../../public-types.ts';
 import type { FaultKind, RuleMember } from './faults/fault-kind.ts';
 import { FAULT_KINDS, type SingleFault } from './faults/kinds.ts';
 import { THROTTLING_LIMITS } from './faults/throttling.ts';
-import { objectOf } from './seen-request.ts';
+import { asObject } from './seen-request.ts';
 
 /** Invalid input from a user. The message describes the problem in one line. */
 export class ControlError extends Error {
@@ -26,7 +26,7 @@ const MEMBERS: Readonly<Record<RuleMember, Shape<unknown>>> = {
   key: shape(
     `an object with strings, numbers or bytes, such as {"id": "a"} or {"id": {"S": "a"}}`,
     (value) => {
-      const values = Object.values(objectOf(value));
+      const values = Object.values(asObject(value));
       return values.length > 0 && values.every((one) => typedOf(one) !== undefined);
     },
   ),
@@ -49,7 +49,7 @@ function check(name: string, value: unknown, wanted: Shape<unknown>): void {
 
 /** The rule with a typed key, and without the members that are undefined. Throws {@link ControlError}. */
 export function checkedRule(given: unknown): FaultRule {
-  const { fault, ...rest } = objectOf(given);
+  const { fault, ...rest } = asObject(given);
   check('fault', fault, oneOf('strict', ...Object.keys(FAULT_KINDS)));
   const kind = fault === 'strict' ? STRICT_KIND : FAULT_KINDS[fault as SingleFault];
   const members = Object.entries(rest).filter(([, value]) => value !== undefined && value !== null);
@@ -82,7 +82,7 @@ function typedOf(value: unknown): StreamValue | undefined {
   if (typeof value === 'string') return { S: value };
   if (typeof value === 'bigint' || Number.isFinite(value)) return { N: `${value}` };
   if (ArrayBuffer.isView(value)) return { B: Buffer.from(value as Uint8Array).toString('base64') };
-  const [[type, inner] = [], ...others] = Object.entries(objectOf(value));
+  const [[type, inner] = [], ...others] = Object.entries(asObject(value));
   if (others.length > 0 || !['S', 'N', 'B'].includes(type ?? '')) return undefined;
   if (type === 'B' && ArrayBuffer.isView(inner)) return typedOf(inner);
   return typeof inner === 'string' ? { [type ?? '']: inner } : undefined;

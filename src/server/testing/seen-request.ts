@@ -7,7 +7,7 @@ import {
   operationOf,
   type ReadReport,
 } from '../../api/dynamodb/index.ts';
-import type { Place } from '../../api/policy/index.ts';
+import type { ArnScope } from '../../api/policy/index.ts';
 import { utf8, utf8Text } from '../../base/bytes/index.ts';
 import type { StreamValue } from '../../public-types.ts';
 
@@ -22,7 +22,7 @@ export interface Intercepted {
   /** The controls make it for themselves, so that the policy of the client's key does not apply. */
   readonly isOwn?: boolean;
   /** For the ARNs in errors that no node has made. */
-  readonly place?: Place | undefined;
+  readonly arnScope?: ArnScope | undefined;
   /** If set, the node reads through a `ReadProbe` with these items, and reports its reads. */
   readonly earlier?: readonly EarlierItem[];
 }
@@ -56,7 +56,7 @@ export class SeenRequest {
   static of(raw: Intercepted): SeenRequest | undefined {
     try {
       const input: unknown = JSON.parse(utf8Text(raw.body));
-      const seen = input === objectOf(input) ? new SeenRequest(raw, objectOf(input)) : undefined;
+      const seen = input === asObject(input) ? new SeenRequest(raw, asObject(input)) : undefined;
       return seen?.operation ? seen : undefined;
     } catch {
       return undefined;
@@ -86,7 +86,11 @@ export class SeenRequest {
 }
 
 /** Makes a request that the client does not see. */
-export function askFor(serve: Serve, operation: string, input: Document): Promise<ApiResponse> {
+export function internalRequest(
+  serve: Serve,
+  operation: string,
+  input: Document,
+): Promise<ApiResponse> {
   const target = `DynamoDB_20120810.${operation}`;
   return serve({ target, body: utf8(JSON.stringify(input)), isSeparate: true, isOwn: true });
 }
@@ -97,19 +101,19 @@ export function tryWith(serve: Serve, request: SeenRequest, members: Document): 
   return serve({ target, body, isSeparate: true });
 }
 
-/** Like `askFor`, but returns the body of the response. Resolves with undefined after an error. */
+/** Like `internalRequest`, but returns the body of the response. Resolves with undefined after an error. */
 export async function ask(
   serve: Serve,
   operation: string,
   input: Document,
 ): Promise<Document | undefined> {
-  return outputOf(await askFor(serve, operation, input));
+  return outputOf(await internalRequest(serve, operation, input));
 }
 
 /** The body of a success. That of TagResource and UntagResource is empty. */
 export function outputOf(outcome: Outcome): Document | undefined {
   if (outcome === 'disconnect' || outcome.status !== 200) return undefined;
-  return outcome.body.length === 0 ? {} : objectOf(JSON.parse(utf8Text(outcome.body)));
+  return outcome.body.length === 0 ? {} : asObject(JSON.parse(utf8Text(outcome.body)));
 }
 
 export function success({ operation }: SeenRequest, output: Document): ApiResponse {
@@ -121,14 +125,14 @@ export function failure({ operation }: SeenRequest, name: ErrorName, message: st
 }
 
 /** Anything but an object counts as an empty one. */
-export function objectOf(value: unknown): Document {
+export function asObject(value: unknown): Document {
   return typeof value === 'object' && value && !Array.isArray(value) ? (value as Document) : {};
 }
 
-export function listOf(value: unknown): readonly unknown[] {
+export function asList(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }
 
-export function textOf(value: unknown): string | undefined {
+export function asString(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }

@@ -1,4 +1,4 @@
-import { type Document, objectOf, type SeenRequest } from './seen-request.ts';
+import { asObject, type Document, type SeenRequest } from './seen-request.ts';
 
 const KEPT_MAX = 50_000;
 /** The numbers from here on survive a double, and hardly any table has them. */
@@ -17,7 +17,7 @@ export class StandIns {
   /** `key` with another value for the attribute `name`. */
   make(key: Document, name: string, start: unknown): Document {
     const text = `flotilla: empty page ${this.#count}`;
-    const { S, N } = objectOf(key[name]);
+    const { S, N } = asObject(key[name]);
     const value =
       S !== undefined
         ? { S: text }
@@ -33,7 +33,7 @@ export class StandIns {
 
   /** Returns the request with its synthetic ExclusiveStartKey replaced by the real one. */
   resolve(request: SeenRequest): SeenRequest {
-    const names = Object.values(objectOf(request.input['ExclusiveStartKey'])).map(nameOf);
+    const names = Object.values(asObject(request.input['ExclusiveStartKey'])).map(nameOf);
     const name = names.find((one) => this.#starts.has(one));
     return name === undefined
       ? request
@@ -43,6 +43,6 @@ export class StandIns {
 
 /** A client may write a number in another way. */
 function nameOf(value: unknown): string {
-  const { S, N, B } = objectOf(value);
+  const { S, N, B } = asObject(value);
   return JSON.stringify([S, typeof N === 'string' && Number(N), B]);
 }

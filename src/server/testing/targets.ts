@@ -2,12 +2,12 @@ import { keyEqualitiesOf, summaryOf } from '../../api/dynamodb/index.ts';
 import type { FaultRule, StreamValue } from '../../public-types.ts';
 import { attributeMapText } from '../../state/item/index.ts';
 import {
+  asList,
+  asObject,
+  asString,
   type Document,
   type Item,
-  listOf,
-  objectOf,
   type SeenRequest,
-  textOf,
 } from './seen-request.ts';
 
 /** The target of a request, or of one member of a batch or a transaction. */
@@ -37,10 +37,10 @@ function findTargets({ operation, input }: SeenRequest): readonly Target[] {
       return membersOfBatch(input).map(({ target }) => target);
     case 'TransactGetItems':
     case 'TransactWriteItems':
-      return listOf(input['TransactItems']).map((action) => targetIn(onlyMemberOf(action)));
+      return asList(input['TransactItems']).map((action) => targetIn(onlyMemberOf(action)));
     case 'BatchExecuteStatement':
     case 'ExecuteTransaction':
-      return listOf(input['Statements'] ?? input['TransactStatements']).flatMap((member) =>
+      return asList(input['Statements'] ?? input['TransactStatements']).flatMap((member) =>
         targetsOfStatement(member).slice(0, 1),
       );
     case 'ExecuteStatement':
@@ -60,9 +60,9 @@ export interface BatchMember {
 }
 
 export function membersOfBatch(input: Document): readonly BatchMember[] {
-  return Object.entries(objectOf(input['RequestItems'])).flatMap(([name, asked]) => {
+  return Object.entries(asObject(input['RequestItems'])).flatMap(([name, asked]) => {
     const isWrite = Array.isArray(asked);
-    return listOf(isWrite ? asked : objectOf(asked)['Keys']).map((member) => {
+    return asList(isWrite ? asked : asObject(asked)['Keys']).map((member) => {
       const single = isWrite ? onlyMemberOf(member) : { Key: member };
       return { name, member, target: targetIn({ ...single, TableName: name }) };
     });
@@ -74,7 +74,7 @@ export function isChosen({ table, index, key }: FaultRule, target: Target): bool
   return (
     (table === undefined || table === target.table) &&
     (index === undefined || index === target.index) &&
-    Object.entries(key ?? {}).every(([name, value]) => isEqual(value, objectOf(attributes[name])))
+    Object.entries(key ?? {}).every(([name, value]) => isEqual(value, asObject(attributes[name])))
   );
 }
 
@@ -89,34 +89,34 @@ export function isEqual(wanted: StreamValue, { S, N, B }: StreamValue): boolean 
 function targetIn(input: Document): Target {
   const { TableName, TableArn, ResourceArn, StreamArn, ShardIterator, IndexName, Key, Item } =
     input;
-  const named = textOf(TableName ?? TableArn ?? ResourceArn ?? StreamArn ?? ShardIterator);
+  const named = asString(TableName ?? TableArn ?? ResourceArn ?? StreamArn ?? ShardIterator);
   return {
     table: /:table\/([^/]+)/.exec(named ?? '')?.[1] ?? named,
-    index: textOf(IndexName),
-    key: Key === undefined ? undefined : (objectOf(Key) as Item),
-    item: Item === undefined ? undefined : (objectOf(Item) as Item),
+    index: asString(IndexName),
+    key: Key === undefined ? undefined : (asObject(Key) as Item),
+    item: Item === undefined ? undefined : (asObject(Item) as Item),
   };
 }
 
 function targetsOfStatement(member: unknown): Target[] {
-  const { Statement, Parameters } = objectOf(member);
-  const summary = summaryOf(textOf(Statement) ?? '', listOf(Parameters));
+  const { Statement, Parameters } = asObject(member);
+  const summary = summaryOf(asString(Statement) ?? '', asList(Parameters));
   if (!summary) return [{ table: undefined }];
   const { fixed, ...common } = summary;
   return fixed.map((item) => ({ ...common, item: JSON.parse(attributeMapText(item)) }));
 }
 
 function equalitiesOf(input: Document): Item {
-  const names = objectOf(input['ExpressionAttributeNames']);
-  const values = objectOf(input['ExpressionAttributeValues']);
-  const terms = keyEqualitiesOf(textOf(input['KeyConditionExpression']) ?? '', names, values);
-  const legacy = Object.entries(objectOf(input['KeyConditions'])).flatMap(([name, condition]) => {
-    const { ComparisonOperator, AttributeValueList } = objectOf(condition);
-    return ComparisonOperator === 'EQ' ? [[name, listOf(AttributeValueList)[0]]] : [];
+  const names = asObject(input['ExpressionAttributeNames']);
+  const values = asObject(input['ExpressionAttributeValues']);
+  const terms = keyEqualitiesOf(asString(input['KeyConditionExpression']) ?? '', names, values);
+  const legacy = Object.entries(asObject(input['KeyConditions'])).flatMap(([name, condition]) => {
+    const { ComparisonOperator, AttributeValueList } = asObject(condition);
+    return ComparisonOperator === 'EQ' ? [[name, asList(AttributeValueList)[0]]] : [];
   });
   return Object.fromEntries([...terms, ...legacy]);
 }
 
 function onlyMemberOf(value: unknown): Document {
-  return objectOf(Object.values(objectOf(value)).find(Boolean));
+  return asObject(Object.values(asObject(value)).find(Boolean));
 }

@@ -24,7 +24,7 @@ import { ALL_HASHES } from '../../state/item/index.ts';
 import { consumerOf, imagesFrom, savedImages } from '../../state/store/index.ts';
 import type { Client } from '../clients/client.ts';
 import { isDone, parsed, type Requests, requestOf } from '../clients/requests.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import { dataReplicasOf } from '../invariants/inspect.ts';
 import { WALL_ORIGIN } from '../process.ts';
 import type { SimRandom } from '../random.ts';
@@ -332,7 +332,7 @@ export class BackupClient {
   }
 
   #count(what: string): void {
-    countIn(this.counts, `backups: ${what}`);
+    increment(this.counts, `backups: ${what}`);
   }
 
   async #manage(random: SimRandom): Promise<void> {

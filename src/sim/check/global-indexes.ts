@@ -29,7 +29,7 @@ export function wantedEntries(shard: number, index: number): Query<GlobalEntry[]
  * Returns the differences between the global indexes and their tables, in words (I7). The world must be at rest: indexes take changes in a
  * moment later.
  */
-export function unlikeTheirTables(world: World): string[] {
+export function indexDifferences(world: World): string[] {
   const node = world.machines.find((machine) => machine.node)?.node;
   const wrong: string[] = [];
   for (const table of node?.map.tables ?? []) {

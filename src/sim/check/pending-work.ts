@@ -1,4 +1,4 @@
-import { nameOf } from '../../base/bytes/index.ts';
+import { toLatin1 } from '../../base/bytes/index.ts';
 import { fromMs } from '../../base/ports/index.ts';
 import type { DataReplica } from '../../cluster/node/index.ts';
 import { CONTROLLER_GROUP, type GroupId, recordWith } from '../../state/controller/index.ts';
@@ -6,7 +6,7 @@ import {
   consumerOf,
   dueEntries,
   dueSeconds,
-  feedOf,
+  feedIdOf,
   type Query,
   type Segment,
 } from '../../state/store/index.ts';
@@ -55,7 +55,7 @@ export const PENDING_WORK = {
           bytesMax: Number.POSITIVE_INFINITY,
         });
         const dueIn = (leader: DataReplica) =>
-          read(leader, due).entries.map(({ second, key }) => `${second} ${nameOf(key)}`);
+          read(leader, due).entries.map(({ second, key }) => `${second} ${toLatin1(key)}`);
         const expired = new Set(dueIn(held));
         return {
           what: `an expired item of table ${table} is not deleted`,
@@ -104,7 +104,7 @@ export const PENDING_WORK = {
     const peers = () =>
       (world.map?.tables ?? []).flatMap(({ replication }) => replication?.peers ?? []);
     return [
-      ...unacknowledged(world, 'another region', (one) => feedOf(one) !== undefined),
+      ...unacknowledged(world, 'another region', (one) => feedIdOf(one) !== undefined),
       // This includes the changes that a copy has to bring, because a journal has lost them.
       ...peers().map(({ feed, region }) => ({
         what: `the changes of ${region} up to ${now} are not known to have arrived`,

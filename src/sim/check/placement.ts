@@ -3,10 +3,10 @@ import {
   countHosts,
   type GroupRecord,
   groupsNeeded,
-  holdersOf,
   nextSteps,
   RecordWeights,
   rebalancingMoves,
+  replicaNodesOf,
   type ShardId,
   type ShardWeight,
   spreadBytes,
@@ -36,7 +36,9 @@ export function misplaced(world: World): string[] {
   for (const { name, node } of machines) {
     if (node && node.map.number !== map.number) wrong.push(`${name} has an old map`);
     for (const { id, group } of node?.replicas.all() ?? []) {
-      const isIts = map.groups.some((one) => one.id === group && holdersOf(one).includes(name));
+      const isIts = map.groups.some(
+        (one) => one.id === group && replicaNodesOf(one).includes(name),
+      );
       if (!isIts) wrong.push(`${name} still has replica ${id} of group ${group}`);
     }
   }

@@ -1,5 +1,5 @@
 import { JUMP_HOLD_MS } from '../../cluster/node/index.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import type { Machine } from '../machine.ts';
 import type { VirtualTime } from '../virtual-time.ts';
 import type { World } from '../world.ts';
@@ -72,7 +72,7 @@ export class Progress {
         );
       await time.pass(POLL_MS);
     }
-    for (const { feature } of all) countIn(this.counts, `progress under load: ${feature}`);
+    for (const { feature } of all) increment(this.counts, `progress under load: ${feature}`);
     for (const { chronicle } of this.#worlds)
       chronicle.tell(`the pending work was done after ${Math.round(time.now - since)} ms`);
     return [];

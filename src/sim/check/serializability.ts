@@ -43,7 +43,7 @@ export function anomalyIn(history: readonly ListTransaction[]): string | undefin
     ({ outcome, steps }) => outcome === 'committed' || steps.some(isSeen),
   );
   const cancelled = done.find(({ outcome }) => outcome === 'cancelled');
-  if (cancelled) return `a cancelled transaction took effect: ${textOf(cancelled)}`;
+  if (cancelled) return `a cancelled transaction took effect: ${formatTransaction(cancelled)}`;
   const writers = new Map<string, Map<number, number>>();
   for (const [i, { steps }] of done.entries()) {
     for (const step of steps) {
@@ -58,7 +58,7 @@ export function anomalyIn(history: readonly ListTransaction[]): string | undefin
   const cycle = cycleIn(after)?.flatMap((node) => done[node] ?? []);
   return (
     cycle &&
-    `each must come before the next, and the last before the first:\n${cycle.map(textOf).join('\n')}`
+    `each must come before the next, and the last before the first:\n${cycle.map(formatTransaction).join('\n')}`
   );
 }
 
@@ -155,7 +155,7 @@ function cycleIn(after: readonly (readonly number[])[]): number[] | undefined {
   return undefined;
 }
 
-function textOf({ steps, outcome, began, ended }: ListTransaction): string {
+function formatTransaction({ steps, outcome, began, ended }: ListTransaction): string {
   const texts = steps.map((step) => {
     if (step.kind === 'append') return `${step.list} += ${step.element}`;
     return step.kind === 'read'

@@ -3,7 +3,7 @@ import { SEES_ALL } from '../../cluster/node/index.ts';
 import { lookupOf } from '../../state/controller/index.ts';
 import { hashOfBound, hashToHex, makeItemKey } from '../../state/item/index.ts';
 import { checkHint, checkShown } from '../check/divided-keys.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import { indexDefinition, tableDefinition } from '../definitions.ts';
 import { changeOfDividedKey, KEY_FAULTS } from '../faults/key-faults.ts';
 import { Operator } from '../faults/operator.ts';
@@ -150,7 +150,7 @@ export class DividedKeyClient implements Client {
     const isDivided = index.shards.some(
       ({ hashStart }) => hashStart > hex && hashOfBound(hashStart) === hex,
     );
-    if (isDivided && hasWaited) countIn(this.counts, 'a key that spans shards was read in full');
+    if (isDivided && hasWaited) increment(this.counts, 'a key that spans shards was read in full');
   }
 
   async #fill(random: SimRandom): Promise<void> {

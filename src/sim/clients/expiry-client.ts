@@ -1,5 +1,5 @@
 import { utf8Text } from '../../base/bytes/index.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import { indexDefinition, tableDefinition } from '../definitions.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
@@ -104,7 +104,7 @@ export class ExpiryClient implements Client {
     if (ending === 'refused') this.#items.push(item);
     if (!isAnswered(ending)) return;
     if (ending.error === undefined) {
-      if (this.#isOver(item)) countIn(this.counts, 'ttl: an item was refreshed after its time');
+      if (this.#isOver(item)) increment(this.counts, 'ttl: an item was refreshed after its time');
       this.#items.push({ pk: item.pk, second });
     } else if (utf8Text(ending.body).includes('ConditionalCheckFailed')) this.#isGone(item);
   }
@@ -132,7 +132,7 @@ export class ExpiryClient implements Client {
   #isGone(item: Known): void {
     const errors = this.#world.allMachines.map(({ mostAheadMs }) => mostAheadMs);
     const aheadMs = errors.sort((a, b) => b - a)[this.#wasAlone ? 0 : 1] ?? 0;
-    countIn(this.counts, 'ttl: an item expired');
+    increment(this.counts, 'ttl: an item expired');
     if (this.#isOver(item, aheadMs)) return;
     const due = item.second === undefined ? 'never' : `at ${1000 * item.second}`;
     throw new Error(`[X2] ${item.pk} expires ${due}, and is gone at ${this.#world.time.wall}`);

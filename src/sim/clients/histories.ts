@@ -68,7 +68,11 @@ export class Histories {
     const called = { client, calledAt, returnedAt: this.nextTime() };
     switch (kindOf(key)) {
       case 'register':
-        this.#registers.add(key, { ...called, input: { kind: 'get' }, output: textOf(item) });
+        this.#registers.add(key, {
+          ...called,
+          input: { kind: 'get' },
+          output: registerValue(item),
+        });
         break;
       case 'list': {
         const output = (item?.['l']?.L ?? []).map(({ S }) => S).join('');
@@ -81,7 +85,11 @@ export class Histories {
         break;
       }
       case 'versioned': {
-        const output = { kind: 'value', value: textOf(item), version: numberOf(item) } as const;
+        const output = {
+          kind: 'value',
+          value: registerValue(item),
+          version: numberOf(item),
+        } as const;
         this.#versioned.add(key, { ...called, input: { kind: 'get' }, output });
       }
     }
@@ -222,7 +230,7 @@ function withoutUnseen(
   });
 }
 
-function textOf(item: Item | undefined): string {
+function registerValue(item: Item | undefined): string {
   return item?.['v']?.S ?? '';
 }
 

@@ -1,6 +1,6 @@
 import { type Item, itemName } from '../items.ts';
 import type { SimRandom } from '../random.ts';
-import { someOf } from '../random.ts';
+import { drawSome } from '../random.ts';
 import { Histories, type LogicalTime } from './histories.ts';
 import { HOT_NUMBER } from './hot-item.ts';
 import type { LargeCaller, Result } from './large-caller.ts';
@@ -16,7 +16,7 @@ import {
   longCondition,
   longUpdate,
   numberOf,
-  textIn,
+  stringAttribute,
 } from './large-table.ts';
 
 const CLIENT = 'large';
@@ -79,7 +79,7 @@ export class LargeItems {
     if (result.kind === 'done' && ReturnValues === 'ALL_OLD') {
       this.#saw(number, result.body.Attributes, calledAt);
     }
-    this.#wrote(number, textIn(version.item, 'v'), result.kind, calledAt);
+    this.#wrote(number, stringAttribute(version.item, 'v'), result.kind, calledAt);
   }
 
   /** A small command that rewrites the item and its entries in all indexes. */
@@ -131,7 +131,7 @@ export class LargeItems {
     const unknown = (left ?? []).map(({ PutRequest }) => numberOf(PutRequest.Item));
     for (const { number, item } of versions) {
       const kind = unknown.includes(number) ? 'unknown' : result.kind;
-      this.#wrote(number, textIn(item, 'v'), kind, calledAt);
+      this.#wrote(number, stringAttribute(item, 'v'), kind, calledAt);
     }
   }
 
@@ -148,7 +148,8 @@ export class LargeItems {
     };
     const calledAt = this.#histories.nextTime();
     const { kind } = await this.#caller.send('TransactWriteItems', parameters, random);
-    for (const { number, item } of versions) this.#wrote(number, textIn(item, 'v'), kind, calledAt);
+    for (const { number, item } of versions)
+      this.#wrote(number, stringAttribute(item, 'v'), kind, calledAt);
   }
 
   /** Resolves with whether the item was read. */
@@ -210,7 +211,7 @@ export class LargeItems {
   #several(count: number, bytes: number, random: SimRandom): Version[] {
     const indexes = count * bytes <= 1024 * 1024 ? random.pick([1, 2]) : 0;
     const plan = { bytes, filling: 'text', indexes } as const;
-    const numbers = someOf(NUMBERS.slice(0, Math.max(count, 2 * FEW)), count, random);
+    const numbers = drawSome(NUMBERS.slice(0, Math.max(count, 2 * FEW)), count, random);
     return numbers.map((number) => this.#version(number, plan, random));
   }
 
@@ -234,13 +235,13 @@ export class LargeItems {
 
   #saw(number: number, item: Attributes | undefined, calledAt: LogicalTime): void {
     if (item) {
-      const sent = this.#versions.get(textIn(item, 'put'))?.item ?? {};
+      const sent = this.#versions.get(stringAttribute(item, 'put'))?.item ?? {};
       const fixed = ({ v: _, ranking: __, ...M }: Attributes) => ({ M });
       if (numberOf(item) !== number || !isSame(fixed(item), fixed(sent))) {
         throw new Error(`[D1] the large item ${number} is not as any put has sent it`);
       }
     }
-    const register = item && ({ v: { S: textIn(item, 'v') } } as unknown as Item);
+    const register = item && ({ v: { S: stringAttribute(item, 'v') } } as unknown as Item);
     this.#histories.saw(CLIENT, nameOf(number), register, calledAt);
   }
 

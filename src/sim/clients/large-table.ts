@@ -108,17 +108,17 @@ export class LargeTable {
     const room = plan.bytes - sizeOfAll(item) - 'filling'.length - 'padding'.length;
     if (room >= 1024) item['filling'] = filled(plan.filling, room, random);
     const rest = plan.bytes - sizeOfAll(item) - 'padding'.length;
-    item['padding'] = { S: textOf(Math.max(0, rest), random) };
+    item['padding'] = { S: randomText(Math.max(0, rest), random) };
     return item;
   }
 }
 
 /** The number that {@link LargeTable.keyOf} has put into the key of an item. */
 export function numberOf(item: Attributes): number {
-  return Number(textIn(item, 'sk').replace(/^-+/, ''));
+  return Number(stringAttribute(item, 'sk').replace(/^-+/, ''));
 }
 
-export function textIn(item: Attributes | undefined, name: string): string {
+export function stringAttribute(item: Attributes | undefined, name: string): string {
   const value = item?.[name];
   return value && 'S' in value ? value.S : '';
 }
@@ -160,7 +160,7 @@ function padded(number: number, bytes: number): { S: string } {
   return { S: String(number).padStart(bytes, '-') };
 }
 
-function textOf(length: number, random: SimRandom): string {
+function randomText(length: number, random: SimRandom): string {
   return ''.padEnd(length, `${random.uint32().toString(36)} `);
 }
 
@@ -170,7 +170,7 @@ function filled(filling: Filling, bytes: number, random: SimRandom): Value {
     Array.from({ length: Math.floor((bytes - 3) / each) }, (_, i) => make(i));
   switch (filling) {
     case 'text':
-      return { S: textOf(bytes >> 1, random) };
+      return { S: randomText(bytes >> 1, random) };
     case 'escapes':
       return { S: '\u0001'.repeat(bytes) };
     case 'booleans': {
@@ -181,7 +181,7 @@ function filled(filling: Filling, bytes: number, random: SimRandom): Value {
       return { SS: many(32, (i) => `${random.below(1000)} ${i}`.padEnd(32, '.')) };
     case 'maps': {
       // The list is the first level, and the string the last one.
-      let deep: Value = { S: textOf(200, random) };
+      let deep: Value = { S: randomText(200, random) };
       for (let level = 2; level < DEPTH_MAX; level++) {
         deep = level % 2 ? { L: [deep] } : { M: { inner: deep } };
       }

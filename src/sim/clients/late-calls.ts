@@ -3,7 +3,7 @@ import { type Request, requestOf } from './requests.ts';
 
 export const LATE_TABLE = 'retried';
 
-export function creationOf(TableName: string): Request {
+export function createTableRequest(TableName: string): Request {
   return requestOf('CreateTable', tableDefinition(TableName, { pk: 'S' }, ['pk']));
 }
 

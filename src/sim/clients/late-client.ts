@@ -1,8 +1,14 @@
 import { utf8Text } from '../../base/bytes/index.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import type { SimRandom } from '../random.ts';
 import type { Client } from './client.ts';
-import { creationOf, LATE_CALLS, LATE_TABLE, type LateCall, tagCall } from './late-calls.ts';
+import {
+  createTableRequest,
+  LATE_CALLS,
+  LATE_TABLE,
+  type LateCall,
+  tagCall,
+} from './late-calls.ts';
 import { type Ending, isAnswered, isDone, type Request, type Requests, uuid } from './requests.ts';
 
 const HELD_MAX = 40;
@@ -47,7 +53,7 @@ export class LateClient implements Client {
     const tags = await this.#requests.send(held.read, random);
     if (isAnswered(tags) && utf8Text(tags.body).includes(id))
       throw new Error(`[S10] the retry of TagResource has set the tag ${id} again`);
-    countIn(this.counts, 'retries on tables after a newer change');
+    increment(this.counts, 'retries on tables after a newer change');
   }
 
   /** Makes a call whose first or second attempt is held back, and then a newer one. Resolves with whether both got their responses. */
@@ -61,7 +67,7 @@ export class LateClient implements Client {
     const call = { id, attempts: held.attempt };
     const ending = await this.#requests.send({ ...held.call, call }, random);
     if (lacksTable(ending)) {
-      await this.#requests.send(creationOf(LATE_TABLE), random);
+      await this.#requests.send(createTableRequest(LATE_TABLE), random);
       return false;
     }
     if (!isFinal(ending) || !isDone(await this.#requests.send(held.newer, random))) return false;
@@ -83,7 +89,7 @@ export class LateClient implements Client {
         throw new Error(
           `[S8] attempt ${held.attempt} of ${held.kind} came ${delayMs / 60_000} minutes after its retry, and changed ${before} to ${after}`,
         );
-      countIn(this.counts, `late attempts: after ${delayMs / 60_000} minutes`);
+      increment(this.counts, `late attempts: after ${delayMs / 60_000} minutes`);
     }
   }
 

@@ -3,7 +3,7 @@ import { hexU32, utf8, utf8Text } from '../../base/bytes/index.ts';
 import { wait } from '../../base/ports/index.ts';
 import { FENCE_MS } from '../../base/timing/index.ts';
 import type { AnsweredBy } from '../check/own-writes.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
@@ -126,11 +126,11 @@ export class Requests {
         const request = { target, invocationId, attempt, body };
         const response = await this.#ask(machine, request);
         if (response && response.status < 500 && !isRefusal(response)) {
-          countIn(this.outcomes, 'answered');
-          countIn(this.answered, operation);
+          increment(this.outcomes, 'answered');
+          increment(this.answered, operation);
           return response;
         }
-        countIn(this.outcomes, response ? (response.error as string) : 'lost');
+        increment(this.outcomes, response ? (response.error as string) : 'lost');
         if (!response || !isRefusal(response)) mayBeDone = true;
       }
       if (this.#stopped && !mayBeDone) return 'refused';

@@ -1,6 +1,6 @@
 import { utf8Text } from '../../base/bytes/index.ts';
 import { DISTANCE_FUNCTIONS, type DistanceFunction } from '../../state/item/index.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import { attributeDefinitions, tableDefinition } from '../definitions.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
@@ -139,7 +139,7 @@ export class VectorClient implements Client {
     const fault = faultOf(search, SearchResults, possible);
     if (fault) throw new Error(`[I9] a search of ${search.index.name} ${fault}`);
     const kind = `vectors: a ${isFresh ? 'fresh' : 'possibly stale'} search was checked`;
-    countIn(this.counts, kind);
+    increment(this.counts, kind);
   }
 
   async #createTable(random: SimRandom): Promise<void> {

@@ -60,14 +60,14 @@ export class Activity {
     const machine = this.#machine();
     const random = this.#random;
     const operator = this.#operator;
-    const scene = { machine, random, operator };
+    const context = { machine, random, operator };
     const name = random.pick(NAMES);
     const table = this.#tables(machine).find(({ spec }) => spec.name === name);
     const changes = {
-      'a move': () => RESHARDING['move-shard'](scene),
-      'another move': () => RESHARDING['move-shard'](scene),
-      'a split': () => RESHARDING['split-shard'](scene),
-      'a merge': () => RESHARDING['merge-shards'](scene),
+      'a move': () => RESHARDING['move-shard'](context),
+      'another move': () => RESHARDING['move-shard'](context),
+      'a split': () => RESHARDING['split-shard'](context),
+      'a merge': () => RESHARDING['merge-shards'](context),
       'a table': () => (table ? this.#delete(machine, table) : this.#create(machine, name)),
       'an index': () => {
         if (!table) this.#create(machine, name);

@@ -1,8 +1,8 @@
 import { invariant } from '../../base/invariant/index.ts';
 import { isRunning } from '../../cluster/node/index.ts';
 import { unerased } from '../check/dropped.ts';
+import type { Fault } from './fault-context.ts';
 import { isUp } from './process-faults.ts';
-import type { Fault } from './scene.ts';
 
 const POLL_MS = 20;
 const CANCEL_MS = [0, 2_000] as const;

@@ -3,10 +3,10 @@ import { SEES_ALL } from '../../cluster/node/index.ts';
 import {
   CONTROLLER_GROUP,
   type ControllerOutcome,
-  holdersOf,
+  replicaNodesOf,
 } from '../../state/controller/index.ts';
 import { RecoveryCheck } from '../check/recovery.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
 import { Activity } from './activity.ts';
@@ -67,13 +67,13 @@ export class Disaster {
     }
     const named = outcome?.kind === 'done' ? (outcome.findings ?? []).join('\n') : undefined;
     this.#world.chronicle.tell(`${lost.join(', ')} are forgotten: ${named}`);
-    countIn(this.counts, 'nodes were forgotten');
-    if (named?.includes('older copy')) countIn(this.counts, 'a range went back to an older copy');
-    if (named?.includes('is kept as')) countIn(this.counts, 'a table without a name was kept');
+    increment(this.counts, 'nodes were forgotten');
+    if (named?.includes('older copy')) increment(this.counts, 'a range went back to an older copy');
+    if (named?.includes('is kept as')) increment(this.counts, 'a table without a name was kept');
     const holes = await this.#holes(lost);
     const wrong = this.#check.faults(holes, named);
     for (const { shard } of holes) {
-      countIn(this.counts, 'a hole was reopened');
+      increment(this.counts, 'a hole was reopened');
       this.#operator.reopen(shard);
     }
     return { isRecovered: true, wrong };
@@ -124,15 +124,15 @@ export class Disaster {
   #victims(away: string): readonly string[] {
     const random = this.#random;
     const groups = this.#world.map?.groups ?? [];
-    const controllers = groups.filter(({ id }) => id === CONTROLLER_GROUP).flatMap(holdersOf);
+    const controllers = groups.filter(({ id }) => id === CONTROLLER_GROUP).flatMap(replicaNodesOf);
     const keeper = controllers.includes(away) ? away : random.pick(controllers);
     const mayGo = (name: string) => name !== away && name !== keeper;
     const hit = groups.flatMap((group) => {
       const needed = Math.max(2, Math.ceil(group.replicas.length / 2));
-      const some = holdersOf(group).filter(mayGo).slice(0, needed);
+      const some = replicaNodesOf(group).filter(mayGo).slice(0, needed);
       return some.length === needed ? [some] : [];
     });
-    const all = [...new Set(groups.flatMap(holdersOf))].filter(mayGo);
+    const all = [...new Set(groups.flatMap(replicaNodesOf))].filter(mayGo);
     const most = hit.length > 0 ? random.pick(hit) : all;
     return [...new Set([...most, ...(all.length > 0 && random.once(4) ? [random.pick(all)] : [])])];
   }
@@ -155,7 +155,7 @@ export class Disaster {
         await world.run(random.between(...CRASH_AFTER_MS));
         const crashing = random.pick(world.machines);
         if (crashing.isRunning) crashing.powerOff();
-        countIn(this.counts, 'a node crashed during nodes forget');
+        increment(this.counts, 'a node crashed during nodes forget');
       }
       outcome = await world.settle(asked);
       const reason = outcome?.kind === 'refused' ? outcome.reason : '';

@@ -1,8 +1,8 @@
 import { SECTOR_BYTES, type Transfer } from '../../storage/engine/index.ts';
 import type { Backup, Machine } from '../machine.ts';
+import { type Fault, type FaultContext, HOLD_MS } from './fault-context.ts';
 import { canDoWithout } from './operator.ts';
 import { isUp } from './process-faults.ts';
-import { type Fault, HOLD_MS, type Scene } from './scene.ts';
 
 /**
  * The age at which a copy of a disk is used, in milliseconds. It is longer than a node needs to write down the progress of the
@@ -78,9 +78,9 @@ export const DISK_FAULTS = {
   },
 
   /** The machine was cloned some time ago. The clone is switched on beside it for a while (F28). */
-  double: (scene) => {
-    const { world, name, random, until, happened } = scene;
-    withOldCopy(scene, (backup) => {
+  double: (context) => {
+    const { world, name, random, until, happened } = context;
+    withOldCopy(context, (backup) => {
       const twin = world.twinOf(name, backup);
       until(random.between(...TWIN_MS), () => {
         if (twin.isRunning) twin.powerOff();
@@ -101,10 +101,10 @@ export const DISK_FAULTS = {
    * One of the small files with the node's records is lost. This must lose no data, since there is a copy, or the cluster has the
    * same information.
    */
-  'lose-record': (scene) =>
-    whileOff(scene, ({ disk }) => {
+  'lose-record': (context) =>
+    whileOff(context, ({ disk }) => {
       const records = disk.paths().filter((path) => !path.includes('/'));
-      disk.lose(scene.random.pick(records));
+      disk.lose(context.random.pick(records));
     }),
 
   /** The next snapshot that the machine sends gets a wrong bit. Its follower must ask for another one. */
@@ -133,25 +133,25 @@ export const DAMAGE = {
     return true;
   },
 
-  'cut-log': (scene) => {
-    const { disk } = scene.machine;
-    return onOldSegment(scene, (path) => {
-      disk.cut(path, scene.random.below(disk.content(path).length));
+  'cut-log': (context) => {
+    const { disk } = context.machine;
+    return onOldSegment(context, (path) => {
+      disk.cut(path, context.random.below(disk.content(path).length));
     });
   },
 
   /** The log is lost while the engine still exists. The votes are lost with it (F29). */
-  'lose-whole-log': (scene) =>
-    whileOff(scene, (machine) => {
+  'lose-whole-log': (context) =>
+    whileOff(context, (machine) => {
       for (const path of logOf(machine)) machine.disk.lose(path);
     }),
 
   /** The engine is lost while the log still exists. */
-  'lose-engine': (scene) => whileOff(scene, (machine) => machine.loseEngine()),
+  'lose-engine': (context) => whileOff(context, (machine) => machine.loseEngine()),
 
-  'lose-log': (scene) => onOldSegment(scene, (path) => scene.machine.disk.lose(path)),
-  misdirect: (scene) => onWrongSector(scene, 'write'),
-  misread: (scene) => onWrongSector(scene, 'read'),
+  'lose-log': (context) => onOldSegment(context, (path) => context.machine.disk.lose(path)),
+  misdirect: (context) => onWrongSector(context, 'write'),
+  misread: (context) => onWrongSector(context, 'read'),
 
   'damage-engine': ({ machine: { engine }, random }) => {
     const key = engine.someKey(random.uint32());
@@ -161,10 +161,10 @@ export const DAMAGE = {
   },
 
   /** The machine gets an old copy of its own disk (F28). */
-  restore: (scene) => {
-    const { world, machine, name, startLater, operator, happened } = scene;
-    withOldCopy(scene, (backup) => {
-      if (scene.damaged !== undefined || operator.isReplacing) return;
+  restore: (context) => {
+    const { world, machine, name, startLater, operator, happened } = context;
+    withOldCopy(context, (backup) => {
+      if (context.damaged !== undefined || operator.isReplacing) return;
       if (operator.needs(name) || !canDoWithout(world, name)) return;
       world.powerOff(name);
       machine.restore(backup);
@@ -194,7 +194,7 @@ export const DAMAGE = {
  * form a majority with the copy.
  */
 function withOldCopy(
-  { world, machine, name, random, later }: Scene,
+  { world, machine, name, random, later }: FaultContext,
   use: (backup: Backup) => void,
 ): void {
   if (!isUp(machine)) return;
@@ -218,7 +218,7 @@ function logOf({ disk }: Machine): string[] {
  * log cannot know that it ever existed.
  */
 function onOldSegment(
-  { world, machine, name, random, startLater }: Scene,
+  { world, machine, name, random, startLater }: FaultContext,
   happen: (path: string) => void,
 ): boolean {
   const paths = logOf(machine).slice(0, -2);
@@ -233,13 +233,13 @@ function onOldSegment(
  * Lets one transfer of the log write to or read from a wrong sector. This does not happen during a start, in which it would look
  * like the end of the log.
  */
-function onWrongSector(scene: Scene, kind: Transfer['kind']): boolean {
-  const { machine, random } = scene;
+function onWrongSector(context: FaultContext, kind: Transfer['kind']): boolean {
+  const { machine, random } = context;
   if (!isUp(machine)) return false;
   const { disk, starts } = machine;
   const path = random.pick(logOf(machine));
   const position = SECTOR_BYTES * random.below(disk.content(path).length / SECTOR_BYTES);
-  return lieOnce(scene, (transfer) => {
+  return lieOnce(context, (transfer) => {
     if (machine.starts !== starts || transfer.kind !== kind || transfer.path !== path) {
       return undefined;
     }
@@ -249,7 +249,7 @@ function onWrongSector(scene: Scene, kind: Transfer['kind']): boolean {
 
 /** Changes one transfer within a certain time. The fault is counted when it happens. */
 function lieOnce(
-  { machine: { disk }, until, happened }: Scene,
+  { machine: { disk }, until, happened }: FaultContext,
   lie: (transfer: Transfer) => Transfer | undefined,
 ): boolean {
   const once = (transfer: Transfer) => {
@@ -268,7 +268,7 @@ function lieOnce(
 
 /** Switches off a machine that is up, harms it, and has it started later. */
 function whileOff(
-  { world, machine, name, startLater }: Scene,
+  { world, machine, name, startLater }: FaultContext,
   harm: (machine: Machine) => void,
 ): boolean {
   if (!isUp(machine)) return false;

@@ -9,7 +9,7 @@ const LYING_DISK = /damaged|injected|refused/;
 const STANDS_BACK = /is quarantined/;
 
 /** Reports processes that exited on their own for any reason other than a disk fault. */
-export function blameExits(
+export function reportUnexpectedExits(
   world: World,
   faults: Faults | undefined,
   blame: (kind: 'correctness' | 'crash', what: string) => void,
@@ -22,13 +22,13 @@ export function blameExits(
     for (const { kind, reason, error } of exits) {
       const isPromise = error instanceof InvariantError;
       if (kind === 'failed' && (isPromise || !expected.test(reason))) {
-        blame(isPromise ? 'correctness' : 'crash', `${name}: ${textOf(error)}`);
+        blame(isPromise ? 'correctness' : 'crash', `${name}: ${errorText(error)}`);
       }
       if (/differs from the majority/.test(reason)) blame('correctness', `[S3] ${name}: ${reason}`);
     }
   }
 }
 
-export function textOf(error: unknown): string {
+export function errorText(error: unknown): string {
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

@@ -1,15 +1,15 @@
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
 import { COMPACTION } from './compaction.ts';
 import { DAMAGE, DISK_FAULTS } from './disk-faults.ts';
+import { type Fault, type FaultContext, HOLD_MS, type Way } from './fault-context.ts';
 import { HOST_FAULTS } from './host-faults.ts';
 import { KEY_FAULTS } from './key-faults.ts';
 import { MEMBER_FAULTS } from './member-faults.ts';
 import { NETWORK_FAULTS } from './network-faults.ts';
 import { canDoWithout, type Operator } from './operator.ts';
 import { PROCESS_FAULTS } from './process-faults.ts';
-import { type Fault, HOLD_MS, type Scene, type Way } from './scene.ts';
 import { SLOWNESS } from './slowness.ts';
 import { UNEQUAL_DISKS } from './unequal-disks.ts';
 import { REPLACED, VOLUME_FAULTS } from './volume-faults.ts';
@@ -157,12 +157,12 @@ export class Faults {
     const others = this.#world.others(name);
     const happened = () => {
       if (isDamage) this.#hasDamaged = true;
-      countIn(this.counts, kind);
+      increment(this.counts, kind);
       this.#world.chronicle.tell(`${kind}, of ${name}`);
     };
     const other = others.length > 0 ? this.#random.pick(others) : name;
     const fault: Fault = TABLE[kind];
-    if (fault(this.#scene(name, other, names, happened))) happened();
+    if (fault(this.#context(name, other, names, happened))) happened();
   }
 
   /** Whether a disk may lose data now. The other machines must have all data. */
@@ -173,7 +173,12 @@ export class Faults {
     return canDoWithout(this.#world, sick) && !this.#operator.needs(sick);
   }
 
-  #scene(name: string, other: string, names: readonly string[], happened: () => void): Scene {
+  #context(
+    name: string,
+    other: string,
+    names: readonly string[],
+    happened: () => void,
+  ): FaultContext {
     const world = this.#world;
     const random = this.#random;
     const faults = this;

@@ -1,4 +1,4 @@
-import type { Fault } from './scene.ts';
+import type { Fault } from './fault-context.ts';
 
 /** The longest time for which a host is down, in milliseconds. It is often above `replaceAfterMs`. */
 const AWAY_MS = [50, 25_000] as const;

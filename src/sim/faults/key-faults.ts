@@ -4,12 +4,12 @@ import { boundIn, isBound, isLongBound, separatingLength } from '../../state/ite
 import { keysOf } from '../check/divided-keys.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
-import type { Fault, Scene } from './scene.ts';
+import type { Fault, FaultContext } from './fault-context.ts';
 
 /** The number of long bounds in an index at which no further one is made. */
 const BOUNDS_MAX = 6;
 
-type KeyScene = Pick<Scene, 'world' | 'machine' | 'random' | 'operator'>;
+type KeyScene = Pick<FaultContext, 'world' | 'machine' | 'random' | 'operator'>;
 
 export const KEY_FAULTS = {
   /** A shard of a global index is split at one of its entries, just after it, or between two. Below its level, this must be refused. */

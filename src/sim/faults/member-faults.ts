@@ -1,7 +1,7 @@
 import { hexU32 } from '../../base/bytes/index.ts';
-import { type GroupId, holdersOf, type NodeName } from '../../state/controller/index.ts';
+import { type GroupId, type NodeName, replicaNodesOf } from '../../state/controller/index.ts';
+import { both, type Fault, type FaultContext } from './fault-context.ts';
 import { PROCESS_FAULTS } from './process-faults.ts';
-import { both, type Fault, type Scene } from './scene.ts';
 
 /** The time after which groups that left join again, in milliseconds. */
 const AWAY_MS = [200, 8_000] as const;
@@ -52,17 +52,17 @@ export const RESHARDING = {
     return true;
   },
 } as const satisfies Readonly<
-  Record<string, (scene: Pick<Scene, 'machine' | 'random' | 'operator'>) => boolean>
+  Record<string, (context: Pick<FaultContext, 'machine' | 'random' | 'operator'>) => boolean>
 >;
 
 /** Changes that an operator or the controller requests while other faults are active. */
 export const MEMBER_FAULTS = {
   /** A replica of some group moves to a node that does not have one. */
-  'move-replica': (scene) => moveReplica(scene) !== undefined,
+  'move-replica': (context) => moveReplica(context) !== undefined,
   /** Like `move-replica`, and the new replica or the leader of the group is cut off during the change. */
-  'cut-at-change': (scene) => {
-    const { world, random, later, cut, happened } = scene;
-    const move = moveReplica(scene);
+  'cut-at-change': (context) => {
+    const { world, random, later, cut, happened } = context;
+    const move = moveReplica(context);
     if (!move) return false;
     const isNewcomer = random.once(2);
     later(random.between(...CUT_AFTER_MS), () => {
@@ -80,9 +80,9 @@ export const MEMBER_FAULTS = {
    * Like `move-replica`, and a node stops in good order when the change has just been completed: that of the new replica, of the
    * old one, or of the leader.
    */
-  'stop-at-change': (scene) => {
-    const { world, random, later, happened } = scene;
-    const move = moveReplica(scene);
+  'stop-at-change': (context) => {
+    const { world, random, later, happened } = context;
+    const move = moveReplica(context);
     if (!move) return false;
     const { group: id, from, to } = move;
     const poll = (polls: number) =>
@@ -93,15 +93,15 @@ export const MEMBER_FAULTS = {
         if (!isOver) return;
         const name = random.pick([from, to, world.leader(id)?.name ?? to]);
         const machine = world.machines.find((one) => one.name === name);
-        if (machine && PROCESS_FAULTS.stop({ ...scene, machine, name })) happened();
+        if (machine && PROCESS_FAULTS.stop({ ...context, machine, name })) happened();
       });
     poll(0);
     return false;
   },
   /** Like `move-replica`, and another node of the group is drained during the change, which may redirect it. */
-  'drain-at-change': (scene) => {
-    const { world, random, later, operator, damaged, happened } = scene;
-    const move = moveReplica(scene);
+  'drain-at-change': (context) => {
+    const { world, random, later, operator, damaged, happened } = context;
+    const move = moveReplica(context);
     if (!move) return false;
     later(random.between(...CUT_AFTER_MS), () => {
       const { replicas = [] } = world.map?.groups.find(({ id }) => id === move.group) ?? {};
@@ -153,13 +153,13 @@ interface Move {
   readonly to: NodeName;
 }
 
-function moveReplica(scene: Scene): Move | undefined {
-  const { random, machine, names, damaged, operator } = scene;
+function moveReplica(context: FaultContext): Move | undefined {
+  const { random, machine, names, damaged, operator } = context;
   const groups = machine.node?.map.groups ?? [];
   if (groups.length === 0) return undefined;
   const group = random.pick(groups);
   const { id, replicas, changing } = group;
-  const holders = holdersOf(group);
+  const holders = replicaNodesOf(group);
   const free = names.filter((name) => !holders.includes(name) && name !== damaged);
   if (free.length === 0 || changing) return undefined;
   const from = random.pick(replicas).node;

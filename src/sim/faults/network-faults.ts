@@ -1,5 +1,5 @@
 import type { Weather } from '../network.ts';
-import { both, type Fault, HOLD_MS, type Scene, someGroup } from './scene.ts';
+import { both, type Fault, type FaultContext, HOLD_MS, someGroup } from './fault-context.ts';
 
 const WEATHER_MS = [1_000, 10_000] as const;
 
@@ -12,9 +12,9 @@ export const NETWORK_FAULTS = {
     return true;
   },
 
-  'isolate-leader': (scene) => {
-    const { world, random, cut } = scene;
-    const leader = world.leader(someGroup(scene));
+  'isolate-leader': (context) => {
+    const { world, random, cut } = context;
+    const leader = world.leader(someGroup(context));
     if (!leader) return false;
     // Sometimes the cut is long, so that the leader must find out by itself that it does not lead any more.
     const ms = random.once(4) ? random.between(4_000, 12_000) : undefined;
@@ -28,9 +28,9 @@ export const NETWORK_FAULTS = {
   },
 
   /** A leader transfers its leadership and does not hear the result. */
-  'cut-at-transfer': (scene) => {
-    const { world, cut } = scene;
-    const group = someGroup(scene);
+  'cut-at-transfer': (context) => {
+    const { world, cut } = context;
+    const group = someGroup(context);
     const leader = world.leader(group);
     const replica = leader?.created?.replicas.get(group);
     const next = replica?.raft.config.incoming.find(({ id }) => id !== replica.id);
@@ -113,19 +113,19 @@ export const NETWORK_FAULTS = {
     return true;
   },
 
-  loss(scene) {
-    const { world, random } = scene;
+  loss(context) {
+    const { world, random } = context;
     const lossAt = random.once(2) ? random.pick(world.machines).name : undefined;
     world.network.weather = { ...world.network.weather, lossAt };
-    return weather(scene, { lossOnceIn: 5 + random.below(50) });
+    return weather(context, { lossOnceIn: 5 + random.below(50) });
   },
-  tail: (scene) => weather(scene, { tailOnceIn: 10 + scene.random.below(100) }),
-  corrupt: (scene) => weather(scene, { corruptOnceIn: 100 + scene.random.below(1_000) }),
-  reset: (scene) => weather(scene, { resetOnceIn: 100 + scene.random.below(1_000) }),
+  tail: (context) => weather(context, { tailOnceIn: 10 + context.random.below(100) }),
+  corrupt: (context) => weather(context, { corruptOnceIn: 100 + context.random.below(1_000) }),
+  reset: (context) => weather(context, { resetOnceIn: 100 + context.random.below(1_000) }),
 } as const satisfies Readonly<Record<string, Fault>>;
 
 function weather(
-  { world, random, until }: Scene,
+  { world, random, until }: FaultContext,
   change: Partial<Omit<Weather, 'lossAt'>>,
 ): boolean {
   const { network } = world;

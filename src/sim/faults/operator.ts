@@ -16,7 +16,7 @@ import {
   REPLICAS,
   type ShardId,
 } from '../../state/controller/index.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
@@ -88,7 +88,7 @@ export class Operator {
     this.#begin(async () => {
       const name = this.#newMachine();
       while (!this.#isMember(name)) await wait(this.#world.time, POLL_MS);
-      countIn(this.counts, 'a node joined');
+      increment(this.counts, 'a node joined');
     });
     return true;
   }
@@ -102,7 +102,7 @@ export class Operator {
       await this.#retryUntilDone(() => ({ kind: 'drain-node', node: this.#alone(name) }));
       await this.#remove(name);
       this.#draining = undefined;
-      countIn(this.counts, 'a drained node was removed');
+      increment(this.counts, 'a drained node was removed');
       await wait(this.#world.time, this.#random.between(...LINGER_MS));
       this.#world.takeAway(name);
     });
@@ -140,7 +140,7 @@ export class Operator {
 
   /** Runs a task, during which no machine is added or removed, and counts its result. */
   undertake(task: () => Promise<OperatorAction>): void {
-    this.#begin(async () => countIn(this.counts, await task()));
+    this.#begin(async () => increment(this.counts, await task()));
   }
 
   /** Lets groups leave for a while. The request may get lost. */
@@ -268,7 +268,7 @@ export class Operator {
       const successor = this.#newMachine();
       await this.#remove(lost, () => this.#isMember(successor) && this.#lacksHosts(lost));
       this.#isReplacing = false;
-      countIn(this.counts, 'a lost node was replaced');
+      increment(this.counts, 'a lost node was replaced');
     });
   }
 

@@ -1,6 +1,6 @@
 import { FLOOR_LEVEL } from '../../base/levels/index.ts';
 import type { Machine } from '../machine.ts';
-import { both, type Fault, HOLD_MS, type Scene, someGroup } from './scene.ts';
+import { both, type Fault, type FaultContext, HOLD_MS, someGroup } from './fault-context.ts';
 
 /**
  * The duration of a suspension, in milliseconds. After the short one, the others continue as before. After the long one, they have
@@ -21,9 +21,9 @@ export const PROCESS_FAULTS = {
   },
 
   /** Kills each new leader of a group for some time. */
-  'kill-leaders': (scene) => {
-    const { world, random, later, startLater } = scene;
-    const group = someGroup(scene);
+  'kill-leaders': (context) => {
+    const { world, random, later, startLater } = context;
+    const group = someGroup(context);
     for (let at = 0; at < 8_000; at += random.between(300, 1_500)) {
       later(at, () => {
         const leader = world.leader(group)?.name;
@@ -52,13 +52,13 @@ export const PROCESS_FAULTS = {
   },
 
   /** The power fails when a replica has entered a new term. The promises of this moment have not been written yet. */
-  'power-at-vote': (scene) => powerAtChange(scene, termsOf, scene.name),
+  'power-at-vote': (context) => powerAtChange(context, termsOf, context.name),
 
   /** The power of some machine fails when a replica has taken or freed a lock, in the middle of a transaction. */
-  'power-at-lock': (scene) => powerAtChange(scene, locksOf, scene.random.pick(scene.names)),
+  'power-at-lock': (context) => powerAtChange(context, locksOf, context.random.pick(context.names)),
 
-  'power-at-write': (scene) => powerAtStep(scene, 'disk', 60),
-  'power-at-commit': (scene) => powerAtStep(scene, 'engine', 12),
+  'power-at-write': (context) => powerAtStep(context, 'disk', 60),
+  'power-at-commit': (context) => powerAtStep(context, 'engine', 12),
 
   'crash-loop': ({ world, machine, name, random, later }) => {
     for (let i = 0; i < 4; i++) {
@@ -69,14 +69,14 @@ export const PROCESS_FAULTS = {
     return true;
   },
 
-  pause: (scene) => pauseFor(scene, HOLD_MS),
+  pause: (context) => pauseFor(context, HOLD_MS),
   /** A long pause, through which requests wait unread in the sockets. */
-  freeze: (scene) => {
-    const { world, machine, random } = scene;
+  freeze: (context) => {
+    const { world, machine, random } = context;
     if (!isUp(machine) || world.machines.some(({ process }) => process?.isPaused)) return false;
-    return pauseFor(scene, random.once(4) ? SLEEP_MS : FREEZE_MS);
+    return pauseFor(context, random.once(4) ? SLEEP_MS : FREEZE_MS);
   },
-  'loop-stall': (scene) => pauseFor(scene, [20, 400]),
+  'loop-stall': (context) => pauseFor(context, [20, 400]),
 
   /**
    * The machine is suspended: its monotonic clock stops, and those of the others continue. It is cut off from the network
@@ -161,7 +161,7 @@ export function isUp({ isRunning, process, node }: Machine): boolean {
 
 /** The power fails after or during one of the next steps of the disk or the engine (F17). */
 function powerAtStep(
-  { world, machine, name, random, later, until, startLater }: Scene,
+  { world, machine, name, random, later, until, startLater }: FaultContext,
   what: 'disk' | 'engine',
   stepsMax: number,
 ): boolean {
@@ -184,7 +184,10 @@ function powerAtStep(
   return true;
 }
 
-function pauseFor({ world, name, random, until }: Scene, ms: readonly [number, number]): boolean {
+function pauseFor(
+  { world, name, random, until }: FaultContext,
+  ms: readonly [number, number],
+): boolean {
   world.pause(name);
   until(random.between(...ms), () => world.resume(name));
   return true;
@@ -197,7 +200,7 @@ function termsOf({ created }: Machine): string | undefined {
 
 /** Switches the victim off as soon as something changes on the machine of the scene. `look` returns undefined if that does not run. */
 function powerAtChange(
-  { world, machine, later, startLater }: Scene,
+  { world, machine, later, startLater }: FaultContext,
   look: (machine: Machine) => unknown,
   victim: string,
 ): boolean {

@@ -1,4 +1,4 @@
-import type { Work } from '../../storage/engine/index.ts';
+import type { WorkCounter } from '../../storage/engine/index.ts';
 import type { Machine } from '../machine.ts';
 import type { SimProcess } from '../process.ts';
 import type { World } from '../world.ts';
@@ -8,7 +8,7 @@ const MS_PER_BYTE = 50e-6;
 const MS_PER_KEY = 2e-3;
 
 /**
- * Lets the work of nodes take virtual time (`Work`). The clock of a process advances while its code reads and writes, and afterwards the
+ * Lets the work of nodes take virtual time (`WorkCounter`). The clock of a process advances while its code reads and writes, and afterwards the
  * process handles nothing until the world has caught up with it.
  */
 export class Processors {
@@ -114,6 +114,6 @@ class Processor {
   }
 }
 
-function msFor({ keys, bytes }: Work): number {
+function msFor({ keys, bytes }: WorkCounter): number {
   return MS_PER_KEY * keys + MS_PER_BYTE * bytes;
 }

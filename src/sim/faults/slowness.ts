@@ -1,5 +1,5 @@
+import { both, type Fault, type Way } from './fault-context.ts';
 import { Processors } from './processors.ts';
-import { both, type Fault, type Way } from './scene.ts';
 
 /** The duration of these faults, in milliseconds. Queues need some time to grow. */
 const SLOW_MS = [2_000, 15_000] as const;

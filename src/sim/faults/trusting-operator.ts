@@ -9,7 +9,7 @@ import {
   REPLICAS,
 } from '../../state/controller/index.ts';
 import { encodeCommand } from '../../state/store/index.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
 import { PRESENT } from '../software.ts';
@@ -69,7 +69,7 @@ export class TrustingOperator {
     const served = await this.serving();
     const plans = this.#plans();
     const permissions = (await this.permissions()).filter(isChosen);
-    countIn(
+    increment(
       this.counts,
       permissions.length > 0 ? 'a host was allowed to stop' : 'no host was allowed to stop',
     );
@@ -77,7 +77,7 @@ export class TrustingOperator {
       return undefined;
     const { by, host } = this.#random.pick(permissions);
     world.chronicle.tell(`${host} stops, as ${by} allows`);
-    countIn(this.counts, `a host stopped on the word of ${by}`);
+    increment(this.counts, `a host stopped on the word of ${by}`);
     const isPower = this.#random.once(2);
     for (const machine of this.#machinesOf(host).filter(({ isRunning }) => isRunning))
       machine[isPower ? 'powerOff' : 'kill']();

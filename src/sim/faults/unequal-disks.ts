@@ -1,4 +1,4 @@
-import type { Fault } from './scene.ts';
+import type { Fault } from './fault-context.ts';
 
 /** For how long a disk is small, in milliseconds. Streams need that long to fill it. */
 const SMALL_MS = [5_000, 30_000] as const;

@@ -3,8 +3,8 @@ import { CONTROLLER_GROUP } from '../../state/controller/index.ts';
 import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
+import type { Fault } from './fault-context.ts';
 import type { OperatorAction } from './operator.ts';
-import type { Fault } from './scene.ts';
 
 /** The time after which a volume is found again, in milliseconds. It may be before, during or after the replacement. */
 const MISSING_MS = [2_000, 30_000] as const;

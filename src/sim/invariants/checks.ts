@@ -3,19 +3,19 @@ import type { Node } from '../../cluster/node/index.ts';
 import type { Entry, Message, RaftView } from '../../raft/index.ts';
 import { CONTROLLER_GROUP, type GroupId } from '../../state/controller/index.ts';
 import type { Chronicle } from '../chronicle.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import type { Machine } from '../machine.ts';
 import type { SimProcess } from '../process.ts';
 import { PRESENT } from '../software.ts';
 import { ChangedShards } from './changed-shards.ts';
 import type { CheckedWorld } from './checked-world.ts';
-import { Deposed } from './deposed.ts';
 import { dataReplicasOf } from './inspect.ts';
 import { KnownIndexes } from './known-indexes.ts';
 import { Maps } from './maps.ts';
 import { Ownership } from './ownership.ts';
+import { QuiescenceCheck } from './quiescence-check.ts';
 import { InvariantError, RaftInvariants } from './raft-invariants.ts';
-import { Sleepers } from './sleepers.ts';
+import { StepDownCheck } from './step-down-check.ts';
 import { Turns } from './turns.ts';
 
 /** The interval of the more expensive checks, in milliseconds. */
@@ -58,9 +58,9 @@ export class Checks {
   readonly #digests = new Map<string, { readonly digest: string; readonly name: string }>();
   /** The digests that were compared already. */
   readonly #compared = new WeakSet<object>();
-  readonly #sleepers: Sleepers;
+  readonly #sleepers: QuiescenceCheck;
   readonly #turns: Turns;
-  readonly #deposed: Deposed;
+  readonly #deposed: StepDownCheck;
   readonly #chronicle: Chronicle;
   readonly #owners = new WeakMap<SimProcess, Machine | undefined>();
   readonly #heard = new Map<Machine, { notices: number; exits: number }>();
@@ -88,9 +88,9 @@ export class Checks {
     this.#isStrict = isStrict;
     this.#world = world;
     this.#uncommittedBytesMax = uncommittedBytesMax;
-    this.#sleepers = new Sleepers(world);
+    this.#sleepers = new QuiescenceCheck(world);
     this.#turns = new Turns(world, () => this.itemBytes());
-    this.#deposed = new Deposed(world, (group) => this.#group(group).term);
+    this.#deposed = new StepDownCheck(world, (group) => this.#group(group).term);
     this.#chronicle = chronicle;
     world.time.observe((owner) => {
       try {
@@ -249,7 +249,7 @@ export class Checks {
 
   #countMessage(message: Message): void {
     const what = isRefusal(message) ? `${message.type}, refusing` : message.type;
-    countIn(this.messages, what);
+    increment(this.messages, what);
   }
 
   /** Checks all replicas of a machine, whether or not anything happened to them. */

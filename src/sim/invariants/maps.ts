@@ -1,10 +1,10 @@
 import {
   type ClusterMap,
   checksumOf,
-  crowding,
   EMPTY_MAP,
   type GroupId,
   type GroupRecord,
+  hostConflict,
   type MemberRecord,
   type NodeName,
   type ReplicaRecord,
@@ -86,7 +86,7 @@ export class Maps {
     if (nodes.size < held.length) {
       throw broken('C5', map, `group ${group.id} has two replicas on one node`);
     }
-    const limit = crowding(
+    const limit = hostConflict(
       group.replicas.flatMap(({ node }) => this.#nodes.get(node) ?? []),
       group.replicas.map(({ node }) => node),
     );

@@ -1,4 +1,4 @@
-import type { Work } from '../../storage/engine/index.ts';
+import type { WorkCounter } from '../../storage/engine/index.ts';
 import type { Machine } from '../machine.ts';
 import type { SimProcess } from '../process.ts';
 import { PRESENT } from '../software.ts';
@@ -47,7 +47,7 @@ export class Turns {
 /** Adds up the events of a turn. Reads by other checks between two events are excluded. */
 class Meter {
   readonly #process: SimProcess;
-  readonly #work: Work;
+  readonly #work: WorkCounter;
   #hasRun = false;
   #keysBefore = 0;
   #bytesBefore = 0;
@@ -56,7 +56,7 @@ class Meter {
   #keys = 0;
   #bytes = 0;
 
-  constructor(process: SimProcess, work: Work) {
+  constructor(process: SimProcess, work: WorkCounter) {
     this.#process = process;
     this.#work = work;
     const { onRun } = process;

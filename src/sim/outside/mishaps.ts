@@ -5,9 +5,9 @@ import type { Backup, Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
 import type { SimStore } from '../store/sim-store.ts';
 import type { World } from '../world.ts';
-import { type Offers, SCHEDULE } from './offers.ts';
-import type { Truth } from './truth.ts';
-import type { Witnesses } from './witnesses.ts';
+import type { ReferenceWriter } from './reference-writer.ts';
+import { type RestoreOracle, SCHEDULE } from './restore-oracle.ts';
+import type { StreamClockCheck } from './stream-clock-check.ts';
 
 /** The context in which an external fault runs. */
 export interface Day {
@@ -15,9 +15,9 @@ export interface Day {
   readonly store: SimStore;
   readonly requests: Requests;
   readonly random: SimRandom;
-  readonly truth: Truth;
-  readonly offers: Offers;
-  readonly witnesses: Witnesses;
+  readonly truth: ReferenceWriter;
+  readonly offers: RestoreOracle;
+  readonly witnesses: StreamClockCheck;
   readonly tell: (what: string) => void;
 }
 

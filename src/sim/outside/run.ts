@@ -2,7 +2,7 @@ import { checkOptionNames, type OptionNames } from '../../base/options/index.ts'
 import type { BuggifySite } from '../../base/ports/index.ts';
 import { definitionFor } from '../backups/ledger.ts';
 import { isDone, Requests } from '../clients/requests.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import { InvariantError } from '../invariants/raft-invariants.ts';
 import { SimRandom } from '../random.ts';
 import { SimBuggify } from '../run/buggify.ts';
@@ -10,9 +10,9 @@ import { type Outcome, type Report, type RunOptions, SHARED_OPTIONS } from '../r
 import { SimStore } from '../store/sim-store.ts';
 import { World } from '../world.ts';
 import { type Day, MISHAPS, type MishapKind } from './mishaps.ts';
-import { Offers, SCHEDULE } from './offers.ts';
-import { TABLES, Truth } from './truth.ts';
-import { Witnesses } from './witnesses.ts';
+import { ReferenceWriter, TABLES } from './reference-writer.ts';
+import { RestoreOracle, SCHEDULE } from './restore-oracle.ts';
+import { StreamClockCheck } from './stream-clock-check.ts';
 
 export const MISHAP_KINDS = Object.keys(MISHAPS) as readonly MishapKind[];
 
@@ -69,11 +69,11 @@ export async function runOutsideWorld(options: OutsideOptions): Promise<OutsideR
   time.onEvent = (owner, kind) =>
     options.onEvent?.({ event: time.events, at: time.now, kind, process: owner?.name });
   const occurred = new Map<string, number>();
-  const count = (what: string, times = 1) => countIn(occurred, `outside: ${what}`, times);
+  const count = (what: string, times = 1) => increment(occurred, `outside: ${what}`, times);
   const requests = new Requests(world);
-  const truth = new Truth(world, requests, new SimRandom(seed, 'writer'));
-  const offers = new Offers({ world, requests, truth, random, count }, store.plain);
-  const witnesses = new Witnesses(world, requests, random);
+  const truth = new ReferenceWriter(world, requests, new SimRandom(seed, 'writer'));
+  const offers = new RestoreOracle({ world, requests, truth, random, count }, store.plain);
+  const witnesses = new StreamClockCheck(world, requests, random);
   const day = {
     world,
     store,

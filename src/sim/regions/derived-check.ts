@@ -15,7 +15,7 @@ const HITS_MAX = 100;
 type Item = Readonly<Record<'pk' | 'v', { readonly S: string }>>;
 
 /** Each region has a stream of its own, with the changes of all regions. */
-export async function unlikeItsStream(
+export async function streamDifferences(
   regions: RegionWorlds,
   region: string,
   hasSmallJournals: boolean,
@@ -41,7 +41,7 @@ export async function unlikeItsStream(
 }
 
 /** A search of the vector index must find the region's items, as many as it may return. */
-export async function unlikeItsSearch(
+export async function searchDifferences(
   regions: RegionWorlds,
   region: string,
 ): Promise<readonly string[]> {

@@ -1,5 +1,5 @@
 import { areAtHome, areCaughtUp } from '../check/contents.ts';
-import { blameExits } from '../faults/exits.ts';
+import { reportUnexpectedExits } from '../faults/exits.ts';
 import { FAULTS, type FaultKind, Faults } from '../faults/faults.ts';
 import { Operator } from '../faults/operator.ts';
 import { SimRandom } from '../random.ts';
@@ -65,7 +65,7 @@ export class LocalFaults {
   /** The ends of processes that no fault explains, in words. */
   unexpectedExits(): string[] {
     const exits: string[] = [];
-    blameExits(this.#world, this.#faults, (_, what) => exits.push(what));
+    reportUnexpectedExits(this.#world, this.#faults, (_, what) => exits.push(what));
     return exits;
   }
 }

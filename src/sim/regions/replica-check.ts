@@ -7,7 +7,7 @@ import {
 } from '../../state/controller/index.ts';
 import { hashBound, hashFromHex } from '../../state/item/index.ts';
 import {
-  feedOf,
+  feedIdOf,
   itemJson,
   type ReplicatedChange,
   type VersionSlice,
@@ -55,7 +55,7 @@ export function unsettledReplica(world: World, name: string): string[] {
     ),
     ...peers.flatMap(({ region, copy }) => (copy ? `a copy to ${region} goes on` : [])),
     ...(nextSettingsStep(table) ? ['the table lacks shared settings'] : []),
-    ...(segments.some((one) => feedOf(one) !== undefined && one.bytes > 0)
+    ...(segments.some((one) => feedIdOf(one) !== undefined && one.bytes > 0)
       ? ['a feed has records']
       : []),
     ...(machines.some(({ ledger }) => ledger.lockCount > 0) ? ['items are locked'] : []),
@@ -68,8 +68,8 @@ export function unsettledReplica(world: World, name: string): string[] {
 }
 
 /** The keys for which the regions hold different items or timestamps, in words (U1). */
-export function unlikeReplicas(worlds: ReadonlyMap<string, World>, name: string): string[] {
-  const textOf = ({ timestamp, item }: ReplicatedChange) =>
+export function replicaDifferences(worlds: ReadonlyMap<string, World>, name: string): string[] {
+  const formatChange = ({ timestamp, item }: ReplicatedChange) =>
     `${item ? utf8Text(itemJson(item)) : 'a tombstone'} of ${timestamp}`;
   // The table's id, with which a storage key begins, differs between regions.
   const regions = Array.from(worlds, ([region, world]) => ({
@@ -78,7 +78,7 @@ export function unlikeReplicas(worlds: ReadonlyMap<string, World>, name: string)
       // Regions begin to retain tombstones at different thresholds.
       (versionsIn(world, name) ?? [])
         .filter(({ item }) => item || !tableIn(world, name)?.replication?.retention)
-        .map((one) => [toHex(one.key.subarray(4)), textOf(one)]),
+        .map((one) => [toHex(one.key.subarray(4)), formatChange(one)]),
     ),
   }));
   const keys = new Set(regions.flatMap(({ texts }) => [...texts.keys()]));

@@ -1,20 +1,20 @@
 import { differences, miscounted } from '../check/contents.ts';
-import { unlikeTheirTables } from '../check/global-indexes.ts';
+import { indexDifferences } from '../check/global-indexes.ts';
 import { Progress } from '../check/progress.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import { attributeDefinitions, indexDefinition, keySchema } from '../definitions.ts';
-import { textOf } from '../faults/exits.ts';
+import { errorText } from '../faults/exits.ts';
 import { SimRandom } from '../random.ts';
 import { SimBuggify } from '../run/buggify.ts';
 import type { Host } from '../virtual-time.ts';
 import type { WorldOptions } from '../world.ts';
-import { itemsIn, unlikeItsSearch, unlikeItsStream } from './derived-check.ts';
+import { itemsIn, searchDifferences, streamDifferences } from './derived-check.ts';
 import { LocalFaults, REPLACE_AFTER_MS } from './local-faults.ts';
 import { deletedEachOther } from './mutual-deletion.ts';
 import { LIFE_SECONDS_MAX, RegionClients, TABLE } from './region-clients.ts';
 import { REGIONS, RegionOperator } from './region-operator.ts';
 import { RegionWorlds } from './region-worlds.ts';
-import { tableIn, unlikeReplicas, unsettledReplica } from './replica-check.ts';
+import { replicaDifferences, tableIn, unsettledReplica } from './replica-check.ts';
 import { RunTimeline } from './timeline.ts';
 import { WriteLedger } from './write-ledger.ts';
 import { expiredEarly } from './wrong-clock.ts';
@@ -114,16 +114,16 @@ class RegionRun {
 
   async run(): Promise<RegionRunReport> {
     const { time, worlds, errors } = this.#regions;
-    const faults = await this.#play().catch((error: unknown) => [textOf(error)]);
+    const faults = await this.#play().catch((error: unknown) => [errorText(error)]);
     const exits = this.#local.flatMap((local) => local.unexpectedExits());
     const notices = [...worlds.values()].flatMap(({ allMachines }) =>
       allMachines.flatMap((machine) => machine.notices),
     );
     const occurred = new Map([...this.#progress.counts, ...this.#timeline.counts]);
     for (const [kind, count] of this.#local.flatMap(({ counts }) => [...counts]))
-      countIn(occurred, `fault: ${kind}`, count);
+      increment(occurred, `fault: ${kind}`, count);
     return {
-      faults: [...errors.map(textOf), ...exits, ...faults],
+      faults: [...errors.map(errorText), ...exits, ...faults],
       events: this.#timeline.events,
       writes: this.#ledger.acknowledged,
       gaps: notices.filter((text) => text.includes('the journal has lost changes')).length,
@@ -286,9 +286,9 @@ class RegionRun {
     const members = new Map([...worlds].filter(([name]) => this.#clients.regions.has(name)));
     const [items = []] = Array.from(members.values(), itemsIn);
     return [
-      ...unlikeReplicas(members, TABLE),
+      ...replicaDifferences(members, TABLE),
       ...[...members.values()].flatMap((world) => [
-        ...unlikeTheirTables(world),
+        ...indexDifferences(world),
         ...differences(world),
         ...miscounted(world),
       ]),
@@ -296,8 +296,8 @@ class RegionRun {
         await time.settle(
           Promise.all(
             [...members.keys()].flatMap((name) => [
-              unlikeItsStream(regions, name, this.#hasSmallJournals),
-              unlikeItsSearch(regions, name),
+              streamDifferences(regions, name, this.#hasSmallJournals),
+              searchDifferences(regions, name),
             ]),
           ),
           REST_MS_MAX,

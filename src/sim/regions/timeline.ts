@@ -1,4 +1,4 @@
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import type { VirtualTime } from '../virtual-time.ts';
 
 /** Lets the steps of a scenario wait in virtual time, and records them for the report. */
@@ -25,7 +25,7 @@ export class RunTimeline {
   }
 
   count(what: string): void {
-    countIn(this.counts, what);
+    increment(this.counts, what);
     this.note(what);
   }
 }

@@ -1,5 +1,5 @@
 import { BUGGIFY_SITES, type Buggify, type BuggifySite } from '../../base/ports/index.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import type { SimRandom } from '../random.ts';
 
 /**
@@ -92,7 +92,7 @@ export class SimBuggify {
 
   readonly ask: Buggify = (site) => {
     if (!this.isOn || !this.#on.has(site) || !this.#random.once(ONCE_IN[site])) return false;
-    countIn(this.counts, site);
+    increment(this.counts, site);
     return true;
   };
 }

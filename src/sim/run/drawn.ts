@@ -9,7 +9,7 @@ import type { StoreMood } from '../store/sim-store.ts';
 import type { SimBuggify } from './buggify.ts';
 
 /** The options of a world that are drawn from its seed. */
-export interface Drawn {
+export interface DrawnOptions {
   readonly nodes: number;
   /** See `WorldOptions`. Undefined in worlds with one node on each host. */
   readonly processes?: readonly number[] | undefined;
@@ -101,13 +101,13 @@ export interface Drawn {
 /** One of them replaces the machine that has lost data, at the end. */
 const NEW_MACHINES_MAX = 3;
 
-type LargeSizes = Partial<Drawn> & Pick<Drawn, 'hasLargeItems'>;
+type LargeSizes = Partial<DrawnOptions> & Pick<DrawnOptions, 'hasLargeItems'>;
 
 /**
  * Draws whether a world has large items, and if so the limits that fit them. `random` is a stream of its own, so that the other worlds do not
  * depend on this.
  */
-export function drawLarge({ hasLargeItems }: Partial<Drawn>, random: SimRandom): LargeSizes {
+export function drawLarge({ hasLargeItems }: Partial<DrawnOptions>, random: SimRandom): LargeSizes {
   const isDrawn = random.once(4);
   if (!(hasLargeItems ?? isDrawn)) return { hasLargeItems: false };
   const MIB = 1024 * 1024;
@@ -134,12 +134,12 @@ export function drawVectorCache(random: SimRandom): NonNullable<NodeLimits['vect
 }
 
 type StreamOptions = Pick<
-  Drawn,
+  DrawnOptions,
   'streams' | 'journalBytes' | 'journalBytesMin' | 'journalBlockBytes' | 'rolloverMs'
 >;
 
 /** Half of the worlds have no streams, since shards are not merged with one. `random` is a stream of its own, too. */
-export function drawStreams(given: Partial<Drawn>, random: SimRandom): StreamOptions {
+export function drawStreams(given: Partial<DrawnOptions>, random: SimRandom): StreamOptions {
   const streams = random.pick(['from-the-start', 'later', 'switched'] as const);
   return {
     streams: random.once(2) ? streams : 'none',
@@ -151,7 +151,7 @@ export function drawStreams(given: Partial<Drawn>, random: SimRandom): StreamOpt
 }
 
 /** One world in three has backups, and half of these have exports and imports. `random` is a stream of its own, too. */
-export function drawBackups(random: SimRandom): Pick<Drawn, 'storeMoods' | 'hasTransfers'> {
+export function drawBackups(random: SimRandom): Pick<DrawnOptions, 'storeMoods' | 'hasTransfers'> {
   const honest = (['slow', 'flaky', 'full', 'away'] as const).filter(() => random.once(2));
   const lying = (['garbling', 'forgetful'] as const).filter(() => random.once(4));
   return {
@@ -165,11 +165,11 @@ export function drawBackups(random: SimRandom): Pick<Drawn, 'storeMoods' | 'hasT
  * stream of its own, too.
  */
 export function withHosts(
-  drawn: Drawn,
+  drawn: DrawnOptions,
   asked: readonly FaultKind[] | undefined,
-  given: Partial<Drawn>,
+  given: Partial<DrawnOptions>,
   random: SimRandom,
-): Drawn {
+): DrawnOptions {
   const ofHosts = (asked ?? FAULTS).filter(isOfHosts);
   const isWanted = asked ? ofHosts.length > 0 : random.once(6);
   if (!isWanted && !given.processes) return drawn;
@@ -182,7 +182,9 @@ export function withHosts(
 }
 
 /** Empties volumes in the worlds that ask for it. No disk loses data otherwise, since that may be the last copy while a volume is missing. */
-export function withEmptiedVolumes(drawn: Drawn): Drawn & { readonly firstNodes?: number } {
+export function withEmptiedVolumes(
+  drawn: DrawnOptions,
+): DrawnOptions & { readonly firstNodes?: number } {
   if (!drawn.replacesSelf) return drawn;
   const others = drawn.faults.filter((kind) => !(kind in DAMAGE) && kind !== 'lose-node');
   const emptied = Array.from({ length: 1 + (others.length >> 1) }, () => 'empty-volumes' as const);
@@ -192,10 +194,10 @@ export function withEmptiedVolumes(drawn: Drawn): Drawn & { readonly firstNodes?
 
 /** Lets an operator compact nodes: in one world in four that may have all faults, and in those that ask for it. `random` is a stream of its own. */
 export function withCompactions(
-  drawn: Drawn,
+  drawn: DrawnOptions,
   asked: readonly FaultKind[] | undefined,
   random: SimRandom,
-): Drawn {
+): DrawnOptions {
   const isWanted = asked ? asked.includes('compact') : random.once(4);
   if (!isWanted || drawn.faults.includes('compact')) return drawn;
   return { ...drawn, faults: [...drawn.faults, 'compact'] };
@@ -206,10 +208,10 @@ export function withCompactions(
  * `random` is a stream of its own.
  */
 export function withDividedKeys(
-  drawn: Drawn,
+  drawn: DrawnOptions,
   asked: readonly FaultKind[] | undefined,
   random: SimRandom,
-): Drawn {
+): DrawnOptions {
   const { dividesKeys = asked ? asked.includes('split-key') : random.once(4) } = drawn;
   if (!dividesKeys) return drawn;
   return { ...drawn, dividesKeys, faults: [...new Set([...drawn.faults, 'split-key' as const])] };
@@ -225,11 +227,11 @@ const REPLICA_CHANGES_WEIGHT = 1 / 8;
  * those that ask for it. Half of them begin with five replicas, and half have three zones. `random` is a stream of its own.
  */
 export function withFiveReplicas(
-  drawn: Drawn,
+  drawn: DrawnOptions,
   asked: readonly FaultKind[] | undefined,
-  given: Partial<Drawn>,
+  given: Partial<DrawnOptions>,
   random: SimRandom,
-): Drawn {
+): DrawnOptions {
   const isDrawn = random.once(drawn.nodes >= 5 ? 2 : 8) && !given.faults;
   if (!(given.changesReplicas ?? (asked ? asked.includes('change-replicas') : isDrawn)))
     return drawn;
@@ -253,11 +255,11 @@ function isOfHosts(kind: FaultKind): boolean {
 export function draw(
   nodes: number,
   faults: readonly FaultKind[],
-  given: Partial<Drawn>,
+  given: Partial<DrawnOptions>,
   random: SimRandom,
   buggify: SimBuggify,
   large: LargeSizes & StreamOptions,
-): Drawn {
+): DrawnOptions {
   // Some worlds have few kinds of faults, so that each kind is also tested alone, and some have all.
   const share = random.pick([3, 2, 1]);
   const drawn = faults.filter(

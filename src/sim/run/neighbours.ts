@@ -41,7 +41,7 @@ const DEFINITION = tableDefinition(TableName, { pk: 'S', v: 'S' }, ['pk'], {
  * Bursts of the large table beside a quiet table with small requests, while nothing fails and work takes time. No request of the quiet
  * table may get an error or wait long (Q1).
  */
-export class Neighbours {
+export class NoisyNeighbourCheck {
   readonly counts = new Map<string, number>();
   readonly #world: World;
   readonly #noisy: LargeClient;

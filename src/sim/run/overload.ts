@@ -64,7 +64,7 @@ export class Overload {
     const endsAt = beginsAt + this.#plan.durationMs;
     // The calls that the crowd has begun are still retried. The node has the time for serving each of them once, and no more.
     const recoveryMsMax = (1000 * this.#plan.clients * SDK_SOCKETS) / (CAPACITY - STEADY_RATE);
-    const termsBefore = termsOf(this.#world);
+    const termsBefore = sumOfTerms(this.#world);
     const [steady, keptShare, earlyTimeouts] = await Promise.all([
       this.#steady(endsAt + recoveryMsMax + CALM_MS),
       wait(time, CALM_MS).then(() => this.#crowd(endsAt)),
@@ -75,7 +75,7 @@ export class Overload {
     const recoveryMs = (steady.findLast(({ ms }) => ms > msMax)?.at ?? endsAt) - endsAt;
     const { success, ThrottlingException, timeout = 0, ...others } = this.#clients.attempts;
     const wrong = [
-      ...(termsOf(this.#world) > termsBefore ? ['there was an election'] : []),
+      ...(sumOfTerms(this.#world) > termsBefore ? ['there was an election'] : []),
       ...(timeout > earlyTimeouts
         ? [`${timeout - earlyTimeouts} attempts timed out after the onset`]
         : []),
@@ -134,7 +134,7 @@ export class Overload {
 }
 
 /** The sum of the terms of all replicas, which grows with each election. */
-export function termsOf(world: World): number {
+export function sumOfTerms(world: World): number {
   const replicas = nodesOf(world).flatMap((node) => [...node.replicas.all()]);
   return replicas.reduce((sum, { term }) => sum + term, 0);
 }

@@ -4,14 +4,14 @@ import { BUCKET } from '../backups/transfer-client.ts';
 import { differences, miscounted, misindexed, unrewritten } from '../check/contents.ts';
 import { strayEntries } from '../check/divided-keys.ts';
 import { mislisted } from '../check/expiry.ts';
-import { unlikeTheirTables } from '../check/global-indexes.ts';
+import { indexDifferences } from '../check/global-indexes.ts';
 import { Progress } from '../check/progress.ts';
 import type { Happening } from '../chronicle.ts';
 import { LargeClient } from '../clients/large-client.ts';
-import { countIn } from '../counts.ts';
+import { increment } from '../counts.ts';
 import { Disaster } from '../faults/disaster.ts';
 import { DAMAGE, DISK_FAULTS } from '../faults/disk-faults.ts';
-import { blameExits, textOf } from '../faults/exits.ts';
+import { errorText, reportUnexpectedExits } from '../faults/exits.ts';
 import { FAULTS, type FaultKind, Faults } from '../faults/faults.ts';
 import { Operator } from '../faults/operator.ts';
 import { TrustingOperator } from '../faults/trusting-operator.ts';
@@ -25,8 +25,9 @@ import type { Host } from '../virtual-time.ts';
 import { World } from '../world.ts';
 import { SimBuggify } from './buggify.ts';
 import { Clients } from './clients.ts';
+import { awaitConvergence, endMoves } from './convergence.ts';
 import {
-  type Drawn,
+  type DrawnOptions,
   draw,
   drawBackups,
   drawLarge,
@@ -38,8 +39,7 @@ import {
   withFiveReplicas,
   withHosts,
 } from './drawn.ts';
-import { Neighbours } from './neighbours.ts';
-import { comeToRest, endMoves } from './rest.ts';
+import { NoisyNeighbourCheck } from './neighbours.ts';
 import { drawWorkloads } from './workloads.ts';
 
 export interface RunOptions {
@@ -54,10 +54,10 @@ export interface RunOptions {
   readonly awaitsEachFault?: boolean;
   /** See `WorldOptions`. */
   readonly software?: Software;
-  /** The software of the nodes before an upgrade (`Drawn.beginsOld`). By default, it is this build at the floor. */
+  /** The software of the nodes before an upgrade (`DrawnOptions.beginsOld`). By default, it is this build at the floor. */
   readonly released?: Software;
   /** Options that are not drawn from the seed. */
-  readonly drawn?: Partial<Drawn>;
+  readonly drawn?: Partial<DrawnOptions>;
   /** Called several times per simulated minute. */
   readonly onProgress?: (simulatedMs: number) => void;
   /** Called after each event. */
@@ -101,7 +101,7 @@ export type Outcome = 'clean' | 'correctness' | 'liveness' | 'crash';
 export interface Report {
   readonly outcome: Outcome;
   readonly seed: number;
-  readonly drawn: Drawn;
+  readonly drawn: DrawnOptions;
   /** The faults that were found, in words. */
   readonly wrong: readonly string[];
   /** The last happenings before the end, oldest first. */
@@ -215,7 +215,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
   const { trustedStops = Number(!asked && trust.once(4)) } = drawn;
   const trusting = new TrustingOperator(world, trust);
   const wrongClock = new SimRandom(seed, 'wrong clock');
-  const neighbours = large && new Neighbours(world, large, seed);
+  const neighbours = large && new NoisyNeighbourCheck(world, large, seed);
   let clients: Clients | undefined;
   let faults: Faults | undefined;
   let progress: Progress | undefined;
@@ -263,7 +263,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     const answered = clients.requests.outcomes.get('answered') ?? 0;
     progress = new Progress(time, [world]);
     for (const work of await progress.overdue()) blame('liveness', work);
-    const restless = await comeToRest(world, clients, faults, operator);
+    const restless = await awaitConvergence(world, clients, faults, operator);
     if (restless !== undefined) blame('liveness', `long after all was healed ${restless}`);
     else {
       await world.settle(clients.readAtRest());
@@ -286,19 +286,19 @@ export async function runWorld(options: RunOptions): Promise<Report> {
       buggify.isOn = false;
       for (const fault of verdict.wrong) blame('correctness', fault);
       if (verdict.isRecovered) {
-        const left = await comeToRest(world, clients, faults, operator);
+        const left = await awaitConvergence(world, clients, faults, operator);
         if (left !== undefined) blame('liveness', `long after nodes forget ${left}`);
         blameContents(world, left === undefined, blame);
         for (const fault of left ? [] : await disaster.afterwards()) blame('correctness', fault);
       }
     }
   } catch (error) {
-    blameExits(world, faults, blame);
-    blame(error instanceof InvariantError ? 'correctness' : 'crash', textOf(error));
+    reportUnexpectedExits(world, faults, blame);
+    blame(error instanceof InvariantError ? 'correctness' : 'crash', errorText(error));
   }
   // Operations that are still in progress are not in the histories, although they may have taken effect.
   if (clients?.isIdle) for (const fault of clients.faults()) blame('correctness', fault);
-  if (outcome === 'clean') blameExits(world, faults, blame);
+  if (outcome === 'clean') reportUnexpectedExits(world, faults, blame);
   return {
     outcome,
     seed,
@@ -330,7 +330,7 @@ function blameContents(
   for (const count of miscounted(world)) blame('correctness', `[C3] ${count}`);
   for (const entry of isAtRest ? mislisted(world) : []) blame('correctness', `[X3] ${entry}`);
   for (const shard of unrewritten(world)) blame('correctness', `[E4] ${shard}`);
-  const unlike = isAtRest ? [...unlikeTheirTables(world), ...strayEntries(world)] : [];
+  const unlike = isAtRest ? [...indexDifferences(world), ...strayEntries(world)] : [];
   for (const entry of [...misindexed(world), ...unlike]) blame('correctness', `[I7] ${entry}`);
 }
 
@@ -367,7 +367,7 @@ const NOTICES: Readonly<Record<string, RegExp>> = {
   'a disk was full': /no room/,
   'a disk had room again': /has room again/,
   'a replica went into quarantine': /quarantine|counts for nothing/,
-  'a node left leading to others': /others shall lead/,
+  'a node left leading to others': /transferring leadership|others shall lead/,
   'a shard rolled over': /replaces shard \d+ in its stream/,
   'a small disk bounded a journal': /stream records early, since the disk/,
   'a shard was copied anew': /is copied anew/,
@@ -382,7 +382,7 @@ function occurred(
 ): Map<string, number> {
   const { checks } = world;
   const counts = new Map<string, number>();
-  const add = (what: string, count: number) => countIn(counts, what, count);
+  const add = (what: string, count: number) => increment(counts, what, count);
   for (const [kind, count] of faults?.counts ?? []) add(`fault: ${kind}`, count);
   for (const [site, count] of buggify.counts) add(`buggify: ${site}`, count);
   for (const [deed, count] of operator.counts) add(deed, count);

@@ -16,13 +16,13 @@ import { SimRandom } from '../random.ts';
 import { StreamClient } from '../streams/stream-client.ts';
 import { TransactionClients } from '../transactions/clients.ts';
 import type { World } from '../world.ts';
-import type { Drawn } from './drawn.ts';
+import type { DrawnOptions } from './drawn.ts';
 
 /** The dependencies of a workload. */
 export interface WorkloadContext extends Shared {
   readonly world: World;
   readonly seed: number;
-  readonly drawn: Drawn;
+  readonly drawn: DrawnOptions;
   readonly large: LargeClient | undefined;
   /** Returns the random stream with this name, from its beginning. */
   readonly randomOf: (name: string) => SimRandom;
@@ -30,7 +30,7 @@ export interface WorkloadContext extends Shared {
 
 interface WorkloadKind {
   /** Draws options from a stream that has the name of the workload. `given` has those that are decided already. */
-  draw?(random: SimRandom, given: Partial<Drawn>): Partial<Drawn>;
+  draw?(random: SimRandom, given: Partial<DrawnOptions>): Partial<DrawnOptions>;
   /** Returns undefined if the world does not have this workload. */
   open(context: WorkloadContext): Workload | undefined;
 }
@@ -61,7 +61,7 @@ export const STEADY_LOAD = {
   steadyWriters: 3,
   networkLatencyMs: [8, 12],
   operationsPerSecond: 10,
-} as const satisfies Partial<Drawn>;
+} as const satisfies Partial<DrawnOptions>;
 
 /** All workloads of ordinary worlds. */
 export const WORKLOADS: Readonly<Record<string, WorkloadKind>> = {
@@ -233,8 +233,8 @@ export const WORKLOADS: Readonly<Record<string, WorkloadKind>> = {
 };
 
 /** Draws the options of all workloads. Each has its own random stream, so that a new workload changes no other option. */
-export function drawWorkloads(seed: number, given: Partial<Drawn>): Partial<Drawn> {
-  const drawn: Partial<Drawn> = {};
+export function drawWorkloads(seed: number, given: Partial<DrawnOptions>): Partial<DrawnOptions> {
+  const drawn: Partial<DrawnOptions> = {};
   for (const [name, kind] of Object.entries(WORKLOADS))
     Object.assign(drawn, kind.draw?.(new SimRandom(seed, name), given));
   return drawn;

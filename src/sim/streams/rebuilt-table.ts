@@ -41,7 +41,11 @@ export class RebuiltTable {
 
   take({ eventID, eventName, dynamodb }: StreamRecord): void {
     const { Keys, OldImage, NewImage, SequenceNumber: sequenceNumber } = dynamodb;
-    const [key, before, after] = [textOf(Keys), textOf(OldImage), textOf(NewImage)];
+    const [key, before, after] = [
+      canonicalText(Keys),
+      canonicalText(OldImage),
+      canonicalText(NewImage),
+    ];
     const history = this.#histories.get(key) ?? { values: [before], sequenceNumber: '' };
     const previous = history.values.at(-1);
     const name = OldImage ? (NewImage ? 'MODIFY' : 'REMOVE') : 'INSERT';
@@ -80,12 +84,12 @@ export class RebuiltTable {
   #byKey(items: readonly Image[]): Map<string, string> {
     const keyOf = (item: Image) =>
       Object.fromEntries(this.#keyNames.map((name) => [name, item[name]]));
-    return new Map(items.map((item) => [textOf(keyOf(item)), textOf(item)]));
+    return new Map(items.map((item) => [canonicalText(keyOf(item)), canonicalText(item)]));
   }
 }
 
 /** Returns a canonical text for a value, regardless of the order of its members. */
-function textOf(image: Image | undefined): string {
+function canonicalText(image: Image | undefined): string {
   if (!image) return ABSENT;
   return JSON.stringify(image, (_, value: unknown) =>
     value instanceof Object && !Array.isArray(value)

@@ -1,5 +1,5 @@
 import type { SimRandom } from '../random.ts';
-import { someOf } from '../random.ts';
+import { drawSome } from '../random.ts';
 import { type Address, addressOf, type Caller, type Item, N, type Workload } from './caller.ts';
 
 /** Some items, transactions that change them, and what must hold for them at every moment. */
@@ -19,7 +19,7 @@ export function bank(accounts: number): Invariant {
     promise: '[T2] money is conserved',
     items,
     change(random) {
-      const [from, to] = someOf(items, 2, random);
+      const [from, to] = drawSome(items, 2, random);
       const amount = 1 + random.below(CREDIT / 2);
       const UpdateExpression = 'ADD n :amount';
       const debit = {
@@ -47,7 +47,7 @@ export function rota(name: string): Invariant {
     promise: '[T1] a condition holds until its transaction ends',
     items,
     change(random) {
-      const [own, other] = someOf(items, 2, random) as [Address, Address];
+      const [own, other] = drawSome(items, 2, random) as [Address, Address];
       if (random.once(3)) return items.map((Delete) => ({ Delete }));
       const ConditionCheck = { ...other, ConditionExpression: 'attribute_not_exists(pk)' };
       return [put(own, 0), { ConditionCheck }];

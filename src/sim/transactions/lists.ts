@@ -6,7 +6,7 @@ import {
   ordersIn,
 } from '../check/serializability.ts';
 import type { SimRandom } from '../random.ts';
-import { someOf } from '../random.ts';
+import { drawSome } from '../random.ts';
 import { addressOf, type Caller, INDEX, type Item, N, TABLE, type Workload } from './caller.ts';
 
 /** A list is replaced by a new one after this many appends, so that reads stay short. */
@@ -48,7 +48,7 @@ export class Lists implements Workload {
   }
 
   async operate(random: SimRandom): Promise<void> {
-    const lists = someOf(this.#active, 1 + random.below(ITEMS_MAX), random);
+    const lists = drawSome(this.#active, 1 + random.below(ITEMS_MAX), random);
     if (random.once(3)) {
       await this.#readTogether(lists, random);
       return;

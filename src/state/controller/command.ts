@@ -282,7 +282,7 @@ type UntimedCommand =
   | {
       readonly kind: 'replace-node';
       readonly node: NodeRecord;
-      /** The incarnations of `formerSelves`. */
+      /** The incarnations of `replacedMembers`. */
       readonly former: readonly string[];
       /** The nodes that cannot be reached. */
       readonly down: readonly NodeName[];

@@ -29,7 +29,7 @@ import { isRebuildCommand, REBUILDING, Rebuild } from './rebuild/rebuild.ts';
 import { Receipts } from './receipts.ts';
 import { recordWith } from './records.ts';
 import { withSharedSettings } from './regions/shared-settings.ts';
-import { staysWhole } from './tables/shard-list.ts';
+import { keepsHashCoverage } from './tables/shard-list.ts';
 import { withStreams } from './tables/streams.ts';
 import { lookupOf } from './tables/table-lookup.ts';
 import type { ClusterMap, ConfigNumber, Configuration, TableId } from './types.ts';
@@ -151,7 +151,9 @@ export class ControllerMachine {
       return this.#finished.insteadOf(decided, command, this.map);
     for (const { id, next } of decided.tables ?? []) {
       const isWhole =
-        !next || next.status === 'DELETING' || staysWhole(recordWith(this.map.tables, id), next);
+        !next ||
+        next.status === 'DELETING' ||
+        keepsHashCoverage(recordWith(this.map.tables, id), next);
       invariant(
         isWhole,
         `[C5] after ${command.kind}, the shards of table ${next?.id} do not have every hash once`,

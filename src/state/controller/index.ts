@@ -96,10 +96,9 @@ export {
 export { type Patch, patchBetween, patched } from './maps/patches.ts';
 export { RecentMaps } from './maps/recent-maps.ts';
 export { balance } from './placement/balance.ts';
-export { arrivingOf, type Step } from './placement/board.ts';
 export {
   countHosts,
-  crowding,
+  hostConflict,
   hostOf,
   hostsIn,
   nameAlone,
@@ -109,26 +108,27 @@ export {
 export { hasAddresses, LOST_MAPS } from './placement/nodes.ts';
 export {
   controllerGroup,
-  controllersOf,
-  holdersOf,
+  controllerNodesOf,
   newGroup,
   REPLICAS,
   REPLICATION_FACTORS,
+  replicaNodesOf,
   replicasWanted,
 } from './placement/placement.ts';
+export { joiningReplicas, type Step } from './placement/placement-model.ts';
 export {
   RecordWeights,
   type SegmentSize,
   WEIGHED_SEGMENT_BYTES,
 } from './placement/record-weights.ts';
-export { formerSelves, replacementObstacle } from './placement/replacement.ts';
+export { replacedMembers, replacementObstacle } from './placement/replacement.ts';
 export { nextSteps } from './placement/spread.ts';
 export {
   canSplit,
   coldPairs,
   groupsNeeded,
   isAtRest,
-  mergingOf,
+  nextMergeCommand,
   rebalancingMoves,
   type ShardWeight,
   splitReasonOf,
@@ -150,8 +150,8 @@ export { commandsFor, isRebuildCommand, REBUILDING } from './rebuild/rebuild.ts'
 export {
   lastKnownTable,
   type RebuiltState,
-  type Remains,
   rebuildState,
+  type SurvivingState,
 } from './rebuild/rebuild-state.ts';
 export { type RecordChanges, recordChanges, recordWith, withRecordChanges } from './records.ts';
 export { membershipOfSender, replicationOf, replicationSettingsOf } from './regions/replicas.ts';
@@ -164,18 +164,18 @@ export {
   sharedIndexesOf,
   sharedValue,
 } from './regions/shared-settings.ts';
-export { DELETE_VALID_MS, outlasts, survivorsOf } from './regions/survivor.ts';
+export { DELETE_VALID_MS, refusesDeletion, survivorsOf } from './regions/survivor.ts';
 export {
-  dependentOf,
+  dependentReplica,
   isDraining,
   isJoining,
   isStranded,
   isUnconfirmed,
+  membershipViewId,
   mergedMembers,
   ownMember,
-  restartOf,
+  restartNumberOf,
   stateOf,
-  viewOf,
   visibleStatus,
 } from './replica-members.ts';
 export {
@@ -213,7 +213,7 @@ export {
 } from './tables/rollovers.ts';
 export { SegmentLookup } from './tables/segment-lookup.ts';
 export { shardAt, shardChanges } from './tables/shard-list.ts';
-export { hasExpiredSegments, isOn, isUnsettled } from './tables/streams.ts';
+export { hasExpiredSegments, isStreamEnabled, isUnsettled } from './tables/streams.ts';
 export { lookupOf } from './tables/table-lookup.ts';
 export {
   type BackupThresholds,

@@ -38,7 +38,7 @@ export function visibleStatus(table: Table): Table['status'] {
 }
 
 /** A new replica that has no other source than this one. */
-export function dependentOf(table: Table): ReplicaMember | undefined {
+export function dependentReplica(table: Table): ReplicaMember | undefined {
   const others = table.replication?.members.filter(({ uuid }) => uuid !== table.uuid) ?? [];
   if (isJoining(table) || others.some(({ state }) => state === 'active')) return undefined;
   return others.find(({ state }) => state === 'creating');
@@ -61,12 +61,15 @@ export function ownMember({ uuid, replication }: Table): ReplicaMember | undefin
 }
 
 /** 0 for a member that has never restarted, or is unknown. */
-export function restartOf({ members }: Pick<TableReplication, 'members'>, uuid: string): number {
+export function restartNumberOf(
+  { members }: Pick<TableReplication, 'members'>,
+  uuid: string,
+): number {
   return members.find((member) => member.uuid === uuid)?.restartedAt ?? 0;
 }
 
 /** Identifies the membership view: the current members with their last restarts, and the former members. */
-export function viewOf(members: readonly ReplicaMember[]): string {
+export function membershipViewId(members: readonly ReplicaMember[]): string {
   return mergedMembers([], members)
     .map(({ uuid, state, restartedAt = 0 }) =>
       state === 'removed' ? `-${uuid}` : `+${uuid}@${restartedAt}`,
@@ -113,12 +116,14 @@ export function withMembers(
   counters: Counters,
 ): TableReplication {
   const members = mergedMembers(replication.members, others);
-  if (stateOf({ members }, uuid) === 'removed') return alone(uuid, replication, counters.map);
-  if (viewOf(members) === viewOf(replication.members)) return { ...replication, members };
+  if (stateOf({ members }, uuid) === 'removed')
+    return asStandalone(uuid, replication, counters.map);
+  if (membershipViewId(members) === membershipViewId(replication.members))
+    return { ...replication, members };
   const hasLost = replication.peers.some(
     ({ uuid: peer }) =>
       stateOf({ members }, peer) === 'removed' ||
-      restartOf({ members }, peer) > restartOf(replication, peer),
+      restartNumberOf({ members }, peer) > restartNumberOf(replication, peer),
   );
   const copy = { attempt: counters.map, done: [] };
   const peers = members.flatMap(({ uuid: other, region, state }): ReplicaPeer | [] => {
@@ -160,7 +165,11 @@ export function withoutLosses(
 }
 
 /** The replica has left its global table, and keeps its items. Its former peers find that it has another id, and remove it. */
-export function alone(uuid: string, replication: TableReplication, map: number): TableReplication {
+export function asStandalone(
+  uuid: string,
+  replication: TableReplication,
+  map: number,
+): TableReplication {
   const members = replication.members
     .filter((member) => member.uuid === uuid)
     .map(

@@ -52,7 +52,7 @@ export class EarlierLayouts {
   }
 }
 
-/** Writes the item in the form that it has: see `inForm`. */
+/** Writes the item in the form that it has: see `formForReceiver`. */
 export function writeStoredItem(
   writer: ByteWriter,
   item: StoredItem,

@@ -150,7 +150,7 @@ export class ConditionEvaluator implements Meter {
       return constants ? constants.shared(operand.value) : operand.value;
     }
     const value = this.#at(operand.path);
-    return operand.kind === 'size' ? value && countIn(value) : value;
+    return operand.kind === 'size' ? value && evaluateSize(value) : value;
   }
 
   #at(path: Path): AttributeValue | undefined {
@@ -182,7 +182,7 @@ function searchesOf(condition: Condition): readonly Search[] {
  * The result of `size(…)`: the length of a string, the number of bytes of a binary, or the number of members of a collection. The other
  * types have none.
  */
-export function countIn(value: AttributeValue): AttributeValue | undefined {
+export function evaluateSize(value: AttributeValue): AttributeValue | undefined {
   if (value.type === 'N' || value.type === 'BOOL' || value.type === 'NULL') return undefined;
   return count(value.type === 'M' ? value.value.size : value.value.length);
 }

@@ -59,7 +59,7 @@ export function mapPaths(condition: Condition, map: (path: Path) => Path): Condi
 }
 
 /** The top-level attributes that a condition reads. A name may occur more than once. */
-export function namesIn(condition: Condition | undefined): string[] {
+export function namesInCondition(condition: Condition | undefined): string[] {
   return condition ? pathsOf(condition).map(([head]) => head) : [];
 }
 

@@ -72,7 +72,7 @@ export function rangeText({ hashStart, hashEnd }: HashRange): string {
 }
 
 /** The part of all hashes that the ranges have, from 0 to 1. */
-export function shareOf(ranges: readonly HashRange[]): number {
+export function hashFraction(ranges: readonly HashRange[]): number {
   const placeOf = (hash: string) =>
     hash === '' ? 1 : Number.parseInt(hash.slice(0, 8), 16) / 2 ** 32;
   return ranges.reduce(
@@ -93,7 +93,7 @@ export function overlapping<Range extends HashRange>(
 }
 
 /** The first part of a range that is in none of the ranges `done`, which must be {@link united}. Undefined if they cover it. */
-export function missingIn(range: HashRange, done: readonly HashRange[]): HashRange | undefined {
+export function firstGapIn(range: HashRange, done: readonly HashRange[]): HashRange | undefined {
   const at = firstNotBelow(done, (one) => one.hashStart <= range.hashStart);
   const [before, next] = [done[at - 1], done[at]];
   const isBegun = before !== undefined && endsAfter(before, range.hashStart);

@@ -51,11 +51,11 @@ export { CompactItem, copyOfItem, jsonLengthOf } from './compact/compact-item.ts
 export { ItemView, storedFormOf } from './compact/item-view.ts';
 export { JsonBuffer } from './compact/json-buffer.ts';
 export { Layout } from './compact/layout.ts';
-export { inForm, PACKED_JSON_BYTES_MAX, pack, packInput } from './compact/pack.ts';
+export { formForReceiver, PACKED_JSON_BYTES_MAX, pack, packInput } from './compact/pack.ts';
 export { afterVarint, putVarint, varintAt, varintBytes } from './compact-format.ts';
 export { compareValues, equalValues, MAX_VALUE_LEVELS } from './compare.ts';
 export { scanDecimal } from './decimal.ts';
-export { ConditionEvaluator, countIn, MAX_EXPRESSION_LEVELS } from './evaluate.ts';
+export { ConditionEvaluator, evaluateSize, MAX_EXPRESSION_LEVELS } from './evaluate.ts';
 export type {
   Comparator,
   Condition,
@@ -66,7 +66,7 @@ export type {
   Update,
   UpdateAction,
 } from './expression.ts';
-export { mapPaths, namesIn, namesInUpdate, pathsOf } from './expression-paths.ts';
+export { mapPaths, namesInCondition, namesInUpdate, pathsOf } from './expression-paths.ts';
 export {
   ALL_HASHES,
   COARSE_DIGITS,
@@ -74,16 +74,16 @@ export {
   contains,
   endsAfter,
   FIRST_HASH,
+  firstGapIn,
   type HashRange,
   hasAllHashes,
   hasEveryHashOnce,
+  hashFraction,
   keyBoundsOf,
-  missingIn,
   overlapping,
   overlaps,
   rangeText,
   type ShownRange,
-  shareOf,
   shownRange,
   united,
 } from './hash-range.ts';
@@ -124,8 +124,8 @@ export {
   addNumbers,
   compareNumbers,
   type NumberResult,
+  type ParseMode,
   parseNumber,
-  type Reading,
   subtractNumbers,
 } from './number.ts';
 export {
@@ -166,6 +166,7 @@ export {
 } from './secondary-index.ts';
 export {
   CONTAINER_BYTES,
+  countZeros,
   ELEMENT_BYTES,
   fitsItemLimit,
   MAX_ATTRIBUTE_NAME_BYTES,
@@ -177,7 +178,6 @@ export {
   PUT_JSON_BYTES_MAX,
   sizeOfItem,
   sizeOfValue,
-  zerosIn,
 } from './size.ts';
 export {
   attributeMapText,
@@ -188,7 +188,7 @@ export {
   isTooLarge,
 } from './stored-item.ts';
 export { compareText, wellFormed } from './text.ts';
-export { applyUpdate, TOO_DEEP, touched, WRONG_TYPE } from './update.ts';
+export { applyUpdate, TOO_DEEP, updatedAttributes, WRONG_TYPE } from './update.ts';
 export type { AttributeMap, AttributeType, AttributeValue, Item, KeyType } from './value.ts';
 export {
   asFilterValue,

@@ -1,7 +1,7 @@
 import type { CompactItem } from './compact/compact-item.ts';
 import type { PathNode } from './compact/path-node.ts';
 import { Scratch } from './compact/scratch.ts';
-import { roomFor, unpackInto, unpackPathsInto } from './compact/unpack.ts';
+import { jsonBytesMax, unpackInto, unpackPathsInto } from './compact/unpack.ts';
 import { type Chunk, COMMA, chunkOf, JsonList } from './json-list.ts';
 
 /** The minimum capacity of a chunk. Most pages fit, and the buffer stays in the processor's cache. */
@@ -20,7 +20,7 @@ export class JsonListWriter {
 
   /** Adds an item, or its parts at some paths. Returns the length of their JSON. */
   addCompact(item: CompactItem, paths: PathNode | undefined): number {
-    const at = this.#reserve(roomFor(item));
+    const at = this.#reserve(jsonBytesMax(item));
     return this.#endValue(
       paths ? unpackPathsInto(item, paths, scratch, at) : unpackInto(item, scratch, at),
     );

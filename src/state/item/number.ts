@@ -28,10 +28,10 @@ const MINUS = 0x2d;
  * The two ways in which DynamoDB reads the values of a request and reports their errors. BatchWriteItem still uses the older one,
  * which reads numbers like Java's BigDecimal.
  */
-export type Reading = 'newer' | 'older';
+export type ParseMode = 'newer' | 'older';
 
 /** Reads a number as clients write it. The time is linear in the length of the text. */
-export function parseNumber(text: string, reading: Reading = 'newer'): NumberResult {
+export function parseNumber(text: string, reading: ParseMode = 'newer'): NumberResult {
   const isCanonical = isSmallInteger(text) || (text.length <= MAX_DIGITS && FRACTION.test(text));
   if (isCanonical) return { ok: true, canonical: text };
   const decimal = scanDecimal(text);
@@ -45,7 +45,7 @@ export function parseNumber(text: string, reading: Reading = 'newer'): NumberRes
     : checkedAsJava(decimal, text, letter, exponent);
 }
 
-function notANumber(text: string, reading: Reading): NumberResult {
+function notANumber(text: string, reading: ParseMode): NumberResult {
   const subject = text === '' && reading === 'older' ? '' : `: ${text}`;
   return refuse(`The parameter cannot be converted to a numeric value${subject}`);
 }

@@ -1,7 +1,7 @@
 import { type ByteReader, ByteWriter } from '../../base/bytes/index.ts';
 import { EarlierLayouts, readStoredItem, writeStoredItem } from './codec-item.ts';
 import { CompactItem, jsonLengthOf } from './compact/compact-item.ts';
-import { inForm } from './compact/pack.ts';
+import { formForReceiver } from './compact/pack.ts';
 import type { JsonList } from './json-list.ts';
 import { JsonListWriter } from './json-list-writer.ts';
 import type { StoredItem } from './operation.ts';
@@ -21,7 +21,7 @@ export class PackedListWriter {
     this.#writer ??= new ByteWriter(FIRST_BUFFER_BYTES);
     const { length } = this.#writer;
     this.#jsonBytes += jsonLengthOf(item);
-    const sent = this.#jsonBytes > CONVERTED_BYTES_MAX ? inForm(item, false) : item;
+    const sent = this.#jsonBytes > CONVERTED_BYTES_MAX ? formForReceiver(item, false) : item;
     writeStoredItem(this.#writer, sent, this.#earlier);
     return this.#writer.length - length;
   }

@@ -1,7 +1,7 @@
 import { byteLengthUtf8, compareBytes } from '../../base/bytes/index.ts';
 import { decodeBase64, encodeBase64 } from './base64.ts';
 import { MAX_VALUE_LEVELS } from './compare.ts';
-import { parseNumber, type Reading } from './number.ts';
+import { type ParseMode, parseNumber } from './number.ts';
 import { sortedNumbers, sortedSet, textOrder } from './sets.ts';
 import { MAX_ATTRIBUTE_NAME_BYTES } from './size.ts';
 import { wellFormed } from './text.ts';
@@ -39,17 +39,17 @@ const COMPARED_LEVELS = 62;
 /** Checks an attribute value of a request, `{"S": …}`, after JSON.parse. */
 export function parseAttributeValue(
   input: unknown,
-  reading: Reading = 'newer',
+  reading: ParseMode = 'newer',
 ): Parsed<AttributeValue> {
   return parse(reading, (parser) => parser.value(input, 1));
 }
 
 /** Checks a map of names and attribute values of a request: an item or the key of an item. */
-export function parseAttributeMap(input: unknown, reading: Reading = 'newer'): Parsed<Item> {
+export function parseAttributeMap(input: unknown, reading: ParseMode = 'newer'): Parsed<Item> {
   return parse(reading, (parser) => parser.attributes(input, 1));
 }
 
-function parse<T>(reading: Reading, run: (parser: ValueParser) => T): Parsed<T> {
+function parse<T>(reading: ParseMode, run: (parser: ValueParser) => T): Parsed<T> {
   const parser = new ValueParser(reading);
   try {
     const value = run(parser);
@@ -95,9 +95,9 @@ class ValueParser {
   isDepthFirst = false;
   isFarTooDeep = false;
   isVeryDeep = false;
-  readonly #reading: Reading;
+  readonly #reading: ParseMode;
 
-  constructor(reading: Reading) {
+  constructor(reading: ParseMode) {
     this.#reading = reading;
   }
 

@@ -56,12 +56,12 @@ export function measuresWithinLimit(item: Item, bytesMax = MAX_ITEM_BYTES): bool
 export const MEASURED_BYTES_MAX = 1.5 * MAX_ITEM_BYTES;
 
 /** Counts the numbers in a value that are zero: see {@link MEASURED_BYTES_MAX}. */
-export function zerosIn(value: AttributeValue): number {
+export function countZeros(value: AttributeValue): number {
   if (value.type === 'N') return Number(value.value === '0');
   if (value.type === 'NS') return Number(value.value.includes('0'));
   let zeros = 0;
   if (value.type === 'L' || value.type === 'M')
-    for (const element of value.value.values()) zeros += zerosIn(element);
+    for (const element of value.value.values()) zeros += countZeros(element);
   return zeros;
 }
 
@@ -69,7 +69,9 @@ export function zerosIn(value: AttributeValue): number {
 export function fitsItemLimit(item: Item): boolean {
   if (measuresWithinLimit(item)) return true;
   const size = measureItem(item, byteLengthUtf8, MEASURED_BYTES_MAX);
-  return size <= MEASURED_BYTES_MAX && size - zerosIn({ type: 'M', value: item }) <= MAX_ITEM_BYTES;
+  return (
+    size <= MEASURED_BYTES_MAX && size - countZeros({ type: 'M', value: item }) <= MAX_ITEM_BYTES
+  );
 }
 
 /** Returns the size of a value without its name, in bytes. */

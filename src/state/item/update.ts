@@ -63,7 +63,7 @@ export function applyUpdate(
  * Returns the result of UPDATED_OLD or UPDATED_NEW: the parts of the old or new item at the paths of the update, with the positions
  * that the update names. Returns undefined if there is nothing there.
  */
-export function touched(
+export function updatedAttributes(
   update: Update,
   before: Item | undefined,
   after: Item | undefined,

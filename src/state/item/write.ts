@@ -16,7 +16,7 @@ import {
   encodeStoredItem,
   isTooLarge,
 } from './stored-item.ts';
-import { applyUpdate, TOO_LARGE, touched } from './update.ts';
+import { applyUpdate, TOO_LARGE, updatedAttributes } from './update.ts';
 import type { Item } from './value.ts';
 import { ITEM_STEPS_MAX, type Meter, tooMuchWork } from './work.ts';
 
@@ -169,7 +169,7 @@ function updateAttributes(
       return next?.json;
     case 'UPDATED_OLD':
     case 'UPDATED_NEW': {
-      const attributes = touched(update, before, after, returnValues);
+      const attributes = updatedAttributes(update, before, after, returnValues);
       return attributes && encodeAttributeMap(attributes);
     }
   }

@@ -1,4 +1,4 @@
-import { ByteReader, equalBytes, nameOf } from '../../base/bytes/index.ts';
+import { ByteReader, equalBytes, toLatin1 } from '../../base/bytes/index.ts';
 import type { Range, Reader, Write } from '../../storage/engine/index.ts';
 import { SESSION_TIME_KEY } from './keys.ts';
 
@@ -38,7 +38,7 @@ export class CachedRecords {
     const storedKeys = new Map<string, Uint8Array>();
     const cursor = persisted.range({ ...this.#range, keysOnly: true });
     for (let pair = cursor.next(); pair; pair = cursor.next())
-      storedKeys.set(nameOf(pair.key), pair.key);
+      storedKeys.set(toLatin1(pair.key), pair.key);
     cursor.close();
     const stored = persisted.get(SESSION_TIME_KEY);
     const storedTime = stored ? new ByteReader(stored).u64() : NEVER_FLUSHED;
@@ -46,7 +46,7 @@ export class CachedRecords {
     for (const { key, version, encode } of records) {
       const offeredAt = this.#offeredAt.get(version);
       if (offeredAt === undefined) this.#offeredAt.set(version, storedTime);
-      const mayBeStored = storedKeys.delete(nameOf(key)) && offeredAt !== undefined;
+      const mayBeStored = storedKeys.delete(toLatin1(key)) && offeredAt !== undefined;
       if (mayBeStored && offeredAt !== storedTime) continue;
       const value = encode();
       // A flush in the same millisecond as the one before has left the stored time as it was.

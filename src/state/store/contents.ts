@@ -36,7 +36,7 @@ export function itemHashIn(key: Uint8Array): Hash64 {
 }
 
 /** Adds an item to the set. `key` is its {@link itemHash}, and `value` a stored value (stored-value.ts). */
-export function countIn(contents: Contents, key: Hash64, value: Uint8Array): void {
+export function addToContents(contents: Contents, key: Hash64, value: Uint8Array): void {
   const [high, low] = lanesOf(key, value);
   contents.items += 1;
   contents.bytes += sizeIn(value);
@@ -44,8 +44,8 @@ export function countIn(contents: Contents, key: Hash64, value: Uint8Array): voi
   contents.digestLow = (contents.digestLow + low) >>> 0;
 }
 
-/** The inverse of {@link countIn}. */
-export function countOut(contents: Contents, key: Hash64, value: Uint8Array): void {
+/** The inverse of {@link addToContents}. */
+export function removeFromContents(contents: Contents, key: Hash64, value: Uint8Array): void {
   const [high, low] = lanesOf(key, value);
   contents.items -= 1;
   contents.bytes -= sizeIn(value);

@@ -9,7 +9,7 @@ import { IndexOutbox } from './indexes/index-outbox.ts';
 import { IndexTombstones } from './indexes/index-tombstones.ts';
 import { Journal } from './journal/journal.ts';
 import { LEVEL_KEY } from './keys.ts';
-import { Deletions } from './ledger/deletions.ts';
+import { DeletionWatermarks } from './ledger/deletions.ts';
 import { Ledger } from './ledger/ledger.ts';
 import { REQUEST_TOKENS } from './ledger/request-token.ts';
 import { IdempotencyStore } from './retries/idempotency-store.ts';
@@ -60,7 +60,7 @@ export class GroupState {
   readonly journal: Journal;
   readonly ledger = new Ledger();
   readonly tokens: IdempotencyStore;
-  readonly deletions = new Deletions();
+  readonly deletions = new DeletionWatermarks();
   /** The index of the entry that is being applied, or of the last one with a command. */
   index = 0;
   /** The rules by which the next entry is applied (V3). */

@@ -26,7 +26,7 @@ export {
   TOO_LARGE,
   TRANSACTION_BYTES_MAX,
 } from './attempt.ts';
-export type { Mark } from './backups/mark.ts';
+export type { BackupMark } from './backups/mark.ts';
 export { DEFERRED, RECOVERED } from './commands/apply-changes.ts';
 export type { AcknowledgedPosition } from './commands/close-timestamp.ts';
 export type { CutShardsCommand, CutTable } from './commands/cut-shards.ts';
@@ -62,7 +62,7 @@ export { ENTRIES_MAX, ENTRY_LIFE_MS } from './indexes/index-tombstones.ts';
 export type { RestOfChange } from './indexes/pending-changes.ts';
 export { BLOCK_SPAN_MS, type JournalView } from './journal/journal.ts';
 export { type JournalRecord, readRecords } from './journal/record.ts';
-export { consumerOf, feedOf, isBacklog, type Segment } from './journal/segment.ts';
+export { consumerOf, feedIdOf, isBacklog, type Segment } from './journal/segment.ts';
 export { isStorable, itemKey, RESTORED_RANGES, type SegmentId } from './keys.ts';
 export type { LedgerView } from './ledger/ledger.ts';
 export type { ItemRecord, LowWatermark, PreparedRecord } from './ledger/record.ts';
@@ -112,7 +112,7 @@ export {
 export { decodeRawItems, encodeRawItems } from './queries/item-slice.ts';
 export { type QueryRequest, queryKindOf } from './queries/kinds.ts';
 export { oldestRecords } from './queries/oldest-records.ts';
-export { type Blocked, type Query, withAhead } from './queries/query.ts';
+export { type Blocked, type Query, withPrefetch } from './queries/query.ts';
 export type { PartRequest } from './queries/read-part.ts';
 export { recordsAfter } from './queries/read-records.ts';
 export {

@@ -25,9 +25,9 @@ import {
 } from '../item/index.ts';
 import { hasRule } from '../rules/index.ts';
 import { saveImages } from './backups/cuts.ts';
-import type { Mark } from './backups/mark.ts';
+import type { BackupMark } from './backups/mark.ts';
 import type { LayoutDictionary } from './compact/layout-dictionary.ts';
-import { assertCounted, countIn, countOut, itemHash } from './contents.ts';
+import { addToContents, assertCounted, itemHash, removeFromContents } from './contents.ts';
 import type { GroupState } from './group-state.ts';
 import { changedIndex, entriesOfChange } from './indexes/global-indexes.ts';
 import { updateOwnEntries } from './indexes/index-entries.ts';
@@ -43,7 +43,7 @@ import { checksCounts } from './rules.ts';
 import { assertEntriesCounted, countEntries } from './shards/index-sizes.ts';
 import type { StreamSettings } from './shards/settings.ts';
 import { countersOf, type Shard } from './shards/shards.ts';
-import { type Layouts, openStoredValue, uncheckedItem, weightOf } from './stored-value.ts';
+import { type Layouts, lengthAsJson, openStoredValue, uncheckedItem } from './stored-value.ts';
 
 /** The entries of a change that owes its global indexes more bytes than this always go through the outbox, which bounds the work of an entry. */
 const AT_ONCE_BYTES_MAX = 16 * 1024;
@@ -94,9 +94,9 @@ export class ItemChange {
     return this.#value;
   }
 
-  /** The {@link weightOf} the item as it is stored now. */
+  /** The {@link lengthAsJson} the item as it is stored now. */
   get storedBytes(): number {
-    return this.#value ? weightOf(this.#value) : 0;
+    return this.#value ? lengthAsJson(this.#value) : 0;
   }
 
   /** The size of the item before or after the effect, whichever is larger. */
@@ -134,7 +134,7 @@ export class ItemChange {
     group: GroupState,
     writes: Write[],
     author: Author = 'client',
-    mark?: Mark,
+    mark?: BackupMark,
   ): number | undefined {
     if (this.effect?.kind === 'put' && hasRule(group.level, 'compact-changes')) {
       const item = pack(this.effect.item);
@@ -156,8 +156,8 @@ export class ItemChange {
         : undefined;
     const keyHash = itemHash(this.#place.hash, sortKeyIn(storageKey));
     for (const contents of countersOf(shard, storageKey)) {
-      if (this.#value) countOut(contents, keyHash, this.#value);
-      if (next) countIn(contents, keyHash, next);
+      if (this.#value) removeFromContents(contents, keyHash, this.#value);
+      if (next) addToContents(contents, keyHash, next);
       if (checksCounts(group)) assertCounted(contents);
     }
     if (!next) group.deletions.note(this.#place, group.index);
@@ -171,7 +171,12 @@ export class ItemChange {
     return archive === undefined ? undefined : this.#archive(archive, mark, group, writes);
   }
 
-  #timestamp(author: Author, mark: Mark | undefined, group: GroupState, writes: Write[]): number {
+  #timestamp(
+    author: Author,
+    mark: BackupMark | undefined,
+    group: GroupState,
+    writes: Write[],
+  ): number {
     const { replication } = this.#shard.settings;
     const item = this.effect?.kind === 'put' ? this.effect.item : undefined;
     const change = {
@@ -260,7 +265,7 @@ export class ItemChange {
   /** A transaction that was prepared before any of its tables was archived has no timestamp. It precedes every time that can be restored. */
   #archive(
     archive: number,
-    mark: Mark | undefined,
+    mark: BackupMark | undefined,
     { journal }: GroupState,
     writes: Write[],
   ): number {

@@ -217,7 +217,7 @@ function isCompactForm(form: number | undefined): boolean {
 }
 
 /** The length that the value would have with JSON. Work on items is bounded by this, since a short value may stand for many names. */
-export function weightOf(value: Uint8Array): number {
+export function lengthAsJson(value: Uint8Array): number {
   return isJsonValue(value)
     ? value.length
     : headerBytes(value) + varintAt(value, headerBytes(value) + 1);

@@ -14,7 +14,7 @@ import { READ_BYTES_MAX } from './commands/prepare.ts';
 import { itemKey } from './keys.ts';
 import type { StreamSettings } from './shards/settings.ts';
 import type { Shards } from './shards/shards.ts';
-import { weightOf } from './stored-value.ts';
+import { lengthAsJson } from './stored-value.ts';
 
 /** One item that a command of a client writes or checks. */
 export interface WrittenItem {
@@ -99,7 +99,7 @@ export class WorkEstimator {
       const isParsed = indexes > 0 || !isBlind(item.action);
       if (!isParsed && !item.isJournaled) continue;
       const value = state.get(itemKey(item.key));
-      const stored = value ? weightOf(value) : 0;
+      const stored = value ? lengthAsJson(value) : 0;
       const ownBytes = ownBytesOf(item, share);
       const growth = this.#growth.size > 0 ? (this.#growth.get(slotOf(item)) ?? 0) : 0;
       if (item.isJournaled) work += stored + growth + ownBytes;

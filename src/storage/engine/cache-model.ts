@@ -1,4 +1,4 @@
-import { nameOf } from '../../base/bytes/index.ts';
+import { toLatin1 } from '../../base/bytes/index.ts';
 
 export interface CacheModelOptions {
   /** The number of records that fit into memory. */
@@ -33,7 +33,7 @@ export class CacheModel {
 
   /** Brings a key into memory. Returns whether it was there. */
   keep(key: Uint8Array): boolean {
-    const name = nameOf(key);
+    const name = toLatin1(key);
     const wasResident = this.#resident.delete(name);
     this.#resident.add(name);
     if (this.#resident.size > this.#options.records) {

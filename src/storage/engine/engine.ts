@@ -11,8 +11,8 @@ import type { Cursor } from './cursor.ts';
 export interface Engine extends Reader {
   /** The maximum length of a key, in bytes. A longer one is a broken invariant and throws. */
   readonly maxKeyBytes: number;
-  /** Whether lent records are overwritten after their use (strict-loans.ts). States then do the same with those of their memtables. */
-  readonly hasStrictLoans: boolean;
+  /** Whether lent records are overwritten after their use (poisoned-buffers.ts). States then do the same with those of their memtables. */
+  readonly poisonsBuffers: boolean;
   /**
    * Called for any corruption that a read or the scrub finds. The scrub starts when this is set. The same damage may be reported
    * again.

@@ -85,4 +85,4 @@ export { SnapshotDamagedError } from './snapshot-format.ts';
 export { SnapshotReader, type SnapshotSource } from './snapshot-reader.ts';
 export { snapshotBytes } from './snapshot-writer.ts';
 export { STATE_KEY_BYTES_MAX } from './space.ts';
-export { Work } from './work.ts';
+export { WorkCounter } from './work.ts';

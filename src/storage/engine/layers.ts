@@ -10,7 +10,7 @@ import { inSpace, spacePrefix } from './space.ts';
 import { SpaceCursor } from './space-cursor.ts';
 import type { SpaceSnapshot } from './space-snapshot.ts';
 import { type Rest, VerifiedScan } from './verified-scan.ts';
-import type { Work } from './work.ts';
+import type { WorkCounter } from './work.ts';
 
 /** Few records are shorter than this, including their keys. */
 const RECORD_BYTES_MIN = 16;
@@ -24,7 +24,7 @@ export interface Layers {
   readonly prefix: Uint8Array;
   /** The ranges of the range tombstones, in order. */
   readonly hidden: readonly Range[];
-  readonly work: Work;
+  readonly work: WorkCounter;
   readonly prefetcher: Prefetcher;
 }
 
@@ -48,7 +48,7 @@ export interface ReplicaView extends Reader {
 }
 
 /** Reads the current state. `onClose` gets the number of deleted keys that were skipped. */
-export function rangeOf(
+export function openCursor(
   layers: Layers,
   range: StateRange,
   onClose: (passed: number) => void,
@@ -174,7 +174,7 @@ function retained({ active, frozen }: Layers, epoch: number): readonly TableAt[]
 }
 
 function mergedRange(
-  { prefix, work, engine: { hasStrictLoans } }: Layers,
+  { prefix, work, engine: { poisonsBuffers } }: Layers,
   tables: readonly TableAt[],
   reader: Reader,
   range: Partial<Omit<StateRange, 'to'>> & { readonly to?: Uint8Array | undefined },
@@ -193,7 +193,7 @@ function mergedRange(
     keysOnly,
     deletedMax,
     work,
-    hasStrictLoans,
+    poisonsBuffers,
     onClose,
   });
 }

@@ -21,7 +21,7 @@ import {
 } from './engine.ts';
 import { DIGEST_PREFIX_BYTES, MAX_KEY_BYTES } from './limits.ts';
 import { unpacked } from './packed.ts';
-import { endLoan, lendStrictly } from './strict-loans.ts';
+import { lendPoisonable, poisonLentBuffer } from './poisoned-buffers.ts';
 import { Tree } from './tree.ts';
 
 export interface MemoryEngineOptions {
@@ -56,7 +56,7 @@ interface PendingCommit {
  */
 export class MemoryEngine implements Engine {
   readonly maxKeyBytes = MAX_KEY_BYTES;
-  readonly hasStrictLoans = true;
+  readonly poisonsBuffers = true;
   /** Called before each commit. If it returns an error code, the commit fails with it. */
   fault: (() => 'full' | 'failed' | undefined) | undefined;
   capacityBytes: number;
@@ -344,7 +344,7 @@ export class MemoryEngine implements Engine {
   }
 
   #check(): void {
-    endLoan();
+    poisonLentBuffer();
     if (this.#state === 'closed') throw new InvariantError('the engine is closed');
     if (this.#failure) throw this.#failure;
   }
@@ -382,10 +382,10 @@ class MemorySnapshot implements EngineSnapshot {
       this.#opened();
       const pair = cursor.next();
       if (pair && !range.keysOnly) this.#checkRecord(pair.key);
-      return pair && lendStrictly(record, pair.key, pair.value);
+      return pair && lendPoisonable(record, pair.key, pair.value);
     };
     return new DelegatingCursor(lend, () => {
-      endLoan();
+      poisonLentBuffer();
       cursor.close();
     });
   }

@@ -1,15 +1,15 @@
 import { Cursor, LentRecord } from './cursor.ts';
 import type { MemtableCursor } from './memtable.ts';
+import { lendPoisonable } from './poisoned-buffers.ts';
 import type { SpaceCursor } from './space-cursor.ts';
-import { lendStrictly } from './strict-loans.ts';
-import type { Work } from './work.ts';
+import type { WorkCounter } from './work.ts';
 
 export interface MergedOptions {
   readonly reverse: boolean;
   readonly keysOnly: boolean;
-  readonly work: Work;
+  readonly work: WorkCounter;
   /** See `Engine`. */
-  readonly hasStrictLoans: boolean;
+  readonly poisonsBuffers: boolean;
   /** See `StateRange`. */
   readonly deletedMax: number;
   /** Called once, at the end of the range or by `close`, with the number of deleted keys that were skipped. */
@@ -27,8 +27,8 @@ export class MergedCursor extends Cursor {
   readonly #onClose: (passed: number) => void;
   readonly #deletedMax: number;
   readonly #keysOnly: boolean;
-  readonly #work: Work;
-  readonly #hasStrictLoans: boolean;
+  readonly #work: WorkCounter;
+  readonly #poisonsBuffers: boolean;
   /** The record that is lent from a memtable. */
   readonly #record = new LentRecord();
   #passed = 0;
@@ -37,10 +37,10 @@ export class MergedCursor extends Cursor {
   constructor(
     tables: readonly MemtableCursor[],
     engine: SpaceCursor,
-    { reverse, keysOnly, work, deletedMax, hasStrictLoans, onClose }: MergedOptions,
+    { reverse, keysOnly, work, deletedMax, poisonsBuffers, onClose }: MergedOptions,
   ) {
     super();
-    this.#hasStrictLoans = hasStrictLoans;
+    this.#poisonsBuffers = poisonsBuffers;
     this.#tables = tables;
     this.#engine = engine;
     this.#sign = reverse ? -1 : 1;
@@ -93,9 +93,9 @@ export class MergedCursor extends Cursor {
 
   #fromTable(record: LentRecord): LentRecord {
     if (this.#keysOnly) record.end = record.start;
-    if (!this.#hasStrictLoans) return record;
+    if (!this.#poisonsBuffers) return record;
     const { keys, keyStart, keyEnd, bytes, start, end } = record;
-    return lendStrictly(record, keys.subarray(keyStart, keyEnd), bytes.subarray(start, end));
+    return lendPoisonable(record, keys.subarray(keyStart, keyEnd), bytes.subarray(start, end));
   }
 
   #counted(record: LentRecord): LentRecord {

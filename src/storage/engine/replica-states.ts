@@ -14,7 +14,7 @@ import {
   decodeState,
   deletedSpaceKey,
   encodeSpace,
-  idOf,
+  idAtEndOfKey,
   inSpace,
   NEXT_SPACE_KEY,
   REPLICA_RANGE,
@@ -24,7 +24,7 @@ import {
   type StateRecord,
   spacePrefix,
 } from './space.ts';
-import { Work } from './work.ts';
+import { WorkCounter } from './work.ts';
 
 const ONE = Uint8Array.of(1);
 
@@ -62,7 +62,7 @@ export function openReplicaStates(
 export class ReplicaStates implements SharedStates {
   readonly engine: Engine;
   readonly chunks = new ChunkPool();
-  readonly work = new Work();
+  readonly work = new WorkCounter();
   readonly budget: MemtableBudget;
   readonly reserve: DiskReserve;
   readonly prefetcher: Prefetcher;
@@ -95,11 +95,11 @@ export class ReplicaStates implements SharedStates {
     try {
       const replicas = snapshot.range(REPLICA_RANGE);
       for (let pair = replicas.next(); pair; pair = replicas.next()) {
-        this.#records.set(idOf(pair.key), decodeState(pair.value));
+        this.#records.set(idAtEndOfKey(pair.key), decodeState(pair.value));
       }
       const deleted = snapshot.range(DELETED_SPACE_RANGE);
       for (let pair = deleted.next(); pair; pair = deleted.next())
-        this.#deleted.add(idOf(pair.key));
+        this.#deleted.add(idAtEndOfKey(pair.key));
       const next = snapshot.get(NEXT_SPACE_KEY);
       if (next) this.#nextSpace = decodeSpace(next);
     } finally {

@@ -73,7 +73,7 @@ export function decodeMarker(value: Uint8Array): FlushMarker {
 }
 
 /** Returns the number at the end of a {@link replicaKey} or {@link deletedSpaceKey}. */
-export function idOf(key: Uint8Array): number {
+export function idAtEndOfKey(key: Uint8Array): number {
   return new ByteReader(key, SPACE_BYTES + 1).u32();
 }
 

@@ -10,7 +10,7 @@ const REST_MS_MAX = 250;
  * Counts the state reads and writes of all replicas of a node. Loops check it to end a turn of the event loop in time (E9). Unlike a
  * clock, it also advances in a simulation. It differs between replicas, so it must not influence the state.
  */
-export class Work {
+export class WorkCounter {
   /** The number of keys that were read, written, or skipped as deleted. */
   keys = 0;
   /** The size of their values. */

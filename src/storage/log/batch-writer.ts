@@ -18,7 +18,7 @@ import type { LogEntry, LogHardState, LogPosition } from './types.ts';
 const PAGE_BYTES = 4096;
 
 /** The position of an ENTRIES or CARRY record in the batch, including its header. */
-export interface Placed {
+export interface RecordExtent {
   readonly first: number;
   readonly count: number;
   readonly term: number;
@@ -34,10 +34,10 @@ export class BatchWriter {
   #seed = 0;
   #records = 0;
   #headersChecksum = 0;
-  #placed: Placed[] = [];
+  #placed: RecordExtent[] = [];
 
   /** The ENTRIES and CARRY records of the batch, in order. */
-  get placed(): readonly Placed[] {
+  get placed(): readonly RecordExtent[] {
     return this.#placed;
   }
 

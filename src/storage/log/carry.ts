@@ -4,7 +4,7 @@ import type { LiveIndex } from './live-index.ts';
 import type { LogEntry } from './types.ts';
 
 /** The part of a record that is still needed and is to be written again in a newer segment (L3). */
-export interface Carried {
+export interface RelocatedRecord {
   readonly replica: number;
   /** The position of the record. */
   readonly segment: number;
@@ -14,14 +14,14 @@ export interface Carried {
 }
 
 /** Reads the records of the segment that are still needed: up to the given size, but at least one record. */
-export async function readCarried(
+export async function readForRelocation(
   reader: EntryReader,
   live: LiveIndex,
   segment: number,
   bytesMax: number,
-): Promise<Carried[]> {
+): Promise<RelocatedRecord[]> {
   const places = live.pinning(segment).flatMap((replica) => placesOf(live, replica, segment));
-  const carried: Carried[] = [];
+  const carried: RelocatedRecord[] = [];
   let bytes = 0;
   for (const { replica, offset, first, last, length } of places) {
     bytes += length;
@@ -50,7 +50,7 @@ function placesOf(live: LiveIndex, replica: number, segment: number) {
 }
 
 /** Returns the entries that were not trimmed or replaced since they were read. */
-export function stillLive(live: LiveIndex, carried: readonly Carried[]): Carried[] {
+export function stillLive(live: LiveIndex, carried: readonly RelocatedRecord[]): RelocatedRecord[] {
   return carried.flatMap(({ replica, segment, offset, entries }) => {
     const records = live.get(replica)?.records;
     const last = entries.at(-1);
@@ -65,7 +65,7 @@ export function stillLive(live: LiveIndex, carried: readonly Carried[]): Carried
   });
 }
 
-export function carriedBytes(carried: readonly Carried[]): number {
+export function relocatedBytes(carried: readonly RelocatedRecord[]): number {
   let bytes = 0;
   for (const { entries } of carried) {
     bytes += RECORD_HEADER_BYTES;

@@ -1,5 +1,5 @@
 import { InvariantError } from '../../base/invariant/index.ts';
-import type { BatchWriter, Placed } from './batch-writer.ts';
+import type { BatchWriter, RecordExtent } from './batch-writer.ts';
 import { REMOVE, RESET, type RecordPlace, TRIM, VOID } from './format.ts';
 import type { LiveIndex, LiveReplica } from './live-index.ts';
 import type { LogAppend, LogEntry, LogPosition } from './types.ts';
@@ -46,13 +46,13 @@ export function encode(writer: BatchWriter, queued: Queued): void {
 
 /** Returns the positions of the records of a written batch, in the order in which they were encoded. */
 export class WrittenRecords {
-  readonly #placed: readonly Placed[];
+  readonly #placed: readonly RecordExtent[];
   readonly #segment: number;
   readonly #offset: number;
   #next = 0;
 
   /** `offset` is the position of the batch in its segment. */
-  constructor(placed: readonly Placed[], segment: number, offset: number) {
+  constructor(placed: readonly RecordExtent[], segment: number, offset: number) {
     this.#placed = placed;
     this.#segment = segment;
     this.#offset = offset;
@@ -73,7 +73,7 @@ export class WrittenRecords {
   }
 }
 
-export function becameDurable(live: LiveIndex, queued: Queued, records: WrittenRecords): void {
+export function indexDurableStep(live: LiveIndex, queued: Queued, records: WrittenRecords): void {
   switch (queued.kind) {
     case 'step':
       stepBecameDurable(live.ensure(queued.replica), queued.step, records);

@@ -1,8 +1,9 @@
 // Length: one class owns the queue, the batch in flight and the segments, since each of them decides when the others may change.
 import { InvariantError } from '../../base/invariant/index.ts';
 import { type Buggify, DiskError, NEVER } from '../../base/ports/index.ts';
+import { AppendValidator } from './append-validator.ts';
 import { BatchWriter } from './batch-writer.ts';
-import { type Carried, carriedBytes, readCarried, stillLive } from './carry.ts';
+import { type RelocatedRecord, readForRelocation, relocatedBytes, stillLive } from './carry.ts';
 import { EntryReader } from './entry-reader.ts';
 import { Erasure } from './erasure.ts';
 import {
@@ -15,11 +16,10 @@ import {
 } from './format.ts';
 import type { LiveIndex } from './live-index.ts';
 import { type LogOptions, SEGMENT_BYTES } from './options.ts';
-import { becameDurable, encode, type Queued, WrittenRecords } from './queued.ts';
+import { encode, indexDurableStep, type Queued, WrittenRecords } from './queued.ts';
 import { FIRST_GENERATION, type RecoveredLog } from './recovery.ts';
 import type { SegmentSupply } from './segment-supply.ts';
 import type { OpenSegment, SegmentFiles } from './segments.ts';
-import { Tails } from './tails.ts';
 import {
   type LogAppend,
   type LogDamage,
@@ -78,7 +78,7 @@ export class WriteAheadLog {
   readonly #live: LiveIndex;
   readonly #reader: EntryReader;
   readonly #supply: SegmentSupply;
-  readonly #tails = new Tails();
+  readonly #tails = new AppendValidator();
   readonly #writer = new BatchWriter();
   /** The replicas that stopped, so that they are not flushed any more. */
   readonly #left = new Set<number>();
@@ -92,9 +92,9 @@ export class WriteAheadLog {
   #queuedBytes = 0;
   #writing: readonly Queued[] | undefined;
   /** Records that were read from the oldest segment, for the next batch. */
-  #toCarry: readonly Carried[] | undefined;
+  #toCarry: readonly RelocatedRecord[] | undefined;
   /** The carried records in the batch that is being written. */
-  #carrying: readonly Carried[] = [];
+  #carrying: readonly RelocatedRecord[] = [];
   /** The batch that is being written, if the file system is so full that it refuses writes even to existing files. */
   #refused: Uint8Array | undefined;
   #waitsForSegment = false;
@@ -427,7 +427,7 @@ export class WriteAheadLog {
     // No other batch is being written, so the index is up to date.
     this.#carrying = this.#toCarry ? stillLive(this.#live, this.#toCarry) : [];
     this.#toCarry = undefined;
-    const carried = carriedBytes(this.#carrying);
+    const carried = relocatedBytes(this.#carrying);
     let bytes = 0;
     let count = 0;
     for (const queued of this.#queue) {
@@ -463,7 +463,7 @@ export class WriteAheadLog {
     this.#offset = 0;
     this.#segments.push(this.#active.name);
     full.file.close().catch((error: unknown) => this.#die(error));
-    let bytes = this.#live.size * (RANGE_BYTES + HARD_STATE_BYTES) + carriedBytes(this.#carrying);
+    let bytes = this.#live.size * (RANGE_BYTES + HARD_STATE_BYTES) + relocatedBytes(this.#carrying);
     for (const queued of this.#writing ?? []) bytes += queued.bytes;
     if (aligned(BATCH_HEADER_BYTES + bytes) > this.#active.capacity) {
       throw new InvariantError(`a batch of ${bytes} bytes does not fit into a segment`);
@@ -530,7 +530,7 @@ export class WriteAheadLog {
       );
     }
     this.#carrying = [];
-    for (const queued of written) becameDurable(this.#live, queued, records);
+    for (const queued of written) indexDurableStep(this.#live, queued, records);
     // The next write starts before the callbacks run, so that the disk does not wait for them.
     this.flush();
     for (const queued of written) if (queued.kind === 'step') queued.done();
@@ -575,7 +575,7 @@ export class WriteAheadLog {
     if (replaced && this.#shouldCarry(generation)) {
       return async () => {
         const [reader, live, bytesMax] = [this.#reader, this.#live, this.#carriedBytesMax];
-        this.#toCarry = await readCarried(reader, live, generation, bytesMax);
+        this.#toCarry = await readForRelocation(reader, live, generation, bytesMax);
       };
     }
     if (this.isPrepared) return undefined;

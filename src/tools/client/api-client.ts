@@ -80,7 +80,7 @@ export class ApiClient {
           attempt,
           undecided,
         );
-        const output = text === '' && WITHOUT_OUTPUT.includes(operation) ? {} : jsonIn(text);
+        const output = text === '' && WITHOUT_OUTPUT.includes(operation) ? {} : tryParseJson(text);
         if (status === 200 && output !== undefined) return output as Output;
         throw new ApiRefusal(operation, status, output, attempt > 1);
       } catch (error) {
@@ -146,7 +146,7 @@ export function apiHeaders(
 }
 
 /** The value of a text in JSON; undefined if it is none. */
-export function jsonIn(text: string): unknown {
+export function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

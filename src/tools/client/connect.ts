@@ -21,10 +21,10 @@ import { performance, RealDate } from '../../platform/timers/index.ts';
 import {
   ApiClient,
   apiHeaders,
-  jsonIn,
   REGION_HEADER,
   type Send,
   type Transport,
+  tryParseJson,
 } from './api-client.ts';
 import { MISDIRECTED } from './attempt-header.ts';
 import type { Host, Retries } from './backoff.ts';
@@ -33,7 +33,7 @@ import { REQUEST_ID_PREFIX } from './node-list.ts';
 import { KeyRouter, type RoutePlan } from './routes/key-router.ts';
 import { isRouted } from './routes/request-keys.ts';
 import { Standby } from './standby.ts';
-import { pause, reasonOf } from './waiting.ts';
+import { errorSummary, pause } from './waiting.ts';
 import { AGE_MS_MAX, elapsedMs, momentOf, REMEMBERED_MS } from './write-age.ts';
 
 /** A cluster without authentication takes any key. */
@@ -118,7 +118,7 @@ export function connect(options: Endpoint): Required<Transport> {
       if (typeof hint === 'string') plan?.learn?.(hint);
       return { status: response.status, text: new TextDecoder().decode(response.body) };
     } catch (error) {
-      const reason = signal?.aborted ? 'it is silent or not ready' : reasonOf(error);
+      const reason = signal?.aborted ? 'it is silent or not ready' : errorSummary(error);
       throw new Unreachable(`no node answers at ${unsigned.url.origin}: ${reason}`, {
         cause: error,
       });
@@ -196,7 +196,7 @@ function completed({ endpoint, streamsEndpoint, region = 'local', credentials }:
 /** No node leads most of the keys in a batch of an import or a migration, so its items are not parsed again, and the nodes take turns. */
 function planOf(router: KeyRouter, target: string, text: string): RoutePlan {
   if (target.endsWith('.BatchWriteItem')) return { affinity: () => 0 };
-  return router.plan(target, isRouted(target) ? jsonIn(text) : undefined);
+  return router.plan(target, isRouted(target) ? tryParseJson(text) : undefined);
 }
 
 function listsNodes({ status, headers }: Head): boolean {
@@ -205,7 +205,8 @@ function listsNodes({ status, headers }: Head): boolean {
 
 function hasExpired({ status, text }: Awaited<ReturnType<Send>>): boolean {
   return (
-    status !== 200 && isRefusal(new ApiRefusal('', status, jsonIn(text), false), 'ExpiredToken')
+    status !== 200 &&
+    isRefusal(new ApiRefusal('', status, tryParseJson(text), false), 'ExpiredToken')
   );
 }
 

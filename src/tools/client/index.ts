@@ -39,5 +39,5 @@ export {
   type Timers,
 } from './timers.ts';
 export { isUnsent } from './unsent.ts';
-export { pause, reasonOf, within } from './waiting.ts';
+export { errorSummary, pause, within } from './waiting.ts';
 export { AGE_MS_MAX, elapsedMs, type Moment, momentOf, REMEMBERED_MS } from './write-age.ts';

@@ -1,4 +1,4 @@
-import { jsonIn } from './api-client.ts';
+import { tryParseJson } from './api-client.ts';
 
 export const NODES_PATH = '/_flotilla/nodes';
 /** The request ids of a node that serves {@link NODES_PATH} begin with this, so that a client need not ask other services for it. */
@@ -43,7 +43,7 @@ export interface NodeList {
 
 /** Returns undefined if the text is anything else, such as the error of another service. */
 export function parseNodeList(text: string): NodeList | undefined {
-  const list: Partial<Record<keyof NodeList, unknown>> = Object(jsonIn(text));
+  const list: Partial<Record<keyof NodeList, unknown>> = Object(tryParseJson(text));
   const { cluster, node, nodes, process = '', peers = [], time = 0 } = list;
   const isList =
     areStrings([cluster, node, process]) &&

@@ -1,6 +1,6 @@
 import { EndpointLease } from './endpoint-lease.ts';
 import { hrefOf, NODES_PATH, type NodeList, parseNodeList } from './node-list.ts';
-import { PENALTY, PoolMember, works } from './pool-member.ts';
+import { isUsable, PENALTY, PoolMember } from './pool-member.ts';
 import { nextFounder, processesIn, RunningCluster } from './running-cluster.ts';
 import { afterResponses, type Timers } from './timers.ts';
 import { elapsedMs, type Moment, momentOf } from './write-age.ts';
@@ -341,7 +341,7 @@ export class NodePool {
 
   /** Whether a member that is not the port of one process works. The pool then learns about the processes from such members. */
   get #hasSharedPort(): boolean {
-    return this.#usable.some((one) => !one.isProcess && one.list && works(one));
+    return this.#usable.some((one) => !one.isProcess && one.list && isUsable(one));
   }
 
   #countsAsNode(member: PoolMember): boolean {
@@ -366,8 +366,8 @@ export class NodePool {
     const onResponse = () => {
       if (!isFirst) return;
       isFirst = false;
-      const after = (ms: number, judge: () => void) =>
-        afterResponses(timers, ms + 2 * (timers.now() - sentAt), judge);
+      const after = (ms: number, decide: () => void) =>
+        afterResponses(timers, ms + 2 * (timers.now() - sentAt), decide);
       after(slackMs, () => this.#failLateProbes(sentAt));
       if (suspects.length > 0)
         after(LAG.slackShare * slackMs, () => this.#avoidLagging(suspects, sentAt));
@@ -509,7 +509,8 @@ export class NodePool {
   #learnFrom(source: PoolMember): void {
     const { list, listedAt } = source;
     // An unhealthy node may have a stale map, and mistakes its own broken links for failures of the others.
-    if (!list || !listedAt || !works(source) || (source.isProcess && this.#hasSharedPort)) return;
+    if (!list || !listedAt || !isUsable(source) || (source.isProcess && this.#hasSharedPort))
+      return;
     this.#adopt(list, source.url.protocol);
     if (list.time !== undefined) this.#clock = { time: list.time, at: listedAt };
     const running = new Set(processesIn(list));

@@ -114,6 +114,6 @@ export class PoolMember {
   }
 }
 
-export function works({ state, isReady }: PoolMember): boolean {
+export function isUsable({ state, isReady }: PoolMember): boolean {
   return state === 'up' && isReady;
 }

@@ -5,11 +5,11 @@ import { RealDate } from '../../platform/timers/index.ts';
 import { apiHeaders, type Send } from './api-client.ts';
 import { Unreachable } from './errors.ts';
 import { NodePool } from './node-pool.ts';
-import { type PoolMember, works } from './pool-member.ts';
+import { isUsable, type PoolMember } from './pool-member.ts';
 import { ProgressTimeouts } from './progress-timeouts.ts';
 import { BACKGROUND_TIMERS as TIMERS } from './timers.ts';
 import { isUnsent } from './unsent.ts';
-import { reasonOf } from './waiting.ts';
+import { errorSummary } from './waiting.ts';
 import { watchedAttempt } from './watched-attempt.ts';
 
 export const REGIONS_PATH = '/_flotilla/regions';
@@ -56,7 +56,7 @@ export class RegionEndpoints {
   constructor(access: RegionAccess) {
     const seeds = access.endpoints.map((endpoint) => new URL(endpoint));
     const get = async (url: URL, signal: AbortSignal) =>
-      textOf(await this.#exchange({ method: 'GET', url, headers: {}, body: '' }, signal));
+      withTextBody(await this.#exchange({ method: 'GET', url, headers: {}, body: '' }, signal));
     this.#access = access;
     this.#agents = new Map(seeds.map((url) => [url.origin, agentFor(url, { ca: access.ca })]));
     this.#pool = new NodePool({ seeds, get, slackMs: SLACK_MS, timers: TIMERS, seedsOnly: true });
@@ -64,7 +64,7 @@ export class RegionEndpoints {
 
   /** Sends a request of the DynamoDB API. */
   readonly send: Send = async (target, body, id, attempt) =>
-    textOf(
+    withTextBody(
       await this.post({
         path: '/',
         headers: apiHeaders(target, id, attempt),
@@ -103,7 +103,7 @@ export class RegionEndpoints {
     const isExcluded = (one: PoolMember) =>
       tried.has(one) || (one.state === 'down' && one.failedAt > beganAt + WATCH_MS);
     const hasAlternative = () =>
-      request.isIdempotent && pool.members.some((one) => !tried.has(one) && works(one));
+      request.isIdempotent && pool.members.some((one) => !tried.has(one) && isUsable(one));
     const watch = { pool, timers: TIMERS, intervalMs: WATCH_MS, hasAlternative };
     let refusal: Response | undefined;
     let failure: unknown;
@@ -152,14 +152,17 @@ export class RegionEndpoints {
         bytesMax: () => RESPONSE_BYTES_MAX,
       });
     } catch (cause) {
-      throw new Unreachable(`no node answers at ${origin}: ${reasonOf(signal.reason ?? cause)}`, {
-        cause,
-      });
+      throw new Unreachable(
+        `no node answers at ${origin}: ${errorSummary(signal.reason ?? cause)}`,
+        {
+          cause,
+        },
+      );
     }
   }
 }
 
-function textOf({ status, body }: Response): Awaited<ReturnType<Send>> {
+function withTextBody({ status, body }: Response): Awaited<ReturnType<Send>> {
   return { status, text: body.toString() };
 }
 

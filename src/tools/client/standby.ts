@@ -1,5 +1,5 @@
 import { type Affinity, NodePool, type PoolOptions } from './node-pool.ts';
-import { type PoolMember, works } from './pool-member.ts';
+import { isUsable, type PoolMember } from './pool-member.ts';
 import { BACKGROUND_TIMERS, type Timers } from './timers.ts';
 import { watchedAttempt } from './watched-attempt.ts';
 import type { Moment } from './write-age.ts';
@@ -48,13 +48,13 @@ export class Standby {
     await new Promise<void>((resolve) => this.#pool.whenVerified(resolve));
     const usual = this.#choose();
     const routed = affinity && mayRoute(this.#given) && this.#pool.choose(undefined, affinity);
-    const member = routed && works(routed) ? routed : usual;
+    const member = routed && isUsable(routed) ? routed : usual;
     const isAway = !member.isSameMachine(usual);
     const watch = {
       pool: this.#pool,
       timers: this.#timers,
       intervalMs: isAway ? WATCH_MS / 4 : WATCH_MS,
-      hasAlternative: () => this.#pool.members.some((other) => other !== member && works(other)),
+      hasAlternative: () => this.#pool.members.some((other) => other !== member && isUsable(other)),
       leavesLagging: isAway,
     };
     const cluster = member === this.#given ? undefined : this.#pool.clusterId;
@@ -63,9 +63,9 @@ export class Standby {
 
   #choose(): PoolMember {
     const given = this.#given;
-    if (works(given) && this.#timers.now() >= given.probationEnd) this.#current = given;
-    else if (!works(this.#current) || !this.#pool.choose((member) => member !== this.#current))
-      this.#current = this.#pool.choose((member) => !works(member)) ?? given;
+    if (isUsable(given) && this.#timers.now() >= given.probationEnd) this.#current = given;
+    else if (!isUsable(this.#current) || !this.#pool.choose((member) => member !== this.#current))
+      this.#current = this.#pool.choose((member) => !isUsable(member)) ?? given;
     return this.#current;
   }
 }

@@ -27,7 +27,7 @@ export async function within<T>(ms: number, work: Promise<T>): Promise<T> {
 }
 
 /** The first line of an error's message. Errors of another realm, as under Jest, are not instances of `Error`. */
-export function reasonOf(error: unknown): string {
+export function errorSummary(error: unknown): string {
   const { message, code } = Object(error) as { message?: string; code?: string };
   return String(message || code || error)
     .trim()

@@ -1,5 +1,5 @@
 import type { NodePool } from './node-pool.ts';
-import { type PoolMember, works } from './pool-member.ts';
+import { isUsable, type PoolMember } from './pool-member.ts';
 import { afterResponses, type Timers } from './timers.ts';
 
 export interface Watch {
@@ -22,7 +22,7 @@ export async function watchedAttempt<Response extends { readonly status: number 
   const { avoidedUntil } = member;
   const watch = () => {
     const lags = leavesLagging && member.avoidedUntil > avoidedUntil;
-    if ((lags || !works(member)) && hasAlternative()) return abandon.abort();
+    if ((lags || !isUsable(member)) && hasAlternative()) return abandon.abort();
     pool.suspect(member);
     cancel = afterResponses(timers, intervalMs, watch);
   };

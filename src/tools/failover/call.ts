@@ -6,7 +6,7 @@ import { type SdkRequest, targetOf } from './sdk.ts';
 const FAILED_CALLS_MAX = 10_000;
 
 /** When an attempt was sent. */
-export interface Sending {
+export interface SendTime {
   readonly number: number;
   readonly sent: Moment;
   /** The same moment on the cluster's clock, if the pool knows that. */
@@ -23,7 +23,7 @@ export interface Call {
   /** The member to which the last attempt went. */
   last?: PoolMember;
   /** The first attempt that has failed, and may have taken effect nevertheless. */
-  undecided?: Sending;
+  undecided?: SendTime;
   /** Whether this client has given up an attempt, so that the SDK alone might not have retried. */
   wasAbandoned?: boolean;
   /** Whether an attempt has ended with a server error, a lost connection or the SDK's timeout, after which the SDK alone would retry. */

@@ -9,7 +9,7 @@ import {
   type PoolMember,
   type Timers,
 } from '../client/index.ts';
-import { type Call, retryAgeMsMax, type Sending } from './call.ts';
+import { type Call, retryAgeMsMax, type SendTime } from './call.ts';
 import { abortError, type ErrorKind, errorKind } from './classify.ts';
 import type { HedgePolicy } from './hedge-policy.ts';
 import { AttemptAbort, type Outgoing } from './sdk.ts';
@@ -42,7 +42,7 @@ export interface Routing {
 
 export type SendAttempt<T> = (attempt: Outgoing) => Promise<T>;
 
-interface Attempt<T = unknown> extends Sending {
+interface Attempt<T = unknown> extends SendTime {
   readonly member: PoolMember;
   readonly abort: AttemptAbort;
   readonly response: Promise<T>;
@@ -146,7 +146,7 @@ class Race<T> {
   }
 
   /** The first attempt that may have changed something. The cluster remembers its response only for a limited time (FO1). */
-  get #oldest(): Sending | undefined {
+  get #oldest(): SendTime | undefined {
     const { kind, undecided } = this.#call;
     if (kind === 'read') return undefined;
     const [first] = this.#inFlight;
@@ -155,7 +155,7 @@ class Race<T> {
       : undecided;
   }
 
-  #ageMs(attempt: Sending | undefined): number {
+  #ageMs(attempt: SendTime | undefined): number {
     return attempt ? elapsedMs(attempt.sent, momentOf(this.#routing.timers)) : 0;
   }
 
@@ -182,7 +182,7 @@ class Race<T> {
   /** No check in this process can rule out a suspension right after it, so the node also learns when the attempt expires. */
   #dispatch(
     member: PoolMember,
-    oldest: Sending | undefined,
+    oldest: SendTime | undefined,
     ageMsMax: number,
     isCopy: boolean,
   ): Attempt<T> {

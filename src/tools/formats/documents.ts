@@ -1,4 +1,4 @@
-import { shown, utf8, utf8Into } from '../../base/bytes/index.ts';
+import { quotedExcerpt, utf8, utf8Into } from '../../base/bytes/index.ts';
 import { ExactNumber, JsonParser, SyntaxFault } from '../../base/json/index.ts';
 import {
   ItemView,
@@ -217,7 +217,11 @@ export class DocumentReader {
       while (parser.goesOn('}')) {
         const name = parser.name();
         if (SCAN_MEMBERS.includes(name)) this.#passMember(parser, name);
-        else throw new SyntaxFault(`the output of Scan has no member ${shown(name)}`, parser.at);
+        else
+          throw new SyntaxFault(
+            `the output of Scan has no member ${quotedExcerpt(name)}`,
+            parser.at,
+          );
       }
     });
   }
@@ -244,7 +248,7 @@ export class DocumentReader {
     const assertSame = (name: string | undefined) => {
       this.#table ??= name;
       if (name === this.#table) return;
-      const names = `${shown(this.#table ?? '')} and ${shown(name ?? '')}`;
+      const names = `${quotedExcerpt(this.#table ?? '')} and ${quotedExcerpt(name ?? '')}`;
       throw new SyntaxFault(
         `it has items of the tables ${names}: give each table a file`,
         this.#parser.at,
@@ -255,14 +259,14 @@ export class DocumentReader {
     await this.#step((parser) => {
       if (parser.goesOn('}')) {
         assertSame(parser.name());
-        throw new SyntaxFault(`the name ${shown(table ?? '')} occurs twice`, parser.at);
+        throw new SyntaxFault(`the name ${quotedExcerpt(table ?? '')} occurs twice`, parser.at);
       }
       while (isWrapped && parser.goesOn('}')) {
         const name = parser.name();
         if (BATCH_MEMBERS.includes(name)) parser.value();
         else
           throw new SyntaxFault(
-            `the input of BatchWriteItem has no member ${shown(name)}`,
+            `the input of BatchWriteItem has no member ${quotedExcerpt(name)}`,
             parser.at,
           );
       }
@@ -298,7 +302,7 @@ export class DocumentReader {
   /** Throws a TypeError if the members are not those of an item and its condition. */
   #withCondition(line: number, { Item, ...condition }: Members): Row {
     const unknown = Object.keys(condition).find((name) => !CONDITION_MEMBERS.includes(name));
-    if (unknown !== undefined) throw new TypeError(`a row has no member ${shown(unknown)}`);
+    if (unknown !== undefined) throw new TypeError(`a row has no member ${quotedExcerpt(unknown)}`);
     if (!isMembers(Item)) throw new TypeError('expected an object with the member Item');
     const row = rowOf(line, this.#typed({ Item }), this.#options.keys);
     const { ExpressionAttributeValues: values } = condition;
@@ -337,7 +341,7 @@ export class DocumentReader {
         (one) => foldedName(one) === foldedName(key) && !this.#keyNames.includes(one),
       );
       if (name === undefined || other !== undefined) continue;
-      this.#options.notice?.(`${shown(name)} is taken for the key ${shown(key)}`);
+      this.#options.notice?.(`${quotedExcerpt(name)} is taken for the key ${quotedExcerpt(key)}`);
       const entries = Object.entries(renamed);
       renamed = Object.fromEntries(
         entries.map(([one, value]) => [one === name ? key : one, value]),

@@ -1,7 +1,7 @@
 // ion-js needs the whole file in memory, and a fault ends its reader without a line number, so that it cannot continue after a bad
 // row.
 
-import { shown } from '../../base/bytes/index.ts';
+import { quotedExcerpt } from '../../base/bytes/index.ts';
 import { ExactNumber, JsonParser, SyntaxFault } from '../../base/json/index.ts';
 import { decodeBase64 } from '../../state/item/index.ts';
 import { INCOMPLETE } from './text-window.ts';
@@ -76,7 +76,7 @@ export class IonParser extends JsonParser {
     if (/[\d+-]/.test(first)) return this.#number();
     const word = first === "'" ? this.#text() : this.match(SYMBOL) || this.fail('a value');
     if (first === "'" || !['true', 'false', 'null'].includes(word))
-      return this.#noType(`the symbol ${shown(word)}`);
+      return this.#noType(`the symbol ${quotedExcerpt(word)}`);
     if (word !== 'null') return word === 'true';
     this.match(NULL_TYPE);
     return null;
@@ -99,7 +99,9 @@ export class IonParser extends JsonParser {
     const text = written.replaceAll(/(?<=[\da-f])_(?=[\da-f])/gi, '');
     if (DECIMAL.test(text)) return new ExactNumber(text.replace(/d/i, 'e'));
     const [, sign, digits] = OTHER_BASE.exec(text) ?? [];
-    return digits ? new ExactNumber(`${sign}${BigInt(digits)}`) : this.#noType(shown(written));
+    return digits
+      ? new ExactNumber(`${sign}${BigInt(digits)}`)
+      : this.#noType(quotedExcerpt(written));
   }
 
   #blob(): unknown {

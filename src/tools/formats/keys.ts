@@ -1,4 +1,4 @@
-import { shown } from '../../base/bytes/index.ts';
+import { quotedExcerpt } from '../../base/bytes/index.ts';
 import {
   type AttributeValue,
   attributeMapText,
@@ -87,7 +87,7 @@ export function rowOf(line: number, typed: Members, keys: readonly KeyAttribute[
   if (parsed.ok) return checkedRow(line, parsed.value, keys);
   const name = Object.keys(typed).find((one) => !parseAttributeValue(typed[one]).ok);
   const reason = parsed.problem.message.slice(0, PROBLEM_LENGTH_MAX);
-  return { line, problem: name === undefined ? reason : `${shown(name)}: ${reason}` };
+  return { line, problem: name === undefined ? reason : `${quotedExcerpt(name)}: ${reason}` };
 }
 
 /** Checks the keys and the size of an item whose values are valid. */
@@ -100,7 +100,7 @@ function problemOf(item: Item, keys: readonly KeyAttribute[]): string | undefine
   for (const key of keys) {
     const problem = keyProblemOf(item.get(key.name), key);
     const role = key.dimensions ? 'vector' : key.isOfIndex ? 'index key' : 'key';
-    if (problem) return `the ${role} ${shown(key.name)} ${problem}`;
+    if (problem) return `the ${role} ${quotedExcerpt(key.name)} ${problem}`;
   }
   if (!(item instanceof ItemView) && measuresWithinLimit(item, SMALL_ITEM_BYTES)) return undefined;
   if (item instanceof ItemView ? isTooLarge(item.stored) : !fitsItemLimit(item))

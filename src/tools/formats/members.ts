@@ -2,12 +2,12 @@
 export type Members = Readonly<Record<string, unknown>>;
 
 /** The kind of a value, such as `Object`, `Set` or `Date`. Unlike `instanceof`, this works for values from another context. */
-export function kindOf(value: unknown): string {
+export function typeTagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }
 
 export function isMembers(value: unknown): value is Members {
-  return kindOf(value) === 'Object';
+  return typeTagOf(value) === 'Object';
 }
 
 /** The value if it is an object, and otherwise an empty one. */

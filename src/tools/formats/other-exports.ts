@@ -1,6 +1,6 @@
 // The JSON of other programs, which looks like typed JSON because the value of its key is an object.
 
-import { shown } from '../../base/bytes/index.ts';
+import { quotedExcerpt } from '../../base/bytes/index.ts';
 import { type Members, mapMembers, membersOf } from './members.ts';
 import { isTypeName } from './plain.ts';
 
@@ -14,10 +14,10 @@ export function inTypedJson(item: Members, keyName: string): Members {
   if (names.some(isTypeName)) return item;
   if (names.length === 1 && isTypeName(typeOfPipeline(first)))
     return mapMembers(item, fromPipeline);
-  const key = `the key ${shown(keyName)}`;
+  const key = `the key ${quotedExcerpt(keyName)}`;
   throw new TypeError(
     /^\$\w{1,20}$/.test(first)
-      ? `${key} is a ${first} of MongoDB: export with mongoexport --type=csv, or unwrap the key with jq -c '.[${shown(keyName)}] |= .[]'`
+      ? `${key} is a ${first} of MongoDB: export with mongoexport --type=csv, or unwrap the key with jq -c '.[${quotedExcerpt(keyName)}] |= .[]'`
       : `${key} is an object without a type: write a string, a number, or a typed value such as {"S": "a"}`,
   );
 }

@@ -1,6 +1,6 @@
 // Plain values of JavaScript become typed values in the JSON of the API. `place` is what a TypeError calls the value.
 import { encodeBase64 } from '../../state/item/index.ts';
-import { isMembers, kindOf, type Members, mapMembers, membersOf } from './members.ts';
+import { isMembers, type Members, mapMembers, membersOf, typeTagOf } from './members.ts';
 
 const TYPE_NAMES: ReadonlySet<string> = new Set('S N B BOOL NULL L M SS NS BS'.split(' '));
 
@@ -53,7 +53,7 @@ export function typedValue(value: unknown, place: string): Members {
   if (isMembers(value)) {
     return isNumberValue(value) ? value.toAttributeValue() : { M: attributesOf(value, place) };
   }
-  const kind = kindOf(value);
+  const kind = typeTagOf(value);
   if (kind === 'Set') return typedSet(value as Set<unknown>, place);
   if (kind === 'Map') {
     return { M: attributesOf(Object.fromEntries(value as Map<string, unknown>), place) };
@@ -76,7 +76,7 @@ function isNumberValue(value: Members): value is Members & { toAttributeValue():
 }
 
 function isBytes(value: unknown): value is ArrayBufferView | ArrayBuffer {
-  return ArrayBuffer.isView(value) || kindOf(value) === 'ArrayBuffer';
+  return ArrayBuffer.isView(value) || typeTagOf(value) === 'ArrayBuffer';
 }
 
 function base64Of(bytes: ArrayBufferView | ArrayBuffer): string {

@@ -1,28 +1,28 @@
 import { dirname } from 'node:path';
-import { reasonOf } from '../client/index.ts';
+import { errorSummary } from '../client/index.ts';
 import { type Members, membersOf } from '../formats/index.ts';
 import {
   attempt,
   type DeclaredTable,
   declareTables,
+  deepMerge,
   type Exports,
   errorAt,
   exportsOn,
   Ignored,
-  located,
-  merged,
   parametersOf,
   REPLICA_TYPE,
   readTemplate,
   TABLE_TYPE,
   type Template,
+  withLocation,
 } from '../tables/index.ts';
 import type { Layer } from '../triggers/index.ts';
 import { type Code, codeOf, layerOf } from './code.ts';
 import { type Mapping, mappingOf } from './mapping.ts';
 import { Properties } from './properties.ts';
 import { FUNCTION_TYPE, LAYER_TYPE, NoStream, References } from './references.ts';
-import { chosenFor, type Remote } from './remote.ts';
+import { type Remote, selectFunctions } from './remote.ts';
 import { functionsOfService, SERVICE_NAME } from './serverless.ts';
 
 const MAPPING_TYPE = 'AWS::Lambda::EventSourceMapping';
@@ -86,7 +86,7 @@ export async function declareFunctions({
   const ignored = new Ignored();
   try {
     const { body, service } = template;
-    const Resources = merged(
+    const Resources = deepMerge(
       service ? functionsOfService(service, ignored) : {},
       body['Resources'],
     );
@@ -97,11 +97,11 @@ export async function declareFunctions({
     references.intrinsics.expansion.add();
     const functions = read.map((one) => (service ? { ...one, isOfService: true as const } : one));
     return {
-      functions: remote ? chosenFor(remote, functions, ignored) : functions,
+      functions: remote ? selectFunctions(remote, functions, ignored) : functions,
       ignored: ignored.list(),
     };
   } catch (error) {
-    throw await located(error, [file, ...(template.files ?? [])]);
+    throw await withLocation(error, [file, ...(template.files ?? [])]);
   }
 }
 
@@ -186,14 +186,14 @@ class Reader {
       // Only the mapping of a queue has no starting position.
       const mayBeStream = id !== resource || 'StartingPosition' in settings || table !== undefined;
       // A local cluster cannot be given a value that only AWS has, and cannot be told to run only other functions.
-      const canBeGiven = table === undefined && reasonOf(error).endsWith(' in the parameters');
+      const canBeGiven = table === undefined && errorSummary(error).endsWith(' in the parameters');
       const isNeeded = this.#remote ? !(error instanceof NoStream) : canBeGiven;
       const advice = this.#remote
         ? 'Correct that, or name the other functions with --functions'
         : "If it is another stack's stream, add its table with --tables";
       if (mayBeStream && isNeeded && this.#isWanted(resource, properties, target))
-        throw new Error(`the trigger ${id} cannot run: ${reasonOf(error)}. ${advice}`);
-      this.#ignored.add('trigger', `${id}: ${reasonOf(error)}`);
+        throw new Error(`the trigger ${id} cannot run: ${errorSummary(error)}. ${advice}`);
+      this.#ignored.add('trigger', `${id}: ${errorSummary(error)}`);
       return;
     }
     const isOn = this.#exists(resource) && this.#exists(functionId) && properties.flag('Enabled');
@@ -232,7 +232,7 @@ class Reader {
     const shared = membersOf(
       Type === 'AWS::Serverless::Function' && membersOf(globals)['Function'],
     );
-    const { Events, FunctionName, Layers, MemorySize, ...all } = membersOf(merged(shared, own));
+    const { Events, FunctionName, Layers, MemorySize, ...all } = membersOf(deepMerge(shared, own));
     const properties = new Properties(all, intrinsics);
     // SAM appends a function's layers to those of Globals.
     const layers = () => this.#layers([shared['Layers'], membersOf(own)['Layers']], base, label);
@@ -277,7 +277,7 @@ class Reader {
     try {
       return read();
     } catch (error) {
-      return void this.#ignored.add(what, `${owner}: ${reasonOf(error)}`);
+      return void this.#ignored.add(what, `${owner}: ${errorSummary(error)}`);
     }
   }
 

@@ -1,5 +1,5 @@
 import { delimiter } from 'node:path';
-import { inLayers, trusting, variablesOf } from '../triggers/index.ts';
+import { caEnvironment, inLayers, lambdaVariables } from '../triggers/index.ts';
 import { type Code, searchPathOf } from './code.ts';
 import type { DeclaredFunction } from './declare.ts';
 
@@ -28,9 +28,9 @@ export function environmentOf(
   });
   return {
     ...given,
-    ...trusting(caFile, given, code.interpreter !== undefined),
+    ...caEnvironment(caFile, given, code.interpreter !== undefined),
     ...(!AWS_ACCESS_KEY_ID && !AWS_PROFILE && keys),
-    ...variablesOf(name, memory),
+    ...lambdaVariables(name, memory),
     ...(code.bundling && { NODE_OPTIONS: `${given['NODE_OPTIONS'] ?? ''} --enable-source-maps` }),
     ...extended(code.interpreter ? 'PYTHONPATH' : 'NODE_PATH', searchPathOf(code)),
     ...extended('PATH', inLayers(code.layers, '/opt/bin')),

@@ -20,7 +20,7 @@ export interface Remote {
 }
 
 /** The functions that are to run. Throws if a trigger would be missing without a word, or would drop records that AWS keeps. */
-export function chosenFor<Of extends { label: string; mappings: readonly Mapping[] }>(
+export function selectFunctions<Of extends { label: string; mappings: readonly Mapping[] }>(
   { functions: labels, options }: Remote,
   declared: readonly Of[],
   ignored: Ignored,

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { pause, reasonOf } from '../client/index.ts';
+import { errorSummary, pause } from '../client/index.ts';
 import { type Build, watchCode } from './builder.ts';
 import type { Code } from './code.ts';
 import type { DeclaredFunction } from './declare.ts';
@@ -121,7 +121,7 @@ export class RunningFunction {
         await this.#session.deliver();
         return true;
       } catch (error) {
-        if (isWanted()) this.#host.notice(`${reasonOf(error)}; trying again`);
+        if (isWanted()) this.#host.notice(`${errorSummary(error)}; trying again`);
         await pause(RETRY_MS, this.#stopping.signal);
       }
     }
@@ -138,7 +138,7 @@ export class RunningFunction {
         this.obstacle = undefined;
         return !signal.aborted;
       } catch (error) {
-        reasons.push(reasonOf(error).replace(file, shown(code)));
+        reasons.push(errorSummary(error).replace(file, shown(code)));
       }
     }
     if (signal.aborted) return false;

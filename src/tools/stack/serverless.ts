@@ -1,8 +1,8 @@
 import { isMembers, type Members, membersOf } from '../formats/index.ts';
 import {
   checkNames,
+  deepMerge,
   type Ignored,
-  merged,
   sectionOf,
   type Template,
   UNRESOLVED,
@@ -97,7 +97,7 @@ function variablesOf(environments: readonly unknown[], owner: string, ignored: I
     if (reason !== undefined) ignored.add('environment', `${owner}: ${reason}`);
     return reason === undefined;
   });
-  return readable.reduce(merged, {});
+  return readable.reduce(deepMerge, {});
 }
 
 function eventOf(event: unknown): Members {

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import type { StreamEvent, Trigger, TriggerContext, TriggerFailure } from '../../public-types.ts';
-import { clientOn, connect, reasonOf, TRIGGER_AGENT, within } from '../client/index.ts';
+import { clientOn, connect, errorSummary, TRIGGER_AGENT, within } from '../client/index.ts';
 import { membersOf } from '../formats/index.ts';
 import {
   HandlerPool,
@@ -102,7 +102,7 @@ export class Session {
         if (this.#triggers.includes(trigger) && !this.#stopping.signal.aborted) throw error;
       }),
     );
-    return Promise.all(all).then(() => undefined, reasonOf);
+    return Promise.all(all).then(() => undefined, errorSummary);
   }
 
   async end(): Promise<void> {

@@ -12,7 +12,7 @@ import {
 import { readDocuments } from './documents.ts';
 import { Ignored } from './ignored.ts';
 import { placeOfItems, typedItems } from './items.ts';
-import { located } from './mistake.ts';
+import { withLocation } from './mistake.ts';
 import { expanded } from './nested-stacks.ts';
 import { checkInput } from './reference.ts';
 import { isService, templateOfService } from './service.ts';
@@ -106,7 +106,7 @@ export async function declareTables(
       if (needsTable && found.length === 0)
         throw new Error(['there is no table in it', ...ignored.list()].join('; ignored: '));
     } catch (error) {
-      throw await located(error, files);
+      throw await withLocation(error, files);
     }
   }
   const parts = ignored.list();
@@ -123,7 +123,7 @@ export async function readTemplate(file: string, parameters: Parameters): Promis
     if (template && others.length === 0) return template;
     throw new Error('expected one template of CloudFormation or SAM, or a serverless.yml');
   } catch (error) {
-    throw await located(error, [file]);
+    throw await withLocation(error, [file]);
   }
 }
 

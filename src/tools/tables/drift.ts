@@ -1,7 +1,7 @@
 // Compares three things for each setting: the template, what the stack has applied before, and the table.
 
 import type { DeclaredTable } from './declare.ts';
-import { entriesFor, entryOf, entryOfExport, type TableRecord } from './record.ts';
+import { entriesFor, entryOfExport, settingEntry, type TableRecord } from './record.ts';
 import { comparable, fullName, kindOf, type Settings, settingsOf } from './settings.ts';
 
 /** A setting that somebody else has changed. It is a conflict if the template has changed it too, and the user has not decided. */
@@ -43,8 +43,8 @@ export function compare(
   );
   const during: string[] = [];
   for (const name of Object.keys({ ...declared, ...present })) {
-    const [next, now] = [declared, present].map((one) => entryOf(name, comparable(one, name)));
-    const [applied, off] = [entriesFor(record, name), entryOf(name)];
+    const [next, now] = [declared, present].map((one) => settingEntry(name, comparable(one, name)));
+    const [applied, off] = [entriesFor(record, name), settingEntry(name)];
     const isLeftOut = without.includes(kindOf(name));
     after.push(...(isLeftOut ? applied : [next as string]).filter((entry) => entry !== off));
     if (isLeftOut) continue;

@@ -2,7 +2,7 @@ import { type ApiClient, ignoring, pause } from '../client/index.ts';
 import { type Members, mapMembers, membersOf, objectsOf } from '../formats/index.ts';
 import { keyNamesIn } from './plan-indexes.ts';
 import { isOfRecord, recordIn, type TableRecord } from './record.ts';
-import { recoveryOf } from './recovery.ts';
+import { liveRecoveryDays } from './recovery.ts';
 import { type Settings, settingsOf } from './settings.ts';
 
 export const POLL_MS = 200;
@@ -60,7 +60,9 @@ export async function liveTable(
   };
   const [timeToLive, recoveryDays, table, stream] = await Promise.all([
     kinds.includes('ttl') ? timeToLiveOf(api, String(TableName)) : undefined,
-    kinds.includes('recovery') ? recoveryOf(api, String(TableName)).catch(lacking) : undefined,
+    kinds.includes('recovery')
+      ? liveRecoveryDays(api, String(TableName)).catch(lacking)
+      : undefined,
     policyOf(TableArn),
     policyOf(membersOf(StreamSpecification)['StreamEnabled'] && LatestStreamArn),
   ]);
@@ -68,7 +70,7 @@ export async function liveTable(
   const tags = kinds.includes('tags') ? await tagsOf(api, TableArn) : new Map<string, string>();
   const input = {
     ...description,
-    ...inputOf(description),
+    ...createTableInputOf(description),
     SSESpecification: { Enabled: description['SSEDescription'] },
     Tags: [...tags].flatMap(([Key, Value]) => (isOfRecord(Key) ? [] : { Key, Value })),
   };
@@ -95,7 +97,7 @@ export async function tagsOf(api: ApiClient, ResourceArn: unknown): Promise<Map<
 }
 
 /** The input of CreateTable for the keys, indexes, throughput and class in a description. It has no stream, which a copy would flood. */
-export function inputOf(table: Members): Members {
+export function createTableInputOf(table: Members): Members {
   const isOnDemand =
     membersOf(table['BillingModeSummary'])['BillingMode'] === 'PAY_PER_REQUEST' ||
     !membersOf(table['ProvisionedThroughput'])['WriteCapacityUnits'];

@@ -17,7 +17,7 @@ export class Mistake extends Error {
  * Puts the file before an error, and the line before a mistake. Aliases, loops, variables and nested stacks move a member from where it is
  * written, so this takes the member of its name, in any of the files, that has the most of its path around it.
  */
-export async function located(error: unknown, files: readonly string[]): Promise<Error> {
+export async function withLocation(error: unknown, files: readonly string[]): Promise<Error> {
   let best = { score: 0, place: files[0] ?? 'tables' };
   let mistake = error;
   while (mistake instanceof Error && !(mistake instanceof Mistake)) mistake = mistake.cause;

@@ -6,7 +6,7 @@ import { readDocuments } from './documents.ts';
 import { Expansion } from './expansion.ts';
 import { Intrinsics, memberOf, UNRESOLVED } from './intrinsics.ts';
 import { withoutLoops } from './loops.ts';
-import { located, Mistake } from './mistake.ts';
+import { Mistake, withLocation } from './mistake.ts';
 import { checkResource, checkTemplate, unknown } from './reference.ts';
 import type { Origin, Template } from './template.ts';
 
@@ -105,7 +105,7 @@ async function childIn(
     const intrinsics = new Intrinsics(child.body, parameters, undefined, parent.expansion);
     checkTemplate(child.body, intrinsics, false);
   } catch (error) {
-    throw new Mistake([], (await located(error, [file])).message);
+    throw new Mistake([], (await withLocation(error, [file])).message);
   }
   return child;
 }

@@ -25,7 +25,7 @@ interface Index {
 }
 
 /** Such as `customer:S, time:N`, for a table or an index of it. */
-export function keyOf(table: Members, { KeySchema } = table): string {
+export function keySchemaText(table: Members, { KeySchema } = table): string {
   const types = typesOf(table);
   const part = (role: string) =>
     objectsOf(KeySchema)
@@ -43,12 +43,12 @@ export function keyNamesIn(owners: readonly Members[]): Set<unknown> {
 
 /** Why the table can become what is wanted only by being created again, if that is so. */
 export function fixedDifference(wanted: Members, live: Members): string | undefined {
-  if (keyOf(wanted) !== keyOf(live))
-    return `its key changes from (${keyOf(live)}) to (${keyOf(wanted)})`;
+  if (keySchemaText(wanted) !== keySchemaText(live))
+    return `its key changes from (${keySchemaText(live)}) to (${keySchemaText(wanted)})`;
   const local = (table: Members) =>
     objectsOf(table['LocalSecondaryIndexes'])
       .map((index) =>
-        JSON.stringify([index['IndexName'], keyOf(table, index), projectionOf(index)]),
+        JSON.stringify([index['IndexName'], keySchemaText(table, index), projectionOf(index)]),
       )
       .sort()
       .join();
@@ -71,7 +71,11 @@ export function indexSettingsOf(input: Members): Record<string, string | undefin
 }
 
 /** The input `wanted`, with those of the settings above that stay taken from the input `live`. */
-export function keeping(wanted: Members, live: Members, stays: (name: string) => boolean): Members {
+export function withLiveSettings(
+  wanted: Members,
+  live: Members,
+  stays: (name: string) => boolean,
+): Members {
   const unitsOf = ({ ProvisionedThroughput, OnDemandThroughput }: Members) => ({
     ProvisionedThroughput,
     OnDemandThroughput,
@@ -216,7 +220,7 @@ function billingOf({ BillingMode, BillingModeSummary }: Members): unknown {
 function indexesOf(table: Members): Index[] {
   return KINDS.flatMap((kind) =>
     objectsOf(table[kind.list]).map((members) => {
-      const key = kind === KINDS[0] ? keyOf(table, members) : vectorIndexIn(table, members);
+      const key = kind === KINDS[0] ? keySchemaText(table, members) : vectorIndexIn(table, members);
       const shape = JSON.stringify([key, projectionOf(members)]);
       return { name: String(members['IndexName']), kind, members, shape };
     }),

@@ -1,9 +1,9 @@
 import { type Members, objectsOf } from '../formats/index.ts';
 import type { DeclaredTable } from './declare.ts';
 import { type Choices, compare, type Drift } from './drift.ts';
-import { inputOf, type LiveTable } from './live-table.ts';
-import { fixedDifference, keeping, planIndexes } from './plan-indexes.ts';
-import { entriesFor, entryOf, NO_RECORD, tagsOfRecord } from './record.ts';
+import { createTableInputOf, type LiveTable } from './live-table.ts';
+import { fixedDifference, planIndexes, withLiveSettings } from './plan-indexes.ts';
+import { entriesFor, NO_RECORD, settingEntry, tagsOfRecord } from './record.ts';
 import type { DeclaredReplica } from './replica-definitions.ts';
 import { fullName, lostPolicy, planSettings, settingsOf, TAG } from './settings.ts';
 import { type Step, update } from './step.ts';
@@ -62,7 +62,11 @@ export function planTable(
     const obstacle = guard && `it would have to be deleted, since ${reason}, but ${guard}`;
     return { steps: [remove, create, ...steps.slice(1)], drift: [], result, obstacle };
   }
-  const input = keeping(table.input, inputOf(description), (name) => !(name in wanted));
+  const input = withLiveSettings(
+    table.input,
+    createTableInputOf(description),
+    (name) => !(name in wanted),
+  );
   const changes = [
     ...planSettings(description, present, wanted, live.hasItems),
     // These take long, and a policy must not wait for them.
@@ -77,7 +81,9 @@ export function planTable(
     const Tags = tagsOfRecord(stack, entries, record);
     return { text, call: ['TagResource', { ResourceArn: description['TableArn'], Tags }], role };
   };
-  const needed = changes.some(({ call }) => call) ? [...during, entryOf(RUN, after.join())] : [];
+  const needed = changes.some(({ call }) => call)
+    ? [...during, settingEntry(RUN, after.join())]
+    : [];
   const noted = [...record.entries.difference(new Set(entriesFor(record, RUN))), ...needed];
   const isNoted = record.stack !== undefined && needed.every((entry) => record.entries.has(entry));
   const first = record.stack
@@ -108,7 +114,8 @@ function planCreation(table: DeclaredTable, options: ApplyOptions): TablePlan {
     ...planSettings(table.input, created, wanted, false),
     ...planReplicas(table.input, table.elsewhere),
   ];
-  const entries = changes.length > 0 ? [...after, ...during, entryOf(RUN, after.join())] : after;
+  const entries =
+    changes.length > 0 ? [...after, ...during, settingEntry(RUN, after.join())] : after;
   const result = { ...table.input, Tags: [...Tags, ...tagsOfRecord(stack, entries)] };
   const create: Step = {
     text: 'create the table',

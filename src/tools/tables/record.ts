@@ -47,7 +47,7 @@ export function tagsOfRecord(stack: string, entries: Iterable<string>, old = NO_
 }
 
 /** Without a value, the setting is off. */
-export function entryOf(name: string, value?: string): string {
+export function settingEntry(name: string, value?: string): string {
   return hashOf(name) + hashOf(JSON.stringify([name, value]));
 }
 
@@ -55,12 +55,12 @@ export function entryOf(name: string, value?: string): string {
 export function entriesFor({ entries }: TableRecord, name: string): string[] {
   const start = hashOf(name);
   const found = [...entries].filter((entry) => entry.startsWith(start));
-  return found.length > 0 ? found : [entryOf(name)];
+  return found.length > 0 ? found : [settingEntry(name)];
 }
 
 /** It has the table's name, so that a copy from a backup does not claim the exports of its original. */
 export function entryOfExport(name: string, table: string, attribute: string): string {
-  return entryOf(`export:${name}`, `${table}/${attribute}`);
+  return settingEntry(`export:${name}`, `${table}/${attribute}`);
 }
 
 function hashOf(text: string): string {

@@ -18,7 +18,7 @@ export function recoveryDaysOf(specification: unknown): number | undefined {
 }
 
 /** 0: recovery is off. */
-export async function recoveryOf(api: ApiClient, TableName: string): Promise<number> {
+export async function liveRecoveryDays(api: ApiClient, TableName: string): Promise<number> {
   const output = await api.call('DescribeContinuousBackups', { TableName });
   const { PointInTimeRecoveryStatus, RecoveryPeriodInDays = RECOVERY_DAYS } = membersOf(
     membersOf(output['ContinuousBackupsDescription'])['PointInTimeRecoveryDescription'],

@@ -21,13 +21,13 @@ export function replicaOf(replica: Members): DeclaredReplica {
   });
   return {
     region: String(Region ?? RegionName),
-    overrides: defined({
+    overrides: withoutUndefined({
       TableClassOverride:
         TableClass ?? membersOf(replica['ReplicaTableClassSummary'])['TableClass'],
       ...readsOf(replica),
       GlobalSecondaryIndexes: indexes.length > 0 ? indexes : undefined,
     }),
-    regional: defined({ Tags, DeletionProtectionEnabled }),
+    regional: withoutUndefined({ Tags, DeletionProtectionEnabled }),
     recoveryDays: recoveryDaysOf(replica[RECOVERY]),
   };
 }
@@ -37,13 +37,13 @@ export function hasMembers(members: Members): boolean {
 }
 
 function readsOf(given: Members): Members {
-  return defined({
+  return withoutUndefined({
     ProvisionedThroughputOverride: given['ProvisionedThroughputOverride'],
     OnDemandThroughputOverride:
       given['OnDemandThroughputOverride'] ?? given['ReadOnDemandThroughputSettings'],
   });
 }
 
-export function defined(members: Members): Members {
+export function withoutUndefined(members: Members): Members {
   return mapMembers(members, (value) => value);
 }

@@ -5,7 +5,7 @@ import type { DeclaredTable } from './declare.ts';
 import { failingAt } from './error-at.ts';
 import { describeTable } from './live-table.ts';
 import { planReplicas } from './plan.ts';
-import { type DeclaredReplica, defined, hasMembers } from './replica-definitions.ts';
+import { type DeclaredReplica, hasMembers, withoutUndefined } from './replica-definitions.ts';
 import { type Settings, settingsOf } from './settings.ts';
 import { update } from './step.ts';
 
@@ -51,7 +51,7 @@ async function addReplica(
   for (const backoff = api.backoff(); (await plan()).length > 0; )
     if (!(await backoff.pause())) throw new Error('it does not become active');
   const { regional, recoveryDays } = replica;
-  const settings = defined(settingsOf({ input: isNew ? regional : {}, recoveryDays }));
+  const settings = withoutUndefined(settingsOf({ input: isNew ? regional : {}, recoveryDays }));
   if (hasMembers(settings)) await setSettings(there, name, settings as Settings);
   return isNew;
 }

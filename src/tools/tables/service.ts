@@ -27,7 +27,7 @@ export async function templateOfService(
     ['sls:stage', 'aws:region'].map((name) => variables.resolved(`\${${name}}`)),
   );
   const body = membersOf(asText(sectionOf(service, 'resources')));
-  const resources = merged(sectionOf(body, 'Resources'), body['extensions'] ?? {});
+  const resources = deepMerge(sectionOf(body, 'Resources'), body['extensions'] ?? {});
   const name = membersOf(service['service'])['name'] ?? service['service'];
   const prefix = [name, stage].filter((part) => typeof part === 'string').join('-');
   const { stackName } = membersOf(service['provider']);
@@ -56,13 +56,13 @@ export function sectionOf(owner: Members, name: string): Members {
     if (reason !== undefined) throw errorAt(name, new Error(String(reason)));
     return membersOf(part);
   });
-  return membersOf(parts.reduce(merged, {}));
+  return membersOf(parts.reduce(deepMerge, {}));
 }
 
 /** Merges objects at all depths. Anything else, and the call of an intrinsic function, is replaced. */
-export function merged(base: unknown, over: unknown): unknown {
+export function deepMerge(base: unknown, over: unknown): unknown {
   if (!isMembers(base) || !isMembers(over) || isCall(base) || isCall(over)) return over;
-  return { ...base, ...mapMembers(over, (value, name) => merged(base[name], value)) };
+  return { ...base, ...mapMembers(over, (value, name) => deepMerge(base[name], value)) };
 }
 
 /** CloudFormation takes every scalar as text, such as the value of a tag. */

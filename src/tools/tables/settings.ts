@@ -1,6 +1,6 @@
 // The settings of a table as texts by their names, in which declarations and live tables are compared, and the one place that changes them.
 
-import { jsonIn } from '../client/index.ts';
+import { tryParseJson } from '../client/index.ts';
 import { isMembers, type Members, membersOf, objectsOf } from '../formats/index.ts';
 import type { DeclaredTable } from './declare.ts';
 import { indexSettingsOf } from './plan-indexes.ts';
@@ -56,7 +56,7 @@ export function kindOf(setting: string): string {
 export function comparable(settings: Settings, name: string): string | undefined {
   const text = settings[name];
   if (text === undefined || kindOf(name) !== 'policy') return text;
-  return JSON.stringify(jsonIn(text) ?? text, (_, given: unknown) => {
+  return JSON.stringify(tryParseJson(text) ?? text, (_, given: unknown) => {
     const value: unknown = Array.isArray(given) && given.length === 1 ? given[0] : given;
     return isMembers(value)
       ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))

@@ -94,25 +94,25 @@ export class Variables {
     }
     const [source = ''] = sources;
     const [, type, , address = ''] = SOURCE.exec(source) ?? [];
-    const name = `${type}:${await this.#textOf(address, trail)}`.replace(/^(opt|param):/, '');
+    const name = `${type}:${await this.#resolveText(address, trail)}`.replace(/^(opt|param):/, '');
     const hint = /^(\$|(self|env|file|sls|strToBool)\b)/.test(source)
       ? ''
       : `: give ${name} in the parameters`;
     throw new Error(`${variable} has no value${hint}`);
   }
 
-  async #textOf(text: string, trail: Trail): Promise<string> {
+  async #resolveText(text: string, trail: Trail): Promise<string> {
     return String(await this.#expand(text.trim().replace(/^(['"])(.*)\1$/s, '$2'), trail));
   }
 
   async #valueOf(source: string, trail: Trail): Promise<unknown> {
-    const textOf = (text: string) => this.#textOf(text, trail);
-    if (/^['"]/.test(source)) return textOf(source);
+    const resolveText = (text: string) => this.#resolveText(text, trail);
+    if (/^['"]/.test(source)) return resolveText(source);
     if (/^(true|false|-?\d+(\.\d+)?)$/.test(source)) return JSON.parse(source);
     if (source.startsWith('${')) return this.#expand(source, trail);
     const [, type, rawArgument = '', rawAddress = ''] = SOURCE.exec(source) ?? [];
     if (type === undefined) throw new Error(`the default ${source} needs quotes`);
-    const [argument, address] = [await textOf(rawArgument), await textOf(rawAddress)];
+    const [argument, address] = [await resolveText(rawArgument), await resolveText(rawAddress)];
     const path = address === '' ? [] : address.split('.');
     const own = (...names: string[]) => this.#walk(this.#root, names, trail);
     const setting = async (name: string, otherwise: string) =>

@@ -19,7 +19,7 @@ import {
   writeItems,
 } from '../formats/index.ts';
 import { changePages, type Period } from './changes.ts';
-import { PRIVATE, Scratch, writeAll, writing } from './files.ts';
+import { PRIVATE, Scratch, withPathInError, writeAll } from './files.ts';
 import { pagesOf, startOfScan } from './reading.ts';
 import { itemOf, Table } from './table.ts';
 
@@ -191,7 +191,10 @@ export class Export {
     if (existsSync(output)) throw new Error(`${output} exists already`);
     const startTime = new RealDate().toISOString();
     await writeAtomically(output, async (directory) => {
-      await writing(directory, mkdir(join(directory, 'data'), { recursive: true, mode: 0o700 }));
+      await withPathInError(
+        directory,
+        mkdir(join(directory, 'data'), { recursive: true, mode: 0o700 }),
+      );
       const items = this.#itemsOf(table);
       const files: DataFile[] = [];
       let billedSizeBytes = 0;
@@ -229,7 +232,7 @@ export class Export {
         billedSizeBytes,
       };
       for (const [name, text] of manifestsOf(files, { ...summary, outputFormat: 'DYNAMODB_JSON' }))
-        await writing(directory, writeFile(join(directory, name), text, { flush: true }));
+        await withPathInError(directory, writeFile(join(directory, name), text, { flush: true }));
     });
   }
 
@@ -256,7 +259,7 @@ async function writeAtomically(
   const partial = `${path}.${process.pid}.partial`;
   try {
     await write(partial);
-    await writing(output, rename(partial, path));
+    await withPathInError(output, rename(partial, path));
   } catch (error) {
     await rm(partial, { recursive: true, force: true });
     throw error;
@@ -265,14 +268,14 @@ async function writeAtomically(
 
 /** Resolves with the MD5 of the bytes. A pipe or a device is not `isFile`. */
 async function save(path: string, bytes: Bytes, isFile: boolean): Promise<Buffer> {
-  const file = await writing(path, open(path, 'w', PRIVATE));
+  const file = await withPathInError(path, open(path, 'w', PRIVATE));
   const hash = createHash('md5');
   try {
     for await (const chunk of bytes) {
       hash.update(chunk);
-      await writing(path, writeAll(file, chunk, null));
+      await withPathInError(path, writeAll(file, chunk, null));
     }
-    if (isFile) await writing(path, file.sync());
+    if (isFile) await withPathInError(path, file.sync());
     return hash.digest();
   } finally {
     await file.close();

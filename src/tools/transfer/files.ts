@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type FileHandle, open, readFile, rename, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { codeOf } from '../../platform/system/index.ts';
+import { systemErrorCode } from '../../platform/system/index.ts';
 import type { Bytes } from '../formats/index.ts';
 
 const CHUNK_BYTES = 65_536;
@@ -10,9 +10,9 @@ const CHUNK_BYTES = 65_536;
 export const PRIVATE = 0o600;
 
 /** Adds the path to an error of the file system, which lacks it after a write. */
-export function writing<T>(path: string, work: Promise<T>): Promise<T> {
+export function withPathInError<T>(path: string, work: Promise<T>): Promise<T> {
   return work.catch((error: Error) => {
-    throw new Error(`can not write ${path}: ${error.message}`, { cause: error });
+    throw new Error(`cannot write ${path}: ${error.message}`, { cause: error });
   });
 }
 
@@ -50,7 +50,7 @@ export function replaceFile(path: string, text: string): Promise<void> {
     }
     await rename(`${path}.new`, path);
   };
-  return writing(path, replace());
+  return withPathInError(path, replace());
 }
 
 /** Reads a file of progress, which must have this `format`. Undefined: there is none. */
@@ -62,7 +62,7 @@ export async function readSaved<Saved extends { readonly format: string }>(
     const saved = JSON.parse(await readFile(path, 'utf8')) as Saved | null;
     if (saved?.format === format) return saved;
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return undefined;
+    if (systemErrorCode(error) === 'ENOENT') return undefined;
     if (!(error instanceof SyntaxError)) throw error;
   }
   throw new Error(`${path} is not in the format ${format}`);
@@ -79,7 +79,7 @@ export class Scratch {
 
   static async create(): Promise<Scratch> {
     const path = join(tmpdir(), `flotilla-${randomUUID()}`);
-    const file = await writing(path, open(path, 'wx+', PRIVATE));
+    const file = await withPathInError(path, open(path, 'wx+', PRIVATE));
     await unlink(path);
     return new Scratch(file);
   }
@@ -88,7 +88,7 @@ export class Scratch {
   async append(bytes: Uint8Array): Promise<number> {
     const position = this.size;
     this.size += bytes.length;
-    await writing(`a temporary file in ${tmpdir()}`, writeAll(this.#file, bytes, position));
+    await withPathInError(`a temporary file in ${tmpdir()}`, writeAll(this.#file, bytes, position));
     return position;
   }
 

@@ -104,13 +104,13 @@ async function* scanned(
   })) {
     for (const item of Items) {
       const key = Object.fromEntries(names.map((name) => [name, item[name]]));
-      yield { place: placeOf(item, names), key, text: JSON.stringify(item) };
+      yield { place: scanPositionOf(item, names), key, text: JSON.stringify(item) };
     }
   }
 }
 
 /** The place of a key in the order in which Flotilla scans. `names` are those of the table's key. */
-export function placeOf(item: Members, names: readonly string[]): Uint8Array {
+export function scanPositionOf(item: Members, names: readonly string[]): Uint8Array {
   const [partition = new Uint8Array(0), sort] = names.map((name) => keyBytes(item[name]));
   return storageKey(0, makeItemKey(partition, sort));
 }

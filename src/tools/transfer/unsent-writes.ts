@@ -5,13 +5,13 @@ import {
   type ApiClient,
   ApiRefusal,
   isTransient,
-  jsonIn,
   REGIONS_PATH,
   type RegionEndpoints,
+  tryParseJson,
   Unreachable,
 } from '../client/index.ts';
 import type { Members } from '../formats/index.ts';
-import { placeOf } from './replica-comparison.ts';
+import { scanPositionOf } from './replica-comparison.ts';
 import { Table } from './table.ts';
 
 const BATCH = { writes: 100, bytes: 1024 * 1024 };
@@ -63,8 +63,8 @@ export async function* unsentWrites(
   const own = versionsIn(survivor, table, after);
   let known = (await own.next()).value;
   for await (const { Key, Item, timestamp, isExpiry } of versionsIn(removed, table, after)) {
-    const place = placeOf(Key, names);
-    const orderOf = (other: Version) => compareBytes(placeOf(other.Key, names), place);
+    const place = scanPositionOf(Key, names);
+    const orderOf = (other: Version) => compareBytes(scanPositionOf(other.Key, names), place);
     while (known && orderOf(known) < 0) known = (await own.next()).value;
     if (isExpiry || (known && orderOf(known) === 0 && known.timestamp >= timestamp)) continue;
     const { Item: Replaces } = await survivor.api.call('GetItem', {
@@ -171,7 +171,7 @@ async function ask<Response>(
   for (const backoff = api.backoff(); ; ) {
     try {
       const { status, body } = await endpoints.post(post);
-      const response = Object(jsonIn(body.toString()));
+      const response = Object(tryParseJson(body.toString()));
       if (status === 415) throw new Error(`${region}: not all of its nodes are upgraded`);
       if (status !== 200) throw new ApiRefusal(region, status, response, false);
       if (response.kind === 'done') return response;

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
  * The variable by which a handler trusts the cluster's CA. It names only one file, and may be set already, as for a company's proxy. The
  * handler then gets a temporary file with both, which lasts as long as this process.
  */
-export function trusting(
+export function caEnvironment(
   caFile: string | undefined,
   environment: NodeJS.ProcessEnv,
   isPython = false,

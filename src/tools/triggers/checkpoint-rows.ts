@@ -6,7 +6,14 @@
 //     a shard id  `state`: a `Position` in JSON; `term`
 
 import { performance } from '../../platform/timers/index.ts';
-import { type ApiClient, forEach, ignoring, isRefusal, jsonIn, pause } from '../client/index.ts';
+import {
+  type ApiClient,
+  forEach,
+  ignoring,
+  isRefusal,
+  pause,
+  tryParseJson,
+} from '../client/index.ts';
 import { CHECKPOINTS_IN_FLIGHT, type Position, type Progress, type Start } from './checkpoints.ts';
 import type { SavedHealth } from './health.ts';
 
@@ -36,7 +43,7 @@ export function keyOf(trigger: string, entry: string): Row {
 }
 
 export function healthIn(lease: Row | undefined): SavedHealth {
-  return Object(jsonIn(lease?.['health']?.S ?? '{}'));
+  return Object(tryParseJson(lease?.['health']?.S ?? '{}'));
 }
 
 export function progressIn(rows: readonly Row[]): Progress {
@@ -92,7 +99,7 @@ export async function hasStarted(
 function isCheckpoint({ trigger, entry, term, renewal, state }: Row): boolean {
   if (!term?.N || !trigger?.S?.includes('/')) return false;
   if (entry?.S === LEASE) return RENEWAL.test(renewal?.S ?? '');
-  const { streamArn, kind } = Object(jsonIn(state?.S ?? ''));
+  const { streamArn, kind } = Object(tryParseJson(state?.S ?? ''));
   if (entry?.S === START) return typeof streamArn === 'string';
   return entry?.S?.startsWith('shardId-') === true && typeof kind === 'string';
 }

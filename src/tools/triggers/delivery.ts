@@ -1,7 +1,7 @@
 import { backoffMs } from '../../base/budgets/index.ts';
 import { performance, RealDate } from '../../platform/timers/index.ts';
 import type { StreamRecord, TriggerFailure } from '../../public-types.ts';
-import { reasonOf, within } from '../client/index.ts';
+import { errorSummary, within } from '../client/index.ts';
 import type { Health } from './health.ts';
 import { invoke } from './invoke.ts';
 import type { Settings } from './settings.ts';
@@ -117,7 +117,7 @@ async function attempt(records: Records, settings: Settings): Promise<Failed | u
   try {
     return failureIn(await invoke(handler, event, name, timeoutMs, settings.running), records);
   } catch (error) {
-    return { at: 0, isNamed: false, reason: reasonOf(error), error };
+    return { at: 0, isNamed: false, reason: errorSummary(error), error };
   }
 }
 
@@ -168,9 +168,12 @@ async function giveUp(
       settings.notice(`gave up ${describe(records, host)}: ${condition}`);
       return;
     } catch (error) {
-      host.health?.noteFailure(`the destination for failures: ${reasonOf(error)}`, shard.shardId);
+      host.health?.noteFailure(
+        `the destination for failures: ${errorSummary(error)}`,
+        shard.shardId,
+      );
       settings.notice(
-        `the destination for failures did not take ${describe(records, host)}: ${reasonOf(error)}`,
+        `the destination for failures did not take ${describe(records, host)}: ${errorSummary(error)}`,
       );
     }
     await host.backOff(backoffMs(failures, ...BACKOFF_MS));

@@ -10,11 +10,11 @@ import {
 import { Lineage } from './lineage.ts';
 import type { Settings } from './settings.ts';
 import { startPosition } from './shard-reader.ts';
-import { describeStream, streamsOf } from './streams.ts';
+import { describeStream, listStreamArns } from './streams.ts';
 
 /** The ARN of the table's newest stream. Rejects if there is none. */
 export async function newestStream(client: ApiClient, table: string): Promise<string> {
-  const arn = (await streamsOf(client, table)).at(-1);
+  const arn = (await listStreamArns(client, table)).at(-1);
   if (arn !== undefined) return arn;
   throw new Error(
     `there is no stream of a table ${table}: check the name, and enable its StreamSpecification`,

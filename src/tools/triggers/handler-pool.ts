@@ -6,7 +6,7 @@ import { within } from '../client/index.ts';
 import { UNREADABLE } from './delivery.ts';
 import type { Deployment } from './deployment.ts';
 import type { Call, Outcome } from './handler-process.ts';
-import { factsOf } from './invoke.ts';
+import { staticContextOf } from './invoke.ts';
 
 /** The time in which a handler's module must be loaded, in milliseconds. */
 export const LOAD_MS = 60_000;
@@ -51,7 +51,7 @@ export class HandlerPool {
     const child = idle ?? (await this.#fork());
     this.#idle.delete(child);
     const { timeoutMs, memory, arn } = this.#handler;
-    const facts = factsOf(context.functionName, memory, arn);
+    const facts = staticContextOf(context.functionName, memory, arn);
     child.send({ event, facts, timeoutMs } satisfies Call, () => {});
     const { result, isUnreadable, error, isLast } = await outcomeOf(child, timeoutMs);
     if (!isLast && child.connected) this.#idle.add(child);

@@ -9,14 +9,14 @@ import {
   setTimeout,
 } from '../../platform/timers/index.ts';
 import type { StreamEvent } from '../../public-types.ts';
-import { reasonOf } from '../client/index.ts';
-import { type Facts, type Handler, Invocation } from './invoke.ts';
+import { errorSummary } from '../client/index.ts';
+import { type Handler, Invocation, type StaticContext } from './invoke.ts';
 import { searchAsInLambda } from './module-search.ts';
 import { redirectOldSdks } from './old-sdks.ts';
 
 export interface Call {
   readonly event: StreamEvent;
-  readonly facts: Facts;
+  readonly facts: StaticContext;
   readonly timeoutMs: number;
 }
 
@@ -134,7 +134,7 @@ async function respond(work: () => Promise<unknown>, showsStack = false): Promis
     response.outcome = { result: JSON.parse(JSON.stringify(await work()) ?? 'null') };
   } catch (error) {
     if (showsStack && owed) console.error(error);
-    response.outcome = { error: reasonOf(error) };
+    response.outcome = { error: errorSummary(error) };
   }
   // A rejection that this call has left unhandled is found first, so that it does not terminate the process during the next one.
   await new Promise((next) => setImmediate(next));
@@ -148,7 +148,7 @@ function crash(error: unknown): void {
   isCrashing = true;
   console.error(error);
   if (!owed) process.exit(1);
-  const last: Outcome = { ...(owed.outcome ?? { error: reasonOf(error) }), isLast: true };
+  const last: Outcome = { ...(owed.outcome ?? { error: errorSummary(error) }), isLast: true };
   owed = undefined;
   send?.(last, () => process.exit(1));
 }

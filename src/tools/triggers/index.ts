@@ -9,13 +9,13 @@
  * Begin with `trigger.ts`. `stream-follower.ts` decides by `lineage.ts` which shards are read and which are lost, `shard-reader.ts`
  * reads one, and `delivery.ts` calls the handler. `status.ts` measures triggers from outside, which a node does, too.
  */
-export { trusting } from './authority.ts';
+export { caEnvironment } from './authority.ts';
 export { forgetTrigger, hasStarted } from './checkpoint-rows.ts';
 export { type Checkpoints, checkpointsInMemory, type Position, type Start } from './checkpoints.ts';
 export { type Deployment, inLayers, isLooseCommonJs, type Layer } from './deployment.ts';
 export { compileFilters, patternsIn } from './filters.ts';
 export { HandlerPool, LOAD_MS } from './handler-pool.ts';
-export { variablesOf } from './invoke.ts';
+export { lambdaVariables } from './invoke.ts';
 export { startResettableTrigger } from './resettable.ts';
 export { TIMEOUT_MS } from './settings.ts';
 export { isExactStream } from './shard-reader.ts';

@@ -12,7 +12,7 @@ import type {
   TriggerContext,
   TriggerOptions,
 } from '../../public-types.ts';
-import { reasonOf, within } from '../client/index.ts';
+import { errorSummary, within } from '../client/index.ts';
 import { isLoadingFiles, PendingWork } from './pending-work.ts';
 
 export type Handler = TriggerOptions['handler'];
@@ -29,7 +29,7 @@ const CONTEXT_FACT =
   /[\w$]+\.(?:awsRequestId|function(?:Name|Version)|invokedFunctionArn|memoryLimitInMB|log(?:Group|Stream)Name|callbackWaitsForEmptyEventLoop|getRemainingTimeInMillis)\b/g;
 
 export interface Runtime {
-  readonly facts: Facts;
+  readonly facts: StaticContext;
   readonly timeoutMs: number;
   /** The first value of `callbackWaitsForEmptyEventLoop`. */
   readonly callbackWaits: boolean;
@@ -184,7 +184,7 @@ export async function invoke(
 ): Promise<unknown> {
   // A callback may wait in a queue or a pool of connections, where it cannot be seen.
   const takesSilence = () => handler.length < 3 || ignoresArguments(handler, 2);
-  const runtime = { facts: factsOf(name), timeoutMs, callbackWaits: false, takesSilence };
+  const runtime = { facts: staticContextOf(name), timeoutMs, callbackWaits: false, takesSilence };
   const invocation = new Invocation(handler, event, runtime);
   if (running && invocation.hasPromised) {
     const settled = invocation.outcome.catch(() => {}).finally(() => running.delete(settled));
@@ -194,7 +194,9 @@ export async function invoke(
     return await within(timeoutMs, invocation.outcome);
   } catch (error) {
     if (!invocation.isSilent || takesSilence()) throw error;
-    throw new Error(`${reasonOf(error)}, without a call of the callback that the handler declares`);
+    throw new Error(
+      `${errorSummary(error)}, without a call of the callback that the handler declares`,
+    );
   } finally {
     invocation.close();
   }
@@ -213,7 +215,7 @@ export function ignoresArguments(handler: Handler, count: number): boolean {
 }
 
 /** The environment variables in which Lambda describes a function. */
-export function variablesOf(name: string, memory = '128') {
+export function lambdaVariables(name: string, memory = '128') {
   return {
     AWS_LAMBDA_FUNCTION_NAME: name,
     AWS_LAMBDA_FUNCTION_VERSION: '$LATEST',
@@ -223,11 +225,11 @@ export function variablesOf(name: string, memory = '128') {
   };
 }
 
-export type Facts = ReturnType<typeof factsOf>;
+export type StaticContext = ReturnType<typeof staticContextOf>;
 
 /** The members of the context that are the same for all calls. */
-export function factsOf(name: string, memory?: string, arn?: string) {
-  const variables = variablesOf(name, memory);
+export function staticContextOf(name: string, memory?: string, arn?: string) {
+  const variables = lambdaVariables(name, memory);
   return {
     functionName: name,
     functionVersion: variables.AWS_LAMBDA_FUNCTION_VERSION,

@@ -1,8 +1,8 @@
 import type { Trigger, TriggerOptions } from '../../public-types.ts';
 import { within } from '../client/index.ts';
 import { checkTriggerOptions } from './public-options.ts';
-import { type Settings, settingsOf } from './settings.ts';
-import { type RunningTrigger, started, triggerOn } from './trigger.ts';
+import { checkedSettings, type Settings } from './settings.ts';
+import { type RunningTrigger, startAndExpose, triggerOn } from './trigger.ts';
 
 /** A call that has timed out cannot be stopped, and may never end. A reset waits this long for it, which is within the timeouts of test runners. */
 const OVERDUE_MS = 3_000;
@@ -19,7 +19,7 @@ export async function startResettableTrigger(
   duringResets: DuringResets,
 ): Promise<Trigger> {
   checkTriggerOptions(options);
-  return started(new ResettableTrigger(options, duringResets));
+  return startAndExpose(new ResettableTrigger(options, duringResets));
 }
 
 /** A trigger whose cluster may run in the same process. A reset of that cluster stops it, and starts another one in its place. */
@@ -36,7 +36,7 @@ class ResettableTrigger {
 
   constructor(options: TriggerOptions, duringResets: DuringResets) {
     this.#options = options;
-    this.#settings = settingsOf(options);
+    this.#settings = checkedSettings(options);
     this.#duringResets = duringResets;
     this.#current = triggerOn(options, this.#settings);
   }

@@ -7,10 +7,10 @@ import { compileFilters } from './filters.ts';
 export const TIMEOUT_MS = { otherwise: 60_000, most: 86_400_000 };
 
 /** The options of a trigger, checked and with their defaults. */
-export type Settings = ReturnType<typeof settingsOf>;
+export type Settings = ReturnType<typeof checkedSettings>;
 
 /** Throws a TypeError or a RangeError that names the option. */
-export function settingsOf(options: Omit<TriggerOptions, 'endpoint'>) {
+export function checkedSettings(options: Omit<TriggerOptions, 'endpoint'>) {
   const { table, name, checkpointTable = 'flotilla-triggers', from = 'oldest' } = options;
   const { filters = [], bisect = false, onFailure } = options;
   const { notice = defaultNotice } = options;

@@ -1,12 +1,12 @@
 import type { TriggerReport } from '../../base/monitor/index.ts';
 import { RealDate } from '../../platform/timers/index.ts';
-import { type ApiClient, forEach, reasonOf } from '../client/index.ts';
+import { type ApiClient, errorSummary, forEach } from '../client/index.ts';
 import { healthIn, isHeld, type SavedTrigger, savedTriggers } from './checkpoint-rows.ts';
 import type { Position } from './checkpoints.ts';
 import type { SavedHealth } from './health.ts';
 import { Lineage } from './lineage.ts';
 import { firstPosition, nextRecord } from './shard-reader.ts';
-import { describeStream, isLater, streamsOf } from './streams.ts';
+import { describeStream, isLater, listStreamArns } from './streams.ts';
 
 const TRIGGERS_IN_FLIGHT = 4;
 const SHARDS_IN_FLIGHT = 8;
@@ -42,7 +42,7 @@ export async function triggerStatuses(
   const all = await savedTriggers(client, checkpointTable);
   const saved = all.filter(({ table }) => only === undefined || table === only);
   const lags = await forEach(saved, TRIGGERS_IN_FLIGHT, (one) =>
-    lagOf(client, one, now).catch((error) => ({ ...UNKNOWN_LAG, trouble: reasonOf(error) })),
+    lagOf(client, one, now).catch((error) => ({ ...UNKNOWN_LAG, trouble: errorSummary(error) })),
   );
   return forEach(saved, LEASES_IN_FLIGHT, async (one, i) => {
     const { table, name, lease } = one;
@@ -68,7 +68,7 @@ async function lagOf(
   const current = progress.start?.streamArn;
   if (current === undefined) return { lagSeconds: 0, hasLost: false };
   // The trigger goes on with the later streams of the table's name.
-  const later = (await streamsOf(client, table)).filter((arn) => isLater(arn, current));
+  const later = (await listStreamArns(client, table)).filter((arn) => isLater(arn, current));
   let lagSeconds = 0;
   let hasLost = false;
   for (const streamArn of [current, ...later]) {

@@ -19,7 +19,7 @@ import {
   describeStream,
   isLater,
   type ListedShard,
-  streamsOf,
+  listStreamArns,
 } from './streams.ts';
 
 /** The stream is described again this often, and whenever a shard has ended. */
@@ -257,7 +257,7 @@ export class StreamFollower {
   async #goOn(stream: DescribedStream | undefined, at: number): Promise<void> {
     const { client, settings, checkpoints } = this.#host;
     const hasEnded = !stream || stream.isDisabled;
-    const arns = await streamsOf(client, settings.table);
+    const arns = await listStreamArns(client, settings.table);
     const streamArn =
       arns.find((arn) => isLater(arn, this.#start.streamArn)) ?? (stream ? undefined : arns.at(-1));
     if (hasEnded) settings.onStreamEnd?.();

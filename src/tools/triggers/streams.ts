@@ -18,7 +18,7 @@ export interface DescribedStream {
 }
 
 /** The ARNs of the streams that tables of this name have or had, from the oldest to the newest. */
-export async function streamsOf(client: ApiClient, TableName: string): Promise<string[]> {
+export async function listStreamArns(client: ApiClient, TableName: string): Promise<string[]> {
   const arns: string[] = [];
   type Page = { Streams: readonly { StreamArn: string }[] };
   for await (const { Streams } of client.pages<Page>('ListStreams', { TableName }))

@@ -6,15 +6,15 @@ import {
   type ApiClient,
   clientOn,
   connect,
+  errorSummary,
   pause,
-  reasonOf,
   TRIGGER_AGENT,
 } from '../client/index.ts';
 import { CheckpointTable } from './checkpoint-table.ts';
 import { type Checkpoints, checkpointsInMemory, type Start } from './checkpoints.ts';
 import { firstStart, newestStream } from './first-start.ts';
 import { checkTriggerOptions } from './public-options.ts';
-import { type Settings, settingsOf } from './settings.ts';
+import { checkedSettings, type Settings } from './settings.ts';
 import { StreamFollower } from './stream-follower.ts';
 
 /** A standby process polls the lease at this interval. */
@@ -31,7 +31,7 @@ export async function startTrigger(
   onStreamEnd?: () => void,
 ): Promise<Trigger> {
   checkTriggerOptions(options);
-  return started(triggerOn(options, { ...settingsOf(options), onStreamEnd }, onLoss));
+  return startAndExpose(triggerOn(options, { ...checkedSettings(options), onStreamEnd }, onLoss));
 }
 
 /** For the options of a template, where Lambda accepts those that have no effect. */
@@ -39,7 +39,7 @@ export async function startCheckedTrigger(
   options: TriggerOptions,
   onLoss?: () => void,
 ): Promise<Trigger> {
-  return started(triggerOn(options, settingsOf(options), onLoss));
+  return startAndExpose(triggerOn(options, checkedSettings(options), onLoss));
 }
 
 /** A trigger with a client of its own for the endpoint of the options. */
@@ -73,7 +73,7 @@ export function startTriggerWith(
   options: Omit<TriggerOptions, 'endpoint'>,
   parts: Parts,
 ): Promise<Trigger> {
-  return started(new RunningTrigger(settingsOf(options), () => parts));
+  return startAndExpose(new RunningTrigger(checkedSettings(options), () => parts));
 }
 
 interface Parts {
@@ -89,7 +89,7 @@ interface Parts {
 }
 
 /** Starts a trigger, and returns its public members. */
-export async function started(
+export async function startAndExpose(
   trigger: Pick<RunningTrigger, 'start' | 'caughtUp' | 'stop'>,
 ): Promise<Trigger> {
   await trigger.start();
@@ -168,8 +168,8 @@ export class RunningTrigger {
         if (!signal.aborted) this.#parts.onError?.(error);
         if (signal.aborted) break;
         failures = performance.now() - began > 4 * PAUSE_MS_MAX ? 1 : failures + 1;
-        this.#parts.checkpoints.health?.noteFailure(reasonOf(error));
-        this.#settings.notice(`${reasonOf(error)}; trying again`);
+        this.#parts.checkpoints.health?.noteFailure(errorSummary(error));
+        this.#settings.notice(`${errorSummary(error)}; trying again`);
         await pause(backoffMs(failures - 1, RETRIES.pauseMsFirst, PAUSE_MS_MAX), signal);
       }
     }

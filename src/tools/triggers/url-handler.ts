@@ -1,5 +1,5 @@
 import { exchange } from '../../platform/exchange/index.ts';
-import { jsonIn } from '../client/index.ts';
+import { tryParseJson } from '../client/index.ts';
 import type { Handler } from './invoke.ts';
 
 /** The emulator reports a timeout by nothing but this text. */
@@ -25,7 +25,7 @@ export async function post(
   });
   if (status < 200 || status > 299) throw new Error(`${url.origin} answered ${status}`);
   const text = new TextDecoder().decode(body);
-  const result = jsonIn(text);
+  const result = tryParseJson(text);
   const failure = failureIn(text, result, headers['x-amz-function-error']);
   if (failure === undefined) return result;
   throw new Error(`${url.origin} reported ${JSON.stringify(failure)}`);

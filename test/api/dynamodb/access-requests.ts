@@ -1,4 +1,4 @@
-import { nameOf } from '../../../src/api/dynamodb/index.ts';
+import { tableNameOfArn } from '../../../src/api/dynamodb/index.ts';
 import { arn } from '../../support/policies.ts';
 import { type Json, S, tableOf } from './helpers.ts';
 
@@ -91,28 +91,28 @@ export function usesOf(
     DeleteItem: [['DeleteItem', checked], transact({ Delete: checked })],
     ConditionCheckItem: [transact({ ConditionCheck: checked })],
     PartiQLSelect: [
-      ...statements(`SELECT "${attribute}" FROM "${nameOf(TableName)}" ${where}`),
+      ...statements(`SELECT "${attribute}" FROM "${tableNameOfArn(TableName)}" ${where}`),
       [
         'ExecuteStatement',
         {
-          Statement: `SELECT pk FROM "${nameOf(TableName)}" WHERE pk IN ['ann#2', ?] AND "${attribute}" > 'a'`,
+          Statement: `SELECT pk FROM "${tableNameOfArn(TableName)}" WHERE pk IN ['ann#2', ?] AND "${attribute}" > 'a'`,
           Parameters: [S(pk)],
         },
       ],
       ...statements(
-        `EXISTS(SELECT * FROM "${nameOf(TableName)}" ${where} AND "${attribute}" = 'x')`,
+        `EXISTS(SELECT * FROM "${tableNameOfArn(TableName)}" ${where} AND "${attribute}" = 'x')`,
         more,
       ).slice(2),
     ],
     PartiQLInsert: statements(
-      `INSERT INTO "${nameOf(TableName)}" VALUE {'pk': '${pk}', 'sk': '1', '${attribute}': 'x'}`,
+      `INSERT INTO "${tableNameOfArn(TableName)}" VALUE {'pk': '${pk}', 'sk': '1', '${attribute}': 'x'}`,
     ),
     PartiQLUpdate: statements(
-      `UPDATE "${nameOf(TableName)}" SET "${attribute}" = 'x' ${where}`,
+      `UPDATE "${tableNameOfArn(TableName)}" SET "${attribute}" = 'x' ${where}`,
       more,
     ),
     PartiQLDelete: statements(
-      `DELETE FROM "${nameOf(TableName)}" ${where} AND "${attribute}" = 'x'`,
+      `DELETE FROM "${tableNameOfArn(TableName)}" ${where} AND "${attribute}" = 'x'`,
       more,
     ),
   };

@@ -410,8 +410,8 @@ test('[Z1] conditions see each attribute of the partition key of an index', asyn
       ),
     },
   ];
-  for (const [i, place] of ['First', 'Second', 'Third', 'Fourth'].entries()) {
-    const values = { [`dynamodb:${place}PartitionKeyValues`]: names[i] };
+  for (const [i, ordinal] of ['First', 'Second', 'Third', 'Fourth'].entries()) {
+    const values = { [`dynamodb:${ordinal}PartitionKeyValues`]: names[i] };
     become(allow('*', 'wide/index/*', { 'ForAllValues:StringEquals': values }));
     await expectAll('served', [query(), query(names[(i + 1) % 4])]);
     await expectAll('denied', [query(names[i]), ['Scan', index]]);

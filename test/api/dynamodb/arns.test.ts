@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Place, placeForTests } from '../../../src/api/policy/index.ts';
+import { type ArnScope, arnScopeForTests } from '../../../src/api/policy/index.ts';
 import { type Json, S, TestApi, tableOf } from './helpers.ts';
 
 const OWN = { region: 'eu-north-1', account: '111122223333' };
@@ -27,8 +27,8 @@ function requestsFor(TableName: string): readonly (readonly [string, Json])[] {
   ];
 }
 
-async function apiAt(place: Place | undefined): Promise<TestApi> {
-  const api = Object.assign(new TestApi(), { place });
+async function apiAt(arnScope: ArnScope | undefined): Promise<TestApi> {
+  const api = Object.assign(new TestApi(), { arnScope });
   await api.table('tab', 'pk:S');
   return api;
 }
@@ -60,12 +60,12 @@ test.each([
   ],
   [
     'another account, in tests that name a region',
-    placeForTests({ region: OWN.region }),
+    arnScopeForTests({ region: OWN.region }),
     arnIn(OWN.region, OWN.account),
     /^AccessDenied/,
   ],
-])('[DB2] an ARN of %s reaches no table', async (_, place, arn, refusal) => {
-  const api = await apiAt(place);
+])('[DB2] an ARN of %s reaches no table', async (_, arnScope, arn, refusal) => {
+  const api = await apiAt(arnScope);
   for (const [operation, body] of requestsFor(arn))
     expect(await api.error(operation, body), operation).toMatch(refusal);
   expect(await api.error('CreateTable', tableOf(`${arn}2`, 'pk:S'))).toMatch(refusal);
@@ -75,9 +75,9 @@ test.each([
 test.each([
   ["the cluster's own ARN", OWN, arnIn(OWN.region, OWN.account)],
   ['the ARN from before it had a region', OWN, arnIn('local', '000000000000')],
-  ['any ARN in tests that name no region', placeForTests({}), arnIn('mars-1', '42')],
-])('[DB2] %s names the table', async (_, place, arn) => {
-  const api = await apiAt(place);
+  ['any ARN in tests that name no region', arnScopeForTests({}), arnIn('mars-1', '42')],
+])('[DB2] %s names the table', async (_, arnScope, arn) => {
+  const api = await apiAt(arnScope);
   for (const [operation, body] of requestsFor(arn)) await api.ok(operation, body);
 });
 

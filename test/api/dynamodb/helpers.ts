@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { type BatchReads, handle } from '../../../src/api/dynamodb/index.ts';
-import type { Caller, Place, Source } from '../../../src/api/policy/index.ts';
+import type { ArnScope, Caller, Source } from '../../../src/api/policy/index.ts';
 import type { Database } from '../../../src/cluster/router/index.ts';
 import { MemoryDatabase } from '../../support/memory-database.ts';
 
@@ -17,7 +17,7 @@ export class TestApi {
   /** What the API uses. */
   served: Database = this.database;
   batchReads: BatchReads | undefined;
-  place: Place | undefined;
+  arnScope: ArnScope | undefined;
   /** Who sends the requests, and from where. */
   caller: Caller | undefined;
   source: Source = { address: '127.0.0.1', isSecure: false };
@@ -44,7 +44,7 @@ export class TestApi {
         database: this.served,
         address: 'node-1:8000',
         batchReads: this.batchReads,
-        place: this.place,
+        arnScope: this.arnScope,
       },
     );
     // Nothing may read the body from here on: a socket's chunk can hold other bytes by then.

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { handle } from '../../../src/api/dynamodb/index.ts';
 import { shownPolicy } from '../../../src/api/dynamodb/plan/resource-policy.ts';
-import type { Caller, Place } from '../../../src/api/policy/index.ts';
+import type { ArnScope, Caller } from '../../../src/api/policy/index.ts';
 import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
 import { on } from '../../server/auth/simulated-node.ts';
@@ -20,13 +20,15 @@ async function scene() {
   await world.start();
   await world.until(() => world.isReady && world.map?.level === NEWEST_LEVEL);
   const database = routerOf(world, 'n1');
-  const call = async (operation: string, input: object, caller?: Caller, place?: Place) => {
+  const call = async (operation: string, input: object, caller?: Caller, arnScope?: ArnScope) => {
     const request = {
       target: `DynamoDB_20120810.${operation}`,
       body: utf8(JSON.stringify(input)),
       caller,
     };
-    const { body, error } = await world.settle(handle(request, { database, address: 'n1', place }));
+    const { body, error } = await world.settle(
+      handle(request, { database, address: 'n1', arnScope }),
+    );
     return { error, ...JSON.parse(utf8Text(body)) };
   };
   const StreamSpecification = { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' };
@@ -88,14 +90,15 @@ test('[Z1] a Deny holds whatever region and account the node shows', async () =>
   });
   const put = (Policy: string, caller?: Caller) =>
     call('PutResourcePolicy', { ResourceArn: Resource, Policy }, caller, PLACE);
-  const scan = (place?: Place) => call('Scan', { TableName }, callerWith('ann', EVERYTHING), place);
+  const scan = (arnScope?: ArnScope) =>
+    call('Scan', { TableName }, callerWith('ann', EVERYTHING), arnScope);
   for (const Policy of [
     forUser('ann', { ...deny('Scan'), Resource }),
     policy({ ...deny('Scan', 'tab', byArn('000000000000')), Principal: '*' }),
   ]) {
     await put(Policy);
-    for (const place of [undefined, PLACE, { region: 'other', account: '999999999999' }])
-      expect((await scan(place)).error).toBe('AccessDeniedException');
+    for (const arnScope of [undefined, PLACE, { region: 'other', account: '999999999999' }])
+      expect((await scan(arnScope)).error).toBe('AccessDeniedException');
   }
   expect((await scan(PLACE)).Message).toContain(
     `User: arn:aws:iam::${PLACE.account}:user/ann is not authorized to perform: dynamodb:Scan on resource: ${Resource} `,

@@ -4,9 +4,9 @@ import { expect, test } from 'vitest';
 import {
   checkPolicy,
   EVERY,
-  type Facts,
   mayAdminister,
   policyMistake,
+  type RequestContext,
   rightsOf,
 } from '../../../src/api/policy/index.ts';
 import { matches, patternOf } from '../../../src/api/policy/pattern.ts';
@@ -21,12 +21,12 @@ import {
   variable,
 } from '../../support/policies.ts';
 
-function verdict(facts: Facts, ...asked: Parameters<typeof rightsOf>) {
+function verdict(facts: RequestContext, ...asked: Parameters<typeof rightsOf>) {
   const rights = rightsOf(...asked);
   return typeof rights === 'string' ? rights : rights(facts);
 }
 
-const holds = (condition: object, facts: Facts, name = 'ann') =>
+const holds = (condition: object, facts: RequestContext, name = 'ann') =>
   verdict(facts, callerWith(name, allow('*', '*', condition)), 'dynamodb:Query', arn('tab')) ===
   'allowed';
 

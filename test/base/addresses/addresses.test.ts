@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import {
+  connectableHost,
   hostIn,
   isLoopback,
-  isOfEveryMachine,
+  isLoopbackOrUnspecified,
   isUnspecified,
   portIn,
-  reachedAt,
 } from '../../../src/base/addresses/index.ts';
 
 const HOSTS = {
@@ -21,18 +21,18 @@ test.each(Object.entries(HOSTS))('%s addresses are recognized in every spelling'
   for (const host of hosts.split(/\s+/)) {
     const inUrl = host.includes(':') ? `[${host}]` : host;
     for (const address of [host, inUrl, `${inUrl}:8000`, `${host}:8000`]) {
-      const found = [isLoopback, isUnspecified, isOfEveryMachine].map((is) => is(address));
+      const found = [isLoopback, isUnspecified, isLoopbackOrUnspecified].map((is) => is(address));
       expect(found, address).toEqual(expected);
     }
   }
 });
 
 test('a missing address is of no machine', () => {
-  expect(['', ':8000', '[]'].filter(isOfEveryMachine)).toEqual([]);
+  expect(['', ':8000', '[]'].filter(isLoopbackOrUnspecified)).toEqual([]);
 });
 
 test('a listener on all interfaces is reached at the loopback address of its family', () => {
-  expect(['0', '[::0]', 'n1'].map(reachedAt)).toEqual(['127.0.0.1', '[::1]', 'n1']);
+  expect(['0', '[::0]', 'n1'].map(connectableHost)).toEqual(['127.0.0.1', '[::1]', 'n1']);
 });
 
 test('an address is taken apart at its port', () => {

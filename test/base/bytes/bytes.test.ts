@@ -4,19 +4,19 @@ import {
   ByteReader,
   ByteWriter,
   byteLengthUtf8,
-  bytesOfName,
   compareBytes,
   concatBytes,
   crc32c,
   equalBytes,
   fromHex,
+  fromLatin1,
   hash64,
   MalformedError,
   mix128,
-  nameOf,
   startsWith,
   state128,
   toHex,
+  toLatin1,
   utf8,
   utf8Text,
 } from '../../../src/base/bytes/index.ts';
@@ -229,5 +229,5 @@ test('[J3] the length of a text in UTF-8, surrogates included', async () => {
 
 test.each([0, 4096, 4097, 400_000])('%i bytes have a name that gives them back', (length) => {
   const bytes = Uint8Array.from({ length }, (_, i) => i % 251);
-  expect(compareBytes(bytesOfName(nameOf(bytes)), bytes)).toBe(0);
+  expect(compareBytes(fromLatin1(toLatin1(bytes)), bytes)).toBe(0);
 });

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import {
-  fairChoice,
   HotKeys,
   type KeptRequest,
   REQUESTS_KEPT,
   RecentRequests,
+  sampleFairly,
   Trace,
 } from '../../../src/base/monitor/index.ts';
 import { WriteTimes } from '../../../src/base/monitor/write-times.ts';
@@ -69,7 +69,7 @@ test('[O10] an import pushes out neither the requests of a quiet table, nor its 
   expect(all.filter(({ table }) => table === 'quiet')).toHaveLength(19);
   expect(all.filter(({ kind }) => kind === 'throttled')).toHaveLength(1);
   expect(all.filter(({ at }) => at >= clock.now - 1_000)).toHaveLength(1_000);
-  const chosen = fairChoice(all, 5).map(({ table, kind }) => `${table} ${kind}`);
+  const chosen = sampleFairly(all, 5).map(({ table, kind }) => `${table} ${kind}`);
   expect(chosen).toEqual([
     'quiet slow',
     'quiet slow',

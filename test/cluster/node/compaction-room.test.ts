@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
+import {
+  copiesFirst,
+  type DiskUsage,
+  reservedBytes,
+} from '../../../src/cluster/node/compaction/disk-usage.ts';
 import { planOf } from '../../../src/cluster/node/compaction/plan.ts';
-import { copiesFirst, keptBytes, type Room } from '../../../src/cluster/node/compaction/room.ts';
 
 const MIB = 1024 * 1024;
 
@@ -14,7 +18,7 @@ interface Case {
   readonly segments?: number;
 }
 
-function roomOf({ free, used, reusable = 0, siblings = [], apart, segments = 2 }: Case): Room {
+function roomOf({ free, used, reusable = 0, siblings = [], apart, segments = 2 }: Case): DiskUsage {
   const fileWith = (bytes: number) => ({ usedBytes: used * MIB, reusableBytes: bytes * MIB });
   const sharers = 1 + siblings.length;
   const fileSystem = { freeBytes: (apart ?? free) * MIB, sharers, isApart: apart !== undefined };
@@ -60,5 +64,5 @@ test.each<[string, Case, string]>([
 });
 
 test('[L4] a copy ends before any process of the host would refuse writes', () => {
-  expect(keptBytes(roomOf({ free: 0, used: 10, siblings: [0, 0, 0] }))).toBe(4 * 72 * MIB);
+  expect(reservedBytes(roomOf({ free: 0, used: 10, siblings: [0, 0, 0] }))).toBe(4 * 72 * MIB);
 });

@@ -88,7 +88,7 @@ describe('[R8] a node is fit to lead', () => {
   });
 });
 
-describe('[R8] others shall lead', () => {
+describe('[R8] leadership is transferred', () => {
   test('[F9] [F45] when a write does not come to its end', () => {
     const machine = new Machine();
     machine.run(5_000);
@@ -154,14 +154,14 @@ describe('[R8] others shall lead', () => {
   test('when its loop stands still for long, or a third time within half a minute', () => {
     const long = new Machine();
     long.run(1_000);
-    expect(long.run(1, { lateMs: 1_000 })).toBe('the event loop stood still for 1000 ms');
+    expect(long.run(1, { lateMs: 1_000 })).toBe('the event loop was blocked for 1000 ms');
     const short = new Machine();
     expect(short.run(1, { lateMs: 400 })).toBeUndefined();
     short.run(5_000);
     expect(short.run(1, { lateMs: 400 })).toBeUndefined();
     short.run(5_000);
     expect(short.run(1, { lateMs: 400 })).toBe(
-      'the event loop stood still for 400 ms, 3 times within half a minute',
+      'the event loop was blocked for 400 ms, 3 times within half a minute',
     );
   });
 

@@ -13,7 +13,11 @@ import { CHECKS, checkStatus } from '../../../src/server/doctor/index.ts';
 import { TESTED_SIZES } from '../../../src/server/doctor/size-checks.ts';
 import { longJsonReply } from '../../../src/server/http/long-json.ts';
 import { watchedBy } from '../../../src/server/http/metrics/watched.ts';
-import { type ClusterMap, holdersOf, THRESHOLDS } from '../../../src/state/controller/index.ts';
+import {
+  type ClusterMap,
+  replicaNodesOf,
+  THRESHOLDS,
+} from '../../../src/state/controller/index.ts';
 import { largeMap, MadeUpNodes } from '../../support/large-cluster.ts';
 import { waitingClock } from '../../support/waiting-clock.ts';
 
@@ -192,14 +196,14 @@ test('among 512 nodes, only those of the controller have series for all peers an
     watchedBy(map.nodes, map.groups, (id) =>
       map.groups
         .slice(id, id + 1)
-        .flatMap(holdersOf)
+        .flatMap(replicaNodesOf)
         .includes(node),
     );
   expect(watchedAt('h1')).toEqual({ nodes: map.nodes, groups: map.groups });
   const { nodes, groups } = watchedAt('h5.3');
   expect(groups.length).toBeLessThan(40);
   expect(groups[0]?.id).toBe(0);
-  expect(new Set(nodes.map(({ name }) => name))).toEqual(new Set(groups.flatMap(holdersOf)));
+  expect(new Set(nodes.map(({ name }) => name))).toEqual(new Set(groups.flatMap(replicaNodesOf)));
 });
 
 test('the newest events of 512 nodes are found without fetching those of all', async () => {

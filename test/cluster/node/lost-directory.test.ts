@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Monitor } from '../../../src/base/monitor/index.ts';
 import {
   type LostDirectoryOptions,
-  outliveDirectory,
+  runWithoutDirectory,
 } from '../../../src/cluster/node/repair/lost-directory.ts';
 import { nodeHost } from '../../../src/platform/system/index.ts';
 import { VirtualTime } from '../../../src/sim/index.ts';
@@ -49,7 +49,7 @@ test.each([
       isStopping: () => false,
       onRedundant() {},
     };
-    void outliveDirectory(options as unknown as LostDirectoryOptions, 'it is gone');
+    void runWithoutDirectory(options as unknown as LostDirectoryOptions, 'it is gone');
     await time.run(60_000);
     expect(refusals).toHaveLength(Number(exits));
   },

@@ -160,6 +160,6 @@ test('[R7] giving up nodes needs all others, by the newest roster that any of th
   };
   expect(await forgetNodes(host, ['d'], { loseData: true })).toEqual({
     kind: 'refused',
-    reason: 'node e does not answer: start it first, or give it up as well',
+    reason: 'node e does not answer: start it first, or forget it as well',
   });
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ApplySlice, Replica } from '../../../src/cluster/group/index.ts';
 import { Turn, type TurnOptions } from '../../../src/cluster/node/hosting/turn.ts';
-import { Work } from '../../../src/storage/engine/index.ts';
+import { WorkCounter } from '../../../src/storage/engine/index.ts';
 
 const ENTRY_MS = 2;
 
@@ -17,7 +17,7 @@ function slowNode() {
   const others = { log: { flush() {} }, priorities: { countTurn() {} }, afterApply() {} };
   const turn = new Turn({ clock, ...others, flushPeers() {} } as unknown as TurnOptions);
   const replica = {
-    state: { work: new Work() },
+    state: { work: new WorkCounter() },
     collect() {},
     applyCommitted(slice: ApplySlice) {
       for (; backlog > 0 && !slice.isOver; backlog--) {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { WriteScheduler } from '../../../src/cluster/node/data/write-scheduler.ts';
 import { nodeHost } from '../../../src/platform/system/index.ts';
 import { VirtualTime } from '../../../src/sim/index.ts';
-import { Work } from '../../../src/storage/engine/work.ts';
+import { WorkCounter } from '../../../src/storage/engine/work.ts';
 
 const MIB = 1024 * 1024;
 const [NOISY, QUIET] = [1, 2];
@@ -12,7 +12,7 @@ const WORK_PER_MS = 20_000;
 function group(freeBytes = 32 * MIB, workPerMs = WORK_PER_MS) {
   const time = new VirtualTime(nodeHost());
   const { clock } = time.process('n1');
-  const work = new Work();
+  const work = new WorkCounter();
   const budget = { freeBytes };
   const replica = { isCongested: false, state: { isNearlyFull: false, work } };
   const scheduler = new WriteScheduler(clock, replica, budget, () => false);

@@ -115,7 +115,7 @@ class Model {
       pending.isLost();
       return;
     }
-    const { kind } = pending.judge(result);
+    const { kind } = pending.interpretResult(result);
     if (kind === 'wrong-shard') this.#believed[shard] = this.#owner[shard] as number;
     if (kind === 'expired') this.#end(write);
     if (kind !== 'done') return;

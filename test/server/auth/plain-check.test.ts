@@ -24,7 +24,7 @@ import { HTTP_CLASSIFIER } from '../../../src/server/http/classifier.ts';
 import { EVENT_LOOP } from '../../../src/server/http/event-loop.ts';
 import { HttpCounters } from '../../../src/server/http/metrics/counters.ts';
 import type { RequestHandler } from '../../../src/server/http/request.ts';
-import { Arrivals } from '../../../src/server/http/transport/arrivals.ts';
+import { ArrivalBatch } from '../../../src/server/http/transport/arrivals.ts';
 import { Exchange, type ExchangeOwner } from '../../../src/server/http/transport/exchange.ts';
 import { HeadParser, OTHER } from '../../../src/server/http/transport/head-parser.ts';
 import { type Request, requestOf, signerOf } from './aws-signer.ts';
@@ -144,7 +144,7 @@ test('[A7] [H6] a request that has to wait loses its verdict, and those behind i
     verdicts.push(verdict);
     now += 100;
   };
-  const arrivals = new Arrivals(
+  const arrivals = new ArrivalBatch(
     new Admission(handler, { classifier: HTTP_CLASSIFIER, loop, counters, budgets: budgetsOf() }),
     authenticator,
   );

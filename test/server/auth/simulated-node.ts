@@ -9,7 +9,7 @@ import {
   type KeyRequest,
   MasterKeys,
 } from '../../../src/server/auth/index.ts';
-import { authenticationOf } from '../../../src/server/startup/authentication.ts';
+import { createAuthentication } from '../../../src/server/startup/authentication.ts';
 import { SimRandom, type World } from '../../../src/sim/index.ts';
 
 export const [OLD, NEW] = ['ab'.repeat(32), 'cd'.repeat(32)];
@@ -32,7 +32,7 @@ export function on(world: World, name: string, signerErrorMs = 0) {
     backups: backups as Backups,
     nodes: async () => (await (node as Node).status({ limit: 0 }, SEES_ALL)).nodes,
   };
-  const { authenticator, keys, trouble } = authenticationOf(file, client, surroundings, {
+  const { authenticator, keys, trouble } = createAuthentication(file, client, surroundings, {
     warn: () => {},
   });
   const run = (request: KeyRequest) => world.settle(keys.run(request));

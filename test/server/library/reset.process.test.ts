@@ -7,7 +7,7 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster, startTrigger } from '../../../src/index.ts';
 import { clientOn, connect } from '../../../src/tools/client/index.ts';
-import { streamsOf } from '../../../src/tools/triggers/streams.ts';
+import { listStreamArns } from '../../../src/tools/triggers/streams.ts';
 import { definitionOf, POLL } from '../../tools/triggers/scene.ts';
 
 const TableName = 'orders';
@@ -47,7 +47,7 @@ test('[Y5] reset leaves no stream, record, backup or export of earlier tests', a
 
   await cluster.reset();
   const { Table: next } = await client.describeTable({ TableName });
-  expect(await streamsOf(api, TableName)).toEqual([next?.LatestStreamArn]);
+  expect(await listStreamArns(api, TableName)).toEqual([next?.LatestStreamArn]);
   expect((await client.listBackups({ BackupType: 'ALL' })).BackupSummaries).toEqual([]);
   expect((await client.listExports({})).ExportSummaries).toEqual([]);
   await expect.poll(journalBytes, POLL).toBe(0);

@@ -104,7 +104,7 @@ test.each<[ClusterOptions, string]>([
   [{ items: { Ships: [{ id: 1 }, { id: { N: '1.0' } }] } }, '[1] has the same key as'],
   [{ tables: [SHIPS, SHIPS] }, 'tables: there are two tables of the name Ships'],
   [{ tables: [{ ...SHIPS, KeySchema: [] }] }, 'the table Ships cannot be created: '],
-  [{ tables: 'none.yaml' }, 'can not read none.yaml'],
+  [{ tables: 'none.yaml' }, 'cannot read none.yaml'],
 ])('a start with a mistake names it and leaves its port free: %#', async (options, message) => {
   const [port = 0] = await freePorts(1);
   await expect(startCluster({ nodes: 1, port, tables: [SHIPS], ...options })).rejects.toThrow(

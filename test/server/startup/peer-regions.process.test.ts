@@ -121,7 +121,7 @@ class Region {
       auth: true,
       hasPlainVolumes: this.name === 'eu-west-1',
       masterKey: this.#path('master.key'),
-      place: { region: this.name, account: '123456789012' },
+      arnScope: { region: this.name, account: '123456789012' },
       peers: peers === undefined ? undefined : readPeers(peers, this.name),
       closeIdleMs: 0,
       notice: () => {},

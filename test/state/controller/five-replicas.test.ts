@@ -10,7 +10,7 @@ import {
   type ReplicationFactor,
   type Step,
 } from '../../../src/state/controller/index.ts';
-import { Board } from '../../../src/state/controller/placement/board.ts';
+import { PlacementModel } from '../../../src/state/controller/placement/placement-model.ts';
 import { ruleLevel } from '../../../src/state/rules/index.ts';
 
 const ROUNDS_MAX = 200;
@@ -257,7 +257,7 @@ test('[C16] a group that was given more replicas by hand keeps them until a numb
 });
 
 test('[C17] a plan searches for no more targets than it has steps, however many groups wait', () => {
-  const target = vi.spyOn(Board.prototype, 'target');
+  const target = vi.spyOn(PlacementModel.prototype, 'target');
   try {
     const cluster = new Cluster('abc'.repeat(100), { groups: 3_000 }).set(5);
     const steps = nextSteps(cluster.map, NONE);

@@ -5,7 +5,7 @@ import type { Change, ControllerState } from '../../../src/state/controller/chan
 import { stateAfter } from '../../../src/state/controller/placement/steps.ts';
 import { shardsServing } from '../../../src/state/controller/tables/catalogue.ts';
 import { createIndex, indexFilled } from '../../../src/state/controller/tables/indexes.ts';
-import { type HashRange, missingIn } from '../../../src/state/item/index.ts';
+import { firstGapIn, type HashRange } from '../../../src/state/item/index.ts';
 import { mapOf, tableOf } from '../../cluster/router/fake-cluster.ts';
 import { formed } from './support.ts';
 
@@ -53,7 +53,7 @@ describe('[I5] the ranges that a new index has', () => {
         expect(filled === undefined).toBe(has.size === HASHES);
         if (!filled) return;
         expect(new Set(filled.flatMap(hashesOf))).toEqual(has);
-        const missing = missingIn(shard, filled);
+        const missing = firstGapIn(shard, filled);
         const [first] = hashesOf(shard).filter((one) => !has.has(one));
         expect(missing && number(missing.hashStart)).toBe(first);
         for (const one of missing ? hashesOf(missing) : []) {

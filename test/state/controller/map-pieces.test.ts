@@ -22,7 +22,7 @@ import {
   successorsIn,
   withDelta,
 } from '../../../src/state/controller/index.ts';
-import { staysWhole, withShards } from '../../../src/state/controller/tables/shard-list.ts';
+import { keepsHashCoverage, withShards } from '../../../src/state/controller/tables/shard-list.ts';
 import { overlaps } from '../../../src/state/item/index.ts';
 import { ruleLevel } from '../../../src/state/rules/index.ts';
 import { seeds } from '../../support/seeds.ts';
@@ -198,13 +198,17 @@ describe('a table with a stream and an archive', () => {
 
   test('[C5] is known to have a gap or an overlap from its changed shards alone', async () => {
     const table = (await withTable(8)).table('t');
-    expect(staysWhole(undefined, table)).toBe(true);
+    expect(keepsHashCoverage(undefined, table)).toBe(true);
     for (const shard of table.shards) {
-      expect(staysWhole(table, withShards(table, [{ ...shard }]))).toBe(true);
-      expect(staysWhole(table, withShards(table, [], [shard]))).toBe(false);
+      expect(keepsHashCoverage(table, withShards(table, [{ ...shard }]))).toBe(true);
+      expect(keepsHashCoverage(table, withShards(table, [], [shard]))).toBe(false);
       const inside = `${shard.hashStart.slice(0, -1)}1`;
-      expect(staysWhole(table, withShards(table, [{ ...shard, hashEnd: inside }]))).toBe(false);
-      expect(staysWhole(table, withShards(table, [{ ...shard, hashStart: inside }]))).toBe(false);
+      expect(keepsHashCoverage(table, withShards(table, [{ ...shard, hashEnd: inside }]))).toBe(
+        false,
+      );
+      expect(keepsHashCoverage(table, withShards(table, [{ ...shard, hashStart: inside }]))).toBe(
+        false,
+      );
     }
   });
 });

@@ -7,9 +7,9 @@ import {
   MAX_ITEM_BYTES,
   type SetValue,
   sizeOfItem,
-  touched,
   type Update,
   type UpdateAction,
+  updatedAttributes,
   valueAt,
 } from '../../../src/state/item/index.ts';
 import { denseItem, densePath, denseUpdate, denseValue, overlap, runs } from './arbitraries.ts';
@@ -486,16 +486,20 @@ describe('[DB20] what UPDATED_OLD and UPDATED_NEW return', () => {
   ])('%s', (_, update, old, fresh) => {
     const result = applyUpdate(update, before, KEY);
     if (!result.ok) throw new Error(result.message);
-    expect(touched(update, before, result.item, 'UPDATED_OLD')).toEqual(old && item(old));
-    expect(touched(update, before, result.item, 'UPDATED_NEW')).toEqual(fresh && item(fresh));
+    expect(updatedAttributes(update, before, result.item, 'UPDATED_OLD')).toEqual(old && item(old));
+    expect(updatedAttributes(update, before, result.item, 'UPDATED_NEW')).toEqual(
+      fresh && item(fresh),
+    );
   });
 
   test('an item that was not there has no old attributes, and a new one no key', () => {
     const update = [setTo('a', { N: '1' })];
     const result = applyUpdate(update, undefined, KEY);
     if (!result.ok) throw new Error(result.message);
-    expect(touched(update, undefined, result.item, 'UPDATED_OLD')).toBe(undefined);
-    expect(touched(update, undefined, result.item, 'UPDATED_NEW')).toEqual(item({ a: { N: '1' } }));
+    expect(updatedAttributes(update, undefined, result.item, 'UPDATED_OLD')).toBe(undefined);
+    expect(updatedAttributes(update, undefined, result.item, 'UPDATED_NEW')).toEqual(
+      item({ a: { N: '1' } }),
+    );
   });
 });
 

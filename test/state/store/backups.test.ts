@@ -5,9 +5,9 @@ import type { ShardEpoch } from '../../../src/state/controller/index.ts';
 import { encodeAction, storageKey } from '../../../src/state/item/index.ts';
 import {
   type ArchiveState,
+  type BackupMark,
   copiedItems,
   type DataCommand,
-  type Mark,
   NO_SETTINGS,
   queryKindOf,
 } from '../../../src/state/store/index.ts';
@@ -27,7 +27,7 @@ const PREPARE: DataCommand = {
   call: undefined,
   items: [{ position: 0, key, action: encodeAction(putOf('a', 'transacted')) }],
 };
-const commit = (mark: Mark): DataCommand => ({
+const commit = (mark: BackupMark): DataCommand => ({
   kind: 'settle',
   floors: [],
   steps: [{ kind: 'commit', id: { router: 9, sequence: 1, position: 0 }, place, mark }],

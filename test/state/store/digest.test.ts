@@ -2,7 +2,12 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { hash64 } from '../../../src/base/bytes/index.ts';
 import { encodeStoredItem } from '../../../src/state/item/index.ts';
-import { countIn, countOut, itemHash, noContents } from '../../../src/state/store/contents.ts';
+import {
+  addToContents,
+  itemHash,
+  noContents,
+  removeFromContents,
+} from '../../../src/state/store/contents.ts';
 import { encodeJsonValue } from '../../../src/state/store/stored-value.ts';
 import { Prng } from '../../support/prng.ts';
 import { itemOf } from '../../support/world.ts';
@@ -23,15 +28,15 @@ describe('the digest of a set of items', () => {
         const items = new Map<number, Uint8Array>();
         for (const { key, v } of steps) {
           const old = items.get(key);
-          if (old) countOut(digest, keyOf(key), old);
+          if (old) removeFromContents(digest, keyOf(key), old);
           items.delete(key);
           if (v === null) continue;
           const value = stored(v);
-          countIn(digest, keyOf(key), value);
+          addToContents(digest, keyOf(key), value);
           items.set(key, value);
         }
         const direct = noContents();
-        for (const [key, value] of [...items].reverse()) countIn(direct, keyOf(key), value);
+        for (const [key, value] of [...items].reverse()) addToContents(direct, keyOf(key), value);
         expect(digest).toEqual(direct);
       }),
       { numRuns: 200 },
@@ -43,7 +48,7 @@ describe('the digest of a set of items', () => {
     let made = 0;
     const make = (...items: (readonly [key: number, value: Uint8Array])[]) => {
       const digest = noContents();
-      for (const [key, value] of items) countIn(digest, keyOf(key), value);
+      for (const [key, value] of items) addToContents(digest, keyOf(key), value);
       seen.add(`${digest.digestHigh} ${digest.digestLow}`);
       // Each half by itself.
       seen.add(`high ${digest.digestHigh}`);

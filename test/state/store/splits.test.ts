@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareBytes } from '../../../src/base/bytes/index.ts';
 import { hashToHex, sortKeyIn, storagePlace } from '../../../src/state/item/index.ts';
-import { countIn, itemHash, noContents } from '../../../src/state/store/contents.ts';
+import { addToContents, itemHash, noContents } from '../../../src/state/store/contents.ts';
 import type { DataCommand, Shard } from '../../../src/state/store/index.ts';
 import { splitExcessOf, splitPointOf } from '../../../src/state/store/index.ts';
 import { contentOf, counted, install, putting, TestReplica, WHOLE, write } from './machine.ts';
@@ -38,7 +38,7 @@ function counting({ state }: TestReplica, below: boolean) {
     const key = pair.key.subarray(1);
     const { hash } = storagePlace(key);
     if (hashToHex(hash) < MIDDLE !== below) continue;
-    countIn(counted, itemHash(hash, sortKeyIn(key)), pair.value);
+    addToContents(counted, itemHash(hash, sortKeyIn(key)), pair.value);
   }
   cursor.close();
   return counted;

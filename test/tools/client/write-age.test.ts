@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { adminFor } from '../../../src/cli/client/asking.ts';
+import { adminFor } from '../../../src/cli/client/connection-flags.ts';
 import { sql } from '../../../src/cli/tables/sql.ts';
 import {
   AGE_MS_MAX,

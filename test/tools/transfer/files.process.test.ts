@@ -75,7 +75,7 @@ test('[M2] every type, the longest key and items of 400 KB come back from an exp
     'echo old > out.json; ulimit -f 500; flotilla export first --output out.json',
   );
   expect(full.code).toBe(1);
-  expect(messagesIn(full)).toMatch(/^flotilla: can not write .*out\.json.*\n$/);
+  expect(messagesIn(full)).toMatch(/^flotilla: cannot write .*out\.json.*\n$/);
   expect(readFileSync(shell.path('out.json'), 'utf8')).toBe('old\n');
   expect(readdirSync(shell.directory).sort()).toEqual(['dump', 'items.json', 'out.json']);
 });

@@ -229,7 +229,7 @@ test('[M6] a full disk under the spool and a gap in the stream lose nothing', as
   await put(source, table, 'large', { t: { S: 'x'.repeat(300_000) } });
   expect(await limited.finished).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('can not write the spool'),
+    stderr: expect.stringContaining('cannot write the spool'),
   });
   await source.call('UpdateTable', {
     TableName: table,

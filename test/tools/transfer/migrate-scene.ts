@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
 import { type Cluster, startCluster } from '../../../src/index.ts';
-import { clientOn, connect, reasonOf } from '../../../src/tools/client/index.ts';
+import { clientOn, connect, errorSummary } from '../../../src/tools/client/index.ts';
 import { Migration } from '../../../src/tools/transfer/index.ts';
 import type { Safeguard } from '../../../src/tools/transfer/portable.ts';
 import { AwkwardStreams, RETRIES } from '../awkward-streams.ts';
@@ -133,7 +133,7 @@ export class MigrationScene {
       notice: (message) => this.notices.push(message),
     });
     const end = async () => {
-      const reason = await migration.run().then(() => undefined, reasonOf);
+      const reason = await migration.run().then(() => undefined, errorSummary);
       stop.abort(new Error('ended'));
       await Promise.all(inFlight);
       if (left) this.#restore(left);

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import { SimRandom } from '../../../src/sim/index.ts';
-import { forEach, pause, reasonOf } from '../../../src/tools/client/index.ts';
+import { errorSummary, forEach, pause } from '../../../src/tools/client/index.ts';
 import { seeds } from '../../support/seeds.ts';
 import { type MigrationScene, useScenes } from './migrate-scene.ts';
 import { Shell } from './support.ts';
@@ -123,7 +123,7 @@ test('[M6] migrations from streams like those of DynamoDB, with writes and kills
 }, async () => {
   const outcomes: Record<string, number[]> = { equal: [], refused: [] };
   await forEach(SEEDS, AT_ONCE, async (seed) => {
-    const outcome = await migrate(seed).catch(reasonOf);
+    const outcome = await migrate(seed).catch(errorSummary);
     outcomes[outcome] = [...(outcomes[outcome] ?? []), seed];
   });
   const { equal = [], refused, ...wrong } = outcomes;

@@ -1,4 +1,4 @@
-import { regionsIn } from '../../../../src/base/monitor/index.ts';
+import { regionReportsIn } from '../../../../src/base/monitor/index.ts';
 import { Card, Table } from '../../ui/index.ts';
 import type { Status } from '../status.ts';
 import { formatMs, formatSeconds } from '../words.ts';
@@ -7,7 +7,7 @@ const MINUTE_MS = 60_000;
 
 /** The other regions in which tables have replicas. A cluster without global tables shows nothing. */
 export function Regions({ status: { nodes } }: { status: Status }) {
-  const regions = regionsIn(nodes);
+  const regions = regionReportsIn(nodes);
   if (regions.length === 0) return null;
   return (
     <Card

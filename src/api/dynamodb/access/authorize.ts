@@ -7,9 +7,9 @@ import {
   type DynamoDbAction,
   denialMessage,
   EVERY,
-  type Facts,
   KEPT,
   mayAdminister,
+  type RequestContext,
   type Rights,
   rightsOf,
 } from '../../policy/index.ts';
@@ -19,12 +19,12 @@ import { isTableName } from '../decode/table-name.ts';
 import { ApiError } from '../errors.ts';
 
 /** The parts of a table on which rights depend. */
-export type Guarded = Pick<TableSpec, 'name' | 'tags' | 'policy'>;
+export type ProtectedTable = Pick<TableSpec, 'name' | 'tags' | 'policy'>;
 
 /** The parts of a call on which rights depend. */
-export type Asking = Pick<
+export type CallerContext = Pick<
   Call,
-  'caller' | 'source' | 'access' | 'place' | 'returnConsumedCapacity' | 'budget' | 'trail'
+  'caller' | 'source' | 'access' | 'arnScope' | 'returnConsumedCapacity' | 'budget' | 'trail'
 > &
   Partial<Pick<Call, 'route'>>;
 
@@ -33,10 +33,10 @@ export type Asking = Pick<
  * policy has conditions for the action.
  */
 export function authorize(
-  call: Asking,
+  call: CallerContext,
   action: DynamoDbAction,
-  table: Guarded,
-  factsOf?: () => Facts,
+  table: ProtectedTable,
+  factsOf?: () => RequestContext,
   index?: string,
 ): void {
   const { caller } = call;
@@ -54,7 +54,11 @@ export function authorize(
 }
 
 /** Authorizes an operation on a table itself, with the action that operations.ts declares. */
-export function authorizeTable(call: Call, table: Guarded, facts: Facts = {}): void {
+export function authorizeTable(
+  call: Call,
+  table: ProtectedTable,
+  facts: RequestContext = {},
+): void {
   const [action] = call.access.actions;
   const overrides = mayOverride(call) && isAllowed(call, action, { ...table, policy: undefined });
   authorize(call, action, overrides ? { ...table, policy: undefined } : table, () => facts);
@@ -75,7 +79,7 @@ function mayOverride({ access, caller, source }: Call): boolean {
  */
 export function authorizeStream(
   call: Call,
-  table: Guarded,
+  table: ProtectedTable,
   label: string,
   policy?: TablePolicy,
 ): void {
@@ -93,7 +97,7 @@ export function authorizeStream(
 /** Asks the same without refusing the request. */
 export function mayUseStream(
   call: Call,
-  table: Guarded,
+  table: ProtectedTable,
   label: string,
   policy?: TablePolicy,
 ): boolean {
@@ -119,9 +123,9 @@ export function mayUseStream(
  */
 export function authorizeItems(
   call: Call,
-  table: Guarded,
+  table: ProtectedTable,
   ending = '',
-  denying: readonly Guarded[] = [],
+  denying: readonly ProtectedTable[] = [],
   streamPolicy?: TablePolicy,
 ): void {
   const { caller, budget, access } = call;
@@ -142,7 +146,7 @@ export function authorizeItems(
 }
 
 /** A stream shows every attribute of every item, so that a condition which limits a caller to some must not hold. */
-const ALL_OF_ITEMS: Facts = { leadingKeys: EVERY, attributes: EVERY };
+const ALL_OF_ITEMS: RequestContext = { leadingKeys: EVERY, attributes: EVERY };
 
 /** Only a caller who might use a table of this name learns that it does not exist. */
 export function authorizeMissing(call: Call, name: string, index?: string): void {
@@ -180,7 +184,7 @@ export function authorizeBucket(
   if (trail) trail.denials++;
   throw new ApiError(
     'AccessDeniedException',
-    denialMessage(caller, action, `${arn}*`, verdict, call.place.account),
+    denialMessage(caller, action, `${arn}*`, verdict, call.arnScope.account),
   );
 }
 
@@ -199,7 +203,7 @@ export function isAuthorized(check: () => void): boolean {
 export function isAllowed(
   call: Call,
   action: DynamoDbAction,
-  table: Guarded,
+  table: ProtectedTable,
   index?: string,
 ): boolean {
   if (call.caller === undefined) return true;
@@ -209,13 +213,13 @@ export function isAllowed(
 
 /** Each partition key is decided by itself, so that one which is allowed never carries others with it (Z2). */
 function decide(
-  call: Asking,
+  call: CallerContext,
   rights: Exclude<Rights, AccessDecision>,
-  table: Guarded,
-  given: Facts = {},
+  table: ProtectedTable,
+  given: RequestContext = {},
 ): AccessDecision {
   const { leadingKeys } = given;
-  const facts: Facts = {
+  const facts: RequestContext = {
     source: call.source,
     resourceTags: table.tags,
     enclosingOperation: call.access.enclosing,
@@ -232,10 +236,10 @@ function decide(
 }
 
 function keptRights(
-  { budget }: Asking,
+  { budget }: CallerContext,
   caller: Caller,
   action: DynamoDbAction,
-  table: Guarded,
+  table: ProtectedTable,
   index: string | undefined,
 ): Rights {
   const key = index === undefined ? action : `${action} ${shown(index)}`;
@@ -262,7 +266,7 @@ function shown(name: string): string {
 }
 
 function denial(
-  { trail, place }: Asking,
+  { trail, arnScope }: CallerContext,
   caller: Caller,
   action: string,
   resource: string,
@@ -271,6 +275,12 @@ function denial(
   if (trail) trail.denials++;
   return new ApiError(
     'AccessDeniedException',
-    denialMessage(caller, `dynamodb:${action}`, shownArn(place, resource), verdict, place.account),
+    denialMessage(
+      caller,
+      `dynamodb:${action}`,
+      shownArn(arnScope, resource),
+      verdict,
+      arnScope.account,
+    ),
   );
 }

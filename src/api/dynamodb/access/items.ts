@@ -4,16 +4,21 @@ import {
   type Condition,
   encodeBase64,
   type Item,
-  namesIn,
+  namesInCondition,
   namesInUpdate,
   type Projection,
   type ReturnValues,
   type Update,
 } from '../../../state/item/index.ts';
-import { type DynamoDbAction, EVERY, type Facts, type Values } from '../../policy/index.ts';
+import {
+  type DynamoDbAction,
+  EVERY,
+  type RequestContext,
+  type Values,
+} from '../../policy/index.ts';
 import type { Call } from '../call.ts';
 import { keyAttributes } from '../key-attributes.ts';
-import { type Asking, authorize } from './authorize.ts';
+import { authorize, type CallerContext } from './authorize.ts';
 
 // The facts of reads and writes. They come from the parsed request, in which placeholders are replaced and legacy parameters are
 // translated. The request has not been checked against the table yet, because those errors would show the table's keys and indexes.
@@ -46,12 +51,12 @@ export interface PageAccess {
 
 /** Authorizes a Query, a Scan or a SELECT. The key attributes always count, since LastEvaluatedKey shows them. */
 export function authorizePage(
-  call: Asking,
+  call: CallerContext,
   action: DynamoDbAction,
   table: Table,
   page: PageAccess,
 ): void {
-  const factsOf = (): Facts => {
+  const factsOf = (): RequestContext => {
     const index = [...localIndexesOf(table), ...globalIndexesOf(table)].find(
       ({ name }) => name === page.index,
     );
@@ -67,7 +72,7 @@ export function authorizePage(
     return {
       leadingKeys: textsOf(partitions),
       furtherKeys: index?.partition.slice(1).map(({ name }) => textsOf(page.partitions?.(name))),
-      attributes: returned ? [...keys, ...returned, ...namesIn(page.filter)] : EVERY,
+      attributes: returned ? [...keys, ...returned, ...namesInCondition(page.filter)] : EVERY,
       select,
       isFullTableScan: partitions === undefined,
     };
@@ -102,7 +107,7 @@ export function authorizeWrite(
   if (returnValues === 'NONE' && !returnsOld) return;
   authorize(call, action.startsWith('PartiQL') ? 'PartiQLSelect' : 'GetItem', spec, () => {
     const { leadingKeys, attributes } = touchedBy(table, subject, write);
-    const read: Facts = { leadingKeys, isFullTableScan: false };
+    const read: RequestContext = { leadingKeys, isFullTableScan: false };
     if (returnsOld || returnValues.startsWith('ALL_')) {
       return { ...read, attributes: EVERY, select: 'ALL_ATTRIBUTES' };
     }
@@ -114,14 +119,14 @@ function touchedBy(
   { spec }: Table,
   subject: Item | Partitions,
   { condition, update = [] }: WriteAccess,
-): Facts {
+): RequestContext {
   const { name } = spec.partitionKey;
   const isWhere = typeof subject === 'function';
   return {
     leadingKeys: textsOf(isWhere ? subject(name) : [subject.get(name)]),
     attributes: [
       ...(isWhere ? [] : subject.keys()),
-      ...namesIn(condition),
+      ...namesInCondition(condition),
       ...namesInUpdate(update),
     ],
   };

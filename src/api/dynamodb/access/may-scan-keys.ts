@@ -1,7 +1,7 @@
 import { type ClusterMap, partitionKeyOf, type TableId } from '../../../state/controller/index.ts';
-import { DEFAULT_PLACE, EvaluationBudget } from '../../policy/index.ts';
+import { DEFAULT_ARN_SCOPE, EvaluationBudget } from '../../policy/index.ts';
 import type { Call } from '../call.ts';
-import { type Asking, isAuthorized } from './authorize.ts';
+import { type CallerContext, isAuthorized } from './authorize.ts';
 import { authorizePage } from './items.ts';
 
 /**
@@ -15,11 +15,11 @@ export function mayScanKeys(
 ): boolean {
   const { table, index, attributes } = partitionKeyOf(map, id);
   if (!table) return false;
-  const asking: Asking = {
+  const asking: CallerContext = {
     caller,
     source,
     access: { scope: 'tables', actions: ['Scan'] },
-    place: DEFAULT_PLACE,
+    arnScope: DEFAULT_ARN_SCOPE,
     returnConsumedCapacity: 'NONE',
     budget: new EvaluationBudget(),
     trail: undefined,

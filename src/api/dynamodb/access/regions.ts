@@ -1,10 +1,10 @@
-import type { Gate, Intent } from '../../../cluster/regions/index.ts';
+import type { Gate, MessageEffect } from '../../../cluster/regions/index.ts';
 import { type Caller, REPLICATE, rightsOf, type Source } from '../../policy/index.ts';
 import { defaultArn } from '../arn.ts';
-import type { Trail } from '../trail.ts';
+import type { AuditTrail } from '../audit-trail.ts';
 
 /** The actions under which the audit log records the messages of another region. */
-const ACTIONS: Readonly<Record<Intent, string>> = {
+const ACTIONS: Readonly<Record<MessageEffect, string>> = {
   create: 'CreateTable',
   delete: 'DeleteTable',
   settings: 'UpdateTable',
@@ -16,7 +16,7 @@ const ACTIONS: Readonly<Record<Intent, string>> = {
 export function replicationGate(
   caller: Caller | undefined,
   source: Source | undefined,
-  trail: Trail,
+  trail: AuditTrail,
 ): Gate {
   return (name, table, intent) => {
     trail.note(defaultArn(name), ACTIONS[intent]);

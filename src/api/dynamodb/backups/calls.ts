@@ -12,7 +12,7 @@ import {
   TransferError,
 } from '../../../cluster/backups/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
-import type { Place } from '../../policy/index.ts';
+import type { ArnScope } from '../../policy/index.ts';
 import { authorizeItems } from '../access/authorize.ts';
 import { tableArn } from '../arn.ts';
 import type { Call } from '../call.ts';
@@ -56,15 +56,15 @@ export function backupOperation<I>(
   return operation(
     name,
     input,
-    (parameters, call) => responseOf(call, run(parameters, call).then(jsonBytes)),
+    (parameters, call) => withStoreTimeout(call, run(parameters, call).then(jsonBytes)),
     replay &&
       ((receipt, parameters, call) =>
-        responseOf(call, Promise.resolve(replay(receipt, parameters, call)).then(jsonBytes))),
+        withStoreTimeout(call, Promise.resolve(replay(receipt, parameters, call)).then(jsonBytes))),
   );
 }
 
 /** Limits the time of work that uses the store, and turns its failures into errors of the API. */
-export function responseOf(
+export function withStoreTimeout(
   { backups }: Call,
   body: Promise<Uint8Array>,
   limitMs = STORE_MS_MAX,
@@ -91,10 +91,10 @@ export function backupsFor({ backups }: Call): Backups {
 }
 
 export function backupArn(
-  place: Place,
+  arnScope: ArnScope,
   { tableName, id }: Pick<BackupEntry, 'tableName' | 'id'>,
 ): string {
-  return `${tableArn(place, tableName)}/backup/${id}`;
+  return `${tableArn(arnScope, tableName)}/backup/${id}`;
 }
 
 export function partsOfBackupArn(arn: string): Pick<BackupEntry, 'tableName' | 'id'> {

@@ -1,17 +1,17 @@
 import type { BackupEntry, FoundBackup } from '../../../cluster/backups/index.ts';
 import type { TableSpec } from '../../../state/controller/index.ts';
-import type { Place } from '../../policy/index.ts';
+import type { ArnScope } from '../../policy/index.ts';
 import { tableArn } from '../arn.ts';
 import { describeTable, describeVectorIndex } from '../encode/table-description.ts';
 import { backupArn } from './calls.ts';
 
 export function describeBackupDetails(
-  place: Place,
+  arnScope: ArnScope,
   entry: BackupEntry,
   status: string = entry.status,
 ): object {
   return {
-    BackupArn: backupArn(place, entry),
+    BackupArn: backupArn(arnScope, entry),
     BackupName: entry.name,
     BackupSizeBytes: entry.bytes,
     BackupStatus: status,
@@ -21,21 +21,25 @@ export function describeBackupDetails(
   };
 }
 
-export function describeBackupSummary(place: Place, entry: BackupEntry): object {
+export function describeBackupSummary(arnScope: ArnScope, entry: BackupEntry): object {
   const { tableName, uuid } = entry;
   return {
     TableName: tableName,
     TableId: uuid,
-    TableArn: tableArn(place, tableName),
-    ...describeBackupDetails(place, entry),
+    TableArn: tableArn(arnScope, tableName),
+    ...describeBackupDetails(arnScope, entry),
   };
 }
 
 /** BackupDescription. Most of it is picked from the description of the table as it was. */
-export function describeFoundBackup(place: Place, backup: FoundBackup, status?: string): object {
+export function describeFoundBackup(
+  arnScope: ArnScope,
+  backup: FoundBackup,
+  status?: string,
+): object {
   const { uuid, createdAt, spec } = backup.definition;
   const table = describeTable(
-    place,
+    arnScope,
     { id: 0, spec, status: 'ACTIVE', createdAt, uuid, deletion: '', shards: [] },
     undefined,
   ) as Readonly<Record<string, unknown>>;
@@ -56,7 +60,7 @@ export function describeFoundBackup(place: Place, backup: FoundBackup, status?: 
   const ordinary = globalIndexes.filter(({ vector }) => !vector);
   const vectors = globalIndexes.filter(({ vector }) => vector);
   return {
-    BackupDetails: describeBackupDetails(place, backup, status),
+    BackupDetails: describeBackupDetails(arnScope, backup, status),
     SourceTableDetails: {
       ...picked(table, 'TableName', 'TableId', 'TableArn', 'KeySchema', 'OnDemandThroughput'),
       TableSizeBytes: backup.bytes,

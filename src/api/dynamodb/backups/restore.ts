@@ -77,12 +77,12 @@ export async function restoreTable(
   return responseOf(call, table);
 }
 
-function beingCreated({ place }: Call, { spec: { name }, origin }: Table): ApiError {
+function beingCreated({ arnScope }: Call, { spec: { name }, origin }: Table): ApiError {
   return new ApiError(
     'TableInUseException',
     origin?.backup === undefined
       ? `Table is in the process of being created: ${name}`
-      : `Table: ${name} is already being restored from backup: ${backupArn(place, { tableName: origin.tableName, id: origin.backup })}`,
+      : `Table: ${name} is already being restored from backup: ${backupArn(arnScope, { tableName: origin.tableName, id: origin.backup })}`,
   );
 }
 
@@ -93,7 +93,7 @@ export function replayRestore(receipt: CallReceipt, _: unknown, call: Call): Pro
 async function responseOf(call: Call, table: Table): Promise<object> {
   // The next request to this node finds the table.
   await backupsFor(call).client.refreshMap();
-  return { TableDescription: describeTable(call.place, table, undefined) };
+  return { TableDescription: describeTable(call.arnScope, table, undefined) };
 }
 
 /** Overrides may leave indexes out and change their capacity, but add none. */

@@ -2,7 +2,7 @@ import type { RowRules } from '../../../cluster/backups/index.ts';
 import { storedFormOf, WRITE_UNIT_BYTES } from '../../../state/item/index.ts';
 import { optional, structure } from '../decode/collections.ts';
 import { string } from '../decode/shape.ts';
-import { partsOf, totalOf, writeCost } from '../encode/capacity.ts';
+import { costBreakdown, totalUnits, writeCost } from '../encode/capacity.ts';
 import { ApiError } from '../errors.ts';
 import { checkParameters } from '../plan/expressions.ts';
 import { keyOfItem, refuseIndexKeys, refuseNestedKeys } from '../plan/key.ts';
@@ -41,7 +41,7 @@ export const ROW_RULES: RowRules = {
   costOf(table, outcome) {
     const unchanged = { kind: 'written', attributes: undefined, sizeAfter: 0 } as const;
     const written = outcome.kind === 'written' ? outcome : { ...outcome, ...unchanged };
-    const cost = partsOf(writeCost(table, written));
+    const cost = costBreakdown(writeCost(table, written));
     const named = (kind: 'local' | 'global' | 'vector', unit: number) =>
       Array.from(cost[kind], ([name, units]) => [`${kind}/${name}`, units * unit] as const);
     const bytes = [
@@ -50,7 +50,7 @@ export const ROW_RULES: RowRules = {
       ...named('global', WRITE_UNIT_BYTES),
       ...named('vector', 1),
     ];
-    return { units: totalOf(cost), bytes };
+    return { units: totalUnits(cost), bytes };
   },
 };
 

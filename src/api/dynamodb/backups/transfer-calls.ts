@@ -3,8 +3,8 @@ import { type BucketTerms, isKeyPrefix, isListedPrefix } from '../../../base/por
 import type { Backups, Transfer, TransferDraft } from '../../../cluster/backups/index.ts';
 import { Transfers } from '../../../cluster/backups/index.ts';
 import type { ClusterMap, TransferJob, TransferKind } from '../../../state/controller/index.ts';
-import type { Place } from '../../policy/index.ts';
-import { isArn, nameOf, refuseForeignArn, tableArn } from '../arn.ts';
+import type { ArnScope } from '../../policy/index.ts';
+import { isArn, refuseForeignArn, tableArn, tableNameOfArn } from '../arn.ts';
 import type { Call } from '../call.ts';
 import { optional, required } from '../decode/collections.ts';
 import { integer, oneOf, string } from '../decode/shape.ts';
@@ -58,15 +58,15 @@ export const transferParameters = {
   pageSize: optional(integer({ min: 1, max: PAGE_MAX })),
 };
 
-export function transferArn(place: Place, { tableName, kind, id }: TransferJob): string {
-  return `${tableArn(place, tableName)}/${kind}/${id}`;
+export function transferArn(arnScope: ArnScope, { tableName, kind, id }: TransferJob): string {
+  return `${tableArn(arnScope, tableName)}/${kind}/${id}`;
 }
 
 /** These parameters take the name of a table, too. */
-export function tableNameIn({ place }: Call, nameOrArn: string): string {
-  const name = nameOf(nameOrArn);
+export function tableNameIn({ arnScope }: Call, nameOrArn: string): string {
+  const name = tableNameOfArn(nameOrArn);
   if (!isTableName(name)) throw validationError('Invalid Request: Table ARN is invalid.');
-  if (isArn(nameOrArn)) refuseForeignArn(nameOrArn, place);
+  if (isArn(nameOrArn)) refuseForeignArn(nameOrArn, arnScope);
   return name;
 }
 
@@ -87,7 +87,7 @@ export function outputPrefixOf(member: string, folder = ''): string {
 }
 
 /** Without any of the parameters, no header is sent, so that the default encryption of the bucket applies. */
-export function termsOf(given: {
+export function bucketTermsOf(given: {
   readonly S3BucketOwner: string | undefined;
   readonly S3SseAlgorithm?: BucketTerms['encryption'];
   readonly S3SseKmsKeyId?: string | undefined;
@@ -110,7 +110,7 @@ export function describeFailure({ end }: TransferJob): object {
   return { FailureCode: end?.failure?.code, FailureMessage: end?.failure?.message };
 }
 
-export function statusOf({ end }: TransferJob): string {
+export function transferStatus({ end }: TransferJob): string {
   return end?.status ?? 'IN_PROGRESS';
 }
 

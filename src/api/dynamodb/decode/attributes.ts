@@ -4,19 +4,19 @@ import {
   type Item,
   ItemView,
   type Parsed,
+  type ParseMode,
   parseAttributeMap,
   parseAttributeValue,
-  type Reading,
 } from '../../../state/item/index.ts';
 import { serializationError, validationError } from '../errors.ts';
-import type { Sketch } from '../validate/violations.ts';
+import type { TruncatedText } from '../validate/violations.ts';
 import type { Shape } from './shape.ts';
 
 /**
  * One attribute value, `{"S": …}`. Wrong JSON types are reported at once, and other errors by
  * {@link accept}.
  */
-export function attributeValue(reading?: Reading): Shape<Parsed<AttributeValue>> {
+export function attributeValue(reading?: ParseMode): Shape<Parsed<AttributeValue>> {
   return {
     decode: (json) => refuseWrongJson(parseAttributeValue(json, reading)),
     check() {},
@@ -27,7 +27,7 @@ export function attributeValue(reading?: Reading): Shape<Parsed<AttributeValue>>
 }
 
 /** Names and attribute values: an item or a key. */
-export function attributeMap(reading?: Reading): Shape<Parsed<Item>> {
+export function attributeMap(reading?: ParseMode): Shape<Parsed<Item>> {
   return {
     decode: (json) =>
       json instanceof ItemView
@@ -64,7 +64,7 @@ export function refuseFaulty(parsed: Parsed<unknown>): void {
   if (!parsed.ok && parsed.problem.kind !== 'depth') accept(parsed);
 }
 
-function printItem(item: Item, sketch: Sketch): void {
+function printItem(item: Item, sketch: TruncatedText): void {
   sketch.addAll('{', item, '}', ([name, value]) => {
     sketch.add(name).add('=');
     printValue(value, sketch);
@@ -84,7 +84,7 @@ const JAVA_FIELDS = {
   BOOL: 'bOOL',
 } as const;
 
-function printValue(value: AttributeValue, sketch: Sketch): void {
+function printValue(value: AttributeValue, sketch: TruncatedText): void {
   sketch.addAll('AttributeValue(', Object.entries(JAVA_FIELDS), ')', ([type, field]) => {
     sketch.add(`${field}=`);
     if (type === value.type) printContent(value, sketch);
@@ -92,7 +92,7 @@ function printValue(value: AttributeValue, sketch: Sketch): void {
   });
 }
 
-function printContent(value: AttributeValue, sketch: Sketch): void {
+function printContent(value: AttributeValue, sketch: TruncatedText): void {
   switch (value.type) {
     case 'NULL':
       sketch.add('true');

@@ -5,7 +5,13 @@ import {
   type Violations,
 } from '../validate/violations.ts';
 import { isObject } from './json.ts';
-import { type FieldState, type Place, printed, type Shape, wrongCollection } from './shape.ts';
+import {
+  type FieldState,
+  printed,
+  type Shape,
+  type ValuePosition,
+  wrongCollection,
+} from './shape.ts';
 
 interface SizeConstraints {
   readonly min?: number;
@@ -38,8 +44,8 @@ function checkSize(
 /** A list; a null among its members is left out, as a missing field is. */
 export function list<T>(member: Shape<T>, size: SizeConstraints = {}): Shape<readonly T[]> {
   const shape: Shape<readonly T[]> = {
-    decode(json, place) {
-      if (!Array.isArray(json)) throw wrongCollection(json, 'java.util.List', place);
+    decode(json, position) {
+      if (!Array.isArray(json)) throw wrongCollection(json, 'java.util.List', position);
       const members: T[] = [];
       for (const item of json) if (item !== null) members.push(member.decode(item, 'value'));
       return members;
@@ -73,8 +79,8 @@ export function map<T>(
   limits: MapConstraints<T> = {},
 ): Shape<ReadonlyMap<string, T>> {
   const shape: Shape<ReadonlyMap<string, T>> = {
-    decode(json, place) {
-      if (!isObject(json)) throw wrongCollection(json, 'java.util.Map', place);
+    decode(json, position) {
+      if (!isObject(json)) throw wrongCollection(json, 'java.util.Map', position);
       const members = new Map<string, T>();
       for (const key of Object.keys(json)) {
         const value = json[key];
@@ -156,8 +162,9 @@ export function structure<F extends Fields>(javaName: string, fields: F): Shape<
       },
     }),
     fields: new Map(Array.from(byName, ([name, { state }]) => [name, state])),
-    decode(json: unknown, place: Place): StructureOf<F> {
-      if (!isObject(json)) throw wrongCollection(json, `class ${JAVA_PACKAGE}.${javaName}`, place);
+    decode(json: unknown, position: ValuePosition): StructureOf<F> {
+      if (!isObject(json))
+        throw wrongCollection(json, `class ${JAVA_PACKAGE}.${javaName}`, position);
       // Every field is there from the start, so that all structures of a kind have one hidden
       // class.
       const decoded: Record<string, unknown> = { ...blank };

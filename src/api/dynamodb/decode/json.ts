@@ -34,7 +34,7 @@ export function parseBody(body: Uint8Array, depth = 0): JsonObject {
     throw serializationError(`The request is nested deeper than ${JSON_DEPTH_MAX} levels`);
   }
   refuseExcess(body);
-  const text = textOf(body);
+  const text = decodeBody(body);
   let json: unknown;
   try {
     json = JSON.parse(text);
@@ -45,7 +45,7 @@ export function parseBody(body: Uint8Array, depth = 0): JsonObject {
   return json;
 }
 
-function textOf(body: Uint8Array): string {
+function decodeBody(body: Uint8Array): string {
   try {
     return UTF8.decode(body);
   } catch {

@@ -24,8 +24,8 @@ export function batchMember<T>(shape: Shape<T>): BatchMember<T> {
   return {
     ...shape,
     mayBeDecoded: true,
-    decode(json, place) {
-      if (!(json instanceof DecodedMember)) return shape.decode(json, place);
+    decode(json, position) {
+      if (!(json instanceof DecodedMember)) return shape.decode(json, position);
       if (json.outcome instanceof ApiError) throw json.outcome;
       return json.outcome as T;
     },

@@ -5,8 +5,8 @@ import {
   type CompactItem,
   ItemView,
   PACKED_JSON_BYTES_MAX,
+  type ParseMode,
   packInput,
-  type Reading,
 } from '../../../state/item/index.ts';
 import { ApiError } from '../errors.ts';
 import { type JsonObject, parseBody } from './json.ts';
@@ -15,7 +15,7 @@ import { type JsonObject, parseBody } from './json.ts';
 export interface ItemPlaces {
   /** The path to the objects that have such a member. `*` stands for all members of a list or map. */
   readonly path: readonly string[];
-  readonly reading?: Reading;
+  readonly reading?: ParseMode;
 }
 
 /** No valid request has more items. */

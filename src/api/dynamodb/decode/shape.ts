@@ -1,6 +1,11 @@
-import type { Place as NodePlace } from '../../policy/index.ts';
+import type { ArnScope as NodePlace } from '../../policy/index.ts';
 import { serializationError } from '../errors.ts';
-import { lengthAtLeast, lengthAtMost, Sketch, type Violations } from '../validate/violations.ts';
+import {
+  lengthAtLeast,
+  lengthAtMost,
+  TruncatedText,
+  type Violations,
+} from '../validate/violations.ts';
 import type { ItemPlaces } from './packed-items.ts';
 
 /**
@@ -10,16 +15,16 @@ import type { ItemPlaces } from './packed-items.ts';
  */
 export interface Shape<T> {
   /**
-   * Throws SerializationException unless the JSON has the right type. `place` changes only the
+   * Throws SerializationException unless the JSON has the right type. `position` changes only the
    * message.
    */
-  decode(json: unknown, place: Place): T;
+  decode(json: unknown, position: ValuePosition): T;
   /** Throws an ApiError for what DynamoDB refuses before it decodes the request. */
   readonly admit?: (json: unknown, own: NodePlace) => void;
   /** Notes every constraint that a decoded value breaks. */
   check(value: T, path: string, violations: Violations): void;
   /** Writes the value as Java prints it, for messages. */
-  print(value: T, sketch: Sketch): void;
+  print(value: T, sketch: TruncatedText): void;
   /** An error of such a field is reported alone: nothing after it is checked. */
   readonly decisive?: true;
   /** The state of each field of a structure, for docs/compatibility.md. */
@@ -52,13 +57,13 @@ export interface BatchMember<T> extends Shape<T> {
 export type FieldState = 'built' | 'kept' | 'later' | 'ignored';
 
 export function printed<T>(shape: Shape<T>, value: T): string {
-  const sketch = new Sketch();
+  const sketch = new TruncatedText();
   shape.print(value, sketch);
   return sketch.text;
 }
 
 /** `field`: of a structure; `value`: a member of a list or a map. */
-export type Place = 'field' | 'value';
+export type ValuePosition = 'field' | 'value';
 
 export type Decoded<S> = S extends Shape<infer T> ? T : never;
 
@@ -90,13 +95,13 @@ function tokenOf(json: unknown): string {
 /**
  * The error for a list, a map or a structure with another JSON type. `collection` is its Java type.
  */
-export function wrongCollection(json: unknown, collection: string, place: Place): Error {
+export function wrongCollection(json: unknown, collection: string, position: ValuePosition): Error {
   return serializationError(
     Array.isArray(json)
       ? `Unrecognized collection type ${collection}`
       : typeof json === 'object'
         ? OBJECT_UNEXPECTED
-        : place === 'field'
+        : position === 'field'
           ? 'Unexpected field type'
           : 'Unexpected value type in payload',
   );
@@ -129,7 +134,7 @@ export function string(constraints: StringConstraints = {}): Shape<string> {
   return shape;
 }
 
-export function printText(value: unknown, sketch: Sketch): void {
+export function printText(value: unknown, sketch: TruncatedText): void {
   sketch.add(String(value));
 }
 
@@ -147,7 +152,7 @@ export function oneOf<const M extends string>(...members: readonly M[]): Shape<M
     check(value, path, violations) {
       if (members.includes(value)) return;
       violations.add(
-        new Sketch().add(value).text,
+        new TruncatedText().add(value).text,
         path,
         `Member must satisfy enum value set: [${members.join(', ')}]`,
       );

@@ -1,4 +1,4 @@
-import { ARN_FORMAT, brokenConstraint, isArn, nameOf, refuseForeignArn } from '../arn.ts';
+import { ARN_FORMAT, isArn, refuseForeignArn, tableNameOfArn, violatedConstraint } from '../arn.ts';
 import { lengthAtLeast, lengthAtMost, type Violations } from '../validate/violations.ts';
 import { decodeString, printed, printText, type Shape } from './shape.ts';
 
@@ -64,7 +64,7 @@ export function memberTableName(): Shape<string> {
 export function managedTableName(): Shape<string> {
   return {
     ...name(OF_TABLES),
-    decode: (json) => nameOf(decodeString(json)),
+    decode: (json) => tableNameOfArn(decodeString(json)),
     admit(json, own) {
       if (typeof json === 'string' && isArn(json)) refuseForeignArn(json, own);
     },
@@ -84,7 +84,7 @@ function name({ lengthOf, told, empty, decisive, mayBeArn }: NameRules): Shape<s
     check(value, path, violations) {
       if (isTableName(value)) return;
       if (mayBeArn && isArn(value)) {
-        const broken = brokenConstraint(value, violations.place);
+        const broken = violatedConstraint(value, violations.arnScope);
         if (broken) violations.add(printed(shape, value), path, broken);
         return;
       }
@@ -118,9 +118,12 @@ export function isTableName(name: string): boolean {
 }
 
 /** The constraints of the keys of a batch's RequestItems, if this one breaks any. */
-export function tableNameKeys(key: string, { place }: Violations): readonly string[] | undefined {
+export function tableNameKeys(
+  key: string,
+  { arnScope }: Violations,
+): readonly string[] | undefined {
   if (isTableName(key)) return undefined;
   if (!isArn(key)) return [lengthAtMost(LENGTH_MAX), lengthAtLeast(LENGTH_MIN), PATTERN];
-  if (brokenConstraint(key, place) === undefined) return undefined;
+  if (violatedConstraint(key, arnScope) === undefined) return undefined;
   return [`Valid resource name or resource arn must be given. Valid resource arn ${ARN_FORMAT}`];
 }

@@ -109,7 +109,7 @@ export function transactionReadUnits(bytes = 0): number {
 
 export function sumOfCosts(a: Cost, b: Cost): Cost {
   if (typeof a === 'number' && typeof b === 'number') return a + b;
-  const [one, other] = [partsOf(a), partsOf(b)];
+  const [one, other] = [costBreakdown(a), costBreakdown(b)];
   return {
     table: one.table + other.table,
     local: sumOfUnits(one.local, other.local),
@@ -119,7 +119,7 @@ export function sumOfCosts(a: Cost, b: Cost): Cost {
 }
 
 /** The units of the table and its indexes together. */
-export function totalOf(cost: Cost): number {
+export function totalUnits(cost: Cost): number {
   if (typeof cost === 'number') return cost;
   let total = cost.table;
   for (const units of cost.local.values()) total += units;
@@ -127,7 +127,7 @@ export function totalOf(cost: Cost): number {
   return total;
 }
 
-export function partsOf(cost: Cost): Exclude<Cost, number> {
+export function costBreakdown(cost: Cost): Exclude<Cost, number> {
   return typeof cost === 'number' ? { table: cost, local: NONE, global: NONE, vector: NONE } : cost;
 }
 
@@ -160,8 +160,8 @@ export function consumedCapacity(
   use?: CapacityUse,
 ): ConsumedCapacity | undefined {
   if (asked === undefined || asked === 'NONE') return undefined;
-  const { table, local, global, vector } = partsOf(cost);
-  const total = { TableName: tableName, ...shown(totalOf(cost), use) };
+  const { table, local, global, vector } = costBreakdown(cost);
+  const total = { TableName: tableName, ...shown(totalUnits(cost), use) };
   if (asked !== 'INDEXES') return total;
   return {
     ...total,

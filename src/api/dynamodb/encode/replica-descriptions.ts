@@ -1,5 +1,5 @@
 import { type ReadOverride, sharedValue, type Table } from '../../../state/controller/index.ts';
-import type { Place } from '../../policy/index.ts';
+import type { ArnScope } from '../../policy/index.ts';
 import { tableArn } from '../arn.ts';
 
 const STATUSES = {
@@ -11,7 +11,7 @@ const STATUSES = {
 
 /** The members of TableDescription for a table with replicas. As in DynamoDB, the region that is asked is not among them. */
 export function describeReplicas(
-  place: Place,
+  arnScope: ArnScope,
   { uuid: own, spec, replication }: Table,
 ): object | undefined {
   if (!replication?.peers.length) return undefined;
@@ -29,7 +29,7 @@ export function describeReplicas(
       const { tableClass, kmsKey, indexes: ofIndexes = [] } = override ?? {};
       return {
         RegionName: region,
-        ReplicaArn: tableArn({ ...place, region }, spec.name),
+        ReplicaArn: tableArn({ ...arnScope, region }, spec.name),
         ReplicaStatus: refuses
           ? 'REPLICATION_NOT_AUTHORIZED'
           : STATUSES[member && !member.isDeleting ? member.state : 'removed'],

@@ -8,7 +8,7 @@ import {
   type TableId,
   visibleStatus,
 } from '../../../state/controller/index.ts';
-import type { Place } from '../../policy/index.ts';
+import type { ArnScope } from '../../policy/index.ts';
 import { tableArn } from '../arn.ts';
 import { indexedAttributes, keyAttributes } from '../key-attributes.ts';
 import { streamArn, streamLabel } from '../stream-names.ts';
@@ -16,7 +16,7 @@ import { warmUnits } from '../warm-throughput.ts';
 import { describeReplicas } from './replica-descriptions.ts';
 
 /** The counts of a table and its indexes, while the table can be used. */
-export interface Counted {
+export interface TableCounts {
   readonly table: TableStatistics;
   /** Keyed by the ids of the indexes. Indexes that are being created or deleted are left out. */
   readonly indexes: ReadonlyMap<TableId, TableStatistics>;
@@ -29,9 +29,9 @@ export interface Counted {
  * created. Without `startOfDay`, no decreases of throughput are counted.
  */
 export function describeTable(
-  place: Place,
+  arnScope: ArnScope,
   record: Table,
-  counted: Counted | undefined,
+  counted: TableCounts | undefined,
   startOfDay?: () => number,
 ): object {
   // A table that is being restored gets its global indexes when it has its items.
@@ -64,7 +64,7 @@ export function describeTable(
       IndexName: name,
       KeySchema: describeKey([partitionKey, sortKey]),
       Projection: describeProjection(projection),
-      ...describeContent(place, table, name, counted?.local[position]),
+      ...describeContent(arnScope, table, name, counted?.local[position]),
     })),
     GlobalSecondaryIndexes: ofKind(false)?.map((index) => ({
       IndexName: index.name,
@@ -74,18 +74,18 @@ export function describeTable(
       ProvisionedThroughput: { ...describeThroughput(index.throughput), ...historyOf(index.table) },
       OnDemandThroughput: describeMaximum(index.throughput.onDemandMaximum),
       WarmThroughput: describeWarmThroughput(table, index.throughput),
-      ...describeContent(place, table, index.name, counted?.indexes.get(index.table)),
+      ...describeContent(arnScope, table, index.name, counted?.indexes.get(index.table)),
     })),
     VectorIndexes: ofKind(true)?.map((index) => ({
       ...describeVectorIndex(index),
       ...describeStatus(table, index),
-      ...describeContent(place, table, index.name, counted?.indexes.get(index.table)),
+      ...describeContent(arnScope, table, index.name, counted?.indexes.get(index.table)),
     })),
     CreationDateTime: seconds(table.createdAt),
-    RestoreSummary: describeOrigin(place, table),
-    ...describeRest(place, table, counted?.table),
+    RestoreSummary: describeOrigin(arnScope, table),
+    ...describeRest(arnScope, table, counted?.table),
     ProvisionedThroughput: { ...describeThroughput(table.spec), ...historyOf(table.id) },
-    ...describeReplicas(place, table),
+    ...describeReplicas(arnScope, table),
   };
 }
 
@@ -117,9 +117,9 @@ function describeStatus({ status }: Table, { filled, isDeleted }: GlobalIndexSpe
   return { IndexStatus: status };
 }
 
-function describeOrigin(place: Place, { origin, restore }: Table): object | undefined {
+function describeOrigin(arnScope: ArnScope, { origin, restore }: Table): object | undefined {
   if (!origin) return undefined;
-  const source = tableArn(place, origin.tableName);
+  const source = tableArn(arnScope, origin.tableName);
   return {
     SourceBackupArn: origin.backup && `${source}/backup/${origin.backup}`,
     SourceTableArn: source,
@@ -136,7 +136,7 @@ function describeProjection(projection: IndexProjection): object {
 }
 
 function describeContent(
-  place: Place,
+  arnScope: ArnScope,
   { spec }: Table,
   index: string,
   statistics: TableStatistics | undefined,
@@ -144,7 +144,7 @@ function describeContent(
   return {
     IndexSizeBytes: statistics?.bytes ?? 0,
     ItemCount: statistics?.items ?? 0,
-    IndexArn: `${tableArn(place, spec.name)}/index/${index}`,
+    IndexArn: `${tableArn(arnScope, spec.name)}/index/${index}`,
   };
 }
 
@@ -176,11 +176,15 @@ function describeMaximum(maximum: IndexThroughput['onDemandMaximum']): object | 
 }
 
 /** The response of DeleteTable, which leaves out the key and the time of creation. */
-export function describeDeletedTable(place: Place, table: Table): object {
-  return { ...describeRest(place, table, undefined), TableStatus: 'DELETING' };
+export function describeDeletedTable(arnScope: ArnScope, table: Table): object {
+  return { ...describeRest(arnScope, table, undefined), TableStatus: 'DELETING' };
 }
 
-function describeRest(place: Place, table: Table, statistics: TableStatistics | undefined): object {
+function describeRest(
+  arnScope: ArnScope,
+  table: Table,
+  statistics: TableStatistics | undefined,
+): object {
   const { spec, latestStream } = table;
   return {
     TableName: spec.name,
@@ -188,7 +192,7 @@ function describeRest(place: Place, table: Table, statistics: TableStatistics | 
     ProvisionedThroughput: describeThroughput(spec),
     TableSizeBytes: statistics?.bytes ?? 0,
     ItemCount: statistics?.items ?? 0,
-    TableArn: tableArn(place, spec.name),
+    TableArn: tableArn(arnScope, spec.name),
     TableId: table.uuid,
     BillingModeSummary:
       spec.billingMode === 'PAY_PER_REQUEST' || spec.onDemandSince !== undefined
@@ -203,12 +207,12 @@ function describeRest(place: Place, table: Table, statistics: TableStatistics | 
         : { TableClass: spec.tableClass },
     StreamSpecification: spec.stream && { StreamEnabled: true, StreamViewType: spec.stream },
     LatestStreamLabel: latestStream && streamLabel(latestStream),
-    LatestStreamArn: latestStream && streamArn(place, { ...latestStream, tableName: spec.name }),
+    LatestStreamArn: latestStream && streamArn(arnScope, { ...latestStream, tableName: spec.name }),
     DeletionProtectionEnabled: spec.deletionProtection,
     SSEDescription: spec.encryption && {
       Status: 'ENABLED',
       SSEType: spec.encryption.type,
-      KMSMasterKeyArn: kmsKeyArn(place, spec.encryption.key ?? DEFAULT_KMS_KEY),
+      KMSMasterKeyArn: kmsKeyArn(arnScope, spec.encryption.key ?? DEFAULT_KMS_KEY),
     },
     OnDemandThroughput: describeMaximum(spec.onDemandMaximum),
     WarmThroughput: describeWarmThroughput(table, spec),
@@ -218,7 +222,7 @@ function describeRest(place: Place, table: Table, statistics: TableStatistics | 
 export const DEFAULT_KMS_KEY = 'alias/aws/dynamodb';
 
 /** A key may be named by its ARN, its alias or its id. */
-export function kmsKeyArn({ region, account }: Place, key: string): string {
+export function kmsKeyArn({ region, account }: ArnScope, key: string): string {
   if (key.startsWith('arn:')) return key;
   const resource = key.startsWith('alias/') ? key : `key/${key}`;
   return `arn:aws:kms:${region}:${account}:${resource}`;

@@ -3,7 +3,7 @@ import {
   type AttributeValue,
   type Condition,
   compareValues,
-  countIn,
+  evaluateSize,
   type Operand,
   type Path,
 } from '../../../state/item/index.ts';
@@ -53,7 +53,7 @@ export class OperandChecks {
    */
   sizeOf(operand: Operand): Operand {
     if (operand.kind === 'path') return { kind: 'size', path: operand.path };
-    const count = operand.kind === 'value' ? countIn(operand.value) : undefined;
+    const count = operand.kind === 'value' ? evaluateSize(operand.value) : undefined;
     if (count === undefined) {
       this.#refuseType('size', typeOf(operand) ?? 'N');
       return { kind: 'size', path: NOWHERE };

@@ -2,7 +2,7 @@ import { byteLengthUtf8 } from '../../../base/bytes/index.ts';
 import {
   type AttributeValue,
   type Parsed,
-  type Reading,
+  type ParseMode,
   sizeOfValue,
   type ValueProblem,
 } from '../../../state/item/index.ts';
@@ -17,7 +17,7 @@ const NAME_TOO_LARGE = `Attribute name is too large, must be less than ${NAME_BY
 const PLACEHOLDER_BYTES_MAX = 255;
 
 /** DynamoDB's messages differ by operation. Transactions use the newer ones, except for names and values that are too large. */
-export type Wording = Reading | 'transaction';
+export type MessageStyle = ParseMode | 'transaction';
 
 type Names = ReadonlyMap<string, string>;
 type Values = ReadonlyMap<string, Parsed<AttributeValue>>;
@@ -35,13 +35,17 @@ export class Placeholders {
   readonly #unusedValues: Set<string>;
   /** The first value that is too deep for the expression that uses it. */
   #tooDeep: Parsed<AttributeValue> | undefined;
-  readonly wording: Wording;
+  readonly wording: MessageStyle;
   #writesTooDeep = false;
   /** How often each placeholder was used after its first time. */
   #repeats: Map<string, number> | undefined;
 
   /** Throws ValidationException if a placeholder is malformed, or its name or value. */
-  constructor(names: Names | undefined, values: Values | undefined, wording: Wording = 'newer') {
+  constructor(
+    names: Names | undefined,
+    values: Values | undefined,
+    wording: MessageStyle = 'newer',
+  ) {
     if (names) checkNames(names, wording);
     if (values) checkValues(values, wording);
     this.wording = wording;
@@ -117,7 +121,7 @@ function refuseUnused(parameter: string, unused: ReadonlySet<string>): void {
   throw validationError(`Value provided in ${parameter} unused in expressions: keys: {${keys}}`);
 }
 
-function checkNames(names: Names, wording: Wording): void {
+function checkNames(names: Names, wording: MessageStyle): void {
   if (names.size === 0) throw validationError('ExpressionAttributeNames must not be empty');
   let longNames = 0;
   for (const [key, name] of names) {
@@ -136,14 +140,14 @@ function checkNames(names: Names, wording: Wording): void {
 }
 
 /** Whether the error of a value is reported at once, with its placeholder. */
-const NAMES_KEY: Readonly<Record<Wording, (problem: ValueProblem) => boolean>> = {
+const NAMES_KEY: Readonly<Record<MessageStyle, (problem: ValueProblem) => boolean>> = {
   older: () => true,
   newer: ({ isVeryDeep = false }) => isVeryDeep,
   transaction: ({ kind, message, isBarelyTooDeep }) =>
     kind === 'depth' ? !isBarelyTooDeep : message === NAME_TOO_LARGE,
 };
 
-function checkValues(values: Values, wording: Wording): void {
+function checkValues(values: Values, wording: MessageStyle): void {
   if (values.size === 0) throw validationError('ExpressionAttributeValues must not be empty');
   for (const key of values.keys()) checkKey('ExpressionAttributeValues', key, ':');
   for (const [key, parsed] of values) {

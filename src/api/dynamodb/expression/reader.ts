@@ -27,7 +27,7 @@ const LIST_INDEX_MAX = 0x7fff_ffff;
 const REDUNDANT = 'The expression has redundant parentheses;';
 
 /** An error of an expression that follows the grammar. */
-export type Issue =
+export type SemanticIssue =
   | 'parentheses'
   | 'function-name'
   | 'function-misuse'
@@ -44,7 +44,7 @@ export type Issue =
   | 'operand-type';
 
 /** Errors in the order in which they are reported. Within one group, the error that comes first in the text is reported. */
-type Order = readonly (readonly Issue[])[];
+type Order = readonly (readonly SemanticIssue[])[];
 
 const OF_CONDITIONS: Order = [
   ['parentheses'],
@@ -75,7 +75,7 @@ const OF_PATHS_AND_UPDATES: Order = [
 /** The errors before this group are in the text alone, and are reported wherever they are in it. */
 const FIRST_OF_CONDITION = OF_CONDITIONS.findIndex((group) => group.includes('undefined-name'));
 
-function ranksOf(order: Order): ReadonlyMap<Issue, number> {
+function ranksOf(order: Order): ReadonlyMap<SemanticIssue, number> {
   return new Map(order.flatMap((group, rank) => group.map((issue) => [issue, rank])));
 }
 
@@ -96,11 +96,13 @@ export class ExpressionReader {
   readonly #tokens: readonly Token[];
   readonly #placeholders: Placeholders;
   /** Syntax errors come before all of these and stop the parser at once. */
-  readonly #ranks: ReadonlyMap<Issue, number>;
+  readonly #ranks: ReadonlyMap<SemanticIssue, number>;
   #at = 0;
   #operators = 0;
   #openParentheses = 0;
-  #issue: { readonly issue: Issue; readonly rank: number; readonly message: string } | undefined;
+  #issue:
+    | { readonly issue: SemanticIssue; readonly rank: number; readonly message: string }
+    | undefined;
 
   /** Throws ValidationException if the text is empty or too long. */
   constructor(kind: ExpressionKind, source: string, placeholders: Placeholders) {
@@ -270,15 +272,15 @@ export class ExpressionReader {
    * Whether `note` would keep the issue. It keeps the most important one, and the first of its
    * kind.
    */
-  wants(issue: Issue): boolean {
+  wants(issue: SemanticIssue): boolean {
     return this.#issue === undefined || this.#rank(issue) < this.#issue.rank;
   }
 
-  note(issue: Issue, message: string): void {
+  note(issue: SemanticIssue, message: string): void {
     if (this.wants(issue)) this.#issue = { issue, rank: this.#rank(issue), message };
   }
 
-  #rank(issue: Issue): number {
+  #rank(issue: SemanticIssue): number {
     return this.#ranks.get(issue) ?? this.#ranks.size;
   }
 

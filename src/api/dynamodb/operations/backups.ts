@@ -48,7 +48,7 @@ export const createBackup = backupOperation(
 async function createdBackup(call: Call, tableName: string, name: string, cut: CutNote) {
   await backupsFor(call).settled((map) => !backupsOf(map).jobs.some(({ id }) => id === cut.id));
   const entry = { ...cut, name, type: 'USER', status: 'CREATING', tableName, bytes: 0 } as const;
-  return { BackupDetails: describeBackupDetails(call.place, entry) };
+  return { BackupDetails: describeBackupDetails(call.arnScope, entry) };
 }
 
 export const describeBackup = backupOperation(
@@ -56,7 +56,7 @@ export const describeBackup = backupOperation(
   structure('DescribeBackupInput', { BackupArn }),
   async (parameters, call) => ({
     BackupDescription: describeFoundBackup(
-      call.place,
+      call.arnScope,
       await describedBackup(call, parameters.BackupArn),
     ),
   }),
@@ -85,7 +85,7 @@ export const deleteBackup = backupOperation(
           `Backup is being ${use}: ${parameters.BackupArn}`,
         );
       });
-    const output = { BackupDescription: describeFoundBackup(call.place, backup, 'DELETED') };
+    const output = { BackupDescription: describeFoundBackup(call.arnScope, backup, 'DELETED') };
     await keepResponse(call, jsonBytes(output));
     return output;
   },
@@ -124,8 +124,10 @@ export const listBackups = backupOperation('ListBackups', listInput, async (para
   );
   const last = found.length > limit ? found[limit - 1] : undefined;
   return {
-    BackupSummaries: found.slice(0, limit).map((entry) => describeBackupSummary(call.place, entry)),
-    LastEvaluatedBackupArn: last && backupArn(call.place, last),
+    BackupSummaries: found
+      .slice(0, limit)
+      .map((entry) => describeBackupSummary(call.arnScope, entry)),
+    LastEvaluatedBackupArn: last && backupArn(call.arnScope, last),
   };
 });
 

@@ -5,7 +5,7 @@ import { list, optional, required, structure } from '../decode/collections.ts';
 import { batchMember } from '../decode/members.ts';
 import type { Decoded } from '../decode/shape.ts';
 import { JsonBody } from '../encode/body.ts';
-import { totalOf } from '../encode/capacity.ts';
+import { totalUnits } from '../encode/capacity.ts';
 import { memberError } from '../encode/member-error.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { requestOf, type StatementRequest } from '../partiql/requests.ts';
@@ -92,7 +92,7 @@ export const batchExecuteStatement = operation(
     for (const { tableName, result } of outcomes) {
       if (tableName !== undefined && !(result instanceof ApiError)) {
         capacity.add(tableName, result.cost);
-        charge(call, tableName, reads ? 'read' : 'write', totalOf(result.cost));
+        charge(call, tableName, reads ? 'read' : 'write', totalUnits(result.cost));
       }
     }
     return new JsonBody()

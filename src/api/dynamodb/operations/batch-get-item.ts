@@ -29,11 +29,11 @@ import { ResponseTurns } from '../plan/batch-turns.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { type PlannedProjection, planProjection } from '../plan/projection.ts';
-import { checking, withTables } from '../plan/table.ts';
+import { traceTable, withTables } from '../plan/table.ts';
 import { operation } from '../request/operation.ts';
 import { expressionNames, returnConsumedCapacity } from '../request/parameters.ts';
 import { charge } from '../usage.ts';
-import { Sketch } from '../validate/violations.ts';
+import { TruncatedText } from '../validate/violations.ts';
 
 const KEYS_MAX = 100;
 /** The client has to ask again for the items beyond this size. */
@@ -58,7 +58,7 @@ const input = structure('BatchGetItemInput', {
 
 /** Prints the requests as JSON, unlike other parameters. */
 function printRequests(requests: ReadonlyMap<string, KeysAndAttributes>): string {
-  const sketch = new Sketch();
+  const sketch = new TruncatedText();
   sketch.addAll(
     '{',
     requests,
@@ -90,7 +90,7 @@ export const batchGetItem = operation('BatchGetItem', input, async (parameters, 
   const plans = new Map<string, { keys: readonly Item[]; planned: PlannedProjection }>();
   let count = 0;
   for (const [tableName, request] of requests) {
-    checking(call, tableName);
+    traceTable(call, tableName);
     count += request.Keys.length;
     plans.set(tableName, { keys: request.Keys.map(acceptKey), planned: plan(request) });
   }
@@ -125,9 +125,9 @@ export const batchGetItem = operation('BatchGetItem', input, async (parameters, 
 });
 
 function hasDuplicates(keys: readonly Item[]): boolean {
-  const textOf = (key: Item) =>
+  const canonicalKey = (key: Item) =>
     attributeMapText(new Map([...key].sort(([a], [b]) => (a < b ? -1 : 1))));
-  return new Set(keys.map(textOf)).size < keys.length;
+  return new Set(keys.map(canonicalKey)).size < keys.length;
 }
 
 function acceptKey(key: Parsed<Item>): Item {

@@ -30,7 +30,7 @@ import { itemCollections } from '../plan/item-collections.ts';
 import { keyOfBatchItem, keyOfKey, refuseIndexKeys } from '../plan/key.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { refuseLargeItem } from '../plan/sizes.ts';
-import { checking, failureError, type Tables, withTables } from '../plan/table.ts';
+import { failureError, type Tables, traceTable, withTables } from '../plan/table.ts';
 import { operation } from '../request/operation.ts';
 import { returnConsumedCapacity, returnItemCollectionMetrics } from '../request/parameters.ts';
 import { charge } from '../usage.ts';
@@ -97,7 +97,7 @@ export const batchWriteItem = operation('BatchWriteItem', input, async (paramete
   const plans = new Map<string, readonly Planned[]>();
   let count = 0;
   for (const [tableName, requests] of parameters.RequestItems) {
-    plans.set(checking(call, tableName), await turns.each(requests, plan));
+    plans.set(traceTable(call, tableName), await turns.each(requests, plan));
     count += requests.length;
   }
   if (count > WRITES_MAX) {
@@ -149,7 +149,7 @@ function checkedWrites(
   }
   refuseDuplicates(call, writes);
   for (const { tableName, operation: one } of writes) {
-    checking(call, tableName);
+    traceTable(call, tableName);
     if (one.kind === 'put' && jsonLengthOf(one.item) > COMMAND_BYTES_MAX)
       throw validationError(COMMAND_TOO_LARGE.message);
   }

@@ -2,20 +2,20 @@ import { levelFor, supports } from '../../../base/levels/index.ts';
 import type { BulkPlan, Transfer } from '../../../cluster/backups/index.ts';
 import { NamedBucket, TransferError, Transfers } from '../../../cluster/backups/index.ts';
 import type { ClusterMap, Table, TransferJob } from '../../../state/controller/index.ts';
-import { DEFAULT_PLACE, type Place } from '../../policy/index.ts';
+import { type ArnScope, DEFAULT_ARN_SCOPE } from '../../policy/index.ts';
 import { authorizeAccount, authorizeBucket, authorizeItems } from '../access/authorize.ts';
-import { nameOf } from '../arn.ts';
+import { tableNameOfArn } from '../arn.ts';
 import { backupOperation, backupsFor, presentTable } from '../backups/calls.ts';
 import { describeUsage } from '../backups/row-rules.ts';
 import {
   beginTransfer,
+  bucketTermsOf,
   describeFailure,
   describeTimes,
   inputPrefixOf,
   listTransfers,
   outputPrefixOf,
   transferParameters as shared,
-  termsOf,
 } from '../backups/transfer-calls.ts';
 import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
@@ -28,20 +28,24 @@ const ARN = /^arn:aws[a-z-]*:dynamodb:[^:]*:[^:]*:bulk-operation\/(\d{14}-[\da-f
 const PAGE_SIZE = 10;
 const REPORTS = { ERROR: 'errors', CONDITION_CHECK_FAILURE: 'condition-check-failures' } as const;
 
-const place = { S3BucketOwner: shared.owner, S3Bucket: shared.bucket, S3KeyPrefix: shared.prefix };
+const bucketLocation = {
+  S3BucketOwner: shared.owner,
+  S3Bucket: shared.bucket,
+  S3KeyPrefix: shared.prefix,
+};
 
 const input = structure('StartBulkPutItemsInput', {
   ClientToken: shared.token,
   InputS3Configuration: required(
     structure('InputS3Configuration', {
-      ...place,
+      ...bucketLocation,
       InputFormat: required(oneOf('DYNAMODB_JSON', 'ION')),
       InputCompressionType: optional(oneOf('GZIP', 'ZSTD', 'NONE')),
     }),
   ),
   OutputS3Configuration: required(
     structure('OutputS3Configuration', {
-      ...place,
+      ...bucketLocation,
       ...shared.encryption,
       OutputType: required(list(oneOf('ERROR', 'CONDITION_CHECK_FAILURE'), { min: 1, max: 2 })),
     }),
@@ -58,18 +62,18 @@ export const startBulkPutItems = backupOperation(
   'StartBulkPutItems',
   input,
   async (given, call) => {
-    const name = nameOf(given.TableName);
+    const name = tableNameOfArn(given.TableName);
     const { InputS3Configuration: from, OutputS3Configuration: to } = given;
     const prefix = inputPrefixOf(from.S3KeyPrefix);
     const folder = `${outputPrefixOf('S3KeyPrefix', to.S3KeyPrefix)}BulkOperation/`;
     const output = {
       bucket: to.S3Bucket,
-      prefix: `${folder}${call.place.account}:`,
-      terms: termsOf(to),
+      prefix: `${folder}${call.arnScope.account}:`,
+      terms: bucketTermsOf(to),
     };
     const table = await presentTable(call, name);
     authorizeItems(call, table?.spec ?? { name, tags: [] });
-    authorizeAccount(call, bulkArn(DEFAULT_PLACE, '*'), 'StartBulkOperation');
+    authorizeAccount(call, bulkArn(DEFAULT_ARN_SCOPE, '*'), 'StartBulkOperation');
     authorizeBucket(call, 's3:GetObject', from.S3Bucket, prefix);
     authorizeBucket(call, 's3:PutObject', to.S3Bucket, folder);
     const { backups } = call;
@@ -88,7 +92,7 @@ export const startBulkPutItems = backupOperation(
         kind: 'bulk-put',
         bucket: from.S3Bucket,
         prefix,
-        terms: termsOf(from),
+        terms: bucketTermsOf(from),
         format: FORMATS[from.InputFormat],
         compression: COMPRESSIONS[from.InputCompressionType ?? 'NONE'],
         // The indexes may change, and are checked with each write.
@@ -100,7 +104,7 @@ export const startBulkPutItems = backupOperation(
       };
       return { plan, tableName: name, uuid };
     });
-    return { BulkOperationDescription: describe(call.place, begun) };
+    return { BulkOperationDescription: describe(call.arnScope, begun) };
   },
 );
 
@@ -108,7 +112,7 @@ export const describeBulkOperation = backupOperation(
   'DescribeBulkOperation',
   ofOperation,
   async ({ BulkOperationArn }, call) => ({
-    BulkOperationDescription: describe(call.place, await described(call, BulkOperationArn)),
+    BulkOperationDescription: describe(call.arnScope, await described(call, BulkOperationArn)),
   }),
 );
 
@@ -142,9 +146,9 @@ export const listBulkOperations = backupOperation(
     NextToken: optional(string()),
   }),
   async ({ MaxResults = PAGE_SIZE, NextToken: token }, call) => {
-    authorizeAccount(call, bulkArn(DEFAULT_PLACE, '*'));
+    authorizeAccount(call, bulkArn(DEFAULT_ARN_SCOPE, '*'));
     const { page, NextToken } = await listTransfers(call, 'bulk-put', undefined, token, MaxResults);
-    const BulkOperationsSummaryList = page.map(({ job }) => summarize(call.place, job));
+    const BulkOperationsSummaryList = page.map(({ job }) => summarize(call.arnScope, job));
     return { BulkOperationsSummaryList, NextToken };
   },
 );
@@ -172,7 +176,7 @@ function writable({ level }: ClusterMap, name: string, table: Table | undefined)
 
 async function described(call: Call, arn: string): Promise<Transfer> {
   const id = ARN.exec(arn)?.[1];
-  authorizeAccount(call, bulkArn(DEFAULT_PLACE, id ?? '*'));
+  authorizeAccount(call, bulkArn(DEFAULT_ARN_SCOPE, id ?? '*'));
   const { backups } = call;
   const found = id && backups?.hasStore && (await new Transfers(backups, 'bulk-put').find(id));
   if (found) return found;
@@ -182,7 +186,7 @@ async function described(call: Call, arn: string): Promise<Transfer> {
   );
 }
 
-function bulkArn({ region, account }: Place, id: string): string {
+function bulkArn({ region, account }: ArnScope, id: string): string {
   return `arn:aws:dynamodb:${region}:${account}:bulk-operation/${id}`;
 }
 
@@ -194,20 +198,20 @@ function statusOf({ end, isCancelling, counts }: TransferJob): string {
   return counts.errors > 0 ? 'COMPLETED_WITH_ERRORS' : 'COMPLETED';
 }
 
-function summarize(place: Place, job: TransferJob): object {
+function summarize(arnScope: ArnScope, job: TransferJob): object {
   return {
-    BulkOperationArn: bulkArn(place, job.id),
+    BulkOperationArn: bulkArn(arnScope, job.id),
     BulkOperationStatus: statusOf(job),
     ...describeTimes(job),
   };
 }
 
-function describe(place: Place, { job, request }: Transfer): object {
+function describe(arnScope: ArnScope, { job, request }: Transfer): object {
   const { TableName: _, ...parameters } = (request?.parameters ?? {}) as Partial<Parameters>;
   const { tableName: TableName, uuid: TableId, counts, bulk } = job;
   return {
     ...parameters,
-    ...summarize(place, job),
+    ...summarize(arnScope, job),
     TableDetails: [{ TableName, TableId }],
     ProcessedItemCount: counts.items,
     FailedItemCount: counts.errors,

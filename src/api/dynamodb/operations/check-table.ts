@@ -1,6 +1,6 @@
 import { RECOVERY_DAYS_MAX } from '../../../cluster/backups/index.ts';
 import { DYNAMODB_ACTIONS } from '../../policy/index.ts';
-import { authorize, authorizeTable, type Guarded, isAllowed } from '../access/authorize.ts';
+import { authorize, authorizeTable, isAllowed, type ProtectedTable } from '../access/authorize.ts';
 import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { boolean, type Decoded, integer, oneOf, string } from '../decode/shape.ts';
@@ -40,7 +40,7 @@ export const checkTable = operation('FlotillaCheckTable', input, async (paramete
   const { name, tags } = planTable(parameters);
   const found = await call.database.catalogue.describeTable(name);
   if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
-  let table: Guarded = 'spec' in found ? found.spec : { name, tags };
+  let table: ProtectedTable = 'spec' in found ? found.spec : { name, tags };
   authorizeTable(call, table);
   for (const [Call, one] of parameters.Calls.entries()) {
     try {
@@ -60,7 +60,11 @@ export const checkTable = operation('FlotillaCheckTable', input, async (paramete
 });
 
 /** Rejects if the call would be refused. A new policy decides the calls that follow it. */
-async function after(call: Call, table: Guarded, one: Decoded<typeof planned>): Promise<Guarded> {
+async function after(
+  call: Call,
+  table: ProtectedTable,
+  one: Decoded<typeof planned>,
+): Promise<ProtectedTable> {
   const { Operation, Policy, IsOfStream, Region } = one;
   const requestTags = planTags(one.Tags ?? []);
   const factsOf = () => ({

@@ -81,7 +81,7 @@ async function run(parameters: Parameters, call: Call): Promise<Uint8Array> {
 
 async function responseOf(call: Call, table: Table): Promise<Uint8Array> {
   await call.database.catalogue.settled(table);
-  return jsonBytes({ TableDescription: describeTable(call.place, table, undefined) });
+  return jsonBytes({ TableDescription: describeTable(call.arnScope, table, undefined) });
 }
 
 /** ImportTable has only some of the parameters. */

@@ -70,6 +70,6 @@ async function replay(receipt: CallReceipt, _: unknown, call: Call): Promise<Uin
   return responseOf(call, { ...table, status: 'DELETING' });
 }
 
-function responseOf({ place }: Call, table: Table): Uint8Array {
-  return jsonBytes({ TableDescription: describeDeletedTable(place, table) });
+function responseOf({ arnScope }: Call, table: Table): Uint8Array {
+  return jsonBytes({ TableDescription: describeDeletedTable(arnScope, table) });
 }

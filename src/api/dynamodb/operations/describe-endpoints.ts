@@ -1,4 +1,4 @@
-import { isOfEveryMachine } from '../../../base/addresses/index.ts';
+import { isLoopbackOrUnspecified } from '../../../base/addresses/index.ts';
 import { structure } from '../decode/collections.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { operation } from '../request/operation.ts';
@@ -8,8 +8,8 @@ export const describeEndpoints = operation(
   'DescribeEndpoints',
   structure('DescribeEndpointsRequest', {}),
   async (_parameters, { address, host, source }) => {
-    const isRemote = source !== undefined && !isOfEveryMachine(source.address);
-    const Address = isOfEveryMachine(address) && (host || isRemote) ? host : address;
+    const isRemote = source !== undefined && !isLoopbackOrUnspecified(source.address);
+    const Address = isLoopbackOrUnspecified(address) && (host || isRemote) ? host : address;
     return jsonBytes({ Endpoints: Address ? [{ Address, CachePeriodInMinutes: 1440 }] : [] });
   },
 );

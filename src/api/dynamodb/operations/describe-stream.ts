@@ -51,7 +51,7 @@ export const describeStream = operation('DescribeStream', input, async (paramete
   const isCreating = call.database.streams.tableOf(stream)?.status === 'CREATING';
   return jsonBytes({
     StreamDescription: {
-      StreamArn: streamArn(call.place, stream),
+      StreamArn: streamArn(call.arnScope, stream),
       StreamLabel: streamLabel(stream),
       StreamStatus: isCreating ? 'ENABLING' : stream.status,
       StreamViewType: stream.view,

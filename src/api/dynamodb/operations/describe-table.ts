@@ -16,7 +16,7 @@ export const describeTable = operation('DescribeTable', input, async (parameters
   const table = await describedTable(call, name);
   // While a table is created or deleted, there may be no group that can count its items.
   if (table.status !== 'ACTIVE')
-    return jsonBytes({ Table: describe(call.place, table, undefined) });
+    return jsonBytes({ Table: describe(call.arnScope, table, undefined) });
   const count = async (
     counted: Pick<Table, 'id'>,
     localIndex?: number,
@@ -34,7 +34,7 @@ export const describeTable = operation('DescribeTable', input, async (parameters
     Promise.all(localIndexes.map((_, i) => count(table, i))),
   ]);
   const counted = { table: own, indexes: new Map(global), local };
-  const description = describe(call.place, table, counted, () => startOfDay(call));
+  const description = describe(call.arnScope, table, counted, () => startOfDay(call));
   // DynamoDB has no such member. By it, `flotilla migrate` knows that its reads could throttle others.
   return jsonBytes({
     Table: { ...description, ThroughputEnforced: call.database.enforcesThroughput },

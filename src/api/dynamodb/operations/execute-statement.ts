@@ -3,7 +3,7 @@ import type { Call } from '../call.ts';
 import { optional, structure } from '../decode/collections.ts';
 import { type Decoded, integer } from '../decode/shape.ts';
 import { JsonBody } from '../encode/body.ts';
-import { consumedCapacity, totalOf, writeCost, writeUnits } from '../encode/capacity.ts';
+import { consumedCapacity, totalUnits, writeCost, writeUnits } from '../encode/capacity.ts';
 import { authorizeStatement } from '../partiql/authorize-statement.ts';
 import { requestOf, type SelectRequest, type WriteRequest } from '../partiql/requests.ts';
 import { selectPage } from '../partiql/selects.ts';
@@ -51,7 +51,7 @@ function select(call: Call, request: SelectRequest, parameters: Input): Promise<
     authorizeStatement(call, request, table, false);
     const page = await selectPage(call, request, table, options);
     const { ReturnConsumedCapacity: asked } = parameters;
-    charge(call, table.spec.name, 'read', totalOf(page.cost));
+    charge(call, table.spec.name, 'read', totalUnits(page.cost));
     return new JsonBody(page.items)
       .member('NextToken', page.nextToken)
       .raw('LastEvaluatedKey', page.lastKey && encodeAttributeMap(page.lastKey))

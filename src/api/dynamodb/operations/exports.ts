@@ -1,6 +1,6 @@
 import type { ExportPlan, Transfer } from '../../../cluster/backups/index.ts';
 import { exportFolderOf, SECOND } from '../../../cluster/backups/index.ts';
-import type { Place } from '../../policy/index.ts';
+import type { ArnScope } from '../../policy/index.ts';
 import { authorizeBucket } from '../access/authorize.ts';
 import { defaultArn, tableArn } from '../arn.ts';
 import { authorizeStored, backupOperation, presentTable } from '../backups/calls.ts';
@@ -8,16 +8,16 @@ import { filterInJson, filterSpecification, planExportFilter } from '../backups/
 import { exportPeriod, exportTimestamp, unavailable } from '../backups/export-times.ts';
 import {
   beginTransfer,
+  bucketTermsOf,
   describedTransfer,
   describeFailure,
   describeTimes,
   listTransfers,
   outputPrefixOf,
   transferParameters as shared,
-  statusOf,
   tableNameIn,
-  termsOf,
   transferArn,
+  transferStatus,
 } from '../backups/transfer-calls.ts';
 import { optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf, string, timestamp } from '../decode/shape.ts';
@@ -51,7 +51,7 @@ export const exportTableToPointInTime = backupOperation(
   async (given, call) => {
     const period = periodOf(given);
     const name = tableNameIn(call, given.TableArn);
-    const terms = termsOf(given);
+    const terms = bucketTermsOf(given);
     const parameters = {
       ...given,
       // A repeated request must have the same parameters on every node.
@@ -86,7 +86,7 @@ export const exportTableToPointInTime = backupOperation(
         changes: period && times && { from: times.from, view: period.ExportViewType },
         filter,
         summary: {
-          tableArn: tableArn(call.place, name),
+          tableArn: tableArn(call.arnScope, name),
           s3Bucket: bucket,
           s3Prefix: given.S3Prefix ?? null,
           s3SseAlgorithm: terms?.encryption ?? null,
@@ -98,7 +98,7 @@ export const exportTableToPointInTime = backupOperation(
       };
       return { plan, tableName: name, uuid: table.uuid };
     });
-    return { ExportDescription: describe(call.place, begun) };
+    return { ExportDescription: describe(call.arnScope, begun) };
   },
 );
 
@@ -106,7 +106,7 @@ export const describeExport = backupOperation(
   'DescribeExport',
   structure('DescribeExportInput', { ExportArn: shared.arn }),
   async ({ ExportArn }, call) => ({
-    ExportDescription: describe(call.place, await describedTransfer(call, 'export', ExportArn)),
+    ExportDescription: describe(call.arnScope, await describedTransfer(call, 'export', ExportArn)),
   }),
 );
 
@@ -120,8 +120,8 @@ export const listExports = backupOperation(
   async ({ TableArn, MaxResults, NextToken: token }, call) => {
     const { page, NextToken } = await listTransfers(call, 'export', TableArn, token, MaxResults);
     const ExportSummaries = page.map(({ job, request }) => ({
-      ExportArn: transferArn(call.place, job),
-      ExportStatus: statusOf(job),
+      ExportArn: transferArn(call.arnScope, job),
+      ExportStatus: transferStatus(job),
       ExportType: (request?.parameters as Parameters | undefined)?.ExportType ?? 'FULL_EXPORT',
     }));
     return { ExportSummaries, NextToken };
@@ -148,7 +148,7 @@ function periodOf({ ExportType, ExportTime, IncrementalExportSpecification: give
   return { ExportFromTime, ExportToTime, ExportViewType };
 }
 
-function describe(place: Place, { job, request }: Transfer): object {
+function describe(arnScope: ArnScope, { job, request }: Transfer): object {
   const plan = request?.plan.kind === 'export' ? request.plan : undefined;
   const isComplete = job.end?.status === 'COMPLETED';
   return {
@@ -156,9 +156,9 @@ function describe(place: Place, { job, request }: Transfer): object {
     // Only what was demanded of S3 is known to hold. A directory encrypts nothing, and builds before 0.8.0 demanded nothing.
     S3SseAlgorithm: plan?.terms?.encryption,
     S3SseKmsKeyId: plan?.terms?.kmsKey,
-    ExportArn: transferArn(place, job),
-    ExportStatus: statusOf(job),
-    TableArn: tableArn(place, job.tableName),
+    ExportArn: transferArn(arnScope, job),
+    ExportStatus: transferStatus(job),
+    TableArn: tableArn(arnScope, job.tableName),
     TableId: job.uuid,
     // While timestamps are ahead of the clocks, many changes share a millisecond.
     ExportTime: plan && !plan.changes ? plan.stamp / SECOND : undefined,

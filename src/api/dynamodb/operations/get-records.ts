@@ -45,7 +45,7 @@ export const getRecords = operation('GetRecords', input, async (parameters, call
   return new JsonBody()
     .rawList(
       'Records',
-      page.records.map((record) => recordJson(call.place, stream, segment, record)),
+      page.records.map((record) => recordJson(call.arnScope, stream, segment, record)),
     )
     .member('NextShardIterator', isAtEnd && !hasGap ? undefined : encodeIterator(next))
     .finish();

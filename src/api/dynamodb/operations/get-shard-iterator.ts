@@ -13,7 +13,7 @@ import { jsonBytes } from '../encode/body.ts';
 import { ApiError, invalidValue, validationError } from '../errors.ts';
 import { failureError } from '../plan/table.ts';
 import { operation } from '../request/operation.ts';
-import { END_POSITION, encodeIterator, positionIn, streamArn } from '../stream-names.ts';
+import { END_POSITION, encodeIterator, parseSequenceNumber, streamArn } from '../stream-names.ts';
 import { findSegment, segmentNamed, trimmedError } from '../streams/find.ts';
 import { shardId } from './describe-stream.ts';
 
@@ -46,7 +46,7 @@ export const getShardIterator = operation('GetShardIterator', input, async (para
   const issuedAt = call.database.streams.now();
   return jsonBytes({
     ShardIterator: encodeIterator({
-      arn: streamArn(call.place, stream),
+      arn: streamArn(call.arnScope, stream),
       stream: stream.id,
       shard,
       epoch,
@@ -101,7 +101,7 @@ async function positionOf(
     if (bounds.before <= bounds.trimmed) return { after: undefined, hasGap: bounds.hasGap };
     return { after: bounds.before === bounds.last ? end : bounds.before };
   }
-  const position = positionIn(sequence, segment);
+  const position = parseSequenceNumber(sequence, segment);
   const after = afterSequence(position, type === 'AT_SEQUENCE_NUMBER', bounds);
   if (after === undefined)
     throw validationError(`Invalid SequenceNumber: ${sequence} does not belong to the shard ${id}`);

@@ -11,7 +11,7 @@ import {
   MAX_SORT_KEY_BYTES,
   vectorRulesOf,
 } from '../../../state/item/index.ts';
-import type { Place } from '../../policy/index.ts';
+import type { ArnScope } from '../../policy/index.ts';
 import { authorizeBucket, authorizeItems, isAuthorized } from '../access/authorize.ts';
 import { authorizePage } from '../access/items.ts';
 import { tableArn } from '../arn.ts';
@@ -24,8 +24,8 @@ import {
   inputPrefixOf,
   listTransfers,
   transferParameters as shared,
-  statusOf,
   transferArn,
+  transferStatus,
 } from '../backups/transfer-calls.ts';
 import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
@@ -107,7 +107,7 @@ export const importTable = backupOperation('ImportTable', input, async (given, c
   const begun = await beginTransfer(call, backups, 'import', parameters, draft, spec.name);
   // The next request to this node finds the table.
   await backups.client.refreshMap();
-  return { ImportTableDescription: describe(call.place, begun) };
+  return { ImportTableDescription: describe(call.arnScope, begun) };
 });
 
 export const describeImport = backupOperation(
@@ -116,7 +116,7 @@ export const describeImport = backupOperation(
   async ({ ImportArn }, call) => {
     const transfer = await describedTransfer(call, 'import', ImportArn);
     return {
-      ImportTableDescription: describe(call.place, transfer, await mayReadRows(call, transfer)),
+      ImportTableDescription: describe(call.arnScope, transfer, await mayReadRows(call, transfer)),
     };
   },
 );
@@ -130,7 +130,7 @@ export const listImports = backupOperation(
   }),
   async ({ TableArn, PageSize, NextToken: token }, call) => {
     const { page, NextToken } = await listTransfers(call, 'import', TableArn, token, PageSize);
-    return { ImportSummaryList: page.map((one) => summarize(call.place, one)), NextToken };
+    return { ImportSummaryList: page.map((one) => summarize(call.arnScope, one)), NextToken };
   },
 );
 
@@ -192,12 +192,12 @@ export function keysOfRows(
   ];
 }
 
-function summarize(place: Place, { job, request }: Transfer): object {
+function summarize(arnScope: ArnScope, { job, request }: Transfer): object {
   const { S3BucketSource, InputFormat } = (request?.parameters ?? {}) as Partial<Parameters>;
   return {
-    ImportArn: transferArn(place, job),
-    ImportStatus: statusOf(job),
-    TableArn: tableArn(place, job.tableName),
+    ImportArn: transferArn(arnScope, job),
+    ImportStatus: transferStatus(job),
+    TableArn: tableArn(arnScope, job.tableName),
     S3BucketSource,
     InputFormat,
     ...describeTimes(job),
@@ -205,14 +205,14 @@ function summarize(place: Place, { job, request }: Transfer): object {
 }
 
 /** Items count as imported once the table is ACTIVE with them. */
-function describe(place: Place, transfer: Transfer, mayRead = false): object {
+function describe(arnScope: ArnScope, transfer: Transfer, mayRead = false): object {
   const { job, request } = transfer;
   const { items, bytes, errors } = job.counts;
   const failure = job.end?.failure;
   const hasTable = job.end?.status === 'COMPLETED' || failure?.code === BAD_ROWS;
   return {
     ...request?.parameters,
-    ...summarize(place, transfer),
+    ...summarize(arnScope, transfer),
     TableId: job.uuid,
     ErrorCount: errors,
     ProcessedSizeBytes: job.end || bytes > 0 ? bytes : undefined,

@@ -6,7 +6,7 @@ import {
   SECOND,
 } from '../../../cluster/backups/index.ts';
 import { authorizePage } from '../access/items.ts';
-import { authorizeStored, presentTable, responseOf } from '../backups/calls.ts';
+import { authorizeStored, presentTable, withStoreTimeout } from '../backups/calls.ts';
 import { filterSpecification, planExportFilter } from '../backups/export-filter.ts';
 import { exportPeriod, unavailable } from '../backups/export-times.ts';
 import type { Call } from '../call.ts';
@@ -35,7 +35,7 @@ const input = structure('FlotillaListChangesInput', {
  * the `ExportToTime` and the `NextToken` of the response. A response has no `Records` until the archive has reached that time.
  */
 export const listChanges = operation('FlotillaListChanges', input, (given, call) =>
-  responseOf(call, pageOf(given, call), LIMIT_MS),
+  withStoreTimeout(call, pageOf(given, call), LIMIT_MS),
 );
 
 async function pageOf(given: Decoded<typeof input>, call: Call): Promise<Uint8Array> {

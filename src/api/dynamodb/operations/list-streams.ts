@@ -34,7 +34,7 @@ export const listStreams = operation('ListStreams', input, async (parameters, ca
     .filter((one) => isBefore(after, one))
     .sort((a, b) => (isBefore(a, b) ? -1 : 1));
   const page = found.slice(0, limit).map(({ stream }) => ({
-    StreamArn: streamArn(call.place, stream),
+    StreamArn: streamArn(call.arnScope, stream),
     TableName: stream.tableName,
     StreamLabel: streamLabel(stream),
   }));

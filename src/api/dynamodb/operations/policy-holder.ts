@@ -1,4 +1,4 @@
-import { noting } from '../../../cluster/router/index.ts';
+import { withReceiptNote } from '../../../cluster/router/index.ts';
 import { policyRevision, streamPolicyRevision } from '../../../state/controller/index.ts';
 import { isAllowed, mayUseStream } from '../access/authorize.ts';
 import { isArn } from '../arn.ts';
@@ -27,7 +27,7 @@ export async function policyHolderOf(call: Call, arn: string): Promise<PolicyHol
           stream,
           policy,
           expected,
-          noting(call, streamPolicyRevision(stream)),
+          withReceiptNote(call, streamPolicyRevision(stream)),
         ),
     };
   }
@@ -47,7 +47,7 @@ export async function policyHolderOf(call: Call, arn: string): Promise<PolicyHol
         policy?.text,
         expected,
         policy?.keys,
-        noting(call, policyRevision(table)),
+        withReceiptNote(call, policyRevision(table)),
       ),
   };
 }

@@ -7,7 +7,7 @@ import {
   sharedValue,
   type Table,
 } from '../../../state/controller/index.ts';
-import { authorize, type Guarded } from '../access/authorize.ts';
+import { authorize, type ProtectedTable } from '../access/authorize.ts';
 import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, long, oneOf, string } from '../decode/shape.ts';
@@ -162,7 +162,7 @@ async function updateReplicas(
 }
 
 /** Throws unless the caller may give the table a replica in this region. */
-export function checkPeer(call: Call, table: Guarded, region: string): void {
+export function checkPeer(call: Call, table: ProtectedTable, region: string): void {
   const { globalTables } = call;
   authorize(call, 'CreateTableReplica', table);
   if (globalTables) requireOther(globalTables, region);

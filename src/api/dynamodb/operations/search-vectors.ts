@@ -49,10 +49,10 @@ const elements = list(attributeValue(), { min: 1 });
 /** Other lists leave out a null, which would shift the dimensions here. */
 const searchVector: Shape<readonly Parsed<AttributeValue>[]> = {
   ...elements,
-  decode(json, place) {
+  decode(json, arnScope) {
     if (Array.isArray(json) && json.includes(null))
       throw serializationError('SearchVector has a member that is null');
-    return elements.decode(json, place);
+    return elements.decode(json, arnScope);
   },
 };
 

@@ -7,7 +7,7 @@ import { memberTableName } from '../decode/table-name.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { planProjection } from '../plan/projection.ts';
-import { checking, withTables } from '../plan/table.ts';
+import { traceTable, withTables } from '../plan/table.ts';
 import { operation } from '../request/operation.ts';
 import { expressionNames, returnConsumedCapacity } from '../request/parameters.ts';
 import { orKeyError } from '../transactions/cancellation.ts';
@@ -34,7 +34,7 @@ const input = structure('TransactGetItemsInput', {
 
 export const transactGetItems = operation('TransactGetItems', input, (parameters, call) => {
   const parsed = parameters.TransactItems.map(({ Get: get }) => {
-    checking(call, get.TableName);
+    traceTable(call, get.TableName);
     checkParameters(get, ['ProjectionExpression'], []);
     const key = accept(get.Key);
     const placeholders = placeholdersOf(get, 'transaction');

@@ -11,7 +11,12 @@ import { attemptOf } from '../plan/retry-token.ts';
 import { withTables } from '../plan/table.ts';
 import { operation } from '../request/operation.ts';
 import { returnConsumedCapacity, returnItemCollectionMetrics } from '../request/parameters.ts';
-import { meaningOf, parseAction, planAction, transactWriteItem } from '../transactions/actions.ts';
+import {
+  idempotentParts,
+  parseAction,
+  planAction,
+  transactWriteItem,
+} from '../transactions/actions.ts';
 import { identityOf } from '../transactions/identity.ts';
 import {
   ACTIONS_MAX,
@@ -75,7 +80,13 @@ export const transactWriteItems = operation(
     refuseTooLarge(parsed.map(({ size }) => size));
     const repeatedBytes = parsed.reduce((sum, one) => sum + one.repeatedBytes, 0);
     refuseRepeated(repeatedBytes, TRANSACTION_BYTES_MAX);
-    const identity = await identityOf(call, attempt, parameters, parsed.map(meaningOf), turns);
+    const identity = await identityOf(
+      call,
+      attempt,
+      parameters,
+      parsed.map(idempotentParts),
+      turns,
+    );
     const names = parsed.map(({ tableName }) => tableName);
     return withTables(call, names, async (tables) => {
       for (const { tableName, attributes, action } of parsed) {

@@ -2,8 +2,8 @@ import { utf8 } from '../../../base/bytes/index.ts';
 import {
   type AlterTableOutcome,
   asStep,
-  noting,
   type Origin,
+  withReceiptNote,
 } from '../../../cluster/router/index.ts';
 import {
   type CallReceipt,
@@ -106,7 +106,7 @@ async function run(parameters: Parameters, call: Call): Promise<Uint8Array> {
     !isChange(parameters.VectorIndexUpdates) &&
     Object.keys(changes).every((setting) => IMMEDIATE.includes(setting));
   const shown = isImmediate ? 'ACTIVE' : 'UPDATING';
-  const altered = await change(call, noting(call, shown), table, changes, indexes);
+  const altered = await change(call, withReceiptNote(call, shown), table, changes, indexes);
   if (indexes.create || indexes.remove !== undefined || 'stream' in changes)
     await call.database.catalogue.settled(altered);
   return responseOf(call, asBegun(table, altered, indexes), shown);
@@ -120,7 +120,7 @@ async function replay({ table, note = 'UPDATING' }: CallReceipt, _: unknown, cal
 }
 
 function responseOf(call: Call, table: Table, TableStatus: string): Uint8Array {
-  const description = describeTable(call.place, table, undefined, () => startOfDay(call));
+  const description = describeTable(call.arnScope, table, undefined, () => startOfDay(call));
   return jsonBytes({ TableDescription: { ...description, TableStatus } });
 }
 

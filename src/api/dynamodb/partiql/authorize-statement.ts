@@ -3,7 +3,7 @@ import type { AttributeValue, Condition } from '../../../state/item/index.ts';
 import { authorizePage, authorizeWrite, type Partitions } from '../access/items.ts';
 import type { Call } from '../call.ts';
 import { projectionOf } from './columns.ts';
-import { partitionsOf } from './key-reads.ts';
+import { partitionKeyValues } from './key-reads.ts';
 import { valuesFor } from './key-values.ts';
 import type { StatementRequest } from './requests.ts';
 
@@ -20,7 +20,7 @@ export function authorizeStatement(
   }
   const { where } = request;
   const partitions: Partitions = (name) =>
-    where && partitionsOf(where, name) && namedValues(where, name);
+    where && partitionKeyValues(where, name) && namedValues(where, name);
   if (request.kind === 'select') {
     const { target, columns, isCondition } = request;
     // EXISTS ignores its columns: it returns either the whole item or nothing.

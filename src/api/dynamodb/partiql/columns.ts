@@ -11,8 +11,8 @@ import type { Column } from './syntax.ts';
 
 /** Throws ValidationException for a function such as COUNT(*). */
 export function refuseUnsupportedColumns(columns: readonly Column[] = []): void {
-  const place = columns.find(({ call }) => call)?.call;
-  if (place) throw validationError(`Unexpected path component at ${place}`);
+  const location = columns.find(({ call }) => call)?.call;
+  if (location) throw validationError(`Unexpected path component at ${location}`);
 }
 
 /**

@@ -1,13 +1,13 @@
 import type { Condition, Path } from '../../../state/item/index.ts';
 
 /** The top-level attribute names of these paths. */
-export function headsOf(paths: readonly Path[]): ReadonlySet<string> {
+export function topLevelNames(paths: readonly Path[]): ReadonlySet<string> {
   return new Set(paths.map(([head]) => head));
 }
 
 /** The top-level attribute names of those paths that reach into an attribute. */
-export function nestedHeadsOf(paths: readonly Path[]): ReadonlySet<string> {
-  return headsOf(paths.filter((path) => path.length > 1));
+export function topLevelNamesOfNested(paths: readonly Path[]): ReadonlySet<string> {
+  return topLevelNames(paths.filter((path) => path.length > 1));
 }
 
 /** The conditions that all have to hold, with every AND within another one taken apart. */

@@ -45,8 +45,8 @@ export function wrongOperandCount(name: string, count: number): Error {
   );
 }
 
-export function unrecognizedFunction(name: string, place: string): Error {
-  return validationError(`Unrecognized function: ${name} at ${place}`);
+export function unrecognizedFunction(name: string, location: string): Error {
+  return validationError(`Unrecognized function: ${name} at ${location}`);
 }
 
 class Translator {
@@ -149,7 +149,7 @@ class Translator {
     if (wanted === undefined && type !== 'missing') {
       throw validationError(
         `Unsupported data type for IS operator: ${shownType(type)}. Supported data types are ` +
-          `[MISSING, NULL, BOOLEAN, BLOB, STRING, NUMERIC, STRUCT, TUPLE, LIST] at ${this.#constants.place(tested.at)}`,
+          `[MISSING, NULL, BOOLEAN, BLOB, STRING, NUMERIC, STRUCT, TUPLE, LIST] at ${this.#constants.location(tested.at)}`,
       );
     }
     const operand = this.#operand(tested);
@@ -166,7 +166,7 @@ class Translator {
     const wanted = CONDITION_FUNCTIONS.get(name);
     if (wanted === undefined) {
       if (name === 'size') throw misused(name);
-      throw unrecognizedFunction(name, this.#constants.place(at));
+      throw unrecognizedFunction(name, this.#constants.location(at));
     }
     if (operands.length !== wanted) throw wrongOperandCount(name, operands.length);
     const [first = NO_OPERAND, second = NO_OPERAND] = operands.map((one) => this.#operand(one));
@@ -200,7 +200,7 @@ class Translator {
       case 'call': {
         const { name, operands, at } = expression;
         if (CONDITION_FUNCTIONS.has(name)) throw misused(name);
-        if (name !== 'size') throw unrecognizedFunction(name, this.#constants.place(at));
+        if (name !== 'size') throw unrecognizedFunction(name, this.#constants.location(at));
         const [operand] = operands;
         if (operand === undefined || operands.length !== 1) {
           throw wrongOperandCount(name, operands.length);

@@ -8,8 +8,8 @@ import {
 } from '../../../state/item/index.ts';
 import { accept } from '../decode/attributes.ts';
 import { validationError } from '../errors.ts';
-import { placeIn } from './reader.ts';
-import type { Expression, Place } from './syntax.ts';
+import { formatLocation } from './reader.ts';
+import type { Expression, SourceLocation } from './syntax.ts';
 
 const ROOT = 'root';
 const WRONG_BAG =
@@ -26,8 +26,8 @@ export class Constants {
     this.parameters = parameters;
   }
 
-  place(at: Place): string {
-    return placeIn(this.source, at);
+  location(at: SourceLocation): string {
+    return formatLocation(this.source, at);
   }
 
   /**
@@ -88,7 +88,7 @@ export class Constants {
     const isNamed = level === 1 && expression.kind === 'path' && expression.path.length === 1;
     const what = isNamed ? expression.path[0] : nodeName(expression);
     throw validationError(
-      `Unsupported data type: ${what} under key ${path} at ${this.place(expression.at)}`,
+      `Unsupported data type: ${what} under key ${path} at ${this.location(expression.at)}`,
     );
   }
 
@@ -101,7 +101,7 @@ export class Constants {
     for (const [key, value] of entries) {
       if (key.kind !== 'string') {
         throw validationError(
-          `Tuple keys must be of type String. Actual type: ${nodeName(key)} under ${ROOT} at ${this.place(key.at)}`,
+          `Tuple keys must be of type String. Actual type: ${nodeName(key)} under ${ROOT} at ${this.location(key.at)}`,
         );
       }
       if (key.text === '') {
@@ -116,7 +116,7 @@ export class Constants {
     if (members.length === 0) throw validationError('Empty bags are not supported');
     const [first] = members;
     if (first?.kind === 'path' || first?.kind === 'parameter')
-      throw validationError(`${WRONG_BAG} at ${this.place(first.at)}`);
+      throw validationError(`${WRONG_BAG} at ${this.location(first.at)}`);
     const values = members.map((member) =>
       isCollection(member) ? undefined : this.#member(member, path, Math.max(2, level)),
     );

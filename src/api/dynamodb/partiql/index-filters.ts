@@ -1,6 +1,6 @@
 import { type Condition, mapPaths, type Path, pathsOf } from '../../../state/item/index.ts';
 import { refuseUnprojectedFilter, type Source } from '../plan/source.ts';
-import { conjunctsOf, headsOf } from './condition-paths.ts';
+import { conjunctsOf, topLevelNames } from './condition-paths.ts';
 import type { KeyRead } from './key-reads.ts';
 import { keyOf, valuesFor } from './key-values.ts';
 
@@ -14,7 +14,7 @@ export function refuseLacking(where: Condition | undefined, source: Source): voi
   if (!where || !source.index?.projected) return;
   const { name } = keyOf(source).partitionKey;
   if (conjunctsOf(where).some((condition) => valuesFor(name, condition)))
-    refuseUnprojectedFilter(source, headsOf(pathsOf(where)));
+    refuseUnprojectedFilter(source, topLevelNames(pathsOf(where)));
 }
 
 /** Whether the index has all attributes of the read's filter. */

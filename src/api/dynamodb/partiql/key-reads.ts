@@ -8,7 +8,7 @@ import { type PlannedFilter, refuseKeyFilter } from '../plan/filter.ts';
 import { type QueryRange, queryRange } from '../plan/key-conditions.ts';
 import type { Source } from '../plan/source.ts';
 import { type Alternative, alternativesOf, sortConditionOf } from './alternatives.ts';
-import { allOf, conjunctsOf, headsOf, nestedHeadsOf } from './condition-paths.ts';
+import { allOf, conjunctsOf, topLevelNames, topLevelNamesOfNested } from './condition-paths.ts';
 import { keyOf, requireKeyType, valuesFor } from './key-values.ts';
 
 /** Ranges that one statement may read. */
@@ -27,7 +27,7 @@ export interface KeyRead {
  * and the table has to be scanned. Throws ValidationException.
  */
 export function keyReadsOf(where: Condition | undefined, source: Source): KeyRead[] | undefined {
-  const partitions = where && partitionsOf(where, keyOf(source).partitionKey.name);
+  const partitions = where && partitionKeyValues(where, keyOf(source).partitionKey.name);
   if (where === undefined || partitions === undefined) return undefined;
   const alternatives = alternativesOf(where, keyOf(source));
   if (alternatives === 'many') throw validationError(TOO_MANY);
@@ -46,7 +46,7 @@ export function keyReadsOf(where: Condition | undefined, source: Source): KeyRea
 export function countsAsScan(where: Condition | undefined, source: Source): boolean {
   const key = keyOf(source);
   const isMixed = (condition: Condition) => {
-    const heads = condition.kind === 'or' ? headsOf(pathsOf(condition)) : new Set<string>();
+    const heads = condition.kind === 'or' ? topLevelNames(pathsOf(condition)) : new Set<string>();
     const others = heads.size - Number(heads.has(key.partitionKey.name));
     return key.sortKey !== undefined && heads.has(key.sortKey.name) && others > 1;
   };
@@ -54,7 +54,7 @@ export function countsAsScan(where: Condition | undefined, source: Source): bool
 }
 
 /** The values that the partition key can have. Undefined: any. */
-export function partitionsOf(
+export function partitionKeyValues(
   condition: Condition,
   name: string,
 ): ReadonlyMap<string, AttributeValue> | undefined {
@@ -63,7 +63,7 @@ export function partitionsOf(
   if (condition.kind === 'and') {
     let common: ReadonlyMap<string, AttributeValue> | undefined;
     for (const term of condition.terms) {
-      const partitions = partitionsOf(term, name);
+      const partitions = partitionKeyValues(term, name);
       if (common === undefined) common = partitions;
       else if (partitions) common = new Map([...common].filter(([key]) => partitions.has(key)));
     }
@@ -72,7 +72,7 @@ export function partitionsOf(
   if (condition.kind !== 'or') return undefined;
   const all = new Map<string, AttributeValue>();
   for (const term of condition.terms) {
-    const partitions = partitionsOf(term, name);
+    const partitions = partitionKeyValues(term, name);
     if (partitions === undefined) return undefined;
     for (const [key, value] of partitions) all.set(key, value);
   }
@@ -154,7 +154,7 @@ function intersection(a: QueryRange, b: QueryRange): QueryRange {
 
 export function filterOf(condition: Condition | undefined): PlannedFilter {
   const paths = condition ? pathsOf(condition) : [];
-  return { condition, heads: headsOf(paths), nestedHeads: nestedHeadsOf(paths) };
+  return { condition, heads: topLevelNames(paths), nestedHeads: topLevelNamesOfNested(paths) };
 }
 
 /** An item in two of the ranges would be returned twice. */

@@ -3,7 +3,7 @@ import { validationError } from '../errors.ts';
 import { type Source, sourceKeys } from '../plan/source.ts';
 import type { KeyRead } from './key-reads.ts';
 import { keyOf } from './key-values.ts';
-import { placeIn } from './reader.ts';
+import { formatLocation } from './reader.ts';
 import type { SelectRequest } from './requests.ts';
 import type { OrderTerm } from './syntax.ts';
 
@@ -16,7 +16,7 @@ export function checkOrder({ order, where, statement }: SelectRequest, source: S
   for (const { path, at } of order) {
     if (path.length > 1) {
       throw validationError(
-        `Argument to ORDER BY must be of type VariableReference. Type: PATH at ${placeIn(statement, at)}`,
+        `Argument to ORDER BY must be of type VariableReference. Type: PATH at ${formatLocation(statement, at)}`,
       );
     }
     if (sourceKeys(source).some(({ name }) => name === path[0])) continue;

@@ -1,6 +1,6 @@
 import { validationError } from '../errors.ts';
 import { malformed } from './malformed.ts';
-import type { Place } from './syntax.ts';
+import type { SourceLocation } from './syntax.ts';
 import { type Token, tokenize } from './tokens.ts';
 import { classOf } from './words.ts';
 
@@ -19,7 +19,7 @@ export class TokenReader {
   #at = 0;
   #nesting = 0;
   #operators = 0;
-  #complaint: { readonly problem: string; readonly at: Place | undefined } | undefined;
+  #complaint: { readonly problem: string; readonly at: SourceLocation | undefined } | undefined;
 
   /** Throws ValidationException if a character cannot be read. */
   constructor(source: string) {
@@ -106,12 +106,12 @@ export class TokenReader {
    * wherever it occurs. The message ends with the place, which is looked up only for the one that is reported, as that takes time by
    * the length of the statement.
    */
-  complain(problem: string, at?: Place): void {
+  complain(problem: string, at?: SourceLocation): void {
     this.#complaint ??= { problem, at };
   }
 
-  place(at: Place): string {
-    return placeIn(this.#source, at);
+  location(at: SourceLocation): string {
+    return formatLocation(this.#source, at);
   }
 
   /** Must be called last. Throws ValidationException if any token is left, or for the first complaint. */
@@ -122,12 +122,12 @@ export class TokenReader {
     if (this.peek().kind !== 'end') throw malformed('Unexpected token after expression');
     if (!this.#complaint) return;
     const { problem, at } = this.#complaint;
-    throw validationError(at ? `${problem} at ${placeIn(this.#source, at)}` : problem);
+    throw validationError(at ? `${problem} at ${formatLocation(this.#source, at)}` : problem);
   }
 }
 
 /** The position of a token in error messages: `line:column:length`, counted in characters from 1. */
-export function placeIn(source: string, { start, end }: Place): string {
+export function formatLocation(source: string, { start, end }: SourceLocation): string {
   const before = source.slice(0, start);
   const lineStart = before.lastIndexOf('\n') + 1;
   const line = before.split('\n').length;

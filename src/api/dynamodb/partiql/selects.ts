@@ -12,7 +12,7 @@ import {
   sourceOf,
 } from '../plan/source.ts';
 import { projectionOf, refuseUnsupportedColumns, withColumns } from './columns.ts';
-import { nestedHeadsOf } from './condition-paths.ts';
+import { topLevelNamesOfNested } from './condition-paths.ts';
 import { isProjected, refuseLacking, whereOnIndex } from './index-filters.ts';
 import { countsAsScan, filterOf, keyReadsOf } from './key-reads.ts';
 import { keyOf } from './key-values.ts';
@@ -118,7 +118,7 @@ function indexOf(table: Table, name: string | undefined): Source {
 }
 
 function refusePathsIntoKeys(source: Source, where: Condition | undefined): void {
-  const heads = nestedHeadsOf(where ? pathsOf(where) : []);
+  const heads = topLevelNamesOfNested(where ? pathsOf(where) : []);
   const key = sourceKeys(source).find(({ name }) => heads.has(name));
   if (key === undefined) return;
   throw validationError(

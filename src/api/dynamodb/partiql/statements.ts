@@ -99,7 +99,7 @@ class StatementParser {
     if (expression.kind === 'path')
       return { path: expression.path, name: columnName(expression.path) };
     if (expression.kind === 'call') {
-      const call = this.#reader.place(expression.at);
+      const call = this.#reader.location(expression.at);
       return { path: [call], name: call, call };
     }
     this.#reader.complain('Unexpected path component', expression.at);

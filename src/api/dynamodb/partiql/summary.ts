@@ -6,8 +6,8 @@ import {
   pathsOf,
 } from '../../../state/item/index.ts';
 import { ApiError } from '../errors.ts';
-import { headsOf } from './condition-paths.ts';
-import { partitionsOf } from './key-reads.ts';
+import { topLevelNames } from './condition-paths.ts';
+import { partitionKeyValues } from './key-reads.ts';
 import { requestOf } from './requests.ts';
 import type { Target } from './syntax.ts';
 
@@ -40,8 +40,8 @@ export function summaryOf(
 function fixedBy(where: Condition | undefined): Item[] {
   let items = [new Map<string, AttributeValue>()];
   if (!where) return items;
-  for (const name of headsOf(pathsOf(where))) {
-    const values = [...(partitionsOf(where, name)?.values() ?? [])];
+  for (const name of topLevelNames(pathsOf(where))) {
+    const values = [...(partitionKeyValues(where, name)?.values() ?? [])];
     if (values.length === 1 || (values.length > 1 && items.length === 1))
       items = items.flatMap((item) => values.map((value) => new Map(item).set(name, value)));
   }

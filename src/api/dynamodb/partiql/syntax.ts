@@ -1,7 +1,7 @@
 import type { Path } from '../../../state/item/index.ts';
 
 /** The first token of a part of a statement, for messages. */
-export interface Place {
+export interface SourceLocation {
   readonly start: number;
   readonly end: number;
 }
@@ -11,7 +11,7 @@ export type Comparison = '=' | '<>' | '<' | '<=' | '>' | '>=';
 export type Arithmetic = '+' | '-' | '*' | '/' | '%' | '||';
 
 /** An expression as it was written, before it is known what its place allows. */
-export type Expression = { readonly at: Place } & (
+export type Expression = { readonly at: SourceLocation } & (
   | { readonly kind: 'string' | 'number'; readonly text: string }
   | { readonly kind: 'boolean'; readonly value: boolean }
   | { readonly kind: 'null' | 'missing' }
@@ -66,7 +66,7 @@ export interface Column {
 export interface OrderTerm {
   readonly path: Path;
   readonly descending: boolean;
-  readonly at: Place;
+  readonly at: SourceLocation;
 }
 
 export type Change =

@@ -52,17 +52,17 @@ function membersOf(
   const [first, second] = operands;
   const shown = name.toUpperCase();
   if (first === undefined || second === undefined || operands.length !== 2) {
-    throw validationError(`${shown} must have exactly two arguments at ${constants.place(at)}`);
+    throw validationError(`${shown} must have exactly two arguments at ${constants.location(at)}`);
   }
   if (first.kind !== 'path' || !isSamePath(first.path, target)) {
     throw validationError(
-      `The first argument to ${shown} must equal the assignment value at ${constants.place(at)}`,
+      `The first argument to ${shown} must equal the assignment value at ${constants.location(at)}`,
     );
   }
   const members = constants.valueOf(second);
   if (members?.type === 'SS' || members?.type === 'NS' || members?.type === 'BS') return members;
   throw validationError(
-    `The second argument to ${shown} must be a value with type SET at ${constants.place(first.at)}`,
+    `The second argument to ${shown} must be a value with type SET at ${constants.location(first.at)}`,
   );
 }
 
@@ -104,7 +104,7 @@ function callOf({ name, operands, at }: Call, constants: Constants): SetValue {
     throw validationError(`The function is not allowed in an update expression; function: ${name}`);
   }
   if (name !== 'list_append' && name !== 'if_not_exists') {
-    throw unrecognizedFunction(name, constants.place(at));
+    throw unrecognizedFunction(name, constants.location(at));
   }
   const [first, second] = operands;
   if (first === undefined || second === undefined || operands.length !== 2) {

@@ -20,7 +20,7 @@ import {
 } from '../plan/key.ts';
 import { refuseLargeItem } from '../plan/sizes.ts';
 import { writtenOf } from '../plan/write.ts';
-import { allOf, nestedHeadsOf } from './condition-paths.ts';
+import { allOf, topLevelNamesOfNested } from './condition-paths.ts';
 import { requireKeyType } from './key-values.ts';
 import { splitWhere } from './key-where.ts';
 import type { WriteRequest } from './requests.ts';
@@ -45,8 +45,8 @@ export function planWrite(request: WriteRequest, table: Table, returnsOld: boole
     );
   }
   const { key, conditions } = split;
-  const nestedHeads = nestedHeadsOf(conditions.flatMap(pathsOf));
-  const exists = existence('attribute_exists', table);
+  const nestedHeads = topLevelNamesOfNested(conditions.flatMap(pathsOf));
+  const exists = existenceCondition('attribute_exists', table);
   const options = { returnItemOnConditionFailure: returnsOld };
   if (request.kind === 'update') {
     const { update, returning: returnValues = 'NONE' } = request;
@@ -62,7 +62,7 @@ export function planWrite(request: WriteRequest, table: Table, returnsOld: boole
   }
   // The condition is about an item that is there. Without one there is nothing to do.
   const condition = allOf(conditions);
-  const absent = existence('attribute_not_exists', table);
+  const absent = existenceCondition('attribute_not_exists', table);
   return {
     key: keyOfKey(table, key),
     operation: {
@@ -91,7 +91,7 @@ function planInsert(item: Item, table: Table): PlannedWrite {
     operation: {
       kind: 'put',
       item: stored,
-      condition: existence('attribute_not_exists', table),
+      condition: existenceCondition('attribute_not_exists', table),
       returnItemOnConditionFailure: false,
       returnValues: 'NONE',
     },
@@ -102,7 +102,7 @@ function planInsert(item: Item, table: Table): PlannedWrite {
   };
 }
 
-export function existence(
+export function existenceCondition(
   kind: 'attribute_exists' | 'attribute_not_exists',
   table: Table,
 ): Extract<Condition, { kind: 'attribute_exists' | 'attribute_not_exists' }> {

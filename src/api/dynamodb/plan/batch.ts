@@ -1,4 +1,4 @@
-import { nameOf } from '../../../base/bytes/index.ts';
+import { toLatin1 } from '../../../base/bytes/index.ts';
 import type { Failure, ItemAddress } from '../../../cluster/router/index.ts';
 import { SUPERSEDED } from '../../../cluster/router/index.ts';
 import { storageKey } from '../../../state/item/index.ts';
@@ -11,7 +11,7 @@ import {
   sumOfCosts,
 } from '../encode/capacity.ts';
 import { validationError } from '../errors.ts';
-import { checking, failureError, tableNotFound } from './table.ts';
+import { failureError, tableNotFound, traceTable } from './table.ts';
 
 export const DUPLICATE_KEYS = 'Provided list of item keys contains duplicates';
 
@@ -28,8 +28,8 @@ export function refuseDuplicates(
 ): void {
   const seen = new Set<string>();
   for (const { table, key } of members) {
-    checking(call, table.spec.name);
-    const text = nameOf(storageKey(table.id, key));
+    traceTable(call, table.spec.name);
+    const text = toLatin1(storageKey(table.id, key));
     if (seen.has(text)) throw validationError(message);
     seen.add(text);
   }

@@ -1,6 +1,6 @@
 import type { AttributeValue, Parsed } from '../../../state/item/index.ts';
 import { validationError } from '../errors.ts';
-import { Placeholders, type Wording } from '../expression/placeholders.ts';
+import { type MessageStyle, Placeholders } from '../expression/placeholders.ts';
 import type { ExpressionKind } from '../expression/reader.ts';
 
 export interface PlaceholderParameters {
@@ -42,7 +42,7 @@ function mixed(older: readonly string[], given: readonly string[]): Error {
 const NO_PLACEHOLDERS = new Placeholders(undefined, undefined);
 
 /** The placeholders of a request. Throws ValidationException. */
-export function placeholdersOf(input: PlaceholderParameters, wording?: Wording): Placeholders {
+export function placeholdersOf(input: PlaceholderParameters, wording?: MessageStyle): Placeholders {
   const { ExpressionAttributeNames: names, ExpressionAttributeValues: values } = input;
   return names || values || wording ? new Placeholders(names, values, wording) : NO_PLACEHOLDERS;
 }

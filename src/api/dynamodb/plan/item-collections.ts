@@ -1,4 +1,4 @@
-import { nameOf } from '../../../base/bytes/index.ts';
+import { toLatin1 } from '../../../base/bytes/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
 import {
   decodeKeyValue,
@@ -52,7 +52,7 @@ export async function itemCollections(
   for (const { table, tableName, key } of writes) {
     if (!wantsCollections(asked, table)) continue;
     const ofTable = byTable.getOrInsert(tableName, new Map());
-    const partition = nameOf(key.partition);
+    const partition = toLatin1(key.partition);
     if (!ofTable.has(partition)) ofTable.set(partition, itemCollection(call, table, key));
   }
   if (byTable.size === 0) return undefined;

@@ -54,13 +54,13 @@ export function keyOfKey(table: Table, key: Item): ItemKey {
 export function keyOfBatchItem(table: Table, item: Item): ItemKey {
   const { partitionKey, sortKey } = table.spec;
   return makeItemKey(
-    encodePartition(partitionKey, matching(partitionKey, item)),
-    sortKey && encodeSort(sortKey, matching(sortKey, item)),
+    encodePartition(partitionKey, checkedKeyValue(partitionKey, item)),
+    sortKey && encodeSort(sortKey, checkedKeyValue(sortKey, item)),
   );
 }
 
 /** Returns the key attribute of an item. Throws ValidationException unless it has the right type. */
-export function matching({ name, type }: KeyAttribute, item: Item): AttributeValue {
+export function checkedKeyValue({ name, type }: KeyAttribute, item: Item): AttributeValue {
   const value = item.get(name);
   if (value?.type !== type) throw validationError(KEY_MISMATCH);
   return value;

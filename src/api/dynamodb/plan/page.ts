@@ -19,7 +19,7 @@ import {
   type ReturnConsumedCapacity,
   readUnits,
   sumOfCosts,
-  totalOf,
+  totalUnits,
 } from '../encode/capacity.ts';
 import { validationError } from '../errors.ts';
 import { charge } from '../usage.ts';
@@ -103,7 +103,7 @@ export async function readPage(
     limit: input.Limit,
     consistent: input.ConsistentRead ?? false,
   });
-  charge(call, source.table.spec.name, 'read', totalOf(page.cost));
+  charge(call, source.table.spec.name, 'read', totalUnits(page.cost));
   return new JsonBody(select === 'COUNT' ? undefined : page.items)
     .member('Count', page.count)
     .member('ScannedCount', page.scannedCount)

@@ -55,13 +55,13 @@ function invalidPolicy(mistake: string): ApiError {
  * authorized, since the errors show which keys exist. Rejects with an ApiError.
  */
 export async function bindPolicy(
-  { database, caller, place }: Call,
+  { database, caller, arnScope }: Call,
   { text, needs }: PlannedPolicy,
   old?: TablePolicy,
 ): Promise<TablePolicy> {
   const names = [...needs.keys].filter((name) => name !== ROOT);
   const same = old && shownPolicy(old.text) === shownPolicy(text) ? old : undefined;
-  const mistake = caller && !same && accountMistake(needs, place.account);
+  const mistake = caller && !same && accountMistake(needs, arnScope.account);
   if (mistake) throw invalidPolicy(mistake);
   const hasStoredKeys = caller !== undefined && caller.identity !== LOCAL_IDENTITY;
   if (!hasStoredKeys || names.length === 0) return same ?? { text };
@@ -72,7 +72,7 @@ export async function bindPolicy(
     if (key) return { name, id: key.id };
     if (same) return [];
     throw invalidPolicy(
-      `The principal ${principalArn(name, place.account)} is unknown: there is no key ${name}`,
+      `The principal ${principalArn(name, arnScope.account)} is unknown: there is no key ${name}`,
     );
   });
   const isRebound = same?.keys?.some((one) =>

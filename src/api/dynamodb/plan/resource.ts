@@ -1,6 +1,6 @@
 import type { Table } from '../../../state/controller/index.ts';
-import type { Facts } from '../../policy/index.ts';
-import { nameOf, refuseForeignArn } from '../arn.ts';
+import type { RequestContext } from '../../policy/index.ts';
+import { refuseForeignArn, tableNameOfArn } from '../arn.ts';
 import type { Call } from '../call.ts';
 import type { Shape } from '../decode/shape.ts';
 import { isTableName } from '../decode/table-name.ts';
@@ -23,16 +23,16 @@ export function ofResource<I extends { readonly ResourceArn: string }>(input: Sh
 }
 
 /** The name of the table in an ARN. Throws an ApiError if it is not the ARN of a table of this region and account. */
-export function tableNameOf({ place }: Call, arn: string): string {
-  const name = nameOf(arn);
+export function tableNameOf({ arnScope }: Call, arn: string): string {
+  const name = tableNameOfArn(arn);
   if (name === arn || !isTableName(name))
     throw validationError(`Invalid TableArn: Invalid ResourceArn provided as input ${arn}`);
-  refuseForeignArn(arn, place);
+  refuseForeignArn(arn, arnScope);
   return name;
 }
 
 /** Finds the table that an ARN names. Throws ValidationException or ResourceNotFoundException. */
-export async function tableOfArn(call: Call, arn: string, facts?: Facts): Promise<Table> {
+export async function tableOfArn(call: Call, arn: string, facts?: RequestContext): Promise<Table> {
   return describedTable(call, tableNameOf(call, arn), facts).catch((error: unknown) => {
     if (!(error instanceof ApiError) || error.name !== 'ResourceNotFoundException') throw error;
     // UntagResource does not name it.

@@ -3,7 +3,7 @@ import {
   type AttributeValue,
   asFilterValue,
   type Condition,
-  namesIn,
+  namesInCondition,
   type Operand,
 } from '../../../state/item/index.ts';
 import { validationError } from '../errors.ts';
@@ -107,7 +107,9 @@ export function planSearchCondition(
   const terms = conjunctsOf(condition);
   const ofHash = hash && hashPredicate(hash, predicates, terms);
   const schema = hash ? [hash, ...filters] : filters;
-  const foreign = [...namesIn(condition)].find((one) => !schema.some(({ name }) => name === one));
+  const foreign = [...namesInCondition(condition)].find(
+    (one) => !schema.some(({ name }) => name === one),
+  );
   if (foreign !== undefined)
     throw validationError(
       `${EXPRESSION} must not contain any attributes that is not in SearchSchema. Invalid attribute: ${foreign}`,

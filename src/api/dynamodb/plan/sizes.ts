@@ -1,13 +1,13 @@
 import { byteLengthUtf8 } from '../../../base/bytes/index.ts';
 import {
   type AttributeValue,
+  countZeros,
   isTooLarge,
   MAX_ITEM_BYTES,
   type SetValue,
   type StoredItem,
   sizeOfValue,
   type Update,
-  zerosIn,
 } from '../../../state/item/index.ts';
 import { validationError } from '../errors.ts';
 
@@ -23,7 +23,7 @@ export function refuseLargeItem(item: StoredItem): void {
  */
 export function checkUpdateSize(update: Update): void {
   if (givenBytes(update, sizeOfValue) <= MAX_ITEM_BYTES) return;
-  const size = givenBytes(update, (value) => sizeOfValue(value) - zerosIn(value));
+  const size = givenBytes(update, (value) => sizeOfValue(value) - countZeros(value));
   if (size > MAX_ITEM_BYTES) {
     throw validationError('Item size to update has exceeded the maximum allowed size');
   }

@@ -30,7 +30,7 @@ import {
 } from '../../../state/item/index.ts';
 import { invalidValue, validationError } from '../errors.ts';
 import { keyAttributes } from '../key-attributes.ts';
-import { encodeSort, KEY_MISMATCH, keyOfKey, matching } from './key.ts';
+import { checkedKeyValue, encodeSort, KEY_MISMATCH, keyOfKey } from './key.ts';
 
 /** The source of a Query or Scan: a table, or one of its secondary indexes. */
 export interface Source {
@@ -150,15 +150,17 @@ export function startOf(
   if (startKey.size !== new Set(keys.map(({ name }) => name)).size) {
     throw validationError(KEY_MISMATCH);
   }
-  const tableKey = new Map(keyAttributes(table).map((one) => [one.name, matching(one, startKey)]));
+  const tableKey = new Map(
+    keyAttributes(table).map((one) => [one.name, checkedKeyValue(one, startKey)]),
+  );
   const key = keyOfKey(table, tableKey);
   if (isGlobal(source)) {
-    const values = keysOf(index).map((one) => encodeKeyValue(matching(one, startKey)));
+    const values = keysOf(index).map((one) => encodeKeyValue(checkedKeyValue(one, startKey)));
     const start = globalEntryKey(index, key, startKey);
     if (!start) throw validationError(KEY_MISMATCH);
     return { partition: partitionOf(source, values.slice(0, index.partition.length)), start };
   }
-  const values = sort.map((one) => encodeSort(one, matching(one, startKey)));
+  const values = sort.map((one) => encodeSort(one, checkedKeyValue(one, startKey)));
   return { partition: key, start: indexEntryKey(id, key, values[0] as Uint8Array) };
 }
 

@@ -1,8 +1,8 @@
 import { type Failure, UNAVAILABLE } from '../../../cluster/router/index.ts';
 import { type Table, visibleStatus } from '../../../state/controller/index.ts';
-import type { Facts } from '../../policy/index.ts';
+import type { RequestContext } from '../../policy/index.ts';
 import { authorizeMissing, authorizeTable } from '../access/authorize.ts';
-import { isArn, nameOf, refuseOtherAccounts } from '../arn.ts';
+import { isArn, refuseOtherAccounts, tableNameOfArn } from '../arn.ts';
 import type { Call } from '../call.ts';
 import { ApiError, validationError } from '../errors.ts';
 
@@ -37,9 +37,9 @@ export function withTable<T>(
   });
 }
 
-function ownName({ place }: Call, arn: string): string {
-  refuseOtherAccounts([arn], place);
-  return nameOf(arn);
+function ownName({ arnScope }: Call, arn: string): string {
+  refuseOtherAccounts([arn], arnScope);
+  return tableNameOfArn(arn);
 }
 
 /**
@@ -89,7 +89,7 @@ export async function withTables<T>(
   need: Need = 'all',
 ): Promise<T> {
   const distinct = [...new Set(names)];
-  if (distinct.some(isArn)) refuseOtherAccounts(distinct, call.place);
+  if (distinct.some(isArn)) refuseOtherAccounts(distinct, call.arnScope);
   const tables = await findTables(call, distinct, need);
   try {
     return await use(tables);
@@ -113,21 +113,21 @@ async function findTables(
   const tables = new Map<string, Table>();
   // The tables that this node's map lacks share one request to the controller.
   const all = await Promise.all(
-    names.map(async (name) => findTable(call, nameOf(name), gone?.get(name)?.id)),
+    names.map(async (name) => findTable(call, tableNameOfArn(name), gone?.get(name)?.id)),
   );
   for (const [i, name] of names.entries()) {
     const found = all[i] as Table | Failure;
-    checking(call, name);
+    traceTable(call, name);
     const isMissing = 'kind' in found && found.kind === 'no-table';
-    if (need === 'all' || !isMissing) tables.set(name, readable(call, found, nameOf(name)));
-    else authorizeMissing(call, nameOf(name));
+    if (need === 'all' || !isMissing) tables.set(name, readable(call, found, tableNameOfArn(name)));
+    else authorizeMissing(call, tableNameOfArn(name));
   }
-  return { get: (name) => tables.get(checking(call, name)) };
+  return { get: (name) => tables.get(traceTable(call, name)) };
 }
 
 /** Notes the table whose member of a batch or a transaction is being checked, so that a refusal is listed under it (O10). Returns the name. */
-export function checking({ trace }: Call, name: string): string {
-  if (trace) trace.guessedTable = nameOf(name);
+export function traceTable({ trace }: Call, name: string): string {
+  if (trace) trace.guessedTable = tableNameOfArn(name);
   return name;
 }
 
@@ -154,7 +154,11 @@ function readable(call: Call, found: Table | Failure, name: string, index?: stri
  * Finds the table in any status, for an operation on the table itself, and authorizes that. Throws
  * AccessDeniedException, or a ResourceNotFoundException that names the table.
  */
-export async function describedTable(call: Call, name: string, facts?: Facts): Promise<Table> {
+export async function describedTable(
+  call: Call,
+  name: string,
+  facts?: RequestContext,
+): Promise<Table> {
   const asked = call.database.catalogue.describeTable(name);
   const found = await (call.trace?.during('controller', asked) ?? asked);
   if ('kind' in found && found.kind !== 'no-table') throw failureError(found);

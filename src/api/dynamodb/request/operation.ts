@@ -66,10 +66,10 @@ export function operation<I>(
   return { name, parameters, answer };
 }
 
-function parametersOf<I>(input: Shape<I>, json: JsonObject, { place }: Call): I {
-  input.admit?.(json, place);
+function parametersOf<I>(input: Shape<I>, json: JsonObject, { arnScope }: Call): I {
+  input.admit?.(json, arnScope);
   const parameters = input.decode(json, 'field');
-  const violations = new Violations(place);
+  const violations = new Violations(arnScope);
   input.check(parameters, '', violations);
   violations.throwIfAny();
   return parameters;

@@ -65,8 +65,8 @@ export const keyParameters = {
 /** Query and Scan report a wrong operator alone, and do not count it. */
 const pageOperator: typeof conditionalOperator = {
   ...conditionalOperator,
-  check(value, path, { place }) {
-    const violations = new Violations(place);
+  check(value, path, { arnScope }) {
+    const violations = new Violations(arnScope);
     oneOf('AND', 'OR').check(value, path, violations);
     if (violations.first) throw validationError(violations.first);
   },

@@ -1,6 +1,6 @@
 import { firstNotBelow } from '../../../base/collections/index.ts';
 import { recordWith, type SegmentRecord, type Stream } from '../../../state/controller/index.ts';
-import { authorizeStream, type Guarded } from '../access/authorize.ts';
+import { authorizeStream, type ProtectedTable } from '../access/authorize.ts';
 import type { Call } from '../call.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { failureError } from '../plan/table.ts';
@@ -68,7 +68,7 @@ function authorized(call: Call, arn: string, stream: Stream | undefined): Stream
 }
 
 /** The table of the stream, or what is left of it. */
-export function guardOf({ database }: Call, stream: Stream): Guarded {
+export function guardOf({ database }: Call, stream: Stream): ProtectedTable {
   return (
     database.streams.tableOf(stream)?.spec ?? { name: stream.tableName, tags: [], ...stream.guard }
   );

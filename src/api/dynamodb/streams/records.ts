@@ -8,7 +8,7 @@ import {
   splitStorageKey,
 } from '../../../state/item/index.ts';
 import type { JournalRecord } from '../../../state/store/index.ts';
-import type { Place } from '../../policy/index.ts';
+import type { ArnScope } from '../../policy/index.ts';
 import { eventIdOf, sequenceNumberOf, streamRegion } from '../stream-names.ts';
 
 const SOURCE = '"eventVersion":"1.1","eventSource":"aws:dynamodb"';
@@ -19,7 +19,7 @@ const END = utf8('}}');
 
 /** The JSON of a `Record`. The images go in as they are stored. */
 export function recordJson(
-  place: Place,
+  arnScope: ArnScope,
   stream: Stream,
   segment: ShardEpoch,
   record: JournalRecord,
@@ -29,7 +29,7 @@ export function recordJson(
   const name = existed ? (exists ? 'MODIFY' : 'REMOVE') : 'INSERT';
   const head =
     `{"eventID":"${eventIdOf(stream, segment, position)}","eventName":"${name}",${SOURCE}` +
-    `,"awsRegion":"${streamRegion(place)}"${record.isByService ? SERVICE : ''},"dynamodb":{` +
+    `,"awsRegion":"${streamRegion(arnScope)}"${record.isByService ? SERVICE : ''},"dynamodb":{` +
     `"ApproximateCreationDateTime":${Math.floor(record.time / 1000)},` +
     `"SequenceNumber":"${sequenceNumberOf(segment, position)}",` +
     `"SizeBytes":${sizeOfItem(keys) + record.size},"StreamViewType":"${stream.view}",` +

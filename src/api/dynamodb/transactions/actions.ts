@@ -9,7 +9,7 @@ import {
   TOO_DEEP,
   type Update,
 } from '../../../state/item/index.ts';
-import { nameOf } from '../arn.ts';
+import { tableNameOfArn } from '../arn.ts';
 import type { Call } from '../call.ts';
 import { accept, attributeMap, attributeValue, refuseFaulty } from '../decode/attributes.ts';
 import { map, optional, required, structure } from '../decode/collections.ts';
@@ -27,7 +27,7 @@ import {
   refuseNestedKeys,
 } from '../plan/key.ts';
 import { checkUpdateSize, refuseLargeItem } from '../plan/sizes.ts';
-import { checking } from '../plan/table.ts';
+import { traceTable } from '../plan/table.ts';
 import { wordedForExpression } from '../plan/update-messages.ts';
 import { orKeyError } from './cancellation.ts';
 import type { PlannedAction } from './run.ts';
@@ -74,7 +74,7 @@ export function parseAction(call: Call, given: Given): ParsedAction {
   const [one, other] = Object.values(given).filter((member) => member !== undefined);
   if (!one || other)
     throw validationError('TransactItems can only contain one of Check, Put, Update or Delete');
-  const tableName = checking(call, one.TableName);
+  const tableName = traceTable(call, one.TableName);
   const expression = one.ConditionExpression;
   const parsed = 'Item' in one ? one.Item : one.Key;
   checkParameters(one, ['UpdateExpression', 'ConditionExpression'], []);
@@ -135,10 +135,10 @@ function actionOf(
 }
 
 /** The parts that a repeated request must have, too. The stored form of an item is left out, since it has the attributes in their order. */
-export function meaningOf({ tableName, attributes, action }: ParsedAction): unknown {
+export function idempotentParts({ tableName, attributes, action }: ParsedAction): unknown {
   const rest =
     action.kind === 'put' ? [action.condition, action.returnItemOnConditionFailure] : action;
-  return [nameOf(tableName), attributes, rest];
+  return [tableNameOfArn(tableName), attributes, rest];
 }
 
 /** Returns the error if the action does not fit the table in a way that cancels the transaction. Throws ValidationException. */

@@ -1,14 +1,14 @@
 import type { CancellationReason } from '../../../cluster/router/index.ts';
 import { JsonBody } from '../encode/body.ts';
 import { memberError } from '../encode/member-error.ts';
-import { ApiError, CancellationError, codeOf, validationError } from '../errors.ts';
+import { ApiError, CancellationError, shortErrorName, validationError } from '../errors.ts';
 import { conditionFailed } from '../plan/write.ts';
 
 const NONE = new JsonBody().member('Code', 'None').finish();
 
 /** The TransactionCanceledException with these errors at the positions of their actions. */
 export function cancellation(errors: readonly (ApiError | undefined)[]): ApiError {
-  const codes = errors.map((error) => (error ? codeOf(error.name) : 'None'));
+  const codes = errors.map((error) => (error ? shortErrorName(error.name) : 'None'));
   return new CancellationError(
     `Transaction cancelled, please refer cancellation reasons for specific reasons [${codes.join(', ')}]`,
     errors.map((error) => (error ? memberError(error) : NONE)),

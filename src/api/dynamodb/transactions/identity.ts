@@ -45,7 +45,7 @@ export async function identityOf(
   const id = tokenOf(state);
   let text = '(';
   await turns.each(meanings, (meaning) => {
-    text = shortened(text + textOf(meaning, state), state);
+    text = shortened(text + canonicalText(meaning, state), state);
   });
   mix128(state, utf8(`${text})${reportsOf(call, parameters)}`));
   const whole = tokenOf(state);
@@ -69,21 +69,24 @@ function reportsOf({ backups }: Call, parameters: TransactionParameters): string
 }
 
 /** Equal for equal values, with maps in any order. Bytes are mixed into the hash instead. */
-function textOf(value: unknown, state: Uint32Array): string {
+function canonicalText(value: unknown, state: Uint32Array): string {
   if (typeof value === 'string') return `${value.length}"${value}`;
   if (typeof value !== 'object' || value === null) return `${value};`;
   if (value instanceof Uint8Array) {
     mix128(state, value);
     return 'bytes;';
   }
-  if (value instanceof ItemView) return textOf(value.decoded, state);
+  if (value instanceof ItemView) return canonicalText(value.decoded, state);
   let text = '(';
   if (value instanceof Map) {
     for (const key of [...value.keys()].sort())
-      text = shortened(text + textOf(key, state) + textOf(value.get(key), state), state);
+      text = shortened(
+        text + canonicalText(key, state) + canonicalText(value.get(key), state),
+        state,
+      );
   } else
     for (const member of Object.values(value))
-      text = shortened(text + textOf(member, state), state);
+      text = shortened(text + canonicalText(member, state), state);
   return `${text})`;
 }
 

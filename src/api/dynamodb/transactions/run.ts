@@ -12,14 +12,14 @@ import {
   type CapacityUse,
   type Cost,
   type ReturnConsumedCapacity,
-  totalOf,
+  totalUnits,
   transactionReadUnits,
   transactionWriteCost,
 } from '../encode/capacity.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { BatchCapacity, refuseDuplicates } from '../plan/batch.ts';
 import { ResponseTurns } from '../plan/batch-turns.ts';
-import { checking, failureError } from '../plan/table.ts';
+import { failureError, traceTable } from '../plan/table.ts';
 import { charge } from '../usage.ts';
 import { cancellation, errorFor } from './cancellation.ts';
 
@@ -63,7 +63,7 @@ export function allFitting<Member extends ItemAddress>(
   if (fitting.length === members.length) return fitting;
   // DynamoDB stops at the first member that does not fit.
   const first = members.findIndex((member) => member instanceof ApiError);
-  checking(call, tableNames[first] as string);
+  traceTable(call, tableNames[first] as string);
   throw cancellation(members.map((member, i) => (i === first ? (member as ApiError) : undefined)));
 }
 
@@ -147,7 +147,7 @@ function charged(
   const capacity = new BatchCapacity();
   for (const [i, member] of members.entries()) {
     const [{ name }, cost] = [member.table.spec, costOf(member, i)];
-    charge(call, name, use === 'ReadCapacityUnits' ? 'read' : 'write', totalOf(cost));
+    charge(call, name, use === 'ReadCapacityUnits' ? 'read' : 'write', totalUnits(cost));
     if (detail !== undefined) capacity.add(names[i] as string, cost);
   }
   return new JsonBody().member('ConsumedCapacity', capacity.total(detail, use));

@@ -2,10 +2,10 @@ import type { Table } from '../../../state/controller/index.ts';
 import { pathsOf } from '../../../state/item/index.ts';
 import { type ApiError, validationError } from '../errors.ts';
 import { projectedItem, refuseUnsupportedColumns } from '../partiql/columns.ts';
-import { allOf, nestedHeadsOf } from '../partiql/condition-paths.ts';
+import { allOf, topLevelNamesOfNested } from '../partiql/condition-paths.ts';
 import { splitWhere } from '../partiql/key-where.ts';
 import type { SelectRequest, StatementRequest } from '../partiql/requests.ts';
-import { duplicateItem, existence, planWrite } from '../partiql/writes.ts';
+import { duplicateItem, existenceCondition, planWrite } from '../partiql/writes.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { orKeyError } from './cancellation.ts';
 import type { PlannedAction, PlannedGet } from './run.ts';
@@ -71,8 +71,8 @@ function planExists(
   if (!split || split.conditions.length === 0) {
     throw validationError('EXISTS() must contain a single item read with additional condition');
   }
-  refuseNestedKeys(table, nestedHeadsOf(split.conditions.flatMap(pathsOf)));
-  const exists = existence('attribute_exists', table);
+  refuseNestedKeys(table, topLevelNamesOfNested(split.conditions.flatMap(pathsOf)));
+  const exists = existenceCondition('attribute_exists', table);
   const condition = allOf([exists, ...split.conditions]) ?? exists;
   const action = { kind: 'check', condition, returnItemOnConditionFailure: returnsOld } as const;
   return { table, key: keyOfKey(table, split.key), action };

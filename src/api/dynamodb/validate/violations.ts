@@ -1,4 +1,4 @@
-import type { Place } from '../../policy/index.ts';
+import type { ArnScope } from '../../policy/index.ts';
 import { type ApiError, validationError } from '../errors.ts';
 
 /** DynamoDB reports no more than ten. */
@@ -12,10 +12,10 @@ const PATH_LENGTH_MAX = 1024;
 export class Violations {
   readonly #found: string[] = [];
   /** The region that an ARN must name. */
-  readonly place: Place;
+  readonly arnScope: ArnScope;
 
-  constructor(place: Place) {
-    this.place = place;
+  constructor(arnScope: ArnScope) {
+    this.arnScope = arnScope;
   }
 
   get count(): number {
@@ -29,8 +29,8 @@ export class Violations {
   /** `value` as Java prints it (undefined: absent); `path` like `keySchema.1.member.keyType`. */
   add(value: string | undefined, path: string, constraint: string): void {
     const shown = value === undefined ? 'null' : `'${value}'`;
-    const place = path.slice(0, PATH_LENGTH_MAX);
-    this.addText(`Value ${shown} at '${place}' failed to satisfy constraint: ${constraint}`);
+    const shownPath = path.slice(0, PATH_LENGTH_MAX);
+    this.addText(`Value ${shown} at '${shownPath}' failed to satisfy constraint: ${constraint}`);
   }
 
   /**
@@ -64,7 +64,7 @@ const SKETCH_LENGTH_MAX = 4096;
  * The text of a value, up to the length that a message shows. No response repeats megabytes of its
  * request, and the rest is not even printed.
  */
-export class Sketch {
+export class TruncatedText {
   #text = '';
 
   get text(): string {

@@ -18,7 +18,7 @@ import { StartError, storeInMemory } from '../../../server/startup/index.ts';
 import { ALL_HASHES } from '../../../state/item/index.ts';
 import { fail } from '../../output/fail.ts';
 import { print } from '../../output/print.ts';
-import { counted, timeText as durationText } from '../../output/progress.ts';
+import { timeText as durationText, pluralized } from '../../output/progress.ts';
 import { openForReading, type ReaderFlags } from '../store-reader.ts';
 import { ItemsDigest } from './digest.ts';
 import { ScratchCluster } from './scratch-cluster.ts';
@@ -56,11 +56,11 @@ export async function drill(options: DrillOptions): Promise<void> {
       const verdict =
         typeof result === 'string'
           ? `FAILED: ${result}`
-          : `ok, ${counted(result.items, 'item')}, checksum ${result.checksum}`;
+          : `ok, ${pluralized(result.items, 'item')}, checksum ${result.checksum}`;
       print(`  table ${table.name}: ${verdict}`);
     }
     await cluster.stop();
-    if (failures > 0) fail(`the drill has found ${counted(failures, 'problem')}`);
+    if (failures > 0) fail(`the drill has found ${pluralized(failures, 'problem')}`);
     print(`the drill has passed in ${durationText(Math.round((Date.now() - beganAt) / 1000))}`);
   } catch (error) {
     fail(reasonOf(error));
@@ -111,7 +111,7 @@ async function checked(
   const restored = await cluster.restored(snapshot);
   if (typeof restored === 'string') return restored;
   if (restored.items !== stored.items)
-    return `the store has ${counted(stored.items, 'item')}, and the restored table ${restored.items}`;
+    return `the store has ${pluralized(stored.items, 'item')}, and the restored table ${restored.items}`;
   return restored.checksum === stored.checksum
     ? restored
     : `the items have the checksum ${stored.checksum} in the store, and ${restored.checksum} in the restored table`;

@@ -8,7 +8,7 @@ import { hostTime, type PortName } from './messages.ts';
 /** A connection that a process has not confirmed after this many heartbeats is abandoned. It may have had no file descriptor for it. */
 const CONFIRM_TICKS = 10;
 
-export type Taker = Pick<Child, 'rank' | 'send'>;
+export type ConnectionTarget = Pick<Child, 'rank' | 'send'>;
 
 interface Accepted {
   readonly socket: Socket;
@@ -29,12 +29,12 @@ interface Offer extends Accepted {
  */
 export class Distributor {
   readonly #port: PortName;
-  readonly #takers: () => readonly Taker[];
+  readonly #takers: () => readonly ConnectionTarget[];
   readonly #server: Server;
   readonly #waiting: Accepted[] = [];
-  readonly #offers = new Map<Taker, Offer>();
+  readonly #offers = new Map<ConnectionTarget, Offer>();
   /** Processes that are closing their listeners, and whether they have been told that nothing more will come. */
-  readonly #leaving = new Map<Taker, boolean>();
+  readonly #leaving = new Map<ConnectionTarget, boolean>();
   readonly #fence = new Fence(hostTime);
   /** The number of calls of {@link dropWaiting} that are in progress. */
   #dropping = 0;
@@ -45,7 +45,7 @@ export class Distributor {
   #isClosing = false;
 
   /** `takers` returns the processes that run. A connection is closed if `waitingMax` others have no process yet. */
-  constructor(port: PortName, takers: () => readonly Taker[], waitingMax: number) {
+  constructor(port: PortName, takers: () => readonly ConnectionTarget[], waitingMax: number) {
     this.#port = port;
     this.#takers = takers;
     this.#server = createServer({ pauseOnConnect: true }, (socket) => {
@@ -88,7 +88,7 @@ export class Distributor {
     this.distribute();
   }
 
-  onTaken(taker: Taker, id: number): void {
+  onTaken(taker: ConnectionTarget, id: number): void {
     const offer = this.#offers.get(taker);
     if (offer?.id !== id) return;
     this.#offers.delete(taker);
@@ -96,13 +96,13 @@ export class Distributor {
     this.distribute();
   }
 
-  onWithdraw(taker: Taker): void {
+  onWithdraw(taker: ConnectionTarget): void {
     this.#leaving.set(taker, false);
     this.distribute();
   }
 
   /** A process confirms a connection before it reads from it, so that another one can take what it has not confirmed. */
-  onExit(taker: Taker): void {
+  onExit(taker: ConnectionTarget): void {
     const offer = this.#offers.get(taker);
     if (offer) this.#waiting.unshift(offer);
     this.#offers.delete(taker);
@@ -145,11 +145,11 @@ export class Distributor {
     this.distribute();
   }
 
-  #offerTo(takers: readonly Taker[]): void {
+  #offerTo(takers: readonly ConnectionTarget[]): void {
     const highest = Math.max(...takers.map(({ rank }) => rank));
     const best = takers.filter(({ rank }) => rank === highest);
     for (let asked = 0; asked < best.length && this.#waiting.length > 0; asked++) {
-      const taker = best[this.#turn++ % best.length] as Taker;
+      const taker = best[this.#turn++ % best.length] as ConnectionTarget;
       if (this.#offers.has(taker)) continue;
       const { socket, acceptedAt } = this.#waiting.shift() as Accepted;
       const id = ++this.#offered;

@@ -1,7 +1,7 @@
 import { DEFAULT_MEMORY_LIMIT, MEMORY_LIMIT_MIN } from '../../../base/budgets/index.ts';
 import type { Resources } from '../../../platform/system/index.ts';
 import {
-  advertisedOf,
+  advertisedAddress,
   directoryOfProcess,
   type ProcessDirectory,
   StartError,
@@ -61,7 +61,7 @@ function abandonedText(
 
 function obstacleTo(count: number, settings: NodeSettings): string | undefined {
   const { name, initialCluster, memoryLimit } = settings;
-  const peer = advertisedOf(settings, settings.peer);
+  const peer = advertisedAddress(settings, settings.peer);
   if (memoryLimit !== undefined && memoryLimit < count * MEMORY_LIMIT_MIN) {
     return `--memory-limit is for all processes together, and ${count} of them need at least ${(count * MEMORY_LIMIT_MIN) / MIB}MiB`;
   }
@@ -128,7 +128,7 @@ function wayIntoCluster(
   directories: readonly ProcessDirectory[],
 ): Partial<NodeSettings> {
   const { initialCluster, initialGroups, join = [] } = settings;
-  const peer = advertisedOf(settings, settings.peer);
+  const peer = advertisedAddress(settings, settings.peer);
   const known = directories.filter(({ state }) => state !== 'new').map((one) => one.number);
   if (known.includes(number)) {
     // A member needs these only if all hosts have moved. Then it has to find the further processes of the others, too.

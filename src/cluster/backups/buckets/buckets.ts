@@ -1,7 +1,7 @@
 import type { Bucket, BucketObject, BucketTerms, StoreFailure } from '../../../base/ports/index.ts';
 import { isListedPrefix, isObjectKey, isStoreName, StoreError } from '../../../base/ports/index.ts';
 import type { Backups } from '../backups.ts';
-import { repeated, type StoreAccess } from '../folder.ts';
+import { type StoreAccess, withStoreRetries } from '../folder.ts';
 
 /** An export or an import has failed permanently. Clients see code and message, and only operators see the cause. */
 export class TransferError extends Error {
@@ -158,7 +158,7 @@ export class NamedBucket {
   async #call<T>(key: string, isValid: boolean, call: () => Promise<T>): Promise<T> {
     if (!isValid) throw refusalError('denied', this.name, key);
     try {
-      return await repeated(this.#clock, call);
+      return await withStoreRetries(this.#clock, call);
     } catch (error) {
       if (!(error instanceof StoreError && error.refusal)) throw error;
       throw refusalError(error.refusal, this.name, key, error);

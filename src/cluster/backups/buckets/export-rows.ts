@@ -49,12 +49,12 @@ export function encodeFilter(
   projection: Projection | undefined,
   hash: string | undefined,
 ): ExportFilter {
-  const textOf = (condition: Condition) => {
+  const encodeCondition = (condition: Condition) => {
     const writer = new ByteWriter(256);
     writeCondition(writer, condition, true);
     return encodeBase64(writer.view());
   };
-  return { conditions: conditions.map(textOf), projection, hash };
+  return { conditions: conditions.map(encodeCondition), projection, hash };
 }
 
 /** Makes the lines of an export of the items and changes of an archive. Throws {@link TransferError} if a condition takes too much work. */

@@ -16,7 +16,7 @@ import {
 import type { Origin } from '../../router/index.ts';
 import { BackupRefusal, type Backups } from '../backups.ts';
 import { unlessDamaged } from '../folder.ts';
-import { DAY_MS, idOf, timeOfId } from '../format.ts';
+import { DAY_MS, formatId, timeOfId } from '../format.ts';
 import { NamedBucket, NOT_IN_S3, TransferError } from './buckets.ts';
 import { recordNameOf, type Transfer, TransferFolders, type TransferRequest } from './documents.ts';
 
@@ -60,7 +60,7 @@ export class Transfers {
     const backups = this.#backups;
     const suffix =
       token === undefined ? backups.client.random.uint32() : crc32c(utf8(this.#kind + token));
-    const ending = idOf(0, suffix).slice(-8);
+    const ending = formatId(0, suffix).slice(-8);
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const map = await backups.map();
       const { jobs, recorded } = transfersOf(map);
@@ -74,7 +74,7 @@ export class Transfers {
       }
       const { plan, spec, ...table } = await draft(map);
       const time = backups.now();
-      const id = idOf(time, suffix);
+      const id = formatId(time, suffix);
       const request = { token, parameters, plan };
       const bucket = NamedBucket.find(backups, plan.bucket, plan.terms);
       if (bucket instanceof TransferError && bucket.code === NOT_IN_S3)

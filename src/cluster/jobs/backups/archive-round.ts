@@ -22,8 +22,6 @@ import {
 import {
   type ArchivedTable,
   type ArchiveIndex,
-  advanced,
-  agedTo,
   archiveFolder,
   DAY_MS,
   DamagedError,
@@ -36,6 +34,7 @@ import {
   mayBeginBase,
   needsBase,
   needsChanges,
+  nextTimeline,
   numberedName,
   ownerOf,
   ownerOfCopy,
@@ -43,6 +42,7 @@ import {
   RECOVERY_DAYS_MAX,
   type Run,
   randomHex,
+  retentionTime,
   type Timeline,
   timeText,
   type Window,
@@ -57,7 +57,7 @@ import type { LocalNode } from '../local-node.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
 import { firstDatedAfter } from './archive-time.ts';
 import type { GroupSurvey } from './group-survey.ts';
-import { type Allowance, type Drained, skipJournals } from './journal-drain.ts';
+import { type DrainResult, type ReadBudget, skipJournals } from './journal-drain.ts';
 import type { SettingsChanges } from './settings-log.ts';
 import { SettingsSteps } from './settings-steps.ts';
 import type { SharedDrain } from './shared-drain.ts';
@@ -68,7 +68,7 @@ import { DRAINS_MAX } from './task-worker.ts';
 const TABLES_MAX = 64;
 
 /** A result of the work between rounds: a merged run that replaces its inputs, or the owner of a damaged file. */
-export type Finding = { readonly archive: number } & (
+export type MaintenanceResult = { readonly archive: number } & (
   | { readonly inputs: readonly Run[]; readonly output: Run }
   | { readonly damaged: string; readonly problem: string }
 );
@@ -78,7 +78,7 @@ export interface RoundInput {
   readonly map: ClusterMap;
   readonly partsOf: LocalNode['copiedParts'];
   readonly survey: GroupSurvey;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly MaintenanceResult[];
   readonly changes: SettingsChanges;
   /** The time of day after the survey. Undefined: it is uncertain, and the survey has an obstacle. */
   readonly time: number | undefined;
@@ -88,7 +88,7 @@ export interface RoundInput {
   readonly confirmed: number;
   /** The timestamps that the cluster's time has skipped or repeated. */
   readonly gaps: readonly Window[];
-  readonly allowance: Allowance;
+  readonly allowance: ReadBudget;
   readonly drain: SharedDrain;
   /** Returns a name prefix for new files. They are not garbage-collected until the round has ended. */
   readonly newOwner: (kind: string) => string;
@@ -102,7 +102,7 @@ export class ArchiveRound {
   readonly ended: number[] = [];
   readonly restorable: number[] = [];
   readonly drained: number[] = [];
-  readonly positions: Drained['positions'][number][] = [];
+  readonly positions: DrainResult['positions'][number][] = [];
   readonly reports: ArchiveReport[] = [];
   /** One line for each part that can no longer be restored. */
   readonly losses: string[] = [];
@@ -130,10 +130,15 @@ export class ArchiveRound {
     this.#heads = new DraftFolder(backups.catalogue.access, headsFolder(name));
     this.#number = (head?.number ?? 0) + 1;
     const time = input.time ?? head?.time ?? backups.now();
-    this.#timeline = advanced(head, time, inherited?.passed, input.isTakeover);
+    this.#timeline = nextTimeline(head, time, inherited?.passed, input.isTakeover);
     this.#steps = new SettingsSteps(input.changes, head?.time ?? 0, time);
     const heldHeads = thresholds.leapHoldMs / thresholds.archiveMs;
-    this.#agedTo = agedTo(this.#timeline, this.#number, Math.min(time, input.confirmed), heldHeads);
+    this.#agedTo = retentionTime(
+      this.#timeline,
+      this.#number,
+      Math.min(time, input.confirmed),
+      heldHeads,
+    );
   }
 
   /** Deletes what the round has written. Its head must not have been committed. */
@@ -355,7 +360,9 @@ export class ArchiveRound {
       );
     if (lostUpTo > 0) index = withLoss(index, resolvedTo, lostUpTo);
     this.isCutShort ||= isCutShort;
-    const unread = isCutShort ? 'the store has failed, and is given small rounds' : undefined;
+    const unread = isCutShort
+      ? 'the backup store has failed, so that changes are archived in small batches'
+      : undefined;
     return { index, unfinished: silent === undefined ? unread : `group ${silent} does not answer` };
   }
 

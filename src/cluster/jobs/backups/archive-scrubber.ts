@@ -2,7 +2,7 @@ import { archiveFolder, Folder, ownerOf } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
-import type { Finding } from './archive-round.ts';
+import type { MaintenanceResult } from './archive-round.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
 import { type FileSet, StoreScrubber } from './store-scrubber.ts';
 import type { TaskDispatcher } from './task-dispatcher.ts';
@@ -10,7 +10,7 @@ import type { TaskDispatcher } from './task-dispatcher.ts';
 /** Checks the files of the committed head between the rounds. The next round drops what is damaged, or writes it again (P20). */
 export class ArchiveScrubber extends JobBase {
   /** The findings that no committed round has processed yet. */
-  findings: readonly Finding[] = [];
+  findings: readonly MaintenanceResult[] = [];
   readonly #scrubber = new StoreScrubber(this.context);
 
   constructor(node: LocalNode, context: JobContext, dispatcher: TaskDispatcher) {
@@ -44,7 +44,7 @@ export class ArchiveScrubber extends JobBase {
   }
 
   /** Must be called with the findings that a committed round was given. */
-  settle(taken: readonly Finding[]): void {
+  settle(taken: readonly MaintenanceResult[]): void {
     this.findings = this.findings.filter((finding) => !taken.includes(finding));
   }
 }

@@ -1,7 +1,7 @@
 import { Semaphore } from '../../../base/budgets/index.ts';
 import type { ArchivePointer, ClusterMap } from '../../../state/controller/index.ts';
 import type { ArchiveIndex, EndedArchive, Head, HeadSettings } from '../../backups/index.ts';
-import { archiveFolder, DamagedError, Folder, idOf } from '../../backups/index.ts';
+import { archiveFolder, DamagedError, Folder, formatId } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 
 const READS_MAX = 8;
@@ -68,7 +68,7 @@ export function newArchive(
   passed?: readonly number[],
 ): ArchiveSnapshot {
   return {
-    name: idOf(backups.now(), backups.client.random.uint32()),
+    name: formatId(backups.now(), backups.client.random.uint32()),
     pointer,
     head: undefined,
     settings: undefined,

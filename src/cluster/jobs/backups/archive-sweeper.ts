@@ -6,14 +6,14 @@ import {
   headsFolder,
   ownerOf,
   ownerOfCopy,
-  ownersOf,
+  referencedOwners,
   sourcesIn,
 } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
-import { Garbage } from './garbage.ts';
+import { GarbageTracker } from './garbage.ts';
 
 /** The state of the archiver, which may change during a sweep. */
 export interface ArchiveWriter {
@@ -24,7 +24,7 @@ export interface ArchiveWriter {
 
 /** Deletes the other heads, and the files that neither the committed head nor a restore or an export in progress needs. */
 export class ArchiveSweeper extends JobBase {
-  readonly garbage = new Garbage(this.context.clock, this.context.thresholds.garbageMs);
+  readonly garbage = new GarbageTracker(this.context.clock, this.context.thresholds.garbageMs);
   readonly #writer: ArchiveWriter;
 
   constructor(node: LocalNode, context: JobContext, writer: ArchiveWriter) {
@@ -57,7 +57,7 @@ export class ArchiveSweeper extends JobBase {
       used.add(ownerOf(source.index.name));
       inUse.push(await files.getDocument<ArchiveIndex>(source.index));
     }
-    for (const owner of inUse.flatMap(ownersOf)) used.add(owner);
+    for (const owner of inUse.flatMap(referencedOwners)) used.add(owner);
     const joined = await joinedFilesOf(files, inUse);
     // A head that was never committed may sort after the committed one, and must not outlive its files.
     const unused = oldHeads

@@ -11,7 +11,7 @@ import { type ArchiveSnapshot, hasResolved, newArchive } from './archive-snapsho
 import type { GroupSurvey } from './group-survey.ts';
 
 export const UNCERTAIN = 'the clocks of the hosts disagree, or have just jumped';
-const UNREWOUND = 'its groups have stamps from a clock that was ahead';
+const UNREWOUND = 'its groups have timestamps from a clock that was ahead';
 
 /** A group makes fewer changes than this in a microsecond. */
 const CHANGES_PER_TIMESTAMP = 1 / 4;
@@ -27,7 +27,7 @@ export function firstDatedAfter(highest: number, time: number): number {
 }
 
 /** The inputs of a round. */
-export interface Judged {
+export interface ClockCheck {
   /** The archive that it continues, or a new one. */
   readonly before: ArchiveSnapshot;
   readonly survey: GroupSurvey;
@@ -40,12 +40,12 @@ export interface Judged {
  * little ahead, the times up to them are left out. If they are far ahead, a new archive begins, whose resolved timestamp does not advance
  * until the groups are rewound.
  */
-export function judged(
+export function checkArchiveClock(
   context: Pick<JobContext, 'backups' | 'thresholds'>,
   before: ArchiveSnapshot,
   survey: GroupSurvey,
   time: number | undefined,
-): Judged {
+): ClockCheck {
   if (time === undefined) return { before, survey: survey.withObstacle(UNCERTAIN), ahead: [] };
   const { name: archive } = before;
   const head = hasResolved(before) ? before.head : undefined;
@@ -60,7 +60,7 @@ export function judged(
     return { before: next, survey: survey.withObstacle(UNREWOUND), ahead: [] };
   }
   if (head && wasBehind(head, time)) {
-    const reason = `the clock was behind, and has leapt from ${timeText(head.time)} to ${timeText(time)}`;
+    const reason = `the clock was behind, and has jumped from ${timeText(head.time)} to ${timeText(time)}`;
     next = newArchive(context, before, { archive, reason, ambiguousFrom: 0 }, head.passed);
   }
   const since = (head && aheadSince(head, highest - time)) ?? time;

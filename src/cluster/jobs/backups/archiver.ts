@@ -16,7 +16,7 @@ import { ArchiveRound, isExpired } from './archive-round.ts';
 import { ArchiveScrubber } from './archive-scrubber.ts';
 import { type ArchiveSnapshot, hasResolved, loadArchive } from './archive-snapshot.ts';
 import { ArchiveSweeper } from './archive-sweeper.ts';
-import { judged, UNCERTAIN } from './archive-time.ts';
+import { checkArchiveClock, UNCERTAIN } from './archive-time.ts';
 import { ClockWatch } from './clock-watch.ts';
 import { type GroupSurvey, surveyGroups } from './group-survey.ts';
 import { RunMerger } from './run-merger.ts';
@@ -205,7 +205,7 @@ export class Archiver extends JobBase {
     const answers = await this.#survey(map, loaded);
     this.#hasJumped();
     const time = clusterClock.isCertain ? clusterClock.now() : undefined;
-    const { before, survey, ahead } = judged(this.context, loaded, answers, time);
+    const { before, survey, ahead } = checkArchiveClock(this.context, loaded, answers, time);
     this.#committed = before;
     const merges = this.#merger.results;
     const damage = this.#scrubber.findings;

@@ -7,7 +7,7 @@ import {
   recordWith,
   type TableId,
 } from '../../../state/controller/index.ts';
-import { type HashRange, missingIn, shareOf } from '../../../state/item/index.ts';
+import { firstGapIn, type HashRange, hashFraction } from '../../../state/item/index.ts';
 import type { Shard } from '../../../state/store/index.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 import { STALLED_MS } from './store-waits.ts';
@@ -156,14 +156,14 @@ export class BackupDeadline {
     for (const group of this.#node.led()) {
       for (const shard of group.shards()) {
         const done = shard.state === 'serving' && shard.items > 0 && doneIn(shard.table);
-        const missing = done && missingIn(shard, done);
+        const missing = done && firstGapIn(shard, done);
         if (!missing) continue;
-        const rest = shareOf([{ hashStart: missing.hashStart, hashEnd: shard.hashEnd }]);
+        const rest = hashFraction([{ hashStart: missing.hashStart, hashEnd: shard.hashEnd }]);
         // A range with a few large partitions may be too narrow to have a share.
         shards.push({
           group,
           shard,
-          size: sizeOf(shard) * (rest > 0 ? rest / shareOf([shard]) : 1),
+          size: sizeOf(shard) * (rest > 0 ? rest / hashFraction([shard]) : 1),
         });
       }
     }

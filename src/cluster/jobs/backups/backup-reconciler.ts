@@ -23,7 +23,7 @@ import {
 } from '../../backups/index.ts';
 import { ClusterCatalogue } from '../../router/index.ts';
 import { JobBase } from '../job-base.ts';
-import { Garbage } from './garbage.ts';
+import { GarbageTracker } from './garbage.ts';
 
 /** A cut attempt that is this old is considered abandoned by its node. */
 const UNCUT_MS_MAX = 3 * REQUEST_TIMEOUT_MS;
@@ -37,7 +37,7 @@ export const SCHEDULED_NAME = 'scheduled';
  * and whatever failed backups have left in the store.
  */
 export class BackupReconciler extends JobBase {
-  readonly #garbage = new Garbage(this.context.clock, this.context.thresholds.garbageMs);
+  readonly #garbage = new GarbageTracker(this.context.clock, this.context.thresholds.garbageMs);
   /** The state of the schedule for which old backups were last deleted. */
   #retained = '';
   /** The cancelled backups whose files this node has deleted. */

@@ -1,7 +1,7 @@
 import type { Caller } from '../../../base/workers/index.ts';
 import { JsonBuffer } from '../../../state/item/index.ts';
 import { decodeRawItems } from '../../../state/store/index.ts';
-import { type FolderCalls, LentFolder, RunWriter, withoutTable } from '../../backups/index.ts';
+import { type FolderCalls, RemoteFolder, RunWriter, withoutTable } from '../../backups/index.ts';
 import type { RoutineTools } from '../routine-kit.ts';
 
 /** Where the files of a run go, and their size before compression. */
@@ -17,7 +17,7 @@ export function copyRoutine(
   job: Caller<FolderCalls>,
   { codec }: RoutineTools,
 ) {
-  const writer = new RunWriter(new LentFolder(job, path, codec), owner, fileBytes);
+  const writer = new RunWriter(new RemoteFolder(job, path, codec), owner, fileBytes);
   const buffer = new JsonBuffer();
   return {
     add(slice: Uint8Array): Promise<void> {

@@ -4,7 +4,7 @@ import type { Clock } from '../../../base/ports/index.ts';
  * Tracks unreferenced files in the store. Another node may be about to reference one, or may still be reading it, so a file is
  * deleted only when it has been unused in every scan for some time.
  */
-export class Garbage {
+export class GarbageTracker {
   readonly #clock: Clock;
   readonly #graceMs: number;
   #unusedSince = new Map<string, number>();

@@ -10,7 +10,7 @@ import { isDoneIn } from '../../backups/index.ts';
 import type { ReportedSegment, SurveyRequest, SurveyResponse } from '../../node/index.ts';
 import type { ClusterClient } from '../../router/index.ts';
 import type { LocalNode } from '../local-node.ts';
-import { unreadOf } from './journal-drain.ts';
+import { unarchivedCount } from './journal-drain.ts';
 
 /** A node that leads at least `min` of the groups is asked about them together, and about at most `max` in one request. */
 const BATCH = { min: 4, max: 32 };
@@ -82,7 +82,7 @@ async function closeAll(
       return [];
     const reply = await client.askLeader({ kind: 'archive-state', group });
     if (reply?.kind !== 'archive-state') return [];
-    const segments = reply.segments.filter((segment) => unreadOf({ segment }) > 0);
+    const segments = reply.segments.filter((segment) => unarchivedCount({ segment }) > 0);
     return [[group, { ...reply, segments }]];
   };
   return (await Promise.all(groups.map(close))).flat();

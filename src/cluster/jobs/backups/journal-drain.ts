@@ -13,7 +13,7 @@ export const RUN_BYTES = 8 * 1024 * 1024;
 const SEGMENTS_AHEAD = 4;
 
 /** The result of draining the journals for one archive. */
-export interface Drained {
+export interface DrainResult {
   /** The positions to acknowledge to the groups once a committed head names the runs. */
   readonly positions: readonly (AcknowledgedPosition & { readonly group: GroupId })[];
   /** An upper bound on the timestamps of records that were trimmed before they were read, or 0 if none was. */
@@ -28,12 +28,12 @@ export interface Drained {
 }
 
 /** The bytes of records that a round may still read. */
-export interface Allowance {
+export interface ReadBudget {
   bytes: number;
 }
 
 /** Skips the records of an archive that nothing needs, since the next base will have their changes. */
-export function skipJournals(segments: readonly ReportedSegment[]): Drained {
+export function skipJournals(segments: readonly ReportedSegment[]): DrainResult {
   const positions = segments.map(({ group, segment }) => ({
     group,
     segment,
@@ -43,7 +43,7 @@ export function skipJournals(segments: readonly ReportedSegment[]): Drained {
 }
 
 /** The number of a segment's records that are not in the store yet. */
-export function unreadOf({ segment }: Pick<ReportedSegment, 'segment'>): number {
+export function unarchivedCount({ segment }: Pick<ReportedSegment, 'segment'>): number {
   return segment.last - segment.acknowledged;
 }
 
@@ -52,9 +52,9 @@ export async function drainJournals(
   { client, runner }: Pick<JobContext, 'client' | 'runner'>,
   segments: readonly ReportedSegment[],
   write: (records: readonly KeyVersion[]) => Promise<void>,
-  allowance: Allowance,
-): Promise<Drained> {
-  const positions: Drained['positions'][number][] = [];
+  allowance: ReadBudget,
+): Promise<DrainResult> {
+  const positions: DrainResult['positions'][number][] = [];
   const read = { records: 0, bytes: 0 };
   const silent = new Set<GroupId>();
   let [lostUpTo, bytes] = [0, 0];
@@ -83,7 +83,8 @@ export async function drainJournals(
     for (const next of segments.slice(i, i + SEGMENTS_AHEAD))
       if (!ahead.has(next)) ahead.set(next, pageOf(next, next.segment.acknowledged));
     // Batches that end with a shard can follow each other in one run.
-    if (records.length > 0 && records.length + unreadOf(reported) > RUN_RECORDS) await writeRun();
+    if (records.length > 0 && records.length + unarchivedCount(reported) > RUN_RECORDS)
+      await writeRun();
     const { group, stamp, segment } = reported;
     let position = segment.acknowledged;
     while (position < segment.last) {

@@ -2,10 +2,15 @@ import { ITEM_COST_BYTES, type SliceLimits } from '../../../base/budgets/index.t
 import { invariant } from '../../../base/invariant/index.ts';
 import type { Caller } from '../../../base/workers/index.ts';
 import type { TableId } from '../../../state/controller/index.ts';
-import { endsAfter, type HashRange, inForm, jsonLengthOf } from '../../../state/item/index.ts';
+import {
+  endsAfter,
+  formForReceiver,
+  type HashRange,
+  jsonLengthOf,
+} from '../../../state/item/index.ts';
 import { encodeCommand, type LoadItemsCommand } from '../../../state/store/index.ts';
 import type { FolderCalls, KeyVersion, SourceList } from '../../backups/index.ts';
-import { hashOf, itemsOf, LentFolder, storedItemIn, withTable } from '../../backups/index.ts';
+import { hashOf, itemsOf, RemoteFolder, storedItemIn, withTable } from '../../backups/index.ts';
 import type { RoutineTools } from '../routine-kit.ts';
 
 /** The state that a shard must have for a batch. */
@@ -36,7 +41,7 @@ export function loadRoutine(
   job: Caller<FolderCalls>,
   { codec }: RoutineTools,
 ) {
-  const reads = itemsOf({ ...source, folder: new LentFolder(job, source.path, codec) }, range);
+  const reads = itemsOf({ ...source, folder: new RemoteFolder(job, source.path, codec) }, range);
   let { sequence } = place;
   let [records, at]: [readonly KeyVersion[], number] = [[], 0];
   let items: LoadItemsCommand['items'][number][] = [];
@@ -65,7 +70,7 @@ export function loadRoutine(
             return take();
           items.push({
             key: withTable(table, record.key),
-            item: inForm(item, true),
+            item: formForReceiver(item, true),
           });
           bytes += more;
         }

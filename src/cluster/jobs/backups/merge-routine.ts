@@ -1,7 +1,13 @@
 import type { Caller } from '../../../base/workers/index.ts';
 import type { DataFile } from '../../../state/controller/index.ts';
 import type { HashRange } from '../../../state/item/index.ts';
-import { type FolderCalls, LentFolder, merged, RunWriter, readRun } from '../../backups/index.ts';
+import {
+  type FolderCalls,
+  mergeSorted,
+  RemoteFolder,
+  RunWriter,
+  readRun,
+} from '../../backups/index.ts';
 import { type PaceCalls, paceOf, type RoutineTools } from '../routine-kit.ts';
 import type { RunTarget } from './copy-routine.ts';
 
@@ -16,12 +22,15 @@ export function mergeRoutine(
   job: Caller<FolderCalls & PaceCalls>,
   { codec }: RoutineTools,
 ) {
-  const folder = new LentFolder(job, path, codec);
+  const folder = new RemoteFolder(job, path, codec);
   return {
     async run() {
       const writer = new RunWriter(folder, owner, fileBytes);
       const pace = paceOf(job);
-      await writer.addAll(merged(inputs.map((files) => readRun(folder, [files], range))), pace);
+      await writer.addAll(
+        mergeSorted(inputs.map((files) => readRun(folder, [files], range))),
+        pace,
+      );
       await pace.end();
       return writer.piece();
     },

@@ -18,7 +18,7 @@ import {
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
-import type { Finding } from './archive-round.ts';
+import type { MaintenanceResult } from './archive-round.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
 import { allEnded, type Destination, type TaskDispatcher } from './task-dispatcher.ts';
 import { MERGES_MAX, type TaskWorker } from './task-worker.ts';
@@ -33,7 +33,7 @@ interface Merge {
 interface Begun extends Merge {
   /** The owners of the files of all its attempts. */
   readonly owners: string[];
-  result?: Finding;
+  result?: MaintenanceResult;
 }
 
 /** Merges the small runs of archives between the rounds. Each round adds a run to every table that has changed, and commits all merges that are done. */
@@ -60,13 +60,13 @@ export class RunMerger extends JobBase {
     return [...this.#begun].flatMap(({ owners }) => owners);
   }
 
-  get results(): Finding[] {
+  get results(): MaintenanceResult[] {
     return [...this.#begun].flatMap(({ result }) => result ?? []);
   }
 
   /** Must be called with each head that is committed, and with the results that its round was given. */
-  committed({ name, indexes }: ArchiveSnapshot, results: readonly Finding[]): void {
-    const taken = new Set<Finding | undefined>(results);
+  committed({ name, indexes }: ArchiveSnapshot, results: readonly MaintenanceResult[]): void {
+    const taken = new Set<MaintenanceResult | undefined>(results);
     for (const merge of this.#begun) if (taken.has(merge.result)) this.#begun.delete(merge);
     const busy = new Set([...this.#begun].flatMap(({ inputs }) => inputs));
     // The tables with the most runs are at the end, and are merged first.

@@ -1,7 +1,7 @@
 import { fromMs } from '../../../base/ports/index.ts';
 import type { ClusterMap, TableSpec } from '../../../state/controller/index.ts';
 import { recordChanges, recordWith } from '../../../state/controller/index.ts';
-import type { ClusterSettings, Dated, FlatSettings } from '../../backups/index.ts';
+import type { ClusterSettings, FlatSettings, Timestamped } from '../../backups/index.ts';
 import { definitionOf, flatSettings, settingsOf } from '../../backups/index.ts';
 
 /**
@@ -51,8 +51,8 @@ export class SettingsLog {
 
   /** The changes in the maps after one number and up to another. */
   between(after: number, upTo: number): SettingsChanges {
-    const specs = new Map<number, Dated<TableSpec>[]>();
-    const settings: Dated<FlatSettings>[] = [];
+    const specs = new Map<number, Timestamped<TableSpec>[]>();
+    const settings: Timestamped<FlatSettings>[] = [];
     for (const change of this.#changes) {
       const { map, stamp } = change;
       if (map <= after || map > upTo) continue;
@@ -73,8 +73,8 @@ export class SettingsLog {
 
 export interface SettingsChanges {
   /** Keyed by the ids of the archives. */
-  readonly specs: ReadonlyMap<number, readonly Dated<TableSpec>[]>;
-  readonly settings: readonly Dated<FlatSettings>[];
+  readonly specs: ReadonlyMap<number, readonly Timestamped<TableSpec>[]>;
+  readonly settings: readonly Timestamped<FlatSettings>[];
   /** Set if there may have been further changes before this timestamp, when the node started. */
   readonly unseenUntil: number | undefined;
 }

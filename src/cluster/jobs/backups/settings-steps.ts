@@ -1,6 +1,6 @@
 import { fromMs } from '../../../base/ports/index.ts';
 import type { ClusterMap } from '../../../state/controller/index.ts';
-import type { ArchiveIndex, Dated, HeadSettings, Undo } from '../../backups/index.ts';
+import type { ArchiveIndex, HeadSettings, Timestamped, Undo } from '../../backups/index.ts';
 import {
   checkpointTablesIn,
   commonSettings,
@@ -59,7 +59,7 @@ export class SettingsSteps {
   #undos<Value extends object>(
     undos: readonly Undo[] | undefined,
     old: Value,
-    seen: readonly Dated<Value>[],
+    seen: readonly Timestamped<Value>[],
     present: Value,
     common: (old: Value, next: Value) => Value,
   ): readonly Undo[] | undefined {

@@ -13,11 +13,11 @@ import {
 import type { ReportedSegment } from '../../node/index.ts';
 import type { JobContext } from '../job-context.ts';
 import {
-  type Allowance,
-  type Drained,
+  type DrainResult,
   drainJournals,
+  type ReadBudget,
   RUN_BYTES,
-  unreadOf,
+  unarchivedCount,
 } from './journal-drain.ts';
 import { STALLED_MS } from './store-waits.ts';
 import { allEnded, type Destination, type TaskDispatcher } from './task-dispatcher.ts';
@@ -32,7 +32,7 @@ const SEGMENT_BYTES = 10 * ITEM_COST_BYTES;
 /** The maximum number of segments in one task, which is one message. */
 const SEGMENTS_MAX = 1_024;
 
-export type DrainedRuns = Drained & { readonly runs: readonly Run[] };
+export type DrainedRuns = DrainResult & { readonly runs: readonly Run[] };
 
 /**
  * On the controller's leader: moves the records of a table to the store. If they are many, each node gets the segments of some neighbouring
@@ -65,12 +65,12 @@ export class SharedDrain {
     archive: number,
     segments: readonly ReportedSegment[],
     { shards, base }: { readonly shards: Table['shards']; readonly base: Base | undefined },
-    allowance: Allowance,
+    allowance: ReadBudget,
     destination: Destination,
   ): Promise<DrainedRuns> {
     const itemBytes = base?.items ? base.bytes / base.items : 0;
     const recordBytes = this.#recordBytes.get(archive) ?? Math.max(RECORD_BYTES, itemBytes);
-    const sizeOf = (one: ReportedSegment) => SEGMENT_BYTES + recordBytes * unreadOf(one);
+    const sizeOf = (one: ReportedSegment) => SEGMENT_BYTES + recordBytes * unarchivedCount(one);
     const total = segments.reduce((sum, one) => sum + sizeOf(one), 0);
     const bytes = Math.max(0, Math.min(total, allowance.bytes));
     const { backupFileBytes } = this.#context.thresholds;
@@ -89,7 +89,7 @@ export class SharedDrain {
 
   async #alone(
     segments: readonly ReportedSegment[],
-    allowance: Allowance,
+    allowance: ReadBudget,
     { folder, newOwner }: Destination,
   ): Promise<DrainedRuns> {
     const context = this.#context;
@@ -106,7 +106,7 @@ export class SharedDrain {
   async #together(
     pieces: readonly (readonly ReportedSegment[])[],
     sizeOf: (segment: ReportedSegment) => number,
-    allowance: Allowance,
+    allowance: ReadBudget,
     destination: Destination,
   ): Promise<DrainedRuns> {
     const { client, thresholds } = this.#context;

@@ -1,11 +1,11 @@
 import { wait } from '../../../base/ports/index.ts';
 import {
   type ClusterMap,
-  controllersOf,
-  holdersOf,
+  controllerNodesOf,
   lookupOf,
   type NodeName,
   recordWith,
+  replicaNodesOf,
 } from '../../../state/controller/index.ts';
 import { JobBase } from '../job-base.ts';
 import { STALLED_MS } from './store-waits.ts';
@@ -50,7 +50,10 @@ export class StoreHandover extends JobBase {
     const isArchiver = this.node.leadsController;
     const hasWork = (map: ClusterMap) => hasShardWork(map) || (isArchiver && hasArchives(map));
     if (!(await this.#helps(partners))) return;
-    events.record('store-handover', 'others shall lead, since only they can use the backup store');
+    events.record(
+      'store-handover',
+      'transferring leadership: this node cannot use the backup store',
+    );
     await this.node.whileAside(async () => {
       do await runner.pause(REVIEW_MS);
       while (hasWork(this.node.map) && (await this.#helps(partners)));
@@ -61,8 +64,8 @@ export class StoreHandover extends JobBase {
   #partners(): readonly NodeName[] {
     const { map, record, leadsController } = this.node;
     const groups = [...this.node.led()].flatMap(({ id }) => recordWith(map.groups, id) ?? []);
-    const controllers = leadsController ? controllersOf(map) : [];
-    const names = [...new Set([...controllers, ...groups.flatMap(holdersOf)])];
+    const controllers = leadsController ? controllerNodesOf(map) : [];
+    const names = [...new Set([...controllers, ...groups.flatMap(replicaNodesOf)])];
     return names.filter((name) => name !== record.name).slice(0, PARTNERS_MAX);
   }
 

@@ -11,10 +11,10 @@ import {
 } from '../../../state/controller/index.ts';
 import {
   endsAfter,
+  firstGapIn,
   type HashRange,
   jsonLengthOf,
   keyBoundsOf,
-  missingIn,
 } from '../../../state/item/index.ts';
 import {
   type CopiedSlice,
@@ -114,7 +114,7 @@ export class TableCopier extends JobBase {
       table: table.spec.name,
       isWanted: () => {
         const [here, done] = [servedHere(this.node, shard), this.#done(table.id, copy.id)];
-        return Boolean(here && done && missingIn(here.shard, done));
+        return Boolean(here && done && firstGapIn(here.shard, done));
       },
     };
     const writer = runner.open(

@@ -2,7 +2,7 @@ import { supports } from '../../../base/levels/index.ts';
 import { Pipeline } from '../../../base/workers/index.ts';
 import type { Table, TableId } from '../../../state/controller/index.ts';
 import { lookupOf, type RestoreSource, recordWith } from '../../../state/controller/index.ts';
-import { type HashRange, missingIn } from '../../../state/item/index.ts';
+import { firstGapIn, type HashRange } from '../../../state/item/index.ts';
 import type { Shard } from '../../../state/store/index.ts';
 import {
   bytesOfSource,
@@ -103,7 +103,7 @@ export class TableLoader extends JobBase {
     const group = servedHere(this.node, shard.id)?.group;
     if (!map || !table?.restore?.source || !group || !isConfigured(group, table, shard.id))
       return undefined;
-    const missing = missingIn(shard, table.restore.loaded);
+    const missing = firstGapIn(shard, table.restore.loaded);
     if (missing?.hashStart !== range.hashStart || missing.hashEnd !== range.hashEnd)
       return undefined;
 
@@ -113,7 +113,7 @@ export class TableLoader extends JobBase {
       table: table.spec.name,
       isWanted: () => {
         const [here, loaded] = [servedHere(this.node, shard.id), this.table(id)?.restore?.loaded];
-        return Boolean(here && loaded && missingIn(here.shard, loaded));
+        return Boolean(here && loaded && firstGapIn(here.shard, loaded));
       },
     };
     const watched = <Result>(call: Promise<Result>) => this.#waits.during(waiter, call);

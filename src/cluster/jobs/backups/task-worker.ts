@@ -24,7 +24,7 @@ import {
 import { JobBase } from '../job-base.ts';
 import { EXPANSION } from '../routine-kit.ts';
 import { surveyLed } from './group-survey.ts';
-import { type Drained, drainJournals } from './journal-drain.ts';
+import { type DrainResult, drainJournals } from './journal-drain.ts';
 import { mergeRoutine } from './merge-routine.ts';
 import { STALLED_MS } from './store-waits.ts';
 
@@ -37,7 +37,7 @@ const LEASE_MS = 4 * STALLED_MS;
 /** The result of a task. A merge has only pieces. */
 export interface TaskResult {
   readonly pieces: readonly RunPiece[];
-  readonly drained?: Drained | undefined;
+  readonly drained?: DrainResult | undefined;
 }
 
 interface Lease {

@@ -13,12 +13,12 @@ export const LISTED_MAX = 100_000;
 const NAMED_LENGTH_MAX = 1_000;
 const MORE = '; …';
 
-export function lineOf({ object, line, reason }: BadRow): string {
+export function formatBadRow({ object, line, reason }: BadRow): string {
   return `${JSON.stringify({ object, line, reason })}\n`;
 }
 
 export function encodeBadRows(rows: readonly BadRow[]): Uint8Array {
-  return utf8(rows.map(lineOf).join(''));
+  return utf8(rows.map(formatBadRow).join(''));
 }
 
 export function decodeBadRows(bytes: Uint8Array): BadRow[] {

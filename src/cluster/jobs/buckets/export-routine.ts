@@ -12,7 +12,7 @@ import type {
   OutputFormat,
   SourceList,
 } from '../../backups/index.ts';
-import { changesOf, ExportRows, hashOf, itemsOf, LentFolder } from '../../backups/index.ts';
+import { changesOf, ExportRows, hashOf, itemsOf, RemoteFolder } from '../../backups/index.ts';
 import { type PaceCalls, paceOf, type RoutineTools } from '../routine-kit.ts';
 
 interface ExportInput {
@@ -73,7 +73,7 @@ async function* rowsOf(
   job: Job,
   { codec }: RoutineTools,
 ): AsyncGenerator<ExportRow, void> {
-  const folder = new LentFolder(job, source.path, codec);
+  const folder = new RemoteFolder(job, source.path, codec);
   const pace = paceOf(job);
   const rows = new ExportRows(filter);
   const range = rows.within(

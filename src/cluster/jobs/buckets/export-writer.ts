@@ -19,7 +19,7 @@ import {
   decodeBase64,
   encodeBase64,
   type HashRange,
-  shareOf,
+  hashFraction,
 } from '../../../state/item/index.ts';
 import type { BucketPlace, ExportedFile, ExportPlan, NamedBucket } from '../../backups/index.ts';
 import {
@@ -171,7 +171,7 @@ export async function writeFiles(
         time: task.context.backups.now(),
       };
       counts = { items: counts.items + about.itemCount, bytes: counts.bytes + size, errors: 0 };
-      const done = shareOf([next ? { ...range, hashEnd: hashOf({ key: next }) } : range]);
+      const done = hashFraction([next ? { ...range, hashEnd: hashOf({ key: next }) } : range]);
       await save(state, { counts, done });
     } while (state.next !== undefined);
     return state;

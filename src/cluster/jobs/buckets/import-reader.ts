@@ -1,12 +1,12 @@
 import type { TransferCounts } from '../../../state/controller/index.ts';
 import { callsOf, type ImportPlan } from '../../backups/index.ts';
 import { EXPANSION } from '../routine-kit.ts';
-import type { ImportCalls, ReaderState, Reading } from './import-routine.ts';
+import type { ImportCalls, ReaderPlan, ReaderState } from './import-routine.ts';
 import { importRoutine, objectCostOf, sizeOfObjects } from './import-routine.ts';
 import type { ImportRun } from './import-runs.ts';
 import type { TransferTask } from './transfer-task.ts';
 
-export type Reader = Reading & Pick<ImportCalls, 'save'>;
+export type Reader = ReaderPlan & Pick<ImportCalls, 'save'>;
 
 /** The bytes of an object are copied to the worker in pieces of this size, each in a turn of its own. */
 const PIECE_BYTES = 512 * 1024;

@@ -4,8 +4,8 @@ import type { Caller } from '../../../base/workers/index.ts';
 import type { TransferCounts } from '../../../state/controller/index.ts';
 import {
   encodeKeyValue,
+  formForReceiver,
   type Item,
-  inForm,
   makeItemKey,
   storageKey,
   storedFormOf,
@@ -17,9 +17,9 @@ import type {
   ItemFormats,
   KeyVersion,
 } from '../../backups/index.ts';
-import { LentFolder, runItemOf, withoutTable } from '../../backups/index.ts';
+import { RemoteFolder, runItemOf, withoutTable } from '../../backups/index.ts';
 import { type PaceCalls, paceOf, type RoutineTools } from '../routine-kit.ts';
-import { type BadRow, LISTED_MAX, lineOf } from './bad-rows.ts';
+import { type BadRow, formatBadRow, LISTED_MAX } from './bad-rows.ts';
 import { dueRuns, type ImportRun, mergedRun, type RunFiles, sortedRun } from './import-runs.ts';
 
 /** How far a reader has come. It is a part of the document of a checkpoint. */
@@ -42,7 +42,7 @@ export interface ReaderStep {
 }
 
 /** The objects of a reader, and the form of its runs. */
-export interface Reading {
+export interface ReaderPlan {
   readonly objects: readonly BucketObject[];
   /** The timestamp of a row is its number among the rows of these objects plus this. */
   readonly stampBase: number;
@@ -52,7 +52,7 @@ export interface Reading {
   readonly runsMax: number;
 }
 
-export interface ImportInput extends Reading {
+export interface ImportInput extends ReaderPlan {
   readonly path: string;
   readonly format: InputFormat;
   readonly backupFileBytes: number;
@@ -101,7 +101,7 @@ export function importRoutine(input: ImportInput, job: Caller<ImportCalls>, tool
 class ImportReader {
   readonly #reading: ImportInput;
   readonly #job: Caller<ImportCalls>;
-  readonly #folder: LentFolder;
+  readonly #folder: RemoteFolder;
   readonly #formats: ItemFormats;
   readonly #pace: Pace;
   readonly #runBytes: number;
@@ -115,7 +115,7 @@ class ImportReader {
   constructor(input: ImportInput, job: Caller<ImportCalls>, { codec, formats }: RoutineTools) {
     this.#reading = input;
     this.#job = job;
-    this.#folder = new LentFolder(job, input.path, codec);
+    this.#folder = new RemoteFolder(job, input.path, codec);
     this.#formats = formats;
     this.#pace = paceOf(job);
     this.#runBytes = FILES_IN_A_RUN * input.backupFileBytes;
@@ -179,7 +179,7 @@ class ImportReader {
     const stamp = stampBase + ++this.#counts.items;
     this.#weight += ROW_BYTES;
     if (item) {
-      const stored = inForm(storedFormOf(item), isCompact);
+      const stored = formForReceiver(storedFormOf(item), isCompact);
       const record = { key: this.#keyOf(item), stamp, size: stored.size, item: runItemOf(stored) };
       this.#records.push(record);
       this.#weight += record.key.length + record.item.length;
@@ -188,7 +188,7 @@ class ImportReader {
         line === undefined ? `the rest of the object is not read: ${problem}` : problem;
       const row = { object, line, reason };
       this.#badRows.push(row);
-      this.#weight += lineOf(row).length;
+      this.#weight += formatBadRow(row).length;
     }
   }
 

@@ -1,7 +1,7 @@
 import type { Pace } from '../../../base/ports/index.ts';
 import { ALL_HASHES } from '../../../state/item/index.ts';
 import type { DataFolder, Folder, KeyVersion, Run } from '../../backups/index.ts';
-import { compareVersions, filesOf, merged, RunWriter, readRun } from '../../backups/index.ts';
+import { compareVersions, filesOf, mergeSorted, RunWriter, readRun } from '../../backups/index.ts';
 
 // The external sort of an import. Each run that is read has one file in memory, so that their number is bounded.
 
@@ -56,12 +56,12 @@ export async function deleteRuns(folder: Folder, runs: readonly Run[]): Promise<
 
 async function written(
   folder: DataFolder,
-  sources: Parameters<typeof merged>[0],
+  sources: Parameters<typeof mergeSorted>[0],
   files: RunFiles,
   pace: Pace,
 ): Promise<Run> {
   const writer = new RunWriter(folder, 'run', files.bytes, files.form);
-  await writer.addAll(merged(sources), pace);
+  await writer.addAll(mergeSorted(sources), pace);
   return writer.run();
 }
 

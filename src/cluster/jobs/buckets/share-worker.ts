@@ -7,7 +7,7 @@ import type { StoreWaits } from '../backups/store-waits.ts';
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
-import { Contact } from './contact.ts';
+import { ReachabilityProbe } from './reachability-probe.ts';
 import { RENEWAL_MS } from './share-leases.ts';
 import { ShareTask } from './share-task.ts';
 import { workOnExport } from './shared-export.ts';
@@ -25,7 +25,7 @@ export class ShareWorker extends JobBase {
   readonly #turns: Semaphore;
   readonly #waits: StoreWaits;
   readonly #failures = new TransferFailures(this.node, this.context.clock);
-  readonly #active = new Map<ShareTask, Contact>();
+  readonly #active = new Map<ShareTask, ReachabilityProbe>();
 
   constructor(node: LocalNode, context: JobContext, turns: Semaphore, waits: StoreWaits) {
     super(node, context);
@@ -74,7 +74,9 @@ export class ShareWorker extends JobBase {
 
   /** Resolves with true if a share is done. Rejects if this node should try again later. */
   async #read(job: TransferJob): Promise<boolean> {
-    const contact = new Contact(new TransferTask(this.node, this.context, this.#waits, job));
+    const contact = new ReachabilityProbe(
+      new TransferTask(this.node, this.context, this.#waits, job),
+    );
     let task: ShareTask | undefined;
     try {
       const plan = await contact.test();

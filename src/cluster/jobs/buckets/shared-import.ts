@@ -34,7 +34,7 @@ const RUNS_MAX = FILE_DIVISOR * WHOLE_FILES_MAX;
 const STAMPS_PER_SHARE = Math.floor(Number.MAX_SAFE_INTEGER / RUNS_MAX);
 
 /** Cuts the objects into shares of about equal size. There is at least one, and a small import has no more. */
-export function sharesOf(
+export function divideIntoShares(
   objects: readonly BucketObject[],
   nodes: number,
   thresholds: Thresholds,
@@ -95,7 +95,11 @@ async function read(task: ShareTask, plan: ImportPlan): Promise<void> {
 }
 
 async function list(task: ShareTask, plan: ImportPlan): Promise<Listing> {
-  const listing = sharesOf(await task.listObjects(plan), task.nodes, task.context.thresholds);
+  const listing = divideIntoShares(
+    await task.listObjects(plan),
+    task.nodes,
+    task.context.thresholds,
+  );
   const file = await task.folder.putDocument('objects', listing);
   const state: ShareState = { ...NOTHING_READ, badRows: [] };
   await task.saveShare(state, {}, { file, shares: listing.length });

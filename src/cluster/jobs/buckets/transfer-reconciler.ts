@@ -12,7 +12,7 @@ import {
   timeOfId,
 } from '../../backups/index.ts';
 import { Router } from '../../router/index.ts';
-import { Garbage } from '../backups/garbage.ts';
+import { GarbageTracker } from '../backups/garbage.ts';
 import { StoreWaits } from '../backups/store-waits.ts';
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
@@ -37,7 +37,7 @@ const PAUSE_MS = 100;
  * ended from the map to the store, and deletes what they leave there.
  */
 export class TransferReconciler extends JobBase {
-  readonly #garbage = new Garbage(this.context.clock, this.context.thresholds.garbageMs);
+  readonly #garbage = new GarbageTracker(this.context.clock, this.context.thresholds.garbageMs);
   readonly #turns = new Semaphore(ACTIVE_MAX);
   readonly #failures = new TransferFailures(this.node, this.context.clock);
   readonly #waits = new StoreWaits(this.node, this.context.clock);

@@ -1,5 +1,5 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
-import { nameOf } from '../../../base/bytes/index.ts';
+import { toLatin1 } from '../../../base/bytes/index.ts';
 import { DiskError } from '../../../base/ports/index.ts';
 import { Pipeline, type Session } from '../../../base/workers/index.ts';
 import type { GroupId, ShardId, TableId } from '../../../state/controller/index.ts';
@@ -22,9 +22,9 @@ import { SLICES_IN_FLIGHT } from '../routine-kit.ts';
 import { ScanVerifier } from '../scan-verifier.ts';
 import { servedHere } from '../served-shard.ts';
 import { entryIn, originOf } from './entry-record.ts';
-import type { EntrySender, Sending } from './entry-sender.ts';
+import type { EntrySender, SendContext } from './entry-sender.ts';
 import { retryDecision } from './retry-decision.ts';
-import { type Added, type EntrySorter, sortRoutine } from './sort-routine.ts';
+import { type EntrySorter, type SliceResult, sortRoutine } from './sort-routine.ts';
 import { SpillFile } from './spill-file.ts';
 
 const MIB = 1024 * 1024;
@@ -102,13 +102,15 @@ export class BackfillRound extends JobBase {
   readonly #limits: typeof TINY;
   readonly #file = new SpillFile(this.node.spillSpace);
   readonly #sorter: Session<EntrySorter>;
-  readonly #added = new Pipeline<Added>(SLICES_IN_FLIGHT);
+  readonly #added = new Pipeline<SliceResult>(SLICES_IN_FLIGHT);
   /** The last that was heard of the sorter. It takes the slices in flight even if it is full. */
-  #sorted: Pick<Added, 'isFull' | 'refusal'> = { isFull: false, refusal: undefined };
+  #sorted: Pick<SliceResult, 'isFull' | 'refusal'> = { isFull: false, refusal: undefined };
   readonly #filter: KeyFilter;
   readonly #parts: Part[] = [];
   /** The present sending, and the groups that were found current since it began. */
-  #confirmed: { readonly sending: Sending; readonly groups: Map<GroupId, LedGroup> } | undefined;
+  #confirmed:
+    | { readonly sending: SendContext; readonly groups: Map<GroupId, LedGroup> }
+    | undefined;
   readonly #beganAt: number;
 
   constructor(node: LocalNode, context: JobContext, options: RoundOptions) {
@@ -187,7 +189,7 @@ export class BackfillRound extends JobBase {
     return cost;
   }
 
-  #count(added: Added | undefined): void {
+  #count(added: SliceResult | undefined): void {
     if (!added) return;
     this.#sorted = added;
     this.items += added.items - added.entries / 2;
@@ -270,7 +272,7 @@ export class BackfillRound extends JobBase {
     if (taken.size < entries.length) {
       isRefused = true;
       for (const [i, { key }] of entries.entries())
-        if (!taken.has(nameOf(key))) rest.push(message.records[i] as KeyVersion);
+        if (!taken.has(toLatin1(key))) rest.push(message.records[i] as KeyVersion);
     }
     await context.runner.spend(
       'bulk',
@@ -306,7 +308,7 @@ export class BackfillRound extends JobBase {
    * Returns a sending, and the groups that were found current since it began. Like the feeder, a round uses both for as long as they are
    * recent.
    */
-  async #confirm(): Promise<{ sending: Sending; groups: ReadonlyMap<GroupId, LedGroup> }> {
+  async #confirm(): Promise<{ sending: SendContext; groups: ReadonlyMap<GroupId, LedGroup> }> {
     if (!this.#confirmed?.sending.isRecent)
       this.#confirmed = { sending: this.#options.sender.begin(), groups: new Map() };
     const { sending, groups } = this.#confirmed;

@@ -1,7 +1,7 @@
-import { nameOf } from '../../../base/bytes/index.ts';
+import { toLatin1 } from '../../../base/bytes/index.ts';
 import { wait } from '../../../base/ports/index.ts';
 import { type GroupId, recordWith, type ShardRecord } from '../../../state/controller/index.ts';
-import { inForm, jsonLengthOf, storagePlace } from '../../../state/item/index.ts';
+import { formForReceiver, jsonLengthOf, storagePlace } from '../../../state/item/index.ts';
 import {
   type CommandResult,
   decodeResult,
@@ -10,7 +10,7 @@ import {
   encodeCommand,
   type GlobalEntry,
 } from '../../../state/store/index.ts';
-import { type ClusterClient, heldBeside, type RoutingTable } from '../../router/index.ts';
+import { type ClusterClient, heldSiblingIndexes, type RoutingTable } from '../../router/index.ts';
 
 /** The size of the entries in one command, roughly, since an entry is never divided. */
 const COMMAND_BYTES = 256 * 1024;
@@ -28,13 +28,13 @@ const LATE_MS = 2_000;
 interface Batch {
   readonly shard: ShardRecord;
   readonly entries: Omit<GlobalEntry, 'index'>[];
-  /** Their keys, by `nameOf`. */
+  /** Their keys, by `toLatin1`. */
   readonly names: string[];
   bytes: number;
 }
 
-export interface Sent {
-  /** The keys of the entries that were applied, by `nameOf`. It grows until {@link Sent.late} resolves. */
+export interface SendResult {
+  /** The keys of the entries that were applied, by `toLatin1`. It grows until {@link SendResult.late} resolves. */
   readonly taken: ReadonlySet<string>;
   /**
    * A group has refused entries only because the sender did not know its session time. It is known
@@ -57,8 +57,8 @@ export class EntrySender {
   }
 
   /** Must be called before the items are read. */
-  begin(): Sending {
-    return new Sending(this.#known);
+  begin(): SendContext {
+    return new SendContext(this.#known);
   }
 }
 
@@ -79,7 +79,7 @@ interface Known {
  * session times are those from before the items were read: a shard that has moved since refuses its epoch, and a group in which much time has
  * passed refuses the time.
  */
-export class Sending {
+export class SendContext {
   readonly #known: Known;
   readonly #routing: RoutingTable;
   readonly #times: ReadonlyMap<GroupId, number>;
@@ -102,10 +102,10 @@ export class Sending {
    * Sends the newest version of each entry. `map` is the number of a map that had the indexes: if
    * one is missing in a newer map, it was deleted and needs nothing any more.
    */
-  async send(entries: Iterable<GlobalEntry>, map: number): Promise<Sent> {
+  async send(entries: Iterable<GlobalEntry>, map: number): Promise<SendResult> {
     const newest = new Map<string, GlobalEntry>();
     for (const entry of entries) {
-      const name = nameOf(entry.key);
+      const name = toLatin1(entry.key);
       if (entry.version > (newest.get(name)?.version ?? 0)) newest.set(name, entry);
     }
     const now = this.#known.client.clock.monotonic();
@@ -124,7 +124,7 @@ export class Sending {
         continue;
       }
       if (this.#known.silent.has(shard.group)) continue;
-      if (heldBeside(this.#known.client, entry.index).includes(entry.index)) continue;
+      if (heldSiblingIndexes(this.#known.client, entry.index).includes(entry.index)) continue;
       if (entry.item && now < (this.#known.fullUntil.get(shard.group) ?? now)) {
         isDiskFull = true;
         continue;
@@ -136,7 +136,7 @@ export class Sending {
         batches.push(batch);
       }
       const { key, version, item } = entry;
-      batch.entries.push({ key, version, item: item && inForm(item, true) });
+      batch.entries.push({ key, version, item: item && formForReceiver(item, true) });
       batch.names.push(name);
       batch.bytes += key.length + (item ? jsonLengthOf(item) : 0);
     }

@@ -2,11 +2,11 @@ import { ITEM_COST_BYTES, Semaphore } from '../../../base/budgets/index.ts';
 import type { BackfillReport } from '../../../base/monitor/index.ts';
 import { lookupOf, type TableId } from '../../../state/controller/index.ts';
 import {
+  firstGapIn,
   type HashRange,
+  hashFraction,
   hashToHex,
   keyBoundsOf,
-  missingIn,
-  shareOf,
   storagePlace,
 } from '../../../state/item/index.ts';
 import { JobBase } from '../job-base.ts';
@@ -149,7 +149,7 @@ export class IndexBackfill extends JobBase {
     const seconds = (this.context.clock.monotonic() - work.beganAt) / 1000;
     return {
       index: work.index,
-      share: items > 0 ? Math.min(1, inRound / items) * shareOf(ranges) : 0,
+      share: items > 0 ? Math.min(1, inRound / items) * hashFraction(ranges) : 0,
       itemsLeft: Math.max(0, items - inRound),
       itemsPerSecond: seconds > 0 ? (work.items + inRound) / seconds : 0,
     };
@@ -163,8 +163,9 @@ export class IndexBackfill extends JobBase {
     for (const shard of filled ? shardsServedHere(this.node, table) : []) {
       if (!shard.settings.globalIndexes.some(({ id }) => id === index)) continue;
       const gaps = gapsIn(shard, filled ?? []);
-      // `shareOf` is 0 for a very narrow range.
-      const share = gaps.length > 0 ? Math.min(1, shareOf(gaps) / shareOf([shard]) || 1) : 0;
+      // `hashFraction` is 0 for a very narrow range.
+      const share =
+        gaps.length > 0 ? Math.min(1, hashFraction(gaps) / hashFraction([shard]) || 1) : 0;
       items += share * shard.items;
       cost += share * (shard.bytes + ITEM_COST_BYTES * shard.items);
       for (const gap of gaps) {
@@ -191,10 +192,10 @@ function costOfRound(left: number, allowance: number): number {
 
 function gapsIn({ hashStart, hashEnd }: HashRange, filled: readonly HashRange[]): HashRange[] {
   const gaps: HashRange[] = [];
-  for (let gap = missingIn({ hashStart, hashEnd }, filled); gap; ) {
+  for (let gap = firstGapIn({ hashStart, hashEnd }, filled); gap; ) {
     gaps.push(gap);
     gap =
-      gap.hashEnd === hashEnd ? undefined : missingIn({ hashStart: gap.hashEnd, hashEnd }, filled);
+      gap.hashEnd === hashEnd ? undefined : firstGapIn({ hashStart: gap.hashEnd, hashEnd }, filled);
   }
   return gaps;
 }

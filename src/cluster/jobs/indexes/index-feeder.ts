@@ -1,5 +1,5 @@
 import { Semaphore } from '../../../base/budgets/index.ts';
-import { nameOf } from '../../../base/bytes/index.ts';
+import { toLatin1 } from '../../../base/bytes/index.ts';
 import { type GroupId, recordWith, type TableId } from '../../../state/controller/index.ts';
 import { legiblePartition, storagePlace } from '../../../state/item/index.ts';
 import {
@@ -14,8 +14,8 @@ import { heldIndexesOf } from '../../router/index.ts';
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
-import { DISK_FULL_MS, EntrySender, type Sending } from './entry-sender.ts';
-import { Gathering } from './gathering.ts';
+import { ChangeBatcher } from './change-batcher.ts';
+import { DISK_FULL_MS, EntrySender, type SendContext } from './entry-sender.ts';
 import { OutboxCursor, type StepItems } from './outbox-cursor.ts';
 
 /** The longest pause after messages that came too late, in milliseconds. */
@@ -45,8 +45,8 @@ const SEND_TIMEOUT_MS = 500;
 export class IndexFeeder extends JobBase {
   readonly #sender = new EntrySender(this.context.client, SEND_TIMEOUT_MS);
   readonly #slots = new Semaphore(STEPS_MAX);
-  readonly #gathering = new Gathering(this.context.clock, this.context.buggify);
-  readonly #confirmed = new Map<GroupId, Sending>();
+  readonly #gathering = new ChangeBatcher(this.context.clock, this.context.buggify);
+  readonly #confirmed = new Map<GroupId, SendContext>();
 
   constructor(node: LocalNode, context: JobContext) {
     super(node, context);
@@ -136,7 +136,7 @@ export class IndexFeeder extends JobBase {
    * Another leader may have newer items, so the replica must be found current after a sending has begun. It then has all that was
    * committed before that beginning, and always will. Later steps therefore use the same sending, and need no round of heartbeats.
    */
-  async #confirmedSending(group: LedGroup): Promise<Sending | undefined> {
+  async #confirmedSending(group: LedGroup): Promise<SendContext | undefined> {
     const known = this.#confirmed.get(group.id);
     if (known?.isRecent) return known;
     const sending = this.#sender.begin();
@@ -179,7 +179,7 @@ export class IndexFeeder extends JobBase {
     const progress = progressOf(changes, taken);
     // No router sees these writes. An entry that has to be sent again counts when it is taken.
     for (const { index, key } of entries)
-      if (progress.left === 0 || taken.has(nameOf(key)))
+      if (progress.left === 0 || taken.has(toLatin1(key)))
         this.node.monitor.hotKeys.use(index, storagePlace(key).hash, legiblePartition(key));
     return { group, ...progress, visited, isCut, isExpired, isDiskFull, readMs };
   }
@@ -191,7 +191,7 @@ interface Step extends StepItems {
   readonly done: readonly RestOfChange[];
   /** The step has reached one of its limits. The rest may have waited for a beat already. */
   readonly isCut: boolean;
-  /** See `Sent`. */
+  /** See `SendResult`. */
   readonly isExpired: boolean;
   readonly isDiskFull: boolean;
   /** How long the processor was busy reading, in milliseconds. */
@@ -207,7 +207,7 @@ function progressOf(
   let left = 0;
   let isItemLeft = false;
   for (const { change: id, entries, isLastOfItem } of changes) {
-    const rest = entries?.filter(({ key }) => !taken.has(nameOf(key)));
+    const rest = entries?.filter(({ key }) => !taken.has(toLatin1(key)));
     if (rest?.length !== 0 && !isItemLeft) left++;
     isItemLeft = !isLastOfItem && (isItemLeft || rest?.length !== 0);
     if (!entries || !rest) continue;

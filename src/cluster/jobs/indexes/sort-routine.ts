@@ -8,13 +8,13 @@ import type { SpillCalls } from './spill-file.ts';
 import { SpillSorter } from './spill-sorter.ts';
 
 /** The number of items in a slice and of their entries, and the state of the sorter after them. */
-export interface Added extends Pick<SpillSorter, 'isFull' | 'refusal'> {
+export interface SliceResult extends Pick<SpillSorter, 'isFull' | 'refusal'> {
   readonly items: number;
   readonly entries: number;
 }
 
 export interface EntrySorter {
-  add(index: SecondaryIndex, part: number, slice: Uint8Array): Promise<Added>;
+  add(index: SecondaryIndex, part: number, slice: Uint8Array): Promise<SliceResult>;
   /** The next records in their order, encoded. There are none at the end. Nothing may be added any more. */
   next(limits: SliceLimits): Promise<Uint8Array>;
 }

@@ -6,7 +6,7 @@ import {
   decodeRecords,
   encodeRecords,
   type KeyVersion,
-  merged,
+  mergeSorted,
 } from '../../backups/index.ts';
 import type { SpillCalls } from './spill-file.ts';
 
@@ -73,7 +73,7 @@ export class SpillSorter {
   sorted(nextLimits: () => SliceLimits): Source {
     this.#endSlice();
     const runs = this.#runs.map(({ from, to }) => recordsIn(this.#blocks(from, to)));
-    return merged([...runs, ...this.#sliceSources()], nextLimits);
+    return mergeSorted([...runs, ...this.#sliceSources()], nextLimits);
   }
 
   async *#blocks(from: number, to: number): AsyncGenerator<Uint8Array, void> {
@@ -101,7 +101,7 @@ export class SpillSorter {
     const limits = { items: SLICE_RECORDS, bytes: this.#halfBytes / BLOCKS };
     const blocks: Uint8Array[] = [];
     let largest = 0;
-    for await (const records of merged(this.#sliceSources(), () => limits)) {
+    for await (const records of mergeSorted(this.#sliceSources(), () => limits)) {
       const block = encodeRecords(records);
       largest = Math.max(largest, block.length);
       if (blocks.push(block) === WRITE_BLOCKS)

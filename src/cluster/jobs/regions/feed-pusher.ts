@@ -12,7 +12,7 @@ import {
   type AcknowledgedPosition,
   encodeCommand,
   type FeedRecord,
-  feedOf,
+  feedIdOf,
   readFeedRecords,
   recordsAfter,
   type Segment,
@@ -65,7 +65,7 @@ export class FeedPusher extends JobBase {
     if (feeds.size === 0) return;
     for (const { id, journal } of this.node.led()) {
       for (const segment of journal.segments()) {
-        const feed = feedOf(segment);
+        const feed = feedIdOf(segment);
         if (feed === undefined || segment.acknowledged === segment.last || !feeds.has(feed))
           continue;
         this.context.runner.begin(`${id} ${feed}`, () => this.#push(id, feed));
@@ -82,7 +82,7 @@ export class FeedPusher extends JobBase {
       const feed = feedsOf(this.node.map).get(feedId);
       const group = this.led(id);
       const segments = [...(group?.journal.segments() ?? [])].filter(
-        (one) => feedOf(one) === feedId && one.acknowledged < one.last,
+        (one) => feedIdOf(one) === feedId && one.acknowledged < one.last,
       );
       if (!feed || !group || segments.length === 0) return;
       const began = clock.monotonic();
@@ -261,7 +261,7 @@ export class FeedPusher extends JobBase {
     }
     for (const { journal } of this.node.led()) {
       for (const segment of journal.segments()) {
-        const feed = feeds.get(feedOf(segment) ?? -1);
+        const feed = feeds.get(feedIdOf(segment) ?? -1);
         if (feed && this.#progressIn(segment).position < segment.last)
           reports.push(reportOf(feed, this.#oldestIn(segment, feed)));
       }

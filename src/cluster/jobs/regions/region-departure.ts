@@ -2,11 +2,11 @@ import { backoffMs } from '../../../base/budgets/index.ts';
 import {
   isDraining,
   isStranded,
+  membershipViewId,
   ownMember,
   recordWith,
   type Table,
   type TableId,
-  viewOf,
 } from '../../../state/controller/index.ts';
 import { drainFeeds, feedsOfTable, reportFor, surveyFeeds } from '../../regions/index.ts';
 import { newUuid } from '../../router/index.ts';
@@ -50,7 +50,7 @@ export class RegionDeparture extends JobBase {
       if (!survey?.isDrained(table)) continue;
       // A peer that has this report does not mistake the deletion for a loss. Its response may show that this is the last copy.
       await Promise.all(feedsOfTable(table).map((feed) => links.send(feed, reportFor(feed))));
-      const view = viewOf(table.replication.members);
+      const view = membershipViewId(table.replication.members);
       const outcome = await controller.command({
         kind: 'replica-drained',
         table: id,

@@ -5,7 +5,7 @@ import {
   type GroupId,
   groupsNeeded,
   isAtRest,
-  mergingOf,
+  nextMergeCommand,
   rebalancingMoves,
   type Weights,
 } from '../../../state/controller/index.ts';
@@ -117,7 +117,8 @@ export class ShardBalancer extends JobBase {
       const name = `${lower.id} ${upper.id}`;
       const since = before.get(name) ?? now;
       this.#coldSince.set(name, since);
-      if (now - since >= this.context.thresholds.mergeAfterMs) command ??= mergingOf(lower, upper);
+      if (now - since >= this.context.thresholds.mergeAfterMs)
+        command ??= nextMergeCommand(lower, upper);
     }
     return command;
   }

@@ -5,10 +5,10 @@ import {
   CONTROLLER_GROUP,
   type GroupId,
   hasTooManySegments,
-  holdersOf,
   isShardAtRest,
   type RollingShard,
   recordWith,
+  replicaNodesOf,
   rollingShards,
 } from '../../../state/controller/index.ts';
 import { JobBase } from '../job-base.ts';
@@ -53,7 +53,7 @@ export class RolloverPlanner extends JobBase {
   #due(): RollingShard[] {
     const { map, clusterClock, record, leadsController } = this.node;
     const controller = recordWith(map.groups, CONTROLLER_GROUP);
-    if (!leadsController && !(controller && holdersOf(controller).includes(record.name))) {
+    if (!leadsController && !(controller && replicaNodesOf(controller).includes(record.name))) {
       this.#known = undefined;
       return [];
     }

@@ -5,7 +5,7 @@ import {
   type GroupId,
   hasExpiredSegments,
   hasLag,
-  isOn,
+  isStreamEnabled,
   isUnsettled,
   recordWith,
   type ShardId,
@@ -85,7 +85,7 @@ export class StreamReconciler extends JobBase {
     await this.context.controller.command({
       kind: 'segments-settled',
       stream: id,
-      isOn: isOn(stream),
+      isOn: isStreamEnabled(stream),
       shards,
       time,
     });
@@ -121,7 +121,7 @@ export class StreamReconciler extends JobBase {
 function isSettled(group: LedGroup, stream: Stream, id: number, epoch: number): boolean {
   const shard = group.shard(id);
   if (shard?.epoch !== epoch || shard.state !== 'serving') return false;
-  return (shard.settings.stream?.id === stream.id) === isOn(stream);
+  return (shard.settings.stream?.id === stream.id) === isStreamEnabled(stream);
 }
 
 const UNSETTLED = new WeakMap<Stream, ReadonlyMap<GroupId, ReadonlySet<ShardId>>>();

@@ -6,8 +6,8 @@ import type { ClusterStatus } from '../report/cluster-status.ts';
 import { type CompactionProgress, isRunning } from '../report/compaction-progress.ts';
 import { json } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
+import type { DiskUsage } from './disk-usage.ts';
 import { type CompactionPlan, clusterRefusal, planOf } from './plan.ts';
-import type { Room } from './room.ts';
 import { type CompactedNode, type CompactedParts, CompactionRun } from './run.ts';
 
 /** `start` may be repeated with its `id`. `cancel` without an `id` concerns any compaction of the node. */
@@ -113,7 +113,7 @@ export class Compactor {
   }
 
   /** Measures the room. `status` has the files of the host's other processes, which change little while this one is compacted. */
-  async #room({ nodes }: ClusterStatus): Promise<Room> {
+  async #room({ nodes }: ClusterStatus): Promise<DiskUsage> {
     const { log, rpc } = this.#parts;
     const { engine, disk } = this.#options;
     const host = nodes.find(({ name }) => name === rpc.self)?.host ?? rpc.self;
@@ -162,7 +162,10 @@ export class Compactor {
     const rival = () => this.#rival();
     const run = new CompactionRun({ ...this.#parts, options, node, self, gauge, rival }, id);
     this.#run = run;
-    events.record('compaction-began', 'this node is being compacted, and others lead meanwhile');
+    events.record(
+      'compaction-began',
+      'this node is being compacted, and transfers its leadership meanwhile',
+    );
     await run.run();
     const { phase, reason, bytesBefore, bytesAfter = bytesBefore } = run.progress;
     const fields = { phase, bytesBefore, bytesAfter };

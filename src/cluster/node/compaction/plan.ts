@@ -1,10 +1,10 @@
 import type { NodeName } from '../../../state/controller/index.ts';
 import type { EngineUsage } from '../../../storage/engine/index.ts';
-import { membersOf, type Quorum, spareIn } from '../quorum/quorum.ts';
+import { faultTolerance, membersOf, type Quorum } from '../quorum/quorum.ts';
 import type { ClusterStatus } from '../report/cluster-status.ts';
 import { isRunning } from '../report/compaction-progress.ts';
 import { quorumsIn } from '../report/tolerance.ts';
-import { fits, needOf, type Room } from './room.ts';
+import { type DiskUsage, hasEnoughSpace, spaceNeedOf } from './disk-usage.ts';
 
 const MIB = 1024 * 1024;
 
@@ -21,9 +21,9 @@ export interface CompactionPlan extends EngineUsage {
 }
 
 /** The room is judged only when nothing is left to delete, which a compaction waits for before it writes anything. */
-export function planOf(self: NodeName, room: Room, isDeleting: boolean): CompactionPlan {
+export function planOf(self: NodeName, room: DiskUsage, isDeleting: boolean): CompactionPlan {
   const { usedBytes = 0, reusableBytes = 0 } = room.engine ?? {};
-  const need = needOf(room);
+  const need = spaceNeedOf(room);
   const { neededBytes, freeBytes } = need;
   const [needed, free] = [Math.ceil(neededBytes / MIB), Math.floor(freeBytes / MIB)];
   const where = need.of ? ` on the file system of its ${need.of}` : '';
@@ -34,7 +34,7 @@ export function planOf(self: NodeName, room: Room, isDeleting: boolean): Compact
     freeBytes: Number.isFinite(freeBytes) ? freeBytes : null,
     isDeleting,
     refusal:
-      fits(need) || isDeleting
+      hasEnoughSpace(need) || isDeleting
         ? undefined
         : `node ${self} needs ${needed} MiB of free space${where}, and has ${free} MiB`,
   };
@@ -60,12 +60,12 @@ function groupRefusal(
   if (broken !== undefined) return `the replica of group ${id} on ${self} does not work: ${broken}`;
   const refusal = (reason: string) => `group ${id} could not lose node ${self}: ${reason}`;
   const missing = membersOf(quorum, false).filter((node) => node !== self);
-  if (missing.length > 0 && spareIn(quorum, [self]) < 0)
+  if (missing.length > 0 && faultTolerance(quorum, [self]) < 0)
     return refusal(`its replica on ${missing.join(', ')} is down, far behind or without room`);
   if (leader === '') return refusal('it has no leader');
   if (changing) return refusal('its members are changing');
   const [cut] = quorum.cuts ?? [];
-  return cut && spareIn(quorum, [self]) < 0
+  return cut && faultTolerance(quorum, [self]) < 0
     ? refusal(`${cut[0]} has no connection to ${cut[1]}`)
     : undefined;
 }

@@ -7,10 +7,10 @@ import type { Leaders } from '../hosting/leaders.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { NodeOptions } from '../options.ts';
 import type { CompactionPhase, CompactionProgress } from '../report/compaction-progress.ts';
-import { Deletions } from './deletions.ts';
+import { DeletionBarrier } from './deletion-barrier.ts';
+import { copiesFirst, type DiskUsage, fitsErasure, reservedBytes } from './disk-usage.ts';
 import { planOf } from './plan.ts';
-import { copiesFirst, fitsErasure, keptBytes, type Room } from './room.ts';
-import { Waits } from './waits.ts';
+import { CompactionWaits } from './waits.ts';
 
 /** The log may have to wait for the disk while one step of the copy is synced. */
 const STEP = { items: 1, bytes: 2 * 1024 * 1024 };
@@ -46,7 +46,7 @@ export interface RunOptions extends CompactedParts {
   readonly rival: () => Promise<string | undefined>;
 }
 
-type Gauge = () => Promise<Room>;
+type Gauge = () => Promise<DiskUsage>;
 
 /** An expected end of a compaction before it is done. */
 class Ended extends Error {
@@ -63,8 +63,8 @@ class Ended extends Error {
  */
 export class CompactionRun {
   readonly #parts: RunOptions;
-  readonly #waits: Waits;
-  readonly #deletions: Deletions;
+  readonly #waits: CompactionWaits;
+  readonly #deletions: DeletionBarrier;
   #progress: CompactionProgress;
   #cancelledFor: string | undefined;
 
@@ -72,11 +72,11 @@ export class CompactionRun {
     const { options, replicas, node } = parts;
     const { clock } = options;
     const report = (reason: string) => this.#report(this.#progress.phase, { reason });
-    const waits = new Waits({ clock, replicas, check: () => this.#check(), report });
+    const waits = new CompactionWaits({ clock, replicas, check: () => this.#check(), report });
     const newestMap = () => this.#newestMap();
     this.#parts = parts;
     this.#waits = waits;
-    this.#deletions = new Deletions({ ...parts, clock, waits, map: node.map, newestMap });
+    this.#deletions = new DeletionBarrier({ ...parts, clock, waits, map: node.map, newestMap });
     this.#progress = { id, phase: 'handing-over', bytesBefore: this.#fileBytes };
   }
 
@@ -173,7 +173,7 @@ export class CompactionRun {
     const { options, states } = this.#parts;
     for (let isVerified = false; ; ) {
       const room = await gauge();
-      this.#assertRoom((room.engine ?? room).freeBytes >= keptBytes(room));
+      this.#assertRoom((room.engine ?? room).freeBytes >= reservedBytes(room));
       this.#check();
       if (isVerified) return;
       const { phase, share, bytes, next } = await copy.step(options.background.sliceOf(STEP).bytes);

@@ -6,7 +6,7 @@ import type { Replicas } from '../hosting/replicas.ts';
 /** Names what a compaction waits for, in one line for the operator. Undefined: nothing. */
 export type Obstacle = () => Promise<string | undefined> | string | undefined;
 
-export interface WaitsOptions {
+export interface CompactionWaitsOptions {
   readonly clock: Clock;
   readonly replicas: Replicas;
   /** Throws if the compaction must end. */
@@ -15,10 +15,10 @@ export interface WaitsOptions {
 }
 
 /** The waits of a compaction. None has a timeout: the operator sees the reason, and decides how long is too long. */
-export class Waits {
-  readonly #options: WaitsOptions;
+export class CompactionWaits {
+  readonly #options: CompactionWaitsOptions;
 
-  constructor(options: WaitsOptions) {
+  constructor(options: CompactionWaitsOptions) {
     this.#options = options;
   }
 

@@ -90,10 +90,11 @@ function isUrgent(before: ClusterMap, after: ClusterMap): boolean {
     rightsOf: (record: R) => unknown,
   ) => {
     const { changed, gone } = recordChanges(old, next);
-    const textOf = (record: R | undefined) =>
+    const comparableJson = (record: R | undefined) =>
       record && JSON.stringify([record.status, rightsOf(record)]);
     return (
-      gone.length > 0 || changed.some((one) => textOf(one) !== textOf(recordWith(old, one.id)))
+      gone.length > 0 ||
+      changed.some((one) => comparableJson(one) !== comparableJson(recordWith(old, one.id)))
     );
   };
   return (

@@ -26,8 +26,8 @@ const WITHDRAW: PeerService<AttemptId, boolean> = {
   request: json(),
   response: BOOLEAN,
 };
-/** A reply may follow the laps of its request, each of which begins with this byte. No reply has it as its number. */
-const LAP = 255;
+/** A reply may follow the spans of its request, each of which begins with this byte. No reply has it as its number. */
+const SPAN = 255;
 const NO_LEADER: GroupReply = { kind: 'not-leader', leader: '' };
 
 /**
@@ -44,8 +44,8 @@ export class GroupRequests {
       const trace = new Trace(clock);
       this.#handle(readGroupRequest(payload), trace, (reply) =>
         respond((writer) => {
-          for (let lap = trace.last; lap; lap = lap.before)
-            writer.u8(LAP).text(lap.step).varint(Math.floor(lap.ms));
+          for (let span = trace.last; span; span = span.before)
+            writer.u8(SPAN).text(span.step).varint(Math.floor(span.ms));
           writeGroupReply(writer, reply);
         }),
       );
@@ -82,7 +82,7 @@ export class GroupRequests {
         else if (reply === 'congested') resolve({ kind: 'overloaded', reason: 'network' });
         else if (reply === 'too-large') resolve({ kind: 'overloaded', isTooLarge: true });
         else resolve(reply ? readReply(reply, node, trace) : { kind: 'unknown' });
-        trace?.lap(typeof reply === 'object' ? 'answer' : 'silence', node);
+        trace?.endSpan(typeof reply === 'object' ? 'answer' : 'silence', node);
       });
     });
   }
@@ -95,14 +95,14 @@ export class GroupRequests {
 
 function readReply(reader: ByteReader, node: NodeName, trace: Trace | undefined): GroupReply {
   let code = reader.u8();
-  const hasLaps = code === LAP;
-  for (; code === LAP; code = reader.u8()) {
+  const hasSpans = code === SPAN;
+  for (; code === SPAN; code = reader.u8()) {
     const [step, ms] = [reader.text(), reader.varint()];
     // A later release may have more steps.
     if (step in STEPS) trace?.add(step as Step, ms, node);
   }
   const reply = readGroupReply(reader, code);
-  // A node that sends no laps still says when a request has waited in vain.
-  if (reply.kind === 'locked' && !hasLaps) trace?.lap('lock', node);
+  // A node that sends no spans still says when a request has waited in vain.
+  if (reply.kind === 'locked' && !hasSpans) trace?.endSpan('lock', node);
   return reply;
 }

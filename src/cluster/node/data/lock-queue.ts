@@ -1,4 +1,4 @@
-import { nameOf } from '../../../base/bytes/index.ts';
+import { toLatin1 } from '../../../base/bytes/index.ts';
 import type { Trace } from '../../../base/monitor/index.ts';
 import type { Buggify, Clock, Timer } from '../../../base/ports/index.ts';
 import { LOCK_QUEUE_MS } from '../../../base/timing/index.ts';
@@ -119,13 +119,13 @@ export class LockQueue {
 
   /** Queues a single write that is blocked by a lock. The command's bytes belong to the log. */
   write(command: Uint8Array, write: WriteCommand, reply: Reply, trace?: Trace): void {
-    this.#enqueue(this.#waiter(command, [nameOf(write.key)], write, reply, trace));
+    this.#enqueue(this.#waiter(command, [toLatin1(write.key)], write, reply, trace));
   }
 
   /** Proposes the command when its items are free and no older transaction waits for them. Takes ownership of its bytes. */
   prepare(command: Uint8Array, prepare: PrepareCommand, reply: Reply, trace?: Trace): void {
     this.#age = Math.max(this.#age, prepare.attempt.age);
-    const names = prepare.items.map(({ key }) => nameOf(key));
+    const names = prepare.items.map(({ key }) => toLatin1(key));
     const waiter = this.#waiter(command, names, prepare, reply, trace);
     if (prepare.givesUp || (!this.#isWanted(names) && this.#isFree(waiter)))
       this.#propose(waiter, command);
@@ -258,7 +258,7 @@ export class LockQueue {
     for (const waiter of this.#writes.splice(0)) {
       if (waiter.prepare && this.#overdueRouters.has(waiter.prepare.attempt.router)) {
         this.#bytes -= waiter.bytes;
-        waiter.trace?.lap('lock');
+        waiter.trace?.endSpan('lock');
         waiter.reply({ kind: 'locked' });
       } else this.#writes.push(waiter);
     }
@@ -285,7 +285,7 @@ export class LockQueue {
       this.#wakeAt(since + LOCK_QUEUE_MS);
       return true;
     }
-    trace?.lap('lock');
+    trace?.endSpan('lock');
     if (replica.isClosed) reply({ kind: 'not-leader', leader: '' });
     else if (isLate) reply({ kind: 'locked' });
     else go();

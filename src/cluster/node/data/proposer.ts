@@ -1,5 +1,5 @@
 import { readU32 } from '../../../base/bytes/index.ts';
-import { LAP_MIN_MS, type Trace } from '../../../base/monitor/index.ts';
+import { SPAN_MIN_MS, type Trace } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import type { GroupId, NodeName } from '../../../state/controller/index.ts';
 import {
@@ -22,7 +22,7 @@ import type { Backlogs } from './backlogs.ts';
 import { CutGate } from './cut-gate.ts';
 import type { Reply } from './lock-queue.ts';
 import { ShardBackpressure } from './shard-backpressure.ts';
-import { Withdrawals } from './withdrawals.ts';
+import { WithdrawnCommands } from './withdrawals.ts';
 import { type WaitingBudget, WriteScheduler } from './write-scheduler.ts';
 
 /**
@@ -66,7 +66,7 @@ export interface ProposerOptions {
 /** Admits commands to the logs of the groups that this node leads, by the work, memory and disk space that they cause (Q1). */
 export class Proposer {
   readonly resharding: ShardBackpressure;
-  readonly withdrawals: Withdrawals;
+  readonly withdrawals: WithdrawnCommands;
   readonly #options: ProposerOptions;
   readonly #budget: WaitingBudget;
   readonly #estimator = new WorkEstimator();
@@ -77,7 +77,7 @@ export class Proposer {
   constructor(options: ProposerOptions) {
     this.#options = options;
     this.resharding = new ShardBackpressure(options.clock);
-    this.withdrawals = new Withdrawals(options.clock);
+    this.withdrawals = new WithdrawnCommands(options.clock);
     this.#gate = new CutGate(options.clock);
     this.#budget = { freeBytes: options.waitingBytes };
   }
@@ -102,7 +102,7 @@ export class Proposer {
     const estimator = this.#estimator;
     let work = 0;
     const refuseQueued: Reply = (refusal) => {
-      trace?.lap('write-queue');
+      trace?.endSpan('write-queue');
       reply(refusal);
     };
     this.#schedulerOf(held.replica).submit(queue, {
@@ -117,7 +117,7 @@ export class Proposer {
         return work;
       },
       propose: (done) => {
-        trace?.lap('write-queue');
+        trace?.endSpan('write-queue');
         estimator.count(items, bytes.length, 1);
         const settle: Reply = (result) => {
           if (trace) this.#lapLog(trace);
@@ -165,7 +165,7 @@ export class Proposer {
 
   #lapLog(trace: Trace): void {
     const ms = this.#options.clock.monotonic() - trace.since;
-    const diskMs = ms < LAP_MIN_MS ? 0 : this.#options.stalledMs(trace.since);
+    const diskMs = ms < SPAN_MIN_MS ? 0 : this.#options.stalledMs(trace.since);
     trace.add('disk-write', diskMs);
     trace.add('log', ms - diskMs);
   }

@@ -85,7 +85,7 @@ export class QueryRunner {
       }
       const outcome = machine.query(query, replica.state);
       // A single item is not worth reading the clock.
-      if (queue === this.#slices) trace?.lap('read');
+      if (queue === this.#slices) trace?.endSpan('read');
       if (outcome === 'more') this.#soon(read);
       else if (outcome.kind !== 'blocked') reply(outcome);
       else whileBlocked(this.#clock, outcome, again, reply);
@@ -135,10 +135,10 @@ export class QueryRunner {
       run();
       return;
     }
-    trace?.lap('read');
+    trace?.endSpan('read');
     const lists = machine.query(ahead, state)[Symbol.iterator]();
     const fetched = () => {
-      trace?.lap('disk-read');
+      trace?.endSpan('disk-read');
       next();
     };
     const next = (): void => {
@@ -201,7 +201,7 @@ export class QueryRunner {
       return;
     }
     replica.confirmRead((confirmed) => {
-      trace?.lap('confirmation');
+      trace?.endSpan('confirmation');
       if (confirmed) this.#caughtUp.set(replica, true);
       if (confirmed || (!consistent && this.#isLeftAlone(replica))) read();
       else reply(this.#notLeader(replica));

@@ -1,6 +1,6 @@
 import { FairQueue } from '../../../base/collections/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
-import type { Work } from '../../../storage/engine/index.ts';
+import type { WorkCounter } from '../../../storage/engine/index.ts';
 
 /**
  * Bounds the reads of one turn of the event loop, however many requests there are (E9). Reads run at once until they have done a certain
@@ -9,24 +9,24 @@ import type { Work } from '../../../storage/engine/index.ts';
 export class ReadQueue {
   readonly #clock: Clock;
   readonly #unitsMax: number;
-  readonly #waiting = new FairQueue<{ readonly work: Work; readonly read: () => void }>();
+  readonly #waiting = new FairQueue<{ readonly work: WorkCounter; readonly read: () => void }>();
   /** The work since the last pause. It may be of several turns, which saves a callback at the end of each. */
   #units = 0;
   #isPaused = false;
 
-  /** `unitsMax` is in the units of `Work`. */
+  /** `unitsMax` is in the units of `WorkCounter`. */
   constructor(clock: Clock, unitsMax: number) {
     this.#clock = clock;
     this.#unitsMax = unitsMax;
   }
 
   /** `work` is the counter that the read advances. */
-  run(table: number, work: Work, read: () => void): void {
+  run(table: number, work: WorkCounter, read: () => void): void {
     if (this.#isPaused) this.#waiting.push(table, { work, read });
     else this.#read(work, read);
   }
 
-  #read(work: Work, read: () => void): void {
+  #read(work: WorkCounter, read: () => void): void {
     const before = work.units;
     read();
     this.#units += work.units - before;

@@ -3,7 +3,7 @@ import { REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import type { AttemptId, DataCommand } from '../../../state/store/index.ts';
 
 /** The commands that their routers have withdrawn. A leader does not propose them, in whichever of its queues they have waited (S11). */
-export class Withdrawals {
+export class WithdrawnCommands {
   readonly #clock: Clock;
   /** When each was withdrawn, oldest first. */
   readonly #times = new Map<string, number>();

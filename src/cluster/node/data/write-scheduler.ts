@@ -2,7 +2,7 @@ import { FairQueue } from '../../../base/collections/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import { WRITE_QUEUE_MS } from '../../../base/timing/index.ts';
-import type { Work } from '../../../storage/engine/index.ts';
+import type { WorkCounter } from '../../../storage/engine/index.ts';
 import { WINDOW_MAX, WorkWindow } from './work-window.ts';
 
 /** A table may always have this much in flight, so that a quiet one does not wait for a turn. */
@@ -43,7 +43,7 @@ interface Waiting {
 /** The part of `Replica` that reports its capacity. */
 export interface Capacity {
   readonly isCongested: boolean;
-  readonly state: { readonly isNearlyFull: boolean; readonly work: Pick<Work, 'restMs'> };
+  readonly state: { readonly isNearlyFull: boolean; readonly work: Pick<WorkCounter, 'restMs'> };
 }
 
 /** The memory for waiting writes, which all groups of a node share. */

@@ -3,9 +3,9 @@ import type { Clock } from '../../../base/ports/index.ts';
 import {
   type GroupId,
   type GroupRecord,
-  holdersOf,
   type NodeName,
   recordChanges,
+  replicaNodesOf,
 } from '../../../state/controller/index.ts';
 import type { Peers } from '../../wire/index.ts';
 import { reachesMajority } from '../hosting/majority.ts';
@@ -101,13 +101,13 @@ export class MajorityEvents {
     for (const id of gone) this.#lacking.delete(id);
     for (const group of changed) {
       const isLacking =
-        !holdersOf(group).every(reaches) &&
+        !replicaNodesOf(group).every(reaches) &&
         reachesMajority(this.#options, group, reaches) === false;
       if (isLacking) this.#lacking.set(group.id, group);
       else this.#lacking.delete(group.id);
     }
     const ids = [...this.#lacking.keys()].sort((a, b) => a - b);
-    const holders = new Set([...this.#lacking.values()].flatMap(holdersOf));
+    const holders = new Set([...this.#lacking.values()].flatMap(replicaNodesOf));
     const missed = [...holders].filter((name) => !reaches(name)).sort();
     this.#lost = ids.length > 0 ? { groups: ids, key: ids.join(), nodes: missed } : undefined;
   }

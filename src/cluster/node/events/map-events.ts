@@ -65,7 +65,7 @@ function* memberChanges(before: ClusterMap, after: ClusterMap): Iterable<Change>
     else if (old.incarnation !== incarnation)
       yield [
         'member-replaced',
-        `${name} has taken the place of its former self, with an empty data directory`,
+        `${name} has been replaced by a node of the same name, with an empty data directory`,
       ];
     else if (draining && !old.draining) yield ['member-draining', `${name} is being drained`];
     else if (!draining && old.draining)

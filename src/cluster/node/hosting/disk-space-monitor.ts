@@ -2,9 +2,9 @@ import { DiskError } from '../../../base/ports/index.ts';
 import {
   type ClusterMap,
   type GroupId,
-  holdersOf,
   type NodeName,
   recordWith,
+  replicaNodesOf,
 } from '../../../state/controller/index.ts';
 import type { StreamSettings } from '../../../state/store/index.ts';
 import type { ReplicaStates } from '../../../storage/engine/index.ts';
@@ -13,7 +13,7 @@ import type { DiskState, Peers } from '../../wire/index.ts';
 import { namesIn, nodesByName } from '../lists/node-lists.ts';
 import type { NodeOptions } from '../options.ts';
 import { replicasOn } from '../records/roster.ts';
-import { BacklogRoom } from './backlog-room.ts';
+import { BacklogQuota } from './backlog-quota.ts';
 import type { DataReplica, Replicas } from './replicas.ts';
 import { FullStreams } from './stream-space.ts';
 
@@ -56,7 +56,7 @@ export class DiskSpaceMonitor {
   #fullTicks = 0;
   #peersLowOnSpace: readonly NodeName[] = [];
   #followed: { readonly names: object; readonly version: number } | undefined;
-  readonly #backlogRoom = new BacklogRoom();
+  readonly #backlogRoom = new BacklogQuota();
   readonly #streams: FullStreams;
   /** With `--stream-size`, the records of streams give way like those of archives, and count as backlog. */
   readonly #mayTrimStreams: boolean;
@@ -130,7 +130,7 @@ export class DiskSpaceMonitor {
     if (isDelete) return hasOldImages && full !== undefined && isFullOn(full);
     const record = recordWith(this.#options.replicas.roster.groups, group);
     if (full !== undefined || !record) return false;
-    return holdersOf(record).some((name) => isFullOn(name) && !this.isFullOn(name));
+    return replicaNodesOf(record).some((name) => isFullOn(name) && !this.isFullOn(name));
   }
 
   /** The smallest disk among the group's members that are connected bounds its backlog, since every replica has all records (P6). */
@@ -138,7 +138,7 @@ export class DiskSpaceMonitor {
     const { node, replicas, peers } = this.#options;
     let bound = { bytes: this.#roomBytes, node: node.identity.name };
     const record = recordWith(replicas.roster.groups, group);
-    for (const name of record ? holdersOf(record) : []) {
+    for (const name of record ? replicaNodesOf(record) : []) {
       // A peer that has just connected may have said only that its disk is full.
       const bytes =
         peers.journalRoom(name)?.backlogBytes ??

@@ -245,7 +245,7 @@ export class Health {
 
   #loopTrouble(now: number, lateMs: number): string | undefined {
     if (lateMs < SHORT_STALL_MS) return undefined;
-    const stall = `the event loop stood still for ${Math.round(lateMs)} ms`;
+    const stall = `the event loop was blocked for ${Math.round(lateMs)} ms`;
     if (lateMs >= LOOP_STALL_MS) return stall;
     this.#shortStalls = this.#shortStalls.filter(({ at }) => now - at < PROBATION_MS);
     this.#shortStalls.push({ at: now, ms: lateMs });

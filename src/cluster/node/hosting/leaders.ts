@@ -172,7 +172,7 @@ export class Leaders {
     const options = { fields: { kind }, subject };
     if (isSick)
       events.record('node-sick', `this node is sick, since its fault persists: ${reason}`, options);
-    else events.record('node-unfit', `others shall lead for a while: ${reason}`, options);
+    else events.record('node-unfit', `transferring leadership for a while: ${reason}`, options);
   }
 
   get #isAside(): boolean {

@@ -1,8 +1,17 @@
 import { ELECTION_TICKS } from '../../../base/timing/index.ts';
 import type { Member } from '../../../raft/index.ts';
-import { type GroupRecord, holdersOf, type NodeName } from '../../../state/controller/index.ts';
+import {
+  type GroupRecord,
+  type NodeName,
+  replicaNodesOf,
+} from '../../../state/controller/index.ts';
 import type { Replica } from '../../group/index.ts';
-import { OVERDUE_MS, spareIn, spareVoters, type Voter } from '../quorum/quorum.ts';
+import {
+  faultTolerance,
+  OVERDUE_MS,
+  toleratedVoterFailures,
+  type Voter,
+} from '../quorum/quorum.ts';
 import type { DiskSpaceMonitor } from './disk-space-monitor.ts';
 import type { Replicas } from './replicas.ts';
 
@@ -35,15 +44,16 @@ export function reachesMajority(
     return node !== undefined && reaches(node);
   };
   const halves = replica ? halvesOf(replica) : [];
-  if (halves.length > 0) return halves.every((voters) => spareVoters(voters, isReached) >= 0);
-  return holdersOf(group).some((name) => name !== self && reaches(name)) ? undefined : false;
+  if (halves.length > 0)
+    return halves.every((voters) => toleratedVoterFailures(voters, isReached) >= 0);
+  return replicaNodesOf(group).some((name) => name !== self && reaches(name)) ? undefined : false;
 }
 
 /**
  * How many further hosts these groups can lose, as far as the node `self` knows without asking others. Only a leader knows which voters
  * keep up, and each node knows only its own links, so that the doctor's number is the lowest one of all nodes (O8).
  */
-export function hostsToSpare(
+export function localFaultTolerance(
   { self, replicas, diskSpace, lostDirectory }: Witness,
   groups: readonly GroupRecord[],
   reaches: Reaches,
@@ -57,7 +67,7 @@ export function hostsToSpare(
       reaches(node) && !diskSpace.isFullOn(node) && !(isUnable && node === self);
     const planned = group.replicas.map(({ node }) => ({ node, counts: works(node) }));
     const present = replica ? voterSetsOf(replicas, replica, works) : [];
-    hosts = Math.min(hosts, spareIn({ sets: [planned, ...present], isCertain: true }));
+    hosts = Math.min(hosts, faultTolerance({ sets: [planned, ...present], isCertain: true }));
   }
   return Math.max(0, hosts);
 }

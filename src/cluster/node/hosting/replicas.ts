@@ -29,10 +29,10 @@ import { type Lineage, quarantineForgotten } from '../records/lineage.ts';
 import { causeText, type QuarantineRecord, quarantineText } from '../records/quarantine.ts';
 import {
   EMPTY_ROSTER,
-  isFollowed,
+  isSuperseded,
   type Roster,
   RosterFile,
-  recordOn,
+  replicaRecordOn,
   replicasOn,
   rosterOf,
 } from '../records/roster.ts';
@@ -246,7 +246,7 @@ export class Replicas {
     const rankOf = ({ id, replicas }: GroupRecord) =>
       id === CONTROLLER_GROUP ? 2 : Number(replicas[0]?.node !== this.#options.self);
     const groups = this.#roster.groups
-      .filter((group) => recordOn(group, this.#options.self))
+      .filter((group) => replicaRecordOn(group, this.#options.self))
       .sort((a, b) => rankOf(a) - rankOf(b));
     const logs = await this.#readLogs(replicasOn(this.#roster, this.#options.self));
     let pausedAt = clock.monotonic();
@@ -355,7 +355,7 @@ export class Replicas {
     return !!(
       this.get(id) ??
       this.#broken.get(id) ??
-      (group && recordOn(group, this.#options.self))
+      (group && replicaRecordOn(group, this.#options.self))
     );
   }
 
@@ -363,7 +363,7 @@ export class Replicas {
   async #follow(id: GroupId, { groups }: Roster): Promise<void> {
     const held = this.get(id) ?? this.#broken.get(id)?.replica;
     const group = recordWith(groups, id);
-    const own = group && recordOn(group, this.#options.self);
+    const own = group && replicaRecordOn(group, this.#options.self);
     // The node was replaced and is about to exit. Its data stays as it is.
     if (own && own.incarnation !== this.#options.incarnation && this.#isRemoved) return;
     if (held && own?.replica !== held.id && !this.#isUncertain) {
@@ -385,7 +385,7 @@ export class Replicas {
     const { host, states, recovered, self } = this.#options;
     const own = new Set(replicasOn(roster, self));
     const isGone = (replica: ReplicaId) =>
-      isNewest || (!this.#isUncertain && isFollowed(roster, replica));
+      isNewest || (!this.#isUncertain && isSuperseded(roster, replica));
     const others = [...recovered.keys(), ...states.replicas()].filter((one) => !own.has(one));
     this.#hasOthers = others.some((replica) => !isGone(replica));
     for (const replica of new Set(others)) {
@@ -427,7 +427,7 @@ export class Replicas {
   async #openGroup(group: GroupRecord, logs?: ReadonlyMap<ReplicaId, RecoveredLog>): Promise<void> {
     const { host, schedule, onBroken, states, recovered, self, incarnation, limits } =
       this.#options;
-    const mine = recordOn(group, self);
+    const mine = replicaRecordOn(group, self);
     if (!mine || (this.#isUncertain && !recovered.has(mine.replica))) return;
     if (mine.incarnation !== incarnation) {
       if (this.#isRemoved) return;

@@ -1,7 +1,7 @@
 import { REPORTED_STREAMS_MAX, type StreamSpace } from '../../../base/monitor/index.ts';
 import {
   type ClusterMap,
-  isOn,
+  isStreamEnabled,
   type NodeName,
   recordWith,
 } from '../../../state/controller/index.ts';
@@ -46,7 +46,7 @@ export function streamUses(
   // This spares most ticks the visit of all segments.
   if (allBytes < used * HEADROOM * poolBytes) return [];
   // A stream without records must be refused in time, too. Otherwise each new one would take what it can write in a tick.
-  const sizes = new Map(streams.filter(isOn).map(({ id }) => [id, 0]));
+  const sizes = new Map(streams.filter(isStreamEnabled).map(({ id }) => [id, 0]));
   for (const journal of journals) {
     for (const segment of journal.segments()) {
       const { kind, id } = consumerOf(segment);
@@ -124,7 +124,7 @@ export class FullStreams {
     const added = full.filter(({ stream }) => !before.has(stream));
     for (const { stream: id } of added) {
       const stream = recordWith(map().streams ?? [], id);
-      if (isDiskFull || !stream || !isOn(stream)) continue;
+      if (isDiskFull || !stream || !isStreamEnabled(stream)) continue;
       const table = stream.tableName;
       const message = `writes to ${table} are refused, since the disk of node ${node.identity.name} has no more room for the records of its stream`;
       node.monitor.events.record('stream-full', message, {
@@ -142,7 +142,10 @@ export class FullStreams {
     const all = uses.flatMap(({ stream, ...sizes }): StreamSpace[] => {
       const record = recordWith(map().streams ?? [], stream);
       if (!record || sizes.allBytes === 0) return [];
-      const flags = { ...(!isOn(record) && { isDisabled: true }), ...(mayTrim && { mayTrim }) };
+      const flags = {
+        ...(!isStreamEnabled(record) && { isDisabled: true }),
+        ...(mayTrim && { mayTrim }),
+      };
       return [{ table: record.tableName, ...sizes, ...flags }];
     });
     const kinds = Map.groupBy(all, ({ isDisabled }) => isDisabled);

@@ -10,15 +10,15 @@ import {
   type Claim,
   type Hello,
   NO_CLUSTER,
+  type ObservedProgress,
   type PeerAddress,
   type PeerRejection,
   type Progress,
   SMALL_CLUSTER_NODES,
-  type Witnessed,
 } from '../../wire/index.ts';
 import { type ClusterRecord, randomId } from '../records/identity.ts';
 import type { Roster } from '../records/roster.ts';
-import type { Newcomer } from './newcomer.ts';
+import type { ClusterDiscovery } from './cluster-discovery.ts';
 
 export interface FormationOptions {
   readonly self: Pick<NodeRecord, 'name' | 'incarnation' | 'http' | 'peer' | 'zone'>;
@@ -29,14 +29,14 @@ export interface FormationOptions {
   /** See `ClusterRecord`. It is part of the list's hash, so that nodes which disagree, or do not know it, form no cluster. */
   readonly replicas?: ReplicationFactor | undefined;
   /** Set for an empty node whose options leave it open whether there is a cluster. */
-  readonly newcomer?: Newcomer | undefined;
+  readonly newcomer?: ClusterDiscovery | undefined;
   /** Answers an empty node that wants to take the place of the member of its name. */
   readonly onClaim: (hello: Hello, claim: Claim) => PeerRejection;
   readonly random: Random;
   /** See `Hello`. */
   readonly levels: readonly [FeatureLevel, FeatureLevel];
   readonly progress: () => Progress;
-  readonly witnessed: () => readonly Witnessed[];
+  readonly witnessed: () => readonly ObservedProgress[];
   /** The nodes of the cluster, and those that were removed. Empty before there is a cluster. */
   readonly roster: () => Roster;
   readonly persist: (record: ClusterRecord) => Promise<void>;
@@ -59,7 +59,7 @@ export interface FormationOptions {
  *
  * The first node of the list waits for the hellos of all others. All of them must be empty and started with the same list. Then it writes a
  * record with a random cluster id and the incarnations of all nodes. It sends the record to each of them. In case it fails, every node that
- * has the record passes it on to one that still lacks it, about once a second. A {@link Newcomer} forms a cluster only if the nodes of
+ * has the record passes it on to one that still lacks it, about once a second. A {@link ClusterDiscovery} forms a cluster only if the nodes of
  * `--join` are empty, too.
  *
  * Afterwards the controller's map says which nodes belong to the cluster. A data directory with another incarnation under the name of one
@@ -96,7 +96,7 @@ export class Formation {
   }
 
   /** Undefined once the node belongs to a cluster. */
-  get newcomer(): Newcomer | undefined {
+  get newcomer(): ClusterDiscovery | undefined {
     return this.#record ? undefined : this.#options.newcomer;
   }
 
@@ -130,7 +130,7 @@ export class Formation {
 
   /** Decides whether a peer may connect. */
   onHello(hello: Hello): PeerRejection | undefined {
-    return this.#record ? this.#judge(hello, this.#record) : this.#meet(hello);
+    return this.#record ? this.#checkMember(hello, this.#record) : this.#meet(hello);
   }
 
   /** Called when the connection to a peer is up, after its hello was accepted. */
@@ -204,7 +204,7 @@ export class Formation {
     this.#options.onFormed(record);
   }
 
-  #judge(hello: Hello, { clusterId }: ClusterRecord): PeerRejection | undefined {
+  #checkMember(hello: Hello, { clusterId }: ClusterRecord): PeerRejection | undefined {
     const { name, incarnation } = hello;
     const isNew = hello.clusterId === NO_CLUSTER;
     if (!isNew && hello.clusterId !== clusterId) {
@@ -219,7 +219,7 @@ export class Formation {
       if (isNew && hello.claim) return this.#options.onClaim(hello, hello.claim);
       return no(
         `cluster ${clusterId} is formed already, and node ${name} of it had another data ` +
-          'directory: one that was emptied or replaced can not take its place. Check the mount. If the data is lost, ' +
+          'directory: one that was emptied or replaced cannot take its place. Check the mount. If the data is lost, ' +
           `start it with --replace-self, or remove that node (flotilla nodes remove ${nameAlone(nodes, name)}) and let it join (--join)`,
       );
     }

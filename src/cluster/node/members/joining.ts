@@ -3,14 +3,14 @@ import { type Clock, wait } from '../../../base/ports/index.ts';
 import {
   type ClusterMap,
   type ControllerRequest,
-  controllersOf,
+  controllerNodesOf,
   type NodeName,
   type NodeRecord,
 } from '../../../state/controller/index.ts';
 import { callsOfRound, type Peers } from '../../wire/index.ts';
 import type { ControllerRequests } from '../controller/controller-requests.ts';
 import { addressesIn } from '../lists/node-lists.ts';
-import type { Newcomer } from './newcomer.ts';
+import type { ClusterDiscovery } from './cluster-discovery.ts';
 
 const TIMEOUT_MS = 4_000;
 /**
@@ -37,7 +37,7 @@ export interface JoiningOptions {
   /** Called if the cluster does not accept this node, with the reason in one line. */
   readonly refuse: (reason: string, isRemoved?: boolean) => void;
   /** Set for a node that waits if it is not accepted. */
-  readonly newcomer?: Pick<Newcomer, 'note' | 'obstacle'> | undefined;
+  readonly newcomer?: Pick<ClusterDiscovery, 'note' | 'obstacle'> | undefined;
   readonly notice: (message: string) => void;
   /** The default is `notice`. */
   readonly warn?: ((message: string) => void) | undefined;
@@ -75,7 +75,7 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
         notice(`waits for ${missed.join(', ')} to be let in`);
       else if (turn % TURNS_OF_A_WARNING === TURNS_OF_A_ROUND && tooLow) warn(tooLow);
     }
-    const candidates = map ? controllersOf(map) : peers.up();
+    const candidates = map ? controllerNodesOf(map) : peers.up();
     const node = leader ?? candidates[turn % candidates.length];
     leader = undefined;
     if (node !== undefined) {

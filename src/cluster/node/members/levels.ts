@@ -3,7 +3,7 @@ import { type Clock, type Disk, wait } from '../../../base/ports/index.ts';
 import { LINK_TIMEOUT_MS } from '../../../base/timing/index.ts';
 import { type Hello, newestLevelOf, type PeerRejection } from '../../wire/index.ts';
 import type { NodeOptions } from '../options.ts';
-import { type Identity, levelOf, whereThereIsRoom, writeIdentity } from '../records/identity.ts';
+import { type Identity, levelOf, refusingFullDisk, writeIdentity } from '../records/identity.ts';
 import { StartError } from '../records/start-error.ts';
 import { BOOLEAN, VARINT } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';
@@ -42,7 +42,7 @@ type LevelsOptions = Pick<NodeOptions, 'disk' | 'identity' | 'maxLevel' | 'refus
 export class Levels {
   readonly #disk: Disk;
   readonly #max: FeatureLevel;
-  readonly #letGo: (judge: (hello: Hello) => PeerRejection | undefined) => void;
+  readonly #letGo: (checkPeer: (hello: Hello) => PeerRejection | undefined) => void;
   readonly #refuse: (reason: string) => void;
   /** Undefined if the directory had no cluster at the start. */
   readonly #clusterId: string | undefined;
@@ -53,13 +53,13 @@ export class Levels {
   #writing: Promise<unknown> = Promise.resolve();
 
   /**
-   * `letGo` is called when this node has recorded a higher level. It must close the connections to nodes that `judge` refuses now, because
+   * `letGo` is called when this node has recorded a higher level. It must close the connections to nodes that `checkPeer` refuses now, because
    * a node that was accepted before could still ask to join the cluster.
    */
   constructor(
     { disk, identity, maxLevel = NEWEST_LEVEL, refuse }: LevelsOptions,
     clusterId: string | undefined,
-    letGo: (judge: (hello: Hello) => PeerRejection | undefined) => void,
+    letGo: (checkPeer: (hello: Hello) => PeerRejection | undefined) => void,
   ) {
     this.#disk = disk;
     this.#identity = identity;
@@ -86,7 +86,7 @@ export class Levels {
     const written = this.#writing.then(async () => {
       if (level > this.known) {
         this.#identity = await writeIdentity(this.#disk, this.#identity, level);
-        this.#letGo((hello) => this.judge(hello));
+        this.#letGo((hello) => this.checkPeer(hello));
       }
       return true;
     });
@@ -114,11 +114,11 @@ export class Levels {
       this.#obstacle ??= `node ${doubted.name} runs, but the handshake with it fails, as with other options for TLS. Its cluster is ${ADVICE}`;
     if (this.#obstacle !== undefined) throw new StartError(this.#obstacle);
     this.#mayGiveWay = false;
-    await whereThereIsRoom(() => this.prepare(FLOOR_LEVEL));
+    await refusingFullDisk(() => this.prepare(FLOOR_LEVEL));
   }
 
   /** Refuses nodes that do not support the level of the cluster: they could neither read its commands nor apply them. */
-  judge(hello: Hello): PeerRejection | undefined {
+  checkPeer(hello: Hello): PeerRejection | undefined {
     const [newest, level] = [newestLevelOf(hello), Math.max(this.known, FLOOR_LEVEL)];
     const isOwn = this.#clusterId === undefined || hello.clusterId === this.#clusterId;
     if (isOwn && hello.hasRisen) [this.#mayGiveWay, this.#obstacle] = [false, undefined];

@@ -1,6 +1,6 @@
 import { type ClusterMap, REPLICAS } from '../../../state/controller/index.ts';
 import type { Progress } from '../../wire/index.ts';
-import { giveUp } from '../give-up.ts';
+import { abortNode } from '../abort-node.ts';
 import type { OpenedDirectory } from '../opening.ts';
 import type { NodeOptions } from '../options.ts';
 import { recordOf } from '../own-record.ts';
@@ -10,10 +10,10 @@ import { optionMistakes } from '../report/option-mistakes.ts';
 import { BOOLEAN, json } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
 import { connectedClock } from '../time/wall-time.ts';
+import { ClusterDiscovery, listToForm, needsDiscovery } from './cluster-discovery.ts';
 import { Formation } from './formation.ts';
 import { Levels, PREPARE_LEVEL } from './levels.ts';
 import { Membership, type MembershipOptions } from './membership.ts';
-import { isSelfReliant, listToForm, Newcomer } from './newcomer.ts';
 import { Placer } from './placer.ts';
 import { Replacer, type ReplacerOptions } from './replacer.ts';
 
@@ -44,11 +44,11 @@ export function assembleMembers(
   { rpc, peers, replicas, askController, map, progress, onFormed, groupStatus }: Others,
 ) {
   const self = recordOf(node);
-  const levels = new Levels(node, cluster?.clusterId, (judge) => peers.dropRefused(judge));
+  const levels = new Levels(node, cluster?.clusterId, (checkPeer) => peers.dropRefused(checkPeer));
   const placer = new Placer({ node, replicas, peers, isHeard: (name) => rpc.isHeard(name) });
   const replacer = new Replacer({ node, rpc, peers, replicas, placer, groupStatus });
   const list = cluster ? [] : listToForm(node, self.name);
-  const join = (): void => void membership.join().catch((error) => giveUp(node, error));
+  const join = (): void => void membership.join().catch((error) => abortNode(node, error));
   const others = list.filter(({ name }) => name !== self.name);
   const listed = list.length > 0 ? others : undefined;
   const responds = (name: string) => rpc.responds(name);
@@ -56,8 +56,8 @@ export function assembleMembers(
     {
       self,
       list,
-      newcomer: isSelfReliant(node)
-        ? new Newcomer({ node, listed, peers, responds, join })
+      newcomer: needsDiscovery(node)
+        ? new ClusterDiscovery({ node, listed, peers, responds, join })
         : undefined,
       onClaim: (hello, claim) => replacer.onClaim(hello, claim),
       groups: node.initialGroups,
@@ -72,7 +72,7 @@ export function assembleMembers(
         await persistCluster(node.disk, replicas.roster, record);
       },
       onFormed,
-      fatal: (error) => giveUp(node, error),
+      fatal: (error) => abortNode(node, error),
       send: (name, record) => void rpc.ask(name, FORM, record),
       lacksRecord: (name) => peers.lacksCluster(name),
       notice: node.notice,

@@ -6,11 +6,11 @@ import type { ControllerRequests } from '../controller/controller-requests.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import { addressesIn, nodesByName } from '../lists/node-lists.ts';
 import type { NodeOptions } from '../options.ts';
-import { whereThereIsRoom } from '../records/identity.ts';
+import { refusingFullDisk } from '../records/identity.ts';
 import { type Roster, rosterOf, writeRoster } from '../records/roster.ts';
+import { addressesToJoin } from './cluster-discovery.ts';
 import { type Formation, removedText } from './formation.ts';
 import { joinCluster } from './joining.ts';
-import { addressesToJoin } from './newcomer.ts';
 import { ReplicaHolders } from './replica-holders.ts';
 
 export interface MembershipOptions {
@@ -87,7 +87,7 @@ export class Membership {
     invariant(isAdded, '[C7] a node joins by a map that does not have it');
     // The roster is written first, because the record of the cluster does not say which nodes have the controller.
     await formation.join({ clusterId: map.clusterId, nodes: map.nodes }, async () => {
-      await whereThereIsRoom(() => writeRoster(node.disk, rosterOf(map)));
+      await refusingFullDisk(() => writeRoster(node.disk, rosterOf(map)));
       this.know(rosterOf(map));
     });
   }

@@ -1,5 +1,9 @@
 import { type Clock, wait } from '../../../base/ports/index.ts';
-import { type ClusterMap, controllersOf, type NodeName } from '../../../state/controller/index.ts';
+import {
+  type ClusterMap,
+  controllerNodesOf,
+  type NodeName,
+} from '../../../state/controller/index.ts';
 import type { Peers } from '../../wire/index.ts';
 import type { ControllerRequests } from '../controller/controller-requests.ts';
 
@@ -27,7 +31,7 @@ export async function newestMap(options: NewestMapOptions): Promise<ClusterMap |
   // This map may be old. It only says which nodes have the controller, and their addresses.
   let map: ClusterMap | undefined;
   for (let turn = 0; !isStopped(); turn++) {
-    const candidates = [self, ...(map && turn % 4 > 0 ? controllersOf(map) : peers.up())];
+    const candidates = [self, ...(map && turn % 4 > 0 ? controllerNodesOf(map) : peers.up())];
     const node = leader ?? (candidates[turn % candidates.length] as NodeName);
     leader = undefined;
     const reply = await ask(node, { kind: 'map', consistent: true }, TIMEOUT_MS);

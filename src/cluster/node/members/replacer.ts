@@ -3,27 +3,27 @@ import type { Member } from '../../../raft/index.ts';
 import {
   type ClusterMap,
   CONTROLLER_GROUP,
-  controllersOf,
+  controllerNodesOf,
   encodeControllerCommand,
-  formerSelves,
   type GroupId,
   type GroupRecord,
-  holdersOf,
   type MemberRecord,
   type NodeName,
   type NodeRecord,
+  replacedMembers,
   replacementObstacle,
+  replicaNodesOf,
 } from '../../../state/controller/index.ts';
 import type { Replica } from '../../group/index.ts';
-import type { Claim, Hello, PeerRejection, Peers, Ticket } from '../../wire/index.ts';
+import type { Claim, FreshnessToken, Hello, PeerRejection, Peers } from '../../wire/index.ts';
 import { voterSetsOf } from '../hosting/majority.ts';
 import type { ControllerReplica, Replicas } from '../hosting/replicas.ts';
 import { nodesByName } from '../lists/node-lists.ts';
 import { seconds } from '../lists/phrases.ts';
 import type { NodeOptions } from '../options.ts';
-import { spareIn } from '../quorum/quorum.ts';
+import { faultTolerance } from '../quorum/quorum.ts';
 import type { ClusterStatus } from '../report/cluster-status.ts';
-import { acknowledges } from '../report/tolerance.ts';
+import { canAcknowledge } from '../report/tolerance.ts';
 import { json } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
 import type { Placer } from './placer.ts';
@@ -81,9 +81,9 @@ export class Replacer {
   onClaim(hello: Hello, claim: Claim): PeerRejection {
     const { replicas, node } = this.#options;
     const { controller, roster } = replicas;
-    const names = controllersOf(roster);
+    const names = controllerNodesOf(roster);
     const controllers = names.flatMap((name) => nodesByName(roster.nodes).get(name)?.peer ?? []);
-    const refusal = (why: string, ticket?: Ticket): PeerRejection => ({
+    const refusal = (why: string, ticket?: FreshnessToken): PeerRejection => ({
       reason: `node ${hello.name} had another data directory, and cannot replace it yet: ${why}`,
       isFinal: false,
       referral: { controllers, ...(ticket && { ticket }) },
@@ -103,7 +103,7 @@ export class Replacer {
     const { host, processes, ticket } = claim;
     const node = { name, incarnation, http, peer, zone, ...(host !== undefined && { host }) };
     const { map } = held.machine;
-    const former = formerSelves(map, node, processes);
+    const former = replacedMembers(map, node, processes);
     if (former.some((one) => one.incarnation === incarnation)) return EXAMINED;
     const obstacle = this.#presence(node, former);
     if (obstacle !== undefined) return obstacle;
@@ -120,7 +120,7 @@ export class Replacer {
     return this.#verdicts.get(name) ?? EXAMINED;
   }
 
-  #isValid({ term, at }: Ticket, replica: Replica): boolean {
+  #isValid({ term, at }: FreshnessToken, replica: Replica): boolean {
     const ageMs = this.#options.node.clock.monotonic() - at;
     return replica.isCurrent && term === replica.term && ageMs >= 0 && ageMs < TICKET_MS;
   }
@@ -145,12 +145,12 @@ export class Replacer {
     { replica, machine }: ControllerReplica,
     node: NodeRecord,
     former: readonly MemberRecord[],
-    ticket: Ticket,
+    ticket: FreshnessToken,
   ): Promise<string | undefined> {
     const { rpc, placer } = this.#options;
     const { map } = machine;
     const lost = new Set(former.map(({ name }) => name));
-    const held = map.groups.filter((group) => holdersOf(group).some((name) => lost.has(name)));
+    const held = map.groups.filter((group) => replicaNodesOf(group).some((name) => lost.has(name)));
     const unable = await this.#unableNodes(map, held);
     const without = [...former, ...map.nodes.filter(({ name }) => unable.has(name))];
     const [confirmed, areHeard] = await Promise.all([
@@ -183,14 +183,14 @@ export class Replacer {
   async #unableNodes(map: ClusterMap, held: readonly GroupRecord[]): Promise<Set<NodeName>> {
     const ids = new Set([CONTROLLER_GROUP, ...held.map(({ id }) => id)]);
     const { nodes } = await this.#options.groupStatus(map, ids);
-    return new Set(nodes.flatMap((one) => (acknowledges(one) ? [] : one.name)));
+    return new Set(nodes.flatMap((one) => (canAcknowledge(one) ? [] : one.name)));
   }
 
   /** The groups whose leaders have a majority without these nodes, each with its plan from before the question. */
   async #confirmedPlans(held: readonly GroupRecord[], gone: readonly MemberRecord[]) {
     const byNode = new Map<NodeName, GroupId[]>();
     for (const group of held) {
-      for (const name of holdersOf(group)) {
+      for (const name of replicaNodesOf(group)) {
         if (!byNode.get(name)?.push(group.id)) byNode.set(name, [group.id]);
       }
     }
@@ -224,7 +224,7 @@ export class Replacer {
     const works = (name: NodeName, { incarnation }: Member) =>
       !without.includes(incarnation) && this.#isUp(name);
     const sets = voterSetsOf(this.#options.replicas, replica, works);
-    return replica.isCurrent && spareIn({ sets, isCertain: true }) >= 0;
+    return replica.isCurrent && faultTolerance({ sets, isCertain: true }) >= 0;
   }
 
   #isUp(name: NodeName): boolean {

@@ -2,12 +2,12 @@ import {
   CONTROLLER_GROUP,
   type GroupId,
   type GroupRecord,
-  holdersOf,
   type NodeName,
   recordChanges,
   recordWith,
+  replicaNodesOf,
 } from '../../../state/controller/index.ts';
-import type { Interests } from '../../wire/index.ts';
+import type { LinkNeeds } from '../../wire/index.ts';
 
 /** Knows which nodes hold replicas, and which of them share a group with this one. Its work grows with the groups that change. */
 export class ReplicaHolders {
@@ -28,8 +28,8 @@ export class ReplicaHolders {
     return this.#holders;
   }
 
-  get interests(): Interests {
-    const partners = new Set([...this.#own.values()].flatMap(holdersOf));
+  get interests(): LinkNeeds {
+    const partners = new Set([...this.#own.values()].flatMap(replicaNodesOf));
     partners.delete(this.#self);
     return { partners, isLookout: this.#own.has(CONTROLLER_GROUP) };
   }
@@ -47,7 +47,7 @@ export class ReplicaHolders {
       if (this.#own.delete(id)) isNews = true;
     }
     for (const group of changed) {
-      if (!holdersOf(group).includes(this.#self)) continue;
+      if (!replicaNodesOf(group).includes(this.#self)) continue;
       this.#own.set(group.id, group);
       isNews = true;
     }
@@ -55,7 +55,7 @@ export class ReplicaHolders {
   }
 
   #count(group: GroupRecord, step: 1 | -1): void {
-    for (const name of holdersOf(group)) {
+    for (const name of replicaNodesOf(group)) {
       const before = this.#counts.get(name) ?? 0;
       if (before + step === 0) this.#counts.delete(name);
       else this.#counts.set(name, before + step);

@@ -1,7 +1,7 @@
 import type { Peers } from '../../wire/index.ts';
 import type { NodeOptions } from '../options.ts';
+import type { ClusterDiscovery } from './cluster-discovery.ts';
 import type { Members } from './members.ts';
-import type { Newcomer } from './newcomer.ts';
 
 /** Says what a node without a map waits for, and why the addresses that it was given do not help. */
 export function waitingText(
@@ -25,7 +25,7 @@ export function waitingText(
   return `waits for ${what}${causes.length > 0 ? ` (${causes.join('; ')})` : ''}${mistakes.join('')}`;
 }
 
-function awaited(missing: readonly string[], newcomer: Newcomer | undefined): string {
+function awaited(missing: readonly string[], newcomer: ClusterDiscovery | undefined): string {
   if (missing.length > 0) return `${missing.join(', ')} to form the cluster`;
   if (!newcomer) return 'a map from the controller';
   if (!newcomer.mayForm) return 'a running cluster to let it in, and forms none itself';

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/ports/index.ts';
 import {
   type ClusterMap,
   CONTROLLER_GROUP,
-  controllersOf,
+  controllerNodesOf,
   type NodeName,
 } from '../../../state/controller/index.ts';
 import type { ControllerRequests } from '../controller/controller-requests.ts';
@@ -44,7 +44,7 @@ export function watchMap(
     const { controller, roster } = replicas;
     const isForAll = turn % ASKS_OF_A_ROUND === ASKS_OF_A_ROUND - 1;
     const all = () => [...new Set([...roster.nodes.map(({ name }) => name), ...connected()])];
-    const known = isForAll ? all() : controllersOf(roster);
+    const known = isForAll ? all() : controllerNodesOf(roster);
     const others = known.filter((name) => name !== node.self);
     const at = isForAll ? Math.floor(turn / ASKS_OF_A_ROUND) : turn;
     const other = others[at % others.length];

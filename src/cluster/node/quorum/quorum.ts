@@ -30,40 +30,43 @@ export interface Quorum {
  * How many further hosts may stop, besides the nodes that are `gone`, so that the group can still elect a leader and commit. It is negative
  * if the group cannot do without these nodes, or is not known to.
  */
-export function spareIn(quorum: Quorum, gone: readonly NodeName[] = []): number {
-  const spare = spareDespiteCuts(quorum, gone);
+export function faultTolerance(quorum: Quorum, gone: readonly NodeName[] = []): number {
+  const spare = toleranceDespiteCuts(quorum, gone);
   if (quorum.isCertain) return spare;
   return Math.min(spare, membersOf(quorum).some((node) => gone.includes(node)) ? -1 : 0);
 }
 
 /** How many more of these voters may stop before they lose their majority. It is negative if they have lost it. */
-export function spareVoters<One>(voters: readonly One[], works: (voter: One) => boolean): number {
+export function toleratedVoterFailures<One>(
+  voters: readonly One[],
+  works: (voter: One) => boolean,
+): number {
   return voters.filter(works).length - (voters.length >> 1) - 1;
 }
 
 /** No set has two voters on a host. */
-function spareByCount({ sets }: Quorum, gone: readonly NodeName[]): number {
+function toleranceByCount({ sets }: Quorum, gone: readonly NodeName[]): number {
   const works = ({ node, counts }: Voter) => counts && !gone.includes(node);
-  return Math.min(...sets.map((voters) => spareVoters(voters, works)));
+  return Math.min(...sets.map((voters) => toleratedVoterFailures(voters, works)));
 }
 
 /** Only groups with a cut between two working voters are searched, and a group has a few members. */
-function spareDespiteCuts(quorum: Quorum, gone: readonly NodeName[]): number {
+function toleranceDespiteCuts(quorum: Quorum, gone: readonly NodeName[]): number {
   const { cuts = [], hostOf = (node) => node } = quorum;
-  const spare = spareByCount(quorum, gone);
+  const spare = toleranceByCount(quorum, gone);
   if (spare < 0 || cuts.length === 0) return spare;
   const working = membersOf(quorum, true).filter((node) => !gone.includes(node));
   if (!cuts.some((pair) => pair.every((node) => working.includes(node)))) return spare;
   if (!hasConnectedMajority(quorum, gone)) return -1;
   const without = (one: NodeName) => working.filter((node) => hostOf(node) === hostOf(one));
   return (
-    1 + Math.min(...working.map((one) => spareDespiteCuts(quorum, [...gone, ...without(one)])))
+    1 + Math.min(...working.map((one) => toleranceDespiteCuts(quorum, [...gone, ...without(one)])))
   );
 }
 
 /** Only the voter with the longest log can win the votes of a majority. That may be any of them, so all must reach each other. */
 function hasConnectedMajority(quorum: Quorum, gone: readonly NodeName[]): boolean {
-  if (spareByCount(quorum, gone) < 0) return false;
+  if (toleranceByCount(quorum, gone) < 0) return false;
   const cut = quorum.cuts?.find((pair) => !pair.some((node) => gone.includes(node)));
   return !cut || cut.some((node) => hasConnectedMajority(quorum, [...gone, node]));
 }

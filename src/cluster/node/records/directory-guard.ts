@@ -1,6 +1,6 @@
 import { type Disk, DiskError } from '../../../base/ports/index.ts';
 import type { WriteAheadLog } from '../../../storage/log/index.ts';
-import { copyOf } from './small-file.ts';
+import { copyFileName } from './small-file.ts';
 
 /** The pause between two checks of the files, in milliseconds. For about this long, a node may write to files that are gone. */
 export const FILE_CHECK_MS = 1_000;
@@ -138,7 +138,7 @@ export class DirectoryGuard {
 
   async #findLostRecord({ records }: GuardedFiles): Promise<string | undefined> {
     for (const path of records()) {
-      if ((await this.#markOf(path)) === null && (await this.#markOf(copyOf(path))) === null)
+      if ((await this.#markOf(path)) === null && (await this.#markOf(copyFileName(path))) === null)
         return `the file ${path} is gone`;
     }
     return undefined;

@@ -6,8 +6,8 @@ import { foreignNames } from './fresh-volume.ts';
 import {
   hasCopy,
   lostText,
-  mendRecord,
   readRecord,
+  repairRecord,
   writeRecord,
   writeWithCopy,
 } from './small-file.ts';
@@ -54,7 +54,7 @@ export interface ClusterRecord {
 }
 
 /** Runs a step that writes the first files of a node. If the disk is full, it rejects with a {@link StartError} of one line (L4). */
-export async function whereThereIsRoom<T>(begin: () => Promise<T>): Promise<T> {
+export async function refusingFullDisk<T>(begin: () => Promise<T>): Promise<T> {
   try {
     return await begin();
   } catch (error) {
@@ -115,7 +115,7 @@ export async function openIdentity(
   }
   await refuseForeign(disk);
   const identity: Identity = { format: FIRST_FORMAT, name, incarnation: randomId(random) };
-  await whereThereIsRoom(() => writeRecord(disk, IDENTITY_FILE, identity));
+  await refusingFullDisk(() => writeRecord(disk, IDENTITY_FILE, identity));
   return identity;
 }
 
@@ -147,7 +147,7 @@ export function isComplete(disk: Disk): Promise<boolean> {
 
 /** Writes or repairs the copy of the identity. Resolves with true if the identity file itself was lost. */
 export function completeIdentity(disk: Disk): Promise<boolean> {
-  return mendRecord(disk, IDENTITY_FILE);
+  return repairRecord(disk, IDENTITY_FILE);
 }
 
 export async function readCluster(disk: Disk): Promise<ClusterRecord | undefined> {
@@ -155,12 +155,12 @@ export async function readCluster(disk: Disk): Promise<ClusterRecord | undefined
 }
 
 export function writeCluster(disk: Disk, record: ClusterRecord): Promise<void> {
-  return whereThereIsRoom(() => writeWithCopy(disk, CLUSTER_FILE, record));
+  return refusingFullDisk(() => writeWithCopy(disk, CLUSTER_FILE, record));
 }
 
 /** Does the same for the record of the cluster. */
 export function completeCluster(disk: Disk): Promise<boolean> {
-  return mendRecord(disk, CLUSTER_FILE);
+  return repairRecord(disk, CLUSTER_FILE);
 }
 
 /** Returns 16 random hex digits. They are never all zero, because that stands for no cluster. */

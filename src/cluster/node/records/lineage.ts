@@ -77,7 +77,7 @@ function damageOf(reason: string): LogDamage {
  * stay, once this step need not be repeated. Replicas with higher ids stay, because an older build, which does not know lineages, may have
  * run in the meantime and been given new ones.
  */
-export async function leaveLogBehind(
+export async function dropOlderLineage(
   disk: Disk,
   lineage: Lineage,
   log: WriteAheadLog,

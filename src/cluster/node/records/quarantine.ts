@@ -2,7 +2,7 @@ import type { Disk } from '../../../base/ports/index.ts';
 import type { ReplicaId } from '../../../raft/index.ts';
 import type { ReplicaStates } from '../../../storage/engine/index.ts';
 import type { LogDamage, RecoveredReplica, WriteAheadLog } from '../../../storage/log/index.ts';
-import { lostText, mendRecord, readRecord, writeWithCopy } from './small-file.ts';
+import { lostText, readRecord, repairRecord, writeWithCopy } from './small-file.ts';
 import { StartError } from './start-error.ts';
 
 const QUARANTINE_FILE = 'quarantine';
@@ -38,7 +38,7 @@ export async function completeQuarantine(
   known: readonly QuarantineRecord[],
 ): Promise<boolean> {
   if ((await readRecord(disk, QUARANTINE_FILE)) !== undefined) {
-    return mendRecord(disk, QUARANTINE_FILE);
+    return repairRecord(disk, QUARANTINE_FILE);
   }
   await writeWithCopy(disk, QUARANTINE_FILE, known);
   return false;

@@ -1,10 +1,10 @@
 import type { Clock, Disk } from '../../../base/ports/index.ts';
 import {
   type Hello,
+  type ObservedProgress,
   type PeerRejection,
   type Progress,
   SMALL_CLUSTER_NODES,
-  type Witnessed,
 } from '../../wire/index.ts';
 import { readIfWhole, writeRecord } from './small-file.ts';
 
@@ -15,7 +15,7 @@ const WRITE_MS = 10_000;
 /** The largest number of nodes that a hello reports on. In a larger cluster the hellos take turns, so that each node is in this many. */
 const REPORTED_MAX = SMALL_CLUSTER_NODES;
 
-type Seen = { -readonly [Key in keyof Witnessed]: Witnessed[Key] };
+type Seen = { -readonly [Key in keyof ObservedProgress]: ObservedProgress[Key] };
 
 /**
  * Remembers how many writes the log of each other node had made durable (F28). A node that was restored from an older copy of its
@@ -48,7 +48,7 @@ export class RollbackDetector {
   }
 
   /** Refuses a node whose log is shorter than it was. The refusal carries the remembered position, so that the other can recover. */
-  judge({ name, incarnation, run, progress }: Hello): PeerRejection | undefined {
+  checkPeer({ name, incarnation, run, progress }: Hello): PeerRejection | undefined {
     const seen = this.#seen.get(incarnation);
     if (!progress || !seen || !isBefore(progress, seen)) return undefined;
     // One process may have two connections, and a hello on one of them can be older than a position sent on the other.
@@ -59,9 +59,9 @@ export class RollbackDetector {
   }
 
   /** The positions that the next hello of this node reports. */
-  nextWitnessed(): readonly Witnessed[] {
+  nextWitnessed(): readonly ObservedProgress[] {
     if (this.#seen.size <= REPORTED_MAX) return [...this.#seen.values()];
-    const reported: Witnessed[] = [];
+    const reported: ObservedProgress[] = [];
     while (reported.length < REPORTED_MAX) {
       const next = this.#unreported.next();
       if (next.done) this.#unreported = this.#seen.values();
@@ -82,7 +82,7 @@ export class RollbackDetector {
   }
 
   /** Merges the positions that another node has witnessed, where they are newer. Returns whether a connected node may be refused now. */
-  learn(witnessed: readonly Witnessed[]): boolean {
+  learn(witnessed: readonly ObservedProgress[]): boolean {
     let isSuspicious = false;
     for (const one of witnessed) {
       const run = this.#runs.get(one.incarnation) ?? one.run;
@@ -91,7 +91,7 @@ export class RollbackDetector {
     return isSuspicious;
   }
 
-  #take({ incarnation, run, lineage, position, replica }: Witnessed): boolean {
+  #take({ incarnation, run, lineage, position, replica }: ObservedProgress): boolean {
     const seen = this.#seen.get(incarnation);
     if (!seen) this.#seen.set(incarnation, { incarnation, run, lineage, position, replica });
     else if (isBefore(seen, { lineage, position })) {

@@ -16,7 +16,7 @@ import {
   recordChanges,
   withRecordChanges,
 } from '../../../state/controller/index.ts';
-import { type ClusterRecord, whereThereIsRoom, writeCluster } from './identity.ts';
+import { type ClusterRecord, refusingFullDisk, writeCluster } from './identity.ts';
 import { readIfWhole, writeRecord } from './small-file.ts';
 
 const ROSTER_FILE = 'replicas';
@@ -154,28 +154,28 @@ export async function persistCluster(
   record: ClusterRecord,
 ): Promise<void> {
   if (known.nodes.length === 0) {
-    await whereThereIsRoom(() => writeRoster(disk, firstRoster(record)));
+    await refusingFullDisk(() => writeRoster(disk, firstRoster(record)));
   }
   await writeCluster(disk, record);
 }
 
 /** The replicas that the roster has on a node. */
 export function replicasOn({ groups }: Pick<Roster, 'groups'>, self: NodeName): ReplicaId[] {
-  return groups.flatMap((group) => recordOn(group, self)?.replica ?? []);
+  return groups.flatMap((group) => replicaRecordOn(group, self)?.replica ?? []);
 }
 
 /**
  * Whether a replica that the roster does not name has been removed. That is certain if the roster names a replica with a higher id, since
  * ids only grow. Otherwise the replica may be newer than the roster.
  */
-export function isFollowed({ groups }: Pick<Roster, 'groups'>, replica: ReplicaId): boolean {
+export function isSuperseded({ groups }: Pick<Roster, 'groups'>, replica: ReplicaId): boolean {
   return groups.some(({ replicas, leaving, born }) =>
     [...replicas, ...leaving, ...born].some((record) => record.replica > replica),
   );
 }
 
 /** The node's replica of the group. The replica may be about to be removed. */
-export function recordOn(
+export function replicaRecordOn(
   { replicas, leaving }: GroupRecord,
   node: NodeName,
 ): ReplicaRecord | undefined {

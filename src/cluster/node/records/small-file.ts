@@ -18,7 +18,7 @@ import { StartError } from './start-error.ts';
 /** Resolves when both the file and its copy are durable. */
 export async function writeWithCopy(disk: Disk, path: string, record: unknown): Promise<void> {
   await writeRecord(disk, path, record);
-  await writeRecord(disk, copyOf(path), record);
+  await writeRecord(disk, copyFileName(path), record);
 }
 
 export async function writeRecord(disk: Disk, path: string, record: unknown): Promise<void> {
@@ -43,14 +43,14 @@ export async function writeRecord(disk: Disk, path: string, record: unknown): Pr
 export async function readRecord(disk: Disk, path: string): Promise<unknown> {
   const own = await read(disk, path);
   if (own.record !== undefined) return own.record;
-  const copy = await read(disk, copyOf(path));
+  const copy = await read(disk, copyFileName(path));
   if (copy.record !== undefined) return copy.record;
   if (own.isDamaged || copy.isDamaged) throw new StartError(lostText(path, 'is damaged'));
   return undefined;
 }
 
 export function hasCopy(disk: Disk, path: string): Promise<boolean> {
-  return disk.exists(copyOf(path));
+  return disk.exists(copyFileName(path));
 }
 
 /** Reads a record that can also be obtained elsewhere. Returns undefined if it is missing or damaged. */
@@ -59,14 +59,14 @@ export async function readIfWhole(disk: Disk, path: string): Promise<unknown> {
 }
 
 /** Makes the file and its copy equal again, if one of them is left. Resolves with true if the file itself was lost. */
-export async function mendRecord(disk: Disk, path: string): Promise<boolean> {
-  const [own, copy] = [await read(disk, path), await read(disk, copyOf(path))];
+export async function repairRecord(disk: Disk, path: string): Promise<boolean> {
+  const [own, copy] = [await read(disk, path), await read(disk, copyFileName(path))];
   const record = own.record ?? copy.record;
   if (record === undefined) return false;
   const isLost = own.record === undefined;
   if (isLost) await writeRecord(disk, path, record);
   else if (JSON.stringify(copy.record) !== JSON.stringify(record)) {
-    await writeRecord(disk, copyOf(path), record);
+    await writeRecord(disk, copyFileName(path), record);
   }
   return isLost;
 }
@@ -118,6 +118,6 @@ function decode(bytes: Uint8Array): unknown {
   return JSON.parse(utf8Text(json));
 }
 
-export function copyOf(path: string): string {
+export function copyFileName(path: string): string {
   return `${path}.copy`;
 }

@@ -19,7 +19,7 @@ export function isOwnDifference(
  * Stops the node because the state of one of its replicas differs from the majority (S3). The node hands over its groups first. At
  * the next start, the replica is emptied and rebuilt, and does not vote. Resolves with the error to exit with.
  */
-export async function endWithDifference(
+export async function stopOnDivergence(
   { group, replica, index, digest, expected }: Difference,
   node: Pick<NodeOptions, 'identity' | 'monitor' | 'disk'>,
   stepAside: () => Promise<void>,

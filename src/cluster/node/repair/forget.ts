@@ -14,9 +14,8 @@ import {
   rebuildState,
 } from '../../../state/controller/index.ts';
 import type { Roster } from '../records/roster.ts';
-import { collectRemains, type InventoryHost, type Situation, sourcesOf } from './remains.ts';
 import {
-  nameOf,
+  groupLabel,
   newestRoster,
   newestSurvey,
   type Plan,
@@ -25,8 +24,14 @@ import {
   type Surveys,
   unusedLogs,
 } from './rescue.ts';
+import {
+  collectSurvivingState,
+  type InventoryHost,
+  type RescueInput,
+  sourceNodesOf,
+} from './surviving-state.ts';
 
-// Runs `nodes forget` on the node that received the command (C10). `rescue.ts` recovers individual groups, `remains.ts` collects the
+// Runs `nodes forget` on the node that received the command (C10). `rescue.ts` recovers individual groups, `surviving-state.ts` collects the
 // surviving state, and controller/rebuild/ builds the new map from it.
 
 /** How long a command looks for the leader of the controller, and the pause between two nodes. */
@@ -67,7 +72,7 @@ export interface RescueHost extends InventoryHost {
 }
 
 /** The data loss that the operator accepts. */
-export interface Consent {
+export interface AcceptedLoss {
   /** Everything that only the lost nodes had, whether it was acknowledged or not. */
   readonly loseData: boolean;
   /** Also whole groups, of which no usable replica is left. */
@@ -82,7 +87,7 @@ export interface Consent {
 export async function forgetNodes(
   host: RescueHost,
   names: readonly string[],
-  { loseData, loseGroups = false }: Consent,
+  { loseData, loseGroups = false }: AcceptedLoss,
 ): Promise<ControllerOutcome | undefined> {
   // A node that joined after this node's roster would be left out, with its map and its replicas.
   const earlyMs = host.startedAt + CONNECTED_MS - host.clock.monotonic();
@@ -90,7 +95,7 @@ export async function forgetNodes(
   const lost = nodesMeant(host.roster, names);
   const situation = await situationOf(host, lost, loseGroups);
   if (typeof situation === 'string') return refused(situation);
-  const remains = await collectRemains(host, situation);
+  const remains = await collectSurvivingState(host, situation);
   if (typeof remains === 'string') return refused(remains);
   const expected = rebuildState(remains);
   const reason = needless(situation, expected);
@@ -111,7 +116,7 @@ async function situationOf(
   host: RescueHost,
   lost: readonly NodeName[],
   loseGroups: boolean,
-): Promise<Situation | string> {
+): Promise<RescueInput | string> {
   const heard = await Promise.all(lost.map((node) => host.isHeard(node)));
   const up = lost.find((_, i) => heard[i]);
   if (up !== undefined) return `node ${up} is up: stop it for good first`;
@@ -122,7 +127,7 @@ async function situationOf(
   if (!lost.some((name) => known.includes(name))) return `there is no node ${lost.join(', ')}`;
   const silent = names.find((name) => !lost.includes(name) && !surveys.has(name));
   if (silent !== undefined) {
-    return `node ${silent} does not answer: start it first, or give it up as well`;
+    return `node ${silent} does not answer: start it first, or forget it as well`;
   }
   if (surveys.size === 0) return 'there would be no node left';
   const plan = planRescue(surveys, lost, loseGroups);
@@ -168,7 +173,10 @@ async function completeNewest(host: RescueHost, answers: Map<NodeName, Survey>):
 }
 
 /** The reason why there is nothing to do. The command may be repeated for nodes that are removed, to repair a map that does not fit. */
-function needless({ lost, surveys, plan }: Situation, expected: RebuiltState): string | undefined {
+function needless(
+  { lost, surveys, plan }: RescueInput,
+  expected: RebuiltState,
+): string | undefined {
   const isUnfinished = [...surveys.values()].some(({ isRecovering }) => isRecovering);
   if (isUnfinished || plan.rescues.length + plan.gone.length > 0) return undefined;
   if (newestRoster(surveys).nodes.some(({ name }) => lost.includes(name))) {
@@ -177,10 +185,10 @@ function needless({ lost, surveys, plan }: Situation, expected: RebuiltState): s
   return expected.differs ? undefined : `there is no node ${lost.join(', ')}`;
 }
 
-function warningOf({ lost, surveys, plan }: Situation, findings: readonly string[]): string {
+function warningOf({ lost, surveys, plan }: RescueInput, findings: readonly string[]): string {
   const steps = [
-    ...plan.rescues.map(({ group, node }) => `${nameOf(group)} with what ${node} has`),
-    ...plan.gone.map((group) => `nothing of ${nameOf(group)}`),
+    ...plan.rescues.map(({ group, node }) => `${groupLabel(group)} with what ${node} has`),
+    ...plan.gone.map((group) => `nothing of ${groupLabel(group)}`),
   ];
   const unnamed = steps.splice(STEPS_NAMED).length;
   if (unnamed > 0)
@@ -219,7 +227,7 @@ async function rescueAll(
     );
     const failed = round[isDone.indexOf(false)];
     if (failed)
-      return `node ${failed.node} did not go on with ${nameOf(failed.group)} by itself: say it again`;
+      return `node ${failed.node} did not go on with ${groupLabel(failed.group)} by itself: repeat the command`;
   }
   return undefined;
 }
@@ -227,7 +235,7 @@ async function rescueAll(
 /** Stops the controller, rescues the groups, and gives the controller a map that reflects what they hold. */
 async function recover(
   host: RescueHost,
-  situation: Situation,
+  situation: RescueInput,
 ): Promise<ControllerOutcome | undefined> {
   const { surveys, plan } = situation;
   const { attempt } = host;
@@ -236,14 +244,14 @@ async function recover(
   const own = plan.rescues.filter(({ group }) => group === CONTROLLER_GROUP);
   const ownFailure = await rescueAll(host, own, begin);
   if (ownFailure !== undefined) return refused(ownFailure);
-  const controllers = sourcesOf(CONTROLLER_GROUP, surveys, plan);
+  const controllers = sourceNodesOf(CONTROLLER_GROUP, surveys, plan);
   const begun = await tell(host, controllers, begin);
   if (begun?.outcome.kind !== 'done') return begun?.outcome;
   // A controller that still worked could make a plan that adds the other replicas to a rescued group again.
   const data = plan.rescues.filter(({ group }) => group !== CONTROLLER_GROUP);
   const failure = await rescueAll(host, data);
   if (failure !== undefined) return refused(failure);
-  const remains = await collectRemains(host, situation, begun.leader);
+  const remains = await collectSurvivingState(host, situation, begun.leader);
   if (typeof remains === 'string') return refused(remains);
   const { state, findings: repairs } = rebuildState(remains);
   const findings = [...unusedLogs(surveys, plan), ...repairs];

@@ -49,7 +49,10 @@ export interface LostDirectoryOptions {
  * Keeps a node whose directory is lost running for as long as its open files may be the last copy of some data (L6). Its leaders serve reads
  * meanwhile, so that an operator can export the tables. When other nodes hold all data, it closes its replicas, and exits if that is safe.
  */
-export async function outliveDirectory(options: LostDirectoryOptions, loss: string): Promise<void> {
+export async function runWithoutDirectory(
+  options: LostDirectoryOptions,
+  loss: string,
+): Promise<void> {
   const { node, self, replicas, status, isStopping } = options;
   const { events } = node.monitor;
   const text = lossText(self, loss);

@@ -7,7 +7,7 @@ import type { NodeOptions } from '../options.ts';
 import { beginLineage } from '../records/lineage.ts';
 import { isBefore, olderCopyText, type RollbackDetector } from '../records/rollback-detector.ts';
 import { replicasOn } from '../records/roster.ts';
-import { endWithDifference, isOwnDifference } from './difference.ts';
+import { isOwnDifference, stopOnDivergence } from './difference.ts';
 import type { Difference, StateComparison } from './state-comparison.ts';
 
 export interface OwnFaultsOptions {
@@ -50,8 +50,8 @@ export class OwnFaults {
       this.onRefusal(hello.name, { reason, isFinal: false, forgot: own });
     }
     // A peer may have been accepted before this node learned that the peer's log had been longer.
-    if (isSuspicious || rollbacks.judge(hello))
-      peers.dropRefused((other) => rollbacks.judge(other));
+    if (isSuspicious || rollbacks.checkPeer(hello))
+      peers.dropRefused((other) => rollbacks.checkPeer(other));
   }
 
   /** A peer refuses this node. */
@@ -78,6 +78,6 @@ export class OwnFaults {
     const said = comparison.digestsOf(difference.group);
     if (this.#isEnding || !isOwnDifference(difference, said, replicas)) return;
     this.#isEnding = true;
-    endWithDifference(difference, node, () => leaders.stepAside()).then(node.fatal, node.fatal);
+    stopOnDivergence(difference, node, () => leaders.stepAside()).then(node.fatal, node.fatal);
   }
 }

@@ -13,8 +13,8 @@ import {
   type ControllerCommand,
   encodeControllerCommand,
   type GroupId,
-  holdersOf,
   type NodeName,
+  replicaNodesOf,
 } from '../../../state/controller/index.ts';
 import type { Replica } from '../../group/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
@@ -35,7 +35,7 @@ export interface Survey {
   readonly roster: Roster;
   /** Set if the roster lacks its lists, which have megabytes in a large cluster. */
   readonly isBrief?: true;
-  readonly replicas: readonly Survivor[];
+  readonly replicas: readonly SurvivingReplica[];
   /** The highest level that the node supports, and the one on its disk. */
   readonly levels: { readonly supported: FeatureLevel; readonly recorded: FeatureLevel };
   /** The number of the map that the node has in memory. */
@@ -43,11 +43,11 @@ export interface Survey {
   /** Whether its replica of the controller waits for the end of a recovery. */
   readonly isRecovering?: boolean;
   /** The replicas that have stopped (V7), which `replicas` leaves out. */
-  readonly stopped?: readonly Survivor[];
+  readonly stopped?: readonly SurvivingReplica[];
 }
 
 /** A replica on a surviving node. */
-export interface Survivor {
+export interface SurvivingReplica {
   readonly group: GroupId;
   readonly id: ReplicaId;
   /** The term and the index of the last entry in its log. */
@@ -100,10 +100,10 @@ export function planRescue(
   const lostNodes = new Set(lost);
   for (const group of newestRoster(surveys).groups) {
     const { id } = group;
-    const left = survivorsOf(id, surveys);
+    const left = survivingReplicas(id, surveys);
     // The members of a group may follow a plan that only the lost nodes had in their maps.
     const isAhead = left.some(({ config }) => config.plan > group.plan);
-    if (!isAhead && !holdersOf(group).some((name) => lostNodes.has(name))) continue;
+    if (!isAhead && !replicaNodesOf(group).some((name) => lostNodes.has(name))) continue;
     const sole = alone(left);
     if (!sole && hasMajority(left)) continue;
     const one = sole ?? left.find(({ isWhole }) => isWhole);
@@ -112,15 +112,15 @@ export function planRescue(
     else {
       const reason =
         left.length === 0
-          ? `of ${nameOf(id)} nothing is left elsewhere: that data is gone`
-          : `what is left of ${nameOf(id)} is damaged, or was never complete`;
+          ? `of ${groupLabel(id)} nothing is left elsewhere: that data is gone`
+          : `what is left of ${groupLabel(id)} is damaged, or was never complete`;
       return id === CONTROLLER_GROUP ? reason : `${reason}. --lose-groups goes on without it`;
     }
   }
   return { rescues, gone };
 }
 
-interface Left extends Survivor {
+interface Left extends SurvivingReplica {
   readonly node: NodeName;
 }
 
@@ -136,19 +136,19 @@ const replicasIn = derived((surveys: Surveys) =>
 );
 
 /** The replicas of a group that are left, the one with the most up-to-date log first. */
-export function survivorsOf(group: GroupId, surveys: Surveys): readonly Left[] {
+export function survivingReplicas(group: GroupId, surveys: Surveys): readonly Left[] {
   const all = replicasIn(surveys).get(group) ?? [];
   return all.filter(({ isStopped }) => !isStopped).sort(newestFirst);
 }
 
-function newestFirst(a: Survivor, b: Survivor): number {
+function newestFirst(a: SurvivingReplica, b: SurvivingReplica): number {
   return b.term - a.term || b.index - a.index;
 }
 
 /** Findings for the operator about replicas that may have more than the one with which their group continues, and will be deleted. */
 export function unusedLogs(surveys: Surveys, { rescues }: Plan): string[] {
   return rescues.flatMap(({ group, node: keeper }) => {
-    const kept = survivorsOf(group, surveys).find(({ node }) => node === keeper);
+    const kept = survivingReplicas(group, surveys).find(({ node }) => node === keeper);
     return (replicasIn(surveys).get(group) ?? []).flatMap((other, at, all) => {
       const { node, isStopped } = other;
       if (!kept || node === keeper || node === all[at - 1]?.node) return [];
@@ -156,12 +156,12 @@ export function unusedLogs(surveys: Surveys, { rescues }: Plan): string[] {
       // A replica in quarantine has lost the end of its log, which may have been ahead.
       if (!isAhead && (other.mayVote || isStopped)) return [];
       const reason = isStopped ? 'has stopped' : whyUnused(other);
-      return `the last writes to ${nameOf(group)} on ${node} ${isAhead ? 'are' : 'may be'} lost, since that replica ${reason}`;
+      return `the last writes to ${groupLabel(group)} on ${node} ${isAhead ? 'are' : 'may be'} lost, since that replica ${reason}`;
     });
   });
 }
 
-function whyUnused({ mayVote, isWhole }: Survivor): string {
+function whyUnused({ mayVote, isWhole }: SurvivingReplica): string {
   if (!mayVote) return 'is in quarantine';
   return isWhole ? 'was left out by an earlier attempt' : 'is incomplete';
 }
@@ -198,7 +198,7 @@ export function surveyHere(
   return { ...known, replicas: running, stopped, ...own, isRecovering };
 }
 
-function survivorOf({ raft, group, id, mayBeSoleVoter }: Replica): Survivor {
+function survivorOf({ raft, group, id, mayBeSoleVoter }: Replica): SurvivingReplica {
   const index = raft.lastIndex;
   const term = raft.termAt(index) ?? 0;
   const mayVote = raft.quarantine === 0;
@@ -233,7 +233,7 @@ export async function rescueHere(
   return false;
 }
 
-export function nameOf(id: GroupId): string {
+export function groupLabel(id: GroupId): string {
   return id === CONTROLLER_GROUP ? 'the controller' : `group ${id}`;
 }
 

@@ -1,6 +1,6 @@
 import type { BackfillReport } from '../../../base/monitor/index.ts';
 import { type ClusterMap, type JobPace, lookupOf } from '../../../state/controller/index.ts';
-import { shareOf } from '../../../state/item/index.ts';
+import { hashFraction } from '../../../state/item/index.ts';
 
 /** A global index that is being filled. `done` is from 0 to 1. */
 export interface BackfillProgress {
@@ -20,7 +20,7 @@ export function backfillsOf(
     .backfills()
     .map(({ table, name, index, filled }) => {
       const own = reports.filter((report) => report.index === index);
-      const done = own.reduce((sum, { share }) => sum + share, shareOf(filled));
+      const done = own.reduce((sum, { share }) => sum + share, hashFraction(filled));
       return { table: table.spec.name, index: name, done: Math.min(1, done), pace: paceOf(own) };
     });
 }

@@ -1,16 +1,16 @@
 import { grouped } from '../../../base/collections/index.ts';
 import {
-  arrivingOf,
   type ClusterMap,
   CONTROLLER_GROUP,
   type GroupId,
-  holdersOf,
+  joiningReplicas,
   type NodeName,
+  replicaNodesOf,
   replicasWanted,
 } from '../../../state/controller/index.ts';
 
 /** A node's report on the snapshots that it is receiving. */
-export interface Arrivals {
+export interface IncomingSnapshots {
   readonly bytesPerSecond: number;
   /** The bytes that have arrived, by group. */
   readonly bytes: Readonly<Record<GroupId, number>>;
@@ -41,10 +41,10 @@ export interface LedReport {
 const ITEM_BYTES = 80;
 
 /** Finds out what is left to copy, for the nodes that get replicas and for those that are drained. */
-export function copiesIn(
+export function copyProgressIn(
   map: ClusterMap,
   reportOf: (group: GroupId) => LedReport | undefined,
-  arrivalsAt: (node: NodeName) => Arrivals | undefined,
+  arrivalsAt: (node: NodeName) => IncomingSnapshots | undefined,
   appliedAt: (node: NodeName, group: GroupId) => number,
 ) {
   const { nodes, groups, replicationFactor } = map;
@@ -59,7 +59,7 @@ export function copiesIn(
     group === CONTROLLER_GROUP ? 0 : (sizes.get(group) ?? meanSize);
   const copies = groups.flatMap((record) => {
     const { voters = [], needSnapshots = {} } = reportOf(record.id) ?? {};
-    const planned = arrivingOf(record)
+    const planned = joiningReplicas(record)
       .map(({ node }) => node)
       .filter((node) => !voters.includes(node));
     // A new replica has applied nothing until it has its snapshot. The receiver knows before the leader that one is installed.
@@ -97,7 +97,7 @@ export function copiesIn(
   const drained = new Set(nodes.flatMap(({ name, draining }) => (draining ? name : [])));
   const heldBy = grouped(
     (drained.size > 0 ? groups : []).flatMap((group) =>
-      [...new Set(holdersOf(group))].flatMap((node) =>
+      [...new Set(replicaNodesOf(group))].flatMap((node) =>
         drained.has(node) ? [[node, group] as const] : [],
       ),
     ),

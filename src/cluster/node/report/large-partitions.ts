@@ -7,7 +7,7 @@ import {
   type ShardId,
 } from '../../../state/controller/index.ts';
 import { hashToHex, type ShownRange, shownRange } from '../../../state/item/index.ts';
-import { segmentOf } from './vitals.ts';
+import { scanSegmentOf } from './vitals.ts';
 
 /** The report of a leader about a shard that is large enough to be split, but consists of one indivisible key. The sizes are those of the key. */
 export interface IndivisibleShard {
@@ -30,7 +30,7 @@ export interface LargePartition extends IndivisibleShard, ShownRange {
 
 /** Leaves out the hashes. */
 export function indivisibleShards(keys: readonly LargeKey[]): IndivisibleShard[] {
-  return keys.map(({ hash, ...rest }) => ({ ...rest, segment: segmentOf(hashToHex(hash)) }));
+  return keys.map(({ hash, ...rest }) => ({ ...rest, segment: scanSegmentOf(hashToHex(hash)) }));
 }
 
 /** Adds details from the map, and sorts by size in descending order. */

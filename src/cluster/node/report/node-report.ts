@@ -15,7 +15,7 @@ import type { Voter } from '../quorum/quorum.ts';
 import { json, trailing } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';
 import type { CompactionProgress } from './compaction-progress.ts';
-import type { Arrivals } from './copies.ts';
+import type { IncomingSnapshots } from './copies.ts';
 import type { OptionMistake } from './option-mistakes.ts';
 
 // What one node reports about itself and its replicas.
@@ -38,7 +38,7 @@ export interface NodeStatus {
   readonly unseen?: readonly NodeName[];
   readonly unreached?: readonly NodeName[];
   readonly lookups?: readonly LookupTrouble[];
-  readonly arrivals?: Arrivals;
+  readonly arrivals?: IncomingSnapshots;
   /** Whether its replica of the controller waits for the end of `nodes forget`. */
   readonly recovering?: boolean;
   readonly transactions?: Readonly<LockCounts>;

@@ -1,5 +1,11 @@
 import { hostsIn, type NodeName } from '../../../state/controller/index.ts';
-import { awaitedText, membersOf, OVERDUE_MS, type Quorum, spareIn } from '../quorum/quorum.ts';
+import {
+  awaitedText,
+  faultTolerance,
+  membersOf,
+  OVERDUE_MS,
+  type Quorum,
+} from '../quorum/quorum.ts';
 import type { ClusterStatus } from './cluster-status.ts';
 import { missingVoters } from './voters.ts';
 
@@ -9,7 +15,7 @@ type Status = Pick<ClusterStatus, 'nodes' | 'groups'>;
 type Group = ClusterStatus['groups'][number];
 
 /** Whether the node would acknowledge an entry now. One whose directory is lost or whose disk hangs still answers heartbeats. */
-export function acknowledges({ state, lostDirectory, vitals }: Status['nodes'][number]): boolean {
+export function canAcknowledge({ state, lostDirectory, vitals }: Status['nodes'][number]): boolean {
   const isStalled = (vitals?.logWrites.pendingMs ?? 0) >= OVERDUE_MS;
   return state !== 'down' && lostDirectory === undefined && !isStalled;
 }
@@ -17,7 +23,7 @@ export function acknowledges({ state, lostDirectory, vitals }: Status['nodes'][n
 /** Returns a function that puts together what the nodes have reported about a group. */
 export function quorumsIn({ nodes }: Pick<Status, 'nodes'>): (group: Group) => Quorum {
   const able = new Set(
-    nodes.flatMap((one) => (acknowledges(one) && !one.diskFull ? one.name : [])),
+    nodes.flatMap((one) => (canAcknowledge(one) && !one.diskFull ? one.name : [])),
   );
   const links = new Map(
     nodes.map(({ name, unreached }, at) => [name, { at, cut: new Set(unreached) }]),
@@ -58,9 +64,9 @@ export function quorumsNeeding(status: Status, own: readonly NodeName[]): readon
   const quorumOf = quorumsIn(status);
   return status.groups.flatMap((group) => {
     const quorum = quorumOf(group);
-    const mayServe = group.leader !== '' || spareIn(quorum) >= 0;
+    const mayServe = group.leader !== '' || faultTolerance(quorum) >= 0;
     const isMember = membersOf(quorum).some((node) => own.includes(node));
-    return mayServe && isMember && spareIn(quorum, own) < 0 ? quorum : [];
+    return mayServe && isMember && faultTolerance(quorum, own) < 0 ? quorum : [];
   });
 }
 
@@ -72,7 +78,7 @@ export function drainObstacle(status: Status, own: readonly NodeName[]): string 
   const quorumOf = quorumsIn(status);
   const staying = status.nodes.filter(({ name, drain }) => !own.includes(name) && !drain);
   const takers = new Set(
-    staying.flatMap((one) => (acknowledges(one) ? (one.host ?? one.name) : [])),
+    staying.flatMap((one) => (canAcknowledge(one) ? (one.host ?? one.name) : [])),
   );
   const stuck = status.groups.flatMap((group) => {
     if (!own.some((node) => Object.hasOwn(group.lag, node))) return [];
@@ -80,7 +86,7 @@ export function drainObstacle(status: Status, own: readonly NodeName[]): string 
     const rest = (sets.at(-1) ?? []).filter(({ node }) => !own.includes(node));
     const hasTaker = takers.size > rest.filter(({ node }) => takers.has(hostOf(node))).length;
     const after = { sets: [rest], isCertain: true };
-    return rest.length > 0 && !hasTaker && spareIn(after) < 0 ? after : [];
+    return rest.length > 0 && !hasTaker && faultTolerance(after) < 0 ? after : [];
   });
   if (stuck.length === 0) return undefined;
   return `no other host can take over, and groups need ${own.join(', ')} until ${awaitedText(stuck, own)}`;
@@ -99,14 +105,14 @@ export function toleranceOf(status: Status): Tolerance {
   const vital = new Set<string>();
   let hosts = Number.POSITIVE_INFINITY;
   for (const quorum of status.groups.map(quorumsIn(status))) {
-    const spare = spareIn(quorum);
+    const spare = faultTolerance(quorum);
     hosts = Math.min(hosts, spare);
     const members = membersOf(quorum);
     const own = members.map((node) => zones.get(node));
     for (const [at, zone] of own.entries()) {
       if (zone === undefined || own.indexOf(zone) < at || vital.has(zone)) continue;
       const inZone = members.filter((_, i) => own[i] === zone);
-      if (inZone.length > spare && spareIn(quorum, inZone) < 0) vital.add(zone);
+      if (inZone.length > spare && faultTolerance(quorum, inZone) < 0) vital.add(zone);
     }
   }
   return { hosts: Number.isFinite(hosts) ? hosts : -1, vitalZones: [...vital].sort() };

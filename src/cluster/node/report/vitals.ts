@@ -45,7 +45,7 @@ export function nodeVitals(
 }
 
 /** The segment of a Scan with the most segments that has this hash, which is in hex. */
-export function segmentOf(hash: string): number {
+export function scanSegmentOf(hash: string): number {
   return Number(((BigInt(`0x${hash}`) + 1n) * SEGMENTS - 1n) >> 64n);
 }
 
@@ -69,7 +69,7 @@ export function hotKeysOf<Rate extends KeyRate>(
       ...(keys.get(name) ?? more?.(rate)),
       table: table.spec.name,
       shard: shard.id,
-      segment: segmentOf(hash),
+      segment: scanSegmentOf(hash),
       perSecond,
     });
   }

@@ -3,11 +3,11 @@ import type { NodeName } from '../../../state/controller/index.ts';
 import type { PeerService, Rpc } from './rpc.ts';
 
 /** `down`: no node reaches it. `slow`: it is connected, and has not answered in time. `old`: its release lacks the service. */
-export type Absence = 'down' | 'slow' | 'old';
+export type NoAnswerReason = 'down' | 'slow' | 'old';
 
 export type Answer<Response> = { readonly name: NodeName } & (
   | { readonly state: 'up'; readonly response: Response }
-  | { readonly state: Absence }
+  | { readonly state: NoAnswerReason }
 );
 
 export interface Asker {

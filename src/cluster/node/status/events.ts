@@ -6,7 +6,7 @@ import {
 } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import type { NodeName } from '../../../state/controller/index.ts';
-import { type Absence, type Answer, type Asker, askOne } from '../rpc/answers.ts';
+import { type Answer, type Asker, askOne, type NoAnswerReason } from '../rpc/answers.ts';
 import { json } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';
 import { type ClusterClock, JUMP_MS } from '../time/cluster-clock.ts';
@@ -55,7 +55,7 @@ export interface ClusterEvents {
   /** The number of older events that the limit has cut off. */
   readonly more: number;
   readonly nodes: readonly ({ readonly name: NodeName } & (
-    | { readonly state: Absence }
+    | { readonly state: NoAnswerReason }
     | {
         readonly state: 'up';
         /** It changes when the node restarts, which then has no earlier events. */

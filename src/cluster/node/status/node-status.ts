@@ -133,7 +133,7 @@ export function briefVitals(
 }
 
 /** Undoes {@link briefVitals}. */
-export function withSeen(report: NodeStatus, { nodes }: ClusterMap): NodeStatus {
+export function expandBriefVitals(report: NodeStatus, { nodes }: ClusterMap): NodeStatus {
   const { vitals, unseen } = report;
   if (!unseen || !vitals?.backupStore) return report;
   const { names } = namesOf(nodes);

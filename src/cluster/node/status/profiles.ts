@@ -1,6 +1,6 @@
 import type { NodeProfile } from '../../../base/monitor/index.ts';
 import type { NodeName } from '../../../state/controller/index.ts';
-import { type Absence, type Asker, askOne } from '../rpc/answers.ts';
+import { type Asker, askOne, type NoAnswerReason } from '../rpc/answers.ts';
 import { json, NOTHING } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';
 
@@ -16,7 +16,7 @@ export const PROFILE: PeerService<undefined, NodeProfile | null> = {
 /** The response of `GET /_flotilla/profiles`. */
 export interface ClusterProfiles {
   readonly nodes: readonly ({ readonly name: NodeName } & (
-    | { readonly state: Absence }
+    | { readonly state: NoAnswerReason }
     | ({ readonly state: 'up' } & NodeProfile)
   ))[];
 }

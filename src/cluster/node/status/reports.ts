@@ -4,10 +4,10 @@ import { TICK_MS } from '../../../base/timing/index.ts';
 import {
   type ClusterMap,
   type GroupId,
-  holdersOf,
   lookupOf,
   type NodeName,
   RecordWeights,
+  replicaNodesOf,
   type ShardId,
   type ShardThresholds,
   type ShardWeight,
@@ -28,7 +28,7 @@ import type { RoundTrip } from '../report/vitals.ts';
 import type { Rpc } from '../rpc/rpc.ts';
 import { briefStatus } from './brief.ts';
 import { type MayScan, SEES_ALL, withoutHashes } from './hidden-hashes.ts';
-import { namesOf, withSeen } from './node-status.ts';
+import { expandBriefVitals, namesOf } from './node-status.ts';
 import { Pacer } from './pacer.ts';
 import { ReportIndex, type Reports } from './report-index.ts';
 import { clusterStatus } from './status.ts';
@@ -96,7 +96,7 @@ export async function collectGroups(
   clock: Clock,
 ): Promise<Pick<ClusterStatus, 'nodes' | 'groups'>> {
   const records = map.groups.filter(({ id }) => ids.has(id));
-  const holders = new Set(records.flatMap(holdersOf));
+  const holders = new Set(records.flatMap(replicaNodesOf));
   const trips = new Map<NodeName, RoundTrip>();
   const askedAt = clock.wall();
   const onSettled = (node: NodeName) => trips.set(node, [askedAt, clock.wall()]);
@@ -249,7 +249,7 @@ async function reports(
   const asked = names.map(async (name): Promise<[NodeName, NodeStatus | undefined]> => {
     const report = await rpc.ask(name, STATUS, request);
     onSettled?.(name);
-    return [name, report && withSeen(report, map)];
+    return [name, report && expandBriefVitals(report, map)];
   });
   return new Map(await Promise.all(asked));
 }

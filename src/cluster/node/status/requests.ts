@@ -1,12 +1,12 @@
 import { fromHex, toHex } from '../../../base/bytes/index.ts';
 import type { Cause, KeptRequest, KeyRate } from '../../../base/monitor/index.ts';
-import { fairChoice, STEPS } from '../../../base/monitor/index.ts';
+import { STEPS, sampleFairly } from '../../../base/monitor/index.ts';
 import type { ClusterMap, NodeName, TableId } from '../../../state/controller/index.ts';
 import { lookupOf, partitionKeyOf, recordWith } from '../../../state/controller/index.ts';
 import { attributeMapText, decodeKeyValue, partitionValues } from '../../../state/item/index.ts';
 import type { NodeOptions } from '../options.ts';
 import { type HotKey, hotKeysOf } from '../report/vitals.ts';
-import { type Absence, type Asker, askOne } from '../rpc/answers.ts';
+import { type Asker, askOne, type NoAnswerReason } from '../rpc/answers.ts';
 import { json } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
 import type { Clocks } from './events.ts';
@@ -34,7 +34,7 @@ export interface ClusterRequests {
   /** The number of requests that the limit has cut off. */
   readonly more: number;
   readonly hotKeys: readonly (HotKey & { readonly key?: ShownKey | undefined })[];
-  readonly nodes: readonly { readonly name: NodeName; readonly state: 'up' | Absence }[];
+  readonly nodes: readonly { readonly name: NodeName; readonly state: 'up' | NoAnswerReason }[];
 }
 
 /** Keys are in hex. `at` is relative to the response, since the node's clock may be wrong. */
@@ -75,7 +75,7 @@ function ownRequests(options: NodeOptions, self: NodeName, filter: RequestFilter
     );
   return {
     matches: found.length,
-    requests: fairChoice(found, filter.limit).map(({ key, waits, at, ...rest }) => ({
+    requests: sampleFairly(found, filter.limit).map(({ key, waits, at, ...rest }) => ({
       ...rest,
       node: self,
       at: at - options.clock.monotonic(),
@@ -107,7 +107,7 @@ export async function collectRequests(
   const all = up.flatMap(({ response, now }) =>
     response.requests.map((one) => ({ ...one, at: Math.round(now + one.at) })),
   );
-  const chosen = fairChoice(all, filter.limit);
+  const chosen = sampleFairly(all, filter.limit);
   const rates = up.flatMap(({ response }) => response.hotKeys);
   const shown = (table: TableId, key: string) =>
     mayScan(map, table) ? shownKey(map, table, fromHex(key)) : undefined;

@@ -4,18 +4,18 @@ import {
   type ClusterMap,
   type GroupRecord,
   hasTooManySegments,
-  holdersOf,
   lookupOf,
   mastersInUse,
   type NodeName,
   REPLICAS,
+  replicaNodesOf,
   rollingShards,
   type ShardRecord,
 } from '../../../state/controller/index.ts';
 import { shownRange } from '../../../state/item/index.ts';
 import { backfillsOf } from '../report/backfills.ts';
 import type { ClusterStatus, ShardStatus, TableStatus } from '../report/cluster-status.ts';
-import { copiesIn, sum } from '../report/copies.ts';
+import { copyProgressIn, sum } from '../report/copies.ts';
 import { lostShardsIn } from '../report/holes.ts';
 import type { NodeStatus } from '../report/node-report.ts';
 import { hotKeysOf, nodeVitals, type RoundTrip } from '../report/vitals.ts';
@@ -35,7 +35,7 @@ function groupStatus(
   reports: Reports,
 ): ClusterStatus['groups'][number] {
   const { id } = record;
-  const nodes = holdersOf(record);
+  const nodes = replicaNodesOf(record);
   const { leader, report } = said.leaderOf(id) ?? {};
   const commit = report?.commit ?? Math.max(...nodes.map((n) => said.of(n, id)?.commit ?? 0));
   const lag = Object.fromEntries(
@@ -117,7 +117,7 @@ export async function clusterStatus(
     const shards = mayScan(map, id) ? exact : await pacer.map(exact, withCoarseRange);
     tables.push({ name: spec.name, status, shards });
   }
-  const copies = copiesIn(
+  const copies = copyProgressIn(
     map,
     (group) => said.leaderOf(group)?.report,
     (node) => reports.get(node)?.arrivals,

@@ -7,7 +7,7 @@ import type { ClusterClient } from '../cluster-client.ts';
 import { AGAIN, type RetriedRequest, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import type { Route } from '../routing-table.ts';
-import { judgeRefusal } from '../shard-request.ts';
+import { handleRefusal } from '../shard-request.ts';
 
 /**
  * Resolves with true when the global indexes have applied all changes that the table has now in the range of a route, and with false at the
@@ -65,15 +65,15 @@ class DeliveryRequest implements RetriedRequest<GroupReply, Delivered> {
     return this.#client.sendToLeader(request, attempts);
   }
 
-  judge(reply: GroupReply, attempts: RetryState): RetryDecision<Delivered> {
+  handleReply(reply: GroupReply, attempts: RetryState): RetryDecision<Delivered> {
     if (!this.#route) throw new InvariantError('a request that was not sent was answered');
     this.#client.leaders.learn(this.#route.shard.group, reply, attempts);
     if (reply.kind === 'delivered') return { kind: 'answer', answer: { end: this.#route.end } };
-    const verdict = judgeRefusal(this.#client, reply);
+    const verdict = handleRefusal(this.#client, reply);
     return verdict.kind === 'answer' ? AGAIN : verdict;
   }
 
-  judgeMap({ tables }: ClusterMap): RetryDecision<Delivered> {
+  handleMap({ tables }: ClusterMap): RetryDecision<Delivered> {
     const isThere = recordWith(tables, this.#table)?.status === 'ACTIVE';
     return isThere ? AGAIN : { kind: 'answer', answer: { end: undefined } };
   }

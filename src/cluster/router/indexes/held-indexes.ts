@@ -15,7 +15,7 @@ export function heldIndexesOf(client: ClusterClient, id: TableId | undefined): r
 }
 
 /** Like `heldIndexesOf`, for the table that has this index. */
-export function heldBeside(client: ClusterClient, index: TableId): readonly TableId[] {
+export function heldSiblingIndexes(client: ClusterClient, index: TableId): readonly TableId[] {
   if (client.tests().heldIndexes.length === 0) return NONE;
   return heldIndexesOf(client, recordWith(client.routing.map.tables, index)?.indexOf);
 }

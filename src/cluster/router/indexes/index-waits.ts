@@ -7,7 +7,7 @@ import type { OwnWrites } from '../own-writes.ts';
 import type { Route } from '../routing-table.ts';
 import type { OnBackoff, Waiter } from '../types.ts';
 import { whenDelivered } from './delivery-request.ts';
-import { heldBeside } from './held-indexes.ts';
+import { heldSiblingIndexes } from './held-indexes.ts';
 
 /** A read of a global index waits this long for the writes of this node, in milliseconds. That is enough for an election. */
 const WAIT_MS = 3_000;
@@ -71,7 +71,7 @@ export class IndexWaits {
     const table = this.#tables.get(id);
     if (!table) return undefined;
     // While a test holds an index, the writes are never delivered to all of them.
-    const held = heldBeside(this.#client, index);
+    const held = heldSiblingIndexes(this.#client, index);
     if (held.includes(index)) return undefined;
     const until = time.monotonic() + (table.isBehind || held.length > 0 ? SHORT_WAIT_MS : WAIT_MS);
     let hasGivenUp = false;

@@ -16,7 +16,7 @@ import {
   STALE,
 } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
-import { judgeRefusal, type RouterMemory } from '../shard-request.ts';
+import { handleRefusal, type RouterMemory } from '../shard-request.ts';
 import type { Failure } from '../types.ts';
 
 type ReplyKind = 'position' | 'records';
@@ -89,13 +89,13 @@ export class SegmentRequest<Kind extends ReplyKind>
     return this.#memory.client.sendTo(read.replica, request, attempts);
   }
 
-  judge(reply: GroupReply, attempts: RetryState): RetryDecision<SegmentAnswer<Kind>> {
+  handleReply(reply: GroupReply, attempts: RetryState): RetryDecision<SegmentAnswer<Kind>> {
     this.#read.hear(reply, attempts);
     if (reply.kind === 'wrong-shard') {
       this.#hasLeft = true;
       return AT_ONCE;
     }
-    if (!this.#isWanted(reply)) return judgeRefusal(this.#memory.client, reply);
+    if (!this.#isWanted(reply)) return handleRefusal(this.#memory.client, reply);
     if (this.#isClosed || !this.#question.claimsEnd(reply)) return this.#answer(reply);
     if (this.#read.consistent && !this.#hasLeft) return this.#answer(reply);
     const verdict = this.#read.consistent ? STALE : AT_ONCE;
@@ -107,7 +107,7 @@ export class SegmentRequest<Kind extends ReplyKind>
     return verdict;
   }
 
-  judgeMap({ streams = [], tables }: ClusterMap): RetryDecision<SegmentAnswer<Kind>> {
+  handleMap({ streams = [], tables }: ClusterMap): RetryDecision<SegmentAnswer<Kind>> {
     const stream = recordWith(streams, this.#stream.id);
     const segment = stream && this.#lookup.segment(stream, this.#segment);
     this.#isClosed = segment === undefined || segment.state === 'closed';

@@ -11,8 +11,8 @@ import {
 } from '../../../state/item/index.ts';
 import {
   type Attempt,
+  type BackupMark,
   decisionOf,
-  type Mark,
   markIn,
   TOO_LARGE,
   TRANSACTION_BYTES_MAX,
@@ -36,10 +36,10 @@ import type {
 } from '../types.ts';
 import { asSent } from '../write-request.ts';
 import { refusalIn, writtenIn } from './answers.ts';
-import { AttemptBook } from './attempt-book.ts';
-import { askPlaces, MESSAGE_BYTES } from './places.ts';
+import { CoordinatorState } from './coordinator-state.ts';
 import { Preparation, type TransactionItem } from './preparation.ts';
-import { isOneMoment, isUnchanged, readRound } from './read-round.ts';
+import { isAtomicRead, isUnchanged, readRound } from './read-round.ts';
+import { MESSAGE_BYTES, scatterGather } from './scatter-gather.ts';
 import { SeenTokens } from './seen-tokens.ts';
 import { TransactionResolver } from './transaction-resolver.ts';
 
@@ -57,14 +57,14 @@ const ANONYMOUS: TransactionIdentity = { token: undefined, call: undefined };
  */
 export class Coordinator {
   readonly #memory: RouterMemory;
-  readonly #book: AttemptBook;
+  readonly #book: CoordinatorState;
   readonly #resolver: TransactionResolver;
   readonly #tokens = new SeenTokens();
 
   constructor(memory: RouterMemory) {
     const { client, ownWrites } = memory;
     this.#memory = memory;
-    this.#book = new AttemptBook(client.random);
+    this.#book = new CoordinatorState(client.random);
     this.#resolver = new TransactionResolver(client, {
       ownWrites,
       floor: () => this.#book.floor(),
@@ -114,7 +114,7 @@ export class Coordinator {
       const first = await readRound(client, items, true, until, trace);
       if ('kind' in first) return first;
       if (first.some(({ version, item }) => version > 0 && !item)) return TOO_LARGE;
-      if (!isOneMoment(first)) {
+      if (!isAtomicRead(first)) {
         const second = await readRound(client, items, false, until, trace);
         if ('kind' in second) return second;
         if (!isUnchanged(first, second)) continue;
@@ -144,7 +144,7 @@ export class Coordinator {
       const preparation = new Preparation(this.#memory, book, attempt, identity, until, hasLeft);
       try {
         this.#resolver.hurry();
-        await askPlaces(client, items, preparation, origin);
+        await scatterGather(client, items, preparation, origin);
         const { votes, isUncertain } = preparation;
         if (preparation.failure && decisionOf(votes) !== 'abort') {
           if (!isUncertain && votes.every((vote) => !vote)) return preparation.failure;
@@ -198,7 +198,7 @@ export class Coordinator {
   /** Reads through this node wait for the items until all of them have changed (D2). */
   async #commit(
     attempt: Attempt,
-    mark: Mark | undefined,
+    mark: BackupMark | undefined,
     outcomes: readonly Written[] | undefined,
   ): Promise<void> {
     const { client, ownWrites } = this.#memory;

@@ -14,15 +14,15 @@ import {
 import type { ClusterClient } from '../cluster-client.ts';
 import { AGAIN, AT_ONCE, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
-import { judgeRefusal, type RouterMemory } from '../shard-request.ts';
+import { handleRefusal, type RouterMemory } from '../shard-request.ts';
 import type { Failure, TransactionIdentity } from '../types.ts';
-import type { AttemptBook } from './attempt-book.ts';
-import { DONE, type Placed, type Question, SINGLY } from './places.ts';
+import type { CoordinatorState } from './coordinator-state.ts';
+import { DONE, type Placed, type ScatterRequest, SINGLY } from './scatter-gather.ts';
 
 export interface TransactionItem extends PreparedItem, Omit<Placed, 'key'> {}
 
 /** Collects the votes for one attempt (T1). After a timeout, a lock or a moved shard it retries under the same id (T6). */
-export class Preparation implements Question<TransactionItem> {
+export class Preparation implements ScatterRequest<TransactionItem> {
   readonly until: number;
   readonly hasLeft: (() => boolean) | undefined;
   /** By position; undefined while it is not known. */
@@ -32,7 +32,7 @@ export class Preparation implements Question<TransactionItem> {
   /** Whether a message got no reply, so that it may have taken effect. */
   isUncertain = false;
   readonly #memory: RouterMemory;
-  readonly #book: AttemptBook;
+  readonly #book: CoordinatorState;
   readonly #attempt: Attempt;
   readonly #identity: TransactionIdentity;
   readonly #begunAt: number;
@@ -44,7 +44,7 @@ export class Preparation implements Question<TransactionItem> {
 
   constructor(
     memory: RouterMemory,
-    book: AttemptBook,
+    book: CoordinatorState,
     attempt: Attempt,
     identity: TransactionIdentity,
     until: number,
@@ -88,7 +88,7 @@ export class Preparation implements Question<TransactionItem> {
     return client.propose(group, command, this.#attempt, attempts);
   }
 
-  judge(
+  handleReply(
     reply: GroupReply,
     group: GroupId,
     items: readonly TransactionItem[],
@@ -101,7 +101,7 @@ export class Preparation implements Question<TransactionItem> {
       if (reply.kind === 'unknown') this.isUncertain = true;
       if (reply.kind === 'locked') this.#wasLocked = true;
       if (attempts.isAbandoned) return AT_ONCE;
-      const verdict = judgeRefusal(client, reply);
+      const verdict = handleRefusal(client, reply);
       if (verdict.kind !== 'answer') return verdict;
       if (attempts.trace) attempts.trace.refusal = verdict.answer.message;
       return this.#fail(verdict.answer);

@@ -4,10 +4,10 @@ import type { GroupReply, ItemVersion, ItemVersions } from '../../../state/store
 import type { ClusterClient } from '../cluster-client.ts';
 import { AGAIN, type RetryDecision } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
-import { judgeRefusal, NO_TABLE, UNAVAILABLE } from '../shard-request.ts';
+import { handleRefusal, NO_TABLE, UNAVAILABLE } from '../shard-request.ts';
 import type { Failure } from '../types.ts';
-import { askPlaces, DONE, type Question } from './places.ts';
 import type { TransactionItem } from './preparation.ts';
+import { DONE, type ScatterRequest, scatterGather } from './scatter-gather.ts';
 
 /** An item as one group had it. `answer` has all items that were read with it. */
 export interface SeenItem extends ItemVersion {
@@ -25,7 +25,7 @@ export async function readRound(
 ): Promise<readonly SeenItem[] | Failure> {
   const seen = new Map<TransactionItem, SeenItem>();
   let failure = UNAVAILABLE;
-  const judgeOther = (
+  const handleOther = (
     reply: GroupReply,
     group: GroupId,
     attempts: RetryState,
@@ -33,13 +33,13 @@ export async function readRound(
     if (reply.kind === 'not-leader' && reply.leader !== '') {
       client.leaders.learn(group, reply, attempts);
     }
-    const verdict = judgeRefusal(client, reply);
+    const verdict = handleRefusal(client, reply);
     if (verdict.kind !== 'answer') return verdict;
     failure = verdict.answer;
     if (attempts.trace) attempts.trace.refusal = failure.message;
     return DONE;
   };
-  const question: Question<TransactionItem> = {
+  const question: ScatterRequest<TransactionItem> = {
     until,
     send(group, some, attempts) {
       if (client.buggify('router: a read of a transaction comes late')) return AGAIN;
@@ -51,8 +51,8 @@ export async function readRound(
       } as const;
       return client.sendTo(client.nextReplica(group, attempts), request, attempts);
     },
-    judge(reply, group, some, attempts) {
-      if (reply.kind !== 'items') return judgeOther(reply, group, attempts);
+    handleReply(reply, group, some, attempts) {
+      if (reply.kind !== 'items') return handleOther(reply, group, attempts);
       const answer = reply.versions;
       for (const [i, one] of some.entries()) {
         const { version, deletedAt, item } = answer.items[i] as ItemVersion;
@@ -64,12 +64,12 @@ export async function readRound(
       failure = NO_TABLE;
     },
   };
-  await askPlaces(client, items, question, { trace });
+  await scatterGather(client, items, question, { trace });
   return seen.size < items.length ? failure : items.map((item) => seen.get(item) as SeenItem);
 }
 
 /** Whether one group has read all items at one entry of its log, while no transaction was changing them. */
-export function isOneMoment(round: readonly SeenItem[]): boolean {
+export function isAtomicRead(round: readonly SeenItem[]): boolean {
   return round.every(({ answer }) => answer === round[0]?.answer && !answer.isLocked);
 }
 

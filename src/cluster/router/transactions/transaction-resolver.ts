@@ -5,13 +5,13 @@ import type { GroupId, NodeName } from '../../../state/controller/index.ts';
 import type { StoragePlace } from '../../../state/item/index.ts';
 import {
   type Attempt,
+  type BackupMark,
   decisionOf,
   decodeResult,
   encodeCommand,
   FORGOTTEN,
   type GroupReply,
   type LowWatermark,
-  type Mark,
   markIn,
   type SettleStep,
   type Vote,
@@ -20,10 +20,10 @@ import type { ClusterClient } from '../cluster-client.ts';
 import type { OwnWrites } from '../own-writes.ts';
 import { AGAIN, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
-import { judgeRefusal } from '../shard-request.ts';
+import { handleRefusal } from '../shard-request.ts';
 import type { Written } from '../types.ts';
 import { writtenIn } from './answers.ts';
-import { askPlaces, DONE, type Placed } from './places.ts';
+import { DONE, type Placed, scatterGather } from './scatter-gather.ts';
 
 /**
  * How long a step waits for others with which it can share an entry of the log, in milliseconds. Locks are held meanwhile, except before
@@ -94,7 +94,7 @@ export class TransactionResolver {
    */
   async commit(
     attempt: Attempt,
-    mark: Mark | undefined,
+    mark: BackupMark | undefined,
     outcomes?: readonly Written[],
   ): Promise<boolean> {
     const all = [...attempt.places.keys()];
@@ -123,7 +123,7 @@ export class TransactionResolver {
     attempt: Attempt,
     positions: readonly number[],
     sizes?: readonly number[],
-    mark?: Mark,
+    mark?: BackupMark,
   ): Promise<boolean> {
     return new Promise((resolve) => {
       let left = positions.length;
@@ -140,7 +140,7 @@ export class TransactionResolver {
     position: number,
     size: number,
     end?: Step['end'],
-    mark?: Mark,
+    mark?: BackupMark,
   ): void {
     const id = { router, sequence, position };
     const place = places[position] as StoragePlace;
@@ -160,7 +160,7 @@ export class TransactionResolver {
     this.#timer = undefined;
     this.#isUrgent = false;
     const floors = this.#owner ? [this.#owner.floor()] : [];
-    void askPlaces(client, all, {
+    void scatterGather(client, all, {
       until: client.time.now() + REQUEST_TIMEOUT_MS,
       send(group, steps, attempts) {
         if (client.cluster.isStopped) return DONE;
@@ -169,7 +169,8 @@ export class TransactionResolver {
         const command = encodeCommand({ kind: 'settle', steps, floors });
         return client.sendToLeader({ kind: 'propose', group, command }, attempts);
       },
-      judge: (reply, group, steps, attempts) => this.#judge(reply, group, steps, attempts),
+      handleReply: (reply, group, steps, attempts) =>
+        this.#handleReply(reply, group, steps, attempts),
       gone(steps) {
         for (const step of steps) finish(step, true, FORGOTTEN);
       },
@@ -178,7 +179,7 @@ export class TransactionResolver {
     });
   }
 
-  #judge(
+  #handleReply(
     reply: GroupReply,
     group: GroupId,
     steps: readonly Step[],
@@ -186,7 +187,7 @@ export class TransactionResolver {
   ): RetryDecision<'done'> {
     this.#client.leaders.learn(group, reply, attempts);
     if (reply.kind !== 'result') {
-      const verdict = judgeRefusal(this.#client, reply);
+      const verdict = handleRefusal(this.#client, reply);
       return verdict.kind === 'answer' ? AGAIN : verdict;
     }
     const result = decodeResult(reply.result);

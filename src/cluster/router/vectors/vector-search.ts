@@ -15,7 +15,7 @@ import { ReplicaRead } from '../replica-read.ts';
 import { type RetriedRequest, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import type { Route } from '../routing-table.ts';
-import { judgeMap, judgeRefusal, type RouterMemory, UNAVAILABLE } from '../shard-request.ts';
+import { handleMap, handleRefusal, type RouterMemory, UNAVAILABLE } from '../shard-request.ts';
 import type { Failure, Hits, Waiter } from '../types.ts';
 
 /** Storage keys, `from` inclusive, `to` exclusive. */
@@ -156,9 +156,9 @@ class PartRequest implements RetriedRequest<GroupReply, Part | Failure> {
     );
   }
 
-  judge(reply: GroupReply, attempts: RetryState): RetryDecision<Part | Failure> {
+  handleReply(reply: GroupReply, attempts: RetryState): RetryDecision<Part | Failure> {
     this.#read.hear(reply, attempts);
-    if (reply.kind !== 'hits') return judgeRefusal(this.#memory.client, reply);
+    if (reply.kind !== 'hits') return handleRefusal(this.#memory.client, reply);
     if (!this.#piece) throw new InvariantError('a search that was not asked for was answered');
     return {
       kind: 'answer',
@@ -170,7 +170,7 @@ class PartRequest implements RetriedRequest<GroupReply, Part | Failure> {
     return this.#memory.client.refusals.because('no-leader');
   }
 
-  judgeMap(map: ClusterMap): RetryDecision<Failure> {
-    return judgeMap(map, this.#index);
+  handleMap(map: ClusterMap): RetryDecision<Failure> {
+    return handleMap(map, this.#index);
   }
 }

@@ -10,12 +10,12 @@ import type { Node } from '../../node/index.ts';
 import { type ClusterClient, isUnchanged, Router, type SeenItem } from '../../router/index.ts';
 import {
   type Difference,
+  type EntryComparison,
   IndexReader,
-  type Look,
   type Pair,
   UnansweredError,
 } from './index-reader.ts';
-import { whenFed } from './when-fed.ts';
+import { whenIndexesCaughtUp } from './indexes-caught-up.ts';
 
 /** The number of items that are held in memory at a time. Each may have 400 KB. */
 const PAIRS_AT_ONCE = 8;
@@ -112,7 +112,7 @@ export class IndexCheck {
     const shards = suspects.map((pair) => this.#shardOf(pair));
     const versions = await reader.versions(suspects);
     const keys = suspects.map(({ item }) => item);
-    const isFed = !reader.isGlobal || (await whenFed(this.#client, keys));
+    const isFed = !reader.isGlobal || (await whenIndexesCaughtUp(this.#client, keys));
     for await (const { pair, item, difference } of differing(reader, suspects)) {
       const at = suspects.indexOf(pair);
       const before = versions[at] as SeenItem;
@@ -138,7 +138,7 @@ export class IndexCheck {
 async function* differing(
   reader: IndexReader,
   pairs: readonly Pair[],
-): AsyncIterable<Look & { readonly difference: Difference }> {
+): AsyncIterable<EntryComparison & { readonly difference: Difference }> {
   for (let at = 0; at < pairs.length; at += PAIRS_AT_ONCE) {
     for (const { difference, ...look } of await reader.look(pairs.slice(at, at + PAIRS_AT_ONCE))) {
       if (difference) yield { ...look, difference };

@@ -51,7 +51,7 @@ export interface Slice {
 
 export type Difference = 'missing' | 'extra' | 'outdated';
 
-export interface Look {
+export interface EntryComparison {
   readonly pair: Pair;
   readonly item: SeenItem;
   readonly difference: Difference | undefined;
@@ -104,7 +104,7 @@ export class IndexReader {
   }
 
   /** Reads the entries, and after them the items. */
-  async look(pairs: readonly Pair[]): Promise<readonly Look[]> {
+  async look(pairs: readonly Pair[]): Promise<readonly EntryComparison[]> {
     const entries = await this.#entriesOf(pairs.map(({ entry }) => entry));
     const items = await this.#withContents(pairs.map(({ item }) => item));
     return pairs.map((pair, i) => {

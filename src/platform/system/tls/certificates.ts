@@ -32,7 +32,7 @@ export function subjectOf(certificate: X509Certificate): string {
 }
 
 /** The names of the clusters for which a certificate was issued. */
-export function clustersOf(certificate: X509Certificate): readonly string[] {
+export function clusterNamesOf(certificate: X509Certificate): readonly string[] {
   const prefix = `URI:${CLUSTER_URI}`;
   // Node.js escapes the commas within a name, so that one name cannot pass for two.
   return (certificate.subjectAltName ?? '')
@@ -59,7 +59,10 @@ const FAULTS: Readonly<Record<string, string>> = {
  * Why the other side of a finished handshake is not a node of one of these clusters, or undefined
  * if it is one (Z4). Host names are not compared, since nodes may change their addresses.
  */
-export function rejectionOf(socket: TLSSocket, clusters: readonly string[]): string | undefined {
+export function peerRejectionReason(
+  socket: TLSSocket,
+  clusters: readonly string[],
+): string | undefined {
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return 'it has no certificate';
   const named = `the certificate "${subjectOf(certificate)}"`;
@@ -67,7 +70,7 @@ export function rejectionOf(socket: TLSSocket, clusters: readonly string[]): str
     const code = String(socket.authorizationError);
     return `${named} ${FAULTS[code] ?? `cannot be verified: ${code}`}`;
   }
-  const theirs = clustersOf(certificate);
+  const theirs = clusterNamesOf(certificate);
   if (theirs.some((name) => clusters.includes(name))) return undefined;
   if (theirs.length === 0) return `${named} names no cluster: it lacks the URI ${CLUSTER_URI}NAME`;
   return `${named} is for the cluster ${theirs.join(' and ')}, and this is ${clusters.join(' and ')}`;

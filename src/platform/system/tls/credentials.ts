@@ -3,7 +3,7 @@ import { Duplex } from 'node:stream';
 import tls from 'node:tls';
 import { RealDate, setImmediate } from '../../timers/index.ts';
 import { readTextFile } from '../text-file.ts';
-import { certificatesIn, clustersOf, rejectionOf, subjectOf } from './certificates.ts';
+import { certificatesIn, clusterNamesOf, peerRejectionReason, subjectOf } from './certificates.ts';
 
 /** Paths of PEM files. */
 export interface TlsFiles {
@@ -30,7 +30,7 @@ export interface TlsLog {
 
 /**
  * The options of both sides of a connection between nodes. OpenSSL verifies the chain, but the
- * connection is refused by `rejectionOf`, which can say whose certificate it was.
+ * connection is refused by `peerRejectionReason`, which can say whose certificate it was.
  */
 export const MUTUAL = {
   requestCert: true,
@@ -100,9 +100,9 @@ export class Credentials {
 
 /** Returns `present` itself if the contents of the files are the same. */
 async function identityOf(files: TlsFiles, present: Identity | undefined): Promise<Identity> {
-  const cert = await textOf(files.cert);
-  const key = await textOf(files.key);
-  const ca = files.ca === undefined ? '' : await textOf(files.ca);
+  const cert = await readPemFile(files.cert);
+  const key = await readPemFile(files.key);
+  const ca = files.ca === undefined ? '' : await readPemFile(files.ca);
   if (present?.options.cert === cert && present.options.key === key && present.options.ca === ca) {
     return present;
   }
@@ -116,14 +116,14 @@ async function identityOf(files: TlsFiles, present: Identity | undefined): Promi
   if (Date.parse(own.validFrom) > RealDate.now()) throw new Error(`${files.cert} is not valid yet`);
   const options = { cert, key, ca, minVersion: 'TLSv1.2' } as const;
   const context = tls.createSecureContext(options);
-  const identity = { options, context, chain, authorities, clusters: clustersOf(own) };
+  const identity = { options, context, chain, authorities, clusters: clusterNamesOf(own) };
   if (files.ca === undefined) return identity;
   const objection = await rehearse(identity, (present ?? identity).clusters);
   if (objection !== undefined) throw new Error(`${files.cert}: ${objection}`);
   return identity;
 }
 
-function textOf(file: string): Promise<string> {
+function readPemFile(file: string): Promise<string> {
   return readTextFile(file).catch(({ code, message }: NodeJS.ErrnoException) => {
     throw new Error(
       code === 'ENOENT' ? `${file} does not exist` : `${file} cannot be read: ${code ?? message}`,
@@ -149,7 +149,7 @@ function rehearse(identity: Identity, clusters: readonly string[]): Promise<stri
     client.on('error', failed);
     const server = tls.createServer({ ...identity.options, ...MUTUAL }, (socket) => {
       socket.on('error', failed);
-      resolve(rejectionOf(socket, clusters) ?? rejectionOf(client, clusters));
+      resolve(peerRejectionReason(socket, clusters) ?? peerRejectionReason(client, clusters));
     });
     server.on('tlsClientError', failed).emit('connection', far);
   }).finally(() => {

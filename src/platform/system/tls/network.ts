@@ -11,7 +11,7 @@ import { peerLookup } from '../../resolver/index.ts';
 import { setTimeout } from '../../timers/index.ts';
 import { attach, connectionOver, listenOn, nodeNetwork, serve, splitAddress } from '../network.ts';
 import { TlsAcceptor } from './acceptor.ts';
-import { rejectionOf } from './certificates.ts';
+import { peerRejectionReason } from './certificates.ts';
 import { type Credentials, MUTUAL, reasonOfTls } from './credentials.ts';
 
 /**
@@ -125,7 +125,7 @@ export class TlsNetwork implements Network {
 
   #rejectionOf(socket: Socket): string | undefined {
     const { clusters } = this.#credentials.identity;
-    if (socket instanceof tls.TLSSocket) return rejectionOf(socket, clusters);
+    if (socket instanceof tls.TLSSocket) return peerRejectionReason(socket, clusters);
     return this.#mode === 'require' ? 'it does not use TLS, and --tls-mode is require' : undefined;
   }
 

@@ -1,11 +1,11 @@
 import { BlockList, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import {
+  connectableHost,
   hostIn,
   isLoopback,
   isUnspecified,
   portIn,
-  reachedAt,
 } from '../../../base/addresses/index.ts';
 import { hostOf, type NodeRecord } from '../../../state/controller/index.ts';
 import type { HttpRequest } from '../request.ts';
@@ -71,7 +71,7 @@ export class CallerAddresses {
 function askedAddress(request: HttpRequest): string | undefined {
   const [, host, port] = HOST_HEADER.exec(request.header('host')?.toLowerCase() ?? '') ?? [];
   if (host === undefined) return undefined;
-  return `${reachedAt(host)}:${port ?? (request.source.isSecure ? 443 : 80)}`;
+  return `${connectableHost(host)}:${port ?? (request.source.isSecure ? 443 : 80)}`;
 }
 
 /** The address of this machine's interface whose subnet has the other address. */

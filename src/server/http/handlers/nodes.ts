@@ -1,4 +1,4 @@
-import { DEFAULT_PLACE } from '../../../api/policy/index.ts';
+import { DEFAULT_ARN_SCOPE } from '../../../api/policy/index.ts';
 import { portIn } from '../../../base/addresses/index.ts';
 import type { NodeRecord } from '../../../state/controller/index.ts';
 import type { ListedNode, NodeList } from '../../../tools/client/index.ts';
@@ -18,7 +18,7 @@ const NOT_PUBLIC = errorReply(
 
 /** `GET /_flotilla/nodes`. Clients also use it as a probe, so it must never wait. */
 export function listNodes(request: HttpRequest, service: Service): HttpReply {
-  const { discovery, regions, place = DEFAULT_PLACE } = service;
+  const { discovery, regions, arnScope = DEFAULT_ARN_SCOPE } = service;
   if (!discovery) return NOT_HERE;
   const { map, record } = discovery.node;
   if (map.number === 0) return NO_CLUSTER;
@@ -29,8 +29,8 @@ export function listNodes(request: HttpRequest, service: Service): HttpReply {
   const addressOf = (member: NodeRecord) => addresses.of(member.http, member) ?? addresses.asked;
   return jsonReply(200, {
     cluster: map.clusterId,
-    region: place.region,
-    account: place.account,
+    region: arnScope.region,
+    account: arnScope.account,
     level: map.level,
     node: record.host ?? record.name,
     processName: record.name,
@@ -55,7 +55,7 @@ function processIdsOf({ node }: Discovery): Pick<NodeList, 'process' | 'peers'> 
 
 /** `GET /localnodes`, for ScyllaDB's client libraries. They add one port to all hosts, so nodes with another port are left out. */
 export function localNodes(request: HttpRequest, service: Service): HttpReply {
-  const { discovery, place = DEFAULT_PLACE } = service;
+  const { discovery, arnScope = DEFAULT_ARN_SCOPE } = service;
   if (!discovery) return NOT_HERE;
   if (!discovery.isPublic) return NOT_PUBLIC;
   const { record } = discovery.node;
@@ -65,7 +65,7 @@ export function localNodes(request: HttpRequest, service: Service): HttpReply {
   const port = portIn(addresses.of(record.http, record) ?? record.http);
   const hosts = machinesOf(discovery, service, (member) => addresses.of(member.http, member))
     .filter(({ ready, address }) => ready && portIn(address) === port)
-    .filter(({ zone }) => matches('dc', place.region) && matches('rack', zone))
+    .filter(({ zone }) => matches('dc', arnScope.region) && matches('rack', zone))
     .map(({ address }) => addresses.bareHostOf(address));
   return jsonReply(200, hosts);
 }

@@ -1,12 +1,12 @@
 import {
   type ApiRequest,
+  AuditTrail,
   attemptNumber,
   replicationGate,
-  Trail,
 } from '../../../api/dynamodb/index.ts';
 import { REPLICATE } from '../../../api/policy/index.ts';
 import { utf8, utf8Text } from '../../../base/bytes/index.ts';
-import type { Gate, Intent } from '../../../cluster/regions/index.ts';
+import type { Gate, MessageEffect } from '../../../cluster/regions/index.ts';
 import { AUDIT_BEHIND, type AuditScope, includesScope } from '../audit-scope.ts';
 import { errorReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
@@ -23,7 +23,7 @@ const NO_PEERS = errorReply(
 const SIGNED_REGION = /Credential=[^/]*\/\d{8}\/([^/]+)\//;
 
 /** The narrowest scope of the audit log that has each kind of message. */
-const SCOPES: Readonly<Record<Intent, AuditScope>> = {
+const SCOPES: Readonly<Record<MessageEffect, AuditScope>> = {
   create: 'control',
   delete: 'control',
   settings: 'control',
@@ -50,7 +50,7 @@ export async function receiveMessage(
     const counted = await handle({ target: undefined, body: new Uint8Array(0), caller });
     if (counted.error === 'ThrottlingException') return counted;
   }
-  const trail = new Trail();
+  const trail = new AuditTrail();
   const byPolicy = replicationGate(caller, source, trail);
   const seen = { isRecorded: false, isBehind: false };
   const gate: Gate = (name, table, intent) => {

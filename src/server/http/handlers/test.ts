@@ -3,9 +3,9 @@ import {
   type ApiRequest,
   type ApiResponse,
   isTableName,
-  nameOf,
   ReadProbe,
   tableNamedIn,
+  tableNameOfArn,
 } from '../../../api/dynamodb/index.ts';
 import { utf8Text } from '../../../base/bytes/index.ts';
 import type { TableUsage } from '../../../base/monitor/index.ts';
@@ -97,7 +97,7 @@ function usageOf(
   const left = Object.entries<unknown[] | { Keys: unknown[] }>(
     UnprocessedItems ?? UnprocessedKeys ?? {},
   ).map(([name, members]) => ({
-    table: nameOf(name),
+    table: tableNameOfArn(name),
     read: 0,
     write: 0,
     unprocessed: (Array.isArray(members) ? members : members.Keys).length,

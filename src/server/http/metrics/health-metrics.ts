@@ -1,4 +1,4 @@
-import { hostsToSpare, type Node, reachesMajority } from '../../../cluster/node/index.ts';
+import { localFaultTolerance, type Node, reachesMajority } from '../../../cluster/node/index.ts';
 import { countHosts, hostsIn, type NodeName, REPLICAS } from '../../../state/controller/index.ts';
 import { expiryMetrics } from './expiry-metrics.ts';
 import { jobMetrics } from './job-metrics.ts';
@@ -81,7 +81,7 @@ function clusterMetrics(node: Node, watched: Watched): readonly Metric[] {
       'flotilla_hosts_to_spare',
       'How many further hosts the cluster can lose, as this node sees it. The minimum over the nodes that are not cut off is what the doctor says.',
       watched.groups.length > 0
-        ? hostsToSpare(node, watched.groups, (name) => reaches(node, name))
+        ? localFaultTolerance(node, watched.groups, (name) => reaches(node, name))
         : [],
     ),
     gauge(

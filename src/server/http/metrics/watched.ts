@@ -2,8 +2,8 @@ import {
   CONTROLLER_GROUP,
   type GroupId,
   type GroupRecord,
-  holdersOf,
   type MemberRecord,
+  replicaNodesOf,
 } from '../../../state/controller/index.ts';
 
 /** In a cluster of up to this many nodes, each has series for all others. */
@@ -25,6 +25,6 @@ export function watchedBy(
 ): Watched {
   if (nodes.length <= ALL_PAIRS_NODES || hasReplica(CONTROLLER_GROUP)) return { nodes, groups };
   const own = groups.filter(({ id }) => id === CONTROLLER_GROUP || hasReplica(id));
-  const partners = new Set(own.flatMap(holdersOf));
+  const partners = new Set(own.flatMap(replicaNodesOf));
   return { nodes: nodes.filter(({ name }) => partners.has(name)), groups: own };
 }

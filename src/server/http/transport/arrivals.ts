@@ -10,7 +10,7 @@ const ARRIVALS_MAX = 64;
  * The requests that the fast path has read in this turn of the event loop, and has not begun yet. All are read, then all signatures are
  * checked, and then all begin. The code of one such step fits the processor's caches, while that of a whole request does not.
  */
-export class Arrivals {
+export class ArrivalBatch {
   readonly #admission: Admission<HttpRequest>;
   readonly #authenticator: Authenticator | undefined;
   #exchanges: Exchange[] = [];

@@ -6,7 +6,7 @@ import type { PlainHead } from '../../../platform/sigv4/index.ts';
 import type { AuthOutcome } from '../../auth/index.ts';
 import type { HeaderName, HttpReply, HttpRequest, RequestHandler, Responder } from '../request.ts';
 import { compressed, encodingFor, wantsCompression } from './compression.ts';
-import { headerIn, PLACES } from './head-parser.ts';
+import { headerValue, PLACES } from './head-parser.ts';
 
 /** The connection of an exchange. */
 export interface ExchangeOwner {
@@ -88,11 +88,11 @@ export class Exchange implements HttpRequest, Responder {
   }
 
   headerValues(name: string): string | undefined {
-    return headerIn(this.#head, this.#spans, name);
+    return headerValue(this.#head, this.#spans, name);
   }
 
   header(name: HeaderName): string | undefined {
-    return headerIn(this.#head, this.#spans, name);
+    return headerValue(this.#head, this.#spans, name);
   }
 
   /** Calls the handler. Afterwards the chunk is released, since it may be large, and the verdict is cleared, since the key may be revoked. */

@@ -10,7 +10,7 @@ import type { Source } from '../../../api/policy/index.ts';
 import { dataViewOf } from '../../../base/bytes/index.ts';
 import { nextTick } from '../../../platform/timers/index.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
-import type { Arrivals } from './arrivals.ts';
+import type { ArrivalBatch } from './arrivals.ts';
 import { busy } from './body.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import { Exchange, type ExchangeOwner } from './exchange.ts';
@@ -29,7 +29,7 @@ export interface FastPathContext extends ListenerState {
   readonly admission: Admission<HttpRequest>;
   readonly parser: HeadParser;
   readonly renderer: ReplyRenderer;
-  readonly arrivals: Arrivals;
+  readonly arrivals: ArrivalBatch;
   /**
    * The time in milliseconds, in steps of the sweep. It is rounded up, so that no time limit ends
    * too early. It does not advance while this process stalls, so that a stall is not counted

@@ -11,7 +11,7 @@ import {
 } from '../../../platform/timers/index.ts';
 import type { Authenticator } from '../../auth/index.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
-import { Arrivals } from './arrivals.ts';
+import { ArrivalBatch } from './arrivals.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import { FastConnection, type FastPathContext } from './fast-connection.ts';
 import { HeadParser } from './head-parser.ts';
@@ -50,7 +50,7 @@ const RESUMES_PER_TURN = Math.floor(READ_BYTES_PER_TURN / 400_000);
 export class FastPath implements FastPathContext {
   readonly limits: HttpLimits;
   readonly budget: ByteBudget;
-  readonly arrivals: Arrivals;
+  readonly arrivals: ArrivalBatch;
   readonly admission: Admission<HttpRequest>;
   readonly fence: Fence | undefined;
   readonly parser: HeadParser;
@@ -73,7 +73,7 @@ export class FastPath implements FastPathContext {
     this.#options = options;
     this.limits = limits;
     this.budget = budget;
-    this.arrivals = new Arrivals(admission, authenticator);
+    this.arrivals = new ArrivalBatch(admission, authenticator);
     this.admission = admission;
     this.fence = options.fence;
     this.parser = new HeadParser(limits.headerBytes, limits.bodyBytes);

@@ -190,7 +190,11 @@ export class HeadParser {
  * The value of a header, whose name is in lower case, from the text of a head and its spans. The values of several
  * lines are joined by `,`.
  */
-export function headerIn(head: string, spans: readonly number[], name: string): string | undefined {
+export function headerValue(
+  head: string,
+  spans: readonly number[],
+  name: string,
+): string | undefined {
   const place = PLACES.get(name);
   if (place !== undefined) {
     const start = spans[2 * place];

@@ -1,4 +1,4 @@
-import { listOf, objectOf, outputOf, success } from '../seen-request.ts';
+import { asList, asObject, outputOf, success } from '../seen-request.ts';
 import { type FaultKind, HOW_OFTEN } from './fault-kind.ts';
 import { BATCHES, isDivisible, servePart } from './partial-batch.ts';
 import { throttled } from './throttling.ts';
@@ -29,9 +29,9 @@ export const shuffle: FaultKind = {
       const outcome = await next(request);
       const output = outputOf(outcome);
       if (!output || chosen.length < 2 || !strikes()) return outcome;
-      const lists = Object.entries(objectOf(output['Responses'])).map(([name, items]) => [
+      const lists = Object.entries(asObject(output['Responses'])).map(([name, items]) => [
         name,
-        shuffled(listOf(items), random),
+        shuffled(asList(items), random),
       ]);
       return success(request, { ...output, Responses: Object.fromEntries(lists) });
     },

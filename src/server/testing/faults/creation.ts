@@ -1,13 +1,13 @@
 import {
+  asList,
+  asObject,
+  asString,
   type Document,
   failure,
-  listOf,
   type Outcome,
-  objectOf,
   outputOf,
   type SeenRequest,
   success,
-  textOf,
 } from '../seen-request.ts';
 import { type FaultKind, HOW_OFTEN, ON_ITEMS } from './fault-kind.ts';
 
@@ -46,14 +46,14 @@ export const slowCreation: FaultKind = {
       const [member = '', description] = Object.entries(output)[0] ?? [];
       if (request.operation === 'DeleteTable') creations.delete(table);
       else {
-        const phases = phasesOf(request, index, objectOf(description));
+        const phases = phasesOf(request, index, asObject(description));
         // A change of the table does not end the backfill of an index.
         const isFree = index !== undefined || phaseOf(table) === undefined;
         if (phases && isFree && strikes()) creations.set(table, { phases, index, beganAt: now() });
       }
       const phase = phaseOf(table);
       if (!phase) return outcome;
-      const changed = describedIn(phase, objectOf(description), creations.get(table)?.index);
+      const changed = describedIn(phase, asObject(description), creations.get(table)?.index);
       return success(request, { ...output, [member]: changed });
     };
   },
@@ -89,9 +89,9 @@ function obstacleIn(
 
 function indexCreatedBy({ input }: SeenRequest): string | undefined {
   const updates = [input['GlobalSecondaryIndexUpdates'], input['VectorIndexUpdates']]
-    .flatMap(listOf)
-    .map(objectOf);
-  return textOf(objectOf(updates.find((update) => update['Create'])?.['Create'])['IndexName']);
+    .flatMap(asList)
+    .map(asObject);
+  return asString(asObject(updates.find((update) => update['Create'])?.['Create'])['IndexName']);
 }
 
 function refusalIn(
@@ -129,8 +129,8 @@ function describedIn(phase: Phase, table: Document, created: string | undefined)
   const Backfilling = phase === 'creating' ? undefined : phase === 'backfilling';
   const described = (member: string) =>
     table[member] &&
-    listOf(table[member])
-      .map(objectOf)
+    asList(table[member])
+      .map(asObject)
       .map((index) =>
         phase === 'creating' || index['IndexName'] === created
           ? { ...index, IndexStatus: 'CREATING', Backfilling }

@@ -6,7 +6,7 @@ import type { StandIns } from '../stand-ins.ts';
 import { type Target, targetsOf } from '../targets.ts';
 
 /** The context that a rule can use while it is active. */
-export interface Surroundings {
+export interface RuleContext {
   /** The fault is a part of `strict`, and may do only what DynamoDB's reference allows. */
   readonly isStrict: boolean;
   readonly schemas: KeySchemas;
@@ -24,7 +24,7 @@ export interface Surroundings {
 }
 
 /** One request that has reached a rule, with an operation and at least one target that the rule has chosen. */
-export interface Passage {
+export interface MatchedRequest {
   readonly request: SeenRequest;
   readonly targets: readonly Target[];
   readonly chosen: readonly [Target, ...Target[]];
@@ -39,7 +39,7 @@ export interface Passage {
   readonly serve: Serve;
 }
 
-export type Stage = (passage: Passage) => Outcome | Promise<Outcome>;
+export type Stage = (passage: MatchedRequest) => Outcome | Promise<Outcome>;
 
 export type RuleMember = Exclude<keyof FaultRule, 'fault'>;
 
@@ -50,7 +50,7 @@ export interface FaultKind {
   /** The operations to which it can happen. The default is all. */
   readonly operations?: readonly string[];
   /** Resolves when the rule is in force. */
-  begin(rule: FaultRule, surroundings: Surroundings): Stage | Promise<Stage>;
+  begin(rule: FaultRule, surroundings: RuleContext): Stage | Promise<Stage>;
 }
 
 export const HOW_OFTEN = ['skip', 'times', 'probability', 'seed'] as const;

@@ -1,15 +1,15 @@
 import { decodeIterator, PAGE_ITEMS_MIN } from '../../../api/dynamodb/index.ts';
 import {
+  asObject,
+  asString,
   type Document,
-  objectOf,
   outputOf,
   type SeenRequest,
   success,
-  textOf,
   tryWith,
 } from '../seen-request.ts';
 import type { StandIns } from '../stand-ins.ts';
-import { COMMON, type FaultKind, isWrite, type Passage } from './fault-kind.ts';
+import { COMMON, type FaultKind, isWrite, type MatchedRequest } from './fault-kind.ts';
 
 /** DynamoDB often gives four or five empty pages in a row. With more, a rule that always applies would keep a reader for ever. */
 const EMPTY_IN_A_ROW_MAX = 5;
@@ -63,18 +63,18 @@ function hasLimit({ input }: SeenRequest): boolean {
 function mayBeEmpty(request: SeenRequest): boolean {
   const { FilterExpression, QueryFilter, ScanFilter } = request.input;
   const hasFilter =
-    Boolean(FilterExpression) || Object.keys(objectOf(QueryFilter ?? ScanFilter)).length > 0;
+    Boolean(FilterExpression) || Object.keys(asObject(QueryFilter ?? ScanFilter)).length > 0;
   return request.operation === 'GetRecords' || (hasFilter && !hasLimit(request));
 }
 
 function cursorOf({ input }: SeenRequest): string {
-  const iterator = decodeIterator(textOf(input['ShardIterator']) ?? '');
+  const iterator = decodeIterator(asString(input['ShardIterator']) ?? '');
   return JSON.stringify(iterator ? { ...iterator, issuedAt: 0 } : input);
 }
 
 /** Undefined if the request is refused, if nothing follows, or if it is a Query for one whole key. */
 async function emptyPageFor(
-  { request, chosen, serve }: Passage,
+  { request, chosen, serve }: MatchedRequest,
   standIns: StandIns,
 ): Promise<(() => Document) | undefined> {
   const { operation, input } = request;
@@ -84,7 +84,7 @@ async function emptyPageFor(
     return isValid && (() => ({ Records: [], NextShardIterator: input['ShardIterator'] }));
   }
   const first = outputOf(await tryWith(serve, request, { Limit: 1 }));
-  const key = objectOf(first?.['LastEvaluatedKey']);
+  const key = asObject(first?.['LastEvaluatedKey']);
   // An application may leave out of its cursors what its Query has fixed.
   const name = Object.keys(key).findLast((one) => !Object.hasOwn(chosen[0].key ?? {}, one));
   if (!first || name === undefined) return undefined;

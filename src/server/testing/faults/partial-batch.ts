@@ -1,9 +1,9 @@
 import { type KeySchemas, nameOfKey } from '../key-schemas.ts';
 import {
-  askFor,
+  asObject,
   type Document,
+  internalRequest,
   type Outcome,
-  objectOf,
   outputOf,
   type SeenRequest,
   type Serve,
@@ -11,7 +11,7 @@ import {
   tryWith,
 } from '../seen-request.ts';
 import { type BatchMember, membersOfBatch, type Target } from '../targets.ts';
-import type { Passage } from './fault-kind.ts';
+import type { MatchedRequest } from './fault-kind.ts';
 
 export const BATCHES: Readonly<
   Record<string, { readonly membersMax: number; readonly rest: string }>
@@ -26,7 +26,7 @@ const DENIED = 'AccessDeniedException';
 
 /** False if the node refuses the batch for its length or for a duplicate, since a part of it might be valid. */
 export async function isDivisible(
-  { request, targets, serve }: Passage,
+  { request, targets, serve }: MatchedRequest,
   schemas: KeySchemas,
 ): Promise<boolean> {
   if (targets.length > (BATCHES[request.operation]?.membersMax ?? STATEMENTS_MAX)) return false;
@@ -38,7 +38,7 @@ export async function isDivisible(
 
 /** Serves a batch, and returns the members in `left` as unprocessed. If these are all, the outcome is `refusal`. */
 export async function servePart(
-  { request, targets, chosen, next, serve }: Passage,
+  { request, targets, chosen, next, serve }: MatchedRequest,
   left: ReadonlySet<Target>,
   refusal: Outcome,
 ): Promise<Outcome> {
@@ -46,7 +46,7 @@ export async function servePart(
   const members = membersOfBatch(request.input);
   const partOf = (isLeft: boolean) =>
     members.filter((_, i) => left.has(targets[i] ?? chosen[0]) === isLeft);
-  const asked = objectOf(request.input['RequestItems']);
+  const asked = asObject(request.input['RequestItems']);
   if (await isRefused(request, partOf(true), serve)) return next(request);
   if (left.size === targets.length) return refusal;
   const outcome = await next(request.with({ RequestItems: batchOf(partOf(false), asked) }));
@@ -54,7 +54,7 @@ export async function servePart(
   if (!output) return outcome;
   const all = [...membersOfBatch({ RequestItems: output[rest] }), ...partOf(true)];
   const none = Object.fromEntries(Object.keys(asked).map((name) => [name, []]));
-  const Responses = output['Responses'] && { ...none, ...objectOf(output['Responses']) };
+  const Responses = output['Responses'] && { ...none, ...asObject(output['Responses']) };
   return success(request, { ...output, Responses, [rest]: batchOf(all, asked) });
 }
 
@@ -67,14 +67,14 @@ async function isRefused(
   members: readonly BatchMember[],
   serve: Serve,
 ): Promise<boolean> {
-  const asked = objectOf(request.input['RequestItems']);
+  const asked = asObject(request.input['RequestItems']);
   const errorOf = async (some: readonly BatchMember[]) =>
     (await tryWith(serve, request, { RequestItems: batchOf(some, asked) })).error ?? '';
   if (request.operation === 'BatchGetItem')
     return [...MISTAKES, DENIED].includes(await errorOf(members));
   const verdicts = members.map(async (member) => {
     const { key, item } = member.target;
-    const { error = '' } = await askFor(serve, item ? 'PutItem' : 'DeleteItem', {
+    const { error = '' } = await internalRequest(serve, item ? 'PutItem' : 'DeleteItem', {
       TableName: member.name,
       ...(item ? { Item: item } : { Key: key }),
       ConditionExpression: 'attribute_exists(a) AND attribute_not_exists(a)',
@@ -89,7 +89,7 @@ function batchOf(members: readonly BatchMember[], asked: Document): Document {
   const names = new Set(members.map(({ name }) => name));
   const entries = [...names].map((name) => {
     const own = members.filter((one) => one.name === name).map(({ member }) => member);
-    return [name, Array.isArray(asked[name]) ? own : { ...objectOf(asked[name]), Keys: own }];
+    return [name, Array.isArray(asked[name]) ? own : { ...asObject(asked[name]), Keys: own }];
   });
   return Object.fromEntries(entries);
 }

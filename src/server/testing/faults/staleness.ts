@@ -1,6 +1,6 @@
 import type { EarlierItem } from '../../../api/dynamodb/index.ts';
 import { nameOfKey } from '../key-schemas.ts';
-import { ask, type Item, objectOf, outputOf } from '../seen-request.ts';
+import { ask, asObject, type Item, outputOf } from '../seen-request.ts';
 import { isEqual, type Target } from '../targets.ts';
 import { type FaultKind, HOW_OFTEN, isWrite, type Stage, WRITES } from './fault-kind.ts';
 
@@ -144,7 +144,7 @@ function mayRead({ table, key, item }: Target, old: Overwritten): boolean {
   return (
     table === old.table &&
     Object.entries(old.key).every(
-      ([name, value]) => !Object.hasOwn(fixed, name) || isEqual(value, objectOf(fixed[name])),
+      ([name, value]) => !Object.hasOwn(fixed, name) || isEqual(value, asObject(fixed[name])),
     )
   );
 }

@@ -2,17 +2,17 @@ import {
   ApiError,
   type ApiResponse,
   cancellation,
-  codeOf,
   ERRORS,
   errorResponse,
+  shortErrorName,
   tableArn,
 } from '../../../api/dynamodb/index.ts';
-import { DEFAULT_PLACE } from '../../../api/policy/index.ts';
+import { DEFAULT_ARN_SCOPE } from '../../../api/policy/index.ts';
 import { utf8 } from '../../../base/bytes/index.ts';
 import type { ThrottlingLimit } from '../../../public-types.ts';
 import {
+  asList,
   failure,
-  listOf,
   type Outcome,
   outputOf,
   type SeenRequest,
@@ -23,8 +23,8 @@ import {
   COMMON,
   type FaultKind,
   isWrite,
+  type MatchedRequest,
   ON_ITEMS,
-  type Passage,
   TRANSACTIONS,
 } from './fault-kind.ts';
 import { BATCHES, isDivisible, servePart } from './partial-batch.ts';
@@ -90,20 +90,20 @@ export const throttle: FaultKind = {
 
 /** Serves a BatchExecuteStatement, whose chosen statements get the error instead. */
 async function failStatements(
-  { request, targets, chosen, next }: Passage,
+  { request, targets, chosen, next }: MatchedRequest,
   { name, message }: ApiError,
 ): Promise<Outcome> {
   // The node refuses a batch with both reads and writes.
   if (isWrite(request) && targets.some((target) => target.isWrite === false)) return next(request);
   const isFailed = targets.map((target) => chosen.includes(target));
-  const Statements = listOf(request.input['Statements']).filter((_, i) => !isFailed[i]);
+  const Statements = asList(request.input['Statements']).filter((_, i) => !isFailed[i]);
   const outcome = await next(request.with({ Statements }));
   const output = outputOf(outcome);
   if (!output) return outcome;
-  const served = [...listOf(output['Responses'])];
+  const served = [...asList(output['Responses'])];
   const Responses = targets.map(({ table }, i) =>
     isFailed[i]
-      ? { Error: { Code: codeOf(name), Message: message }, TableName: table }
+      ? { Error: { Code: shortErrorName(name), Message: message }, TableName: table }
       : served.shift(),
   );
   return success(request, { ...output, Responses });
@@ -121,7 +121,7 @@ export function throttled(
   const [type, member, end, message] = LIMITS[limit];
   const reason = `${index ? 'Index' : 'Table'}${isWrite(request) ? 'Write' : 'Read'}${end}`;
   const resource =
-    tableArn(request.raw.place ?? DEFAULT_PLACE, table) + (index ? `/index/${index}` : '');
+    tableArn(request.raw.arnScope ?? DEFAULT_ARN_SCOPE, table) + (index ? `/index/${index}` : '');
   const body = ON_ITEMS.includes(operation)
     ? { __type: type, message, [member]: [{ reason, resource }] }
     : {

@@ -4,7 +4,7 @@ import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
 import { elementWith } from '../sorted-lists.ts';
-import { changed } from '../tables/indexes.ts';
+import { tableChanges } from '../tables/indexes.ts';
 import { shardsToFollow } from '../tables/shard-list.ts';
 import type { ClusterMap, GroupId, Table } from '../types.ts';
 import { withCopies, withFailure, withoutCopies } from './backups.ts';
@@ -31,12 +31,12 @@ export function setPointInTime(
   if (!table) return { outcome: { kind: 'no-table' } };
   if (table.status !== 'ACTIVE') return refused('The table is being created or deleted');
   if (days === table.archive?.days) return DONE;
-  if (days === undefined) return { ...DONE, tables: changed([withoutArchive(table)]) };
+  if (days === undefined) return { ...DONE, tables: tableChanges([withoutArchive(table)]) };
   const archive = table.archive ? { ...table.archive, days } : newArchive(nextShard, days, table);
   return {
     ...DONE,
     head: { ...headWith(map, {}), nextShard: nextShard + 1 },
-    tables: changed([{ ...table, archive }]),
+    tables: tableChanges([{ ...table, archive }]),
   };
 }
 
@@ -72,7 +72,7 @@ export function archiveAdvanced(
     failures: failures.reduce((all, one) => withFailure({ failures: all }, one), state.failures),
     ...(claim?.leftArchive !== undefined && { claim: { ...claim, leftArchive: undefined } }),
   });
-  return { ...DONE, head: { ...head, nextTable: id }, tables: changed(tables) };
+  return { ...DONE, head: { ...head, nextTable: id }, tables: tableChanges(tables) };
 }
 
 /**

@@ -1,4 +1,4 @@
-import { shareOf } from '../../item/index.ts';
+import { hashFraction } from '../../item/index.ts';
 import { backupsOf } from '../backup-state.ts';
 import type { BackupState, TransferFailure, TransferJob } from '../backup-types.ts';
 import { recordWith } from '../records.ts';
@@ -50,7 +50,7 @@ export function backupProgressOf(map: ClusterMap, now: number): BackupProgress {
   const backups = jobs.map(({ id, name, beganAt, cut, cutAt }) => {
     const copies = copiesOfCut(map, cut);
     const shares = copies.map(({ copy }) => ({
-      done: shareOf(copiedRanges(copy)),
+      done: hashFraction(copiedRanges(copy)),
       bytes: copy.size,
     }));
     const done = weightedShare(shares);
@@ -64,7 +64,7 @@ export function backupProgressOf(map: ClusterMap, now: number): BackupProgress {
     .changing()
     .flatMap(({ id, spec, restore, origin, createdAt }) => {
       if (!restore || !origin) return [];
-      const done = shareOf(restore.loaded);
+      const done = hashFraction(restore.loaded);
       const bytes = done * (restore.source?.bytes ?? 0);
       return {
         id,
@@ -91,7 +91,7 @@ function progressOf(job: TransferJob, { tables }: ClusterMap, now: number): Tran
       phase: 'reading',
       pace: paceOf(done, beganAt, now, 'rowsPerSecond', counts.items),
     };
-  const loaded = shareOf(restore.loaded);
+  const loaded = hashFraction(restore.loaded);
   const pace = paceOf(loaded, restore.source.readAt, now, 'rowsPerSecond', loaded * counts.items);
   return { ...known, done: loaded, phase: loaded < 1 ? 'loading' : 'indexing', pace };
 }

@@ -14,7 +14,7 @@ import type { Command, Reports } from '../command.ts';
 import { startOf, withRanges } from '../range-lists.ts';
 import { recordWith } from '../records.ts';
 import { withListChanges } from '../sorted-lists.ts';
-import { changed } from '../tables/indexes.ts';
+import { tableChanges } from '../tables/indexes.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { ClusterMap, Table } from '../types.ts';
 import type { CopiedParts } from './copied-parts.ts';
@@ -137,7 +137,7 @@ export function beginBackup(
   return {
     ...DONE,
     head: { ...head, nextTable: cut + Math.max(1, ids.length) },
-    tables: changed(tables),
+    tables: tableChanges(tables),
   };
 }
 
@@ -155,7 +155,7 @@ export function backupCut({ map }: ControllerState, { cut, time }: Command<'back
     jobs: jobs.map((one) => (one === job ? { ...job, cutAt: time } : one)),
     schedule: dated && job.isScheduled ? { ...dated, dueAt: nextDue(dated, time) } : schedule,
   });
-  return { ...DONE, head, tables: changed(tables) };
+  return { ...DONE, head, tables: tableChanges(tables) };
 }
 
 export function backupSized(
@@ -165,7 +165,7 @@ export function backupSized(
   const tables = copiesOfCut(map, cut).flatMap(({ table, copy }) =>
     copy.size === undefined ? withCopy(table, copy, { ...copy, size: sizes[table.id] ?? 0 }) : [],
   );
-  return tables.length > 0 ? { ...DONE, tables: changed(tables) } : DONE;
+  return tables.length > 0 ? { ...DONE, tables: tableChanges(tables) } : DONE;
 }
 
 /** Backups keep their cadence, so that a daily one stays at its time of day. Missed backups are skipped. */
@@ -207,10 +207,10 @@ export function partsCopied(
   const added = [...taken.values()];
   const all = withListChanges<CopiedPart, string>(old, { changed: added, gone: [] }, startOf);
   if (!hasRule(map.level, 'map-pieces'))
-    return { outcome, tables: changed([withCopy(table, copy, { ...copy, parts: all })]) };
+    return { outcome, tables: tableChanges([withCopy(table, copy, { ...copy, parts: all })]) };
   const next = { ...copy, parts: [], done: withRanges(copiedRanges(copy), added), bytes };
   const parts = [{ table: id, copy: copyId, all }];
-  return { outcome, tables: changed([withCopy(table, copy, next)]), parts };
+  return { outcome, tables: tableChanges([withCopy(table, copy, next)]), parts };
 }
 
 export function endBackup(
@@ -231,7 +231,11 @@ export function endBackup(
     withoutCopies(table, (one) => one === copy),
   );
   const jobs = state.jobs.filter((one) => one !== job);
-  return { ...DONE, head: headWith(map, { jobs, failures, schedule }), tables: changed(tables) };
+  return {
+    ...DONE,
+    head: headWith(map, { jobs, failures, schedule }),
+    tables: tableChanges(tables),
+  };
 }
 
 /** The first backup of a new schedule is due at once. */

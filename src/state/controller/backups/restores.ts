@@ -5,7 +5,7 @@ import type { Command, Reports } from '../command.ts';
 import { withRanges } from '../range-lists.ts';
 import { recordWith } from '../records.ts';
 import { restoredExpiryId } from '../tables/expiry-ids.ts';
-import { changed, deleted, withIndexes } from '../tables/indexes.ts';
+import { markDeleted, tableChanges, withIndexes } from '../tables/indexes.ts';
 import { changesIndexes } from '../tables/rest.ts';
 import type { Table } from '../types.ts';
 import { newArchive } from './archives.ts';
@@ -19,11 +19,15 @@ export function rangeLoaded(state: ControllerState, reports: Reports<'range-load
   if (!table?.restore || hasAllHashes(table.restore.loaded)) return DONE;
   const loaded = withRanges(table.restore.loaded, reports);
   if (!hasAllHashes(loaded))
-    return { ...DONE, tables: changed([{ ...table, restore: { ...table.restore, loaded } }]) };
+    return { ...DONE, tables: tableChanges([{ ...table, restore: { ...table.restore, loaded } }]) };
   const indexes = table.restore.globalIndexes.map((index) => ({ ...index, filled: [] }));
   const complete = { ...table, restore: { ...table.restore, loaded, globalIndexes: [] } };
   const { table: indexed, indexTables, ...ids } = withIndexes(state.map, complete, indexes, state);
-  return withRestores(state, { ...DONE, head: ids, tables: changed([indexed, ...indexTables]) });
+  return withRestores(state, {
+    ...DONE,
+    head: ids,
+    tables: tableChanges([indexed, ...indexTables]),
+  });
 }
 
 export function restoreFailed(
@@ -39,7 +43,7 @@ export function restoreFailed(
   return {
     ...DONE,
     head: headWith(map, failed),
-    tables: changed([deleted(table, '', true)]),
+    tables: tableChanges([markDeleted(table, '', true)]),
   };
 }
 

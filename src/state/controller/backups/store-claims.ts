@@ -2,7 +2,7 @@ import { backupsOf, headWith } from '../backup-state.ts';
 import type { BackupState, StoreClaim } from '../backup-types.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
-import { changed } from '../tables/indexes.ts';
+import { tableChanges } from '../tables/indexes.ts';
 import type { ClusterMap } from '../types.ts';
 import { withFailure, withoutCopies } from './backups.ts';
 
@@ -52,7 +52,7 @@ export function claimStore(
   const tables = map.tables.flatMap((table) =>
     table.copies ? withoutCopies(table, () => true) : [],
   );
-  return { ...DONE, head: headWith(map, next), tables: changed(tables) };
+  return { ...DONE, head: headWith(map, next), tables: tableChanges(tables) };
 }
 
 export function placeDirectory(

@@ -11,7 +11,7 @@ import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
 import { createTable } from '../tables/catalogue.ts';
-import { changed, deleted } from '../tables/indexes.ts';
+import { markDeleted, tableChanges } from '../tables/indexes.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { ClusterMap, Table, TableId } from '../types.ts';
 
@@ -104,9 +104,9 @@ export function advanceTransfer(
   const advanced = withJob(transfers, next);
   const head = headWith(map, { transfers: end ? withEnd(advanced, next, end) : advanced });
   if (!table?.restore) return { ...DONE, head };
-  if (end) return { ...DONE, head, tables: changed([deleted(table, '', true)]) };
+  if (end) return { ...DONE, head, tables: tableChanges([markDeleted(table, '', true)]) };
   const sourced = source ? [{ ...table, restore: { ...table.restore, source } }] : [];
-  return { ...DONE, head, tables: changed(sourced) };
+  return { ...DONE, head, tables: tableChanges(sourced) };
 }
 
 export function transferRecorded(

@@ -49,7 +49,7 @@ export const streamLists: Lists<Stream> = (stream, replace) => ({
   segments: replace(`stream ${stream.id} segments`, stream.segments),
 });
 
-export function headOf<R>(record: R, lists: Lists<R>): R {
+export function withoutLists<R>(record: R, lists: Lists<R>): R {
   return lists(record, () => []);
 }
 

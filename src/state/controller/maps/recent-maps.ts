@@ -13,12 +13,12 @@ import { EMPTY_MAP, type MapVersion } from './map-version.ts';
 import { patchBetween } from './patches.ts';
 import {
   changedLists,
-  headOf,
   keyOfPiece,
   type Lists,
   listsOf,
   streamLists,
   tableLists,
+  withoutLists,
 } from './pieces.ts';
 
 /** The number of older maps that are known. In a burst of new tables, a node may be hundreds of maps behind. */
@@ -89,7 +89,10 @@ export class RecentMaps {
           ...since(list, all, keyOfPiece),
         })),
       );
-      return [{ name, changed: changed.map((record) => headOf(record, own)), gone }, ...pieces];
+      return [
+        { name, changed: changed.map((record) => withoutLists(record, own)), gone },
+        ...pieces,
+      ];
     };
     const lists = [
       { name: 'groups', ...since('groups', map.groups, idOf) },

@@ -9,12 +9,12 @@ import type { AccessKey, ClusterMap, GroupRecord, Stream, Table } from '../types
 import type { MapRest } from './map-delta.ts';
 import {
   changedListsOf,
-  headOf,
   type Lists,
   listsOf,
   type Piece,
   streamLists,
   tableLists,
+  withoutLists,
 } from './pieces.ts';
 import { pageWrites } from './stored-pages.ts';
 
@@ -114,7 +114,7 @@ export class StoredMap {
         if (record) whole.add(id);
         return [];
       });
-      const stored = hasPieces ? changed.map((record) => headOf(record, own)) : changed;
+      const stored = hasPieces ? changed.map((record) => withoutLists(record, own)) : changed;
       return [...recordWrites(space, { changed: stored, gone }), ...pages];
     };
     const groups = recordChanges(this.#hasGroupRecords ? before.groups : [], after.groups);

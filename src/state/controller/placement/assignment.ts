@@ -14,7 +14,7 @@ import type {
   Table,
 } from '../types.ts';
 import { balance, type WeighedShard } from './balance.ts';
-import { crowding } from './hosts.ts';
+import { hostConflict } from './hosts.ts';
 import { newGroup, replicaOn } from './placement.ts';
 
 /** Lets groups join. Either all of them join or none. */
@@ -33,7 +33,7 @@ export function join(state: ControllerState, command: Command<'join'>): Change {
     const twice = nodes.find((name, i) => nodes.indexOf(name) < i);
     if (twice !== undefined)
       return refused(`group ${id} can have one replica on ${twice}, not two`);
-    const limit = crowding(state.map.nodes, nodes);
+    const limit = hostConflict(state.map.nodes, nodes);
     if (limit) return refused(`group ${id} can have ${limit}`);
     const records: NodeRecord[] = [];
     for (const name of nodes) {
@@ -47,7 +47,7 @@ export function join(state: ControllerState, command: Command<'join'>): Change {
   }
   const next = sorted(groups.values());
   if (isSame(next, state.map.groups)) return DONE;
-  return assigned(state, next, { nextReplica, nextGroup });
+  return assignShards(state, next, { nextReplica, nextGroup });
 }
 
 /** Lets groups leave. Either all of them leave or none. */
@@ -57,7 +57,7 @@ export function leave(state: ControllerState, command: Command<'leave'>): Change
   const groups = state.map.groups.map((group) =>
     command.groups.includes(group.id) ? { ...group, joined: false } : group,
   );
-  return isSame(groups, state.map.groups) ? DONE : assigned(state, groups, {});
+  return isSame(groups, state.map.groups) ? DONE : assignShards(state, groups, {});
 }
 
 export function moveShard({ map }: ControllerState, { shard, to }: Command<'move-shard'>): Change {
@@ -90,7 +90,7 @@ export function shardsMoved(
 }
 
 /** Returns the change to these groups, with the shards distributed over them by as few moves as possible (C1). */
-export function assigned(
+export function assignShards(
   { map }: ControllerState,
   groups: readonly GroupRecord[],
   counters: Partial<Pick<ControllerState, 'nextReplica' | 'nextGroup'>>,

@@ -48,7 +48,10 @@ export function secondOnHost(
 }
 
 /** Returns the reason why these nodes cannot have the replicas of one group, or undefined if they can (C14). */
-export function crowding(nodes: readonly Named[], names: readonly NodeName[]): string | undefined {
+export function hostConflict(
+  nodes: readonly Named[],
+  names: readonly NodeName[],
+): string | undefined {
   const hostOfNode = hostsIn(nodes);
   const second = secondOnHost(names, hostOfNode);
   return second === undefined

@@ -3,10 +3,10 @@ import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith, withRecordChanges } from '../records.ts';
 import { type GroupRecord, NO_GROUP } from '../types.ts';
-import { arrivingOf } from './board.ts';
-import { crowding } from './hosts.ts';
+import { hostConflict } from './hosts.ts';
 import { controllerGroup, initialGroups } from './placement.ts';
-import { replaced, stateAfter } from './steps.ts';
+import { joiningReplicas } from './placement-model.ts';
+import { replaceReplica, stateAfter } from './steps.ts';
 
 export function form({ map }: ControllerState, command: Command<'form'>): Change {
   if (map.number > 0) return DONE;
@@ -44,10 +44,10 @@ export function moveReplica(
   if (!has(from)) return refused(`group ${id} has no replica on ${from}`);
   if (has(to)) return refused(`group ${id} has a replica on ${to} already`);
   const after = group.replicas.map((replica) => (replica.node === from ? to : replica.node));
-  const limit = crowding(map.nodes, after);
+  const limit = hostConflict(map.nodes, after);
   if (limit) return refused(`group ${id} can have ${limit}`);
   if (group.changing) return refused(`a replica of group ${id} is moving`);
-  return replaced(state, group, from, to);
+  return replaceReplica(state, group, from, to);
 }
 
 /**
@@ -62,8 +62,8 @@ export function renewReplicas(
   for (const { group: id, replica } of replicas) {
     const group = recordWith(now.map.groups, id);
     const old = group?.replicas.find((record) => record.replica === replica);
-    if (!group || !old || (group.changing && !arrivingOf(group).includes(old))) continue;
-    now = stateAfter(now, replaced(now, group, old.node, old.node));
+    if (!group || !old || (group.changing && !joiningReplicas(group).includes(old))) continue;
+    now = stateAfter(now, replaceReplica(now, group, old.node, old.node));
   }
   return now === state ? DONE : { ...DONE, head: now };
 }

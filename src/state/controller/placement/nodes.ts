@@ -2,7 +2,7 @@ import { hasRule } from '../../rules/index.ts';
 import { type Change, type ControllerState, DONE, LEVEL_TOO_LOW, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { renewedExpiries } from '../tables/expiry-ids.ts';
-import { changed } from '../tables/indexes.ts';
+import { tableChanges } from '../tables/indexes.ts';
 import {
   type ClusterMap,
   type GroupId,
@@ -13,9 +13,9 @@ import {
   type RemovedNode,
   type ReplicaRecord,
 } from '../types.ts';
-import { assigned } from './assignment.ts';
+import { assignShards } from './assignment.ts';
 import { nameAlone, nodesNamed } from './hosts.ts';
-import { holdersOf } from './placement.ts';
+import { replicaNodesOf } from './placement.ts';
 import { withMovesCancelled } from './steps.ts';
 
 /**
@@ -63,7 +63,7 @@ export function raiseLevel({ map }: ControllerState, command: Command<'raise-lev
   const other = map.nodes.find(({ incarnation }) => !incarnations.includes(incarnation));
   if (other) return refused(`node ${other.name} has not said that it knows level ${level}`);
   const raised = { ...map, level };
-  return { ...DONE, head: { map: raised }, tables: changed(renewedExpiries(map, raised)) };
+  return { ...DONE, head: { map: raised }, tables: tableChanges(renewedExpiries(map, raised)) };
 }
 
 export function limitBackground(
@@ -128,7 +128,7 @@ export function undrainNode(
   const groups = map.groups.map((group) =>
     isTheirs(group) ? { ...group, joined: true, retiring: false } : group,
   );
-  return assigned({ ...state, map: { ...map, nodes } }, groups, {});
+  return assignShards({ ...state, map: { ...map, nodes } }, groups, {});
 }
 
 export function removeNode(state: ControllerState, { node: name }: Command<'remove-node'>): Change {
@@ -141,9 +141,11 @@ export function removeNode(state: ControllerState, { node: name }: Command<'remo
   const held = groupsOn(map, named);
   if (held.length > 0) {
     const what = named.length > 1 ? 'host' : 'node';
-    return refused(`${what} ${name} holds replicas of ${namesOf(held)}: drain it first, and wait`);
+    return refused(
+      `${what} ${name} holds replicas of ${groupLabels(held)}: drain it first, and wait`,
+    );
   }
-  return without(state, named);
+  return removeMembers(state, named);
 }
 
 /** The nodes that a command names. Builds below level 4 know only their exact names. */
@@ -165,24 +167,24 @@ export function forgetNodes(state: ControllerState, command: Command<'forget-nod
   const names = new Set(command.nodes);
   const lost = map.nodes.filter(({ name }) => names.has(name));
   const isLost = ({ node }: ReplicaRecord) => names.has(node);
-  const isGone = (group: GroupRecord) => holdersOf(group).every((name) => names.has(name));
+  const isGone = (group: GroupRecord) => replicaNodesOf(group).every((name) => names.has(name));
   const gone = map.groups.filter(isGone).map(({ id }) => id);
   if (gone.length > 0) {
-    return refused(`of ${namesOf(gone)} nothing is left elsewhere: that data is gone`);
+    return refused(`of ${groupLabels(gone)} nothing is left elsewhere: that data is gone`);
   }
   if (lost.length === 0) {
     const areGone = command.nodes.every((name) => map.removed.some((node) => node.name === name));
     return areGone ? DONE : refused(`there is no node ${command.nodes.join(', ')}`);
   }
   const groups = map.groups.map((group): GroupRecord => {
-    if (!holdersOf(group).some((name) => names.has(name))) return group;
+    if (!replicaNodesOf(group).some((name) => names.has(name))) return group;
     const staying = (records: readonly ReplicaRecord[]) => records.filter((one) => !isLost(one));
     const [replicas, leaving] = [staying(group.replicas), staying(group.leaving)];
     // If only replicas are left that were to be removed, they stay.
     const left = replicas.length > 0 ? { replicas, leaving } : { replicas: leaving, leaving: [] };
     return { ...group, ...left, plan: group.plan + 1, changing: true };
   });
-  return { ...without({ ...state, map: { ...map, groups } }, lost), skips: LOST_MAPS };
+  return { ...removeMembers({ ...state, map: { ...map, groups } }, lost), skips: LOST_MAPS };
 }
 
 /** Whether a node has the addresses and the zone of the other record. */
@@ -193,7 +195,7 @@ export function hasAddresses(known: NodeRecord, other: NodeRecord): boolean {
 }
 
 /** Removes nodes permanently. If a data directory of such a node returns, it is refused with this reason. */
-export function without(state: ControllerState, gone: readonly MemberRecord[]): Change {
+export function removeMembers(state: ControllerState, gone: readonly MemberRecord[]): Change {
   const { map } = state;
   const nodes = map.nodes.filter((node) => !gone.includes(node));
   const removed = [...map.removed, ...gone.map(({ name, incarnation }) => ({ name, incarnation }))];
@@ -207,14 +209,15 @@ function withoutGroupsOf(state: ControllerState, gone: readonly MemberRecord[]):
   const groups = state.map.groups.map((group) =>
     brought.includes(group.id) ? { ...group, joined: false, retiring: true } : group,
   );
-  return assigned(state, groups, {});
+  return assignShards(state, groups, {});
 }
 
-export function namesOf(groups: readonly GroupId[]): string {
+export function groupLabels(groups: readonly GroupId[]): string {
   return `${groups.length > 1 ? 'groups' : 'group'} ${groups.join(', ')}`;
 }
 
 function groupsOn({ groups }: ClusterMap, nodes: readonly MemberRecord[]): number[] {
-  const isHeld = (group: GroupRecord) => nodes.some(({ name }) => holdersOf(group).includes(name));
+  const isHeld = (group: GroupRecord) =>
+    nodes.some(({ name }) => replicaNodesOf(group).includes(name));
   return groups.filter(isHeld).map(({ id }) => id);
 }

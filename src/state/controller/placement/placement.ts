@@ -53,14 +53,14 @@ export function initialGroups(
 }
 
 /** Returns the nodes that have a replica which may be a member of the group. This includes replicas that are being removed. */
-export function holdersOf({ replicas, leaving }: GroupRecord): readonly NodeName[] {
+export function replicaNodesOf({ replicas, leaving }: GroupRecord): readonly NodeName[] {
   return [...replicas, ...leaving].map(({ node }) => node);
 }
 
 /** Returns the nodes of the controller's own group. */
-export function controllersOf({ groups }: Pick<ClusterMap, 'groups'>): readonly NodeName[] {
+export function controllerNodesOf({ groups }: Pick<ClusterMap, 'groups'>): readonly NodeName[] {
   const group = groups.find(({ id }) => id === CONTROLLER_GROUP);
-  return group ? holdersOf(group) : [];
+  return group ? replicaNodesOf(group) : [];
 }
 
 /** Returns a new group with these replicas. */

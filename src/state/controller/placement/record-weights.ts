@@ -1,6 +1,6 @@
 import { recordWith } from '../records.ts';
 import { SegmentLookup } from '../tables/segment-lookup.ts';
-import { isOn } from '../tables/streams.ts';
+import { isStreamEnabled } from '../tables/streams.ts';
 import type { ClusterMap, ShardEpoch, ShardRecord, Stream } from '../types.ts';
 
 /** The records of a smaller segment do not count for the balance, so that quiet streams cost it nothing. */
@@ -58,7 +58,8 @@ export class RecordWeights {
   writers({ tables }: Pick<ClusterMap, 'tables'>): { stream: number; shard: ShardRecord }[] {
     return [...this.#weighed].flatMap((id) => {
       const stream = recordWith(this.#streams, id);
-      const table = stream && isOn(stream) ? recordWith(tables, stream.table) : undefined;
+      const table =
+        stream && isStreamEnabled(stream) ? recordWith(tables, stream.table) : undefined;
       return table?.shards.map((shard) => ({ stream: id, shard })) ?? [];
     });
   }

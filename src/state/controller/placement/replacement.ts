@@ -2,8 +2,8 @@ import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { withRecordChanges } from '../records.ts';
 import type { ClusterMap, GroupRecord, MemberRecord, NodeRecord, ReplicaRecord } from '../types.ts';
-import { namesOf, without } from './nodes.ts';
-import { holdersOf, replicaOn } from './placement.ts';
+import { groupLabels, removeMembers } from './nodes.ts';
+import { replicaNodesOf, replicaOn } from './placement.ts';
 
 // A node with an empty directory takes the place of its former self (C18).
 
@@ -14,7 +14,7 @@ const NAMED_GROUPS_MAX = 8;
  * The members whose place a node would take: the one of its name, and for the first node of a host also the processes that the host no longer
  * runs. The others of the host take their own places.
  */
-export function formerSelves(
+export function replacedMembers(
   { nodes }: Pick<ClusterMap, 'nodes'>,
   { name }: NodeRecord,
   processes: number,
@@ -46,12 +46,14 @@ export function replacementObstacle(
   const weak = map.groups.filter((group) => {
     const working = group.replicas.filter((replica) => !missing.has(replica.node));
     if (2 * working.length <= group.replicas.length) return true;
-    return holdersOf(group).some((name) => lost.has(name)) && plans.get(group.id) !== group.plan;
+    return (
+      replicaNodesOf(group).some((name) => lost.has(name)) && plans.get(group.id) !== group.plan
+    );
   });
   if (weak.length === 0) return undefined;
-  const named = namesOf(weak.slice(0, NAMED_GROUPS_MAX).map(({ id }) => id));
+  const named = groupLabels(weak.slice(0, NAMED_GROUPS_MAX).map(({ id }) => id));
   const more = weak.length > NAMED_GROUPS_MAX ? ' and others' : '';
-  const others = [...new Set(weak.flatMap(holdersOf))].filter(
+  const others = [...new Set(weak.flatMap(replicaNodesOf))].filter(
     (name) => missing.has(name) && !lost.has(name),
   );
   const cause = others.length > 0 ? ` and ${others.sort().join(', ')}` : '';
@@ -98,6 +100,6 @@ export function replaceNode(state: ControllerState, command: Command<'replace-no
   const nodes = map.nodes.flatMap((old) =>
     old.name === node.name ? [old, { ...node, draining: old.draining, group: old.group }] : old,
   );
-  const { head } = without({ ...state, map: { ...map, nodes, groups } }, gone);
+  const { head } = removeMembers({ ...state, map: { ...map, nodes, groups } }, gone);
   return { ...DONE, head: { ...head, nextReplica } };
 }

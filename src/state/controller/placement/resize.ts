@@ -1,7 +1,7 @@
 import type { NodeName } from '../types.ts';
-import type { Board, Seats, Step } from './board.ts';
 import { hostOf } from './hosts.ts';
 import { REPLICAS } from './placement.ts';
+import type { GroupPlacement, PlacementModel, Step } from './placement-model.ts';
 
 // The steps by which groups get the number of replicas that an operator has chosen (C16).
 
@@ -9,35 +9,35 @@ import { REPLICAS } from './placement.ts';
 const CHANGES_PER_NODE = 2;
 
 /** Takes steps for groups with too few or too many replicas. Returns whether some have to wait for their turn. */
-export function resizeGroups(board: Board): boolean {
-  if (!board.hasChosenFactor) return false;
-  const size = Math.min(board.factor, board.hosts);
-  const hostsUp = new Set(board.takers.filter(({ name }) => board.isUp(name)).map(hostOf));
+export function resizeGroups(model: PlacementModel): boolean {
+  if (!model.hasChosenFactor) return false;
+  const size = Math.min(model.factor, model.hosts);
+  const hostsUp = new Set(model.takers.filter(({ name }) => model.isUp(name)).map(hostOf));
   // A group waits for a host that is down, since four replicas in three zones do not survive the loss of each zone.
-  const canGrow = ({ nodes }: Seats) =>
-    hostsUp.size - nodes.filter((name) => hostsUp.has(board.host(name))).length >=
+  const canGrow = ({ nodes }: GroupPlacement) =>
+    hostsUp.size - nodes.filter((name) => hostsUp.has(model.host(name))).length >=
     size - nodes.length;
-  let turns = CHANGES_PER_NODE * board.takers.length;
-  for (const { changing } of board.groups) if (changing) turns--;
-  for (const group of board.groups) {
+  let turns = CHANGES_PER_NODE * model.takers.length;
+  for (const { changing } of model.groups) if (changing) turns--;
+  for (const group of model.groups) {
     const { id, nodes, changing } = group;
     const grows = nodes.length >= REPLICAS && nodes.length < size && canGrow(group);
-    if (id < 0 || changing || !(grows || nodes.length > board.factor)) continue;
-    if (turns <= 0 || !board.hasRoom) return true;
-    const step = grows ? growth(board, group, size) : shrinkage(board, group);
+    if (id < 0 || changing || !(grows || nodes.length > model.factor)) continue;
+    if (turns <= 0 || !model.hasRoom) return true;
+    const step = grows ? growth(model, group, size) : nextShrinkStep(model, group);
     if (!step) continue;
-    board.take(step);
+    model.take(step);
     turns--;
   }
   return false;
 }
 
-function growth(board: Board, group: Seats, size: number): Step | undefined {
+function growth(model: PlacementModel, group: GroupPlacement, size: number): Step | undefined {
   const { id, nodes } = group;
-  if (!board.isWhole(group) || !hasMajorityUp(board, nodes)) return undefined;
+  if (!model.isWhole(group) || !hasMajorityUp(model, nodes)) return undefined;
   const added: NodeName[] = [];
   while (nodes.length + added.length < size) {
-    const to = board.target([...nodes, ...added]);
+    const to = model.target([...nodes, ...added]);
     if (to === undefined) return undefined;
     added.push(to);
   }
@@ -48,21 +48,24 @@ function growth(board: Board, group: Seats, size: number): Step | undefined {
  * Removes first the replicas that would have to go anyway or are down, and then those that share a zone. Among equals, the preferred leader
  * stays, and so do the replicas on nodes with few.
  */
-export function shrinkage(board: Board, { id, nodes }: Seats): Step | undefined {
+export function nextShrinkStep(
+  model: PlacementModel,
+  { id, nodes }: GroupPlacement,
+): Step | undefined {
   let kept = nodes;
-  while (kept.length > board.factor) {
+  while (kept.length > model.factor) {
     const rankOf = (name: NodeName) => [
-      Number(board.isDead(name)),
-      Number(!board.isUp(name)),
-      Number(board.isDraining(name)),
-      board.zoneCost(board.zone(name), kept, name),
+      Number(model.isDead(name)),
+      Number(!model.isUp(name)),
+      Number(model.isDraining(name)),
+      model.zoneCost(model.zone(name), kept, name),
       Number(name !== nodes[0]),
-      board.load(name),
+      model.load(name),
     ];
     const worst = kept.reduce((a, b) => (exceeds(rankOf(b), rankOf(a)) ? b : a));
     kept = kept.filter((name) => name !== worst);
   }
-  if (!hasMajorityUp(board, nodes)) return undefined;
+  if (!hasMajorityUp(model, nodes)) return undefined;
   return {
     kind: 'resize',
     group: id,
@@ -72,19 +75,19 @@ export function shrinkage(board: Board, { id, nodes }: Seats): Step | undefined 
 }
 
 /** Ends a growth that is no longer wanted, and that may be waiting for a node which is down or has no room. The newest replicas leave. */
-export function cancelledGrowth(board: Board, group: Seats): Step | undefined {
+export function cancelledGrowth(model: PlacementModel, group: GroupPlacement): Step | undefined {
   const { id, replicas, leaving, arriving } = group;
   const isMove = leaving.length > 0 && arriving.length < replicas.length;
-  if (!board.hasChosenFactor || replicas.length <= board.factor || isMove) return undefined;
+  if (!model.hasChosenFactor || replicas.length <= model.factor || isMove) return undefined;
   const nodes = replicas.toSorted((a, b) => a.replica - b.replica).map(({ node }) => node);
-  const removed = nodes.splice(board.factor);
-  return hasMajorityUp(board, nodes)
+  const removed = nodes.splice(model.factor);
+  return hasMajorityUp(model, nodes)
     ? { kind: 'resize', group: id, added: [], removed }
     : undefined;
 }
 
-function hasMajorityUp(board: Board, nodes: readonly NodeName[]): boolean {
-  return 2 * nodes.filter((name) => board.isUp(name)).length > nodes.length;
+function hasMajorityUp(model: PlacementModel, nodes: readonly NodeName[]): boolean {
+  return 2 * nodes.filter((name) => model.isUp(name)).length > nodes.length;
 }
 
 function exceeds(a: readonly number[], b: readonly number[]): boolean {

@@ -1,11 +1,16 @@
 import { hasRule } from '../../rules/index.ts';
 import { groupsInUse } from '../tables/catalogue.ts';
 import { type ClusterMap, CONTROLLER_GROUP, type NodeName } from '../types.ts';
-import { Board, type Seats, type Step, type Troubles } from './board.ts';
 import { countHosts, secondOnHost } from './hosts.ts';
 import { leaderChain } from './leader-chain.ts';
 import { REPLICAS } from './placement.ts';
-import { cancelledGrowth, resizeGroups, shrinkage } from './resize.ts';
+import {
+  type GroupPlacement,
+  PlacementModel,
+  type Step,
+  type UnreachableNodes,
+} from './placement-model.ts';
+import { cancelledGrowth, nextShrinkStep, resizeGroups } from './resize.ts';
 
 /** From level 9 on, a plan has at most this many chains of hand-overs, since the search for each goes through all groups. */
 const CHAINS_MAX = 8;
@@ -22,61 +27,61 @@ const CHAINS_MAX = 8;
  * As few replicas move as possible. A group changes only when its last change is complete, and only if this has a purpose. There
  * are no steps if the placement has all properties. The function is pure: the same map and troubles give the same steps.
  */
-export function nextSteps(map: ClusterMap, troubles: Troubles): readonly Step[] {
-  const board = new Board(map, troubles);
+export function nextSteps(map: ClusterMap, troubles: UnreachableNodes): readonly Step[] {
+  const model = new PlacementModel(map, troubles);
   const inUse = map.groups.some(({ retiring }) => retiring) ? groupsInUse(map) : new Set();
   for (const { id, retiring } of map.groups) {
-    if (retiring && !inUse.has(id)) board.take({ kind: 'drop-group', group: id });
+    if (retiring && !inUse.has(id)) model.take({ kind: 'drop-group', group: id });
   }
-  for (const group of board.groups) {
-    const step = board.hasRoom && neededStep(board, group);
-    if (step) board.take(step);
+  for (const group of model.groups) {
+    const step = model.hasRoom && neededStep(model, group);
+    if (step) model.take(step);
   }
-  if (!board.followsData) addGroupsToLead(board);
+  if (!model.followsData) addGroupsToLead(model);
   // This copies nothing, and is needed most while a site is down.
-  for (const step of stepsToLeaderZone(board)) if (board.hasRoom) board.take(step);
-  const isResizing = resizeGroups(board);
+  for (const step of stepsToLeaderZone(model)) if (model.hasRoom) model.take(step);
+  const isResizing = resizeGroups(model);
   // The placement is improved only if all nodes are up. Otherwise, there is more urgent work, and the missing nodes may return
   // soon. While groups wait to be resized, the numbers of replicas on the nodes say nothing.
-  if (!isResizing && board.takers.every(({ name }) => board.isUp(name))) {
-    spreadOverZones(board);
+  if (!isResizing && model.takers.every(({ name }) => model.isUp(name))) {
+    spreadOverZones(model);
     for (const find of [evenStep, preferStep]) {
-      for (let step = board.hasRoom && find(board); step; step = board.hasRoom && find(board))
-        board.take(step);
+      for (let step = model.hasRoom && find(model); step; step = model.hasRoom && find(model))
+        model.take(step);
     }
-    if (board.hasSharedHosts || hasRule(map.level, 'leader-chains'))
+    if (model.hasSharedHosts || hasRule(map.level, 'leader-chains'))
       chainLeaders(
-        board,
+        model,
         hasRule(map.level, 'bounded-plans') ? CHAINS_MAX : Number.POSITIVE_INFINITY,
       );
-    if (board.hasRoom && board.hasSharedHosts && board.leaderZone === undefined) {
-      const step = leadStep(board);
-      if (step) board.take(step);
+    if (model.hasRoom && model.hasSharedHosts && model.leaderZone === undefined) {
+      const step = leadStep(model);
+      if (step) model.take(step);
     }
   }
   // Moving shards to a new group copies them three times. It comes last, so that it is left out if a drain follows the join.
-  const isQuiet = board.groups.every(({ changing }) => !changing);
-  if (board.followsData && isQuiet) addGroupsToLead(board);
-  return board.steps;
+  const isQuiet = model.groups.every(({ changing }) => !changing);
+  if (model.followsData && isQuiet) addGroupsToLead(model);
+  return model.steps;
 }
 
-function stepsToLeaderZone(board: Board): readonly Step[] {
-  if (board.leaderZone === undefined) return [];
-  return board.groups.flatMap((group) => {
-    const [node] = board.candidates(group);
+function stepsToLeaderZone(model: PlacementModel): readonly Step[] {
+  if (model.leaderZone === undefined) return [];
+  return model.groups.flatMap((group) => {
+    const [node] = model.candidates(group);
     const isDue = group.id >= CONTROLLER_GROUP && !group.changing && node !== group.nodes[0];
     return isDue && node !== undefined ? { kind: 'prefer', group: group.id, node } : [];
   });
 }
 
-function chainLeaders(board: Board, chainsMax: number): void {
-  for (let chains = 0; chains < chainsMax && board.hasRoom; chains++) {
-    const groups = board.groups
-      .filter((group) => group.id > CONTROLLER_GROUP && board.isWhole(group))
-      .map((group) => ({ id: group.id, nodes: board.candidates(group) }));
-    const chain = leaderChain(groups, (name) => board.leads(name));
+function chainLeaders(model: PlacementModel, chainsMax: number): void {
+  for (let chains = 0; chains < chainsMax && model.hasRoom; chains++) {
+    const groups = model.groups
+      .filter((group) => group.id > CONTROLLER_GROUP && model.isWhole(group))
+      .map((group) => ({ id: group.id, nodes: model.candidates(group) }));
+    const chain = leaderChain(groups, (name) => model.leads(name));
     if (chain.length === 0) return;
-    for (const handOver of chain) board.take({ kind: 'prefer', ...handOver });
+    for (const handOver of chain) model.take({ kind: 'prefer', ...handOver });
   }
 }
 
@@ -84,35 +89,35 @@ function chainLeaders(board: Board, chainsMax: number): void {
  * Returns a step that moves a leader with its replica, to a node that has fewer replicas and leads at least two groups fewer. On a single
  * host, a node whose only replica is that of the controller would otherwise stay idle, since no hand-over can reach it.
  */
-function leadStep(board: Board): Step | undefined {
+function leadStep(model: PlacementModel): Step | undefined {
   // A hand-over may become possible when a change is complete, and it copies nothing.
-  if (!board.groups.every((group) => board.isWhole(group))) return undefined;
-  const fewest = Math.min(...board.takers.map(({ name }) => board.leads(name)));
-  const idle = board.takers.filter(({ name }) => board.leads(name) === fewest);
-  for (const { id, nodes, leaving } of board.groups) {
+  if (!model.groups.every((group) => model.isWhole(group))) return undefined;
+  const fewest = Math.min(...model.takers.map(({ name }) => model.leads(name)));
+  const idle = model.takers.filter(({ name }) => model.leads(name) === fewest);
+  for (const { id, nodes, leaving } of model.groups) {
     const [from, ...others] = nodes;
-    if (id === CONTROLLER_GROUP || from === undefined || board.leads(from) - fewest < 2) continue;
+    if (id === CONTROLLER_GROUP || from === undefined || model.leads(from) - fewest < 2) continue;
     const to = idle.find(
       ({ name }) =>
-        board.load(name) < board.load(from) &&
-        board.isApart(name, others) &&
+        model.load(name) < model.load(from) &&
+        model.isApart(name, others) &&
         !leaving.includes(name) &&
-        board.zoneCostOfMove(nodes, from, name) <= 0,
+        model.zoneCostOfMove(nodes, from, name) <= 0,
     );
     if (to) return { kind: 'replace', group: id, from, to: to.name };
   }
   return undefined;
 }
 
-function addGroupsToLead(board: Board): void {
-  for (const { name, group } of board.takers) {
-    if (group !== 0 || !board.isUp(name) || !board.hasRoom) continue;
+function addGroupsToLead(model: PlacementModel): void {
+  for (const { name, group } of model.takers) {
+    if (group !== 0 || !model.isUp(name) || !model.hasRoom) continue;
     // The controller's group is among the groups.
-    if (board.followsData && board.groups.length > board.takers.length) return;
-    const nodes = nodesBeside(board, name);
+    if (model.followsData && model.groups.length > model.takers.length) return;
+    const nodes = nodesBeside(model, name);
     // While a host is down, the group would begin with too few replicas, and shards would move there from groups that have all.
-    if (board.hasSharedHosts && nodes.length < board.replicasWanted) return;
-    board.take({ kind: 'new-group', nodes });
+    if (model.hasSharedHosts && nodes.length < model.replicasWanted) return;
+    model.take({ kind: 'new-group', nodes });
   }
 }
 
@@ -121,65 +126,65 @@ export function nodesOfNewGroup(
   map: ClusterMap,
   down: readonly NodeName[],
 ): readonly NodeName[] | undefined {
-  const board = new Board(map, { down, dead: [] });
-  const first = board.target([]);
-  const nodes = first === undefined ? [] : nodesBeside(board, first);
-  return nodes.length >= Math.max(1, board.replicasWanted) ? nodes : undefined;
+  const model = new PlacementModel(map, { down, dead: [] });
+  const first = model.target([]);
+  const nodes = first === undefined ? [] : nodesBeside(model, first);
+  return nodes.length >= Math.max(1, model.replicasWanted) ? nodes : undefined;
 }
 
 /** Returns a step that is necessary: it replaces a replica on a node that is dead or being drained, or adds a missing one. */
-function neededStep(board: Board, group: Seats): Step | undefined {
+function neededStep(model: PlacementModel, group: GroupPlacement): Step | undefined {
   const { id, nodes, leaving, changing, arriving } = group;
-  const lives = (name: NodeName) => !board.isDead(name);
+  const lives = (name: NodeName) => !model.isDead(name);
   const replace = (from: NodeName): Step | undefined => {
     const others = nodes.filter((name) => name !== from);
     // If there is no other node, a replica that was to be removed stays.
     const staying = leaving.find(
-      (name) => board.isTaker(name) && board.isUp(name) && board.isApart(name, others),
+      (name) => model.isTaker(name) && model.isUp(name) && model.isApart(name, others),
     );
-    const to = board.target(others, [...leaving, from]) ?? staying;
+    const to = model.target(others, [...leaving, from]) ?? staying;
     return to === undefined ? undefined : { kind: 'replace', group: id, from, to };
   };
   const takeAway = (from: NodeName): Step | undefined => {
-    const isTooMany = board.isDraining(from) && nodes.length > Math.max(1, board.hosts);
+    const isTooMany = model.isDraining(from) && nodes.length > Math.max(1, model.hosts);
     return isTooMany ? { kind: 'take-away', group: id, from } : undefined;
   };
   const quorum = (nodes.length >> 1) + 1;
   if (changing) {
-    const cancelled = cancelledGrowth(board, group);
+    const cancelled = cancelledGrowth(model, group);
     if (cancelled) return cancelled;
     // The new replica is on a node that is dead or being drained. In the first case, the change would never end. In the second
     // case, the replica may never have been added.
-    const dead = board.hasChosenFactor ? arriving.find((name) => !lives(name)) : undefined;
-    const lost = dead ?? arriving.find((name) => !board.isTaker(name));
-    if (lost === undefined) return redirectStep(board, group);
+    const dead = model.hasChosenFactor ? arriving.find((name) => !lives(name)) : undefined;
+    const lost = dead ?? arriving.find((name) => !model.isTaker(name));
+    if (lost === undefined) return redirectStep(model, group);
     const others = [...nodes.filter((name) => name !== lost), ...leaving];
     // A group that grows may still have only three voters, of which two are enough.
-    const needed = board.hasChosenFactor && arriving.length > 1 ? Math.min(quorum, 2) : quorum;
+    const needed = model.hasChosenFactor && arriving.length > 1 ? Math.min(quorum, 2) : quorum;
     const step = others.filter(lives).length >= needed ? replace(lost) : undefined;
     // If no node can replace the replica, it is dropped, provided that the others can continue without it.
-    const canGoOn = nodes.every((name) => name === lost || board.isUp(name));
+    const canGoOn = nodes.every((name) => name === lost || model.isUp(name));
     return (
       step ??
-      (board.followsData && canGoOn ? takeAway(lost) : undefined) ??
-      withoutDead(board, group)
+      (model.followsData && canGoOn ? takeAway(lost) : undefined) ??
+      withoutDead(model, group)
     );
   }
   // Without a majority that is alive, the group cannot change its members.
   if (nodes.filter(lives).length < quorum) return undefined;
   const dead = nodes.filter((name) => !lives(name));
-  const drained = (dead.length > 0 ? dead : nodes).find((name) => board.isDraining(name));
+  const drained = (dead.length > 0 ? dead : nodes).find((name) => model.isDraining(name));
   // Of two dead replicas, the operator may have drained only one.
-  const lost = board.hasChosenFactor ? (drained ?? dead[0]) : (dead[0] ?? drained);
-  if (lost !== undefined && board.hasChosenFactor && nodes.length > board.factor)
-    return shrinkage(board, group);
+  const lost = model.hasChosenFactor ? (drained ?? dead[0]) : (dead[0] ?? drained);
+  if (lost !== undefined && model.hasChosenFactor && nodes.length > model.factor)
+    return nextShrinkStep(model, group);
   if (lost !== undefined) return replace(lost) ?? takeAway(lost);
   // Only `nodes forget` can leave this behind, if it keeps a replica that was being removed.
-  const second = board.hasSharedHosts ? secondOnHost(nodes, board.host) : undefined;
+  const second = model.hasSharedHosts ? secondOnHost(nodes, model.host) : undefined;
   if (second !== undefined)
     return replace(second) ?? { kind: 'take-away', group: id, from: second };
-  if (nodes.length >= Math.min(REPLICAS, board.hosts)) return undefined;
-  const to = board.target(nodes, leaving);
+  if (nodes.length >= Math.min(REPLICAS, model.hosts)) return undefined;
+  const to = model.target(nodes, leaving);
   return to === undefined ? undefined : { kind: 'add', group: id, to };
 }
 
@@ -187,13 +192,16 @@ function neededStep(board: Board, group: Seats): Step | undefined {
  * A change of a large group would never end with a new replica on a dead node. Without the dead ones it survives as many failures. It goes
  * below three replicas only if the operator has drained them, and there are no hosts for more.
  */
-function withoutDead(board: Board, { id, nodes, arriving }: Seats): Step | undefined {
-  if (!board.hasChosenFactor || !arriving.some((name) => board.isDead(name))) return undefined;
-  const removed = nodes.filter((name) => board.isDead(name));
+function withoutDead(
+  model: PlacementModel,
+  { id, nodes, arriving }: GroupPlacement,
+): Step | undefined {
+  if (!model.hasChosenFactor || !arriving.some((name) => model.isDead(name))) return undefined;
+  const removed = nodes.filter((name) => model.isDead(name));
   const kept = nodes.filter((name) => !removed.includes(name));
-  const areDrained = removed.every((name) => board.isDraining(name));
-  const fewest = areDrained ? Math.max(1, Math.min(REPLICAS, board.hosts)) : REPLICAS;
-  const canGoOn = kept.length >= fewest && kept.every((name) => board.isUp(name));
+  const areDrained = removed.every((name) => model.isDraining(name));
+  const fewest = areDrained ? Math.max(1, Math.min(REPLICAS, model.hosts)) : REPLICAS;
+  const canGoOn = kept.length >= fewest && kept.every((name) => model.isUp(name));
   return canGoOn ? { kind: 'resize', group: id, added: [], removed } : undefined;
 }
 
@@ -201,22 +209,25 @@ function withoutDead(board: Board, { id, nodes, arriving }: Seats): Step | undef
  * Returns a step for a group that moves a replica away from a node, and would then have to copy one back there, because another of its nodes
  * is being drained. That happens if a drain follows a join.
  */
-function redirectStep(board: Board, { id, nodes, leaving, arriving }: Seats): Step | undefined {
-  if (!board.followsData || leaving.length !== 1 || arriving.length !== 1) return undefined;
-  const from = nodes.find((name) => board.isDraining(name));
+function redirectStep(
+  model: PlacementModel,
+  { id, nodes, leaving, arriving }: GroupPlacement,
+): Step | undefined {
+  if (!model.followsData || leaving.length !== 1 || arriving.length !== 1) return undefined;
+  const from = nodes.find((name) => model.isDraining(name));
   const others = nodes.filter((name) => name !== from);
-  if (from === undefined || !others.every((name) => board.isTaker(name))) return undefined;
-  const to = board.target(others, [from]);
+  if (from === undefined || !others.every((name) => model.isTaker(name))) return undefined;
+  const to = model.target(others, [from]);
   return to !== undefined && to === leaving[0]
     ? { kind: 'redirect', group: id, from, to }
     : undefined;
 }
 
 /** The nodes of a new group, beginning with this one. */
-function nodesBeside(board: Board, name: NodeName): readonly NodeName[] {
+function nodesBeside(model: PlacementModel, name: NodeName): readonly NodeName[] {
   const nodes = [name];
-  while (nodes.length < board.factor) {
-    const next = board.target(nodes);
+  while (nodes.length < model.factor) {
+    const next = model.target(nodes);
     if (next === undefined) break;
     nodes.push(next);
   }
@@ -224,49 +235,49 @@ function nodesBeside(board: Board, name: NodeName): readonly NodeName[] {
 }
 
 /** Takes a step for each group that has two replicas more in one zone than in another one with a free host. */
-function spreadOverZones(board: Board): void {
+function spreadOverZones(model: PlacementModel): void {
   // The costs of all places that a group can have, the cheapest first. They spare the search for groups that cannot be spread better.
-  const places = [...Map.groupBy(board.takers, (node) => node.zone).values()]
-    .flatMap((inZone) => Array.from({ length: countHosts(inZone) }, (_, i) => board.costBeside(i)))
+  const places = [...Map.groupBy(model.takers, (node) => node.zone).values()]
+    .flatMap((inZone) => Array.from({ length: countHosts(inZone) }, (_, i) => model.costBeside(i)))
     .sort((a, b) => a - b);
-  for (const group of board.groups) {
+  for (const group of model.groups) {
     const { id, nodes, leaving } = group;
-    if (!board.hasRoom) return;
+    if (!model.hasRoom) return;
     const excess = nodes.reduce(
       (sum, name, i) =>
-        sum + board.zoneCost(board.zone(name), nodes.slice(0, i)) - (places[i] ?? 0),
+        sum + model.zoneCost(model.zone(name), nodes.slice(0, i)) - (places[i] ?? 0),
       0,
     );
-    if (excess <= 0 || !board.isWhole(group)) continue;
-    const costOf = (name: NodeName) => board.zoneCost(board.zone(name), nodes, name);
-    const [from] = nodes.toSorted((a, b) => costOf(b) - costOf(a) || board.load(b) - board.load(a));
+    if (excess <= 0 || !model.isWhole(group)) continue;
+    const costOf = (name: NodeName) => model.zoneCost(model.zone(name), nodes, name);
+    const [from] = nodes.toSorted((a, b) => costOf(b) - costOf(a) || model.load(b) - model.load(a));
     if (from === undefined) continue;
     const others = nodes.filter((name) => name !== from);
-    const to = board.target(others, [...leaving, from]);
-    if (to === undefined || board.zoneCostOfMove(nodes, from, to) >= 0) continue;
-    board.take({ kind: 'replace', group: id, from, to });
+    const to = model.target(others, [...leaving, from]);
+    if (to === undefined || model.zoneCostOfMove(nodes, from, to) >= 0) continue;
+    model.take({ kind: 'replace', group: id, from, to });
   }
 }
 
 /** Returns a step from a node with many replicas to one with few, if the numbers differ by more than one. */
-function evenStep(board: Board): Step | undefined {
-  const byLoad = board.takers
-    .map(({ name, zone }) => ({ name, zone, load: board.load(name) }))
+function evenStep(model: PlacementModel): Step | undefined {
+  const byLoad = model.takers
+    .map(({ name, zone }) => ({ name, zone, load: model.load(name) }))
     .sort((a, b) => a.load - b.load);
   for (const from of byLoad.toReversed()) {
     // Zones of different sizes keep hundreds of nodes uneven for good, and each pair of them must not cost a search.
-    const byZone = new Map<string, readonly Seats[]>();
+    const byZone = new Map<string, readonly GroupPlacement[]>();
     for (const [at, to] of byLoad.entries()) {
       if (from.load - to.load < 2) break;
       // It waits for its turn. A move to a node with more replicas would have to be made up for later.
-      if (!board.hasTimeFor(to.name)) {
+      if (!model.hasTimeFor(to.name)) {
         if (byLoad[at + 1]?.load === to.load) continue;
         return undefined;
       }
       const movable = byZone.getOrInsertComputed(to.zone, () =>
-        movableToZoneOf(board, from.name, to.name),
+        movableToZoneOf(model, from.name, to.name),
       );
-      const step = movable.length > 0 && evenStepBetween(board, movable, from.name, to.name);
+      const step = movable.length > 0 && evenStepBetween(model, movable, from.name, to.name);
       if (step) return step;
     }
   }
@@ -274,45 +285,49 @@ function evenStep(board: Board): Step | undefined {
 }
 
 /** The groups that would be spread as well over the zones if their replica on `from` moved to the zone of `to`. */
-function movableToZoneOf(board: Board, from: NodeName, to: NodeName): readonly Seats[] {
-  return [...board.groupsOn(from)].filter(
-    (group) => board.zoneCostOfMove(group.nodes, from, to) <= 0 && board.isWhole(group),
+function movableToZoneOf(
+  model: PlacementModel,
+  from: NodeName,
+  to: NodeName,
+): readonly GroupPlacement[] {
+  return [...model.groupsOn(from)].filter(
+    (group) => model.zoneCostOfMove(group.nodes, from, to) <= 0 && model.isWhole(group),
   );
 }
 
 function evenStepBetween(
-  board: Board,
-  movable: readonly Seats[],
+  model: PlacementModel,
+  movable: readonly GroupPlacement[],
   from: NodeName,
   to: NodeName,
 ): Step | undefined {
   const candidates = movable.filter(({ nodes, leaving }) => {
     const others = nodes.filter((name) => name !== from);
-    return board.isApart(to, others) && !leaving.includes(to);
+    return model.isApart(to, others) && !leaving.includes(to);
   });
   // A replica that should lead moves only if the target has fewer such replicas.
-  const wantsLead = board.leads(from) - board.leads(to) >= 2;
+  const wantsLead = model.leads(from) - model.leads(to) >= 2;
   // Leading the controller does not count as load. Clusters without shared hosts must plan like older builds, which count it.
-  const isLed = ({ id, nodes }: Seats) =>
-    nodes[0] === from && !(board.hasSharedHosts && id === CONTROLLER_GROUP);
-  const rank = (group: Seats) => (isLed(group) === wantsLead ? 0 : 1);
+  const isLed = ({ id, nodes }: GroupPlacement) =>
+    nodes[0] === from && !(model.hasSharedHosts && id === CONTROLLER_GROUP);
+  const rank = (group: GroupPlacement) => (isLed(group) === wantsLead ? 0 : 1);
   const [best] = candidates.sort((a, b) => rank(a) - rank(b) || a.id - b.id);
   return best && { kind: 'replace', group: best.id, from, to };
 }
 
 /** Returns a step that spreads the leaders. It only names another preferred leader, and no replica moves. */
-function preferStep(board: Board): Step | undefined {
-  for (const group of board.groups) {
+function preferStep(model: PlacementModel): Step | undefined {
+  for (const group of model.groups) {
     const { id, changing } = group;
-    const candidates = board.candidates(group);
+    const candidates = model.candidates(group);
     const first = candidates[0];
     if (changing || id <= CONTROLLER_GROUP || first === undefined) continue;
-    const fewer = board.leads(first) - 2;
-    if (!candidates.some((name) => board.leads(name) <= fewer)) continue;
-    const takers = candidates.slice(1).filter((name) => board.isTaker(name));
-    takers.sort((a, b) => board.leads(a) - board.leads(b));
+    const fewer = model.leads(first) - 2;
+    if (!candidates.some((name) => model.leads(name) <= fewer)) continue;
+    const takers = candidates.slice(1).filter((name) => model.isTaker(name));
+    takers.sort((a, b) => model.leads(a) - model.leads(b));
     const [node] = takers;
-    if (node === undefined || board.leads(first) - board.leads(node) < 2) continue;
+    if (node === undefined || model.leads(first) - model.leads(node) < 2) continue;
     return { kind: 'prefer', group: id, node };
   }
   return undefined;

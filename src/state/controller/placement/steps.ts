@@ -14,10 +14,10 @@ import {
   type NodeName,
   type Table,
 } from '../types.ts';
-import { assigned } from './assignment.ts';
-import { newestOf, type Step } from './board.ts';
-import { crowding } from './hosts.ts';
+import { assignShards } from './assignment.ts';
+import { hostConflict } from './hosts.ts';
 import { newGroup, REPLICAS, replicaOn } from './placement.ts';
+import { newestReplica, type Step } from './placement-model.ts';
 import { nextSteps, nodesOfNewGroup } from './spread.ts';
 
 /** Takes the next steps of the placement in order. They depend only on the state, so that a repeated command does no harm. */
@@ -35,7 +35,7 @@ export function place(state: ControllerState, { down, dead }: Command<'place'>):
   for (const step of steps) {
     take(taken(now, step));
     if (step.kind === 'new-group' && (step === last || !isOnce))
-      take(assigned(now, now.map.groups, {}));
+      take(assignShards(now, now.map.groups, {}));
   }
   if (steps.length === 0) return DONE;
   return { ...DONE, head: now, tables: [...changed.values()] };
@@ -56,7 +56,7 @@ export function addGroup(state: ControllerState, { upTo, down }: Command<'add-gr
  * and without `to`, one is removed. If both are the same node, the old replica is removed at once, and its removal is not awaited.
  * If a replica on `to` was to be removed, it stays instead.
  */
-export function replaced(
+export function replaceReplica(
   { map, nextReplica }: ControllerState,
   group: GroupRecord,
   from: NodeName | undefined,
@@ -92,12 +92,12 @@ export function withMovesCancelled(
     const staying = group.leaving.find(({ node }) => from.includes(node));
     if (!staying || group.retiring) continue;
     const isFull = group.replicas.length >= (state.map.replicationFactor ?? REPLICAS);
-    const successor = isFull ? newestOf(group) : undefined;
+    const successor = isFull ? newestReplica(group) : undefined;
     // It is the newest replica that leaves, so nothing is being copied in its place.
     if (isFull && !successor) continue;
     const after = [...group.replicas.filter((replica) => replica !== successor), staying];
     if (
-      crowding(
+      hostConflict(
         state.map.nodes,
         after.map(({ node }) => node),
       )
@@ -105,7 +105,7 @@ export function withMovesCancelled(
       continue;
     now = stateAfter(
       now,
-      replaced(now, { ...group, isRedirected: true }, successor?.node, staying.node),
+      replaceReplica(now, { ...group, isRedirected: true }, successor?.node, staying.node),
     );
   }
   return now;
@@ -123,17 +123,17 @@ function taken(state: ControllerState, step: Step): Change {
     throw new InvariantError(`step ${JSON.stringify(step)} is for a group that is not there`);
   switch (step.kind) {
     case 'replace':
-      return replaced(state, group, step.from, step.to);
+      return replaceReplica(state, group, step.from, step.to);
     case 'redirect':
-      return replaced(state, { ...group, isRedirected: true }, step.from, step.to);
+      return replaceReplica(state, { ...group, isRedirected: true }, step.from, step.to);
     case 'add':
-      return replaced(state, group, undefined, step.to);
+      return replaceReplica(state, group, undefined, step.to);
     case 'take-away':
       // A group that shrinks waits until most of those that stay work. Below level 10, only a large one does.
       return hasRule(map.level, 'guarded-drains') ||
         (map.replicationFactor !== undefined && group.replicas.length > REPLICAS)
         ? resized(state, group, { added: [], removed: [step.from] })
-        : replaced(state, group, step.from, undefined);
+        : replaceReplica(state, group, step.from, undefined);
     case 'resize':
       return resized(state, group, step);
     case 'prefer': {

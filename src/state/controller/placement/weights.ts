@@ -227,7 +227,7 @@ export function coldPairs(
  * Returns the next command for a merge. If the two neighbours are on different groups, the upper one first moves to the group of
  * the lower one.
  */
-export function mergingOf(
+export function nextMergeCommand(
   lower: ShardRecord,
   upper: ShardRecord,
 ): Command<'merge-shards'> | Command<'move-shard'> {

@@ -1,6 +1,6 @@
 import type { FeatureLevel } from '../../../base/levels/index.ts';
 import type { ControllerState } from '../change.ts';
-import { assigned } from '../placement/assignment.ts';
+import { assignShards } from '../placement/assignment.ts';
 import { forgetNodes, LOST_MAPS } from '../placement/nodes.ts';
 import { replicaOn } from '../placement/placement.ts';
 import { stateAfter } from '../placement/steps.ts';
@@ -28,7 +28,7 @@ const SHARDS_OF_A_MAP = 21 * 8;
 const NEW_REPLICAS_OF_A_MAP = 16;
 
 /** Everything that the surviving nodes know about the cluster. */
-export interface Remains {
+export interface SurvivingState {
   readonly lost: readonly NodeName[];
   /** The state of the controller replica from which the cluster continues. */
   readonly controller: ControllerState;
@@ -66,7 +66,10 @@ export interface RebuiltState {
 }
 
 /** A table up to this id that the newest map does not have was deleted. */
-export function lastKnownTable({ controller, map }: Pick<Remains, 'controller' | 'map'>): TableId {
+export function lastKnownTable({
+  controller,
+  map,
+}: Pick<SurvivingState, 'controller' | 'map'>): TableId {
   const counted = controller.map.number <= map.number ? controller.nextTable - 1 : 0;
   return Math.max(counted, map.tables.at(-1)?.id ?? 0);
 }
@@ -75,7 +78,7 @@ export function lastKnownTable({ controller, map }: Pick<Remains, 'controller' |
  * Computes the state with which the controller continues after the loss of nodes (C10): the newest surviving map, without the lost
  * nodes, and with the shards that the groups really hold. The function is pure.
  */
-export function rebuildState(remains: Remains): RebuiltState {
+export function rebuildState(remains: SurvivingState): RebuiltState {
   const { controller, map, roster, holdings, rescued, gone, lost, now } = remains;
   const newest = maximum([
     controller.map.number,
@@ -104,7 +107,7 @@ export function rebuildState(remains: Remains): RebuiltState {
   let state = { ...ids, ...next, map: { ...map, ...members, number, level, tables } };
   state = stateAfter(state, forgetNodes(state, { kind: 'forget-nodes', nodes: lost }));
   state = withOthersReplaced(state, rescued);
-  state = stateAfter(state, assigned(state, state.map.groups, {}));
+  state = stateAfter(state, assignShards(state, state.map.groups, {}));
   const lostGroups = new Set([...groups.rescued, ...gone]);
   const isLost = (group: GroupId) => lostGroups.has(group);
   const survey = { before: map, isLost, isOutdated, now };
@@ -130,7 +133,7 @@ export function rebuildState(remains: Remains): RebuiltState {
 }
 
 /** The newest nodes and groups, without the groups that are gone. Each group gets a plan that is newer than any that it has seen. */
-function membersOf(remains: Remains): Pick<ClusterMap, 'nodes' | 'removed' | 'groups'> {
+function membersOf(remains: SurvivingState): Pick<ClusterMap, 'nodes' | 'removed' | 'groups'> {
   const { map, roster, plans } = remains;
   const gone = new Set(remains.gone);
   const rescued = new Map(remains.rescued.map((one) => [one.group, one]));
@@ -160,7 +163,10 @@ function membersOf(remains: Remains): Pick<ClusterMap, 'nodes' | 'removed' | 'gr
  * Gives each rescued group new replicas in place of all but the one with which it continues. They may have committed entries that this one
  * lacks, so that Raft could never bring them up to date. Those that were to be removed get no successors.
  */
-function withOthersReplaced(state: ControllerState, rescued: Remains['rescued']): ControllerState {
+function withOthersReplaced(
+  state: ControllerState,
+  rescued: SurvivingState['rescued'],
+): ControllerState {
   const { map } = state;
   let { nextReplica } = state;
   const changed = rescued.flatMap(({ group: id, replica: kept }): GroupRecord[] => {
@@ -187,7 +193,7 @@ function withOthersReplaced(state: ControllerState, rescued: Remains['rescued'])
 
 /** Returns ids above all that are in use, with a margin for the given number of maps that the controller has not seen (C6, S6). */
 function freshIds(
-  { controller, map, holdings, lastReplica, gone }: Remains,
+  { controller, map, holdings, lastReplica, gone }: SurvivingState,
   groups: readonly GroupRecord[],
   unseenMaps: number,
 ): Omit<ControllerState, 'map'> {

@@ -1,7 +1,7 @@
 import { type ControllerState, DONE } from '../change.ts';
 import { stateAfter } from '../placement/steps.ts';
 import { recordWith } from '../records.ts';
-import { isOn, withStreams } from '../tables/streams.ts';
+import { isStreamEnabled, withStreams } from '../tables/streams.ts';
 import type { ClusterMap, GroupId, Stream } from '../types.ts';
 
 export interface StreamsSurvey {
@@ -40,7 +40,7 @@ export function withRenewedStreams(
   const streams = map.streams?.map((stream): Stream => {
     if (!isAffected(stream)) return stream;
     const segments = stream.segments.filter(({ group }) => recordWith(map.groups, group));
-    if (!isOn(stream)) return { ...stream, segments };
+    if (!isStreamEnabled(stream)) return { ...stream, segments };
     findings.push(
       `the stream of table ${stream.tableName} may lack records: it is disabled, and the table gets a new one`,
     );

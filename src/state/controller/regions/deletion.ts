@@ -2,12 +2,18 @@ import { hasRule } from '../../rules/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
-import { dependentOf, isDraining, isJoining, mergedMembers, viewOf } from '../replica-members.ts';
+import {
+  dependentReplica,
+  isDraining,
+  isJoining,
+  membershipViewId,
+  mergedMembers,
+} from '../replica-members.ts';
 import { deleteTable } from '../tables/catalogue.ts';
-import { changed } from '../tables/indexes.ts';
+import { tableChanges } from '../tables/indexes.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { Table } from '../types.ts';
-import { isDeletingPeer, outlasts } from './survivor.ts';
+import { isDeletingPeer, refusesDeletion } from './survivor.ts';
 
 // A replica is deleted in two steps: it drains its feeds, and then is deleted like any table (U9).
 
@@ -19,9 +25,9 @@ export function deleteOrDrain(state: ControllerState, command: Command<'delete-t
     return deleteTable(state, command);
   const isRepeated = table.deletion === deletion;
   if (isDraining(table) && isRepeated) return { outcome: { kind: 'deleting', table } };
-  if (isDraining(table) || isRepeated || dependentOf(table))
+  if (isDraining(table) || isRepeated || dependentReplica(table))
     return { outcome: { kind: 'busy', table } };
-  const mustStay = byPeer ? outlasts(table, byPeer, time) : isDeletingPeer(table, time);
+  const mustStay = byPeer ? refusesDeletion(table, byPeer, time) : isDeletingPeer(table, time);
   if (mustStay && hasRule(state.map.level, 'deletion-ballots'))
     return { outcome: { kind: 'busy', table } };
   const change = deleteTable(state, command);
@@ -31,7 +37,7 @@ export function deleteOrDrain(state: ControllerState, command: Command<'delete-t
     { uuid: table.uuid, region: '', state: 'leaving', isDeleting: true },
   ]);
   const next = { ...table, deletion, replication: { ...replication, members } };
-  return { outcome: { kind: 'deleting', table: next }, tables: changed([next]) };
+  return { outcome: { kind: 'deleting', table: next }, tables: tableChanges([next]) };
 }
 
 export function replicaDrained(
@@ -43,7 +49,7 @@ export function replicaDrained(
   const { members, peers } = table.replication;
   const isNeeded =
     peers.some(({ copy }) => copy) || members.some((one) => one.state === 'creating');
-  return isNeeded || viewOf(members) !== view
+  return isNeeded || membershipViewId(members) !== view
     ? refused('another replica needs it')
     : deleteNow(state, table);
 }

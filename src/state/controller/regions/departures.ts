@@ -1,6 +1,6 @@
 import type { FeatureLevel } from '../../../base/levels/index.ts';
 import { hasRule } from '../../rules/index.ts';
-import { alone, isDraining, isJoining, stateOf } from '../replica-members.ts';
+import { asStandalone, isDraining, isJoining, stateOf } from '../replica-members.ts';
 import type { TableReplication } from '../replication-types.ts';
 import type { Table } from '../types.ts';
 
@@ -39,7 +39,7 @@ export function afterDepartures(
   const isLastCopy =
     next.peers.every((peer) => isDeleting(next, peer.uuid)) &&
     gone.some((peer) => !isDeleting(next, peer.uuid));
-  return isDraining(table) && isLastCopy ? alone(uuid, retained, departure.map) : retained;
+  return isDraining(table) && isLastCopy ? asStandalone(uuid, retained, departure.map) : retained;
 }
 
 function isDeleting({ members }: TableReplication, uuid: string): boolean {

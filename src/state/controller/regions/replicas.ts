@@ -1,18 +1,18 @@
 import { invariant } from '../../../base/invariant/index.ts';
 import { toMs } from '../../../base/ports/index.ts';
-import { FIRST_HASH, missingIn, united } from '../../item/index.ts';
+import { FIRST_HASH, firstGapIn, united } from '../../item/index.ts';
 import { hasRule } from '../../rules/index.ts';
 import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
 import {
-  alone,
+  asStandalone,
   type Counters,
   isJoining,
+  membershipViewId,
   mergedMembers,
   ownMember,
   stateOf,
-  viewOf,
   withLosses,
   withMembers,
   withoutLosses,
@@ -27,7 +27,7 @@ import {
   type TableReplication,
 } from '../replication-types.ts';
 import { createTable } from '../tables/catalogue.ts';
-import { changed } from '../tables/indexes.ts';
+import { tableChanges } from '../tables/indexes.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { Table } from '../types.ts';
 import { afterDepartures, type Departure } from './departures.ts';
@@ -179,13 +179,13 @@ export function applyReplicaReport(
       return withMembers(table.uuid, known, [{ ...unwanted, state: 'removed' }], counters);
     // This region was rolled back to disks so old that the others may have collected the tombstones that it lacks.
     if (report.heard > known.complete)
-      return withLosses(known, alone(table.uuid, known, counters.map), time);
+      return withLosses(known, asStandalone(table.uuid, known, counters.map), time);
     const members = report.members.map((one) =>
       one.uuid === table.uuid ? ownAsReported(table, one) : one,
     );
     const merged = withMembers(table.uuid, known, members, counters);
     if (merged.id !== known.id) return withLosses(known, merged, time);
-    const isCurrent = viewOf(report.members) === viewOf(merged.members);
+    const isCurrent = membershipViewId(report.members) === membershipViewId(merged.members);
     const heard = withPeer(
       merged,
       ({ uuid }) => uuid === report.from,
@@ -230,7 +230,7 @@ export function advanceReplicas(
     if (!table?.replication?.peers.length || table.status === 'DELETING') return [];
     return advanced(table, table.replication, progress);
   });
-  return { ...DONE, tables: changed(next) };
+  return { ...DONE, tables: tableChanges(next) };
 }
 
 function advanced(
@@ -303,7 +303,7 @@ function withRange(
 ): ReplicaCopy | undefined {
   const done = united([...copy.done, { hashStart, hashEnd }]);
   const closed = copy.done.length === 0 ? own : Math.min(own, copy.closed ?? NO_TIMESTAMP);
-  if (missingIn({ hashStart: FIRST_HASH, hashEnd: '' }, done))
+  if (firstGapIn({ hashStart: FIRST_HASH, hashEnd: '' }, done))
     return { ...copy, done, ...(hasRule(level, 'backfill-passes') && { closed }) };
   const delivered = Math.max(closed, copy.delivered ?? NO_TIMESTAMP);
   return copy.needsNextPass && { attempt: number + 1, done: [], delivered };
@@ -336,7 +336,7 @@ export function withoutLostReplicas(state: ControllerState): {
       `table ${table.spec.name} has left its global table: delete it, and add this region again from another one`,
     );
     const { uuid, replication } = table;
-    const left = alone(uuid, replication, map.number);
+    const left = asStandalone(uuid, replication, map.number);
     const departure = { level: map.level, map: map.number, time: toMs(replication.sealed) };
     const next = withLosses(replication, left, departure.time);
     return { ...table, replication: afterDepartures(table, next, departure) };
@@ -374,6 +374,6 @@ function updated(
   return {
     ...DONE,
     head: { nextShard: counters.nextShard },
-    tables: changed([{ ...table, spec, replication }]),
+    tables: tableChanges([{ ...table, spec, replication }]),
   };
 }

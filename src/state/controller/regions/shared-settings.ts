@@ -68,18 +68,18 @@ function billingOf({
 /** The values that a table has now, as JSON. */
 function valuesOf(spec: TableSpec): ReadonlyMap<string, string> {
   return new Map([
-    ['billing', textOf(billingOf(spec))],
-    ['class', textOf(spec.tableClass)],
-    ['expiry', textOf(spec.timeToLive?.attribute ?? null)],
-    ...sharedIndexesOf(spec).map((index) => [INDEX + index.name, textOf(index)] as const),
+    ['billing', canonicalJson(billingOf(spec))],
+    ['class', canonicalJson(spec.tableClass)],
+    ['expiry', canonicalJson(spec.timeToLive?.attribute ?? null)],
+    ...sharedIndexesOf(spec).map((index) => [INDEX + index.name, canonicalJson(index)] as const),
   ]);
 }
 
 /** The values of the settings that are shared from level 6 on. */
 function newerValuesOf({ encryption, warmThroughput }: TableSpec): ReadonlyMap<string, string> {
   return new Map([
-    ['encryption', textOf(encryption?.type ?? null)],
-    ['warm', textOf(warmThroughput ?? null)],
+    ['encryption', canonicalJson(encryption?.type ?? null)],
+    ['warm', canonicalJson(warmThroughput ?? null)],
   ]);
 }
 
@@ -93,7 +93,7 @@ export function settingsForReplica(shared: Shared, spec: TableSpec): Shared {
 }
 
 /** JSON with the members of each object in the order of their names, so that equal values have equal texts. */
-function textOf(value: unknown): string {
+function canonicalJson(value: unknown): string {
   return JSON.stringify(value, (_, part: unknown) =>
     typeof part === 'object' && part !== null && !Array.isArray(part)
       ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1)))
@@ -125,7 +125,7 @@ export function mergedSettings(own: Shared, others: Shared): Shared {
 /** The new value supersedes every one that this region has seen. `time` is in milliseconds since the Unix epoch. */
 export function withSetting(shared: Shared, name: string, value: unknown, time = 0): Shared {
   const stamp = Math.max(fromMs(time), (shared.find((one) => one.name === name)?.stamp ?? 0) + 1);
-  return mergedSettings(shared, [{ name, stamp, value: textOf(value) }]);
+  return mergedSettings(shared, [{ name, stamp, value: canonicalJson(value) }]);
 }
 
 /** Extends the change that a client's command makes to a global table with timestamps for its settings. */
@@ -212,7 +212,7 @@ function settingsStep({ id, uuid, spec }: Table, shared: Shared): Step | undefin
   const override = sharedValue(shared, `override/${uuid}`);
   const common = sharedValue(shared, 'billing') ?? spec;
   const billing = billingOf(overridden(common, override, common.billingMode));
-  if (textOf(billing) !== textOf(billingOf(spec))) return { ...alter, set: billing };
+  if (canonicalJson(billing) !== canonicalJson(billingOf(spec))) return { ...alter, set: billing };
   const tableClass = override?.tableClass ?? sharedValue(shared, 'class') ?? spec.tableClass;
   if (tableClass !== spec.tableClass) return { ...alter, set: { tableClass } };
   const type = sharedValue(shared, 'encryption');
@@ -221,7 +221,7 @@ function settingsStep({ id, uuid, spec }: Table, shared: Shared): Step | undefin
       ? { ...alter, set: { encryption: { type, key: override?.kmsKey } } }
       : { ...alter, clear: ['encryption'] };
   const warmThroughput = sharedValue(shared, 'warm');
-  if (warmThroughput && textOf(warmThroughput) !== textOf(spec.warmThroughput))
+  if (warmThroughput && canonicalJson(warmThroughput) !== canonicalJson(spec.warmThroughput))
     return { ...alter, set: { warmThroughput } };
   const attribute = sharedValue(shared, 'expiry');
   if (attribute === undefined || attribute === (spec.timeToLive?.attribute ?? null))
@@ -244,8 +244,12 @@ function indexStep({ id: table, uuid, spec }: Table, shared: Shared): Step | und
       ...common,
       throughput: overridden(common.throughput, indexOverride(override, name), spec.billingMode),
     };
-    if (textOf(own ?? null) === textOf(wanted)) continue;
-    if (own && wanted && textOf({ ...own, throughput: wanted.throughput }) === textOf(wanted))
+    if (canonicalJson(own ?? null) === canonicalJson(wanted)) continue;
+    if (
+      own &&
+      wanted &&
+      canonicalJson({ ...own, throughput: wanted.throughput }) === canonicalJson(wanted)
+    )
       return {
         kind: 'alter-table',
         ...named,

@@ -2,9 +2,9 @@ import { CLOCK_ERROR_MS } from '../../../base/ports/index.ts';
 import { type Change, type ControllerState, DONE } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
-import { dependentOf, isDraining, isJoining } from '../replica-members.ts';
+import { dependentReplica, isDraining, isJoining } from '../replica-members.ts';
 import type { Ballot, PeerDeletion, ReplicaMember } from '../replication-types.ts';
-import { changed } from '../tables/indexes.ts';
+import { tableChanges } from '../tables/indexes.ts';
 import type { Table } from '../types.ts';
 
 // Requests to delete the replicas of other regions never delete all of them (U11). Each request has a ballot, which a replica that stays has
@@ -32,10 +32,10 @@ export function survivorsOf({ uuid, replication }: Table): readonly ReplicaMembe
 }
 
 /** Whether the replica refuses the request of a peer to delete it. */
-export function outlasts(table: Table, { ballot }: PeerDeletion, now: number): boolean {
+export function refusesDeletion(table: Table, { ballot }: PeerDeletion, now: number): boolean {
   if (isJoining(table)) return false;
-  // A new replica may be complete before this one hears of it. If it is not, `dependentOf` keeps its source.
-  if (survivorsOf(table).length === 0 && !dependentOf(table)) return true;
+  // A new replica may be complete before this one hears of it. If it is not, `dependentReplica` keeps its source.
+  if (survivorsOf(table).length === 0 && !dependentReplica(table)) return true;
   const promise = table.replication?.promise;
   if (!promise) return false;
   // A request without a ballot comes from a region that yields to every request. This replica's own request may therefore still delete it.
@@ -64,7 +64,7 @@ export function promiseToStay(
   };
   return {
     ...DONE,
-    tables: changed([{ ...table, replication: { ...table.replication, promise } }]),
+    tables: tableChanges([{ ...table, replication: { ...table.replication, promise } }]),
   };
 }
 
@@ -77,6 +77,6 @@ export function deletionRefused(
   const { awaits: _, ...promise } = table.replication.promise;
   return {
     ...DONE,
-    tables: changed([{ ...table, replication: { ...table.replication, promise } }]),
+    tables: tableChanges([{ ...table, replication: { ...table.replication, promise } }]),
   };
 }

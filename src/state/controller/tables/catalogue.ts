@@ -17,7 +17,7 @@ import {
   type Table,
   type TableSpec,
 } from '../types.ts';
-import { deleted, withIndexes, withoutIndex, withServedIndexes } from './indexes.ts';
+import { markDeleted, withIndexes, withoutIndex, withServedIndexes } from './indexes.ts';
 import { initialShards } from './initial-shards.ts';
 import { awaitsCopy, changesIndexes } from './rest.ts';
 import { withShards } from './shard-list.ts';
@@ -91,11 +91,11 @@ export function deleteTable(
   }
   if (table.spec.deletionProtection && !table.restore)
     return { outcome: { kind: 'protected', table } };
-  const next = deleted(table, deletion, hasRule(map.level, 'moves-of-deleted-tables'));
+  const next = markDeleted(table, deletion, hasRule(map.level, 'moves-of-deleted-tables'));
   const entries = lookupOf(map.tables).indexesOf(id);
   return {
     outcome: { kind: 'deleting', table: next },
-    tables: [next, ...entries.map((one) => deleted(one, deletion))].map((one) => ({
+    tables: [next, ...entries.map((one) => markDeleted(one, deletion))].map((one) => ({
       id: one.id,
       next: one,
     })),

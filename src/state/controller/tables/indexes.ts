@@ -88,7 +88,7 @@ export function createIndex(
   }
   const made = withIndexes(map, table, [{ ...index, filled: [] }], { nextTable, nextShard });
   const head = { nextTable: made.nextTable, nextShard: made.nextShard };
-  return { ...DONE, head, tables: changed([made.table, ...made.indexTables]) };
+  return { ...DONE, head, tables: tableChanges([made.table, ...made.indexTables]) };
 }
 
 /** Deletes a global index, also one that is being created. */
@@ -105,17 +105,17 @@ export function deleteIndex(
   // An index that was made while all groups had left is in no group, so that none would report its end.
   if (entries.shards.every(({ group }) => group === 0)) {
     const gone = { id: entries.id, next: undefined };
-    return { ...DONE, tables: [...changed([withoutIndex(table, entries.id)]), gone] };
+    return { ...DONE, tables: [...tableChanges([withoutIndex(table, entries.id)]), gone] };
   }
   const next = withIndex(table, name, (one) => ({ ...one, isDeleted: true }));
-  return { ...DONE, tables: changed([next, deleted(entries, '')]) };
+  return { ...DONE, tables: tableChanges([next, markDeleted(entries, '')]) };
 }
 
 /**
  * The table is deleted by its groups from now on. Moves, splits and merges of its shards end without a result. With `keepsMoves` the
  * map still names both groups of a move, because either may have the shard's transactions (T9).
  */
-export function deleted(table: Table, deletion: string, keepsMoves = false): Table {
+export function markDeleted(table: Table, deletion: string, keepsMoves = false): Table {
   const shards = table.shards.map((shard) => {
     const movingTo = keepsMoves ? shard.movingTo : 0;
     const home = movingTo || shard.group;
@@ -147,7 +147,7 @@ export function indexFilled({ map }: ControllerState, reports: Reports<'index-fi
     ...one,
     filled: isServed ? unlessComplete(filled) : filled,
   }));
-  return { ...DONE, tables: changed([next]) };
+  return { ...DONE, tables: tableChanges([next]) };
 }
 
 /** The shards of all indexes are served. An index that has all items can be read from now on. */
@@ -181,7 +181,7 @@ function withIndex(
   return { ...table, spec: { ...table.spec, globalIndexes } };
 }
 
-export function changed(tables: readonly Table[]): NonNullable<Change['tables']> {
+export function tableChanges(tables: readonly Table[]): NonNullable<Change['tables']> {
   return tables.map((next) => ({ id: next.id, next }));
 }
 

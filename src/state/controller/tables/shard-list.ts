@@ -49,7 +49,7 @@ export function shardsToFollow(
 }
 
 /** Whether the shards of a table have every hash once, provided that those of its older version had. */
-export function staysWhole(before: Table | undefined, after: Table): boolean {
+export function keepsHashCoverage(before: Table | undefined, after: Table): boolean {
   const { shards } = after;
   const { added, removed } = shardChanges(before, after);
   const isJoined = (at: number) => {

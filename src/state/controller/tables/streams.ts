@@ -55,7 +55,7 @@ export function withStreams(
     const followed = streamsOf(streams, id).map((one) =>
       following(one, { before, table, changes }, time),
     );
-    if (table?.spec.stream && table.status !== 'DELETING' && !followed.some(isOn)) {
+    if (table?.spec.stream && table.status !== 'DELETING' && !followed.some(isStreamEnabled)) {
       const made = newStream(nextShard++, table, table.spec.stream, streams, time);
       const stream = following(made, { table }, made.createdAt, before === undefined);
       followed.push(stream);
@@ -82,7 +82,8 @@ export function segmentsSettled(
   const [{ stream: id, isOn: isOnNow }] = reports;
   const stream = recordWith(map.streams ?? [], id);
   const table = recordWith(map.tables, stream?.table);
-  if (!stream || !table || table.status === 'DELETING' || isOn(stream) !== isOnNow) return DONE;
+  if (!stream || !table || table.status === 'DELETING' || isStreamEnabled(stream) !== isOnNow)
+    return DONE;
   const times = new Map(
     reports.flatMap(({ shards, time }) => shards.map((shard) => [nameOf(shard), time] as const)),
   );
@@ -141,13 +142,13 @@ export function hasExpiredSegments(
 }
 
 /** Whether the table's shards are to write their changes to the stream. */
-export function isOn({ status }: Stream): boolean {
+export function isStreamEnabled({ status }: Stream): boolean {
   return status === 'ENABLING' || status === 'ENABLED';
 }
 
 /** Whether the status of the stream waits for the group of this segment. */
 export function isUnsettled(stream: Stream, { state }: SegmentRecord): boolean {
-  return isOn(stream) ? state === 'opening' : state !== 'closed';
+  return isStreamEnabled(stream) ? state === 'opening' : state !== 'closed';
 }
 
 /** The streams of a table that are not disabled. */
@@ -196,9 +197,11 @@ function following(
   time: number | undefined,
   isNewTable = false,
 ): Stream {
-  const isWanted = isOn(stream) && !isDeleted(table) && table?.spec.stream === stream.view;
+  const isWanted =
+    isStreamEnabled(stream) && !isDeleted(table) && table?.spec.stream === stream.view;
   // The end of a stream concerns all its segments. Any other change concerns only those of the shards that have changed.
-  const isPartial = changes && isWanted === isOn(stream) && isDeleted(before) === isDeleted(table);
+  const isPartial =
+    changes && isWanted === isStreamEnabled(stream) && isDeleted(before) === isDeleted(table);
   const { added, removed } = isPartial
     ? changes
     : { added: table?.shards ?? [], removed: before?.shards ?? [] };
@@ -273,7 +276,7 @@ function withStatus(stream: Stream, table: Table | undefined): Stream {
       (segment) => segment.epoch === one.epoch && isUnsettled(stream, segment),
     );
   if (table?.shards.some(waits)) return stream;
-  return { ...stream, status: isOn(stream) ? 'ENABLED' : 'DISABLED' };
+  return { ...stream, status: isStreamEnabled(stream) ? 'ENABLED' : 'DISABLED' };
 }
 
 function closed(segment: SegmentRecord, time: number): SegmentRecord {

@@ -1,4 +1,4 @@
-import { nameOf, utf8Text } from '../../../base/bytes/index.ts';
+import { toLatin1, utf8Text } from '../../../base/bytes/index.ts';
 import { afterVarint, varintAt } from '../compact-format.ts';
 import type { Layout, Shape } from './layout.ts';
 
@@ -42,7 +42,7 @@ function areDistinct(bytes: Uint8Array, shape: Shape): boolean {
   if (shape.length > 2 * COMPARED_NAMES_MAX) {
     const names = new Set<string>();
     for (let i = 0; i < shape.length; i += 2)
-      names.add(nameOf(bytes.subarray(shape[i], shape[i + 1])));
+      names.add(toLatin1(bytes.subarray(shape[i], shape[i + 1])));
     return 2 * names.size === shape.length;
   }
   for (let i = 2; i < shape.length; i += 2) {

@@ -1,6 +1,6 @@
 import { utf8, utf8Text } from '../../../base/bytes/index.ts';
 import { afterString } from '../json-strings.ts';
-import { parseNumber, type Reading } from '../number.ts';
+import { type ParseMode, parseNumber } from '../number.ts';
 import { sizeOfDigits, sizeOfValue } from '../size.ts';
 import { escaped } from '../stored-item.ts';
 import { Scratch } from './scratch.ts';
@@ -67,7 +67,7 @@ export class InputText {
     return -1;
   }
 
-  readNumber(json: Uint8Array, quote: number, reading: Reading): number {
+  readNumber(json: Uint8Array, quote: number, reading: ParseMode): number {
     if (json[quote] !== QUOTE) return -1;
     const start = quote + 1;
     const digits = json[start] === MINUS ? start + 1 : start;
@@ -93,7 +93,7 @@ export class InputText {
     return close + 1;
   }
 
-  #readUnusualNumber(json: Uint8Array, quote: number, reading: Reading): number {
+  #readUnusualNumber(json: Uint8Array, quote: number, reading: ParseMode): number {
     const after = this.readString(json, quote);
     if (after < 0) return -1;
     const number = parseNumber(utf8Text(this.bytes.subarray(this.start, this.end)), reading);

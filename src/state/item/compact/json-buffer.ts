@@ -2,7 +2,7 @@ import { copyBytes } from '../../../base/bytes/index.ts';
 import type { StoredItem } from '../operation.ts';
 import { CompactItem } from './compact-item.ts';
 import { Scratch } from './scratch.ts';
-import { roomFor, unpackInto } from './unpack.ts';
+import { jsonBytesMax, unpackInto } from './unpack.ts';
 
 /** Has the JSON of the items that a long scan has read last, so that the scan allocates no memory for them. */
 export class JsonBuffer {
@@ -22,8 +22,8 @@ export class JsonBuffer {
     if (!(item instanceof CompactItem)) return copyBytes(item.json);
     const { bytes } = this.#scratch;
     const start = this.#length;
-    this.#wanted = Math.max(this.#wanted + item.jsonLength, start + roomFor(item));
-    if (start + roomFor(item) > bytes.length) return item.json;
+    this.#wanted = Math.max(this.#wanted + item.jsonLength, start + jsonBytesMax(item));
+    if (start + jsonBytesMax(item) > bytes.length) return item.json;
     this.#length = unpackInto(item, this.#scratch, start);
     return bytes.subarray(start, this.#length);
   }

@@ -13,7 +13,7 @@ import {
 } from '../compact-format.ts';
 import { MAX_VALUE_LEVELS } from '../compare.ts';
 import { afterBlanks } from '../json-strings.ts';
-import type { Reading } from '../number.ts';
+import type { ParseMode } from '../number.ts';
 import type { StoredItem } from '../operation.ts';
 import { parseAttributeValue } from '../parse-value.ts';
 import { sortedNumbers } from '../sets.ts';
@@ -43,7 +43,7 @@ export function pack(item: StoredItem): CompactItem | undefined {
 }
 
 /** Returns the item in the compact form if its receiver knows that form, and otherwise as JSON. */
-export function inForm(item: StoredItem, isCompact: boolean): StoredItem {
+export function formForReceiver(item: StoredItem, isCompact: boolean): StoredItem {
   if (isCompact && jsonLengthOf(item) <= PACKED_JSON_BYTES_MAX) return pack(item) ?? item;
   return item instanceof CompactItem ? { json: item.json, size: item.size } : item;
 }
@@ -55,7 +55,7 @@ export function inForm(item: StoredItem, isCompact: boolean): StoredItem {
 export function packInput(
   json: Uint8Array,
   start: number,
-  reading: Reading = 'newer',
+  reading: ParseMode = 'newer',
 ): { readonly item: CompactItem; readonly end: number } | undefined {
   writer.begin(PACKED_JSON_BYTES_MAX);
   const packer = new Packer(json, start, reading);
@@ -108,7 +108,7 @@ const writer = new CompactWriter();
 const text = new InputText();
 
 /** Undefined if the set is invalid. Numbers have been checked and made canonical when they were read. */
-function setOf(letter: number, members: string[], reading?: Reading): AttributeValue | undefined {
+function setOf(letter: number, members: string[], reading?: ParseMode): AttributeValue | undefined {
   if (letter === N) {
     const value = sortedNumbers(members);
     return value && { type: 'NS', value };
@@ -125,12 +125,12 @@ class Packer {
   /** The size by DynamoDB's rules of what was read from a client. */
   size = 0;
   readonly #json: Uint8Array;
-  readonly #reading: Reading | undefined;
+  readonly #reading: ParseMode | undefined;
   readonly #positions: readonly number[] | undefined;
   /** The difference between a position in the canonical JSON and that in the input. */
   #shift: number;
 
-  constructor(json: Uint8Array, start: number, reading?: Reading, positions?: readonly number[]) {
+  constructor(json: Uint8Array, start: number, reading?: ParseMode, positions?: readonly number[]) {
     this.#json = json;
     this.#reading = reading;
     this.#positions = positions;

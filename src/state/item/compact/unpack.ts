@@ -42,12 +42,12 @@ export interface Packed {
 
 /** Returns the JSON that the item was packed from. Throws if the bytes are damaged. */
 export function unpack(item: Packed): Uint8Array {
-  output.reserve(roomFor(item));
+  output.reserve(jsonBytesMax(item));
   return copyBytes(output.bytes, 0, unpackInto(item, output, 0));
 }
 
 /** The room that a target needs for the JSON of an item, or of parts of it. */
-export function roomFor({ jsonLength }: Packed): number {
+export function jsonBytesMax({ jsonLength }: Packed): number {
   if (jsonLength > JSON_LENGTH_MAX) throw damaged(0);
   return jsonLength + SLACK_BYTES;
 }
@@ -77,7 +77,7 @@ export function unpackPathsInto(
  * the map ends, which is the order in which the packer numbers them.
  */
 export function unpackValue(item: Packed, at: number, shapes?: Set<number>): Uint8Array {
-  output.reserve(roomFor(item));
+  output.reserve(jsonBytesMax(item));
   const end = load(item, at, afterValue(item.bytes, at, item.bytes.length), output, 0);
   seen = shapes;
   return output.bytes.subarray(1, writeValues(LIST, 0, item.layout.bytes.length, end, 0, 1) - 1);

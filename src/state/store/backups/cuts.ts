@@ -4,7 +4,7 @@ import { itemKey } from '../keys.ts';
 import type { ChangeLog, LoggedShard } from '../shards/change-log.ts';
 import type { Cut } from '../shards/cut-list.ts';
 import { encodeJsonValue, type Layouts, selfContained } from '../stored-value.ts';
-import type { Mark } from './mark.ts';
+import type { BackupMark } from './mark.ts';
 
 /** The part of a shard that is needed here. */
 interface CutShard extends LoggedShard {
@@ -51,7 +51,7 @@ export function saveImages(
   item: {
     readonly key: Uint8Array;
     readonly value: Uint8Array | undefined;
-    readonly mark: Mark | undefined;
+    readonly mark: BackupMark | undefined;
   },
   { changes, layouts }: { readonly changes: ChangeLog; readonly layouts: Layouts },
   state: Reader,

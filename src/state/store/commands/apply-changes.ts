@@ -3,10 +3,10 @@ import { type Timestamp, toMs } from '../../../base/ports/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { storagePlace } from '../../item/index.ts';
 import { hasRule } from '../../rules/index.ts';
-import { dueSeconds, secondOf } from '../expiry/entries.ts';
+import { dueSeconds, expirySecondOf } from '../expiry/entries.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
-import { isKeyOfItem, setTombstone, tombstoneOf } from '../regions/tombstones.ts';
+import { isKeyOfItem, readTombstone, setTombstone } from '../regions/tombstones.ts';
 import {
   compareVersions,
   isExpiry,
@@ -101,7 +101,7 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
     const writes: Write[] = [];
     for (const { received, change, shard, verdict } of free) {
       if (verdict === 'install' || verdict === 'serve') {
-        const expiry = verdict === 'serve' ? tombstoneOf(received.key, state) : undefined;
+        const expiry = verdict === 'serve' ? readTombstone(received.key, state) : undefined;
         change.effect = received.item ? { kind: 'put', item: received.item } : { kind: 'delete' };
         if (feed !== RECOVERED) change.received = received;
         change.install(group, writes);
@@ -129,7 +129,7 @@ function isNewer(
   state: Reader,
   layouts: Layouts,
 ): boolean {
-  const held = tombstoneOf(received.key, state) ?? (value && versionOfItem(value, layouts));
+  const held = readTombstone(received.key, state) ?? (value && versionOfItem(value, layouts));
   return held ? compareVersions(received, held) > 0 : received.timestamp > gcThreshold;
 }
 
@@ -140,7 +140,7 @@ function isOvertaken(
   state: Reader,
 ): boolean {
   if (!item || !value || timestampIn(value) >= timestamp) return false;
-  const held = tombstoneOf(key, state);
+  const held = readTombstone(key, state);
   return held?.isDeferred === true && held.timestamp === timestamp;
 }
 
@@ -152,7 +152,7 @@ function retryVerdict(
   { replication }: ShardSettings,
   state: Reader,
 ): ChangeDecision {
-  const held = tombstoneOf(key, state);
+  const held = readTombstone(key, state);
   if (!held?.isDeferred || held.timestamp !== timestamp) return 'ignore';
   if (!isEarly) return 'install';
   return value && timestampIn(value) === timestamp && !replication?.feeds.length
@@ -181,6 +181,6 @@ function isEarlyExpiry(
 ): boolean {
   if (now === undefined || !value || !isExpiry(received)) return false;
   const second =
-    expiry && timestampIn(value) === received.timestamp && secondOf(value, expiry, layouts);
+    expiry && timestampIn(value) === received.timestamp && expirySecondOf(value, expiry, layouts);
   return second ? second > dueSeconds(now).last : toMs(received.date) > now;
 }

@@ -3,7 +3,7 @@ import { unlistedOf } from '../shards/expiry-backfill.ts';
 import { noEntries } from '../shards/index-sizes.ts';
 import { readSettings, type ShardSettings, writeSettings } from '../shards/settings.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
-import { follows } from './planned.ts';
+import { isCurrentPlan } from './planned.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 
 /**
@@ -33,7 +33,7 @@ export const configureShard: CommandKind<ConfigureShardCommand> = {
 
   apply({ shard: id, epoch, settings }, group) {
     const { shards } = group;
-    if (!follows({ config: settings.map }, shards)) return refused(group);
+    if (!isCurrentPlan({ config: settings.map }, shards)) return refused(group);
     const shard = shards.get(id);
     if (shard?.epoch !== epoch) return refused(group);
     // A shard that has moved here may have settings from a newer map than any that this group has followed.

@@ -2,11 +2,11 @@ import { itemIn } from '../indexes/local-indexes.ts';
 import { storageKeyOf } from '../keys.ts';
 import { countEntries, noEntries } from '../shards/index-sizes.ts';
 import { lacksIndexSizes } from '../shards/shards.ts';
-import { weightOf } from '../stored-value.ts';
+import { lengthAsJson } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { type ScanCommand, type StepLimit, scanCodec, scanStep } from './shard-scan.ts';
 
-const LIMIT: StepLimit = { bytes: 256 * 1024, measure: weightOf };
+const LIMIT: StepLimit = { bytes: 256 * 1024, measure: lengthAsJson };
 
 /** The group counts the entries in local indexes of up to `keys` more items of a shard that does not know their sizes (I8). */
 export type CountIndexesCommand = ScanCommand<'count-indexes'>;

@@ -17,7 +17,7 @@ import {
 import type { Counts } from '../shards/shards.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { readBound } from './new-shard.ts';
-import { follows } from './planned.ts';
+import { isCurrentPlan } from './planned.ts';
 import { isDividing, type SplitShardCommand, split, splittable } from './split-shard.ts';
 
 /**
@@ -60,7 +60,7 @@ export const divideShard: CommandKind<DivideShardCommand> = {
 
   apply(command, group) {
     const { shards } = group;
-    if (!follows(command, shards)) return refused(group);
+    if (!isCurrentPlan(command, shards)) return refused(group);
     const { at, excess } = command;
     const shard = splittable(command, shards);
     if (!shard) return refused(group);

@@ -5,7 +5,7 @@ import { changesPrefix, shardKey, tablePrefix } from '../keys.ts';
 import type { Shard } from '../shards/shards.ts';
 import { tombstoneTable } from '../shards/tombstone-tables.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
-import { follows, type Planned } from './planned.ts';
+import { isCurrentPlan, type Planned } from './planned.ts';
 
 /**
  * The group deletes all that it has of a deleted table or global index, by range tombstones (K7). It must have stopped serving each shard
@@ -30,7 +30,7 @@ export const dropTable: CommandKind<DropTableCommand> = {
   apply(command, group, state) {
     const { shards, ledger, layouts, dropped } = group;
     const { table } = command;
-    if (!follows(command, shards)) return refused(group);
+    if (!isCurrentPlan(command, shards)) return refused(group);
     const held = [...shards.all(table)];
     if (held.length === 0) return done(group);
     if (held.some(({ state }) => state !== 'purging')) return refused(group);

@@ -1,7 +1,13 @@
 import { compareBytes } from '../../../base/bytes/index.ts';
 import type { Write } from '../../../storage/engine/index.ts';
 import { readList, storagePlace } from '../../item/index.ts';
-import { dueSeconds, type ExpiryEntry, entryKey, isListable, secondOf } from '../expiry/entries.ts';
+import {
+  dueSeconds,
+  type ExpiryEntry,
+  entryKey,
+  expirySecondOf,
+  isListable,
+} from '../expiry/entries.ts';
 import { isRetired } from '../expiry/expiry-index.ts';
 import { ItemChange } from '../item-change.ts';
 import { type CommandKind, done } from './command-kind.ts';
@@ -83,7 +89,7 @@ export const expireItems: CommandKind<ExpireItemsCommand> = {
       const change = new ItemChange(key, place, shard, state);
       const value = change.stored;
       bytes += change.storedBytes;
-      const isRefreshed = !value || secondOf(value, settings, group.layouts) !== second;
+      const isRefreshed = !value || expirySecondOf(value, settings, group.layouts) !== second;
       if (isRefreshed) continue;
       change.effect = { kind: 'delete' };
       change.install(group, writes, 'service');

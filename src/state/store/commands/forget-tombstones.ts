@@ -4,9 +4,9 @@ import { isStorable } from '../keys.ts';
 import {
   isCollectable,
   isKeyOfItem,
+  readTombstone,
   setTombstone,
   tombstoneKey,
-  tombstoneOf,
 } from '../regions/tombstones.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
@@ -45,7 +45,7 @@ export const forgetTombstones: CommandKind<ForgetTombstonesCommand> = {
     if (!settings) return refused(group);
     const writes: Write[] = [];
     for (const key of keys) {
-      const tombstone = group.shards.covers(shard, storagePlace(key)) && tombstoneOf(key, state);
+      const tombstone = group.shards.covers(shard, storagePlace(key)) && readTombstone(key, state);
       if (tombstone && isCollectable(tombstone, shard.settings))
         setTombstone(shard, key, undefined, group.changes, writes);
     }

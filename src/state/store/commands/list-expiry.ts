@@ -1,11 +1,11 @@
 import type { Write } from '../../../storage/engine/index.ts';
 import { storageKeyOf } from '../keys.ts';
 import type { Shard } from '../shards/shards.ts';
-import { weightOf } from '../stored-value.ts';
+import { lengthAsJson } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { type ScanCommand, type StepLimit, scanCodec, scanStep } from './shard-scan.ts';
 
-const LIMIT: StepLimit = { bytes: 256 * 1024, measure: weightOf };
+const LIMIT: StepLimit = { bytes: 256 * 1024, measure: lengthAsJson };
 
 /** The group lists up to `keys` more items in the expiry index that the shard had before it got its time to live (X3). */
 export type ListExpiryCommand = ScanCommand<'list-expiry'>;

@@ -5,7 +5,7 @@ import { unlistedOf } from '../shards/expiry-backfill.ts';
 import { combinedSizes } from '../shards/index-sizes.ts';
 import { newerSettings } from '../shards/settings.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
-import { follows, type Planned } from './planned.ts';
+import { isCurrentPlan, type Planned } from './planned.ts';
 import { jsonFromOf } from './rewrite-items.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 
@@ -35,7 +35,7 @@ export const mergeShards: CommandKind<MergeShardsCommand> = {
 
   apply(command, group) {
     const { shards } = group;
-    if (!follows(command, shards)) return refused(group);
+    if (!isCurrentPlan(command, shards)) return refused(group);
     const [lower, upper] = command.from.map(({ shard, epoch }) => shards.idle(shard, epoch));
     if (!lower || !upper || lower.table !== upper.table) return refused(group);
     if (lower.hashEnd !== upper.hashStart) return refused(group);

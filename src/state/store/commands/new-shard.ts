@@ -4,7 +4,7 @@ import type { GroupState } from '../group-state.ts';
 import { checksOverlaps } from '../rules.ts';
 import type { ShardState } from '../shards/shards.ts';
 import { type Applied, done, refused } from './command-kind.ts';
-import { follows } from './planned.ts';
+import { isCurrentPlan } from './planned.ts';
 
 /** A shard that is to come to the group. */
 export interface NewShard {
@@ -50,7 +50,7 @@ export function readBound(reader: ByteReader, none?: string): string {
 /** Adds the shard, without items, unless it is there already. */
 export function addShard(command: NewShard, as: ShardState, group: GroupState): Applied {
   const { shards } = group;
-  if (!follows(command, shards)) return refused(group);
+  if (!isCurrentPlan(command, shards)) return refused(group);
   const { shard: id, table, epoch, hashStart, hashEnd } = command;
   if (group.dropped.has(table)) return refused(group);
   const held = shards.get(id);

@@ -6,7 +6,7 @@ export interface Planned {
 }
 
 /** False: the group has followed a newer map since, so that the command is outdated (C4). */
-export function follows({ config }: Planned, shards: Shards): boolean {
+export function isCurrentPlan({ config }: Planned, shards: Shards): boolean {
   if (config < shards.config) return false;
   shards.follow(config);
   return true;

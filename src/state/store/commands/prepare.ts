@@ -1,4 +1,4 @@
-import { nameOf } from '../../../base/bytes/index.ts';
+import { toLatin1 } from '../../../base/bytes/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import {
   type Action,
@@ -23,7 +23,7 @@ import {
 } from '../ledger/request-token.ts';
 import { FORGOTTEN, REFUSED, type Vote } from '../ledger/vote.ts';
 import { RETRY_TOKEN_BYTES } from '../retries/retry-token.ts';
-import { ballot, type Candidate, evaluateTogether } from '../transactions/ballot.ts';
+import { type Candidate, castVotes, evaluateTogether } from '../transactions/cast-votes.ts';
 import { commitItem, newMark } from '../transactions/commit.ts';
 import { type CommandKind, refused, voted } from './command-kind.ts';
 
@@ -118,7 +118,7 @@ export const prepare: CommandKind<PrepareCommand> = {
       if (!isNamed || !isStorable(key)) return false;
     }
     if (items.length === 1) return true;
-    const names = new Set(items.flatMap(({ position, key }) => [position, nameOf(key)]));
+    const names = new Set(items.flatMap(({ position, key }) => [position, toLatin1(key)]));
     return names.size === 2 * items.length;
   },
 
@@ -136,7 +136,7 @@ export const prepare: CommandKind<PrepareCommand> = {
       if (hindrance) return refused(group, hindrance);
       const isBudgeted = !isLost && hasRule(group.level, 'work-budget');
       if (isBudgeted && !evaluateTogether(fresh, group)) return refused(group, 'too-heavy');
-      const votes = isLost ? fresh.map(() => REFUSED) : ballot(fresh, command, group, state);
+      const votes = isLost ? fresh.map(() => REFUSED) : castVotes(fresh, command, group, state);
       if (command.after) group.journal.clock.raise(command.after);
       record(attempt, fresh, votes, group, writes);
     }

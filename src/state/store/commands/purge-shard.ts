@@ -7,7 +7,7 @@ import { SECTION_LIST } from '../sections/sections.ts';
 import { type MoveCursor, START } from '../shards/move-cursor.ts';
 import { beginPurge, isIncomplete, type Shard } from '../shards/shards.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
-import { follows, type Planned } from './planned.ts';
+import { isCurrentPlan, type Planned } from './planned.ts';
 
 /** The group stops serving a shard, and deletes up to `keys` of its keys. The command is repeated until the shard is gone, or its table is dropped. */
 export interface PurgeShardCommand extends Planned {
@@ -62,7 +62,7 @@ export const purgeShard: CommandKind<PurgeShardCommand> = {
 
   apply(command, group, state) {
     const { shards } = group;
-    if (!follows(command, shards)) return refused(group);
+    if (!isCurrentPlan(command, shards)) return refused(group);
     const { shard: id, epoch, keys: writesMax, isCopy } = command;
     const shard = shards.get(id);
     if (shard?.epoch !== epoch) return done(group);

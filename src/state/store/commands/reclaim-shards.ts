@@ -3,7 +3,7 @@ import { NO_SETTINGS, newerSettings } from '../shards/settings.ts';
 import { beginPurge } from '../shards/shards.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { type NewShard, readNewShard, writeNewShard } from './new-shard.ts';
-import { follows } from './planned.ts';
+import { isCurrentPlan } from './planned.ts';
 import { jsonFromOf } from './rewrite-items.ts';
 
 /**
@@ -33,7 +33,7 @@ export const reclaimShards: CommandKind<ReclaimShardsCommand> = {
 
   apply(command, group) {
     const { shards } = group;
-    if (!command.shards.every((shard) => follows(shard, shards))) return refused(group);
+    if (!command.shards.every((shard) => isCurrentPlan(shard, shards))) return refused(group);
     if (command.shards.some(({ table }) => group.dropped.has(table))) return refused(group);
     const made = command.shards
       .filter(({ shard }) => !shards.get(shard))

@@ -1,4 +1,4 @@
-import { countIn, itemHashIn } from '../contents.ts';
+import { addToContents, itemHashIn } from '../contents.ts';
 import { storageKeyOf } from '../keys.ts';
 import { START } from '../shards/move-cursor.ts';
 import { versionIn } from '../stored-value.ts';
@@ -33,7 +33,7 @@ export const recountShard: CommandKind<RecountShardCommand> = {
         from = next;
       },
       visit({ key, value }) {
-        countIn(shard, itemHashIn(storageKeyOf(key)), value);
+        addToContents(shard, itemHashIn(storageKeyOf(key)), value);
         // The items of a move that never ended have versions that the group has not counted to (S5).
         shard.sequence = Math.max(shard.sequence, versionIn(value));
       },

@@ -1,6 +1,6 @@
 import { compareBytes } from '../../../base/bytes/index.ts';
 import type { Pair, Write } from '../../../storage/engine/index.ts';
-import { countIn, countOut, itemHashIn } from '../contents.ts';
+import { addToContents, itemHashIn, removeFromContents } from '../contents.ts';
 import type { GroupState } from '../group-state.ts';
 import { storageKeyOf } from '../keys.ts';
 import { countersOf, type Shard } from '../shards/shards.ts';
@@ -55,8 +55,8 @@ function rewritten({ key, value }: Pair, shard: Shard, { layouts }: GroupState):
   const storageKey = storageKeyOf(key);
   const hash = itemHashIn(storageKey);
   for (const contents of countersOf(shard, storageKey)) {
-    countOut(contents, hash, value);
-    countIn(contents, hash, next);
+    removeFromContents(contents, hash, value);
+    addToContents(contents, hash, next);
   }
   return { key, value: next };
 }

@@ -1,6 +1,6 @@
 import { shardKey } from '../keys.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
-import { follows, type Planned } from './planned.ts';
+import { isCurrentPlan, type Planned } from './planned.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 
 /** The group serves a shard under a new id and the next epoch, so that its later changes go to new segments of the journal (Y9). */
@@ -28,7 +28,7 @@ export const rollOverShard: CommandKind<RollOverShardCommand> = {
 
   apply(command, group) {
     const { shards } = group;
-    if (!follows(command, shards)) return refused(group);
+    if (!isCurrentPlan(command, shards)) return refused(group);
     const shard = shards.idle(command.shard, command.epoch);
     if (!shard) return refused(group);
     const { id, table, epoch, hashStart, hashEnd, indexSizes } = shard;

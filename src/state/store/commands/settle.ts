@@ -2,7 +2,7 @@ import { type ByteReader, MalformedError } from '../../../base/bytes/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { readList, type StoragePlace } from '../../item/index.ts';
 import { type ItemId, readItemId, readPlace, writeItemId, writePlace } from '../attempt.ts';
-import { type Mark, readMark, writeMark } from '../backups/mark.ts';
+import { type BackupMark, readMark, writeMark } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
 import { ItemChange } from '../item-change.ts';
 import { closedRecord, isPrepared, type LowWatermark } from '../ledger/record.ts';
@@ -32,7 +32,7 @@ export interface SettleStep {
   readonly id: ItemId;
   readonly place: StoragePlace;
   /** With `commit`, the mark of the transaction. */
-  readonly mark?: Mark | undefined;
+  readonly mark?: BackupMark | undefined;
 }
 
 /** Added to the number of the kind if a mark follows. */

@@ -1,17 +1,17 @@
 import { afterKey, equalBytes } from '../../../base/bytes/index.ts';
 import type { Range, Reader } from '../../../storage/engine/index.ts';
 import { boundKey, endsAfter, parseBound } from '../../item/index.ts';
-import { countIn, differenceOf, itemHashIn, noContents } from '../contents.ts';
+import { addToContents, differenceOf, itemHashIn, noContents } from '../contents.ts';
 import type { GroupState } from '../group-state.ts';
 import { itemIn } from '../indexes/local-indexes.ts';
 import { itemKey, shardKey, storageKeyOf } from '../keys.ts';
 import { splitStepBytes } from '../rules.ts';
 import { combinedSizes, completeSizes, countEntries, noEntries } from '../shards/index-sizes.ts';
 import type { Counts, LowerPart, Shard, Shards } from '../shards/shards.ts';
-import { type Layouts, weightOf } from '../stored-value.ts';
+import { type Layouts, lengthAsJson } from '../stored-value.ts';
 import { type Applied, type CommandKind, done, refused } from './command-kind.ts';
 import { readBound } from './new-shard.ts';
-import { follows, type Planned } from './planned.ts';
+import { isCurrentPlan, type Planned } from './planned.ts';
 
 /**
  * The group gets ready to divide a shard at a hash: it counts up to `keys` of the items below. The command is repeated until all of them
@@ -58,7 +58,7 @@ export const splitShard: CommandKind<SplitShardCommand> = {
 
   apply(command, group, state) {
     const { shards } = group;
-    if (!follows(command, shards)) return refused(group);
+    if (!isCurrentPlan(command, shards)) return refused(group);
     const { at, keys } = command;
     const shard = splittable(command, shards);
     if (!shard || isDividing(shard, at)) return refused(group);
@@ -134,7 +134,7 @@ export function countMore(
         return !cursor.pausedAt;
       }
       const key = storageKeyOf(pair.key);
-      countIn(lower, itemHashIn(key), pair.value);
+      addToContents(lower, itemHashIn(key), pair.value);
       if (lower.indexSizes)
         countEntries(
           lower.indexSizes,
@@ -143,7 +143,7 @@ export function countMore(
           undefined,
           itemIn(pair.value, layouts),
         );
-      bytes += weightOf(pair.value);
+      bytes += lengthAsJson(pair.value);
       lower.next = afterKey(key);
     }
     return false;

@@ -2,7 +2,7 @@ import {
   type ByteReader,
   type ByteWriter,
   compareBytes,
-  nameOf,
+  toLatin1,
 } from '../../../base/bytes/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import {
@@ -60,7 +60,7 @@ export const updateEntries: CommandKind<UpdateEntriesCommand> = {
   isApplicable: ({ entries }) =>
     entries.length <= ENTRIES_MAX &&
     entries.every(({ key }) => isStorable(key)) &&
-    new Set(entries.map(({ key }) => nameOf(key))).size === entries.length,
+    new Set(entries.map(({ key }) => toLatin1(key))).size === entries.length,
 
   apply({ shard: id, epoch, readAfter, entries }, group, state) {
     const { removed, sessions, shards } = group;

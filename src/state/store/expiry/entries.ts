@@ -3,7 +3,7 @@ import { type Range, STATE_KEY_BYTES_MAX, type Write } from '../../../storage/en
 import { PathReader } from '../../item/index.ts';
 import { EXPIRY } from '../keys.ts';
 import type { ExpirySettings } from '../shards/settings.ts';
-import { type Layouts, openStoredValue, weightOf } from '../stored-value.ts';
+import { type Layouts, lengthAsJson, openStoredValue } from '../stored-value.ts';
 
 // The expiry index has one entry for each item that has the attribute for its time to live (X3):
 //
@@ -38,7 +38,7 @@ export function dueSeconds(now: number): { readonly first: number; readonly last
 }
 
 /** The second under which the item in a stored value is listed; undefined if it is not. Fractions are rounded up. */
-export function secondOf(
+export function expirySecondOf(
   value: Uint8Array,
   settings: ExpirySettings,
   layouts: Layouts,
@@ -94,9 +94,9 @@ export function entryOf(
   value: Uint8Array | undefined,
   layouts: Layouts,
 ): { readonly key: Uint8Array; readonly value: Uint8Array } | undefined {
-  const second = value && isListable(key) ? secondOf(value, settings, layouts) : undefined;
+  const second = value && isListable(key) ? expirySecondOf(value, settings, layouts) : undefined;
   if (!value || second === undefined) return undefined;
-  const sizeClass = Math.max(SIZE_CLASS_MIN, 32 - Math.clz32(weightOf(value) - 1));
+  const sizeClass = Math.max(SIZE_CLASS_MIN, 32 - Math.clz32(lengthAsJson(value) - 1));
   return { key: entryKey(settings.id, second, key), value: Uint8Array.of(sizeClass) };
 }
 

@@ -1,13 +1,13 @@
-import { nameOf } from '../../../base/bytes/index.ts';
+import { toLatin1 } from '../../../base/bytes/index.ts';
 import type { Reader } from '../../../storage/engine/index.ts';
 import {
   copyOfItem,
   encodeStoredItem,
   entryOf,
+  formForReceiver,
   globalEntryKey,
   haveSameKeys,
   type Item,
-  inForm,
   isIndexed,
   jsonLengthOf,
   type SecondaryIndex,
@@ -17,7 +17,7 @@ import {
 import { itemKey } from '../keys.ts';
 import type { ShardSettings } from '../shards/settings.ts';
 import type { RawItem } from '../stored-value.ts';
-import { type Layouts, openStoredValue, versionIn, weightOf } from '../stored-value.ts';
+import { type Layouts, lengthAsJson, openStoredValue, versionIn } from '../stored-value.ts';
 import type { IndexEntry } from './index-entries.ts';
 import {
   attributesFor,
@@ -67,7 +67,7 @@ export function entriesOfChange(
 ): readonly IndexEntry[] {
   const entries: IndexEntry[] = left ? [{ key: left, version, item: undefined }] : [];
   const entry = found && entryFor(index, found);
-  if (entry) entries.push({ key: entry.key, version, item: inForm(entry.item, true) });
+  if (entry) entries.push({ key: entry.key, version, item: formForReceiver(entry.item, true) });
   return entries;
 }
 
@@ -103,11 +103,11 @@ export class ChangeReader {
   }
 
   #entry(index: SecondaryIndex, key: Uint8Array, settings: ShardSettings): GlobalEntry | undefined {
-    const name = nameOf(key);
+    const name = toLatin1(key);
     let read = this.#items.get(name);
     if (!read) {
       const value = this.#state.get(itemKey(key));
-      this.bytes += value ? weightOf(value) : 0;
+      this.bytes += value ? lengthAsJson(value) : 0;
       read = {
         found: value && foundItem(key, value, this.#layouts, indexedAttributesOf(settings)),
         entries: new Map(),

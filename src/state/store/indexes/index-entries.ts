@@ -1,7 +1,7 @@
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { type StoredItem, storagePlace } from '../../item/index.ts';
 import type { LayoutDictionary } from '../compact/layout-dictionary.ts';
-import { assertCounted, countIn, countOut, itemHashIn } from '../contents.ts';
+import { addToContents, assertCounted, itemHashIn, removeFromContents } from '../contents.ts';
 import { itemKey } from '../keys.ts';
 import type { Sessions } from '../retries/sessions.ts';
 import type { ChangeLog } from '../shards/change-log.ts';
@@ -53,8 +53,8 @@ export function updateEntry(
   const next = item && group.layouts.encode(item, version, shard.table);
   const hash = itemHashIn(storageKey);
   for (const contents of countersOf(shard, storageKey)) {
-    if (old) countOut(contents, hash, old);
-    if (next) countIn(contents, hash, next);
+    if (old) removeFromContents(contents, hash, old);
+    if (next) addToContents(contents, hash, next);
     assertCounted(contents);
   }
   writes.push({ key, value: next });

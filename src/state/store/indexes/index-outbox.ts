@@ -1,4 +1,4 @@
-import { bytesOfName, nameOf, readU32, readU64 } from '../../../base/bytes/index.ts';
+import { fromLatin1, readU32, readU64, toLatin1 } from '../../../base/bytes/index.ts';
 import { InvariantError } from '../../../base/invariant/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { PENDING_RANGE, pendingKey } from '../keys.ts';
@@ -37,7 +37,7 @@ interface Change {
 }
 
 interface ChangedItem {
-  /** The storage key, as `nameOf` gives it. This is the only copy in memory. */
+  /** The storage key, as `toLatin1` gives it. This is the only copy in memory. */
   readonly name: string;
   /** Oldest first. */
   readonly changes: Change[];
@@ -132,7 +132,7 @@ export class IndexOutbox {
    */
   mark(table: number, from: Uint8Array, to: Uint8Array): () => boolean {
     const changes = this.#tables.get(table)?.changes ?? new Set<Change>();
-    const [first, end, last] = [nameOf(from), nameOf(to), this.#noted];
+    const [first, end, last] = [toLatin1(from), toLatin1(to), this.#noted];
     const rest = changes.values();
     let change: Change | undefined = rest.next().value;
     const areGone = (upTo: number) => {
@@ -217,7 +217,7 @@ export class IndexOutbox {
     for (const oldest of this.#tables.get(table)?.changes ?? []) {
       const { name, changes } = oldest.item;
       if (changes[0] !== oldest || toSkip-- > 0) continue;
-      const item = bytesOfName(name);
+      const item = fromLatin1(name);
       for (const change of changes) {
         const { version } = change;
         const id = pendingKey(item, version);
@@ -231,7 +231,7 @@ export class IndexOutbox {
     if (id[0] !== PENDING_RANGE.from[0] || id.length <= 4 + VERSION_BYTES) return undefined;
     const key = changedItem(id);
     const version = versionIn(id);
-    const item = this.#tables.get(tableIn(key))?.items.get(nameOf(key));
+    const item = this.#tables.get(tableIn(key))?.items.get(toLatin1(key));
     return item?.changes.find((change) => change.version === version);
   }
 
@@ -248,7 +248,7 @@ export class IndexOutbox {
       changes: new Set(),
       delivered: 0,
     };
-    const name = nameOf(key);
+    const name = toLatin1(key);
     let item = table.items.get(name);
     if (!item) {
       item = { name, changes: [], first: this.#noted + 1, owedBytes: 0 };

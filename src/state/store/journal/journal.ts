@@ -12,7 +12,7 @@ import {
   segmentKey,
 } from '../keys.ts';
 import { GroupClock } from './group-clock.ts';
-import { type Change, layoutsIn, placesIn, roomFor, writeRecord } from './record.ts';
+import { type Change, layoutsIn, placesIn, recordBytesMax, writeRecord } from './record.ts';
 import {
   consumerOf,
   decodeSegment,
@@ -145,7 +145,7 @@ export class Journal {
       this.#find(stream, shard, epoch) ?? this.#hold(newSegment({ stream, shard, epoch }));
     const time = this.clock.timeAfter(segment.lastTime);
     const isCompact = this.#has('compact-changes');
-    const room = roomFor(change, isCompact);
+    const room = recordBytesMax(change, isCompact);
     const isFull = (segment.tail?.length ?? 0) + room > this.#blockBytes;
     if (isFull || time < segment.lastTime || time - segment.tailTime > BLOCK_SPAN_MS)
       this.#pack(segment, writes);

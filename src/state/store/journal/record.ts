@@ -52,7 +52,7 @@ const OVERHEAD_BYTES = 48;
 const IMAGE_OVERHEAD_BYTES = 16;
 
 /** An upper bound for the length of the record. */
-export function roomFor({ key, oldImage, newImage }: Change, isCompact: boolean): number {
+export function recordBytesMax({ key, oldImage, newImage }: Change, isCompact: boolean): number {
   return OVERHEAD_BYTES + key.length + roomOf(oldImage, isCompact) + roomOf(newImage, isCompact);
 }
 

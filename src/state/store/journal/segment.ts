@@ -33,7 +33,7 @@ export function isBacklog({ stream }: Pick<SegmentId, 'stream'>): boolean {
 }
 
 /** The id of the segment's feed. Undefined: its consumer is not a region. */
-export function feedOf(segment: Pick<SegmentId, 'stream'>): number | undefined {
+export function feedIdOf(segment: Pick<SegmentId, 'stream'>): number | undefined {
   const { kind, id } = consumerOf(segment);
   return kind === 'region' ? id : undefined;
 }

@@ -7,7 +7,7 @@ const SLOTS = 256;
  * Knows up to which entry of the log an item may have been deleted. A transaction that finds no item twice needs this to know that there
  * was none in between (T5). It is not part of the replicated state: a replica that does not know names a later entry, which is safe.
  */
-export class Deletions {
+export class DeletionWatermarks {
   #slots: Float64Array | undefined;
   #anywhere = 0;
 

@@ -2,8 +2,8 @@ import {
   ByteReader,
   ByteWriter,
   equalBytes,
-  nameOf,
   ownedBytes,
+  toLatin1,
 } from '../../../base/bytes/index.ts';
 import { InvariantError } from '../../../base/invariant/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
@@ -79,10 +79,10 @@ export class Ledger {
     return sequence < (this.#routers.get(router)?.floor ?? 0);
   }
 
-  /** The record that locks an item, which is given by its storage key or the {@link nameOf} of that. */
+  /** The record that locks an item, which is given by its storage key or the {@link toLatin1} of that. */
   holder(key: Uint8Array | string): PreparedRecord | undefined {
     if (this.#locks.size === 0) return undefined;
-    return this.#locks.get(typeof key === 'string' ? key : nameOf(key));
+    return this.#locks.get(typeof key === 'string' ? key : toLatin1(key));
   }
 
   /** The order differs between replicas. */

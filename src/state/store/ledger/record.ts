@@ -1,7 +1,7 @@
-import { type ByteReader, type ByteWriter, nameOf } from '../../../base/bytes/index.ts';
+import { type ByteReader, type ByteWriter, toLatin1 } from '../../../base/bytes/index.ts';
 import {
   copyOfItem,
-  inForm,
+  formForReceiver,
   jsonLengthOf,
   readStoredItem,
   type StoragePlace,
@@ -41,7 +41,7 @@ export interface PreparedRecord extends ItemRecord {
 }
 
 export interface Lock {
-  /** The storage key of the item, and its `nameOf`. */
+  /** The storage key of the item, and its `toLatin1`. */
   readonly key: Uint8Array;
   readonly name: string;
   /** The effect of a commit. Undefined: the item stays as it is, so that reads need not wait. */
@@ -66,9 +66,9 @@ export function lockOf(
   const item = effect?.kind === 'put' ? effect.item : undefined;
   return {
     key: new Uint8Array(key),
-    name: nameOf(key),
+    name: toLatin1(key),
     effect: item
-      ? { kind: 'put', item: copyOfItem(isCompact ? item : inForm(item, false)) }
+      ? { kind: 'put', item: copyOfItem(isCompact ? item : formForReceiver(item, false)) }
       : effect,
     token,
   };

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, MalformedError } from '../../../base/bytes/index.ts';
 import { readWriteOutcome, type WriteOutcome, writeWriteOutcome } from '../../item/index.ts';
-import { type Mark, readMark, unitedMarks, writeMark } from '../backups/mark.ts';
+import { type BackupMark, readMark, unitedMarks, writeMark } from '../backups/mark.ts';
 
 const KINDS = [
   // The item is locked, and its action will take effect if all other items are prepared, too.
@@ -33,7 +33,7 @@ export interface Vote {
   /** An encoded `WriteOutcome` for `prepared`, `committed`, `failed` and `replayed`, and empty otherwise. */
   readonly outcome: Uint8Array;
   /** With `prepared`, the mark of the item. With `committed`, that of the whole transaction. */
-  readonly mark?: Mark | undefined;
+  readonly mark?: BackupMark | undefined;
 }
 
 /** Added to the number of the kind if a mark follows. */
@@ -80,7 +80,7 @@ export function readVote(reader: ByteReader): Vote {
 }
 
 /** The mark of a transaction that these votes have committed. */
-export function markIn(votes: readonly (Vote | undefined)[]): Mark | undefined {
+export function markIn(votes: readonly (Vote | undefined)[]): BackupMark | undefined {
   return votes.some((vote) => vote?.mark)
     ? unitedMarks(votes.map((vote) => vote?.mark))
     : undefined;

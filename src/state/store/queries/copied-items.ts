@@ -5,8 +5,8 @@ import { imageTable, inTable, spaceOf } from '../backups/cuts.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
 import type { RawItem } from '../stored-value.ts';
-import { ITEM_SLICE, rawItemReader, sliceOf } from './item-slice.ts';
-import { type Ahead, type Query, withAhead } from './query.ts';
+import { ITEM_SLICE, rawItemReader, readSlice } from './item-slice.ts';
+import { type PrefetchPlan, type Query, withPrefetch } from './query.ts';
 
 /**
  * The items of a backup are read as of its cut. The items for the base of an archive are read as they are, since the journal corrects them.
@@ -40,12 +40,12 @@ export function copiedItems(
     const tables = cut ? [shard.table, imageTable(cut.space)] : [shard.table];
     return tables.map((table) => shards.range(shard, inTable(table, first), table));
   };
-  const ahead: Ahead = ({ shards }) => {
+  const ahead: PrefetchPlan = ({ shards }) => {
     const shard = shards.get(id);
     const ranges = shard ? rangesOf(shard, shards) : [];
     return [ranges.map((range) => ({ ...range, keys: limits.items + 1, bytes: limits.bytes }))];
   };
-  return withAhead(
+  return withPrefetch(
     ahead,
     ({ shards, ledger, journal, layouts, sliceItems = limits.items }, state) => {
       const shard = shards.get(id);
@@ -59,7 +59,7 @@ export function copiedItems(
         }
       }
       const slices = rangesOf(shard, shards).map((range) =>
-        sliceOf(
+        readSlice(
           state,
           range,
           shard.table,
@@ -96,7 +96,7 @@ export function imagesFrom(space: number): Uint8Array {
 /** The first saved images from a storage key on, whose keys have about `bytesMax` bytes. Undefined: there is none. */
 export function savedImages(first: Uint8Array, bytesMax: number): Query<FoundImages | undefined> {
   const range = { from: itemKey(first), to: itemKey(tableEnd(0xffff_fffe)), keysOnly: true };
-  return withAhead(
+  return withPrefetch(
     () => [[{ ...range, keys: ITEM_SLICE.items, bytes: ITEM_SLICE.bytes }]],
     (_, state) => {
       const keys: Uint8Array[] = [];

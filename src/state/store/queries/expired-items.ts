@@ -10,7 +10,7 @@ import {
   NOT_A_NUMBER,
   TOO_FAR,
 } from '../expiry/entries.ts';
-import { type Query, withAhead } from './query.ts';
+import { type Query, withPrefetch } from './query.ts';
 
 /** The maximum number of entries that one slice scans (E7). */
 const SLICE_ENTRIES = 1_000;
@@ -52,7 +52,7 @@ export function dueEntries({
 }: DueRequest): Query<DueEntries> {
   const range = { from: entryKey(id, from.second, from.key), to: entryKey(id + 1, 0) };
   const ahead = () => [[{ ...range, keys: entriesMax + 1, bytes: bytesMax }]];
-  return withAhead(ahead, ({ shards, ledger }, state) => {
+  return withPrefetch(ahead, ({ shards, ledger }, state) => {
     const entries: ExpiryEntry[] = [];
     let [bytes, left, isAnyLocked] = [0, Number.POSITIVE_INFINITY, false];
     const endAt = (place: ExpiryPlace | undefined): DueEntries => {
@@ -111,7 +111,7 @@ export function countUnexpirable(
   const ahead = () => [
     ranges.map(({ from, to }) => ({ from, to, keys: SLICE_ENTRIES, bytes: SLICE_ENTRIES })),
   ];
-  return withAhead(ahead, ({ shards }, state) => {
+  return withPrefetch(ahead, ({ shards }, state) => {
     let slice = SLICE_ENTRIES;
     for (let range = ranges[0]; range; range = ranges[0]) {
       const { from, to } = range;

@@ -1,7 +1,7 @@
 import type { Timestamp } from '../../../base/ports/index.ts';
 import { readList } from '../../item/index.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from '../commands/shard-epoch.ts';
-import { feedOf, readSegmentId, type Segment, writeSegmentId } from '../journal/segment.ts';
+import { feedIdOf, readSegmentId, type Segment, writeSegmentId } from '../journal/segment.ts';
 import type { SegmentId } from '../keys.ts';
 import type { Query, QueryKind } from './query.ts';
 import { lowestPrepared } from './resolved.ts';
@@ -46,7 +46,7 @@ const stateOfFeeds: Query<FeedState> = ({ shards, ledger, journal }) => {
     });
   }
   const segments = [...journal.segments()]
-    .filter((segment) => feedOf(segment) !== undefined)
+    .filter((segment) => feedIdOf(segment) !== undefined)
     .map(({ stream, shard, epoch, acknowledged, last }) => ({
       stream,
       shard,

@@ -1,7 +1,7 @@
 import { blocksAfter, wantedAfter } from '../journal/blocks.ts';
 import { readSegmentId, writeSegmentId } from '../journal/segment.ts';
 import type { SegmentId } from '../keys.ts';
-import { type Query, type QueryKind, withAhead } from './query.ts';
+import { type Query, type QueryKind, withPrefetch } from './query.ts';
 
 /** Asks for the bounds of a segment of the journal, and for a place in it. */
 export interface PositionRequest {
@@ -59,7 +59,7 @@ export function positionBefore(id: SegmentId, time: number): Query<PositionReply
     }
     return 'more';
   };
-  return withAhead(() => (Number.isFinite(high) ? [[wantedAfter(id, middle(), 1)]] : []), query);
+  return withPrefetch(() => (Number.isFinite(high) ? [[wantedAfter(id, middle(), 1)]] : []), query);
 }
 
 export const findPosition: QueryKind<PositionRequest, PositionReply> = {

@@ -6,9 +6,9 @@ import { itemKey } from '../keys.ts';
 import { ChangeWatch, type KeyFilter } from '../shards/change-watch.ts';
 import { NO_SETTINGS } from '../shards/settings.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
-import { type RawItem, weightOf } from '../stored-value.ts';
-import { rawItemReader, sliceOf } from './item-slice.ts';
-import { type Ahead, type Query, withAhead } from './query.ts';
+import { lengthAsJson, type RawItem } from '../stored-value.ts';
+import { rawItemReader, readSlice } from './item-slice.ts';
+import { type PrefetchPlan, type Query, withPrefetch } from './query.ts';
 
 /** A change that global indexes have yet to apply, and what they have to apply because of it. */
 export interface PendingEntries {
@@ -61,18 +61,21 @@ export function itemsForIndex(
     const { from, to } = shards.range(shard, first);
     return { from, to: end ? itemKey(end) : to };
   };
-  const ahead: Ahead = ({ shards }) => {
+  const ahead: PrefetchPlan = ({ shards }) => {
     const shard = shards.get(id);
     return shard
       ? [[{ ...rangeIn(shards, shard), keys: limits.items + 1, bytes: limits.bytes }]]
       : [];
   };
-  return withAhead(ahead, ({ shards, layouts }, state) => {
+  return withPrefetch(ahead, ({ shards, layouts }, state) => {
     const shard = shards.get(id);
     const found = servedIndex(shard, index);
     if (!shard || !found) return undefined;
     const range = rangeIn(shards, shard);
-    return { index: found, ...sliceOf(state, range, shard.table, limits, rawItemReader(layouts)) };
+    return {
+      index: found,
+      ...readSlice(state, range, shard.table, limits, rawItemReader(layouts)),
+    };
   });
 }
 
@@ -100,7 +103,7 @@ export function currentEntries(
   keys: readonly Uint8Array[],
   bytesMax: number,
 ): Query<CurrentEntries | undefined> {
-  return withAhead(
+  return withPrefetch(
     () => [keys.map((key) => itemKey(key))],
     ({ shards, layouts }, state) => {
       const entries: (GlobalEntry | undefined)[] = [];
@@ -111,7 +114,7 @@ export function currentEntries(
         if (!shard || !found) return undefined;
         const value = state.get(itemKey(key));
         entries.push(value && entryOfValue(found, key, value, shard.settings, layouts));
-        bytes += value ? weightOf(value) : 0;
+        bytes += value ? lengthAsJson(value) : 0;
         if (bytes >= bytesMax) break;
       }
       return { entries, bytes };

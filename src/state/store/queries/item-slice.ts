@@ -25,7 +25,7 @@ export const ITEM_SLICE: SliceLimits = { items: 250, bytes: 128 * 1024 };
  * Reads the beginning of a range, with the keys that its items have in `table`. `read` must copy what it keeps of a record, and returns the
  * size of that, too. `next` is the key at which to resume, and undefined at the end of the range.
  */
-export function sliceOf<Item>(
+export function readSlice<Item>(
   state: Reader,
   range: Range,
   table: number,
@@ -51,7 +51,7 @@ export function sliceOf<Item>(
   }
 }
 
-/** A `read` for {@link sliceOf} that verifies the checksum and converts nothing. The size is that of the JSON. */
+/** A `read` for {@link readSlice} that verifies the checksum and converts nothing. The size is that of the JSON. */
 export function rawItemReader(layouts: Layouts) {
   return (key: Uint8Array, { bytes, start, end }: LentRecord): [RawItem, number] => {
     const value = copyBytes(bytes, start, end);

@@ -1,7 +1,7 @@
 import { BLOCKS_MAX, blocksAfter, wantedAfter } from '../journal/blocks.ts';
 import type { Trim } from '../journal/journal.ts';
 import type { SegmentId } from '../keys.ts';
-import { type Query, withAhead } from './query.ts';
+import { type Query, withPrefetch } from './query.ts';
 
 /** One command trims about this many bytes at most. */
 const STEP_BYTES = 2 * 1024 * 1024;
@@ -34,7 +34,7 @@ export function oldestRecords(
     }
     return trim.bytes > 0 ? trim : undefined;
   };
-  return withAhead(
+  return withPrefetch(
     ({ journal }) => [[wantedAfter(id, journal.get(id)?.trimmed ?? 0, STEP_BYTES)]],
     query,
   );

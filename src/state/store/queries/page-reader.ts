@@ -62,7 +62,7 @@ export class PageReader {
     this.#to = itemKey(operation.to);
   }
 
-  /** See `Ahead`. */
+  /** See `PrefetchPlan`. */
   *ahead(state: Reader): Generator<readonly Wanted[]> {
     const { reverse, index, limit } = this.#operation;
     // The items of an index may be large, so that a page needs few of them. Its slices begin small, and double.

@@ -9,16 +9,19 @@ import type { WantedItems } from '../transactions/reads.ts';
  */
 export interface Query<Result> {
   (group: GroupState, state: Reader): Result;
-  ahead?: Ahead | undefined;
+  ahead?: PrefetchPlan | undefined;
 }
 
 /**
  * Lists the keys that the next call of a query will read, so that it can be prefetched (E12). Each list is fetched before the next
  * one is asked for, so that a list may depend on reading what the one before has named. No cursor may be open in between.
  */
-export type Ahead = (group: GroupState, state: Reader) => Iterable<readonly Wanted[]>;
+export type PrefetchPlan = (group: GroupState, state: Reader) => Iterable<readonly Wanted[]>;
 
-export function withAhead<Result>(ahead: Ahead | undefined, query: Query<Result>): Query<Result> {
+export function withPrefetch<Result>(
+  ahead: PrefetchPlan | undefined,
+  query: Query<Result>,
+): Query<Result> {
   query.ahead = ahead;
   return query;
 }

@@ -2,7 +2,7 @@ import { copyBytes } from '../../../base/bytes/index.ts';
 import { type StoredItem, storagePlace } from '../../item/index.ts';
 import { itemKey } from '../keys.ts';
 import { decodeStoredValue } from '../stored-value.ts';
-import { type Query, type QueryKind, WRONG_SHARD, withAhead } from './query.ts';
+import { type Query, type QueryKind, WRONG_SHARD, withPrefetch } from './query.ts';
 
 /** Reads one item. */
 export interface ItemRequest {
@@ -37,7 +37,7 @@ export const readItem: QueryKind<ItemRequest, ItemReply> = {
   queue: 'items',
   consistency: ({ consistent }) => (consistent ? 'linearizable' : 'eventual'),
   items: (request) => request,
-  begin: ({ shard, epoch, key }) => withAhead(() => [[itemKey(key)]], itemAt(shard, epoch, key)),
+  begin: ({ shard, epoch, key }) => withPrefetch(() => [[itemKey(key)]], itemAt(shard, epoch, key)),
 
   write(writer, { shard, epoch, consistent, key }) {
     writer.varint(shard).varint(epoch).boolean(consistent).raw(key);

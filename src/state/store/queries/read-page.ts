@@ -8,7 +8,13 @@ import {
   writePageOutcome,
 } from '../../item/index.ts';
 import { PageReader } from './page-reader.ts';
-import { type Ahead, type Query, type QueryKind, WRONG_SHARD, withAhead } from './query.ts';
+import {
+  type PrefetchPlan,
+  type Query,
+  type QueryKind,
+  WRONG_SHARD,
+  withPrefetch,
+} from './query.ts';
 
 /** Reads one page of one shard. */
 export interface PageQuery {
@@ -33,11 +39,11 @@ export interface PageReply {
 
 export function pageOf(query: PageQuery): Query<PageOutcome | 'more' | 'wrong-shard'> {
   let reader: PageReader | undefined;
-  const ahead: Ahead = ({ sliceItems }, state) => {
+  const ahead: PrefetchPlan = ({ sliceItems }, state) => {
     reader ??= new PageReader(query.operation, sliceItems, query.mayPack);
     return reader.ahead(state);
   };
-  return withAhead(ahead, ({ shards, layouts, sliceItems }, state) => {
+  return withPrefetch(ahead, ({ shards, layouts, sliceItems }, state) => {
     reader ??= new PageReader(query.operation, sliceItems, query.mayPack);
     const shard = shards.get(query.shard);
     const gone = shard?.epoch !== query.epoch || shard.state !== 'serving';
@@ -54,7 +60,7 @@ export const readPage: QueryKind<PageRequest, PageReply> = {
 
   begin({ query }) {
     const step = pageOf(query);
-    return withAhead(step.ahead, (group, state) => {
+    return withPrefetch(step.ahead, (group, state) => {
       const page = step(group, state);
       if (page === 'more') return page;
       return page === 'wrong-shard' ? WRONG_SHARD : { kind: 'page', page };

@@ -7,7 +7,13 @@ import { type MadePart, makePart } from '../sections/part-maker.ts';
 import { encodeShardPart } from '../sections/shard-part.ts';
 import { type MoveCursor, readMoveCursor, writeMoveCursor } from '../shards/move-cursor.ts';
 import { tombstoneTables } from '../shards/tombstone-tables.ts';
-import { type Ahead, type Query, type QueryKind, WRONG_SHARD, withAhead } from './query.ts';
+import {
+  type PrefetchPlan,
+  type Query,
+  type QueryKind,
+  WRONG_SHARD,
+  withPrefetch,
+} from './query.ts';
 
 /** Asks for the part of a shard that begins at the cursor, for the group that fetches the shard (C3). */
 export interface PartRequest {
@@ -71,7 +77,7 @@ export function partOf(
 }
 
 /** The items that have changed during the copy were written recently, and are in memory. */
-function partAhead(id: number, { items: { from } }: MoveCursor, bytes: number): Ahead {
+function partAhead(id: number, { items: { from } }: MoveCursor, bytes: number): PrefetchPlan {
   return ({ shards }) => {
     const shard = shards.get(id);
     return shard && from && (from.length === 0 || isKeyOfItem(from))
@@ -87,7 +93,7 @@ export const readPart: QueryKind<PartRequest, PartReply> = {
   consistency: () => 'leader',
 
   begin: ({ shard, epoch, cursor, bytesMax }) =>
-    withAhead(partAhead(shard, cursor, bytesMax), (group, state) => {
+    withPrefetch(partAhead(shard, cursor, bytesMax), (group, state) => {
       const made = partOf(shard, epoch, cursor, bytesMax)(group, state);
       if (!made) return WRONG_SHARD;
       if (made === 'begin-anew') return { kind: made };

@@ -3,7 +3,7 @@ import { BLOCKS_MAX, type Block, blocksAfter, wantedAfter } from '../journal/blo
 import { copyAsJson, layoutsIn } from '../journal/record.ts';
 import { readSegmentId, writeSegmentId } from '../journal/segment.ts';
 import type { SegmentId } from '../keys.ts';
-import { type Query, type QueryKind, withAhead } from './query.ts';
+import { type Query, type QueryKind, withPrefetch } from './query.ts';
 
 /** A page has at most this many bytes, unless its only record is larger. */
 const PAGE_BYTES = 1024 * 1024;
@@ -45,7 +45,7 @@ export function recordsAfter(
     const records = pageOf(blocksAfter(segment, from, state), from, limit);
     return { kind: 'records', trimmed, last, records };
   };
-  return withAhead(({ journal }) => {
+  return withPrefetch(({ journal }) => {
     const { trimmed = 0, last = 0 } = journal.get(id) ?? {};
     const from = Math.max(after ?? 0, trimmed);
     return from < last ? [[wantedAfter(id, from, PAGE_BYTES)]] : [];

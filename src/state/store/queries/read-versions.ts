@@ -7,7 +7,7 @@ import {
   readVersions,
   writeItemVersions,
 } from '../transactions/reads.ts';
-import { type QueryKind, WRONG_SHARD, withAhead } from './query.ts';
+import { type QueryKind, WRONG_SHARD, withPrefetch } from './query.ts';
 
 /** Reads items consistently at one entry of the log, or only their versions (T5). */
 export interface VersionsRequest {
@@ -30,7 +30,7 @@ export const readItemsTogether: QueryKind<VersionsRequest, VersionsReply> = {
   items: (request) => request,
 
   begin: ({ keys, withItems }) =>
-    withAhead(
+    withPrefetch(
       () => [keys.map(itemKey)],
       (group, state) => {
         const versions = readVersions(keys, withItems, group, state);

@@ -2,7 +2,7 @@ import { ByteReader, copyBytes } from '../../../base/bytes/index.ts';
 import type { Timestamp } from '../../../base/ports/index.ts';
 import { readList } from '../../item/index.ts';
 import { readChanges, writeChanges } from '../regions/versions.ts';
-import { type QueryKind, WRONG_SHARD, withAhead } from './query.ts';
+import { type QueryKind, WRONG_SHARD, withPrefetch } from './query.ts';
 import { type VersionSlice, versionsAfter, versionsAhead } from './replica-versions.ts';
 
 /** Reads a slice of {@link versionsAfter} from another node. */
@@ -26,7 +26,7 @@ export const regionVersions: QueryKind<RegionVersionsRequest, RegionVersions> = 
   consistency: () => 'linearizable',
 
   begin: ({ kind, shard, feeds, after, first }) =>
-    withAhead(versionsAhead(shard, first), (group, state) => {
+    withPrefetch(versionsAhead(shard, first), (group, state) => {
       const slice = versionsAfter(shard, feeds, after, first)(group, state);
       return slice ? { kind, ...slice } : WRONG_SHARD;
     }),

@@ -1,14 +1,14 @@
-import { compareBytes, copyBytes, equalBytes, nameOf } from '../../../base/bytes/index.ts';
+import { compareBytes, copyBytes, equalBytes, toLatin1 } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import type { Range, Reader } from '../../../storage/engine/index.ts';
 import { inTable } from '../backups/cuts.ts';
-import { isCollectable, tombstoneIn } from '../regions/tombstones.ts';
+import { decodeTombstone, isCollectable } from '../regions/tombstones.ts';
 import { type ReplicatedChange, type Version, versionOfItem } from '../regions/versions.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
 import { tombstoneTable } from '../shards/tombstone-tables.ts';
-import { weightOf } from '../stored-value.ts';
-import { ITEM_SLICE, sliceOf } from './item-slice.ts';
-import { type Ahead, type Query, withAhead } from './query.ts';
+import { lengthAsJson } from '../stored-value.ts';
+import { ITEM_SLICE, readSlice } from './item-slice.ts';
+import { type PrefetchPlan, type Query, withPrefetch } from './query.ts';
 
 export interface VersionSlice {
   /** In the order of their storage keys. The bytes are copies. */
@@ -30,7 +30,7 @@ export function versionsAfter(
   first: Uint8Array,
 ): Query<VersionSlice | undefined> {
   const ahead = versionsAhead(id, first);
-  return withAhead(ahead, ({ shards, layouts, sliceItems = ITEM_SLICE.items }, state) => {
+  return withPrefetch(ahead, ({ shards, layouts, sliceItems = ITEM_SLICE.items }, state) => {
     const shard = shards.get(id);
     if (shard?.state !== 'serving' || shard.settings.replication?.feeds.join() !== feeds.join())
       return undefined;
@@ -46,7 +46,7 @@ export function versionsAfter(
       versionsIn(
         rangeOf(shards, shard, tombstoneTable(table), first),
         table,
-        tombstoneIn,
+        decodeTombstone,
         sliceItems,
         state,
       ),
@@ -67,13 +67,13 @@ export function versionsAfter(
 
 /** Leaves out the items whose expiry is deferred, since their tombstones are the newer versions. */
 function withoutExpired(changes: readonly ReplicatedChange[]): readonly ReplicatedChange[] {
-  const expired = new Set(changes.filter((one) => one.isDeferred).map(({ key }) => nameOf(key)));
+  const expired = new Set(changes.filter((one) => one.isDeferred).map(({ key }) => toLatin1(key)));
   return expired.size === 0
     ? changes
-    : changes.filter(({ key, item }) => !item || !expired.has(nameOf(key)));
+    : changes.filter(({ key, item }) => !item || !expired.has(toLatin1(key)));
 }
 
-export function versionsAhead(id: number, first: Uint8Array): Ahead {
+export function versionsAhead(id: number, first: Uint8Array): PrefetchPlan {
   return aheadOf(id, first, (table) => [table, tombstoneTable(table)]);
 }
 
@@ -87,12 +87,12 @@ export interface TombstoneSlice extends VersionSlice {
 /** The tombstones of a shard that may be deleted, from a storage key on. Undefined: it is not a served shard of a global table. */
 export function tombstonesFrom(id: number, first: Uint8Array): Query<TombstoneSlice | undefined> {
   const ahead = aheadOf(id, first, (table) => [tombstoneTable(table)]);
-  return withAhead(ahead, ({ shards, sliceItems = ITEM_SLICE.items }, state) => {
+  return withPrefetch(ahead, ({ shards, sliceItems = ITEM_SLICE.items }, state) => {
     const shard = shards.get(id);
     const settings = shard?.settings.replication;
     if (shard?.state !== 'serving' || !settings) return undefined;
     const range = rangeOf(shards, shard, tombstoneTable(shard.table), first);
-    const slice = versionsIn(range, shard.table, tombstoneIn, sliceItems, state);
+    const slice = versionsIn(range, shard.table, decodeTombstone, sliceItems, state);
     const changes = slice.changes.filter((one) => isCollectable(one, shard.settings));
     const deferred = slice.changes.filter((one) => one.isDeferred);
     return { ...slice, changes, deferred, kept: slice.changes.length - changes.length };
@@ -107,7 +107,7 @@ function aheadOf(
   id: number,
   first: Uint8Array,
   tablesOf: (table: number) => readonly number[],
-): Ahead {
+): PrefetchPlan {
   return ({ shards }) => {
     const shard = shards.get(id);
     const ranges = shard
@@ -127,9 +127,9 @@ function versionsIn(
   state: Reader,
 ): VersionSlice {
   const limits = { ...ITEM_SLICE, items: keys };
-  const { items, next, bytes } = sliceOf(state, range, table, limits, (key, record) => {
+  const { items, next, bytes } = readSlice(state, range, table, limits, (key, record) => {
     const value = record.value();
-    return [{ key, ...versionIn(copyBytes(value)) }, weightOf(value)];
+    return [{ key, ...versionIn(copyBytes(value)) }, lengthAsJson(value)];
   });
   return { changes: items, next, bytes };
 }

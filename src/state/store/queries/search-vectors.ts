@@ -12,7 +12,13 @@ import { blockRowsOf } from '../vectors/block.ts';
 import { strideOf } from '../vectors/codes.ts';
 import { SEARCH_BYTES_MAX } from '../vectors/ranking.ts';
 import { Search, type SearchOperation, type SearchOutcome } from '../vectors/search.ts';
-import { type Ahead, type Query, type QueryKind, WRONG_SHARD, withAhead } from './query.ts';
+import {
+  type PrefetchPlan,
+  type Query,
+  type QueryKind,
+  WRONG_SHARD,
+  withPrefetch,
+} from './query.ts';
 
 /** Searches a range of one shard of a vector index. */
 export interface SearchRequest {
@@ -60,8 +66,8 @@ export const searchVectors: QueryKind<SearchRequest, SearchReply> = {
       search ??= new Search(operation, codes.cache, layouts, sliceItems);
       return search;
     };
-    const ahead: Ahead = (group) => [searchIn(group)?.ahead(group.codes.of(id)) ?? []];
-    return withAhead(ahead, (group, state) => {
+    const ahead: PrefetchPlan = (group) => [searchIn(group)?.ahead(group.codes.of(id)) ?? []];
+    return withPrefetch(ahead, (group, state) => {
       const outcome = searchIn(group)?.step(group.codes.of(id), state);
       if (!outcome) return WRONG_SHARD;
       return outcome === 'more' ? outcome : { kind: 'hits', ...outcome };

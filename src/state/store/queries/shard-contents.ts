@@ -1,5 +1,5 @@
 import type { StoredItem } from '../../item/index.ts';
-import { type Contents, countIn, itemHashIn, noContents } from '../contents.ts';
+import { addToContents, type Contents, itemHashIn, noContents } from '../contents.ts';
 import { indexFaults, pairsIn } from '../indexes/local-indexes.ts';
 import { storageKeyOf } from '../keys.ts';
 import { takeItems } from '../sections/items.ts';
@@ -32,7 +32,7 @@ export function recount(id: number): Query<Contents> {
     if (!shard) return contents;
     const cursor = state.range(shards.range(shard));
     for (let pair = cursor.next(); pair; pair = cursor.next()) {
-      countIn(contents, itemHashIn(storageKeyOf(pair.key)), pair.value);
+      addToContents(contents, itemHashIn(storageKeyOf(pair.key)), pair.value);
     }
     cursor.close();
     return contents;

@@ -2,7 +2,7 @@ import { SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
 import { countsWithout } from '../commands/divide-shard.ts';
 import { countMore, isDividing, splittable, uncountedPart } from '../commands/split-shard.ts';
 import type { Counts } from '../shards/shards.ts';
-import { type Ahead, type Query, withAhead } from './query.ts';
+import { type PrefetchPlan, type Query, withPrefetch } from './query.ts';
 
 /** The number of items and of bytes in one slice, which takes less than 5 ms (E7). */
 const SLICE_ITEMS = 500;
@@ -15,12 +15,12 @@ const SLICE_BYTES = 256 * 1024;
 export function splitExcessOf(
   split: Parameters<typeof splittable>[0],
 ): Query<Counts | undefined | 'more'> {
-  const ahead: Ahead = ({ shards }) => {
+  const ahead: PrefetchPlan = ({ shards }) => {
     const shard = shards.get(split.shard);
     const range = shard && shards.range(shard, shard.tally?.next);
     return range ? [[{ ...range, keys: SLICE_ITEMS, bytes: SLICE_BYTES }]] : [];
   };
-  return withAhead(ahead, ({ shards, layouts, sliceItems = SLICE_ITEMS }, state) => {
+  return withPrefetch(ahead, ({ shards, layouts, sliceItems = SLICE_ITEMS }, state) => {
     const shard = splittable(split, shards);
     if (!shard?.lower || !isDividing(shard, split.at)) return undefined;
     if (shard.tally?.at !== split.at) shard.tally = uncountedPart(shard, split.at, shards);

@@ -12,7 +12,7 @@ import { storageKeyOf } from '../keys.ts';
 import type { Shard } from '../shards/shards.ts';
 import { sizeIn } from '../stored-value.ts';
 import { onlyPartitionOf } from './only-partition.ts';
-import { type Ahead, type Query, withAhead } from './query.ts';
+import { type PrefetchPlan, type Query, withPrefetch } from './query.ts';
 
 /** The number of items and of bytes in one slice, which takes less than 5 ms (E7). */
 const SLICE_ITEMS = 1_000;
@@ -52,12 +52,12 @@ export function splitPointOf(id: number): Query<string | undefined | 'more'>;
 export function splitPointOf(id: number, rule: SizeRule | undefined): Query<Found | 'more'>;
 export function splitPointOf(id: number, rule?: SizeRule): Query<Found | 'more'> {
   let search: { readonly shard: Shard; readonly finder: SplitPointFinder } | undefined;
-  const ahead: Ahead = ({ shards }) => {
+  const ahead: PrefetchPlan = ({ shards }) => {
     const shard = shards.get(id);
     const range = shard && shards.rest(shard, search?.finder.from);
     return range ? [[{ ...range, keys: SLICE_ITEMS, bytes: SLICE_BYTES }]] : [];
   };
-  return withAhead(ahead, (group, state) => {
+  return withPrefetch(ahead, (group, state) => {
     const { shards, sliceItems } = group;
     const shard = shards.get(id);
     if (!shard) return undefined;

@@ -5,7 +5,7 @@ import type { ReplicationSettings } from '../shards/settings.ts';
 import type { Shard } from '../shards/shards.ts';
 import { timestampIn } from '../stored-value.ts';
 import { appendToFeeds } from './feeds.ts';
-import { setTombstone, tombstoneOf } from './tombstones.ts';
+import { readTombstone, setTombstone } from './tombstones.ts';
 import type { Version } from './versions.ts';
 
 /** A change in a shard of a global table, before it is installed. */
@@ -42,7 +42,7 @@ export function timestampChange(
   writes: Write[],
 ): number {
   const { shard, key, before, item } = change;
-  const tombstone = tombstoneOf(key, state);
+  const tombstone = readTombstone(key, state);
   const replaced = tombstone?.timestamp ?? (before ? timestampIn(before) : 0);
   // An item that expires here completes the deferred expiry of another region.
   const received =

@@ -35,14 +35,14 @@ export function tombstoneKey(key: Uint8Array): Uint8Array {
   return inTable(tombstoneTable(readU32(key, 0)), key);
 }
 
-export function tombstoneIn(value: Uint8Array): Version {
+export function decodeTombstone(value: Uint8Array): Version {
   const isDeferred = decodeStoredValue(value, NO_LAYOUTS).size === DEFERRED_ITEM.size;
   return { timestamp: timestampIn(value), date: versionIn(value), item: undefined, isDeferred };
 }
 
-export function tombstoneOf(key: Uint8Array, state: Reader): Version | undefined {
+export function readTombstone(key: Uint8Array, state: Reader): Version | undefined {
   const value = state.get(itemKey(tombstoneKey(key)));
-  return value && tombstoneIn(value);
+  return value && decodeTombstone(value);
 }
 
 /** Tombstones up to this date may be deleted. Without peers, no older change can arrive. */

@@ -2,8 +2,8 @@ import {
   afterKey,
   type ByteReader,
   type ByteWriter,
-  nameOf,
   readU32,
+  toLatin1,
 } from '../../../base/bytes/index.ts';
 import {
   type Range,
@@ -11,13 +11,13 @@ import {
   SLICE_DELETED_MAX,
   type Write,
 } from '../../../storage/engine/index.ts';
-import { type Contents, countIn, countOut, itemHashIn } from '../contents.ts';
+import { addToContents, type Contents, itemHashIn, removeFromContents } from '../contents.ts';
 import { indexWrites, itemIn } from '../indexes/local-indexes.ts';
 import { changesAfter, itemKey, sequenceIn, storageKeyOf } from '../keys.ts';
 import { isKeyOfItem, noteTombstones } from '../regions/tombstones.ts';
 import { countEntries } from '../shards/index-sizes.ts';
 import type { ItemPlace } from '../shards/move-cursor.ts';
-import { isJsonValue, type Layouts, selfContained, weightOf } from '../stored-value.ts';
+import { isJsonValue, type Layouts, lengthAsJson, selfContained } from '../stored-value.ts';
 import type { CopySource, PartRoom, PurgeTarget, ShardSection } from './section.ts';
 
 /** The number of items in one part, which is made and applied within 5 ms (E7). */
@@ -102,8 +102,8 @@ export function takeItems(
     if (!isKeyOfItem(key)) return { key: engineKey, value };
     const old = state.get(engineKey);
     const hash = itemHashIn(key);
-    if (old) countOut(contents, hash, old);
-    if (value) countIn(contents, hash, value);
+    if (old) removeFromContents(contents, hash, old);
+    if (value) addToContents(contents, hash, value);
     return { key: engineKey, value };
   });
 }
@@ -172,7 +172,7 @@ function changesAhead({ shard, state }: CopySource, after: number) {
       ahead.push({
         sequence: sequenceIn(change.key),
         key: change.value,
-        name: nameOf(change.value),
+        name: toLatin1(change.value),
       });
       bytes += change.value.length;
     }
@@ -222,9 +222,9 @@ class CopiedItems {
   add(key: Uint8Array, stored: Uint8Array | undefined): void {
     const value = stored && selfContained(stored, this.#layouts);
     this.#read++;
-    this.#part.count(key.length + (value ? weightOf(value) : 0));
+    this.#part.count(key.length + (value ? lengthAsJson(value) : 0));
     const { pieces } = this.#part;
-    const name = nameOf(key);
+    const name = toLatin1(key);
     const position = this.#positions.get(name);
     if (position !== undefined) pieces[position] = { key, value };
     else this.#positions.set(name, pieces.push({ key, value }) - 1);

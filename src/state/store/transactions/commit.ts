@@ -2,7 +2,7 @@ import type { Write } from '../../../storage/engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import { hasRule } from '../../rules/index.ts';
 import { voidOpenCuts } from '../backups/cuts.ts';
-import { type Mark, NO_MARK } from '../backups/mark.ts';
+import { type BackupMark, NO_MARK } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ItemChange } from '../item-change.ts';
 import { type RequestToken, tokenOutcome } from '../ledger/request-token.ts';
@@ -36,7 +36,7 @@ export function commitItem(
 }
 
 /** The mark of an item that is prepared now. Undefined: neither a backup nor another region concerns its shard. */
-export function newMark(shard: Shard, { journal, shards }: GroupState): Mark | undefined {
+export function newMark(shard: Shard, { journal, shards }: GroupState): BackupMark | undefined {
   const { archive, replication } = shard.settings;
   if (shard.cuts.length === 0 && !archive && !replication) return undefined;
   voidOpenCuts(shard);

@@ -13,7 +13,7 @@ import type { GroupState } from '../group-state.ts';
 import { itemKey } from '../keys.ts';
 import type { LedgerView } from '../ledger/ledger.ts';
 import type { PreparedRecord } from '../ledger/record.ts';
-import { decodeStoredValue, sizeIn, versionIn, weightOf } from '../stored-value.ts';
+import { decodeStoredValue, lengthAsJson, sizeIn, versionIn } from '../stored-value.ts';
 
 /** Some items of one group as of one entry of its log (T5). */
 export interface ItemVersions {
@@ -45,7 +45,7 @@ export function readVersions(
     const place = storagePlace(key);
     if (shards.at(place, key)?.state !== 'serving') return undefined;
     const value = state.get(itemKey(key));
-    bytes += value ? countedBytes(sizeIn(value), weightOf(value)) : 0;
+    bytes += value ? countedBytes(sizeIn(value), lengthAsJson(value)) : 0;
     const isWanted = value && withItems && bytes <= TRANSACTION_BYTES_MAX;
     items.push({
       version: value ? versionIn(value) : 0,

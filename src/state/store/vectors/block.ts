@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, compareBytes, nameOf } from '../../../base/bytes/index.ts';
+import { ByteReader, ByteWriter, compareBytes, toLatin1 } from '../../../base/bytes/index.ts';
 import type { Range } from '../../../storage/engine/index.ts';
 import { type Item, readValue, writeValue } from '../../item/index.ts';
 import { footprintOf } from './code-memory.ts';
@@ -148,7 +148,7 @@ export class BlockBuilder {
 
   #positionOf(filters: Item): number {
     const encoded = filters.size > 0 ? encodeFilters(filters) : undefined;
-    const name = encoded ? nameOf(encoded) : '';
+    const name = encoded ? toLatin1(encoded) : '';
     const known = this.#positions.get(name);
     if (known !== undefined) return known;
     this.#positions.set(name, this.#combinations.length);

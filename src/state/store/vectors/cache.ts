@@ -1,6 +1,6 @@
-import { compareBytes, nameOf } from '../../../base/bytes/index.ts';
+import { compareBytes, toLatin1 } from '../../../base/bytes/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
-import type { Range, Work } from '../../../storage/engine/index.ts';
+import type { Range, WorkCounter } from '../../../storage/engine/index.ts';
 import type { Block, EncodedBlock } from './block.ts';
 import { type Allocation, CodeMemory } from './code-memory.ts';
 
@@ -19,12 +19,12 @@ export interface VectorCacheOptions {
   readonly bytesMax: number;
   readonly clock: Pick<Clock, 'monotonic'>;
   /** Scans of codes count here, since they read nothing from the engine (E9). */
-  readonly work: Pick<Work, 'keys'>;
+  readonly work: Pick<WorkCounter, 'keys'>;
   readonly keptMs?: number | undefined;
 }
 
 /** A block in the cache. */
-export interface Held {
+export interface CachedBlock {
   readonly block: Block;
   readonly codes: Allocation;
   readonly owner: ShardCodes;
@@ -42,7 +42,7 @@ export class VectorCache {
   readonly memory: CodeMemory;
   readonly #keptMs: number;
   /** The least recently used comes first. */
-  readonly #held = new Set<Held>();
+  readonly #held = new Set<CachedBlock>();
   #bytes = 0;
 
   constructor({ bytesMax, clock, work, keptMs = KEPT_MS }: VectorCacheOptions) {
@@ -79,21 +79,21 @@ export class VectorCache {
     return this.#bytes + bytes <= this.bytesMax;
   }
 
-  use(held: Held, now: number): void {
+  use(held: CachedBlock, now: number): void {
     held.usedAt = now;
     this.#held.delete(held);
     this.#held.add(held);
   }
 
   /** Charges `bytes` more bytes to the block, if they fit without an eviction. */
-  grow(held: Held, bytes: number): boolean {
+  grow(held: CachedBlock, bytes: number): boolean {
     if (this.#bytes + bytes > this.bytesMax) return false;
     this.#bytes += bytes;
     held.bytes += bytes;
     return true;
   }
 
-  release(held: Held): void {
+  release(held: CachedBlock): void {
     if (!this.#held.delete(held)) return;
     this.#bytes -= held.bytes;
     this.memory.free(held.codes);
@@ -104,7 +104,7 @@ export class VectorCache {
 export class ShardCodes {
   readonly #cache: VectorCache;
   /** In the order of their ranges. */
-  readonly #held: Held[] = [];
+  readonly #held: CachedBlock[] = [];
   /** The position that `from` has found last. */
   #last = 0;
 
@@ -113,7 +113,7 @@ export class ShardCodes {
   }
 
   /** The block whose range has this key of the engine, or else the next one. */
-  from(key: Uint8Array): Held | undefined {
+  from(key: Uint8Array): CachedBlock | undefined {
     // A scan passes the end of the block before, which spares it the search.
     this.#last = this.#held[this.#last]?.block.to === key ? this.#last + 1 : this.#positionOf(key);
     return this.#held[this.#last];
@@ -129,7 +129,7 @@ export class ShardCodes {
     if (block.rows === 0) return true;
     const cache = this.#cache;
     if (!cache.makeRoom(block.bytes)) return false;
-    const held: Held = {
+    const held: CachedBlock = {
       block,
       codes: cache.memory.store(codes),
       owner: this,
@@ -148,7 +148,7 @@ export class ShardCodes {
     const held = this.from(key);
     if (!held || compareBytes(key, held.block.from) < 0) return;
     held.changed ??= new Map();
-    const name = nameOf(key);
+    const name = toLatin1(key);
     if (held.changed.has(name)) return;
     const bytes = CHANGE_OVERHEAD_BYTES + 2 * key.length;
     if (held.changed.size < CHANGES_MAX && this.#cache.grow(held, bytes))
@@ -156,7 +156,7 @@ export class ShardCodes {
     else this.drop(held);
   }
 
-  drop(held: Held): void {
+  drop(held: CachedBlock): void {
     this.#held.splice(this.#positionOf(held.block.from), 1);
     this.#cache.release(held);
   }
@@ -170,7 +170,7 @@ export class ShardCodes {
     let [low, high] = [0, this.#held.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (compareBytes((this.#held[middle] as Held).block.to, key) <= 0) low = middle + 1;
+      if (compareBytes((this.#held[middle] as CachedBlock).block.to, key) <= 0) low = middle + 1;
       else high = middle;
     }
     return low;

@@ -60,7 +60,7 @@ function precedes(cost: number, key: Uint8Array, other: Hit): boolean {
 }
 
 /** The lowest numbers so far. */
-export class Lowest {
+export class LowestScores {
   /** The highest of them; infinite until there are as many as the limit. */
   last = Number.POSITIVE_INFINITY;
   readonly #numbers: Float64Array;

@@ -14,13 +14,13 @@ import {
   type VectorSettings,
 } from '../../item/index.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
-import { type Layouts, weightOf } from '../stored-value.ts';
+import { type Layouts, lengthAsJson } from '../stored-value.ts';
 import { allRows, type Block, BlockBuilder, blockRowsOf, keyAt, rowFrom } from './block.ts';
-import type { Held, ShardCodes, VectorCache } from './cache.ts';
+import type { CachedBlock, ShardCodes, VectorCache } from './cache.ts';
 import { codesOf } from './code-memory.ts';
 import { QuantizedQuery, strideOf } from './codes.ts';
 import { EntryReader, type VectorEntry } from './entry-reader.ts';
-import { type Hit, Lowest, Ranking } from './ranking.ts';
+import { type Hit, LowestScores, Ranking } from './ranking.ts';
 
 /** A search among the entries of a vector index in a range of storage keys. */
 export interface SearchOperation {
@@ -96,7 +96,7 @@ export class Search {
   #to: Uint8Array;
   #ranking: Ranking;
   /** The highest costs that the best entries so far can have. Undefined: only exact costs are relied on. */
-  #promised: Lowest | undefined;
+  #promised: LowestScores | undefined;
   #candidates: Candidate[] = [];
   /** Whether the candidates are being scored. The most promising one is then the last. */
   #isScoring = false;
@@ -125,7 +125,7 @@ export class Search {
     this.#at = itemKey(operation.from);
     this.#to = itemKey(operation.to);
     this.#ranking = new Ranking(limit, this.#operation.bytesMax);
-    this.#promised = new Lowest(limit);
+    this.#promised = new LowestScores(limit);
   }
 
   /** The keys that the next slice will read from the engine. */
@@ -148,11 +148,11 @@ export class Search {
     return compareBytes(this.#at, this.#to) >= 0;
   }
 
-  #isAt({ block }: Held): boolean {
+  #isAt({ block }: CachedBlock): boolean {
     return compareBytes(block.from, this.#at) <= 0;
   }
 
-  #gapBefore(held: Held | undefined): Range {
+  #gapBefore(held: CachedBlock | undefined): Range {
     const next = held?.block.from;
     return { from: this.#at, to: next && compareBytes(next, this.#to) < 0 ? next : this.#to };
   }
@@ -195,7 +195,7 @@ export class Search {
     return Math.min(this.#ranking.costMax, this.#promised?.last ?? Number.POSITIVE_INFINITY);
   }
 
-  #scanBlock({ block, codes }: Held): void {
+  #scanBlock({ block, codes }: CachedBlock): void {
     const rows = this.#matchingRows(block);
     this.#at = block.to;
     if (rows.length === 1) return;
@@ -250,7 +250,7 @@ export class Search {
         builder?.add(pair.key, entry);
         const cost = this.#offer(pair.key, entry);
         this.#promised?.add(cost);
-        bytes += weightOf(pair.value);
+        bytes += lengthAsJson(pair.value);
         if (rows < this.#blockRows && bytes < SLICE_BYTES) continue;
         this.#at = afterKey(pair.key);
         break;
@@ -262,7 +262,7 @@ export class Search {
   }
 
   /** Replaces a block by one that has its changes, and scans that. A block that would be too large, or needs a new centre, is only dropped. */
-  #refresh(held: Held, state: Reader): void {
+  #refresh(held: CachedBlock, state: Reader): void {
     const { block, owner } = held;
     const { dimensions } = this.#operation.index;
     const changed = [...(held.changed?.values() ?? [])].sort(compareBytes);
@@ -278,7 +278,7 @@ export class Search {
       if (bytes > SLICE_BYTES) return;
       const value = state.get(key);
       if (value) builder.add(key, this.#entries.read(value));
-      bytes += value ? weightOf(value) : 0;
+      bytes += value ? lengthAsJson(value) : 0;
     }
     for (; row < block.rows; row++) builder.keep(row);
     this.#units += block.rows;
@@ -299,7 +299,7 @@ export class Search {
       }
       const value = state.get(candidate.key);
       if (value) this.#offer(candidate.key, this.#entries.read(value));
-      bytes += value ? weightOf(value) : 0;
+      bytes += value ? lengthAsJson(value) : 0;
     }
   }
 

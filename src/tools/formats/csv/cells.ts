@@ -26,14 +26,14 @@ export function isBlank(cell: string): boolean {
 }
 
 /** The number in a cell, in the notation of the API. */
-export function numberIn(cell: string, decimal: DecimalMark): string | undefined {
+export function parseNumberCell(cell: string, decimal: DecimalMark): string | undefined {
   const [, sign, whole, fraction, exponent = ''] = NUMBERS[decimal].exec(cell.trim()) ?? [];
   if (whole === undefined) return undefined;
   const digits = whole.replaceAll(/\D/g, '') + (fraction === undefined ? '' : `.${fraction}`);
   return `${sign === '' || sign === '+' ? '' : '-'}${digits}${exponent}`;
 }
 
-export function truthIn(cell: string): boolean | undefined {
+export function parseBooleanCell(cell: string): boolean | undefined {
   const word = cell.trim().toLowerCase();
   return word === 'true' || word === 'false' ? word === 'true' : undefined;
 }
@@ -70,11 +70,11 @@ export function typedCell(cell: string, { type, decimal }: Column): Members | st
     case 'B':
       return { B: cell.trim() };
     case 'N': {
-      const N = numberIn(cell, decimal);
+      const N = parseNumberCell(cell, decimal);
       return N === undefined ? `a number with a decimal ${decimal}` : { N };
     }
     case 'BOOL': {
-      const BOOL = truthIn(cell);
+      const BOOL = parseBooleanCell(cell);
       return BOOL === undefined ? 'true or false' : { BOOL };
     }
     case 'JSON':

@@ -1,4 +1,4 @@
-import { shown } from '../../../base/bytes/index.ts';
+import { quotedExcerpt } from '../../../base/bytes/index.ts';
 import { SyntaxFault } from '../../../base/json/index.ts';
 import { foldedName } from '../keys.ts';
 import type { ReadOptions } from '../options.ts';
@@ -122,8 +122,8 @@ function search(
     at = window.afterLine(at);
   }
   if (found) return found;
-  const has = widest ? `; this line has ${shown(widest.cells.join(', '))}` : '';
-  const reason = `no header names the key ${wanted.map(shown).join(' and ')}${has}`;
+  const has = widest ? `; this line has ${quotedExcerpt(widest.cells.join(', '))}` : '';
+  const reason = `no header names the key ${wanted.map(quotedExcerpt).join(' and ')}${has}`;
   throw new FormatError(reason, window.lineAt(widest?.start ?? window.at), 'header');
 }
 
@@ -161,15 +161,16 @@ function namesOf(
     if (name === undefined) continue;
     if (other !== undefined)
       throw new FormatError(
-        `both ${shown(name)} and ${shown(other)} could be the key ${shown(key)}`,
+        `both ${quotedExcerpt(name)} and ${quotedExcerpt(other)} could be the key ${quotedExcerpt(key)}`,
         line,
       );
-    notice?.(`${shown(name)} is taken for the key ${shown(key)}`);
+    notice?.(`${quotedExcerpt(name)} is taken for the key ${quotedExcerpt(key)}`);
     names[names.indexOf(name)] = key;
   }
   const seen = new Set<string>();
   for (const name of names) {
-    if (seen.has(name)) throw new FormatError(`two columns have the name ${shown(name)}`, line);
+    if (seen.has(name))
+      throw new FormatError(`two columns have the name ${quotedExcerpt(name)}`, line);
     if (name !== '') seen.add(name);
   }
   // A delimiter at the end of each line makes no column.

@@ -1,4 +1,4 @@
-import { shown } from '../../../base/bytes/index.ts';
+import { quotedExcerpt } from '../../../base/bytes/index.ts';
 import { SyntaxFault } from '../../../base/json/index.ts';
 import { columnTypeOf, foldedName, rowOf } from '../keys.ts';
 import type { Column, ReadOptions } from '../options.ts';
@@ -40,7 +40,8 @@ export async function* csvRows(window: TextWindow, options: ReadOptions): AsyncG
         isStrict && column.type !== 'JSON'
           ? { [column.type]: cell }
           : typedCell(textAt(record, i, window, options), column);
-      if (typeof value === 'string') problem ??= `${shown(name)}: ${shown(cell)} is not ${value}`;
+      if (typeof value === 'string')
+        problem ??= `${quotedExcerpt(name)}: ${quotedExcerpt(cell)} is not ${value}`;
       else typed[name] = value;
     }
     yield problem === undefined ? rowOf(record.line, typed, keys) : { line: record.line, problem };
@@ -69,7 +70,7 @@ export async function* recordsOf(
     }
     if (!isStrict && TOTAL.test(cells[0] as string))
       notice?.(
-        `a row that begins with ${shown(cells[0] as string)} may be a total, but is read as an item`,
+        `a row that begins with ${quotedExcerpt(cells[0] as string)} may be a total, but is read as an item`,
       );
     const problem = misfitOf(cells, header);
     yield problem === undefined ? record : { line, problem };

@@ -1,10 +1,10 @@
-import { shown } from '../../../base/bytes/index.ts';
+import { quotedExcerpt } from '../../../base/bytes/index.ts';
 import { parseNumber } from '../../../state/item/index.ts';
 import { columnTypeOf } from '../keys.ts';
 import type { Column, DecimalMark, ReadOptions } from '../options.ts';
 import { type Bytes, FormatError } from '../rows.ts';
 import { TextWindow } from '../text-window.ts';
-import { hasTypedJson, isBlank, numberIn, truthIn } from './cells.ts';
+import { hasTypedJson, isBlank, parseBooleanCell, parseNumberCell } from './cells.ts';
 import { readHeader } from './header.ts';
 import { recordsOf } from './read.ts';
 
@@ -48,10 +48,10 @@ class Tally {
       this.numbers.comma++;
       return;
     }
-    if (truthIn(cell) !== undefined) this.truths++;
+    if (parseBooleanCell(cell) !== undefined) this.truths++;
     const example = { file, line, cell };
     const [point, comma] = MARKS.map((mark) => {
-      const number = numberIn(cell, mark);
+      const number = parseNumberCell(cell, mark);
       if (number === undefined) this.other[mark] ??= example;
       else this.numbers[mark]++;
       return number;
@@ -131,9 +131,11 @@ function columnsOf(
   const declared = (name: string) => columnTypeOf(keys, name) ?? types.get(name);
   for (const [name, type] of types) {
     if (!tallies.has(name) && tallies.size > 0)
-      throw new FormatError(`there is no column ${shown(name)} for the type ${type}`);
+      throw new FormatError(`there is no column ${quotedExcerpt(name)} for the type ${type}`);
     if (declared(name) !== type)
-      throw new FormatError(`the key ${shown(name)} has the type ${declared(name)}, not ${type}`);
+      throw new FormatError(
+        `the key ${quotedExcerpt(name)} has the type ${declared(name)}, not ${type}`,
+      );
   }
   const typed = [...tallies].map(([name, tally]) => ({
     name,
@@ -162,7 +164,7 @@ function columnsOf(
     if (known) return known;
     if (withComma || !suggestsPoint) throw unclear(name, withComma ?? ambiguous);
     notice?.(
-      `the point in ${shown(ambiguous.cell)} of the column ${shown(name)} is taken for a decimal point`,
+      `the point in ${quotedExcerpt(ambiguous.cell)} of the column ${quotedExcerpt(name)} is taken for a decimal point`,
     );
     return 'point';
   };
@@ -181,11 +183,11 @@ function typeOf(name: string, tally: Tally, decimal: DecimalMark | undefined): C
   const other = tally.other[mark];
   if (!other) return 'N';
   if (2 * tally.numbers[mark] <= tally.cells) return 'S';
-  const reason = `most cells of the column ${shown(name)} are numbers, but ${shown(other.cell)} is not`;
+  const reason = `most cells of the column ${quotedExcerpt(name)} are numbers, but ${quotedExcerpt(other.cell)} is not`;
   throw new FormatError(reason, other.line, 'types', name).in(other.file);
 }
 
 function unclear(name: string, { file, line, cell }: Example): FormatError {
-  const reason = `${shown(cell)} in the column ${shown(name)} can be read in more than one way`;
+  const reason = `${quotedExcerpt(cell)} in the column ${quotedExcerpt(name)} can be read in more than one way`;
   return new FormatError(reason, line, 'decimal').in(file);
 }

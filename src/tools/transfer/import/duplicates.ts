@@ -8,7 +8,7 @@ const HASH_BYTES = 16;
 const RECORD_BYTES = HASH_BYTES + 6 + 6 + 4;
 const BLOCK_BYTES = 512 * RECORD_BYTES;
 
-export interface Place {
+export interface RowLocation {
   /** Counted from 0 through all files. */
   readonly row: number;
   readonly line: number;
@@ -28,7 +28,7 @@ export class Duplicates {
   #scratch: Scratch | undefined;
 
   /** Rows must be added in order, and one at a time. */
-  async add(key: string, { row, line, file }: Place): Promise<void> {
+  async add(key: string, { row, line, file }: RowLocation): Promise<void> {
     const hash = state128();
     mix128(hash, Buffer.from(key));
     const index = (hash[0] as number) % PARTITIONS;
@@ -48,9 +48,9 @@ export class Duplicates {
   }
 
   /** Each row whose key an earlier row has, with the last such row. The order is that of the rows only for each key. */
-  async *pairs(): AsyncGenerator<{ readonly earlier: Place; readonly later: Place }> {
+  async *pairs(): AsyncGenerator<{ readonly earlier: RowLocation; readonly later: RowLocation }> {
     for (const partition of Object.values(this.#partitions)) {
-      const seen = new Map<string, Place>();
+      const seen = new Map<string, RowLocation>();
       for await (const block of this.#blocksOf(partition)) {
         for (let at = 0; at < block.length; at += RECORD_BYTES) {
           const hash = block.toString('latin1', at, at + HASH_BYTES);

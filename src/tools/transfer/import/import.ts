@@ -3,16 +3,16 @@ import { attributeMapText } from '../../../state/item/index.ts';
 import {
   type ApiClient,
   BatchWriter,
+  errorSummary,
   isRefusal,
   putOf,
   type RefusedWrite,
-  reasonOf,
 } from '../../client/index.ts';
 import { type KeyAttribute, keysOfTable, keyText } from '../../formats/index.ts';
 import { type DeclaredTable, setSettings } from '../../tables/index.ts';
 import { hasItems } from '../reading.ts';
 import { Table } from '../table.ts';
-import { Duplicates, type Place, RowSet } from './duplicates.ts';
+import { Duplicates, type RowLocation, RowSet } from './duplicates.ts';
 import { Input, type InputOptions } from './input.ts';
 import { Progress } from './progress.ts';
 import { type Source, sourcesAt } from './sources.ts';
@@ -61,7 +61,7 @@ export interface ImportResult {
 }
 
 interface Group {
-  readonly places: readonly Place[];
+  readonly places: readonly RowLocation[];
   /** The row after it. */
   readonly end: number;
   readonly written: Promise<RefusedWrite[]>;
@@ -175,7 +175,7 @@ export class Import {
   async #enableRecovery({ name }: Table, days: number): Promise<void> {
     await setSettings(this.#client, name, { recovery: `${days}` }).catch((error: unknown) => {
       throw new Error(
-        `the table ${name} cannot get the point-in-time recovery of its definition: ${reasonOf(error)}; correct that, or leave out --create-from to import without recovery`,
+        `the table ${name} cannot get the point-in-time recovery of its definition: ${errorSummary(error)}; correct that, or leave out --create-from to import without recovery`,
         { cause: error },
       );
     });
@@ -202,13 +202,13 @@ export class Import {
     const wanted = definition && keysOfTable(definition.input);
     const keys = found?.keys ?? wanted;
     if (!keys) throw new Error(`there is no table ${table}: create it, or add --create KEY`);
-    const textOf = (list: readonly KeyAttribute[]) =>
+    const keySchemaText = (list: readonly KeyAttribute[]) =>
       list
         .filter((key) => !key.isOfIndex)
         .map(({ name, type }) => `${name}:${type}`)
         .join(',');
-    if (wanted && textOf(wanted) !== textOf(keys))
-      throw new Error(`the table ${table} exists with the key ${textOf(keys)}`);
+    if (wanted && keySchemaText(wanted) !== keySchemaText(keys))
+      throw new Error(`the table ${table} exists with the key ${keySchemaText(keys)}`);
     return keys;
   }
 
@@ -249,7 +249,7 @@ export class Import {
   async #write(input: Input, table: Table, skipped: RowSet, progress: Progress): Promise<void> {
     const writer = new BatchWriter(table.client, table.name);
     const groups: Group[] = [];
-    let [writes, places]: [string[], Place[]] = [[], []];
+    let [writes, places]: [string[], RowLocation[]] = [[], []];
     let [rows, length] = [0, 0];
     const send = async () => {
       await table.checkSameIfDue();
@@ -261,7 +261,7 @@ export class Import {
     };
     const settle = async (group: Group) => {
       for (const { at, refusal } of await group.written) {
-        this.#report('bad', group.places[at] as Place, refusal.reason);
+        this.#report('bad', group.places[at] as RowLocation, refusal.reason);
         progress.refused++;
       }
       progress.rows = group.end;
@@ -285,7 +285,7 @@ export class Import {
     await table.checkSame();
   }
 
-  #report(kind: Problem['kind'], { file, line }: Place, reason: string): void {
+  #report(kind: Problem['kind'], { file, line }: RowLocation, reason: string): void {
     this.#options.onProblem({ kind, file: this.#sources[file]?.name ?? '', line, reason });
   }
 }

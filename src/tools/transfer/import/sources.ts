@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { readUserFile } from '../../../platform/system/index.ts';
-import { jsonIn } from '../../client/index.ts';
+import { tryParseJson } from '../../client/index.ts';
 import {
   type Bytes,
   type DataFile,
@@ -62,14 +62,14 @@ function sourcesIn(directory: string): Source[] {
 }
 
 function sourcesOfExport(directory: string): Source[] {
-  const textOf = (name: string) => {
+  const readManifest = (name: string) => {
     const path = join(directory, name);
     if (!existsSync(path))
       throw new Error(`the export ${directory} is not complete: it lacks ${name}`);
     return readUserFile(path);
   };
   try {
-    return dataFilesIn(textOf(LIST), textOf(SUMMARY)).map((listed) => {
+    return dataFilesIn(readManifest(LIST), readManifest(SUMMARY)).map((listed) => {
       const path = listedPath(directory, 'data', listed.dataFileS3Key);
       return { ...fileAt(path), listed, bytes: () => checked(createReadStream(path), listed) };
     });
@@ -83,7 +83,7 @@ function sourcesOfPipeline(directory: string): Source[] | undefined {
   const path = join(directory, PIPELINE_LIST);
   const stats = statSync(path);
   if (!stats.isFile() || stats.size > PIPELINE_LIST_BYTES_MAX) return undefined;
-  const { name, entries } = Object(jsonIn(readFileSync(path, 'utf8')));
+  const { name, entries } = Object(tryParseJson(readFileSync(path, 'utf8')));
   if (name !== 'DynamoDB-export') return undefined;
   return objectsOf(entries).map(({ url }) => fileAt(listedPath(directory, '', String(url))));
 }

@@ -1,7 +1,7 @@
 import { indexProblem, type KeyType } from '../../../state/item/index.ts';
 import { pause } from '../../client/index.ts';
 import { type Members, objectsOf, vectorIndexIn } from '../../formats/index.ts';
-import { createIndex, deleteIndex, inputOf, takeSteps } from '../../tables/index.ts';
+import { createIndex, createTableInputOf, deleteIndex, takeSteps } from '../../tables/index.ts';
 import { itemOf, Table } from '../table.ts';
 import type { GlobalIndex, State } from './state.ts';
 
@@ -26,7 +26,7 @@ export class Indexes {
 
   /** The indexes that the target has now, and for which it refuses the item. */
   async refusing(item: Members): Promise<GlobalIndex[]> {
-    const { GlobalSecondaryIndexes, VectorIndexes, AttributeDefinitions } = inputOf(
+    const { GlobalSecondaryIndexes, VectorIndexes, AttributeDefinitions } = createTableInputOf(
       (await this.#described()).description,
     );
     const parsed = itemOf(item);

@@ -1,8 +1,8 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DirectoryLockedError, lockDirectory } from '../../../platform/system/index.ts';
-import { forEach, pause, reasonOf } from '../../client/index.ts';
-import { writing } from '../files.ts';
+import { errorSummary, forEach, pause } from '../../client/index.ts';
+import { withPathInError } from '../files.ts';
 import { TableMigration, type TableOptions, type TableStatus } from './table-migration.ts';
 
 const TABLES_IN_FLIGHT = 2;
@@ -31,7 +31,7 @@ export class Migration {
   /** Rejects with the reason of the stop, unless it has finished, or there is no stream to follow. */
   async run(): Promise<void> {
     const { directory, stop } = this.#options;
-    await writing(directory, mkdir(directory, { recursive: true, mode: 0o700 }));
+    await withPathInError(directory, mkdir(directory, { recursive: true, mode: 0o700 }));
     const lock = await lockDirectory(directory).catch((error: unknown) => {
       throw error instanceof DirectoryLockedError
         ? new Error(`another migration uses ${directory}`)
@@ -54,7 +54,7 @@ export class Migration {
     const names = new Set(options.tables ?? (await options.from.tableNames()));
     if (names.size === 0) throw new Error('the source has no tables');
     const failIn = (name: string) => (error: unknown) =>
-      stop.abort(new Error(`${name}: ${reasonOf(error)}`, { cause: error }));
+      stop.abort(new Error(`${name}: ${errorSummary(error)}`, { cause: error }));
     for (const name of names) {
       const table = await TableMigration.prepare(name, {
         ...options,

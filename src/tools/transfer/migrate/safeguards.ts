@@ -1,9 +1,9 @@
-import { reasonOf } from '../../client/index.ts';
+import { errorSummary } from '../../client/index.ts';
 import { membersOf, objectsOf } from '../../formats/index.ts';
 import { comparable, kindOf, liveTable, setSettings } from '../../tables/index.ts';
 import type { Safeguard } from '../portable.ts';
 import { Table } from '../table.ts';
-import { streamOf } from './schema.ts';
+import { enabledStreamArn } from './schema.ts';
 
 /** Gives the target a safeguard of the source, or throws the reason why it lacks it. It may be repeated. */
 type Step = (source: Table, target: Table) => Promise<void>;
@@ -27,7 +27,7 @@ export async function ensureSafeguards(
   for (const name of names)
     await STEPS[name](source, target).catch((error: unknown) => {
       throw new Error(
-        `${reasonOf(error)}; correct that, or add --without ${name} to --finish to switch without the ${name} of the source`,
+        `${errorSummary(error)}; correct that, or add --without ${name} to --finish to switch without the ${name} of the source`,
       );
     });
 }
@@ -44,7 +44,7 @@ async function copy(kind: string, source: Table, target: Table): Promise<void> {
 /** The target's ARNs take the place of those of the source, since a statement for another ARN has no effect in DynamoDB. */
 async function copyPolicies(source: Table, stale: Table): Promise<void> {
   const target = (await Table.find(stale.client, stale.name)) ?? stale;
-  const [from = '', to] = [streamOf(source), streamOf(target)];
+  const [from = '', to] = [enabledStreamArn(source), enabledStreamArn(target)];
   const { settings: written } = await liveTable(source.client, source.description, ['policy']);
   for (const name of to === undefined ? ['policy'] : ['stream-policy', 'policy']) {
     const text = name === 'policy' ? written[name] : written[name]?.replaceAll(from, String(to));

@@ -19,7 +19,7 @@ export async function checkTarget(source: Table, target: Table): Promise<void> {
 }
 
 /** The ARN of the table's stream, if that is enabled. */
-export function streamOf({ description }: Table): string | undefined {
+export function enabledStreamArn({ description }: Table): string | undefined {
   const { StreamSpecification, LatestStreamArn: arn } = description;
   return membersOf(StreamSpecification)['StreamEnabled'] === true && typeof arn === 'string'
     ? arn
@@ -32,7 +32,7 @@ export async function enableStream(table: Table, stream: string): Promise<Table>
   for (; ; await pause(200, table.client.retries.stopping)) {
     const now = await Table.find(table.client, table.name);
     if (now?.description['TableStatus'] === 'UPDATING') continue;
-    if (now && streamOf(now) !== undefined) return now;
+    if (now && enabledStreamArn(now) !== undefined) return now;
     throw new Error('the endpoint has no streams');
   }
 }
@@ -52,7 +52,7 @@ export async function lacksSettings(source: Table, target: Table): Promise<boole
 }
 
 function lacksStream(source: Table, target: Table): boolean {
-  return streamOf(source) !== undefined && streamOf(target) === undefined;
+  return enabledStreamArn(source) !== undefined && enabledStreamArn(target) === undefined;
 }
 
 function lacksProtection({ description: source }: Table, { description: target }: Table): boolean {

@@ -1,6 +1,6 @@
 import { type FileHandle, open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { PRIVATE, readExactly, writeAll, writing } from '../files.ts';
+import { PRIVATE, readExactly, withPathInError, writeAll } from '../files.ts';
 
 const SEGMENT_BYTES = 64 * 1024 * 1024;
 const READ_BYTES = 1024 * 1024;
@@ -99,7 +99,7 @@ export class Spool {
 
   /** After an error, every call fails with it: a sync that has failed must not be repeated. */
   #inTurn(work: () => Promise<void>): Promise<void> {
-    const done = this.#last.then(() => writing(`the spool in ${this.#directory}`, work()));
+    const done = this.#last.then(() => withPathInError(`the spool in ${this.#directory}`, work()));
     this.#last = done;
     return done;
   }

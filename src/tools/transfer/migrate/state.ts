@@ -7,7 +7,7 @@ import {
   type Position,
   type Start,
 } from '../../triggers/index.ts';
-import { readSaved, replaceFile, writing } from '../files.ts';
+import { readSaved, replaceFile, withPathInError } from '../files.ts';
 import type { Cursor } from '../reading.ts';
 import type { Fingerprint } from './fingerprint.ts';
 import { Spool } from './spool.ts';
@@ -91,7 +91,7 @@ export class State {
   }
 
   static async open(directory: string, saved: Saved): Promise<State> {
-    await writing(directory, mkdir(directory, { recursive: true, mode: 0o700 }));
+    await withPathInError(directory, mkdir(directory, { recursive: true, mode: 0o700 }));
     return new State(directory, saved, await Spool.open(directory, saved.spooled));
   }
 

@@ -1,6 +1,6 @@
 import { performance } from '../../../platform/timers/index.ts';
-import { type ApiClient, pause, reasonOf } from '../../client/index.ts';
-import { inputOf, setSettings } from '../../tables/index.ts';
+import { type ApiClient, errorSummary, pause } from '../../client/index.ts';
+import { createTableInputOf, setSettings } from '../../tables/index.ts';
 import type { Safeguard } from '../portable.ts';
 import { ReadLimit } from '../read-limit.ts';
 import { type Cursor, hasItems, type Page, startOfScan } from '../reading.ts';
@@ -14,11 +14,11 @@ import { ensureSafeguards } from './safeguards.ts';
 import {
   checkTarget,
   completeSettings,
+  enabledStreamArn,
   enableStream,
   lacksSettings,
   readCapacityOf,
   startExpiry,
-  streamOf,
 } from './schema.ts';
 import { type Pass, State } from './state.ts';
 
@@ -104,7 +104,7 @@ export class TableMigration {
     this.#pair = pair;
     this.#state = state;
     this.#options = options;
-    this.#stream = streamOf(pair.source);
+    this.#stream = enabledStreamArn(pair.source);
     if (state.saved.isSwitched) this.#phase = 'switched';
     else if (this.#stream !== undefined)
       this.#follower = new Follower(pair, state, {
@@ -136,7 +136,7 @@ export class TableMigration {
         throw new Error(
           'the table of the target has items: add --overwrite to replace and delete them',
         );
-      target ??= await Table.create(to, inputOf(source.description));
+      target ??= await Table.create(to, createTableInputOf(source.description));
       const kind = isFilled ? 'repair' : 'copy';
       saved = State.fresh(source.identity, target.identity, {
         kind,
@@ -150,10 +150,10 @@ export class TableMigration {
       for (const one of wanted(['tags', 'encryption', 'replicas', 'indexes'], options))
         await ensureSafeguards([one], source, target).catch((error: unknown) => {
           if (options.finishes && one !== 'indexes') throw error;
-          notice(reasonOf(error));
+          notice(errorSummary(error));
         });
     if (options.finishes) await ensureSafeguards(wanted(['recovery'], options), source, target);
-    if (options.enablesStream && !saved.isSwitched && streamOf(source) === undefined)
+    if (options.enablesStream && !saved.isSwitched && enabledStreamArn(source) === undefined)
       source = await enableStream(source, 'NEW_IMAGE');
     const state = await State.open(directory, saved);
     const indexes = new Indexes(target, state, notice);
@@ -413,7 +413,7 @@ export class TableMigration {
     await target.checkSame();
     const now = await Table.find(source.client, source.name);
     if (!now?.is(source.identity)) throw new Error('the table of the source was deleted');
-    if (this.#follower && streamOf(now) !== this.#stream)
+    if (this.#follower && enabledStreamArn(now) !== this.#stream)
       throw new Error('the stream of the source was disabled: the next run compares all items');
   }
 }
@@ -423,7 +423,9 @@ function wanted(names: readonly Safeguard[], { without = [] }: TableOptions): Sa
 }
 
 function failSettings(error: unknown): never {
-  throw new Error(`not switched, since the target has not got all settings: ${reasonOf(error)}`);
+  throw new Error(
+    `not switched, since the target has not got all settings: ${errorSummary(error)}`,
+  );
 }
 
 function readLimitOf(

@@ -1,0 +1,50 @@
+import type { Command } from 'commander';
+import type { OperatorCommand } from '../../server/http/index.ts';
+import { endpoint } from '../options/arguments.ts';
+import { readText } from '../options/user-files.ts';
+import { print } from '../output/print.ts';
+import { AdminClient } from './admin-client.ts';
+import { credentialsOf } from './credentials.ts';
+
+export const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
+
+/** The options that {@link addConnectionFlags} gives to a command. */
+export interface ConnectionFlags {
+  readonly endpoint: string;
+  readonly masterKey?: string;
+  readonly tlsCa?: string;
+  /** The client for these three. */
+  readonly admin: AdminClient;
+}
+
+/** Adds the options of a command that calls a cluster. */
+export function addConnectionFlags<C extends Command>(command: C): C {
+  return command
+    .option('--endpoint <url>', 'API address of any node', endpoint, DEFAULT_ENDPOINT)
+    .option(
+      '--master-key <file>',
+      'sign as root (default: with the key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)',
+    )
+    .option('--tls-ca <file>', 'CA to trust for an https endpoint')
+    .hook('preAction', () => void command.setOptionValue('admin', adminFor(command.opts())));
+}
+
+export function adminFor({
+  endpoint: url,
+  masterKey,
+  tlsCa,
+}: Omit<ConnectionFlags, 'admin'>): AdminClient {
+  return new AdminClient(url, async () => ({
+    credentials: await credentialsOf(masterKey),
+    ca: tlsCa === undefined ? undefined : readText(tlsCa),
+  }));
+}
+
+/** Sends a command of the operator, and prints `done` if it took effect. */
+export async function command(
+  admin: AdminClient,
+  wanted: OperatorCommand,
+  done: string,
+): Promise<void> {
+  print(done, ...(await admin.command(wanted)));
+}
