@@ -70,3 +70,12 @@ test.each(cases([], recordedLevels().slice(1)))(
     expect(names(unfound)).toEqual(names(mutants).filter((name) => name in UNFOUND));
   },
 );
+
+test('[V3] a transcript differs if a rule that is not released yet begins at the released level', async () => {
+  for (const rule of RULES.filter((one) => APPLY_RULES[one][0] > LAST_RELEASED)) {
+    const directed = readTranscripts(LAST_RELEASED).filter(({ name }) => name.startsWith(rule));
+    const replay = () => Promise.all(directed.map((one) => differenceFrom(one)));
+    const { result } = await withLevels({ [rule]: LAST_RELEASED }, replay);
+    expect(result.some(Boolean), rule).toBe(true);
+  }
+});

@@ -297,7 +297,9 @@ describe('order', () => {
       [2, 130, 101],
       [0, 130, 255],
     ]) {
-      expect(() => decodeOrderedNumber(Uint8Array.from(bytes))).toThrow('not an ordered number');
+      expect(() => decodeOrderedNumber(Uint8Array.from(bytes))).toThrow(
+        `${bytes.length} bytes are no ordered number`,
+      );
     }
   });
 });
