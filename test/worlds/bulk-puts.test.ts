@@ -129,6 +129,124 @@ it('[S1] writes each row once although leaders are killed', async () => {
   expect(world.failures).toEqual([]);
 });
 
+/** A job whose leader has written rows that its checkpoint lacks. */
+async function midway(seed: number, more = {}) {
+  const steps = await withTable(seed, { thresholds: { backupFileBytes: 20_000 } });
+  const { one, world, store, jobs, put, start, output } = steps;
+  await put('in/a', lines(300, 'old'));
+  const arn = await start(more);
+  store.mood = 'slow';
+  await world.until(() => (jobs()[0]?.counts.items ?? 0) > 0, 200_000);
+  const saved = () => jobs()[0]?.counts.items ?? 0;
+  const leader = world.machines.find(({ node }) => node?.leadsController)?.name ?? '';
+  const [other = ''] = world.others(leader);
+  const ask = (operation: string, parameters: object) =>
+    world.settle(one.ask(operation, { TableName: 'orders', ...parameters }, {}, other));
+  const [changed, deleted] = [saved(), saved() + 1];
+  const keyOf = (i: number) => ({ pk: { S: `k${i}` } });
+  const has = async (i: number) =>
+    'Item' in (await ask('GetItem', { Key: keyOf(i), ConsistentRead: true }));
+  while (!((await has(changed)) && (await has(deleted))));
+  expect(saved()).toBe(changed);
+  return {
+    ...steps,
+    arn,
+    leader,
+    changed,
+    deleted,
+    async interfere() {
+      expect(await ask('PutItem', { Item: itemOf(`k${changed}`, 'new') })).toEqual({});
+      expect(await ask('DeleteItem', { Key: keyOf(deleted) })).toEqual({});
+    },
+    /** Returns the rows that are reported as unknown. Every other row must be written. */
+    async unknown() {
+      const description = await steps.ended(arn);
+      expect(await steps.itemAt(`k${changed}`)).toEqual(itemOf(`k${changed}`, 'new'));
+      expect(await steps.itemAt(`k${deleted}`)).toBeUndefined();
+      const rows = output(arn, '-0/output/errors/').map((reported) => {
+        const { itemLocation, errorMessages } = reported as Record<string, unknown>;
+        expect(errorMessages).toEqual([expect.stringContaining('may or may not')]);
+        return (itemLocation as { itemIndex: number }).itemIndex;
+      });
+      expect(description).toMatchObject({
+        BulkOperationStatus: rows.length > 0 ? 'COMPLETED_WITH_ERRORS' : 'COMPLETED',
+        ProcessedItemCount: 300,
+        FailedItemCount: rows.length,
+      });
+      const stored = (await one.scan('orders')).join('');
+      for (let i = 0; i < 300; i++)
+        if (i !== deleted && !rows.includes(i)) expect(stored).toContain(`"k${i}"`);
+      expect(world.failures).toEqual([]);
+      return rows;
+    },
+  };
+}
+
+it('[S1] continues exactly after an outage of its store', async () => {
+  const { world, store, interfere, unknown } = await midway(7);
+  store.mood = 'away';
+  await interfere();
+  await world.run(300_000);
+  store.mood = 'well';
+  expect(await unknown()).toEqual([]);
+});
+
+it('[S1] reports the rows in doubt if a new leader comes too late to learn their outcomes', async () => {
+  const OutputType = ['CONDITION_CHECK_FAILURE'];
+  const OutputS3Configuration = { ...REQUEST.OutputS3Configuration, OutputType };
+  const steps = await midway(8, { OutputS3Configuration });
+  const { world, store, leader, changed, deleted } = steps;
+  store.mood = 'away';
+  world.kill(leader);
+  await steps.interfere();
+  await world.run(300_000);
+  await world.start(leader);
+  store.mood = 'well';
+  const rows = await steps.unknown();
+  expect(rows.slice(0, 2)).toEqual([changed, deleted]);
+  expect(rows.length).toBeLessThanOrEqual(128);
+});
+
+it.each(['pause', 'suspend'] as const)(
+  '[S1] a leader that wakes from a long %s repeats nothing',
+  async (how) => {
+    const { one, world, store, jobs, put, start } = await withTable(9, {});
+    await put('in/a', lines(20, 'old'));
+    await start();
+    store.mood = 'slow';
+    const leader = world.machines.find(({ node }) => node?.leadsController)?.name ?? '';
+    const [other = ''] = world.others(leader);
+    const ask = (operation: string, parameters: object) =>
+      world.settle(one.ask(operation, { TableName: 'orders', ...parameters }, {}, other));
+    // The leader has its next grant, and is still deleting its old checkpoint.
+    await world.until(() => (jobs()[0]?.counts.items ?? 0) > 0, 200_000);
+    await world.run(20);
+    world[how](leader);
+    store.mood = 'well';
+    await world.run(20_000);
+    const all = { ConsistentRead: true };
+    expect(await ask('Scan', all)).toMatchObject({ Count: 20 });
+    for (let i = 0; i < 20; i++) await ask('DeleteItem', { Key: { pk: { S: `k${i}` } } });
+    await world.run(200_000);
+    world.resume(leader);
+    world.heal();
+    await world.run(20_000);
+    expect(await ask('Scan', all)).toMatchObject({ Count: 0 });
+    expect(world.failures).toEqual([]);
+  },
+);
+
+it('[S1] waits for a table that has no majority, and leaves at most one stretch in doubt', async () => {
+  const { world, store, leader, interfere, unknown } = await midway(10);
+  await interfere();
+  const others = world.others(leader);
+  for (const name of others) world.kill(name);
+  store.mood = 'well';
+  await world.run(300_000);
+  await world.start(...others);
+  expect((await unknown()).length).toBeLessThanOrEqual(256);
+});
+
 it('keeps to its rate and to one operation for a table, and a cancellation says exactly what was written', async () => {
   const { one, world, put, start, ended, output } = await withTable(3);
   await put('in/a', lines(100, 'x'.repeat(50_000)));

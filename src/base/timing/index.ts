@@ -69,6 +69,8 @@ export const FENCE_MS = REQUEST_TIMEOUT_MS;
 export const TRANSIT_MS = FENCE_MS + ADMISSION_WAIT_MS + REQUEST_TIMEOUT_MS;
 /** The same for a first attempt. */
 export const FIRST_TRANSIT_MS = FENCE_MS + BURST_WAIT_MS + REQUEST_TIMEOUT_MS;
+/** All attempts at a row of a bulk put begin within this time, also those of different leaders. */
+export const ROW_GRANT_MS = 40_000;
 /**
  * The timeout of the tools for one attempt. Admission and router together may take longer, so that an attempt which has timed out may
  * still take effect. Its retry is safe, since it has the same invocation id (S1, S8).

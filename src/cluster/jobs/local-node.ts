@@ -52,6 +52,7 @@ export interface LocalNode {
    * `isCertain` may be stored in a value that never goes back (X1).
    */
   readonly clusterClock: {
+    readonly announced: number | undefined;
     now(): number;
     readonly isCertain: boolean;
     /** The last certain time, extrapolated to now. Undefined if the time has not been certain since startup. */

@@ -18,7 +18,7 @@ import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import { viewOf } from './bucket-agreement.ts';
-import { BulkPut } from './bulk-put.ts';
+import { type BulkMemory, BulkPut } from './bulk-put.ts';
 import { sourceOfExport, writeExport } from './export-writer.ts';
 import { readAlone } from './lone-import.ts';
 import { ShareLeases } from './share-leases.ts';
@@ -45,6 +45,7 @@ export class TransferReconciler extends JobBase {
   readonly #leases = new ShareLeases(this.node, this.context);
   /** For each export that waits for the archive: the head that was too old. */
   readonly #awaited = new Map<string, string | undefined>();
+  readonly #bulkPuts = new Map<string, BulkMemory>();
   #router: Router | undefined;
 
   constructor(node: LocalNode, context: JobContext) {
@@ -61,6 +62,7 @@ export class TransferReconciler extends JobBase {
     this.#failures.keepOnly(leadsController ? jobs : []);
     for (const id of this.#awaited.keys())
       if (!leadsController || !jobIn(map, id)) this.#awaited.delete(id);
+    for (const id of this.#bulkPuts.keys()) if (!jobIn(map, id)) this.#bulkPuts.delete(id);
     if (!leadsController) {
       this.#garbage.forget();
       return;
@@ -106,7 +108,7 @@ export class TransferReconciler extends JobBase {
     const { plan } = await task.folder.getDocument<TransferRequest>(request);
     if (plan.kind === 'bulk-put') {
       this.#router ??= new Router(this.context.client);
-      return new BulkPut(task, plan, this.#router).run();
+      return BulkPut.run(task, plan, this.#router, this.#bulkPuts.getOrInsert(id, {}));
     }
     const inTurn = (work: () => Promise<void>) => this.#turns.run(() => task.pace(0).then(work));
     if (plan.kind === 'import') return inTurn(() => readAlone(task, plan));

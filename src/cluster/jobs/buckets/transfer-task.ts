@@ -102,6 +102,12 @@ export class TransferTask {
     return this.advance({ end: { time: this.node.clusterClock.now(), status, failure } });
   }
 
+  /** The cluster's time, which includes a freeze of this machine as soon as a peer has revealed it. */
+  get now(): number {
+    const { clusterClock } = this.node;
+    return clusterClock.announced ?? clusterClock.now();
+  }
+
   get isCancelling(): boolean {
     return jobIn(this.node.map, this.job.id)?.isCancelling === true;
   }

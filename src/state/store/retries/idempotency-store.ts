@@ -8,7 +8,12 @@ import {
 } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import type { FeatureLevel } from '../../../base/levels/index.ts';
-import { FIRST_TRANSIT_MS, TRANSIT_MS } from '../../../base/timing/index.ts';
+import {
+  FIRST_TRANSIT_MS,
+  REQUEST_TIMEOUT_MS,
+  ROW_GRANT_MS,
+  TRANSIT_MS,
+} from '../../../base/timing/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import { FIRST_LEVEL, hasRule } from '../../rules/index.ts';
@@ -61,6 +66,10 @@ invariant(TRANSIT_MS < RULES.windowMinMs, 'a response must outlast the transit o
 invariant(
   FIRST_TRANSIT_MS < RULES.windowMinMs,
   'the response of a retry must outlast the first attempt',
+);
+invariant(
+  ROW_GRANT_MS + REQUEST_TIMEOUT_MS < RULES.windowMinMs,
+  'a response must outlast all attempts at a row of a bulk put',
 );
 
 /** One kind of remembered responses: where they are, and for how long. */
