@@ -69,6 +69,12 @@ test.each([
   for (const [operation, body] of requestsFor(arn))
     expect(await api.error(operation, body), operation).toMatch(refusal);
   expect(await api.error('CreateTable', tableOf(`${arn}2`, 'pk:S'))).toMatch(refusal);
+  const bulkPut = {
+    TableName: arn,
+    InputS3Configuration: { S3Bucket: 'exchange', InputFormat: 'ION' },
+    OutputS3Configuration: { S3Bucket: 'exchange', OutputType: ['ERROR'] },
+  };
+  expect(await api.error('StartBulkPutItems', bulkPut)).toMatch(refusal);
   expect(await api.ok('Scan', { TableName: 'tab' })).toMatchObject({ Count: 0 });
 });
 

@@ -239,3 +239,12 @@ describe('[E9] a large batch or transaction', () => {
     });
   });
 });
+
+test('[B4] an item of zeros is judged by its true size, however they are spelled', async () => {
+  const list = (length: number, ...texts: string[]) => ({
+    TableName,
+    Item: { pk: S('a'), l: { L: times(length, (i) => ({ N: texts[i % texts.length] })) } },
+  });
+  await api.ok('PutItem', list(204_796, '0', '-0', '0.0', '0e5'));
+  expect(() => refuseExcess(utf8(JSON.stringify(list(140_000, '0.01'))))).toThrow(/Item size/);
+});

@@ -34,11 +34,12 @@ const CHECKED_BYTES_MIN = 2 * ENTRIES_MAX;
 
 const [QUOTE, COMMA, COLON, BACKSLASH] = [0x22, 0x2c, 0x3a, 0x5c];
 const [OPEN_BRACKET, CLOSE_BRACKET, OPEN_BRACE, CLOSE_BRACE] = [0x5b, 0x5d, 0x7b, 0x7d];
-const U = 0x75;
+const [U, ONE, NINE] = [0x75, 0x31, 0x39];
+const OF_ZERO = new Set<number | undefined>(utf8('+-.0'));
 
 /** There are enough strings of this many bytes for all names of a map and all members of a set, so that none weighs more. */
 const DISTINCT_BYTES = 3;
-/** The least size of a number. Only positive numbers of one pair of digits, with one of 128 exponents, are so small. */
+/** The least size of a number other than zero, which has one byte. Only positive numbers of one pair of digits, with one of 128 exponents, are so small. */
 const [NUMBER_BYTES, SMALL_NUMBERS] = [2, 100 * 128];
 
 /** The longest name that `codeOf` tells from others. */
@@ -84,7 +85,7 @@ export function refuseExcess(json: Uint8Array): void {
           throw validationError(`A map of a request may have at most ${ENTRIES_MAX} members`);
         if (isLong(json, start, end) && ++longNames > LONG_NAMES_MAX) throw tooManyLongNames();
         name = codeOf(json, start, end);
-        weight += weightOfMember(json, name, start, end, json[afterBlanks(json, at + 1)]);
+        weight += weightOfMember(json, name, start, end, afterBlanks(json, at + 1));
         start = end;
         break;
       case COMMA:
@@ -137,18 +138,27 @@ function codeOf(json: Uint8Array, start: number, end: number): number {
   return code;
 }
 
-/** `next` is the first byte of the member's value. */
+/** `value` is the position of the member's value. */
 function weightOfMember(
   json: Uint8Array,
   name: number,
   start: number,
   end: number,
-  next: number | undefined,
+  value: number,
 ): number {
-  if (name === N && next === QUOTE) return NUMBER_BYTES;
+  const next = json[value];
+  if (name === N && next === QUOTE) return mayBeZero(json, value + 1) ? 1 : NUMBER_BYTES;
   const weight = PROTOCOL_WEIGHTS.get(name) ?? lengthUpTo(DISTINCT_BYTES, json, start, end);
   // An object after the name of a type is a map, or the value of an attribute that has this name.
   return next === OPEN_BRACE ? Math.max(weight, 1) : weight;
+}
+
+/** Whether the text of a number has no digit but 0 before its end or its exponent. */
+function mayBeZero(json: Uint8Array, start: number): boolean {
+  let at = start;
+  while (OF_ZERO.has(json[at])) at++;
+  const byte = json[at] ?? 0;
+  return byte < ONE || byte > NINE;
 }
 
 function listNamed(name: number): Exclude<Container, 'map'> {
@@ -157,11 +167,11 @@ function listNamed(name: number): Exclude<Container, 'map'> {
   return name === SS || name === BS ? 'strings' : 'parameters';
 }
 
-/** The weight of a list up to its first comma. A set may hold only the empty string. */
+/** The weight of a list up to its first comma. A set may hold only zero, or the empty string. */
 const FIRST_WEIGHTS = {
   parameters: ELEMENT_BYTES,
   list: CONTAINER_BYTES,
-  numbers: NUMBER_BYTES,
+  numbers: 1,
   strings: 0,
 };
 

@@ -4,7 +4,7 @@ import { NamedBucket, TransferError, Transfers } from '../../../cluster/backups/
 import type { ClusterMap, Table, TransferJob } from '../../../state/controller/index.ts';
 import { type ArnScope, DEFAULT_ARN_SCOPE } from '../../policy/index.ts';
 import { authorizeAccount, authorizeBucket, authorizeItems } from '../access/authorize.ts';
-import { tableNameOfArn } from '../arn.ts';
+import { refuseOtherAccounts, tableNameOfArn } from '../arn.ts';
 import { backupOperation, backupsFor, presentTable } from '../backups/calls.ts';
 import { describeUsage } from '../backups/row-rules.ts';
 import {
@@ -62,6 +62,7 @@ export const startBulkPutItems = backupOperation(
   'StartBulkPutItems',
   input,
   async (given, call) => {
+    refuseOtherAccounts([given.TableName], call.arnScope);
     const name = tableNameOfArn(given.TableName);
     const { InputS3Configuration: from, OutputS3Configuration: to } = given;
     const prefix = inputPrefixOf(from.S3KeyPrefix);
