@@ -69,7 +69,7 @@ export function dispatcher(options: DispatcherOptions): RequestHandler {
 
   const find = (request: HttpRequest): Endpoint | undefined => {
     const { method, path } = request;
-    if (s3 && path !== '/' && !path.startsWith(ADMIN_PREFIX) && isForS3(request)) return s3;
+    if (s3 && !path.startsWith(ADMIN_PREFIX) && isForS3(request)) return s3;
     const mayBeSts = (method === 'POST' || method === 'GET') && (path === '/' || !paths.has(path));
     if (mayBeSts && isForSts(request) && !path.startsWith(ADMIN_PREFIX)) return sts;
     if (method === 'POST' && isForKms(request) && !path.startsWith(ADMIN_PREFIX)) return kms;

@@ -1,3 +1,4 @@
+import { request } from 'node:http';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { expect, it, onTestFinished } from 'vitest';
 import { type ClusterOptions, startCluster } from '../../../src/index.ts';
@@ -50,14 +51,47 @@ it('lets a test put the objects of an import, and list and get them', async () =
     .toMatchObject({ Items: [{ pk: { S: 'a' } }] });
 });
 
+it('takes the streams of SDKs, and lists keys as boto3 asks for them', async () => {
+  const { s3 } = await started();
+  const chunked = {
+    'content-encoding': 'aws-chunked',
+    'x-amz-content-sha256': 'STREAMING-UNSIGNED-PAYLOAD-TRAILER',
+    'x-amz-decoded-content-length': '13',
+  };
+  const body =
+    'a;chunk-signature=00\r\n0\r\n3456789\r\n3\r\nabc\r\n0\r\nx-amz-checksum-crc32:0\r\n\r\n';
+  for (const broken of ['', 'x', body.slice(0, 25), body.slice(34), `-1\r\n${body}`])
+    expect(await s3('PUT', '/exchange/a', broken, chunked)).toMatch(/^400 .*IncompleteBody/);
+  expect(await s3('PUT', '/exchange/a%2Bb', body, chunked)).toBe('200 ');
+  expect(await s3('GET', '/exchange/a%2Bb')).toBe('200 0\r\n3456789abc');
+  expect(await s3('GET', '/exchange?list-type=2&encoding-type=url')).toMatch(
+    /<EncodingType>url<.*<KeyCount>1<.*<Key>a%2Bb</,
+  );
+});
+
+it('leaves requests for DynamoDB alone, and takes no key for a bucket', async () => {
+  const { cluster, s3 } = await started();
+  const target = {
+    'content-type': 'application/x-amz-json-1.0',
+    'x-amz-target': 'DynamoDB_20120810.ListTables',
+  };
+  expect(await s3('POST', '/prefix/', '{}', target)).toMatch(/^200 .*TableNames/);
+  const headers = { authorization, host: 'exchange.localhost:8000' };
+  const status = await new Promise((resolve) =>
+    request(`${cluster.endpoints[0]}/rows.json`, { method: 'PUT', headers }, (response) =>
+      resolve(response.resume().statusCode),
+    ).end('x'),
+  );
+  expect(status).toBe(501);
+});
+
 it('[P10] [W1] refuses what it cannot do, keys outside the bucket, and foreign pages', async () => {
   const { s3 } = await started();
-  const chunked = { 'x-amz-content-sha256': 'STREAMING-UNSIGNED-PAYLOAD-TRAILER' };
   for (const response of [
     s3('DELETE', '/exchange/a'),
     s3('POST', '/exchange/a?uploads'),
     s3('PUT', '/exchange/a?tagging', 'x'),
-    s3('PUT', '/exchange/a', 'x', chunked),
+    s3('GET', '/'),
     s3('GET', '/exchange/a', undefined, { range: 'bytes=0-1' }),
     s3('GET', '/exchange/?list-type=2&delimiter=/'),
   ])

@@ -21,7 +21,10 @@ export async function readBody(
   lease: ByteLease,
   bytesMax: number,
 ): Promise<BodyResult> {
-  const encoding = message.headers['content-encoding']?.toLowerCase() ?? 'identity';
+  const named = message.headers['content-encoding']?.toLowerCase() ?? 'identity';
+  // S3's clients frame an object in chunks, which s3.ts takes apart.
+  const isOfS3 = named.includes('aws-chunked') && 'x-amz-decoded-content-length' in message.headers;
+  const encoding = isOfS3 ? 'identity' : named;
   if (encoding !== 'identity' && encoding !== 'gzip' && encoding !== 'deflate') {
     const text = 'Content-Encoding must be gzip, deflate or identity';
     return refused(errorReply('MalformedHttpRequestException', text));
