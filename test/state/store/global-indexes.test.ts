@@ -10,6 +10,7 @@ import {
   makeItemKey,
   type SecondaryIndex,
   storageKey,
+  type WriteOperation,
 } from '../../../src/state/item/index.ts';
 import type { DataCommand, GlobalEntry } from '../../../src/state/store/index.ts';
 import {
@@ -20,6 +21,7 @@ import {
   setIndexesAtOnce,
 } from '../../../src/state/store/index.ts';
 import { ENTRY_LIFE_MS } from '../../../src/state/store/indexes/index-tombstones.ts';
+import { constant } from '../item/build.ts';
 import { contentOf, install, TestReplica, write } from './machine.ts';
 
 const INDEX: SecondaryIndex = {
@@ -152,6 +154,35 @@ const step = fc.oneof(
 );
 
 describe('a global index', () => {
+  test('[V3] refuses an update that leaves its key with the wrong type, from level 11 on', async () => {
+    const replica = await TestReplica.open();
+    let sequence = 0;
+    const apply = (operation: WriteOperation) => {
+      const result = replica.apply(0, write(7, ++sequence, 'p', { operation }));
+      return result.kind === 'done' && result.outcome?.kind;
+    };
+    const plain = {
+      returnValues: 'NONE',
+      condition: undefined,
+      returnItemOnConditionFailure: false,
+    } as const;
+    const set = (name: string, json: object) =>
+      apply({
+        ...plain,
+        kind: 'update',
+        key: new Map(),
+        update: [{ kind: 'set', path: [name], value: constant(json) }],
+      });
+    replica.apply(0, { kind: 'raise-level', level: 10 });
+    replica.apply(0, install());
+    expect(set('a', { N: '1' })).toBe('written');
+    replica.apply(0, { kind: 'configure-shard', shard: 1, epoch: 1, settings: SETTINGS });
+    expect([set('b', { N: '1' }), set('a', { N: '2' })]).toEqual(['written', 'written']);
+    replica.apply(0, { kind: 'raise-level', level: 11 });
+    expect([set('b', { N: '2' }), set('a', { N: '3' })]).toEqual(['invalid', 'invalid']);
+    expect([set('a', { S: 'x' }), set('b', { N: '3' })]).toEqual(['written', 'written']);
+  });
+
   test('[I13] in the group of its table gets a marked write at once, from level 10 on', async () => {
     for (const [pair, pending] of [
       [await Pair.inOneGroup(), 0],

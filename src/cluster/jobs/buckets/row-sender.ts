@@ -75,7 +75,7 @@ export class RowSender {
       if (mayBeInFlight) await runner.pause(RETRY_MS).then(() => this.table(table.id));
     }
     if (outcomes.size < rows.length && mayBeInFlight) await runner.pause(REQUEST_TIMEOUT_MS);
-    return Promise.all(rows.map((row) => outcomes.get(row) ?? this.#lookUp(table, row)));
+    return Promise.all(rows.map(async (row) => outcomes.get(row) ?? this.#lookUp(table, row)));
   }
 
   /** The table as it is now. `doubted` is its id if this node's map may be out of date. */
