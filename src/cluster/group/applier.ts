@@ -1,4 +1,4 @@
-import { InvariantError } from '../../base/invariant/index.ts';
+import { InvariantError, invariant } from '../../base/invariant/index.ts';
 import type { Entry, Index, Raft } from '../../raft/index.ts';
 import type { ReplicaState } from '../../storage/engine/index.ts';
 import type { ApplySlice } from './apply-slice.ts';
@@ -120,6 +120,10 @@ export class Applier {
     // The machine changes its memory before the engine sees the entry.
     if (index !== this.#state.appliedIndex + 1)
       throw new InvariantError(`entry ${index} is to be applied after ${this.#state.appliedIndex}`);
+    invariant(
+      term >= this.#state.appliedTerm,
+      'an entry is to be applied after one of a later term',
+    );
     if (!this.#hasEffect(entry)) {
       this.#state.apply(index, term, []);
       return;

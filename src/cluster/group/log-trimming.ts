@@ -1,5 +1,5 @@
 import { utf8 } from '../../base/bytes/index.ts';
-import { InvariantError } from '../../base/invariant/index.ts';
+import { InvariantError, invariant } from '../../base/invariant/index.ts';
 import { wait } from '../../base/ports/index.ts';
 import type { Index, Raft, ReplicaId, Term } from '../../raft/index.ts';
 import type { ReplicaState, Write } from '../../storage/engine/index.ts';
@@ -196,6 +196,7 @@ export class LogTrimming {
 
   #flush(): Promise<void> {
     const { host, group, state, isClosed, onError, onFlushed } = this.#options;
+    invariant(!this.#flushing, 'a replica begins a flush during another one');
     const wasFull = state.isDiskFull;
     this.#replayMs = 0;
     const flushing = state

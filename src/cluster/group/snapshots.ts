@@ -1,3 +1,4 @@
+import { invariant } from '../../base/invariant/index.ts';
 import { DiskError, wait } from '../../base/ports/index.ts';
 import type { Index, ReplicaId, Term } from '../../raft/index.ts';
 import { type ReplicaState, SnapshotDamagedError, type Write } from '../../storage/engine/index.ts';
@@ -84,6 +85,7 @@ export class Snapshots {
     this.#state.complete(caches());
     const view = this.#state.view();
     const { appliedIndex: index, appliedTerm: term } = view;
+    invariant(index >= storedIndex, 'the log has been trimmed beyond the state of a new snapshot');
     const stream = new SnapshotStream(view, {
       pace: (bytes) => this.#host.paceSnapshot(bytes, () => offer.inheritedNeed === NEED.majority),
       buggify,
@@ -167,6 +169,7 @@ export class Snapshots {
   /** Fetches the snapshot from the replica that offers it, and replaces the state by it. Returns false if it was unavailable. */
   async install(from: ReplicaId, index: Index): Promise<boolean> {
     const host = this.#host;
+    invariant(index >= this.#state.appliedIndex, 'a snapshot would take the state back');
     const node = host.nodeOf(this.#group, from);
     if (node === undefined) return false;
     // These offers date from when this replica led, and their views belong to the old state.

@@ -1,4 +1,5 @@
 import { SequenceMap } from '../../base/collections/index.ts';
+import { invariant } from '../../base/invariant/index.ts';
 import { ATTEMPT_MS, TICK_MS } from '../../base/timing/index.ts';
 import type { Index, Term } from '../../raft/index.ts';
 
@@ -191,6 +192,7 @@ export class Reads {
 
   #settle(reads: readonly SettleRead[], confirmed: boolean): void {
     this.#count -= reads.length;
+    invariant(this.#count >= 0, 'a read is settled twice');
     for (const settle of reads) settle(confirmed);
   }
 }

@@ -1,3 +1,7 @@
+// A link is judged by two signals. Silence shows that it has failed: a link in use that delivers no byte for half a second is suspect. Round
+// trips show that it is slow: the longest one of each 200 ms is kept, and the link is as slow as the fourth slowest of the last sixteen, so
+// that one stall does not count and steady trouble does. The other constants only grant more time to a peer that is distant, busy or behind
+// large messages. A wrong verdict costs an election, and never a write.
 import type { ByteReader, ByteWriter } from '../../base/bytes/index.ts';
 import { ELECTION_TICKS, TICK_MS } from '../../base/timing/index.ts';
 

@@ -1,5 +1,5 @@
 // Length: one class owns the queue, the batch in flight and the segments, since each of them decides when the others may change.
-import { InvariantError } from '../../base/invariant/index.ts';
+import { InvariantError, invariant } from '../../base/invariant/index.ts';
 import { type Buggify, DiskError, NEVER } from '../../base/ports/index.ts';
 import { AppendValidator } from './append-validator.ts';
 import { BatchWriter } from './batch-writer.ts';
@@ -127,6 +127,11 @@ export class WriteAheadLog {
     for (const [replica, { compacted, last }] of recovered.replicas) {
       this.#tails.set(replica, compacted.index, last);
     }
+    invariant(
+      segments.at(-1)?.generation === active.name.generation,
+      'the active segment is not the last',
+    );
+    invariant(recovered.end <= active.capacity, 'the log ends beyond its active segment');
     this.#segments = segments;
     this.#active = active;
     this.#offset = recovered.end;
@@ -445,6 +450,10 @@ export class WriteAheadLog {
     this.#writing = count === this.#queue.length ? this.#queue : this.#queue.slice(0, count);
     this.#queue = count === this.#queue.length ? [] : this.#queue.slice(count);
     this.#queuedBytes -= bytes;
+    invariant(
+      this.#queue.length > 0 || this.#queuedBytes === 0,
+      'an empty queue of the log has a size',
+    );
     bytes += carried;
     if (!leaves && this.#offset + aligned(BATCH_HEADER_BYTES + bytes) <= this.#active.capacity) {
       this.#write(bytes, false);
@@ -460,6 +469,8 @@ export class WriteAheadLog {
   #switchSegment(): void {
     const full = this.#active;
     this.#active = this.#supply.take();
+    // Recovery orders the segments by their generations.
+    invariant(this.#active.name.generation > full.name.generation, 'the next segment is not newer');
     this.#offset = 0;
     this.#segments.push(this.#active.name);
     full.file.close().catch((error: unknown) => this.#die(error));
@@ -493,6 +504,14 @@ export class WriteAheadLog {
    * earlier attempt left in a cache is not mistaken for durable. Any other failure is fatal (L1).
    */
   #send(batch: Uint8Array): void {
+    invariant(
+      this.#offset === aligned(this.#offset),
+      'a batch would share a sector with a durable one',
+    );
+    invariant(
+      this.#offset + batch.length <= this.#active.capacity,
+      'a batch ends beyond its segment',
+    );
     this.#options.writeTimes?.begin();
     this.#active.file.write(this.#offset, batch).then(
       () => this.#written(),
@@ -515,7 +534,8 @@ export class WriteAheadLog {
   #written(): void {
     if (this.#state === 'dead') return;
     this.#options.writeTimes?.end();
-    const written = this.#writing as readonly Queued[];
+    const written = this.#writing;
+    invariant(written, 'the log has completed a write that was not in flight');
     const offset = this.#offset;
     const { length, placed } = this.#writer;
     this.#writing = undefined;
@@ -568,6 +588,10 @@ export class WriteAheadLog {
     // When the first batch of the next segment is durable, it has the state of all replicas.
     const replaced = this.#segments.length > 2 || (this.#segments.length === 2 && this.#offset > 0);
     if (replaced && !this.#live.holds(generation) && !this.#reader.isReading(generation)) {
+      invariant(
+        generation !== this.#active.name.generation,
+        'the active segment would be released',
+      );
       this.#segments.shift();
       if (this.#erasure) return () => this.#supply.discard(oldest);
       return () => this.#supply.letGo(oldest, this.#isDiskTight);

@@ -1,4 +1,4 @@
-import { InvariantError } from '../../../base/invariant/index.ts';
+import { InvariantError, invariant } from '../../../base/invariant/index.ts';
 import type { Write } from '../../../storage/engine/index.ts';
 import { contentsText, isCounted, isSameContents, noContents } from '../contents.ts';
 import { isStorable } from '../keys.ts';
@@ -73,6 +73,7 @@ export const receivePart: CommandKind<ReceivePartCommand> = {
     const target = { shard, group, state, writes };
     for (const [name, section] of SECTION_LIST) section.take(pieces[name], target);
     group.deletions.noteAnywhere(group.index);
+    invariant(shard.readers.move === undefined, 'a shard moves on before it has arrived');
     shard.cursor = next;
     shard.parts += 1;
     const isChecked = checksOverlaps(group);

@@ -5,7 +5,7 @@ import {
   ownedBytes,
   toLatin1,
 } from '../../../base/bytes/index.ts';
-import { InvariantError } from '../../../base/invariant/index.ts';
+import { InvariantError, invariant } from '../../../base/invariant/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import type { AttemptId, ItemId } from '../attempt.ts';
@@ -190,6 +190,8 @@ export class Ledger {
         return writer.take();
       },
     }));
+    const prepared = records.filter(({ version }) => isPrepared(version));
+    invariant(prepared.length === this.#locks.size, 'a lock has no prepared record');
     const writes = this.#cached.writes(persisted, time, records);
     writer.reset();
     for (const floor of this.floors(0)) writeFloor(writer, floor);
@@ -208,7 +210,14 @@ export class Ledger {
 
   #release(record: ItemRecord | undefined): void {
     if (record) this.#bytes -= recordBytes(record);
-    if (record?.lock) this.#locks.delete(record.lock.name);
+    invariant(this.#bytes >= 0, 'the ledger has released more than it held');
+    if (record?.lock) {
+      invariant(
+        this.#locks.get(record.lock.name) === record,
+        'a record releases the lock of another one',
+      );
+      this.#locks.delete(record.lock.name);
+    }
     this.onChange();
   }
 
