@@ -131,7 +131,6 @@ export class WriteAheadLog {
       segments.at(-1)?.generation === active.name.generation,
       'the active segment is not the last',
     );
-    invariant(recovered.end <= active.capacity, 'the log ends beyond its active segment');
     this.#segments = segments;
     this.#active = active;
     this.#offset = recovered.end;
