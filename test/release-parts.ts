@@ -12,7 +12,7 @@ type Row = readonly [name: string, projects: readonly Project[], pattern: RegExp
 const ROWS: readonly Row[] = [
   ['units', ['unit'], /./],
   ['upgrades', ['process'], /\/process\/(released-|older-release|upgrade|way-back)/],
-  ['recipes', ['process'], /^test\/(deploy|console|process\/(package|tutorial|readme))/],
+  ['recipes', ['process'], /^test\/(deploy|console|process\/(archive|package|tutorial|readme))/],
   ['operations', ['process'], /^test\/process\//],
   ['tools', ['process'], /^test\/(tools|cli)\//],
   ['servers', ['process'], /./],

@@ -54,6 +54,7 @@ const LONG_PROCESS_TESTS = [
   'console/cluster.process',
   'console/large-cluster.process',
   'console/requests.process',
+  'process/archive',
   'process/package',
   'server/library/programs.process',
   'tools/stack/dev.process',
