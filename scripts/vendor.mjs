@@ -13,6 +13,7 @@ const BUNDLES = {
     '@aws-sdk/credential-provider-web-identity',
   ],
   commander: ['commander'],
+  jose: ['jose'],
   pino: ['pino'],
   'smol-toml': ['smol-toml'],
   x509: ['reflect-metadata', '@peculiar/x509'],

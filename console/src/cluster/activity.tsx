@@ -181,9 +181,21 @@ function Requests({ requests, more }: ClusterRequests) {
               },
               {
                 header: 'Access and partition key',
-                cell: ({ accessKey, key }) => (
+                cell: ({ accessKey, session, traceId, key }) => (
                   <>
                     <div title={accessKey}>{cut(accessKey ?? '')}</div>
+                    {Object.entries({
+                      Session: session?.name,
+                      Subject: session?.subject,
+                      Trace: traceId,
+                    }).map(
+                      ([label, text]) =>
+                        text && (
+                          <div key={label} class="field-hint" title={text}>
+                            {label}: {cut(text)}
+                          </div>
+                        ),
+                    )}
                     {key && <Key shown={key} />}
                   </>
                 ),

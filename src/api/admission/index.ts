@@ -17,4 +17,5 @@ export { OVERLOADED } from './lane.ts';
 export { type Api, requestPipeline, type TransportStages } from './pipeline.ts';
 export { RequestRecorder } from './request-recorder.ts';
 export { isThrottling, type ThrottleDelay } from './throttle-delay.ts';
+export { traceIdOf } from './trace-id.ts';
 export { type Arrival, type EventLoop, REQUEST_OVERHEAD_BYTES } from './types.ts';

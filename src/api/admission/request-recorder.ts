@@ -10,6 +10,7 @@ import { isTableName, operationOf } from '../dynamodb/index.ts';
 import { OVERLOADED } from './lane.ts';
 import { tableNameIn } from './queue-key.ts';
 import { isThrottling } from './throttle-delay.ts';
+import { traceIdOf } from './trace-id.ts';
 import type { Arrival, EventLoop, Responder, Response } from './types.ts';
 import { validationReason } from './validation-reason.ts';
 
@@ -36,7 +37,14 @@ export class RequestRecorder {
         if (ms < SLOW_MS && response.error === undefined && !hasLeftOut)
           return to.respond(response);
         if (response === OVERLOADED) trace.guessedTable = tableNameIn(request.body);
-        const known = { operation: operationOf(target).name, accessKey: request.caller?.name, ms };
+        const { name: accessKey, session } = request.caller ?? {};
+        const known = {
+          operation: operationOf(target).name,
+          accessKey,
+          session,
+          traceId: traceIdOf(request),
+          ms,
+        };
         to.respond({ ...response, requestId: this.#keep(response, trace, known, hasLeftOut) });
       },
     };
@@ -52,7 +60,11 @@ export class RequestRecorder {
   #keep(
     response: Response,
     trace: Trace,
-    { operation, accessKey, ms }: Pick<KeptRequest, 'operation' | 'accessKey' | 'ms'>,
+    {
+      operation,
+      ms,
+      ...who
+    }: Pick<KeptRequest, 'operation' | 'accessKey' | 'session' | 'traceId' | 'ms'>,
     hasLeftOut: boolean,
   ): string {
     const { error, requestId: id = this.#nextId() } = response;
@@ -73,7 +85,7 @@ export class RequestRecorder {
       reason,
       rule: error === 'ValidationException' ? validationReason(response.body) : undefined,
       missingTable: isMissing ? missingTable : undefined,
-      accessKey,
+      ...who,
       table,
       index,
       // The key may be a view of a large buffer.

@@ -1,5 +1,6 @@
 import type { Trace } from '../../base/monitor/index.ts';
 import type { Clock } from '../../base/ports/index.ts';
+import type { Caller } from '../policy/index.ts';
 
 /** The memory that a request takes in addition to its bytes, roughly. */
 export const REQUEST_OVERHEAD_BYTES = 4096;
@@ -21,7 +22,8 @@ export interface Arrival {
   };
   trace?: Trace | undefined;
   /** Set when its signature was checked. */
-  readonly caller?: { readonly name: string } | undefined;
+  readonly caller?: Pick<Caller, 'name' | 'session'> | undefined;
+  headerValues?(name: string): string | undefined;
   /** Set when the request begins. See `OnBackoff` of router/. */
   onBackoff?: ((awaitsRoom?: boolean) => void) | undefined;
 }

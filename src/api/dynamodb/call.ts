@@ -36,8 +36,11 @@ export interface ApiContext {
   readonly knownTable?: ((name: string) => string | undefined) | undefined;
   /** Whether the node's files may be unencrypted, so that no table may claim to be encrypted. */
   readonly hasPlainVolumes?: boolean | undefined;
-  /** Whether each response has the trail of its request. */
+  /** The database for a caller whose capacity units are limited. Without it, such limits have no effect. */
+  readonly withinUnits?: ((units: NonNullable<Caller['units']>) => Database) | undefined;
+  /** Whether each response has the trail of its request, and whether that has the keys of items. */
   readonly isAudited?: boolean;
+  readonly auditsKeys?: boolean | undefined;
 }
 
 /** The rights that an operation needs. */
@@ -54,7 +57,9 @@ export interface Access {
 }
 
 /** One request of the API: everything that its operation gets beside the parameters in the body. */
-export interface Call extends Omit<ApiContext, 'isAudited' | 'knownTable'>, Origin {
+export interface Call
+  extends Omit<ApiContext, 'isAudited' | 'auditsKeys' | 'knownTable' | 'withinUnits'>,
+    Origin {
   readonly tableCall?: TableAttempt | undefined;
   /** The name of the operation, such as `PutItem`. */
   readonly operation: string;

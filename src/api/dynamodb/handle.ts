@@ -77,7 +77,7 @@ const RELEASED = new Uint8Array();
 
 /** Handles one request. Rejects only on an internal error, never because of the client or the cluster. */
 export function handle(request: ApiRequest, context: ApiContext): Promise<ApiResponse> {
-  const trail = context.isAudited ? new AuditTrail() : undefined;
+  const trail = context.isAudited ? new AuditTrail(context.auditsKeys) : undefined;
   const route = request.route === undefined ? undefined : new RouteQuestion(request.route);
   const response = respond(request, context, trail, route);
   if (!trail && !route) return response;
@@ -104,14 +104,8 @@ function respond(
     const obstacle = mayChange ? context.writeObstacle?.() : undefined;
     if (obstacle !== undefined)
       throw new ApiError('InternalServerError', `Nothing was changed, because ${obstacle}`);
-    const {
-      database,
-      backups,
-      globalTables,
-      address,
-      arnScope = DEFAULT_ARN_SCOPE,
-      batchReads,
-    } = context;
+    const database = (caller?.units && context.withinUnits?.(caller.units)) ?? context.database;
+    const { backups, globalTables, address, arnScope = DEFAULT_ARN_SCOPE, batchReads } = context;
     const call = {
       operation: name,
       access,

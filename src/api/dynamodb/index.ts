@@ -21,6 +21,7 @@ export { AuditTrail } from './audit-trail.ts';
 export { ROW_RULES } from './backups/row-rules.ts';
 export { BatchReads } from './batch-reads.ts';
 export type { ApiContext } from './call.ts';
+export { CallerLimits } from './caller-limits.ts';
 export { isTableName } from './decode/table-name.ts';
 export { DEFAULT_KMS_KEY, kmsKeyArn } from './encode/table-description.ts';
 export { ApiError, ERRORS, type ErrorName, shortErrorName } from './errors.ts';

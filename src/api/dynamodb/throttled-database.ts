@@ -29,16 +29,25 @@ const MAXIMUM_EXCEEDED: Failure = {
 };
 
 /** A node takes the units of this many seconds at once, so that few requests have to wait for them. */
-const AHEAD_SECONDS = 0.1;
+export const AHEAD_SECONDS = 0.1;
 
-/**
- * The database with the throughput of tables and global indexes enforced (`--enforce-throughput`). The units of a request are known only
- * after it. It is served if there are any left, and a large one may use up those of the next seconds.
- */
+/** Whose units a request uses, and whether any are left. */
+export interface UnitLimits {
+  readExceeds(table: Table): Promise<Failure | undefined>;
+  writeExceeds(table: Table): Promise<Failure | undefined>;
+  use(id: TableId, use: Use, units: number): void;
+  useForWrite(table: Table, cost: Cost): void;
+}
+
+/** The database with the throughput of tables and global indexes enforced (`--enforce-throughput`). */
 export function throttled(database: Database): Database {
-  const units = new CapacityLease(database);
+  return { ...limited(database, new CapacityLease(database)), enforcesThroughput: true };
+}
+
+/** The units of a request are known only after it. It is served if there are any left, and a large one may use up those of the next seconds. */
+export function limited(database: Database, units: UnitLimits): Database {
   return {
-    enforcesThroughput: true,
+    ...(database.enforcesThroughput && { enforcesThroughput: true }),
     catalogue: database.catalogue,
     streams: database.streams,
     hints: database.hints,
@@ -103,7 +112,7 @@ export function throttled(database: Database): Database {
         units.use(table.id, 'read', transactionReadUnits(found[i]?.size));
       return outcome;
     },
-    takeUnits: (table, use, rate, wanted) => database.takeUnits(table, use, rate, wanted),
+    takeUnits: (holder, use, rate, wanted) => database.takeUnits(holder, use, rate, wanted),
   };
 }
 
@@ -125,7 +134,7 @@ function traced(failure: Failure, waiter: Waiter, { id }: Table, key?: Uint8Arra
   return failure;
 }
 
-type Use = 'read' | 'write';
+export type Use = 'read' | 'write';
 
 /** The units that this node has taken from the cluster. Below zero, requests have used more than there were. */
 interface Lease {
@@ -133,7 +142,7 @@ interface Lease {
   taking: Promise<void> | undefined;
 }
 
-class CapacityLease {
+class CapacityLease implements UnitLimits {
   readonly #database: Database;
   readonly #leases = new Map<string, Lease>();
 

@@ -6,10 +6,19 @@ export const ROOT = 'root';
 /** The identity of the keys that a local cluster is started with. They are not in the map, and are never replaced. */
 export const LOCAL_IDENTITY = 0;
 
-/** The sender of a request. Values derived from a caller are cached by object identity, so a changed key needs a new object. */
-export interface Caller {
-  /** The name of the key, `aws:username`. It stays the same when the key is rotated. */
+export type Tags = readonly { readonly key: string; readonly value: string }[];
+
+/** What policies can see of a caller. */
+export interface Principal {
+  /** The name of the key or role, `aws:username`. It stays the same when the key is rotated. */
   readonly name: string;
+  readonly isRole?: boolean | undefined;
+  /** The tags of a role's session, in the order of their keys. No value is empty. */
+  readonly tags?: Tags | undefined;
+}
+
+/** The sender of a request. Values derived from a caller are cached by object identity, so a changed key needs a new object. */
+export interface Caller extends Principal {
   /** Distinguishes the key from earlier and later keys of its name, and also stays the same. `root` has none. */
   readonly identity?: number;
   readonly keyId: string;
@@ -17,6 +26,16 @@ export interface Caller {
   readonly policies: readonly string[];
   /** Requests in a second on each node; undefined if there is no limit. */
   readonly rate: number | undefined;
+  /** Capacity units a second in the whole cluster. All callers with the same `account` share them. */
+  readonly units?:
+    | {
+        readonly account: string;
+        readonly read?: number | undefined;
+        readonly write?: number | undefined;
+      }
+    | undefined;
+  /** Set for temporary credentials. The `subject` is who has assumed the role: that of a token, or the ARN of a caller. */
+  readonly session?: { readonly name: string; readonly subject?: string | undefined } | undefined;
 }
 
 /** Where a request came from. */
@@ -31,6 +50,23 @@ export interface Source {
   readonly hasLeft?: (() => boolean) | undefined;
 }
 
-export function principalArn(name: string, account = ACCOUNT): string {
-  return `arn:aws:iam::${account}:user/${name}`;
+export function principalArn({ name, isRole }: Principal, account = ACCOUNT): string {
+  return `arn:aws:iam::${account}:${isRole ? 'role' : 'user'}/${name}`;
+}
+
+/** The ARN by which AWS names a caller in responses. */
+export function callerArn(caller: Caller, account = ACCOUNT): string {
+  return caller.isRole
+    ? `arn:aws:sts::${account}:assumed-role/${caller.name}/${caller.session?.name}`
+    : principalArn(caller, account);
+}
+
+/** Such as `tenant=acme,plan=free`. Neither a key nor a value of a tag has a comma. */
+export function tagsText(tags: Tags = []): string {
+  return tags.map(({ key, value }) => `${key}=${value}`).join();
+}
+
+/** Equal for two callers only if no policy can tell them apart. */
+export function principalId({ name, isRole, tags }: Principal): string {
+  return isRole ? `${name} ${JSON.stringify(tags ?? [])}` : name;
 }

@@ -1,5 +1,5 @@
 import { ACCOUNT } from './arn-scope.ts';
-import { principalArn, type Source } from './caller.ts';
+import { type Principal, principalArn, type Source, type Tags } from './caller.ts';
 import { PolicyError } from './json.ts';
 
 /** The request may reach any value: a Scan reads every partition key, and a read of whole items every attribute. */
@@ -7,8 +7,6 @@ export const EVERY = Symbol('every value');
 
 /** The values of a condition key. The list is empty if the request does not have the key. */
 export type Values = readonly string[] | typeof EVERY;
-
-type Tags = readonly { readonly key: string; readonly value: string }[];
 
 /** The values that conditions can test for one action on one resource. */
 export interface RequestContext {
@@ -27,16 +25,18 @@ export interface RequestContext {
   readonly resourceTags?: Tags | undefined;
   readonly requestTags?: Tags | undefined;
   readonly tagKeys?: readonly string[] | undefined;
+  /** For trust policies: the parameters and claims of a sign-in, by their condition keys in lower case. */
+  readonly signIn?: ReadonlyMap<string, string | undefined> | undefined;
 }
 
-type Reader = (facts: RequestContext, name: string) => Values;
+export type Reader = (facts: RequestContext, principal: Principal) => Values;
 
 const one = (value: string | boolean | undefined): Values =>
   value === undefined ? [] : [String(value)];
 
 const KEYS = new Map<string, Reader>([
-  ['aws:username', (_, name) => [name]],
-  ['aws:principalarn', (_, name) => [principalArn(name)]],
+  ['aws:username', (_, { name }) => [name]],
+  ['aws:principalarn', (_, principal) => [principalArn(principal)]],
   ['aws:principalaccount', () => [ACCOUNT]],
   ['aws:sourceip', ({ source }) => (source ? [source.address] : EVERY)],
   ['aws:securetransport', ({ source }) => (source ? one(source.isSecure) : EVERY)],
@@ -54,21 +54,26 @@ const KEYS = new Map<string, Reader>([
   ['dynamodb:returnconsumedcapacity', (facts) => one(facts.returnConsumedCapacity)],
 ]);
 
-const TAG_KEYS = [
-  ['aws:resourcetag/', 'resourceTags'],
-  ['aws:requesttag/', 'requestTags'],
-] as const;
+export const PRINCIPAL_TAG = 'aws:principaltag/';
+
+const TAG_KEYS = new Map<string, (facts: RequestContext, principal: Principal) => Tags | undefined>(
+  [
+    ['aws:resourcetag/', (facts) => facts.resourceTags],
+    ['aws:requesttag/', (facts) => facts.requestTags],
+    [PRINCIPAL_TAG, (_, principal) => principal.tags],
+  ],
+);
 
 /** Finds the values of a condition key. As in IAM, the case of its name makes no difference, nor that of a tag's key. */
 export function readerOf(conditionKey: string): Reader {
   const lower = conditionKey.toLowerCase();
   const reader = KEYS.get(lower);
   if (reader) return reader;
-  for (const [prefix, member] of TAG_KEYS) {
+  for (const [prefix, tagsOf] of TAG_KEYS) {
     if (!lower.startsWith(prefix) || lower === prefix || lower.includes('${')) continue;
     const wanted = lower.slice(prefix.length);
-    return (facts) =>
-      (facts[member] ?? [])
+    return (facts, principal) =>
+      (tagsOf(facts, principal) ?? [])
         .filter(({ key }) => key.toLowerCase() === wanted)
         .map(({ value }) => value);
   }

@@ -1,9 +1,10 @@
 import { cidrMatcher, parseIpAddress } from './addresses.ts';
+import type { Principal } from './caller.ts';
 import { EVERY, type RequestContext, readerOf } from './condition-keys.ts';
 import type { EvaluationBudget } from './evaluation-budget.ts';
 import type { PolicyRequirements } from './grammar.ts';
 import { asStrings, membersOf, PolicyError } from './json.ts';
-import { matches, patternOf, substituted, type Variables } from './pattern.ts';
+import { lacksTag, matches, patternOf, substituted, type Variables } from './pattern.ts';
 
 /** Undefined if it may hold for one part of the request and not for another. That is enough for a Deny, but not for an Allow. */
 type Truth = boolean | undefined;
@@ -70,23 +71,28 @@ const OPERATORS = new Map<string, Comparison>([
   ['NotIpAddress', inRange],
 ]);
 
-/** The member `Condition` of a statement, for the caller of this name. All of the conditions must hold. */
+/** The member `Condition` of a statement, for this caller. All of the conditions must hold. */
 export function conditionsOf(
   json: unknown,
-  name: string,
+  principal: Principal,
   variables: Variables | undefined,
   needs: PolicyRequirements,
+  findReader = readerOf,
 ): Condition[] {
   return [...membersOf(json, 'Condition')].flatMap(([operator, block]) =>
     [...membersOf(block, operator)].map(([key, wanted]): Condition => {
-      const holds = testOf(operator, asStrings(wanted, key), variables);
-      const read = readerOf(key);
+      const texts = asStrings(wanted, key);
+      // All texts are checked for mistakes, but those without a value match nothing.
+      const ofAll = testOf(operator, texts, variables);
+      const known = texts.filter((text) => !lacksTag(text, variables));
+      const holds = known.length === texts.length ? ofAll : testOf(operator, known, variables);
+      const read = findReader(key);
       if (/^aws:principal(account|arn)$/i.test(key))
         needs.principalValues.push(...asStrings(wanted, key));
       return (facts, budget) => {
         const tags = (facts.requestTags?.length ?? 0) + (facts.resourceTags?.length ?? 0);
         budget.spend(LOOKUP_STEPS * (1 + tags));
-        const values = read(facts, name);
+        const values = read(facts, principal);
         return values === EVERY ? undefined : holds(values, budget);
       };
     }),

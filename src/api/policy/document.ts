@@ -1,11 +1,13 @@
 import { byteLengthUtf8 } from '../../base/bytes/index.ts';
 import { actionPattern, isOfBuckets, isOfOtherService } from './actions.ts';
 import { ACCOUNT } from './arn-scope.ts';
+import type { Principal } from './caller.ts';
 import { type Condition, conditionsOf, returnValuesNamedIn } from './conditions.ts';
 import type { EvaluationBudget } from './evaluation-budget.ts';
 import { PolicyRequirements } from './grammar.ts';
 import { asList, asStrings, membersOf, PolicyError, parseJson } from './json.ts';
 import {
+  lacksTag,
   matches,
   matchesAllFrom,
   matchesAnyFrom,
@@ -47,7 +49,7 @@ const DENY_ALL: Statement = {
  */
 export function checkPolicy(text: string, kind: PolicyKind): Readonly<PolicyRequirements> | string {
   const needs = new PolicyRequirements();
-  const parsed = tryToParse(text, kind, '', needs);
+  const parsed = tryToParse(text, kind, { name: '' }, needs);
   return typeof parsed === 'string' ? parsed : needs;
 }
 
@@ -75,20 +77,24 @@ export function storedPolicy(text: string): string {
   return byteLengthUtf8(text) > BYTES_MAX.identity ? withoutSpace(text) : text;
 }
 
-/** The statements for the caller of this name, with the variables replaced. A policy with a mistake denies everything. */
-export function statementsOf(text: string, kind: PolicyKind, name: string): readonly Statement[] {
-  const parsed = tryToParse(text, kind, name, new PolicyRequirements());
+/** The statements for this caller, with the variables replaced. A policy with a mistake denies everything. */
+export function statementsOf(
+  text: string,
+  kind: PolicyKind,
+  principal: Principal,
+): readonly Statement[] {
+  const parsed = tryToParse(text, kind, principal, new PolicyRequirements());
   return typeof parsed === 'string' ? [DENY_ALL] : parsed;
 }
 
 function tryToParse(
   text: string,
   kind: PolicyKind,
-  name: string,
+  principal: Principal,
   needs: PolicyRequirements,
 ): Statement[] | string {
   try {
-    return parse(text, kind, name, needs);
+    return parse(text, kind, principal, needs);
   } catch (error) {
     if (error instanceof PolicyError) return error.message;
     throw error;
@@ -100,7 +106,7 @@ const MEMBERS = ['Sid', 'Effect', 'Action', 'NotAction', 'Resource', 'NotResourc
 function parse(
   text: string,
   kind: PolicyKind,
-  name: string,
+  principal: Principal,
   needs: PolicyRequirements,
 ): Statement[] {
   checkSize(text, kind);
@@ -109,16 +115,24 @@ function parse(
   if (version !== undefined && version !== '2012-10-17' && version !== '2008-10-17') {
     throw new PolicyError('Version must be 2012-10-17 or 2008-10-17');
   }
-  const variables = version === '2012-10-17' ? variablesOf(name) : undefined;
+  const variables = version === '2012-10-17' ? variablesOf(principal) : undefined;
   const known = kind === 'resource' ? [...MEMBERS, 'Principal'] : MEMBERS;
   return asList(policy.get('Statement'), 'Statement').flatMap((json) => {
     const members = membersOf(json, 'A statement', known);
-    const statement = statementOf(members, name, variables, needs);
-    if (kind === 'identity') return statement ?? [];
     const isDeny = members.get('Effect') === 'Deny';
-    const coverage = matchPrincipal(members.get('Principal'), name, isDeny, needs);
+    const parsed = statementOf(members, principal, variables, needs);
+    // With a negation, a variable without a value would otherwise allow everything.
+    const isVoid = !isDeny && textsIn(json).some((one) => lacksTag(one, variables));
+    const statement = isVoid ? undefined : parsed;
+    if (kind === 'identity') return statement ?? [];
+    const coverage = matchPrincipal(members.get('Principal'), principal, isDeny, needs);
     return statement && coverage ? { ...statement, isByName: coverage === 'named' } : [];
   });
+}
+
+function textsIn(json: unknown): string[] {
+  if (typeof json === 'string') return [json];
+  return typeof json === 'object' && json !== null ? Object.values(json).flatMap(textsIn) : [];
 }
 
 /** A string of JSON, or white space outside of one. */
@@ -152,7 +166,7 @@ function withoutSpace(text: string): string {
  */
 function statementOf(
   members: ReadonlyMap<string, unknown>,
-  name: string,
+  principal: Principal,
   variables: Variables | undefined,
   needs: PolicyRequirements,
 ): Statement | undefined {
@@ -172,7 +186,7 @@ function statementOf(
     };
     if (!members.has('Condition')) return { ...statement, conditions: [] };
     const condition = members.get('Condition');
-    const conditions = conditionsOf(condition, name, variables, needs);
+    const conditions = conditionsOf(condition, principal, variables, needs);
     return { ...statement, conditions, returnValues: returnValuesNamedIn(condition) };
   };
   if (actions.isNegated || !actions.texts.every(isOfOtherService)) return whole();
@@ -193,7 +207,9 @@ function resourceTestOf(
 ): Statement['hasResource'] {
   const all = texts.flatMap((text) => {
     const pattern = resourcePattern(text, variables);
-    return pattern ? { pattern, isOfTables: text.includes(':dynamodb:') } : [];
+    return pattern && !lacksTag(text, variables)
+      ? { pattern, isOfTables: text.includes(':dynamodb:') }
+      : [];
   });
   const matchesFrom = isDeny === isNegated ? matchesAllFrom : matchesAnyFrom;
   return (arn, budget) => {

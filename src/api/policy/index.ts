@@ -16,7 +16,17 @@ export {
   DEFAULT_ARN_SCOPE,
   REGION,
 } from './arn-scope.ts';
-export { type Caller, LOCAL_IDENTITY, principalArn, ROOT, type Source } from './caller.ts';
+export {
+  type Caller,
+  callerArn,
+  LOCAL_IDENTITY,
+  principalArn,
+  principalId,
+  ROOT,
+  type Source,
+  type Tags,
+  tagsText,
+} from './caller.ts';
 export { EVERY, type RequestContext, type Values } from './condition-keys.ts';
 export { accountMistake, checkPolicy, policyMistake, storedPolicy } from './document.ts';
 export { EvaluationBudget } from './evaluation-budget.ts';
@@ -30,3 +40,10 @@ export {
   type Rights,
   rightsOf,
 } from './rights.ts';
+export {
+  type Applicant,
+  isTrusted,
+  providerName,
+  type TrustAction,
+  trustMistake,
+} from './trust.ts';

@@ -1,5 +1,6 @@
 import { ACCOUNT } from './arn-scope.ts';
-import { principalArn } from './caller.ts';
+import { type Principal, principalArn } from './caller.ts';
+import { PRINCIPAL_TAG } from './condition-keys.ts';
 import type { EvaluationBudget } from './evaluation-budget.ts';
 import { PolicyError } from './json.ts';
 
@@ -12,15 +13,24 @@ export type Pattern = readonly number[];
 /** The values of policy variables, by their names in lower case. */
 export type Variables = ReadonlyMap<string, string>;
 
-export function variablesOf(name: string): Variables {
+export function variablesOf(principal: Principal): Variables {
+  const { name, tags = [] } = principal;
   return new Map([
+    ...tags.map(({ key, value }) => [PRINCIPAL_TAG + key.toLowerCase(), value] as const),
     ['aws:username', name],
-    ['aws:principalarn', principalArn(name)],
+    ['aws:principalarn', principalArn(principal)],
     ['aws:principalaccount', ACCOUNT],
     ['*', '*'],
     ['?', '?'],
     ['$', '$'],
   ]);
+}
+
+const TAG_VARIABLE = /\$\{(aws:principaltag\/[^}]+)\}/gi;
+
+/** Whether the text has a variable for a tag that the caller lacks. It then stands for nothing. */
+export function lacksTag(text: string, variables: Variables | undefined): boolean {
+  return text.matchAll(TAG_VARIABLE).some(([, name = '']) => !variables?.has(name.toLowerCase()));
 }
 
 /** The value of a variable is never a wildcard. */
@@ -49,7 +59,10 @@ function piecesOf(text: string, variables: Variables | undefined): string[] {
       );
     }
     const end = other.indexOf('}');
-    const value = end < 0 ? undefined : variables.get(other.slice(0, end).toLowerCase());
+    const name = other.slice(0, Math.max(0, end)).toLowerCase();
+    // A comma would begin a default value, which policies of AWS may have.
+    const isTag = name.startsWith(PRINCIPAL_TAG) && name !== PRINCIPAL_TAG && !name.includes(',');
+    const value = variables.get(name) ?? (isTag ? '' : undefined);
     if (value === undefined) throw new PolicyError(`${text} has an unknown variable`);
     pieces.push(value, other.slice(end + 1));
   }

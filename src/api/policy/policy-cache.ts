@@ -1,4 +1,4 @@
-import type { Caller } from './caller.ts';
+import { type Caller, type Principal, principalId } from './caller.ts';
 import { type PolicyKind, type Statement, statementsOf } from './document.ts';
 
 /** In characters of policies, each of which takes some tens of bytes when it is parsed. */
@@ -17,12 +17,17 @@ export class PolicyCache<Rights> {
   #latest: { caller: Caller; table: object; rights: Map<string, Rights> } | undefined;
   #size = 0;
 
-  statements(text: string, kind: PolicyKind, name: string): readonly Statement[] {
-    const key = `${kind} ${name}`;
+  statements(
+    text: string,
+    kind: PolicyKind,
+    { name, isRole, tags }: Principal,
+  ): readonly Statement[] {
+    const principal = { name, isRole, tags };
+    const key = `${kind} ${principalId(principal)}`;
     let statements = this.#policies.get(text)?.get(key);
     if (!statements) {
-      this.#grow(ENTRY_SIZE + text.length);
-      statements = statementsOf(text, kind, name);
+      this.#grow(ENTRY_SIZE + text.length + key.length);
+      statements = statementsOf(text, kind, principal);
       this.#policies.set(text, (this.#policies.get(text) ?? new Map()).set(key, statements));
     }
     // The rights that are made from them may list each one.

@@ -1,4 +1,4 @@
-import { principalArn } from './caller.ts';
+import { type Principal, principalArn } from './caller.ts';
 import type { PolicyRequirements } from './grammar.ts';
 import { asStrings, membersOf, PolicyError } from './json.ts';
 
@@ -7,8 +7,8 @@ const OTHER_KINDS = ['Service', 'Federated', 'CanonicalUser'];
 
 const WHOLE_ACCOUNT = /^(\d{12}|arn:aws[\w-]*:iam::\d{12}:root)$/;
 const USER = /^arn:aws[\w-]*:iam::\d{12}:user\/([^*?$]+)$/;
-const ROLE =
-  /^arn:aws[\w-]*:(iam::\d{12}:role|sts::\d{12}:(assumed-role|federated-user))\/[^*?$]+$/;
+const ROLE = /^arn:aws[\w-]*:iam::\d{12}:role\/(?:[^*?$]*\/)?([^*?$/]+)$/;
+const SESSION = /^arn:aws[\w-]*:sts::\d{12}:(?:assumed-role\/([^*?$/]+)|federated-user)\/[^*?$]+$/;
 
 /** How the `Principal` of a statement covers a key: as one of many, by its name, or not at all. */
 export type PrincipalMatch = 'anybody' | 'named' | undefined;
@@ -16,7 +16,7 @@ export type PrincipalMatch = 'anybody' | 'named' | undefined;
 /** As in AWS, an Allow for the account leaves the decision to the policies of its keys, and a Deny for it meets all of them. */
 export function matchPrincipal(
   json: unknown,
-  name: string,
+  caller: Principal,
   isDeny: boolean,
   needs: PolicyRequirements,
 ): PrincipalMatch {
@@ -25,7 +25,7 @@ export function matchPrincipal(
   const members = membersOf(json, 'Principal', ['AWS', ...OTHER_KINDS]);
   const found = [...members].flatMap(([kind, given]) =>
     asStrings(given, 'Principal').map((text) =>
-      kind === 'AWS' ? coverageBy(text, name, isDeny, needs) : undefined,
+      kind === 'AWS' ? coverageBy(text, caller, isDeny, needs) : undefined,
     ),
   );
   return found.includes('anybody') ? 'anybody' : found.find((one) => one !== undefined);
@@ -33,19 +33,26 @@ export function matchPrincipal(
 
 function coverageBy(
   text: string,
-  name: string,
+  caller: Principal,
   isDeny: boolean,
   needs: PolicyRequirements,
 ): PrincipalMatch {
   if (text === '*') return 'anybody';
   const user = USER.exec(text)?.[1];
   if (WHOLE_ACCOUNT.test(text)) return isDeny ? 'anybody' : undefined;
-  if (ROLE.test(text)) return undefined;
+  const role = ROLE.exec(text)?.[1];
+  if (role !== undefined) {
+    needs.roles.add(role);
+    return caller.isRole && role === caller.name ? 'named' : undefined;
+  }
+  // The holder of a session chooses its name. An Allow for one would be open to all, and a Deny has to meet all.
+  const session = SESSION.exec(text);
+  if (session) return isDeny && caller.isRole && session[1] === caller.name ? 'named' : undefined;
   if (user === undefined) {
     throw new PolicyError(
-      `The principal ${text} is unknown: that of a key is ${principalArn('NAME')}`,
+      `The principal ${text} is unknown: that of a key is ${principalArn({ name: 'NAME' })}`,
     );
   }
   needs.keys.add(user);
-  return user === name ? 'named' : undefined;
+  return !caller.isRole && user === caller.name ? 'named' : undefined;
 }

@@ -1,4 +1,4 @@
-import { type Caller, principalArn, type Source } from './caller.ts';
+import { type Caller, callerArn, type Source } from './caller.ts';
 import type { RequestContext } from './condition-keys.ts';
 import type { Condition } from './conditions.ts';
 import type { Statement } from './document.ts';
@@ -46,7 +46,7 @@ export function rightsOf(
     ].filter((each) => each.hasResource(resource, budget));
   try {
     const [key = [], ...sessions] = caller.policies.map((text) =>
-      relevant(KEPT.statements(text, 'identity', caller.name)),
+      relevant(KEPT.statements(text, 'identity', caller)),
     );
     const ofResource = [tablePolicy, streamPolicy].flatMap((policy) =>
       policy ? relevant(statementsFor(caller, policy)) : [],
@@ -58,8 +58,9 @@ export function rightsOf(
 }
 
 /** A key that has taken over the name of another one gets the Denies for that name, but not the Allows. */
-function statementsFor({ name, identity }: Caller, { text, keys }: ResourcePolicy): Policy {
-  const statements = KEPT.statements(text, 'resource', name);
+function statementsFor(caller: Caller, { text, keys }: ResourcePolicy): Policy {
+  const { name, identity } = caller;
+  const statements = KEPT.statements(text, 'resource', caller);
   const isSuccessor = keys?.some((key) => key.name === name && key.id !== identity);
   return isSuccessor
     ? statements.filter(({ isDeny, isByName }) => isDeny || !isByName)
@@ -140,7 +141,7 @@ export function mayAdminister(
 
 /** The message of an AccessDeniedException, in the words of AWS. */
 export function denialMessage(
-  { name }: Caller,
+  caller: Caller,
   action: string,
   resource: string,
   verdict: Exclude<AccessDecision, 'allowed'>,
@@ -154,5 +155,5 @@ export function denialMessage(
     'not-allowed-by-session': `because no session policy allows the ${action} action`,
     'too-costly': 'because it is too much work to apply the policies to this request',
   }[verdict];
-  return `User: ${principalArn(name, account)} is not authorized to perform: ${action} on resource: ${resource} ${reason}`;
+  return `User: ${callerArn(caller, account)} is not authorized to perform: ${action} on resource: ${resource} ${reason}`;
 }

@@ -14,6 +14,7 @@ export const FEATURES = {
   'bulk-puts': [11, 'StartBulkPutItems loads objects into a table that exists'],
   'reports-in-tokens': [11, 'a repeated transaction must ask for the same capacity and metrics'],
   'load-failures': [11, 'an import whose worker dies while it loads has the code of that failure'],
+  tenants: [11, 'keys may be roles, and have a lifetime and limits of capacity units'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -26,6 +26,9 @@ export interface KeptRequest {
   readonly missingTable?: string | undefined;
   /** The name of the key. */
   readonly accessKey?: string | undefined;
+  /** These are users' text. */
+  readonly session?: { readonly name: string; readonly subject?: string | undefined } | undefined;
+  readonly traceId?: string | undefined;
   readonly table?: string | undefined;
   readonly index?: string | undefined;
   /** The id of the table or index, and the encoded partition key. */

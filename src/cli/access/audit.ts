@@ -14,6 +14,7 @@ export interface AuditFlags {
   readonly auditSize?: number;
   readonly auditScope?: AuditScope;
   readonly auditStrict?: boolean;
+  readonly auditKeys?: boolean;
 }
 
 export function addAuditFlags(start: Command): void {
@@ -30,6 +31,7 @@ export function addAuditFlags(start: Command): void {
         'control leaves out writes of items, and all adds reads (default: writes)',
       ).choices(['control', 'writes', 'all']),
     )
+    .option('--audit-keys', 'also record the keys of items')
     .option('--audit-strict', 'refuse operations while their records cannot be written');
 }
 
@@ -39,6 +41,7 @@ export function auditOf({
   auditSize,
   auditScope,
   auditStrict = false,
+  auditKeys,
 }: AuditFlags): ServerOptions['audit'] {
   if (auditLog !== undefined) {
     return {
@@ -46,10 +49,11 @@ export function auditOf({
       budgetBytes: (auditSize ?? 1024) * MIB,
       scope: auditScope ?? 'writes',
       isStrict: auditStrict,
+      hasKeys: auditKeys,
     };
   }
-  if (auditSize || auditScope || auditStrict)
-    fail('--audit-size, --audit-scope and --audit-strict need --audit-log');
+  if (auditSize || auditScope || auditStrict || auditKeys)
+    fail('--audit-keys, --audit-size, --audit-scope and --audit-strict need --audit-log');
   return undefined;
 }
 

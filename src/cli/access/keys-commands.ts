@@ -10,16 +10,31 @@ const POLICY = [
   '--policy <policy>',
   'admin, read-write, read-only, monitor, replicate, or a file with JSON in the language of IAM',
 ] as const;
-const RATE = [
-  '--rate <n>',
-  'requests a second on each node; 0 is no limit',
-  wholeNumber(0, 1_000_000_000),
-] as const;
 const SAME_AS = [
   '--same-as <file>',
   'take the id and secret that --json has printed in another region',
 ] as const;
 const AS_JSON = ['--json', 'print JSON'] as const;
+
+/** Adds the options that `keys create` and `keys update` share. */
+function withSettings(command: CommandWithExample): CommandWithExample {
+  const count = wholeNumber(0, 1_000_000_000);
+  return command
+    .option(
+      '--trust <file>',
+      'trust policy of a role, which says who may assume it (docs/tenants.md)',
+    )
+    .option('--rate <n>', 'requests a second on each node; 0 is no limit', count)
+    .option('--read-units <n>', 'read units a second in the whole cluster; 0 is no limit', count)
+    .option('--write-units <n>', 'write units a second in the whole cluster; 0 is no limit', count)
+    .option('--units-per-tag <key>', 'give these units to each value of this session tag of a role')
+    .option(
+      '--max-session <duration>',
+      'longest session (default: 36h, and 1h for a role)',
+      duration,
+    )
+    .option('--lifetime <duration>', 'how long each secret is valid; 0s is no limit', pause);
+}
 
 /** Adds `flotilla keys`. */
 export function addKeysCommands(program: CommandWithExample): void {
@@ -33,13 +48,12 @@ export function addKeysCommands(program: CommandWithExample): void {
     .argument('<file>', 'a file outside the data directory')
     .option('--add', 'add a key to an existing file, to rotate the master key')
     .action(lazily(async () => (await keys()).writeMasterKey));
-  addConnectionFlags(command.command('create'))
-    .description('create a key, and print its secret this one time')
+  withSettings(addConnectionFlags(command.command('create')))
+    .description('create a role, or a key whose secret is printed this one time')
     .example('flotilla keys create shop --policy read-write')
     .argument(...NAME)
     .requiredOption(...POLICY)
     .option(...SAME_AS)
-    .option(...RATE)
     .option(...AS_JSON)
     .action(lazily(async () => (await keys()).createKey));
   addConnectionFlags(command.command('list'))
@@ -47,12 +61,11 @@ export function addKeysCommands(program: CommandWithExample): void {
     .example('flotilla keys list')
     .option(...AS_JSON)
     .action(lazily(async () => (await keys()).listKeys));
-  addConnectionFlags(command.command('update'))
-    .description('change the policy or the rate of a key')
+  withSettings(addConnectionFlags(command.command('update')))
+    .description('change the policy or the limits of a key or role')
     .example('flotilla keys update shop --rate 500')
     .argument(...NAME)
     .option(...POLICY)
-    .option(...RATE)
     .action(lazily(async () => (await keys()).updateKey));
   addConnectionFlags(command.command('rotate'))
     .description('give a key a new id and secret')
@@ -82,6 +95,10 @@ export function addKeysCommands(program: CommandWithExample): void {
     .description('encrypt all secrets with the newest master key')
     .example('flotilla keys reseal --master-key master.key')
     .action(lazily(async () => (await keys()).resealKeys));
+  addConnectionFlags(command.command('retire'))
+    .description('reseal, and then mark the older keys in the file of --master-key as retired')
+    .example('flotilla keys retire --master-key master.key')
+    .action(lazily(async () => (await keys()).retireMasterKeys));
   command
     .command('session')
     .description(
@@ -94,6 +111,7 @@ export function addKeysCommands(program: CommandWithExample): void {
         .default(duration('1h'), '1h'),
     )
     .option(...POLICY)
-    .option(...AS_JSON)
+    .option('--name <name>', 'name of the session in the audit log')
+    .option('--json', 'print JSON, as for a credential_process')
     .action(lazily(async () => (await keys()).printSession));
 }

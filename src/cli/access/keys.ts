@@ -1,12 +1,21 @@
-import { writeFileSync } from 'node:fs';
-import { NAMED_POLICIES, namedPolicyOf, policyMistake } from '../../api/policy/index.ts';
+import { chownSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import {
+  NAMED_POLICIES,
+  namedPolicyOf,
+  policyMistake,
+  principalArn,
+  trustMistake,
+} from '../../api/policy/index.ts';
 import type { Credentials } from '../../platform/sigv4/index.ts';
 import { appendLineSync, nodeRandom } from '../../platform/system/index.ts';
 import {
+  isProgram,
   type KeyAnswer,
+  type KeyLimits,
   type KeyRequest,
   newMasterKey,
   openSession,
+  SESSION_NAME,
   SESSION_POLICY_BYTES_MAX,
 } from '../../server/auth/index.ts';
 import { tryParseJson } from '../../tools/client/index.ts';
@@ -23,7 +32,14 @@ interface KeyOptions {
   readonly admin: AdminClient;
   readonly json?: boolean;
   readonly policy?: string;
+  readonly trust?: string;
   readonly rate?: number;
+  readonly readUnits?: number;
+  readonly writeUnits?: number;
+  readonly unitsPerTag?: string;
+  /** Milliseconds. */
+  readonly maxSession?: number;
+  readonly lifetime?: number;
   readonly sameAs?: string;
 }
 
@@ -45,28 +61,43 @@ export async function writeMasterKey(
 }
 
 /** `flotilla keys create` */
-export function createKey(
+export async function createKey(
   name: string,
   options: KeyOptions & { readonly policy: string },
 ): Promise<void> {
-  return change(
-    {
-      kind: 'create',
-      name,
-      policy: policyOf(options.policy),
-      rate: options.rate,
-      credentials: sameAs(options),
-    },
-    options,
-  );
+  const settings = {
+    ...settingsOf(options),
+    policy: policyOf(options.policy),
+    credentials: sameAs(options),
+  };
+  await change({ kind: 'create', name, ...settings }, options);
+  if (settings.trust === undefined) return;
+  const roleArn = principalArn({ name, isRole: true });
+  if (options.json) printJson({ roleArn });
+  else print(`export AWS_ROLE_ARN=${roleArn}`);
 }
 
 /** `flotilla keys update` */
 export async function updateKey(name: string, options: KeyOptions): Promise<void> {
-  const { policy, rate } = options;
-  if (policy === undefined && rate === undefined) fail('give --policy, --rate or both');
-  await change({ kind: 'update', name, policy: policy && policyOf(policy), rate }, options);
+  const settings = { ...settingsOf(options), policy: options.policy && policyOf(options.policy) };
+  if (Object.values(settings).every((value) => value === undefined))
+    fail('give --policy, --rate or another setting');
+  await change({ kind: 'update', name, ...settings }, options);
   print(`the key ${name} is changed`);
+}
+
+function settingsOf(options: KeyOptions): KeyLimits & { readonly trust: string | undefined } {
+  const { trust, rate, readUnits, writeUnits, unitsPerTag, maxSession, lifetime } = options;
+  const seconds = (ms: number | undefined) => ms && Math.ceil(ms / 1_000);
+  return {
+    trust: trust === undefined ? undefined : checkedJson(trust, readJsonText(trust), trustMistake),
+    rate,
+    readUnits,
+    writeUnits,
+    unitsPerTag,
+    sessionSeconds: seconds(maxSession),
+    lifetimeSeconds: seconds(lifetime),
+  };
 }
 
 /** `flotilla keys rotate`. `grace` is in milliseconds. */
@@ -98,27 +129,79 @@ export async function resealKeys(options: KeyOptions): Promise<void> {
   print('all secrets are encrypted with the newest master key');
 }
 
+/** `flotilla keys retire`: the file changes only when no secret of the cluster needs its older keys. */
+export async function retireMasterKeys(
+  options: KeyOptions & { readonly masterKey?: string },
+): Promise<void> {
+  const { masterKey: file } = options;
+  if (file === undefined || isProgram(file))
+    fail(
+      'give the file of the master key as --master-key; with a program, run keys reseal, and put retired before its older keys',
+    );
+  const { all, newest } = await readMasterKeys(file);
+  if (all.length === 1) return print(`${file} has only one master key in use, ${newest.id}`);
+  await change({ kind: 'reseal' }, options);
+  // The node that was asked may have other keys in its file than this machine.
+  const { keys = [] } = await options.admin.answerTo<KeyAnswer>(PATH);
+  const other = keys.flatMap(({ ids }) => ids).find(({ masterKey }) => masterKey !== newest.id);
+  if (other)
+    fail(`the cluster uses the master key ${other.masterKey}, which is not the newest in ${file}`);
+  const lines = readText(file)
+    .split('\n')
+    .map((line) => line.trim())
+    .filter((line) => line !== '');
+  const last = lines.findLastIndex((line) => !/^retired/i.test(line));
+  const text = lines
+    .map((line, i) => `${i === last || /^retired/i.test(line) ? '' : 'retired '}${line}\n`)
+    .join('');
+  try {
+    const path = realpathSync(file);
+    const { mode, uid, gid } = statSync(path);
+    writeFileSync(`${path}.new`, text, { mode, flush: true });
+    chownSync(`${path}.new`, uid, gid);
+    renameSync(`${path}.new`, path);
+  } catch (error) {
+    fail(`can not write ${file}: ${(error as Error).message}`);
+  }
+  print(
+    `only the master key ${newest.id} is in use: copy ${file} to every node, and take a new backup`,
+  );
+}
+
 /** `flotilla keys list` */
 export async function listKeys({ admin, json }: KeyOptions): Promise<void> {
   const { keys = [] } = await admin.answerTo<KeyAnswer>(PATH);
-  const rows = keys.flatMap(({ name, policy, rate, ids }) =>
+  const rows = keys.flatMap(({ name, trust, policy, rate, ids, ...limits }) =>
     ids.map(({ accessKeyId, expiresAt, masterKey }) => [
-      name,
+      trust ? `${name} (role)` : name,
       accessKeyId,
       expiresAt ?? 'never',
       namedPolicyOf(policy) ?? 'see --json',
       rate === 0 ? 'any' : `${rate}`,
       masterKey,
+      unitsText(limits),
     ]),
   );
-  const head = ['key', 'id', 'expires', 'policy', 'rate', 'master key'];
+  const head = ['key', 'id', 'expires', 'policy', 'rate', 'master key', 'units'];
   if (json) printJson(keys);
   else printPage(table(head, rows));
 }
 
+function unitsText({ readUnits, writeUnits, unitsPerTag }: KeyLimits): string {
+  const limits = [readUnits && `${readUnits} read`, writeUnits && `${writeUnits} write`].filter(
+    Boolean,
+  );
+  return limits.length === 0
+    ? 'any'
+    : limits.join(', ') + (unitsPerTag ? ` per ${unitsPerTag}` : '');
+}
+
 /** `flotilla keys session`. It needs no cluster. `duration` is in milliseconds. */
 export async function printSession(
-  options: Pick<KeyOptions, 'policy' | 'json'> & { readonly duration: number },
+  options: Pick<KeyOptions, 'policy' | 'json'> & {
+    readonly duration: number;
+    readonly name?: string;
+  },
 ): Promise<void> {
   const key = await credentialsOf(undefined);
   if (!key || key.sessionToken)
@@ -127,10 +210,25 @@ export async function printSession(
   if (Buffer.byteLength(policy ?? '') > SESSION_POLICY_BYTES_MAX) {
     fail(`the policy of a session has at most ${SESSION_POLICY_BYTES_MAX} bytes`);
   }
-  printCredentials(
-    openSession(key, { expiresAt: Date.now() + options.duration, policy }),
-    options.json,
-  );
+  const { name } = options;
+  if (name !== undefined && !SESSION_NAME.test(name))
+    fail('--name must be 2 to 64 letters, digits or _+=,.@-');
+  const expiresAt = Date.now() + options.duration;
+  const session = openSession(key, {
+    expiresAt,
+    policy,
+    claims: name === undefined ? undefined : { name },
+  });
+  if (!options.json) return printCredentials(session);
+  // These further members make the command a `credential_process` of the SDKs.
+  printJson({
+    ...session,
+    Version: 1,
+    AccessKeyId: session.accessKeyId,
+    SecretAccessKey: session.secretAccessKey,
+    SessionToken: session.sessionToken,
+    Expiration: new Date(expiresAt).toISOString(),
+  });
 }
 
 /** What a node that lacks a change may still allow, for the changes that take rights away. */
@@ -176,8 +274,14 @@ function sameAs({ sameAs: file }: KeyOptions): Credentials | undefined {
 
 function policyOf(nameOrFile: string): string {
   const text = NAMED_POLICIES.get(nameOrFile) ?? readJsonText(nameOrFile);
-  const mistake = policyMistake(text);
-  return mistake === undefined
-    ? JSON.stringify(JSON.parse(text))
-    : fail(`${nameOrFile}: ${mistake}`);
+  return checkedJson(nameOrFile, text, policyMistake);
+}
+
+function checkedJson(
+  file: string,
+  text: string,
+  mistakeIn: (text: string) => string | undefined,
+): string {
+  const mistake = mistakeIn(text);
+  return mistake === undefined ? JSON.stringify(JSON.parse(text)) : fail(`${file}: ${mistake}`);
 }

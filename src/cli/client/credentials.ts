@@ -19,6 +19,12 @@ export async function credentialsOf(
 
 export async function readMasterKeys(file: string): Promise<MasterKeys> {
   const auth = await import('../../server/auth/index.ts');
+  if (auth.isProgram(file)) {
+    const keys = await auth.readMasterKeySource(file).catch((error: Error) => error.message);
+    return typeof keys === 'string'
+      ? fail(`the master key ${auth.sourceName(file)} cannot be used: ${keys}`)
+      : keys;
+  }
   const keys = auth.MasterKeys.parse(readText(file));
   return typeof keys === 'string' ? fail(`${file} is no master key: ${keys}`) : keys;
 }

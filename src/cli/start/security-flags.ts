@@ -1,4 +1,7 @@
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
+import { isLoopback } from '../../base/addresses/index.ts';
+import type { Issuer } from '../../server/auth/index.ts';
+import { names } from '../options/arguments.ts';
 
 /** Adds the flags of `flotilla start` that say whom a node serves. */
 export function addSecurityFlags(start: Command): Command {
@@ -14,14 +17,36 @@ export function addSecurityFlags(start: Command): Command {
     )
     .option(
       '--master-key <file>',
-      'key that encrypts the secrets of access keys and backups, the same on each node',
+      'key that encrypts the secrets of access keys and backups, the same on each node; exec:COMMAND reads it from a program',
     )
     .option(
       '--auth-region <name>',
       'the region that signatures must name, besides local (default: any)',
     )
     .option(
+      '--oidc-issuers <list>',
+      'OpenID providers whose tokens may assume roles: URL, or URL=KEYS with the URL or file of its key set (docs/tenants.md)',
+      issuers,
+    )
+    .option(
       '--public-localnodes',
       'with --auth, still list the nodes at /localnodes without a key',
     );
+}
+
+/** Whoever could answer in a provider's place could assume every role that trusts it, so that only loopback may do without TLS. */
+function issuers(text: string): Issuer[] {
+  const isSafe = (address: string) => {
+    const { protocol, hostname = '' } = URL.parse(address) ?? {};
+    const isLocal = hostname === 'localhost' || isLoopback(hostname.replace(/^\[|\]$/g, ''));
+    return protocol === 'https:' || (protocol === 'http:' && isLocal);
+  };
+  return names(text).map((entry) => {
+    const [, url = '', keys] = /^([^=]*)(?:=(.+))?$/.exec(entry) ?? [];
+    if (!isSafe(url) || (keys?.includes('://') && !isSafe(keys)))
+      throw new InvalidArgumentError(
+        'Each URL must begin with https://, unless it is on loopback.',
+      );
+    return { url, keys };
+  });
 }

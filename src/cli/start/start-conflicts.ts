@@ -20,6 +20,7 @@ export function idleFlagOf(
     ],
     // A node with a master key also checks signatures if only its cluster requires them.
     ['authRegion', !auth && masterKey === undefined, 'needs --auth'],
+    ['oidcIssuers', !auth && masterKey === undefined, 'needs --auth'],
     ['publicLocalnodes', !auth && masterKey === undefined, 'needs --auth'],
     ['archiveInterval', backupStore === undefined, 'needs --backup-store'],
     ['s3Endpoint', withoutS3, s3],

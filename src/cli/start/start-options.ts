@@ -38,6 +38,7 @@ export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags, Partial<
   readonly masterKey?: string;
   readonly encryptBackups?: boolean;
   readonly authRegion?: string;
+  readonly oidcIssuers?: ServerOptions['issuers'];
   readonly peers?: string;
   readonly peer: string;
   readonly initialCluster?: readonly { readonly name: string; readonly address: string }[];
@@ -96,6 +97,7 @@ export function settingsOf(options: StartOptions): NodeSettings {
     publicLocalnodes: options.publicLocalnodes,
     masterKey: options.masterKey,
     authRegion: options.authRegion,
+    issuers: options.oidcIssuers,
     arnScope: checkedArnScope(options),
     peers: peersOf(options),
     peersFile: options.peers,

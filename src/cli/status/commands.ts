@@ -6,6 +6,7 @@ import { addDoctor } from './doctor.ts';
 import { events } from './events.ts';
 import { addRequests } from './requests.ts';
 import { status } from './status.ts';
+import { addUsage } from './usage.ts';
 
 const ID_MAX = 0xffff_ffff;
 
@@ -42,5 +43,6 @@ export function addStatusCommands(program: CommandWithExample, version: string):
     .action(events);
 
   addRequests(program);
+  addUsage(program);
   addDoctor(program, version);
 }

@@ -63,8 +63,9 @@ async function requests(id: string | undefined, options: RequestsOptions): Promi
 }
 
 function rowOf(request: ClusterRequest): string[] {
-  const { at, operation, accessKey = '', key, outcome, ms, id } = request;
-  const who = [new Date(at).toISOString(), operation, placeOf(request), accessKey];
+  const { at, operation, accessKey = '', session, key, outcome, ms, id } = request;
+  const caller = session ? clipped(`${accessKey}/${session.name}`) : accessKey;
+  const who = [new Date(at).toISOString(), operation, placeOf(request), caller];
   return [...who, clipped(keyText(key)), outcome, `${ms}`, causeOf(request), id];
 }
 
@@ -73,11 +74,14 @@ function placeOf({ missingTable = '', table: name = missingTable, index }: Clust
 }
 
 function explanation(request: ClusterRequest): string {
-  const { operation, node, at, accessKey, key, waits } = request;
+  const { operation, node, at, accessKey, session, traceId, key, waits } = request;
   const facts = [
     `${operation || 'An unread request'} was answered by node ${node} at ${new Date(at).toISOString()}.`,
     placeOf(request) && `Table: ${placeOf(request)}`,
     accessKey && `Access key: ${accessKey}`,
+    session && `Session: ${session.name}`,
+    session?.subject && `Subject: ${session.subject}`,
+    traceId && `Trace: ${traceId}`,
     key && `Partition key: ${keyText(key)}`,
     verdictOf(request),
   ];

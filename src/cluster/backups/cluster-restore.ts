@@ -144,7 +144,7 @@ export class ClusterRestore {
         continue;
       }
       restored.push(name);
-      if (key.secrets.every(({ expiresAt }) => expiresAt !== undefined))
+      if (key.secrets[0]?.expiresAt !== saved.secrets[0]?.expiresAt)
         notes.push(
           `the key ${name} was rotated later, and its old secret ends as it did then: give it a new one with flotilla keys rotate`,
         );

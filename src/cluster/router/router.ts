@@ -1,3 +1,5 @@
+import { hash32, utf8 } from '../../base/bytes/index.ts';
+import { supports } from '../../base/levels/index.ts';
 import type { IndexReadCounts, Monitor } from '../../base/monitor/index.ts';
 import { isDraining, lookupOf, type Table, type TableId } from '../../state/controller/index.ts';
 import type {
@@ -35,6 +37,7 @@ import type {
   ReadTogetherOutcome,
   TransactionIdentity,
   TransactionOutcome,
+  UnitHolder,
   Waiter,
 } from './types.ts';
 import { VectorSearches } from './vectors/vector-searches.ts';
@@ -210,15 +213,15 @@ export class Router implements Database {
   }
 
   async takeUnits(
-    { id }: Pick<Table, 'id'>,
+    holder: UnitHolder,
     use: 'read' | 'write',
     rate: number,
     wanted: number,
   ): Promise<number> {
-    const [first] = this.#client.routing.routes(id);
-    if (!first) return wanted;
-    const { group } = first.shard;
-    const request = { kind: 'take-units', group, table: id, use, rate, wanted } as const;
+    const group = this.#meteringGroup(holder);
+    if (group === undefined) return wanted;
+    const of = 'id' in holder ? { table: holder.id } : { table: 0, caller: holder };
+    const request = { kind: 'take-units', group, use, rate, wanted, ...of } as const;
     const attempts = this.#client.begin();
     // The second attempt is for the leader that the first one may have named.
     for (let attempt = 1; attempt <= 2; attempt++) {
@@ -229,6 +232,20 @@ export class Router implements Database {
       this.#client.leaders.learn(group, reply, attempts);
     }
     return wanted;
+  }
+
+  /** The group whose leader counts the units. Accounts are spread over all groups. */
+  #meteringGroup(holder: UnitHolder): number | undefined {
+    const { routing } = this.#client;
+    if ('id' in holder) return routing.routes(holder.id)[0]?.shard.group;
+    const { groups, level } = routing.map;
+    if (!supports(level, 'tenants')) return undefined;
+    const first = hash32(utf8(holder.account), 0);
+    for (let i = 0; i < groups.length; i++) {
+      const group = groups[(first + i) % groups.length];
+      if (group?.joined) return group.id;
+    }
+    return undefined;
   }
 
   async #findInFreshMap(name: string): Promise<Table | Failure> {

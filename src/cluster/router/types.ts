@@ -389,13 +389,16 @@ export interface Database {
   readTogether(items: readonly ItemAddress[], waiter?: Waiter): Promise<ReadTogetherOutcome>;
 
   /**
-   * Takes capacity units of a table or global index, which gets `rate` of them a second in the whole cluster. Resolves with the
-   * number granted, which is all that were requested if the cluster does not count them now.
+   * Takes capacity units of a table, a global index or a caller's account, which gets `rate` of them a second in the whole cluster. Resolves
+   * with the number granted, which is all that were requested if the cluster does not count them now.
    */
   takeUnits(
-    table: Pick<Table, 'id'>,
+    holder: UnitHolder,
     use: 'read' | 'write',
     rate: number,
     wanted: number,
   ): Promise<number>;
 }
+
+/** An account first pays what it `owed`, the units that it has used beyond those that it had taken. */
+export type UnitHolder = Pick<Table, 'id'> | { readonly account: string; readonly owed: number };

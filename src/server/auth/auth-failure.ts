@@ -27,6 +27,10 @@ export const EXPIRED = new AuthFailure(
   'ExpiredTokenException',
   'The security token included in the request is expired',
 );
+export const TOO_LONG = new AuthFailure(
+  'UnrecognizedClientException',
+  'The session would last longer than its access key allows: make a shorter one, or raise --max-session of the key.',
+);
 export const MISMATCH = invalid(
   'The request signature we calculated does not match the signature you provided. Check your AWS Secret Access Key and signing method.',
 );

@@ -10,7 +10,15 @@ import {
   type SignedRequest,
   SigningKey,
 } from '../../platform/sigv4/index.ts';
-import { AuthFailure, EXPIRED, invalid, MISMATCH, UNDECIDED, UNKNOWN_KEY } from './auth-failure.ts';
+import {
+  AuthFailure,
+  EXPIRED,
+  invalid,
+  MISMATCH,
+  TOO_LONG,
+  UNDECIDED,
+  UNKNOWN_KEY,
+} from './auth-failure.ts';
 import { type Claim, readSigned, signedTimeIn } from './claim.ts';
 import type { Identity, KeyRing } from './key-ring.ts';
 import type { MapCheck } from './map-check.ts';
@@ -96,6 +104,13 @@ export class Authenticator {
         now,
       );
     });
+  }
+
+  /** See {@link KeyRing.issuer}. The keys are confirmed first, so that a revoked role gives no session and a new one is known. */
+  async issuer(of: Parameters<KeyRing['issuer']>[0]): Promise<ReturnType<KeyRing['issuer']>> {
+    const isNewest = await this.#map.check();
+    this.#updateKeys();
+    return this.#ring.issuer(of) ?? (isNewest ? undefined : UNDECIDED);
   }
 
   async #withNewMap(check: (now: number) => AuthOutcome): Promise<AuthOutcome> {
@@ -222,5 +237,6 @@ function claimRefusal(
 function verdictOn(identity: Identity | AuthFailure, isProven: boolean, now: number): AuthOutcome {
   if (identity instanceof AuthFailure) return identity;
   if (!isProven) return MISMATCH;
+  if (now < (identity.validFrom ?? 0)) return TOO_LONG;
   return now < identity.expiresAt ? identity.caller : EXPIRED;
 }

@@ -13,10 +13,18 @@
 export { AuthFailure } from './auth-failure.ts';
 export { Authenticator, type AuthOutcome } from './authenticator.ts';
 export { type KeyAnswer, type KeyCommandContext, KeyCommands } from './key-commands.ts';
-export { type KeyRequest, readKeyRequest } from './key-request.ts';
+export { type KeyLimits, type KeyRequest, readKeyRequest } from './key-request.ts';
 export { KeyRequirement } from './key-requirement.ts';
 export { KeyRing } from './key-ring.ts';
 export { localAuthenticator } from './local-keys.ts';
 export { MapCheck } from './map-check.ts';
+export { isProgram, readMasterKeySource, sourceName } from './master-key-source.ts';
 export { MasterKeys, newMasterKey } from './master-keys.ts';
-export { openSession, SESSION_POLICY_BYTES_MAX } from './session.ts';
+export { openSession, SESSION_NAME, SESSION_POLICY_BYTES_MAX } from './session.ts';
+export { isSessionAction, readSessionRequest, type SessionRequest } from './session-request.ts';
+export { StsError } from './sts-error.ts';
+export { type IssuedSession, TokenService } from './token-service.ts';
+export type { Issuer } from './web-tokens.ts';
+
+/** Only a node with `--oidc-issuers` loads the library for tokens. */
+export const loadWebTokens = () => import('./web-tokens.ts');

@@ -4,6 +4,7 @@ import {
   DEFAULT_ARN_SCOPE,
   storedPolicy,
 } from '../../api/policy/index.ts';
+import { supports } from '../../base/levels/index.ts';
 import { type Backups, isBackupFailure, recordEnded } from '../../cluster/backups/index.ts';
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import {
@@ -22,7 +23,7 @@ import {
   REVOKED,
   type SealedSecret,
 } from '../../state/controller/index.ts';
-import type { KeyRequest } from './key-request.ts';
+import type { KeyLimits, KeyRequest } from './key-request.ts';
 import { type MasterKey, type MasterKeys, randomBytes, SECRET_BYTES } from './master-keys.ts';
 
 const SECRETS_MAX = 4;
@@ -48,7 +49,7 @@ export interface KeyAnswer {
 }
 
 /** A key without its secrets. Times are in the form of ISO 8601. */
-export interface ListedKey {
+export interface ListedKey extends KeyLimits, Pick<KeySettings, 'trust'> {
   readonly name: string;
   readonly policy: string;
   readonly rate: number;
@@ -141,12 +142,9 @@ export class KeyCommands {
     if (request.kind === 'reseal') return this.#reseal(keys);
     const { name } = request;
     if (request.kind === 'create') {
-      const [policy, { rate }] = [storedPolicy(request.policy), request];
-      return this.#putWithNewSecret(
-        { name, policy, rate: rate || undefined, secrets: [] },
-        keys,
-        request.credentials,
-      );
+      const empty = { name, policy: '', rate: undefined, secrets: [], rotatedAt: 0 };
+      const key = withSettings(empty, request);
+      return obstacleTo(key, map) ?? this.#putWithNewSecret(key, keys, request.credentials);
     }
     const old = keys.find((key) => key.name === name);
     // A revocation is repeated until all nodes and the store have confirmed it.
@@ -154,11 +152,15 @@ export class KeyCommands {
     if (!old) return refused(`there is no key ${name}`);
     switch (request.kind) {
       case 'update': {
-        const { policy = old.policy, rate = old.rate } = request;
-        return this.#put(
-          { ...old, policy: storedPolicy(policy), rate: rate || undefined },
-          old.revision,
-        );
+        if (request.trust !== undefined && old.trust === undefined)
+          return refused(
+            `${name} is a key, whose secret is known: create a role under another name`,
+          );
+        const key = withinLifetime(withSettings(old, request));
+        const { expiresAt = Infinity } = key.secrets[0] ?? {};
+        if (request.lifetimeSeconds && expiresAt <= this.#client.timeOfDay())
+          return refused(`the secret of ${name} is older than this lifetime: rotate the key first`);
+        return obstacleTo(key, map) ?? this.#put(key, old.revision);
       }
       case 'rotate': {
         const secrets = inGrace(old.secrets, this.#client.timeOfDay(), request.graceSeconds);
@@ -182,6 +184,7 @@ export class KeyCommands {
   ): Promise<KeyAnswer> {
     const master = masterInUse(this.#masters(), keys);
     if (!master) return OTHER_MASTER;
+    if (key.trust && given) return refused('nobody may know the secret of a role');
     const { random } = this.#client;
     const holder = keys.find(({ secrets }) =>
       secrets.some(({ keyId }) => keyId === given?.accessKeyId),
@@ -193,10 +196,10 @@ export class KeyCommands {
     };
     const secrets = [master.seal(credentials, random), ...key.secrets];
     const answer = await this.#put(
-      { ...key, secrets, rotatedAt: this.#client.timeOfDay() },
+      withinLifetime({ ...key, secrets, rotatedAt: this.#client.timeOfDay() }),
       replaces,
     );
-    return answer.outcome === 'done' ? { ...answer, credentials } : answer;
+    return answer.outcome === 'done' && !key.trust ? { ...answer, credentials } : answer;
   }
 
   /** If this ends early, it can be run again. */
@@ -205,6 +208,13 @@ export class KeyCommands {
     const { newest } = masters;
     if (masters.all.length === 1)
       return refused('this node has only one master key: add the new one to its file');
+    const lacking = (await this.#surroundings.nodes())
+      .filter(({ vitals }) => !vitals?.access?.masterKeys.includes(newest.id))
+      .map(({ name }) => name);
+    if (lacking.length > 0)
+      return refused(
+        `these nodes do not respond, or lack the master key ${newest.id}: ${lacking.join(', ')}`,
+      );
     const isOld = ({ secrets }: AccessKey) => secrets.some(({ master }) => master !== newest.id);
     for (const key of keys.filter(isOld)) {
       const secrets: SealedSecret[] = [];
@@ -239,6 +249,46 @@ export class KeyCommands {
   }
 }
 
+function withSettings(
+  key: KeySettings,
+  request: Extract<KeyRequest, { kind: 'create' | 'update' }>,
+): KeySettings {
+  const { kind: _, name: __, credentials: ___, ...given } = { credentials: undefined, ...request };
+  const changes = Object.entries(given).flatMap(([setting, value]) =>
+    value === undefined ? [] : [[setting, value || undefined]],
+  );
+  return {
+    ...key,
+    ...Object.fromEntries(changes),
+    policy: storedPolicy(request.policy ?? key.policy),
+  };
+}
+
+/** A longer lifetime counts from the next rotation on, since the backup store may have recorded the earlier end. */
+function withinLifetime(key: KeySettings): KeySettings {
+  if (key.lifetimeSeconds === undefined) return key;
+  const end = Math.floor(key.rotatedAt + 1_000 * key.lifetimeSeconds);
+  const secrets = key.secrets.map((secret) => ({
+    ...secret,
+    expiresAt: Math.min(end, secret.expiresAt ?? end),
+  }));
+  return { ...key, secrets };
+}
+
+function obstacleTo(key: KeySettings, { level }: ClusterMap): KeyAnswer | undefined {
+  const { trust, sessionSeconds, lifetimeSeconds, readUnits, writeUnits, unitsPerTag } = key;
+  if (unitsPerTag && !(trust && (readUnits ?? writeUnits)))
+    return refused('units for each value of a tag need a role with a limit of read or write units');
+  if (
+    supports(level, 'tenants') ||
+    !(trust ?? sessionSeconds ?? lifetimeSeconds ?? readUnits ?? writeUnits)
+  )
+    return undefined;
+  return refused(
+    'these settings work only when all nodes are upgraded, and run without --max-level',
+  );
+}
+
 function revokedIn({ endedSecrets = [] }: ClusterMap, name: string): EndedSecret[] {
   return endedSecrets.filter((secret) => secret.name === name && secret.expiresAt === REVOKED);
 }
@@ -266,13 +316,14 @@ function masterInUse(
   return used.size === 0 ? oldest : all.findLast(({ id }) => used.has(id));
 }
 
-function listed({ name, policy, rate = 0, rotatedAt, secrets }: AccessKey): ListedKey {
+function listed(key: AccessKey): ListedKey {
+  const { id: _, revision: __, rate = 0, rotatedAt, secrets, ...settings } = key;
   const ids = secrets.map(({ keyId, master, expiresAt }) => ({
     accessKeyId: keyId,
     masterKey: master,
     expiresAt: expiresAt === undefined ? null : new Date(expiresAt).toISOString(),
   }));
-  return { name, policy, rate, rotatedAt: new Date(rotatedAt).toISOString(), ids };
+  return { ...settings, rate, rotatedAt: new Date(rotatedAt).toISOString(), ids };
 }
 
 function refused(reason: string): KeyAnswer {

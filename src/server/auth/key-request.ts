@@ -1,4 +1,4 @@
-import { policyMistake, ROOT } from '../../api/policy/index.ts';
+import { policyMistake, ROOT, trustMistake } from '../../api/policy/index.ts';
 import { MalformedError } from '../../base/bytes/index.ts';
 import {
   checked,
@@ -12,23 +12,32 @@ import {
   text,
 } from '../../base/schema/index.ts';
 import type { Credentials } from '../../platform/sigv4/index.ts';
+import type { KeySettings } from '../../state/controller/index.ts';
 
-/** A request of an operator about access keys. `rate` is in requests a second on each node, and 0 means unlimited. */
+/** The settings that `create` and `update` share. See `KeySettings`. 0 and an empty text remove a setting. */
+export type KeyLimits = Partial<
+  Pick<
+    KeySettings,
+    'rate' | 'sessionSeconds' | 'lifetimeSeconds' | 'readUnits' | 'writeUnits' | 'unitsPerTag'
+  >
+>;
+
+/** A request of an operator about access keys. With `trust`, `create` makes a role. */
 export type KeyRequest =
-  | {
+  | (KeyLimits & {
       readonly kind: 'create';
       readonly name: string;
       readonly policy: string;
+      readonly trust?: string | undefined;
       /** The credentials of a key of another region. By default, new ones are made. */
       readonly credentials?: Credentials | undefined;
-      readonly rate?: number | undefined;
-    }
-  | {
+    })
+  | (KeyLimits & {
       readonly kind: 'update';
       readonly name: string;
       readonly policy?: string | undefined;
-      readonly rate?: number | undefined;
-    }
+      readonly trust?: string | undefined;
+    })
   /** The key gets a new secret. The one before stays valid for `graceSeconds`. */
   | {
       readonly kind: 'rotate';
@@ -48,12 +57,16 @@ const name: Shape<string> = (value) => {
   return checked(value, text(/^[\w+=,.@-]{1,64}$/), message);
 };
 
-const policy: Shape<string> = (value) => {
-  const json = checked(value, string, 'policy: it must be a string with JSON');
-  const mistake = policyMistake(json);
-  if (mistake !== undefined) throw new MalformedError(`policy: ${mistake}`);
-  return json;
-};
+function policyShape(mistakeIn: (json: string) => string | undefined): Shape<string> {
+  return (value, place) => {
+    const json = checked(value, string, `${place}: it must be a string with JSON`);
+    const mistake = mistakeIn(json);
+    if (mistake !== undefined) throw new MalformedError(`${place}: ${mistake}`);
+    return json;
+  };
+}
+
+const policy = policyShape(policyMistake);
 
 const count: Shape<number> = (value, place) => integer(0, 1_000_000_000)(value, `${place}: it`);
 
@@ -67,9 +80,21 @@ const credentials: Shape<Credentials> = (value) =>
     'credentials: they must be as flotilla keys create --json has printed them',
   );
 
+const SETTINGS = {
+  trust: optional(policyShape(trustMistake)),
+  rate: optional(count),
+  sessionSeconds: optional(count),
+  lifetimeSeconds: optional(count),
+  readUnits: optional(count),
+  writeUnits: optional(count),
+  unitsPerTag: optional((value) =>
+    checked(value, text(/^.{0,128}$/), 'unitsPerTag: it must be the key of a tag'),
+  ),
+};
+
 const MEMBERS = new Map<unknown, Readonly<Record<string, Shape<unknown>>>>([
-  ['create', { name, policy, rate: optional(count), credentials: optional(credentials) }],
-  ['update', { name, policy: optional(policy), rate: optional(count) }],
+  ['create', { name, policy, ...SETTINGS, credentials: optional(credentials) }],
+  ['update', { name, policy: optional(policy), ...SETTINGS }],
   ['rotate', { name, graceSeconds: count, credentials: optional(credentials) }],
   ['revoke', { name }],
   ['reseal', {}],

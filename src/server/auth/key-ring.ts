@@ -2,7 +2,7 @@ import { type Caller, ROOT } from '../../api/policy/index.ts';
 import { type AccessKey, mastersInUse, type SealedSecret } from '../../state/controller/index.ts';
 import { AuthFailure, lacksMaster, UNKNOWN_KEY } from './auth-failure.ts';
 import type { MasterKeys } from './master-keys.ts';
-import { readSession } from './session.ts';
+import { readSession, SESSION_SECONDS, type SessionClaims } from './session.ts';
 
 const EVERYTHING =
   '{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}';
@@ -13,7 +13,19 @@ export interface Identity {
   readonly secret: string;
   /** Milliseconds since the epoch. */
   readonly expiresAt: number;
+  /** A session that would last longer than its key allows is not valid before this time. */
+  readonly validFrom?: number;
+  /** Undefined for `root`. */
+  readonly key?: AccessKey | undefined;
 }
+
+/** The longest duration of the sessions of a key, of a role, or of `root`. */
+export function sessionSecondsMax(key: AccessKey | undefined): number {
+  return key?.sessionSeconds ?? SESSION_SECONDS[key?.trust ? 'role' : 'key'];
+}
+
+/** `keys session` dates a session by the clock of its own machine, which may be as wrong as that of a signature. */
+const SKEW_MS = 15 * 60_000;
 
 interface KeySources {
   keys(): readonly AccessKey[] | undefined;
@@ -56,15 +68,41 @@ export class KeyRing {
   /** The identity of a key, or that of one of its sessions. It may have expired. */
   find(keyId: string, token?: string): Identity | AuthFailure {
     const identity = this.#opened.get(keyId) ?? this.#open(keyId);
-    if (token === undefined || identity instanceof AuthFailure) return identity;
+    if (identity instanceof AuthFailure) return identity;
+    const { caller, key } = identity;
+    if (token === undefined) return caller.isRole ? UNKNOWN_KEY : identity;
     const session = readSession(token, identity.secret);
     if (!session) return UNKNOWN_KEY;
-    const { caller } = identity;
+    // The end of the token is a MAC, which tells sessions apart and reveals nothing.
+    const { name = token.slice(-12), ...claims } = session.claims ?? {};
+    const { subject, tags }: Omit<SessionClaims, 'name'> = caller.isRole ? claims : {};
+    const tenant = tags?.find((tag) => tag.key.toLowerCase() === key?.unitsPerTag?.toLowerCase());
+    const { units } = caller;
     return {
-      caller: { ...caller, policies: caller.policies.concat(session.policy ?? []) },
+      caller: {
+        ...caller,
+        policies: caller.policies.concat(session.policy ?? []),
+        tags,
+        units: units && tenant ? { ...units, account: `${units.account} ${tenant.value}` } : units,
+        session: { name, subject },
+      },
       secret: session.secret,
       expiresAt: Math.min(session.expiresAt, identity.expiresAt),
+      validFrom: session.expiresAt - 1_000 * sessionSecondsMax(key) - SKEW_MS,
     };
+  }
+
+  /** The identity whose secret signs new sessions of this key or role. Undefined if there is none of that id or name. */
+  issuer(
+    of: { readonly keyId: string } | { readonly role: string },
+  ): Identity | AuthFailure | undefined {
+    const keyId =
+      'keyId' in of
+        ? of.keyId
+        : this.#keys?.find(({ name, trust }) => trust && name === of.role)?.secrets[0]?.keyId;
+    const found =
+      keyId === undefined ? UNKNOWN_KEY : (this.#opened.get(keyId) ?? this.#open(keyId));
+    return found === UNKNOWN_KEY ? undefined : found;
   }
 
   /**
@@ -79,7 +117,8 @@ export class KeyRing {
   #open(keyId: string): Identity | AuthFailure {
     const found = this.#sealed.get(keyId);
     if (!found) return UNKNOWN_KEY;
-    const [{ id, name, policy, rate }, sealed] = found;
+    const [key, sealed] = found;
+    const { id, name, policy, rate, readUnits: read, writeUnits: write } = key;
     const { expiresAt = Number.POSITIVE_INFINITY, master } = sealed;
     const secret = this.#masters?.open(sealed);
     if (secret === undefined) {
@@ -87,8 +126,11 @@ export class KeyRing {
         `the key ${name} needs the master key ${master}, which the file of --master-key lacks`,
       );
     }
-    const caller = { name, identity: id, keyId, policies: [policy], rate };
-    const identity = secret === undefined ? lacksMaster(master) : { caller, secret, expiresAt };
+    const units = (read ?? write) ? { account: name, read, write } : undefined;
+    const isRole = key.trust !== undefined;
+    const caller = { name, isRole, identity: id, keyId, policies: [policy], rate, units };
+    const identity =
+      secret === undefined ? lacksMaster(master) : { caller, secret, expiresAt, key };
     this.#opened.set(keyId, identity);
     return identity;
   }

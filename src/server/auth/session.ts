@@ -1,4 +1,5 @@
 import { createHmac } from 'node:crypto';
+import type { Tags } from '../../api/policy/index.ts';
 import { type Credentials, isSame } from '../../platform/sigv4/index.ts';
 
 // A session is stored nowhere. Its token has its terms and their MAC, and its secret is another MAC of them. Both are made with the secret of
@@ -7,18 +8,34 @@ import { type Credentials, isSame } from '../../platform/sigv4/index.ts';
 /** The token has to fit into the headers of a request. */
 export const SESSION_POLICY_BYTES_MAX = 4_096;
 
+/** The longest session of a key and of a role, unless it has a setting of its own. These are the defaults of AWS. */
+export const SESSION_SECONDS = { key: 36 * 3_600, role: 3_600 };
+
+/** What a session says about its holder. Anybody who has the secret of a key can write these, so that only those of a role are evidence. */
+export interface SessionClaims {
+  readonly name: string;
+  readonly subject?: string | undefined;
+  readonly tags?: Tags | undefined;
+}
+
 export interface SessionTerms {
   /** Milliseconds since the epoch. */
   readonly expiresAt: number;
   /** A request must be allowed by this policy as well as by that of the key. */
   readonly policy: string | undefined;
+  readonly claims?: SessionClaims | undefined;
 }
 
 export function openSession(
   { accessKeyId, secretAccessKey }: Credentials,
-  { expiresAt, policy = '' }: SessionTerms,
+  { expiresAt, policy = '', claims }: SessionTerms,
 ): Credentials {
-  const terms = `1.${expiresAt}.${Buffer.from(policy).toString('base64url')}`;
+  const texts = claims ? [policy, JSON.stringify(claims)] : [policy];
+  const terms = [
+    1,
+    expiresAt,
+    ...texts.map((text) => Buffer.from(text).toString('base64url')),
+  ].join('.');
   return {
     accessKeyId,
     secretAccessKey: mac(secretAccessKey, 'secret', terms),
@@ -31,14 +48,28 @@ export function readSession(
   token: string,
   keySecret: string,
 ): (SessionTerms & { readonly secret: string }) | undefined {
-  const [, terms = '', expiresAt, policy, sent = ''] =
-    /^(1\.(\d{1,15})\.([\w-]*))\.([\w-]+)$/.exec(token) ?? [];
+  const [, terms = '', expiresAt, policy, claims, sent = ''] =
+    /^(1\.(\d{1,15})\.([\w-]*)(?:\.([\w-]+))?)\.([\w-]+)$/.exec(token) ?? [];
   if (!isSame(mac(keySecret, 'token', terms), sent)) return undefined;
   return {
     expiresAt: Number(expiresAt),
     policy: policy ? Buffer.from(policy, 'base64url').toString() : undefined,
+    claims: claims ? claimsIn(Buffer.from(claims, 'base64url').toString()) : undefined,
     secret: mac(keySecret, 'secret', terms),
   };
+}
+
+/** The form of STS for the name of a session. */
+export const SESSION_NAME = /^[\w+=,.@-]{2,64}$/;
+
+/** The holder of a key may have signed any text. */
+function claimsIn(text: string): SessionClaims | undefined {
+  try {
+    const claims: SessionClaims = JSON.parse(text);
+    return typeof claims.name === 'string' && SESSION_NAME.test(claims.name) ? claims : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 function mac(secret: string, purpose: 'token' | 'secret', terms: string): string {

@@ -44,6 +44,7 @@ const LEFT_OUT = [
   'secrets, and everything in a URL but its origin',
   'the keys and values of items, the segments of hot keys, and all but the first digits of hashes',
   'the texts of errors, which may quote keys: the logs and `flotilla status --json` have them',
+  'the usage of callers, whose tags may be keys',
   'the comparison of indexes, whose findings name keys',
 ];
 
@@ -63,7 +64,11 @@ export function bundleOf(parts: BundleParts): Bundle {
         : [noMapFinding(status)]),
     status,
     events: events && redactedEvents(events),
-    nodes: fetched(parts.profiles)?.nodes,
+    nodes: fetched(parts.profiles)?.nodes.map((node) =>
+      node.state === 'up'
+        ? { ...node, metrics: node.metrics.filter((line) => !line.startsWith('flotilla_caller_')) }
+        : node,
+    ),
     history: fetched(parts.history),
   };
 }

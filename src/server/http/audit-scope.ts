@@ -9,6 +9,8 @@ export interface Audit {
   readonly scope: AuditScope;
   /** Whether operations that need a record are refused while the log is behind. */
   readonly isStrict: boolean;
+  /** Whether records have the keys of items. */
+  readonly hasKeys?: boolean | undefined;
 }
 
 export const AUDIT_BEHIND = errorReply(

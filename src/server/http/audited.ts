@@ -1,3 +1,4 @@
+import { traceIdOf } from '../../api/admission/index.ts';
 import { type ErrorName, isChanging, operationOf } from '../../api/dynamodb/index.ts';
 import { REPLICATE } from '../../api/policy/index.ts';
 import type { Random } from '../../base/ports/index.ts';
@@ -51,6 +52,7 @@ export function audited(
         if (
           !isRefused &&
           !administration &&
+          !reply.signIn &&
           !(isOfRegion && reply.trail) &&
           !(isInScope && (scope === 'all' || !onlyReads(reply)))
         ) {
@@ -60,7 +62,12 @@ export function audited(
         const requestId = nextId();
         const hadNoEffect = reply.status >= 400 && reply.status < 500;
         log.record(
-          recordOf(request, reply, isOfRegion ? REPLICATE : (administration ?? name), requestId),
+          recordOf(
+            request,
+            reply,
+            isOfRegion ? REPLICATE : (administration ?? reply.signIn?.action ?? name),
+            requestId,
+          ),
           hadNoEffect,
         );
         responder.respond({ requestId, ...reply });
@@ -95,12 +102,20 @@ function recordOf(request: HttpRequest, reply: HttpReply, action: string, reques
     requestId,
     caller: caller?.name,
     keyId: caller?.keyId ?? KEY_ID.exec(request.header('authorization') ?? request.query)?.[1],
+    session: caller?.session?.name,
+    subject: caller?.session?.subject,
+    traceId: traceIdOf(request),
     source: source.address,
     tls: source.isSecure,
     action,
     resources:
-      trail && Array.from(trail.resources, ([arn, actions]) => ({ arn, actions: [...actions] })),
-    command: reply.command,
+      trail &&
+      Array.from(trail.resources, ([arn, actions]) => ({
+        arn,
+        actions: [...actions],
+        keys: trail.keys?.get(arn),
+      })),
+    command: reply.command ?? (reply.signIn && { ...reply.signIn, action: undefined }),
     status,
     result: reply.error ?? (status < 400 ? 'ok' : 'failed'),
     denied: trail?.denials || undefined,

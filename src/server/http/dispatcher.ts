@@ -104,7 +104,9 @@ export function dispatcher(options: DispatcherOptions): RequestHandler {
       if (reply instanceof Promise) {
         reply.then(
           (found) => {
-            counters.answered(found, performance.now() - beganAt);
+            const now = performance.now();
+            counters.answered(found, now - beganAt);
+            if (request.caller) counters.callers.answered(request.caller, found, now);
             to.respond(found);
           },
           (error: unknown) => to.respond(failed(error, options)),

@@ -1,5 +1,10 @@
 import { mayAdminister } from '../../api/policy/index.ts';
-import { type Authenticator, AuthFailure, type AuthOutcome } from '../auth/index.ts';
+import {
+  type Authenticator,
+  AuthFailure,
+  type AuthOutcome,
+  type TokenService,
+} from '../auth/index.ts';
 import { errorReply } from './replies.ts';
 import type { HttpReply, HttpRequest } from './request.ts';
 
@@ -20,6 +25,8 @@ export type Access =
 export interface Authentication {
   /** Undefined if the node has no master key. If keys are required, it then serves nobody. */
   readonly authenticator: Authenticator | undefined;
+  /** Undefined if the node has no master key. */
+  readonly tokens?: TokenService | undefined;
   /** False while the node serves everybody. It may change at any time (A12). */
   readonly isRequired: boolean;
   /** Chooses the requests that are checked although no key is required. Only a local cluster with keys has it. */

@@ -72,6 +72,8 @@ export interface HttpReply {
   /** For the audit log: what a client or an administrator has asked for. Neither has a secret. */
   readonly trail?: AuditTrail | undefined;
   readonly command?: object;
+  /** For the audit log: the session that was asked of STS. */
+  readonly signIn?: { readonly action: string };
   /** The id under which the audit log or `flotilla requests` has the request. */
   readonly requestId?: string;
 }

@@ -1,16 +1,25 @@
-// GetCallerIdentity of AWS STS, in its query protocol. Tools that have one endpoint for all services call it before anything else.
+// The part of AWS STS that says who a caller is and gives out sessions, in its query protocol.
 
-import { type Caller, DEFAULT_ARN_SCOPE, principalArn, ROOT } from '../../api/policy/index.ts';
+import { type Caller, callerArn, DEFAULT_ARN_SCOPE, ROOT } from '../../api/policy/index.ts';
 import { utf8 } from '../../base/bytes/index.ts';
-import { AuthFailure } from '../auth/index.ts';
+import { nodeClock } from '../../platform/system/index.ts';
+import {
+  AuthFailure,
+  type IssuedSession,
+  isSessionAction,
+  readSessionRequest,
+  type SessionRequest,
+  StsError,
+} from '../auth/index.ts';
 import { type Answer, type Authentication, CANNOT_CHECK, isChecked } from './guard.ts';
 import type { HttpReply, HttpRequest } from './request.ts';
 import { targetOf } from './target.ts';
 
 const NAMESPACE = 'https://sts.amazonaws.com/doc/2011-06-15/';
 const FORM_TYPE = /^application\/x-www-form-urlencoded\b/i;
-/** The form is read before its signature is checked, so that it must be short. */
-const FORM_BYTES_MAX = 4096;
+/** The form is read before its signature is checked, so that it must be short. It may have a token and a policy. */
+const FORM_BYTES_MAX = 32 * 1024;
+const ACTIONS = 'GetCallerIdentity, GetSessionToken, AssumeRole and AssumeRoleWithWebIdentity';
 
 /** The codes that STS has for DynamoDB's refusals. */
 const CODES: Partial<Record<AuthFailure['error'], string>> = {
@@ -23,7 +32,7 @@ const CODES: Partial<Record<AuthFailure['error'], string>> = {
 
 /** Whether the request names an action, as the query protocol does, and no operation of DynamoDB. */
 export function isForSts(request: HttpRequest): boolean {
-  return targetOf(request) === undefined && actionOf(request) !== undefined;
+  return targetOf(request) === undefined && formOf(request).has('Action');
 }
 
 /** Handles the requests for which {@link isForSts} holds. Any valid key may ask who it is, whatever its policy says (A11). */
@@ -32,41 +41,110 @@ export function stsAnswer(
   nextId: () => string,
   arnScope = DEFAULT_ARN_SCOPE,
 ): Answer {
-  return (request) => {
-    const action = actionOf(request);
-    const answer = (caller: Caller | undefined) =>
-      action === 'GetCallerIdentity'
-        ? identityReply(caller, arnScope.account, nextId())
-        : errorReply(400, 'InvalidAction', 'Flotilla answers only GetCallerIdentity', nextId());
-    if (!authentication || !isChecked(request, authentication)) return answer(undefined);
-    if (!authentication.authenticator) return refusalReply(CANNOT_CHECK, nextId());
-    request.keepBody();
-    return authentication.authenticator.identifyFor('sts', request).then((verdict) => {
+  const { authenticator, tokens } = authentication ?? {};
+  const answer = async (request: HttpRequest, form: URLSearchParams): Promise<HttpReply> => {
+    const action = form.get('Action') ?? '';
+    const isGuarded = authentication !== undefined && isChecked(request, authentication);
+    // A node that has a master key gives out real sessions even while it serves everybody, since they must outlast that time.
+    const needsCaller = isGuarded || (tokens !== undefined && isSessionAction(action));
+    if (needsCaller && !authenticator) return refusalReply(CANNOT_CHECK, nextId());
+    if (needsCaller && action !== 'AssumeRoleWithWebIdentity') {
+      const verdict = await authenticator?.identifyFor('sts', request);
       if (verdict instanceof AuthFailure) return refusalReply(verdict, nextId());
       request.caller = verdict;
-      return answer(verdict);
-    });
+    }
+    const reply = (result: string) => resultReply(action, result, nextId());
+    if (action === 'GetCallerIdentity')
+      return reply(identityResult(request.caller, arnScope.account));
+    if (!isSessionAction(action))
+      throw new StsError('InvalidAction', `Flotilla answers only ${ACTIONS}`);
+    const asked = readSessionRequest(action, form);
+    const signIn = { action: `sts:${action}`, role: asked.role || undefined };
+    try {
+      if (isGuarded && !tokens)
+        throw new StsError('AccessDenied', 'A local cluster gives no sessions to its keys');
+      const issued =
+        (await tokens?.issue(asked, request.caller, request.source)) ?? dummySession(request);
+      return {
+        ...reply(sessionResult(asked, issued, arnScope.account)),
+        signIn: { ...signIn, ...issued.claims },
+      };
+    } catch (error) {
+      return { ...refuse(error), signIn };
+    }
+  };
+  const refuse = (error: unknown) => {
+    if (!(error instanceof StsError)) throw error;
+    return { ...errorReply(error.status, error.code, error.message, nextId()), error: error.code };
+  };
+  return (request) => {
+    request.keepBody();
+    return answer(request, formOf(request)).catch(refuse);
   };
 }
 
-function actionOf(request: HttpRequest): string | undefined {
+function formOf(request: HttpRequest): URLSearchParams {
   const { method, query, body } = request;
   const isForm = method === 'POST' && FORM_TYPE.test(request.header('content-type') ?? '');
   const form = isForm && body.length <= FORM_BYTES_MAX ? Buffer.from(body).toString() : '';
-  return new URLSearchParams(`${query}&${form}`).get('Action') ?? undefined;
+  return new URLSearchParams(`${query}&${form}`);
+}
+
+/** A node without keys takes any credentials. The id stays the caller's, since `--separate-keys` finds its tables by that. */
+function dummySession(request: HttpRequest): IssuedSession {
+  const [, accessKeyId = 'any'] =
+    /Credential=(\w{1,128})\//.exec(request.header('authorization') ?? '') ?? [];
+  const credentials = { accessKeyId, secretAccessKey: 'any', sessionToken: 'any' };
+  return { credentials, expiresAt: nodeClock.wall() + 3_600_000 };
 }
 
 /** Without authentication everybody may do everything, as the root user of the account may. */
-function identityReply(caller: Caller | undefined, account: string, requestId: string): HttpReply {
+function identityResult(caller: Caller | undefined, account: string): string {
   const isRoot = caller === undefined || caller.name === ROOT;
-  const result =
-    element('Arn', isRoot ? `arn:aws:iam::${account}:root` : principalArn(caller.name, account)) +
+  return (
+    element('Arn', isRoot ? `arn:aws:iam::${account}:root` : callerArn(caller, account)) +
     element('UserId', isRoot ? account : caller.name) +
-    element('Account', account);
-  const content =
-    `<GetCallerIdentityResult>${result}</GetCallerIdentityResult>` +
-    `<ResponseMetadata>${element('RequestId', requestId)}</ResponseMetadata>`;
-  return xmlReply(200, 'GetCallerIdentityResponse', content, requestId);
+    element('Account', account)
+  );
+}
+
+function sessionResult(
+  { role, name }: SessionRequest,
+  issued: IssuedSession,
+  account: string,
+): string {
+  const { credentials, expiresAt, webIdentity } = issued;
+  const elements = (texts: Readonly<Record<string, string>>) =>
+    Object.entries(texts)
+      .map(([tag, text]) => element(tag, text))
+      .join('');
+  const secret = elements({
+    AccessKeyId: credentials.accessKeyId,
+    SecretAccessKey: credentials.secretAccessKey,
+    SessionToken: credentials.sessionToken ?? '',
+    Expiration: new Date(expiresAt).toISOString(),
+  });
+  const user = elements({
+    Arn: `arn:aws:sts::${account}:assumed-role/${role}/${name}`,
+    AssumedRoleId: `${role}:${name}`,
+  });
+  const { subject = '', provider = '', audiences: [audience = ''] = [] } = webIdentity ?? {};
+  const token = elements({
+    SubjectFromWebIdentityToken: subject,
+    Provider: provider,
+    Audience: audience,
+  });
+  return `<Credentials>${secret}</Credentials>${role && `<AssumedRoleUser>${user}</AssumedRoleUser>`}${webIdentity ? token : ''}`;
+}
+
+function resultReply(action: string, result: string, requestId: string): HttpReply {
+  const metadata = `<ResponseMetadata>${element('RequestId', requestId)}</ResponseMetadata>`;
+  return xmlReply(
+    200,
+    `${action}Response`,
+    `<${action}Result>${result}</${action}Result>${metadata}`,
+    requestId,
+  );
 }
 
 function refusalReply({ error, message }: AuthFailure, requestId: string): HttpReply {
@@ -83,7 +161,13 @@ function errorReply(status: number, code: string, message: string, requestId: st
 
 function xmlReply(status: number, root: string, content: string, requestId: string): HttpReply {
   const body = utf8(`<${root} xmlns="${NAMESPACE}">${content}</${root}>\n`);
-  return { status, contentType: 'text/xml', body, requestId };
+  return {
+    status,
+    contentType: 'text/xml',
+    body,
+    requestId,
+    headers: ['Cache-Control', 'no-store'],
+  };
 }
 
 export function element(name: string, text: string): string {

@@ -15,7 +15,7 @@ import { systemErrorText } from './system-errors.ts';
 
 /** Opens the audit log of a node. Rejects with `StartError` if its directory cannot be used. */
 export async function openAudit(
-  { directory, budgetBytes, scope, isStrict }: AuditOptions,
+  { directory, budgetBytes, scope, isStrict, hasKeys }: AuditOptions,
   options: ServerOptions,
 ): Promise<Audit & { close(): Promise<void> }> {
   // With these lines, the node's own log can prove that the audit log was not rewritten.
@@ -44,5 +44,5 @@ export async function openAudit(
     tell(files.head);
     await lock.release();
   };
-  return { log, scope, isStrict, close };
+  return { log, scope, isStrict, hasKeys, close };
 }

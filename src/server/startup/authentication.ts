@@ -4,7 +4,9 @@ import {
   type KeyCommandContext,
   KeyCommands,
   KeyRing,
+  loadWebTokens,
   MapCheck,
+  TokenService,
 } from '../auth/index.ts';
 import type { MasterKeyFile } from './master-key-file.ts';
 import type { ServerOptions } from './options.ts';
@@ -14,9 +16,15 @@ export function createAuthentication(
   file: Pick<MasterKeyFile, 'keys'>,
   client: ClusterClient,
   surroundings: KeyCommandContext,
-  { authRegion, arnScope, warn }: Pick<ServerOptions, 'authRegion' | 'arnScope' | 'warn'>,
+  {
+    authRegion,
+    arnScope,
+    warn,
+    issuers,
+  }: Pick<ServerOptions, 'authRegion' | 'arnScope' | 'warn' | 'issuers'>,
 ): {
   readonly authenticator: Authenticator;
+  readonly tokens: TokenService;
   readonly keys: KeyCommands;
   /** The time by which signatures and the expiry of keys are judged (A4). */
   readonly timeOfDay: () => number;
@@ -38,8 +46,19 @@ export function createAuthentication(
   // While the clocks disagree or most of them have just jumped, the machine's own one is as good as any.
   const timeOfDay = () => (cluster.clusterClock?.isCertain ? client.timeOfDay() : clock.wall());
   const map = new MapCheck(clock, refresh);
+  const authenticator = new Authenticator(ring, map, { wall: timeOfDay }, authRegion);
+  const verifier =
+    issuers &&
+    loadWebTokens().then(({ webTokenVerifier }) =>
+      webTokenVerifier({ issuers, clock, timeOfDay, warn }),
+    );
   return {
-    authenticator: new Authenticator(ring, map, { wall: timeOfDay }, authRegion),
+    authenticator,
+    tokens: new TokenService(
+      authenticator,
+      timeOfDay,
+      verifier && (async (token, address) => (await verifier)(token, address)),
+    ),
     timeOfDay,
     keys: new KeyCommands(client, masters, surroundings, arnScope),
     trouble() {

@@ -3,13 +3,14 @@ import {
   type ApiContext,
   ApiError,
   BatchReads,
+  CallerLimits,
   errorResponse,
   handle,
   throttled,
 } from '../../api/dynamodb/index.ts';
 import { budgetsOf } from '../../base/budgets/index.ts';
 import type { Service } from '../../cluster/service/index.ts';
-import { nodeRandom, systemErrorCode } from '../../platform/system/index.ts';
+import { nodeClock, nodeRandom, systemErrorCode } from '../../platform/system/index.ts';
 import { lookupOf } from '../../state/controller/index.ts';
 import {
   type Administration,
@@ -68,8 +69,10 @@ export async function startListeners(
   const database = options.enforceThroughput ? throttled(router) : router;
   const budgets = budgetsOf(options.memoryLimit);
   const advertised = advertisedAddress(options, options.http);
+  const callerLimits = new CallerLimits(database, () => nodeClock.monotonic());
   const context: ApiContext = {
     database,
+    withinUnits: (units) => callerLimits.within(units),
     backups,
     globalTables,
     calls,
@@ -80,6 +83,7 @@ export async function startListeners(
     knownTable: (name) => lookupOf(node.map.tables).named(name)?.spec.name,
     hasPlainVolumes: options.hasPlainVolumes,
     isAudited: audit !== undefined,
+    auditsKeys: audit?.hasKeys,
   };
   const common = {
     random: nodeRandom,

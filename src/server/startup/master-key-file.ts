@@ -1,18 +1,17 @@
 import { stat } from 'node:fs/promises';
 import { StartError } from '../../cluster/node/index.ts';
-import { readTextFile } from '../../platform/system/index.ts';
 import { clearTimeout, setTimeout } from '../../platform/timers/index.ts';
-import { MasterKeys } from '../auth/index.ts';
+import { isProgram, type MasterKeys, readMasterKeySource, sourceName } from '../auth/index.ts';
 import type { ServerOptions } from './options.ts';
 import { isWithin } from './paths.ts';
 import { systemErrorText } from './system-errors.ts';
 
-const READ_EVERY_MS = 1_000;
+const READ_EVERY_MS = { file: 1_000, program: 60_000 };
 const OTHERS_MAY_READ = 0o004;
 
 type Log = Pick<ServerOptions, 'warn' | 'notice'>;
 
-/** The file of `--master-key`. It is polled, so that the key can be rotated without a restart. */
+/** The file or the program of `--master-key`. It is polled, so that the key can be rotated without a restart. */
 export class MasterKeyFile {
   readonly #path: string;
   readonly #log: Log;
@@ -35,6 +34,7 @@ export class MasterKeyFile {
     }
     const keys = await read(path);
     if (typeof keys === 'string') throw new StartError(keys);
+    if (isProgram(path)) return new MasterKeyFile(path, keys, options);
     if (directory !== undefined && (await isWithin(path, directory))) {
       throw new StartError(
         `the master key ${path} is in the data directory, so that every backup would have it`,
@@ -53,7 +53,8 @@ export class MasterKeyFile {
   /** Returns the function that ends the watching. */
   watch(): () => void {
     // Only one read is in flight, since a stalled volume would otherwise take all threads from the log.
-    const timer = setTimeout(() => void this.#reload().then(() => timer.refresh()), READ_EVERY_MS);
+    const everyMs = READ_EVERY_MS[isProgram(this.#path) ? 'program' : 'file'];
+    const timer = setTimeout(() => void this.#reload().then(() => timer.refresh()), everyMs);
     return () => clearTimeout(timer);
   }
 
@@ -72,8 +73,10 @@ export class MasterKeyFile {
 }
 
 async function read(path: string): Promise<MasterKeys | string> {
-  const found = await readTextFile(path).then((text) => MasterKeys.parse(text), systemErrorText);
-  return typeof found === 'string' ? `the master key ${path} cannot be used: ${found}` : found;
+  const found = await readMasterKeySource(path).catch(systemErrorText);
+  return typeof found === 'string'
+    ? `the master key ${sourceName(path)} cannot be used: ${found}`
+    : found;
 }
 
 function idsOf({ all, retired }: MasterKeys): string {

@@ -5,6 +5,7 @@ import type { ServiceOptions } from '../../cluster/service/index.ts';
 import type { StoreOptions } from '../../platform/object-store/index.ts';
 import type { SharedWatchdog } from '../../platform/watchdog/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
+import type { Issuer } from '../auth/index.ts';
 import type {
   Audit,
   Authentication,
@@ -50,6 +51,8 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   readonly publicLocalnodes?: boolean | undefined;
   /** The region that signatures must name. By default they may name any. */
   readonly authRegion?: string | undefined;
+  /** The OpenID providers whose tokens may assume roles. */
+  readonly issuers?: readonly Issuer[] | undefined;
   /** See `Service` of http/. */
   readonly arnScope?: ArnScope | undefined;
   readonly rootStatus?: 200 | 400 | undefined;

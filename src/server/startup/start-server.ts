@@ -137,6 +137,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     const requirement = new KeyRequirement(node, service.client, options.auth ?? false);
     const authentication: Authentication = {
       authenticator: signatures?.authenticator,
+      tokens: signatures?.tokens,
       ...options.localKeys,
       get isRequired() {
         return requirement.isRequired;

@@ -98,23 +98,23 @@ function withEnded(
  * so that a later key of that name inherits nothing (Z6). Returns undefined if the policy stays as it is.
  */
 function boundTo(
-  { name, id }: AccessKey,
+  { name, id, trust }: AccessKey,
   policy: TablePolicy | undefined,
 ): TablePolicy | undefined {
-  if (!policy || !mayName(policy.text, name)) return undefined;
+  if (!policy || !mayName(policy.text, `${trust ? '' : ':user'}/${name}"`)) return undefined;
   const { keys = [] } = policy;
   if (keys.some((key) => key.name === name)) return undefined;
   return { ...policy, keys: [...keys, { name, id }] };
 }
 
 /** JSON can write any character of a principal as an escape. Binding a name that is not a principal has no effect. */
-function mayName(text: string, name: string): boolean {
+function mayName(text: string, endOfArn: string): boolean {
   const plain = text
     .replace(/\\u([0-9a-f]{4})/gi, (_, hex: string) =>
       String.fromCharCode(Number.parseInt(hex, 16)),
     )
     .replaceAll('\\/', '/');
-  return plain.includes(`:user/${name}"`);
+  return plain.includes(endOfArn);
 }
 
 /** The ids of the master keys that encrypt the unexpired secrets. */

@@ -478,6 +478,16 @@ export interface KeySettings {
   /** The newest one first, which was made at `rotatedAt`, in milliseconds since the epoch. */
   readonly secrets: readonly SealedSecret[];
   readonly rotatedAt: number;
+  /** A trust policy makes the key a role. Nobody learns its secret, which only signs its sessions. This member and the next ones need level 11. */
+  readonly trust?: string | undefined;
+  /** The longest duration of a session, if it is not the default. */
+  readonly sessionSeconds?: number | undefined;
+  /** Each secret expires this long after it was made. */
+  readonly lifetimeSeconds?: number | undefined;
+  /** Capacity units a second in the whole cluster. With `unitsPerTag`, each value of that session tag has them for itself. */
+  readonly readUnits?: number | undefined;
+  readonly writeUnits?: number | undefined;
+  readonly unitsPerTag?: string | undefined;
 }
 
 export interface AccessKey extends KeySettings {

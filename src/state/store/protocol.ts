@@ -25,6 +25,8 @@ export type GroupRequest =
       readonly use: 'read' | 'write';
       readonly rate: number;
       readonly wanted: number;
+      /** From level 11 on: the units are those of a caller's account, and not of `table`. It has used `owed` more than it had taken. */
+      readonly caller?: { readonly account: string; readonly owed: number } | undefined;
     };
 
 /** The resources whose exhaustion causes a refusal. The wire format encodes their positions, so new values must be appended. */
@@ -110,6 +112,7 @@ export function writeGroupRequest(writer: ByteWriter, request: GroupRequest): vo
     writer.u8(TAKE_UNITS).varint(request.group);
     writer.varint(request.table).boolean(request.use === 'write');
     writer.varint(request.rate).varint(request.wanted);
+    if (request.caller) writer.text(request.caller.account).varint(request.caller.owed);
   } else {
     const kind = queryKindOf(request);
     kind.write(writer.u8(kind.code).varint(request.group), request);
@@ -131,6 +134,7 @@ export function readGroupRequest(reader: ByteReader): GroupRequest {
       use: reader.boolean() ? 'write' : 'read',
       rate: reader.varint(),
       wanted: reader.varint(),
+      ...(reader.remaining > 0 && { caller: { account: reader.text(), owed: reader.varint() } }),
     };
   }
   const kind = QUERIES.get(code);

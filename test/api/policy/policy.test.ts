@@ -267,7 +267,7 @@ test('[B2] sessions share parsed policies, and all that is kept has one bound', 
   const caller = callerWith('ann', EVERYTHING);
   const table = {};
   const parsed = (name: string) =>
-    kept.statements(policy({ ...EVERYTHING, Sid: 'a'.repeat(5_000) }), 'identity', name);
+    kept.statements(policy({ ...EVERYTHING, Sid: 'a'.repeat(5_000) }), 'identity', { name });
   const floods = [
     () => {
       for (let i = 0; i < 500; i++) parsed(`${i}`);

@@ -8,6 +8,8 @@ export interface AccessKey {
   readonly policy: string;
   /** Requests a second on each node; 0 is no limit. */
   readonly rate: number;
+  /** Only a role has a trust policy. */
+  readonly trust?: string;
   readonly rotatedAt: string;
   readonly ids: readonly { readonly accessKeyId: string; readonly expiresAt: string | null }[];
 }

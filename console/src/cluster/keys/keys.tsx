@@ -120,6 +120,7 @@ function KeyList({ keys, onAsk }: { keys: readonly AccessKey[]; onAsk(asked: Ask
           <div>
             <div class="row">
               <strong>{key.name}</strong>
+              {key.trust && <Badge>Role</Badge>}
               <Badge>{nameOfPolicy(key.policy)}</Badge>
               {key.rate > 0 && <Badge>at most {formatRate(key.rate)}</Badge>}
               {isOwn(key) && <Badge tone="info">You</Badge>}

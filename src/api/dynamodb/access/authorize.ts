@@ -256,7 +256,7 @@ function keptRights(
   return rights;
 }
 
-function arnOf(table: string, index: string | undefined): string {
+export function arnOf(table: string, index: string | undefined): string {
   return defaultArn(index === undefined ? shown(table) : `${shown(table)}/index/${shown(index)}`);
 }
 

@@ -18,7 +18,7 @@ import {
 } from '../../policy/index.ts';
 import type { Call } from '../call.ts';
 import { keyAttributes } from '../key-attributes.ts';
-import { authorize, type CallerContext } from './authorize.ts';
+import { arnOf, authorize, type CallerContext } from './authorize.ts';
 
 // The facts of reads and writes. They come from the parsed request, in which placeholders are replaced and legacy parameters are
 // translated. The request has not been checked against the table yet, because those errors would show the table's keys and indexes.
@@ -31,6 +31,7 @@ export function authorizeGet(
   key: Item,
   projection: Projection | undefined,
 ): void {
+  noteKeys(call, table, key);
   authorize(call, action, table.spec, () => ({
     leadingKeys: textsOf([key.get(table.spec.partitionKey.name)]),
     attributes: projection ? [...key.keys(), ...projection.map(([head]) => head)] : EVERY,
@@ -77,6 +78,11 @@ export function authorizePage(
       isFullTableScan: partitions === undefined,
     };
   };
+  if (call.trail?.keys) {
+    const { leadingKeys = EVERY } = factsOf();
+    for (const key of leadingKeys === EVERY ? [] : leadingKeys)
+      call.trail.noteKey(arnOf(table.spec.name, page.index), [key]);
+  }
   authorize(call, action, table.spec, factsOf, page.index);
 }
 
@@ -100,6 +106,7 @@ export function authorizeWrite(
 ): void {
   const { spec } = table;
   const { returnValues = 'NONE', returnItemOnConditionFailure: returnsOld } = write;
+  noteKeys(call, table, subject);
   authorize(call, action, spec, () => ({
     ...touchedBy(table, subject, write),
     returnValues: returnsOld ? [returnValues, 'ALL_OLD'] : [returnValues],
@@ -113,6 +120,15 @@ export function authorizeWrite(
     }
     return { ...read, attributes, select: 'SPECIFIC_ATTRIBUTES', returnedByUpdate: returnValues };
   });
+}
+
+function noteKeys({ trail }: Call, table: Table, subject: Item | Partitions): void {
+  if (!trail?.keys) return;
+  const texts = keyAttributes(table).flatMap(({ name }) => {
+    const found = textsOf(typeof subject === 'function' ? subject(name) : [subject.get(name)]);
+    return found === EVERY ? [] : found.slice(0, 1);
+  });
+  if (texts.length > 0) trail.noteKey(arnOf(table.spec.name, undefined), texts);
 }
 
 function touchedBy(

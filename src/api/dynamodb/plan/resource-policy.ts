@@ -59,7 +59,7 @@ export async function bindPolicy(
   { text, needs }: PlannedPolicy,
   old?: TablePolicy,
 ): Promise<TablePolicy> {
-  const names = [...needs.keys].filter((name) => name !== ROOT);
+  const names = [...needs.keys.union(needs.roles)].filter((name) => name !== ROOT);
   const same = old && shownPolicy(old.text) === shownPolicy(text) ? old : undefined;
   const mistake = caller && !same && accountMistake(needs, arnScope.account);
   if (mistake) throw invalidPolicy(mistake);
@@ -70,16 +70,16 @@ export async function bindPolicy(
   const keys = names.flatMap((name) => {
     const key = [...existing, ...(same?.keys ?? [])].find((one) => one.name === name);
     if (key) return { name, id: key.id };
-    if (same) return [];
+    if (same || !needs.keys.has(name)) return [];
     throw invalidPolicy(
-      `The principal ${principalArn(name, arnScope.account)} is unknown: there is no key ${name}`,
+      `The principal ${principalArn({ name }, arnScope.account)} is unknown: there is no key ${name}`,
     );
   });
   const isRebound = same?.keys?.some((one) =>
     keys.some(({ name, id }) => name === one.name && id !== one.id),
   );
   if (same && !isRebound) return same;
-  return { text, keys };
+  return keys.length > 0 ? { text, keys } : { text };
 }
 
 export function policyNotFound(detail: string): ApiError {

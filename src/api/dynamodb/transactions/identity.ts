@@ -7,6 +7,7 @@ import {
   tokenOf,
 } from '../../../cluster/router/index.ts';
 import { ItemView } from '../../../state/item/index.ts';
+import { principalId } from '../../policy/index.ts';
 import type { Call } from '../call.ts';
 import type { BatchTurns } from '../plan/batch-turns.ts';
 
@@ -30,7 +31,7 @@ export async function identityOf(
   turns: BatchTurns,
 ): Promise<TransactionIdentity> {
   const { ClientRequestToken: requestToken } = parameters;
-  const caller = call.caller?.name;
+  const caller = call.caller && principalId(call.caller);
   const retry = attempt?.isRetry && attempt.token;
   if (requestToken === undefined) {
     const token = attempt && {

@@ -19,7 +19,7 @@ export async function changeKeys(request: HttpRequest, service: AdminService): P
   // A policy can name keys of items, and credentials have a secret.
   return {
     ...replyOf(await keysOf(service).run(read)),
-    command: { ...read, policy: undefined, credentials: undefined },
+    command: { ...read, policy: undefined, trust: undefined, credentials: undefined },
   };
 }
 

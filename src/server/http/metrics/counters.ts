@@ -4,7 +4,9 @@ import {
   type TableTraffic,
   type Totals,
 } from '../../../base/monitor/index.ts';
+import { performance } from '../../../platform/timers/index.ts';
 import type { HttpReply } from '../request.ts';
+import { CallerUsage } from './caller-usage.ts';
 import { counter, gauge, histogram, type Metric } from './metric.ts';
 import { tableMetrics } from './table-metrics.ts';
 
@@ -52,6 +54,7 @@ export class HttpCounters {
   failures = 0;
   /** Requests that were refused before their operation was examined. */
   overloadRefusals = 0;
+  readonly callers = new CallerUsage();
   readonly #operations = new Map<string, Outcomes>();
   #throttledBefore = { throttling: 0, refused: 0, limits: 0 };
   readonly #tables: TableTraffic | undefined;
@@ -131,6 +134,7 @@ export class HttpCounters {
         })),
       ),
       ...tableMetrics(this.#tables?.published ?? new Map()),
+      ...this.callers.metrics(performance.now()),
       counter(
         'flotilla_http_failures_total',
         'Requests that the node failed to process. They got status 500, and the log says why.',

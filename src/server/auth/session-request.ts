@@ -1,0 +1,110 @@
+import { policyMistake, type Tags } from '../../api/policy/index.ts';
+import { SESSION_NAME, SESSION_POLICY_BYTES_MAX } from './session.ts';
+import { StsError } from './sts-error.ts';
+
+const SECONDS_MIN = 900;
+const TAGS_MAX = 50;
+/** The token of a session has its tags, and must fit into the headers of a request. */
+const TAG_BYTES_MAX = 2_048;
+const TAG_TEXT = /^[\p{L}\p{Z}\p{N}_.:/=+@-]+$/u;
+const TAG_PARAMETER = /^Tags\.member\.(\d+)\.(Key|Value)$/;
+const ROLE_ARN = /^arn:aws[\w-]*:iam::\d{12}:role\/(?:.*\/)?([\w+=,.@-]{1,64})$/;
+
+const OF_ROLES = ['RoleArn', 'RoleSessionName', 'Policy', 'DurationSeconds'];
+/** Any other parameter is refused, since most would narrow a session or record something, and ignoring them would be unsafe. */
+const PARAMETERS = {
+  GetSessionToken: ['DurationSeconds'],
+  AssumeRole: [...OF_ROLES, 'ExternalId', 'Tags'],
+  AssumeRoleWithWebIdentity: [...OF_ROLES, 'WebIdentityToken'],
+};
+
+export type SessionAction = keyof typeof PARAMETERS;
+
+/** A request to STS for temporary credentials. The members of roles are empty for GetSessionToken. */
+export interface SessionRequest {
+  readonly action: SessionAction;
+  readonly seconds: number | undefined;
+  readonly role: string;
+  readonly name: string;
+  readonly policy: string | undefined;
+  readonly externalId: string | undefined;
+  readonly tags: Tags;
+  readonly token: string;
+}
+
+export function isSessionAction(action: string): action is SessionAction {
+  return Object.hasOwn(PARAMETERS, action);
+}
+
+/** Throws {@link StsError}. */
+export function readSessionRequest(action: SessionAction, form: URLSearchParams): SessionRequest {
+  const known = ['Action', 'Version', ...PARAMETERS[action]];
+  const tags = new Map<string, { key?: string; value?: string }>();
+  for (const [name, value] of form) {
+    const [, number, part] = (known.includes('Tags') && TAG_PARAMETER.exec(name)) || [];
+    if (number) tags.getOrInsert(number, {})[part === 'Key' ? 'key' : 'value'] = value;
+    // SDKs send an empty list as its bare name, and a presigned query has its signature here.
+    else if (!known.includes(name) && value !== '' && !name.startsWith('X-Amz-'))
+      throw invalid(
+        `Flotilla does not support the parameter ${name.replace(/\W.*/s, '').slice(0, 40)}`,
+      );
+  }
+  const text = (name: string, pattern: RegExp, shape: string) => {
+    const found = pattern.exec(form.get(name) ?? '');
+    if (known.includes(name) && !found) throw invalid(`${name} must be ${shape}`);
+    return found?.at(-1) ?? '';
+  };
+  const seconds = form.has('DurationSeconds')
+    ? Number(text('DurationSeconds', /^\d{1,9}$/, 'a number'))
+    : undefined;
+  if (seconds !== undefined && seconds < SECONDS_MIN)
+    throw invalid(`DurationSeconds must be at least ${SECONDS_MIN}`);
+  return {
+    action,
+    seconds,
+    role: text('RoleArn', ROLE_ARN, 'like arn:aws:iam::000000000000:role/NAME'),
+    name: text('RoleSessionName', SESSION_NAME, '2 to 64 letters, digits or _+=,.@-'),
+    policy: form.get('Policy') ? sessionPolicy(form.get('Policy') as string) : undefined,
+    externalId: form.get('ExternalId') || undefined,
+    tags: sessionTags(Array.from(tags.values(), ({ key, value }) => [key, value])),
+    // A file of a token often ends with a line break.
+    token: text('WebIdentityToken', /^\s*(\S{4,20000})\s*$/, 'a token of at most 20000 characters'),
+  };
+}
+
+/** Throws {@link StsError}. A value is never empty, since a pattern such as `${aws:PrincipalTag/tenant}*` would then match everything. */
+export function sessionTags(pairs: readonly (readonly [key: unknown, value: unknown])[]): Tags {
+  const checked = (text: unknown, lengthMax: number) => {
+    if (typeof text === 'string' && text.length <= lengthMax && TAG_TEXT.test(text)) return text;
+    throw invalid(
+      'The key of a session tag must have 1 to 128, and its value 1 to 256 letters, digits, spaces or _.:/=+-@',
+    );
+  };
+  const tags = pairs.map(([key, value]) => ({
+    key: checked(key, 128),
+    value: checked(value, 256),
+  }));
+  if (new Set(tags.map(({ key }) => key.toLowerCase())).size < tags.length)
+    throw invalid('Two session tags have the same key, in which case makes no difference');
+  if (tags.length > TAGS_MAX || Buffer.byteLength(JSON.stringify(tags)) > TAG_BYTES_MAX)
+    throw new StsError(
+      'PackedPolicyTooLarge',
+      `A session has at most ${TAGS_MAX} tags with ${TAG_BYTES_MAX} bytes`,
+    );
+  return tags.sort((a, b) => (a.key < b.key ? -1 : 1));
+}
+
+function sessionPolicy(text: string): string {
+  if (Buffer.byteLength(text) > SESSION_POLICY_BYTES_MAX)
+    throw new StsError(
+      'PackedPolicyTooLarge',
+      `The policy of a session has at most ${SESSION_POLICY_BYTES_MAX} bytes`,
+    );
+  const mistake = policyMistake(text);
+  if (mistake !== undefined) throw new StsError('MalformedPolicyDocument', mistake);
+  return text;
+}
+
+function invalid(message: string): StsError {
+  return new StsError('ValidationError', message);
+}

@@ -1,0 +1,324 @@
+// The story of docs/tenants.md on three nodes.
+import { execFileSync } from 'node:child_process';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { fromTokenFile } from '@aws-sdk/credential-provider-web-identity';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import { signerOf } from '../server/auth/aws-signer.ts';
+import { type Provider, startProvider } from '../server/auth/provider.ts';
+import { blockWith } from '../support/manual.ts';
+import { type ClusterNode, FlotillaProcess, PROGRAM, ProcessCluster, until } from './processes.ts';
+
+type Keys = { accessKeyId: string; secretAccessKey: string; sessionToken?: string };
+
+const TableName = 'orders';
+const RoleArn = 'arn:aws:iam::000000000000:role/shop';
+
+let cluster: ProcessCluster;
+let provider: Provider;
+let folder: string;
+let backend: Keys;
+
+const file = (name: string) => join(folder, name);
+const endpoint = (i = 0) => `http://127.0.0.1:${cluster.nodes[i]?.httpPort}`;
+const asRoot = (...args: string[]) =>
+  new FlotillaProcess([...args, '--endpoint', endpoint(), '--master-key', file('master.key')])
+    .finished;
+const sdk = (credentials: Keys, node = 0) =>
+  new DynamoDB({ endpoint: endpoint(node), region: 'local', credentials, maxAttempts: 1 });
+const outcome = (call: Promise<unknown>) =>
+  call.then(
+    () => 'ok',
+    ({ name }) => name,
+  );
+const get = (keys: Keys, pk: string, node = 0) =>
+  outcome(sdk(keys, node).getItem({ TableName, Key: { pk: { S: pk } } }));
+
+/** Signs in as an unchanged program does, from the file of its token. */
+async function signIn(tenant: string | undefined, claims = {}): Promise<Keys> {
+  await writeFile(file('token'), `${await provider.token(claims, tenant)}\n`);
+  const clientConfig = { endpoint: endpoint(1), region: 'local' };
+  return fromTokenFile({
+    webIdentityTokenFile: file('token'),
+    roleArn: RoleArn,
+    roleSessionName: 'pod-7',
+    clientConfig,
+  })();
+}
+
+/** Resolves with the credentials, or rejects with the code of the error as its name. */
+async function sts(keys: Keys, form: Record<string, string>): Promise<Keys> {
+  const { host, hostname, port } = new URL(endpoint());
+  const body = `${new URLSearchParams(form)}`;
+  const headers = { host, 'content-type': 'application/x-www-form-urlencoded' };
+  const request = {
+    method: 'POST',
+    protocol: 'http:',
+    hostname,
+    port: Number(port),
+    path: '/',
+    headers,
+    body,
+  };
+  const signed = await signerOf(keys, 'sts').sign(request);
+  const xml = await (
+    await fetch(endpoint(), { method: 'POST', headers: signed.headers, body })
+  ).text();
+  const [code, accessKeyId, secretAccessKey, sessionToken] = [
+    'Code',
+    'AccessKeyId',
+    'SecretAccessKey',
+    'SessionToken',
+  ].map((tag) => new RegExp(`<${tag}>(.*?)<`).exec(xml)?.[1] ?? '') as [
+    string,
+    string,
+    string,
+    string,
+  ];
+  if (code) throw Object.assign(new Error(xml), { name: code });
+  return { accessKeyId, secretAccessKey, sessionToken };
+}
+
+const assume = (keys: Keys, tenant: string, more = {}) =>
+  sts(keys, {
+    Action: 'AssumeRole',
+    RoleArn,
+    RoleSessionName: 'job',
+    'Tags.member.1.Key': 'tenant',
+    'Tags.member.1.Value': tenant,
+    ...more,
+  });
+
+beforeAll(async () => {
+  provider = await startProvider();
+  cluster = await ProcessCluster.start(3);
+  await cluster.createTable(TableName);
+  folder = dirname((cluster.nodes[0] as ClusterNode).directory);
+  await new FlotillaProcess(['keys', 'master', file('master.key')]).finished;
+  await Promise.all(cluster.nodes.map((node) => cluster.process(node).end('SIGTERM')));
+  for (const [i, node] of cluster.nodes.entries()) {
+    const masterKey = i === 2 ? `exec:cat ${file('master.key')}` : file('master.key');
+    const audit = ['--audit-log', file(`audit-${i}`), '--audit-keys'];
+    cluster.nodeArguments = [
+      '--auth',
+      '--master-key',
+      masterKey,
+      '--oidc-issuers',
+      provider.url,
+      ...audit,
+    ];
+    cluster.startNode(node);
+  }
+  await until(
+    'the cluster is whole',
+    async () => (await asRoot('doctor', '--checks', 'groups')).code === 0,
+  );
+  await until('the level has risen', async () =>
+    (await asRoot('status')).stdout.includes(`, level ${NEWEST_LEVEL}`),
+  );
+  await writeFile(file('shop.json'), blockWith('tenants.md', 'dynamodb:LeadingKeys'));
+  await writeFile(
+    file('trust.json'),
+    blockWith('tenants.md', 'Federated').replaceAll('login.example.com', provider.name),
+  );
+  backend = JSON.parse(
+    (await asRoot('keys', 'create', 'backend', '--policy', 'monitor', '--json')).stdout,
+  );
+  const created = await asRoot(
+    'keys',
+    'create',
+    'shop',
+    '--policy',
+    file('shop.json'),
+    '--trust',
+    file('trust.json'),
+  );
+  expect(created).toMatchObject({ code: 0, stdout: `export AWS_ROLE_ARN=${RoleArn}\n` });
+});
+afterAll(async () => {
+  await cluster.stop();
+  await provider[Symbol.asyncDispose]();
+});
+
+test('[A14] a token gives a session that every node accepts, only for its tenant', async () => {
+  const [acme, untagged] = [await signIn('acme'), await signIn(undefined)];
+  for (const node of [0, 1, 2]) expect(await get(acme, 'acme#1', node)).toBe('ok');
+  const refused = [
+    get(acme, 'other#1'),
+    get(untagged, '#1'),
+    outcome(sdk(acme).scan({ TableName })),
+  ];
+  expect(await Promise.all(refused)).toEqual(Array(3).fill('AccessDeniedException'));
+  for (const claims of [{ aud: 'mail' }, { sub: 'user:1' }])
+    expect(await outcome(signIn('acme', claims))).toBe('AccessDenied');
+  const [version, expiry, policy, , mac] = acme.sessionToken?.split('.') ?? [];
+  const claims = Buffer.from('{"name":"ab","tags":[{"key":"tenant","value":"other"}]}').toString(
+    'base64url',
+  );
+  const sessionToken = [version, expiry, policy, claims, mac].join('.');
+  expect(await get({ ...acme, sessionToken }, 'other#1')).toBe('UnrecognizedClientException');
+});
+
+test('[A14] a trusted key assumes the role for a tenant, and no session widens its rights', async () => {
+  const acme = await assume(backend, 'acme');
+  expect([await get(acme, 'acme#1'), await get(acme, 'other#1')]).toEqual([
+    'ok',
+    'AccessDeniedException',
+  ]);
+  const Policy = JSON.stringify({
+    Statement: { Effect: 'Allow', Action: 'dynamodb:Query', Resource: '*' },
+  });
+  expect(await get(await assume(backend, 'acme', { Policy }), 'acme#1')).toBe(
+    'AccessDeniedException',
+  );
+  const session = await sts(backend, { Action: 'GetSessionToken' });
+  expect(await get(await assume(session, 'acme'), 'acme#1')).toBe('ok');
+  const refusals = [
+    assume(acme, 'other'),
+    sts(acme, { Action: 'GetSessionToken' }),
+    assume(backend, 'acme', { DurationSeconds: '7200' }),
+    assume(backend, 'acme', { 'PolicyArns.member.1.arn': 'a' }),
+  ];
+  expect(await Promise.all(refusals.map(outcome))).toEqual([
+    'AccessDenied',
+    'AccessDenied',
+    'ValidationError',
+    'ValidationError',
+  ]);
+});
+
+test('[A7] keys session is a credential_process, and its sessions have a longest duration', async () => {
+  const env = {
+    AWS_ACCESS_KEY_ID: backend.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: backend.secretAccessKey,
+  };
+  const session = (duration: string) =>
+    JSON.parse(
+      `${execFileSync(process.execPath, [PROGRAM, 'keys', 'session', '--json', '--duration', duration], { env })}`,
+    );
+  const short = session('1h');
+  expect(short).toMatchObject({
+    Version: 1,
+    AccessKeyId: backend.accessKeyId,
+    SessionToken: short.sessionToken,
+  });
+  expect([await get(short, 'a'), await get(session('48h'), 'a')]).toEqual([
+    'AccessDeniedException',
+    'UnrecognizedClientException',
+  ]);
+  expect(
+    (await asRoot('keys', 'update', 'backend', '--max-session', '48h', '--lifetime', '90d')).code,
+  ).toBe(0);
+  expect(await get(session('48h'), 'a')).toBe('AccessDeniedException');
+  const [listed] = JSON.parse((await asRoot('keys', 'list', '--json')).stdout);
+  expect(Date.parse(listed.ids[0].expiresAt) - Date.parse(listed.rotatedAt)).toBe(90 * 86_400_000);
+});
+
+test('[SEC-O1] the audit log has sign-ins, sessions, traces and keys, and no secret', async () => {
+  const acme = await signIn('acme');
+  const client = sdk(acme, 1);
+  const traceId = 'ab'.repeat(16);
+  client.middlewareStack.add(
+    (next) => (args) => {
+      Object.assign((args.request as { headers: object }).headers, {
+        traceparent: `00-${traceId}-${'c'.repeat(16)}-01`,
+      });
+      return next(args);
+    },
+    { step: 'build' },
+  );
+  await client.putItem({ TableName, Item: { pk: { S: 'acme#audited' } } });
+  const log = async () =>
+    readFile(
+      file(
+        join(
+          'audit-1',
+          (await readdir(file('audit-1'))).find((name) => name.endsWith('.jsonl')) ?? '',
+        ),
+      ),
+      'utf8',
+    );
+  await until('the write is recorded', async () => (await log()).includes(traceId));
+  const records = (await log())
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  expect(
+    records.findLast(({ action }) => action === 'sts:AssumeRoleWithWebIdentity'),
+  ).toMatchObject({
+    command: {
+      role: 'shop',
+      name: 'pod-7',
+      subject: 'app:shop',
+      tags: [{ key: 'tenant', value: 'acme' }],
+    },
+  });
+  expect(records.find((record) => record.traceId === traceId)).toMatchObject({
+    caller: 'shop',
+    session: 'pod-7',
+    subject: 'app:shop',
+    resources: [{ keys: [['acme#audited']] }],
+  });
+  expect(await log()).not.toContain(acme.secretAccessKey);
+  const { $metadata } = await client
+    .getItem({ TableName, Key: { pk: { S: 'other#1' } } })
+    .catch((error) => error);
+  expect((await asRoot('requests', $metadata.requestId)).stdout).toContain(
+    `Session: pod-7\nSubject: app:shop\nTrace: ${traceId}`,
+  );
+});
+
+test('[Z8] [O11] a tenant over its limit is throttled on all nodes, and its neighbour is not', async () => {
+  expect(
+    (await asRoot('keys', 'update', 'shop', '--write-units', '1', '--units-per-tag', 'tenant'))
+      .code,
+  ).toBe(0);
+  const [greedy, modest] = [await signIn('greedy'), await signIn('modest')];
+  const put = (keys: Keys, pk: string, node: number, bytes = 1) =>
+    outcome(
+      sdk(keys, node).putItem({
+        TableName,
+        Item: { pk: { S: pk }, text: { S: 'a'.repeat(bytes) } },
+      }),
+    );
+  expect(await put(greedy, 'greedy#1', 0, 390_000)).toBe('ok');
+  for (const node of [0, 1, 2])
+    await expect
+      .poll(() => put(greedy, 'greedy#1', node))
+      .toBe('ProvisionedThroughputExceededException');
+  expect([await put(modest, 'modest#1', 0), await get(greedy, 'greedy#1')]).toEqual(['ok', 'ok']);
+  await until('the usage names the tenant', async () => {
+    await put(greedy, 'greedy#1', 1);
+    const callers: { tags: string; throttled: number }[] = JSON.parse(
+      (await asRoot('usage', '--json')).stdout,
+    );
+    return callers.some(({ tags, throttled }) => tags === 'tenant=greedy' && throttled > 0);
+  });
+});
+
+test('[A14] sign-ins outlast the provider and a node, and a revocation ends all sessions', async () => {
+  provider.isDown = true;
+  await cluster.process(cluster.nodes[2] as ClusterNode).end('SIGKILL');
+  const acme = await signIn('acme');
+  await expect.poll(() => get(acme, 'acme#1')).toBe('ok');
+  expect((await asRoot('keys', 'revoke', 'shop')).stderr).toContain('the change is made');
+  expect([await get(acme, 'acme#1'), await outcome(signIn('acme'))]).toEqual([
+    'UnrecognizedClientException',
+    'AccessDenied',
+  ]);
+});
+
+test('[SEC-T2] keys retire waits until every node has the new master key', async () => {
+  await new FlotillaProcess(['keys', 'master', file('master.key'), '--add']).finished;
+  const before = await readFile(file('master.key'), 'utf8');
+  await expect
+    .poll(async () => (await asRoot('keys', 'retire')).stderr)
+    .toMatch(/lack the master key \w+: \w+\n$/);
+  expect(await readFile(file('master.key'), 'utf8')).toBe(before);
+  cluster.startNode(cluster.nodes[2] as ClusterNode);
+  await until('the old key is retired', async () => (await asRoot('keys', 'retire')).code === 0);
+  expect(await readFile(file('master.key'), 'utf8')).toBe(`retired ${before}`);
+  expect(await get(backend, 'a', 2)).toBe('AccessDeniedException');
+});
