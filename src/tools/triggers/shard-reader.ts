@@ -171,10 +171,11 @@ export async function startPosition(
   from: 'oldest' | 'latest' | Date,
   onLoss: () => void,
 ): Promise<Position> {
+  // The API takes a Timestamp of 0 for a missing one.
   const place =
     typeof from === 'string'
       ? { ShardIteratorType: from === 'latest' ? 'LATEST' : 'TRIM_HORIZON' }
-      : { ShardIteratorType: 'AT_TIMESTAMP', Timestamp: from.getTime() / 1000 };
+      : { ShardIteratorType: 'AT_TIMESTAMP', Timestamp: Math.max(1, from.getTime() / 1000) };
   const shard = { streamArn, shardId: listed.ShardId };
   const now = RealDate.now() / 1000;
   const { ShardIterator: iterator } = await iteratorAt(client, shard, place);

@@ -198,13 +198,21 @@ test('caughtUp rejects with the error of a handler that keeps throwing, until it
   expect(trigger.batches).toHaveLength(7);
 });
 
+test('a trigger may begin at the time 0', async () => {
+  const scene = await Scene.on(cluster);
+  await scene.write([1]);
+  const trigger = await scene.trigger({ from: new Date(0) });
+  await trigger.caughtUp();
+  expect(trigger.batches).toEqual([[1]]);
+});
+
 test('a start with wrong options is refused with the reason', async () => {
   const scene = await Scene.on(cluster);
   for (const [options, reason] of [
     [{ table: 'missing', name: 'a' }, 'there is no stream of a table missing'],
     [{ endpoint: 'localhost:8000' }, 'endpoint must be'],
     [{ batchSize: 0 }, 'batchSize must be a whole number from 1 to 10000'],
-    [{ from: new Date(Date.now() + 3_600_000) }, 'must not be in the future'],
+    [{ from: new Date(Date.now() + 3_600_000) }, 'greater than the current timestamp'],
     [{ from: new Date('never') }, 'from must be'],
     [{ filters: [{ eventname: ['INSERT'] }] }, 'a record has no eventname'],
     [{ name: 'a', checkpointTable: scene.table }, 'another table'],
