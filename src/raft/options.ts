@@ -162,7 +162,7 @@ export function checkOptions(options: RaftOptions): void {
   }
   for (const [name, { holds, mustBe }] of rules) {
     if (!holds(given[name])) {
-      throw broken(`the option ${name} must be ${mustBe}`, { [name]: shown(given[name]) });
+      throw broken(`the option ${name} must be ${mustBe}`, { [name]: formatValue(given[name]) });
     }
   }
   const { electionTicks, heartbeatTicks, quiesceTicks } = options;
@@ -224,8 +224,8 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
 const SHOWN_MAX = 200;
 
 /** Formats a value for an error message. For a list, only the first wrong entry is shown, since a whole log would not help. */
-function shown(value: unknown): string {
-  if (Array.isArray(value)) return shown(value.find((entry) => !isEntry(entry)));
+function formatValue(value: unknown): string {
+  if (Array.isArray(value)) return formatValue(value.find((entry) => !isEntry(entry)));
   const text = isRecord(value) ? JSON.stringify(value, plain) : String(value);
   return text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)}…` : text;
 }

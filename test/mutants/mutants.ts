@@ -258,8 +258,8 @@ export const MUTANTS: readonly Mutant[] = [
     worlds: 'retries',
     rule: 'G18',
     file: 'cluster/router/pending-write.ts',
-    from: 'if (group !== this.#asked.group) this.#change(this.#sessions.of(group));',
-    to: 'if (group !== this.#asked.group) this.#change(this.#sessions.of(group));\n    this.#sequence = this.#session.begin();',
+    from: 'if (group !== this.#asked.group) this.#change(this.#sessions.sessionOf(group));',
+    to: 'if (group !== this.#asked.group) this.#change(this.#sessions.sessionOf(group));\n    this.#sequence = this.#session.begin();',
   },
   {
     name: 'a plain read is older than what its node acknowledged',

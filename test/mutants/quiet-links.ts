@@ -41,7 +41,7 @@ export const QUIET_LINK_MUTANTS: readonly Mutant[] = [
     name: 'a node finds its cut links one by one',
     rule: 'R13',
     file: 'cluster/wire/peers.ts',
-    from: 'if (isSurprise) this.#quiet.doubtAll(silentMs);',
+    from: 'if (isUnexpected) this.#quiet.doubtAll(silentMs);',
     to: '',
     test: { file, name: 'the first request on a quiet link' },
   },

@@ -12,7 +12,7 @@ const TURN_REFUSALS = 4 * STEP_REFUSALS;
 
 type Timers = Pick<EventLoop, 'monotonic' | 'after'>;
 
-interface Held {
+interface DelayedResponse {
   readonly send: () => void;
   readonly since: number;
   readonly bytes: number;
@@ -31,7 +31,7 @@ export class ThrottleDelay {
   readonly #loop: Timers;
   readonly #bytesMax: number;
   readonly #isSaturated: (now: number) => boolean;
-  #held: Held[] = [];
+  #held: DelayedResponse[] = [];
   #bytes = 0;
   #leftInStep = 0;
   #hasTimer = false;
@@ -63,7 +63,7 @@ export class ThrottleDelay {
     this.#hasTimer = false;
     if (this.#held.length === 0) return;
     const now = this.#loop.monotonic();
-    const isLate = ({ since }: Held) => now - since >= REFUSAL_MS;
+    const isLate = ({ since }: DelayedResponse) => now - since >= REFUSAL_MS;
     const late = this.#held.filter(isLate);
     const due = late.splice(0, TURN_REFUSALS);
     this.#held = late.concat(this.#held.filter((one) => !isLate(one)));

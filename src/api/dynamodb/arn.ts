@@ -42,7 +42,7 @@ function fieldsOf(arn: string): Fields | undefined {
 }
 
 /** The default ARN of a table stays valid when its cluster gets a region and an account. */
-function has(own: ArnScope, named: ArnScope, what: 'region' | 'account'): boolean {
+function scopeMatches(own: ArnScope, named: ArnScope, what: 'region' | 'account'): boolean {
   const isDefault =
     named.region === DEFAULT_ARN_SCOPE.region && named.account === DEFAULT_ARN_SCOPE.account;
   return isDefault || own.takesAnyArn === true || named[what] === own[what];
@@ -54,7 +54,7 @@ const WRONG_REGION = 'Invalid AWS region';
 const CONSTRAINTS: readonly (readonly [string, (arn: Fields, own: ArnScope) => boolean])[] = [
   ['Invalid AWS partition', ({ partition }) => PARTITION.test(partition)],
   ['Invalid vendor code', ({ vendor }) => vendor === 'dynamodb'],
-  [WRONG_REGION, (arn, own) => has(own, arn, 'region')],
+  [WRONG_REGION, (arn, own) => scopeMatches(own, arn, 'region')],
   ['Invalid subscriber ID', ({ account }, own) => own.takesAnyArn ?? /^\d{12}$/.test(account)],
   ['Invalid resource type', ({ type }) => type === 'table'],
   ['Table name of ARN must have length greater than or equal to 3', ({ name }) => name.length >= 3],
@@ -92,7 +92,7 @@ export function tableNameOfArn(nameOrArn: string): string {
 
 function accountOf(nameOrArn: string, own: ArnScope): string {
   const fields = isArn(nameOrArn) ? fieldsOf(nameOrArn) : undefined;
-  return !fields || has(own, fields, 'account') ? own.account : fields.account;
+  return !fields || scopeMatches(own, fields, 'account') ? own.account : fields.account;
 }
 
 /** Throws an ApiError if one of the tables, whose names or ARNs are valid, belongs to another account. */

@@ -68,7 +68,7 @@ import type { Operation } from './request/operation.ts';
 /**
  * - `built`: does what DynamoDB does, with the exceptions in `notes`.
  * - `empty`: responds as for an account that uses nothing of the feature.
- * - `later`: refused with a ValidationException that names docs/compatibility.md.
+ * - `unbuiltEntry`: refused with a ValidationException that names docs/compatibility.md.
  */
 export type OperationState = 'built' | 'empty' | 'later';
 
@@ -89,7 +89,7 @@ export interface OperationEntry extends OperationTraits {
   readonly state: OperationState;
   readonly notes: string;
   readonly access: Access;
-  /** Undefined if, and only if, the state is `later`. */
+  /** Undefined if, and only if, the state is `unbuiltEntry`. */
   readonly operation: Operation | undefined;
 }
 
@@ -147,7 +147,7 @@ function empty(operations: readonly Operation[], kind: Kind): OperationEntry[] {
   return operations.map((operation) => entry(operation.name, 'empty', kind, operation));
 }
 
-function later(name: string, kind = MANAGE): OperationEntry {
+function unbuiltEntry(name: string, kind = MANAGE): OperationEntry {
   return entry(name, 'later', kind);
 }
 
@@ -215,7 +215,7 @@ export const OPERATIONS: readonly OperationEntry[] = [
   built(updateTimeToLive, MANAGE, 'Items are deleted [within seconds](ttl.md).'),
   ...empty(ABSENT_FROM_ACCOUNT, ACCOUNT),
   ...empty(ABSENT_FROM_TABLES, DESCRIBE),
-  later('DescribeKinesisStreamingDestination', DESCRIBE),
+  unbuiltEntry('DescribeKinesisStreamingDestination', DESCRIBE),
   ...[
     'CreateGlobalTable',
     'DisableKinesisStreamingDestination',
@@ -224,7 +224,7 @@ export const OPERATIONS: readonly OperationEntry[] = [
     'UpdateGlobalTableSettings',
     'UpdateKinesisStreamingDestination',
     'UpdateTableReplicaAutoScaling',
-  ].map((name) => later(name)),
+  ].map((name) => unbuiltEntry(name)),
 ];
 
 /** The operations that DynamoDB lacks, and that only Flotilla's own commands send. They need the rights of DynamoDB's actions. */

@@ -70,10 +70,10 @@ export class ReadProbe {
       },
       read: async (table, key, consistent, waiter) => {
         const found = await database.read(table, key, consistent, waiter);
-        const old = consistent ? undefined : this.#versionsIn(table).get(nameOf(key));
+        const old = consistent ? undefined : this.#versionsIn(table).get(keyInHex(key));
         if (found.kind !== 'found' || !old) return found;
         this.report.used.add(old.origin);
-        return { kind: 'found', item: old.item && stored(old.item) };
+        return { kind: 'found', item: old.item && toStoredItem(old.item) };
       },
       page: async (table, operation, consistent, waiter) => {
         const isGlobalIndex = operation.lastKey !== undefined;
@@ -101,7 +101,7 @@ export class ReadProbe {
     for (const [origin, one] of this.#earlier.entries()) {
       if (one.table !== name) continue;
       const item = one.item === undefined ? undefined : accept(parseAttributeMap(one.item));
-      versions.set(nameOf(keyOfKey(table, accept(parseAttributeMap(one.key)))), { item, origin });
+      versions.set(keyInHex(keyOfKey(table, accept(parseAttributeMap(one.key)))), { item, origin });
     }
     this.#versions.set(name, versions);
     return versions;
@@ -142,7 +142,7 @@ export class ReadProbe {
     const present = page.items.toArray().flatMap((json) => {
       const item = decodeStoredItem(json);
       return locate(item).map((place) => {
-        const origin = versions.get(nameOf(place.key))?.origin;
+        const origin = versions.get(keyInHex(place.key))?.origin;
         return { ...place, origin, item: origin === undefined ? item : undefined };
       });
     });
@@ -162,7 +162,7 @@ export class ReadProbe {
     const collector = new PageCollector(operation);
     for (const { item, origin, cursor } of rows) {
       if (origin !== undefined) this.report.used.add(origin);
-      if (item && collector.add(stored(item)) === 'full')
+      if (item && collector.add(toStoredItem(item)) === 'full')
         return { kind: 'page', ...collector.finish(cursor) };
     }
     return { kind: 'page', ...collector.finish(page.lastKey) };
@@ -174,10 +174,10 @@ function unitsOf(failure: CancellationReason | undefined): number {
   return Math.max(1, Math.ceil(bytes / WRITE_UNIT_BYTES));
 }
 
-function nameOf(key: ItemKey): string {
+function keyInHex(key: ItemKey): string {
   return toHex(storageKey(0, key));
 }
 
-function stored(item: Item): StoredItem {
+function toStoredItem(item: Item): StoredItem {
   return { json: encodeAttributeMap(item), size: sizeOfItem(item) };
 }

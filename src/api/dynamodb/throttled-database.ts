@@ -54,7 +54,7 @@ export function limited(database: Database, units: UnitLimits): Database {
     findTable: (name, gone) => database.findTable(name, gone),
     async write(table, key, operation, retry, origin) {
       const exceeded = await units.writeExceeds(table);
-      if (exceeded) return traced(exceeded, origin, table, key.partition);
+      if (exceeded) return traceFailure(exceeded, origin, table, key.partition);
       const outcome = await database.write(table, key, operation, retry, origin);
       units.useForWrite(table, outcome.kind === 'written' ? writeCost(table, outcome) : 1);
       return outcome;
@@ -70,13 +70,13 @@ export function limited(database: Database, units: UnitLimits): Database {
       let next = 0;
       return writes.map(({ table, key }, i) =>
         exceeded[i]
-          ? traced(exceeded[i], origin, table, key.partition)
+          ? traceFailure(exceeded[i], origin, table, key.partition)
           : (outcomes[next++] as WriteOutcome | Failure),
       );
     },
     async read(table, key, consistent, waiter) {
       const exceeded = await units.readExceeds(table);
-      if (exceeded) return traced(exceeded, waiter, table, key.partition);
+      if (exceeded) return traceFailure(exceeded, waiter, table, key.partition);
       const found = await database.read(table, key, consistent, waiter);
       const size = found.kind === 'found' ? (found.item?.size ?? 0) : 0;
       units.use(table.id, 'read', readUnits(size, consistent));
@@ -84,7 +84,7 @@ export function limited(database: Database, units: UnitLimits): Database {
     },
     async page(table, operation, consistent, waiter): Promise<Page | Failure> {
       const exceeded = await units.readExceeds(table);
-      if (exceeded) return traced(exceeded, waiter, table, onlyPartition(operation));
+      if (exceeded) return traceFailure(exceeded, waiter, table, onlyPartition(operation));
       const page = await database.page(table, operation, consistent, waiter);
       units.use(table.id, 'read', readUnits(page.kind === 'page' ? page.bytesRead : 0, consistent));
       return page;
@@ -124,12 +124,12 @@ async function firstExceeded(
   const failures = await Promise.all(items.map(({ table }) => check(table)));
   for (const [i, { table, key }] of items.entries()) {
     const failure = failures[i];
-    if (failure) return traced(failure, waiter, table, key.partition);
+    if (failure) return traceFailure(failure, waiter, table, key.partition);
   }
   return undefined;
 }
 
-function traced(failure: Failure, waiter: Waiter, { id }: Table, key?: Uint8Array): Failure {
+function traceFailure(failure: Failure, waiter: Waiter, { id }: Table, key?: Uint8Array): Failure {
   waiter?.trace?.about(id, key, failure.message);
   return failure;
 }

@@ -83,9 +83,10 @@ export function conditionsOf(
     [...membersOf(block, operator)].map(([key, wanted]): Condition => {
       const texts = asStrings(wanted, key);
       // All texts are checked for mistakes, but those without a value match nothing.
-      const ofAll = testOf(operator, texts, variables);
+      const ofAll = compileOperator(operator, texts, variables);
       const known = texts.filter((text) => !lacksTag(text, variables));
-      const holds = known.length === texts.length ? ofAll : testOf(operator, known, variables);
+      const holds =
+        known.length === texts.length ? ofAll : compileOperator(operator, known, variables);
       const read = findReader(key);
       if (/^aws:principal(account|arn)$/i.test(key))
         needs.principalValues.push(...asStrings(wanted, key));
@@ -108,7 +109,7 @@ export function returnValuesNamedIn(json: unknown): string[] {
     .flatMap(([key, wanted]) => asStrings(wanted, key).map((text) => text.toUpperCase()));
 }
 
-function testOf(
+function compileOperator(
   operator: string,
   wanted: readonly string[],
   variables: Variables | undefined,

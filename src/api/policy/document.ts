@@ -175,7 +175,7 @@ function statementOf(
     throw new PolicyError('Effect must be Allow or Deny');
   }
   const actions = selectionOf(members, 'Action');
-  const hasAction = testOf(actions, actionPattern);
+  const hasAction = compileSelection(actions, actionPattern);
   const resources = selectionOf(members, 'Resource');
   const isDeny = effect === 'Deny';
   const whole = (): Statement => {
@@ -235,7 +235,7 @@ function selectionOf(members: ReadonlyMap<string, unknown>, member: string): Sel
   return { texts: asStrings(members.get(given), given), isNegated };
 }
 
-function testOf(
+function compileSelection(
   { texts, isNegated }: Selection,
   toPattern: (text: string) => Pattern | undefined,
 ): (text: string, budget: EvaluationBudget) => boolean {

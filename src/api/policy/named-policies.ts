@@ -32,7 +32,7 @@ const FOR_PEERS = [
   'UpdateTimeToLive',
 ];
 
-function allowing(...actions: readonly string[]): string {
+function allowPolicy(...actions: readonly string[]): string {
   return JSON.stringify({
     Version: '2012-10-17',
     Statement: [{ Effect: 'Allow', Action: actions, Resource: '*' }],
@@ -41,15 +41,15 @@ function allowing(...actions: readonly string[]): string {
 
 /** The policies that `--policy` takes by name. */
 export const NAMED_POLICIES: ReadonlyMap<string, string> = new Map([
-  ['admin', allowing('*')],
-  ['read-write', allowing('dynamodb:*')],
-  ['read-only', allowing(...READS.map((name) => `dynamodb:${name}`))],
-  ['monitor', allowing('flotilla:GetMetrics', 'flotilla:GetStatus')],
-  ['replicate', allowing('flotilla:Replicate', ...FOR_PEERS.map((name) => `dynamodb:${name}`))],
+  ['admin', allowPolicy('*')],
+  ['read-write', allowPolicy('dynamodb:*')],
+  ['read-only', allowPolicy(...READS.map((name) => `dynamodb:${name}`))],
+  ['monitor', allowPolicy('flotilla:GetMetrics', 'flotilla:GetStatus')],
+  ['replicate', allowPolicy('flotilla:Replicate', ...FOR_PEERS.map((name) => `dynamodb:${name}`))],
 ]);
 
 /** `read-only` without the right to search vectors, as builds before level 5 wrote it. */
-const EARLIER_READ_ONLY = allowing(
+const EARLIER_READ_ONLY = allowPolicy(
   ...READS.filter((name) => name !== 'SearchVectors').map((name) => `dynamodb:${name}`),
 );
 

@@ -35,7 +35,7 @@ export function lacksTag(text: string, variables: Variables | undefined): boolea
 
 /** The value of a variable is never a wildcard. */
 export function patternOf(text: string, variables?: Variables): Pattern {
-  return piecesOf(text, variables).flatMap((piece, i) =>
+  return splitAtVariables(text, variables).flatMap((piece, i) =>
     Array.from(piece, (character) => {
       if (i % 2 === 0 && character === '*') return ANY_TEXT;
       if (i % 2 === 0 && character === '?') return ANY_CHARACTER;
@@ -45,11 +45,11 @@ export function patternOf(text: string, variables?: Variables): Pattern {
 }
 
 export function substituted(text: string, variables: Variables | undefined): string {
-  return piecesOf(text, variables).join('');
+  return splitAtVariables(text, variables).join('');
 }
 
 /** Plain text at the even positions, and the values of variables at the odd ones. */
-function piecesOf(text: string, variables: Variables | undefined): string[] {
+function splitAtVariables(text: string, variables: Variables | undefined): string[] {
   const [first = '', ...others] = text.split('${');
   const pieces = [first];
   for (const other of others) {

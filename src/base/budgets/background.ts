@@ -8,7 +8,7 @@ import { TokenBucket } from './token-bucket.ts';
  * - `bulk` is everything else, such as moves, backfills, backups and the scrub. During a catch-up it gets only its minimum.
  */
 export type Priority = 'catchUp' | 'index' | 'bulk';
-type Paced = Exclude<Priority, 'index'>;
+type PacedPriority = Exclude<Priority, 'index'>;
 
 /** The fixed cost of processing an item, in bytes, which is added to its size. */
 export const ITEM_COST_BYTES = 100;
@@ -82,7 +82,7 @@ export class BackgroundBudget {
   /** All bytes since the start. */
   readonly spent: Record<Priority, number> = { catchUp: 0, index: 0, bulk: 0 };
   readonly #clock: Clock;
-  readonly #lanes: Readonly<Record<Paced, Lane>> = { catchUp: newLane(), bulk: newLane() };
+  readonly #lanes: Readonly<Record<PacedPriority, Lane>> = { catchUp: newLane(), bulk: newLane() };
   /** What `bulk` is owed by its minimum rate. That much is released however busy the event loop is. */
   readonly #owed = new TokenBucket(0, Number.NEGATIVE_INFINITY);
   #rate = FIRST_RATE;
@@ -177,7 +177,7 @@ export class BackgroundBudget {
   }
 
   /** The present rate in bytes per second. */
-  rateOf(priority: Paced): number {
+  rateOf(priority: PacedPriority): number {
     const { limit } = this;
     const rate = Math.max(this.#rate, this.#minimum(priority));
     const besideCatchUp = Math.min(this.#minimum('bulk'), limit / 4);
@@ -195,13 +195,13 @@ export class BackgroundBudget {
     return Math.min(Math.max(ms, TARGET_MS.min), TARGET_MS.max);
   }
 
-  #minimum(priority: Paced): number {
+  #minimum(priority: PacedPriority): number {
     const { proposals, writes } = this.#recent;
     const added = priority === 'bulk' ? writes + this.deadlineRate : PROPOSALS_FACTOR * proposals;
     return MINIMUM_RATE[priority] + added;
   }
 
-  #isActive(priority: Paced): boolean {
+  #isActive(priority: PacedPriority): boolean {
     const { waiting, spentAt } = this.#lanes[priority];
     return waiting.length > 0 || this.#clock.monotonic() - spentAt < RECENT_MS;
   }
@@ -210,7 +210,7 @@ export class BackgroundBudget {
    * Timers run before the sockets are read, so that work which began in one would be ahead of the requests. A request also needs several
    * turns, and would wait behind a slice in each. Beside clients, `bulk` therefore gives way: it gets one slice whenever the loop is quiet.
    */
-  #releaseSoon(priority: Paced): void {
+  #releaseSoon(priority: PacedPriority): void {
     const lane = this.#lanes[priority];
     lane.timer?.cancel();
     lane.timer = undefined;
@@ -227,7 +227,7 @@ export class BackgroundBudget {
   }
 
   /** Releases the waiters that the rate allows, but no more than `slicesMax` beyond the minimum rate. */
-  #release(priority: Paced, slicesMax: number): void {
+  #release(priority: PacedPriority, slicesMax: number): void {
     const lane = this.#lanes[priority];
     const now = this.#clock.monotonic();
     const rate = this.rateOf(priority);

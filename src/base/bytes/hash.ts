@@ -31,14 +31,14 @@ export function murmur3(seed: number, bytes: Uint8Array, start: number, end: num
       ((bytes[i + 1] as number) << 8) |
       ((bytes[i + 2] as number) << 16) |
       ((bytes[i + 3] as number) << 24);
-    // This is `mixed`, written out, since calls are dear until V8 has optimised the loop.
+    // This is `mixBlock`, written out, since calls are dear until V8 has optimised the loop.
     const k = Math.imul(block, 0xcc9e2d51);
     h ^= Math.imul((k << 15) | (k >>> 17), 0x1b873593);
     h = (Math.imul((h << 13) | (h >>> 19), 5) + (0xe6546b64 | 0)) | 0;
   }
   let rest = 0;
   for (let i = end - 1; i >= blocks; i--) rest = (rest << 8) | (bytes[i] as number);
-  return finished(h ^ scrambled(rest) ^ (end - start)) >>> 0;
+  return finalMix(h ^ scrambleBlock(rest) ^ (end - start)) >>> 0;
 }
 
 /** {@link murmur3} through a view that the caller keeps. The result is signed, which V8 need not allocate. */
@@ -46,24 +46,24 @@ export function murmur3In(seed: number, view: DataView, start: number, end: numb
   let h = seed | 0;
   let at = start;
   for (; at + 16 <= end; at += 16) {
-    h = mixed(h, view.getInt32(at, true));
-    h = mixed(h, view.getInt32(at + 4, true));
-    h = mixed(h, view.getInt32(at + 8, true));
-    h = mixed(h, view.getInt32(at + 12, true));
+    h = mixBlock(h, view.getInt32(at, true));
+    h = mixBlock(h, view.getInt32(at + 4, true));
+    h = mixBlock(h, view.getInt32(at + 8, true));
+    h = mixBlock(h, view.getInt32(at + 12, true));
   }
-  for (; at + 4 <= end; at += 4) h = mixed(h, view.getInt32(at, true));
+  for (; at + 4 <= end; at += 4) h = mixBlock(h, view.getInt32(at, true));
   let rest = 0;
   for (let i = end - 1; i >= at; i--) rest = (rest << 8) | view.getUint8(i);
-  return finished(h ^ scrambled(rest) ^ (end - start));
+  return finalMix(h ^ scrambleBlock(rest) ^ (end - start));
 }
 
-function scrambled(block: number): number {
+function scrambleBlock(block: number): number {
   const k = Math.imul(block, 0xcc9e2d51);
   return Math.imul((k << 15) | (k >>> 17), 0x1b873593);
 }
 
-function mixed(hash: number, block: number): number {
-  const h = hash ^ scrambled(block);
+function mixBlock(hash: number, block: number): number {
+  const h = hash ^ scrambleBlock(block);
   return (Math.imul((h << 13) | (h >>> 19), 5) + (0xe6546b64 | 0)) | 0;
 }
 
@@ -136,10 +136,10 @@ export function mix128(state: Uint32Array, bytes: Uint8Array): void {
   h3 ^= length;
   h4 ^= length;
   h1 = (h1 + h2 + h3 + h4) | 0;
-  h2 = finished(h2 + h1);
-  h3 = finished(h3 + h1);
-  h4 = finished(h4 + h1);
-  h1 = finished(h1);
+  h2 = finalMix(h2 + h1);
+  h3 = finalMix(h3 + h1);
+  h4 = finalMix(h4 + h1);
+  h1 = finalMix(h1);
   h1 = (h1 + h2 + h3 + h4) | 0;
   state[0] = h1;
   state[1] = h2 + h1;
@@ -147,7 +147,7 @@ export function mix128(state: Uint32Array, bytes: Uint8Array): void {
   state[3] = h4 + h1;
 }
 
-function finished(lane: number): number {
+function finalMix(lane: number): number {
   let h = lane ^ (lane >>> 16);
   h = Math.imul(h, 0x85ebca6b);
   h ^= h >>> 13;

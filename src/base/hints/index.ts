@@ -62,7 +62,9 @@ export function parseHint(text: string): RouteHint | undefined {
       text.length <= HINT_BYTES_MAX &&
       typeof hint.id === 'number' &&
       hint.key.length > 0 &&
-      hint.key.every(({ name, type }) => typeof name === 'string' && has(type, /^[SNB]$/)) &&
+      hint.key.every(
+        ({ name, type }) => typeof name === 'string' && isTextOfForm(type, /^[SNB]$/),
+      ) &&
       hint.routes.every(isRoute);
     return isHint ? hint : undefined;
   } catch {
@@ -73,14 +75,15 @@ export function parseHint(text: string): RouteHint | undefined {
 function isRoute({ version, nodes, ranges }: HintedRoute): boolean {
   const hash = /^[\da-f]{16}$/;
   return (
-    has(version, /^[\w.-]+$/) &&
+    isTextOfForm(version, /^[\w.-]+$/) &&
     nodes.every((node) => typeof node === 'string') &&
     ranges.every(
-      ([start, end]) => has(start, hash) && (end === '' || (has(end, hash) && start < end)),
+      ([start, end]) =>
+        isTextOfForm(start, hash) && (end === '' || (isTextOfForm(end, hash) && start < end)),
     )
   );
 }
 
-function has(value: unknown, form: RegExp): boolean {
+function isTextOfForm(value: unknown, form: RegExp): boolean {
   return typeof value === 'string' && form.test(value);
 }

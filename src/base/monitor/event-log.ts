@@ -46,12 +46,12 @@ export interface KeptEvent extends NodeEvent {
   readonly clusterTime: number | undefined;
 }
 
-type Happened = Omit<KeptEvent, 'sequence' | 'loggedAt'>;
+type NewEvent = Omit<KeptEvent, 'sequence' | 'loggedAt'>;
 
 interface Subject {
   /** The monotonic time at which the subject has its whole burst again. */
-  restedAt: number;
-  held: Happened | undefined;
+  refilledAt: number;
+  held: NewEvent | undefined;
   omitted: number;
 }
 
@@ -93,7 +93,7 @@ export class EventLog {
       return;
     }
     const subject = this.#subjects.getOrInsertComputed(name, () => ({
-      restedAt: at,
+      refilledAt: at,
       held: undefined,
       omitted: 0,
     }));
@@ -116,15 +116,15 @@ export class EventLog {
     this.#dueAt = Number.POSITIVE_INFINITY;
     for (const [name, subject] of this.#subjects) {
       if (hasTurn(subject, now)) this.#release(subject, now);
-      if (subject.restedAt <= now) this.#subjects.delete(name);
+      if (subject.refilledAt <= now) this.#subjects.delete(name);
       else this.#expect(subject);
     }
   }
 
-  #expect({ held, restedAt }: Subject): void {
+  #expect({ held, refilledAt }: Subject): void {
     this.#dueAt = Math.min(
       this.#dueAt,
-      held ? restedAt - (SUBJECT_BURST - 1) * SUBJECT_INTERVAL_MS : restedAt,
+      held ? refilledAt - (SUBJECT_BURST - 1) * SUBJECT_INTERVAL_MS : refilledAt,
     );
   }
 
@@ -136,7 +136,7 @@ export class EventLog {
   #release(subject: Subject, now: number): void {
     const { held, omitted } = subject;
     if (!held) return;
-    subject.restedAt = Math.max(subject.restedAt, now) + SUBJECT_INTERVAL_MS;
+    subject.refilledAt = Math.max(subject.refilledAt, now) + SUBJECT_INTERVAL_MS;
     subject.held = undefined;
     subject.omitted = 0;
     const delayMs = Math.round(now - held.at);
@@ -149,20 +149,20 @@ export class EventLog {
     this.#log({ ...held, message, fields }, now);
   }
 
-  #log(happened: Happened, loggedAt: number): void {
+  #log(happened: NewEvent, loggedAt: number): void {
     const { event, level, message, detail, fields } = happened;
-    const texts = { message: shortened(message), detail: detail && shortened(detail) };
+    const texts = { message: truncate(message), detail: detail && truncate(detail) };
     const kept = { ...happened, ...texts, sequence: ++this.#sequence, loggedAt };
     if (this.#kept.push(kept) > EVENTS_KEPT) this.#kept.shift();
     this.#write({ event, level, message, detail, fields });
   }
 }
 
-function hasTurn({ restedAt }: Subject, now: number): boolean {
-  return restedAt - now <= (SUBJECT_BURST - 1) * SUBJECT_INTERVAL_MS;
+function hasTurn({ refilledAt }: Subject, now: number): boolean {
+  return refilledAt - now <= (SUBJECT_BURST - 1) * SUBJECT_INTERVAL_MS;
 }
 
 /** A slice would keep the whole text alive. */
-function shortened(text: string): string {
+function truncate(text: string): string {
   return text.length > KEPT_CHARS_MAX ? [...text.slice(0, KEPT_CHARS_MAX), '…'].join('') : text;
 }

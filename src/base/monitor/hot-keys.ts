@@ -18,7 +18,7 @@ export interface KeyRate {
   readonly perSecond: number;
 }
 
-interface Counted extends Pick<KeyRate, 'table' | 'hash'> {
+interface KeyCounter extends Pick<KeyRate, 'table' | 'hash'> {
   readonly key: Uint8Array;
   samples: number;
 }
@@ -26,13 +26,13 @@ interface Counted extends Pick<KeyRate, 'table' | 'hash'> {
 /** Finds the most used partition keys in a sample of the uses (Misra and Gries, "Finding repeated elements", 1982). */
 export class HotKeys {
   readonly #clock: Pick<Clock, 'monotonic'>;
-  readonly #counted: RollingWindow<Counted[]>;
+  readonly #counted: RollingWindow<KeyCounter[]>;
   #untilSample = SAMPLE;
   #state = 1;
 
   constructor(clock: Pick<Clock, 'monotonic'>) {
     this.#clock = clock;
-    this.#counted = new RollingWindow<Counted[]>(PERIOD_MS, clock.monotonic(), () => []);
+    this.#counted = new RollingWindow<KeyCounter[]>(PERIOD_MS, clock.monotonic(), () => []);
   }
 
   use(table: number, hash: Hash64, key: Uint8Array): void {
@@ -45,10 +45,10 @@ export class HotKeys {
   }
 
   /** The same with the encoded keys. */
-  keys(): readonly (KeyRate & Pick<Counted, 'key'>)[] {
+  keys(): readonly (KeyRate & Pick<KeyCounter, 'key'>)[] {
     const now = this.#clock.monotonic();
     const seconds = Math.max(1, this.#counted.spanMs(now) / 1000);
-    const sums: Counted[] = [];
+    const sums: KeyCounter[] = [];
     for (const key of this.#counted.at(now).flat()) {
       const sum = find(sums, key.table, key.hash);
       if (sum) sum.samples += key.samples;
@@ -83,6 +83,10 @@ export class HotKeys {
   }
 }
 
-function find(keys: readonly Counted[], table: number, { high, low }: Hash64): Counted | undefined {
+function find(
+  keys: readonly KeyCounter[],
+  table: number,
+  { high, low }: Hash64,
+): KeyCounter | undefined {
   return keys.find((key) => key.hash.low === low && key.hash.high === high && key.table === table);
 }

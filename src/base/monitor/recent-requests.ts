@@ -100,7 +100,7 @@ export class RecentRequests {
 }
 
 /** The newest requests of all shares in turn, up to the limit. They are sorted with the oldest first. */
-export function sampleFairly<Request extends Shared & Pick<KeptRequest, 'at'>>(
+export function sampleFairly<Request extends ShareKey & Pick<KeptRequest, 'at'>>(
   requests: readonly Request[],
   limit: number,
 ): Request[] {
@@ -113,8 +113,8 @@ export function sampleFairly<Request extends Shared & Pick<KeptRequest, 'at'>>(
     .sort((a, b) => a.at - b.at);
 }
 
-type Shared = Pick<KeptRequest, 'kind' | 'outcome' | 'table' | 'accessKey'>;
+type ShareKey = Pick<KeptRequest, 'kind' | 'outcome' | 'table' | 'accessKey'>;
 
-function shareOf({ kind, outcome, table, accessKey }: Shared): string {
+function shareOf({ kind, outcome, table, accessKey }: ShareKey): string {
   return `${kind} ${outcome} ${table ?? ` ${accessKey}`}`;
 }

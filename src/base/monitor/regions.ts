@@ -49,8 +49,8 @@ export function worstByRegion(reports: readonly RegionReport[]): RegionReport[] 
       needsOperator: known.needsOperator || report.needsOperator,
       skewMs,
       lost: known.lost ?? report.lost,
-      lostTables: united(known.lostTables, report.lostTables),
-      draining: united(known.draining, report.draining),
+      lostTables: union(known.lostTables, report.lostTables),
+      draining: union(known.draining, report.draining),
       creating: known.creating ?? report.creating,
       unheardMs: Math.max(known.unheardMs ?? 0, report.unheardMs ?? 0) || undefined,
     });
@@ -58,7 +58,7 @@ export function worstByRegion(reports: readonly RegionReport[]): RegionReport[] 
   return [...worst.values()].sort((a, b) => (a.region < b.region ? -1 : 1));
 }
 
-function united(
+function union(
   a: readonly string[] | undefined,
   b: readonly string[] | undefined,
 ): readonly string[] | undefined {

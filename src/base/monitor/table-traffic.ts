@@ -13,7 +13,7 @@ export const PUBLISHED_TABLES = 100;
 /** The load of a table is its number of requests, of which this part still counts a sample later. It halves in about two minutes. */
 const LOAD_KEPT = 1 - SAMPLE_MS / (3 * 60_000);
 /** A table displaces a published one only with this many times its load, since every change of places leaves gaps in two series. */
-const INCUMBENCY = 2;
+const DISPLACEMENT_FACTOR = 2;
 /** A table is preferred for this long after one of these errors, which are the server's and not the client's. */
 const TROUBLED_MS = 10 * 60_000;
 const TROUBLES: ReadonlySet<string> = new Set([
@@ -202,7 +202,7 @@ export class TableTraffic {
   #choose(): Map<string, TableCounts> {
     if (this.#tables.size <= this.publishedMax) return new Map(this.#tables);
     const ranked = Array.from(this.#tables, ([name, counts]) => {
-      const weight = this.#published.has(name) ? INCUMBENCY * counts.load : counts.load;
+      const weight = this.#published.has(name) ? DISPLACEMENT_FACTOR * counts.load : counts.load;
       return { name, counts, weight };
     }).sort((a, b) => b.weight - a.weight);
     const troubled = ranked

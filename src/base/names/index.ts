@@ -10,9 +10,9 @@ import type { Clock, LookupTrouble, Timer } from '../ports/index.ts';
 /** The system's lookups block threads, of which libuv gives them two. They wait here and not there, where their order is fixed. */
 export const LOOKUPS_MAX = 2;
 /** A caller waits this long for a lookup before it gets the last known addresses, in milliseconds. */
-export const LOOKUP_PATIENCE_MS = 250;
+export const LOOKUP_WAIT_MS = 250;
 /** A lookup that takes longer is reported, in milliseconds. */
-const SLOW_MS = 4 * LOOKUP_PATIENCE_MS;
+const SLOW_MS = 4 * LOOKUP_WAIT_MS;
 /** `watch` repeats a lookup that was in trouble after this long, in milliseconds. */
 const RECHECK_MS = 10 * SLOW_MS;
 const NAMES_MAX = 4_096;
@@ -64,7 +64,7 @@ export class HostNames<Address> {
     if (!pending || name.addresses.length === 0) return;
     if (pending.isLate || wasSlow(name)) this.#answer(name);
     else {
-      pending.patience ??= this.#clock.after(LOOKUP_PATIENCE_MS, () => {
+      pending.patience ??= this.#clock.after(LOOKUP_WAIT_MS, () => {
         pending.isLate = true;
         this.#answer(name);
       });
@@ -75,11 +75,11 @@ export class HostNames<Address> {
   watch(host: string): LookupTrouble | undefined {
     const name = this.#nameOf(host);
     const { last } = name;
-    const isDue = !last || (troubleIn(last) && this.#since(last.endedAt) >= RECHECK_MS);
+    const isDue = !last || (lookupProblem(last) && this.#since(last.endedAt) >= RECHECK_MS);
     if (isDue) this.#want(name);
     const startedAt = name.pending?.startedAt;
     const isOverdue = startedAt !== undefined && this.#since(startedAt) > SLOW_MS;
-    const reason = troubleIn(name.last) ?? (isOverdue ? 'has no answer yet' : undefined);
+    const reason = lookupProblem(name.last) ?? (isOverdue ? 'has no answer yet' : undefined);
     return reason === undefined ? undefined : { host, reason, isKnown: name.addresses.length > 0 };
   }
 
@@ -141,7 +141,7 @@ function wasSlow({ last }: Pick<Name<unknown>, 'last'>): boolean {
   return last !== undefined && last.ms > SLOW_MS;
 }
 
-function troubleIn(last: Name<unknown>['last']): string | undefined {
+function lookupProblem(last: Name<unknown>['last']): string | undefined {
   if (last?.failure) return `fails with ${last.failure.code ?? last.failure.message}`;
   return last && last.ms > SLOW_MS ? `takes ${(last.ms / 1000).toFixed(1)} s` : undefined;
 }

@@ -62,7 +62,7 @@ async function verifyAll(
   const failures = { damaged: 0, locked: 0 };
   for (const name of all) {
     const isArchive = archives.includes(name);
-    const { files, bytes, records, problems, locked } = await verified(
+    const { files, bytes, records, problems, locked } = await verifyOne(
       catalogue,
       name,
       isArchive,
@@ -123,7 +123,7 @@ async function isKnown(catalogue: Catalogue, name: string): Promise<boolean> {
   return listed.has(name) || lost.includes(name) || (await catalogue.archives()).includes(name);
 }
 
-async function verified(
+async function verifyOne(
   catalogue: Catalogue,
   name: string,
   isArchive: boolean,

@@ -11,7 +11,7 @@ import { pause } from './waiting.ts';
 
 const REQUEST_MS = 5_000;
 /** How long a request is repeated. An API server may restart, and it may take a moment to learn of a new role. */
-const PATIENCE_MS = 20_000;
+const RETRY_TIMEOUT_MS = 20_000;
 const PASSING = [401, 403, 429, 500, 502, 503, 504];
 
 /** The server has understood a request, and has not carried it out. */
@@ -46,10 +46,10 @@ export class Kubernetes {
   readonly namespace: string;
   readonly #account: string;
   readonly #origin: string;
-  readonly #patienceMs: number;
+  readonly #retryTimeoutMs: number;
 
   /** `account` is the directory with the files `token`, `ca.crt` and `namespace`. */
-  constructor(account: string, patienceMs = PATIENCE_MS) {
+  constructor(account: string, retryTimeoutMs = RETRY_TIMEOUT_MS) {
     const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
     if (!host || !port)
       throw new Failure(
@@ -57,7 +57,7 @@ export class Kubernetes {
       );
     this.#origin = `https://${isIPv6(host) ? `[${host}]` : host}:${port}`;
     this.#account = account;
-    this.#patienceMs = patienceMs;
+    this.#retryTimeoutMs = retryTimeoutMs;
     this.namespace = this.#file('namespace').trim();
   }
 
@@ -104,7 +104,7 @@ export class Kubernetes {
   }
 
   async #request<Answer>(method: string, path: string, document?: object): Promise<Answer> {
-    const deadline = performance.now() + this.#patienceMs;
+    const deadline = performance.now() + this.#retryTimeoutMs;
     for (;;) {
       try {
         return await this.#attempt<Answer>(method, path, document);

@@ -8,7 +8,7 @@ import { print } from '../output/print.ts';
 import { Kubernetes } from './api.ts';
 
 /** A member has a zone to fall back on, and its groups wait for it. */
-const MEMBER_PATIENCE_MS = 3_000;
+const MEMBER_TIMEOUT_MS = 3_000;
 const MIB = 1024 * 1024;
 
 export interface ConfigureOptions {
@@ -37,12 +37,12 @@ export async function configure(
   const everywhere = options.addresses?.some(isIPv6) ? '[::]' : '0.0.0.0';
   // The other half is for the page cache.
   const memory = Math.floor((options.memory ?? 0) / 2);
-  const isRoomy = memory * MIB > DEFAULT_MEMORY_LIMIT * Number(settings['processes'] ?? 1);
+  const hasAmpleMemory = memory * MIB > DEFAULT_MEMORY_LIMIT * Number(settings['processes'] ?? 1);
   const zone = await zoneOf(options);
   const added = {
     http: `${everywhere}:8000`,
     peer: `${everywhere}:7000`,
-    ...(isRoomy && { 'memory-limit': `${memory}MiB` }),
+    ...(hasAmpleMemory && { 'memory-limit': `${memory}MiB` }),
     ...(zone !== undefined && { zone }),
   };
   writeFileSync(to, stringify({ ...added, ...settings }));
@@ -61,7 +61,7 @@ async function zoneOf(options: ConfigureOptions): Promise<string | undefined> {
     if (machine !== undefined) {
       const api = new Kubernetes(
         serviceAccount,
-        former === undefined ? undefined : MEMBER_PATIENCE_MS,
+        former === undefined ? undefined : MEMBER_TIMEOUT_MS,
       );
       zone = (await api.get('nodes', machine))?.metadata.labels?.[label] || undefined;
     }

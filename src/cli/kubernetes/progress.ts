@@ -11,7 +11,7 @@ import { pause } from './waiting.ts';
 
 const PROGRESS = 'flotilla/progress';
 /** An obstacle that seems to need the operator may still pass within this time, as when a pod crashes once. */
-const DOUBT_MS = 15_000;
+const GRACE_MS = 15_000;
 
 interface Progress {
   readonly plan: string;
@@ -36,7 +36,7 @@ export async function awaitPlan(
   plan: Plan,
   { timeout }: { readonly timeout: number },
 ): Promise<void> {
-  let [shown, changedAt, calmAt] = ['', performance.now(), performance.now()];
+  let [shown, changedAt, lastClearAt] = ['', performance.now(), performance.now()];
   for (; ; await pause()) {
     const set = await api.get('statefulsets', plan.name);
     const progress: Partial<Progress> = Object(tryParseJson(annotationOf(set, PROGRESS) ?? ''));
@@ -49,8 +49,8 @@ export async function awaitPlan(
       print(text);
       [shown, changedAt] = [text, now];
     }
-    if (!obstacles.some(({ needsOperator }) => needsOperator)) calmAt = now;
-    if (now - changedAt >= timeout || now - calmAt >= DOUBT_MS)
+    if (!obstacles.some(({ needsOperator }) => needsOperator)) lastClearAt = now;
+    if (now - changedAt >= timeout || now - lastClearAt >= GRACE_MS)
       throw new Failure(`the job keeps trying until other values are applied, but ${text}`);
   }
 }

@@ -40,7 +40,7 @@ export async function rollOut(
     isGone(ordinal) ? ordinal < partition : !hasRevision(pods.get(ordinal), revision),
   );
   const down = all.filter((ordinal) => isGone(ordinal) || !isReady(pods.get(ordinal)));
-  const awaited = down.filter((one) => one !== next).map((one) => troubleOf(installation, one));
+  const awaited = down.filter((one) => one !== next).map((one) => podObstacle(installation, one));
   let obstacle = awaited.find(({ needsOperator }) => needsOperator) ?? awaited[0];
   // Kubernetes tries to add a new claim to the first pod that lacks it, fails, and never gets to the others.
   const lacking = all.find((ordinal) => lacksClaim(installation, ordinal));
@@ -103,7 +103,7 @@ function lacksClaim(installation: Installation, ordinal: number): boolean {
 }
 
 /** Why a pod is down, as far as Kubernetes knows. */
-function troubleOf(installation: Installation, ordinal: number): Obstacle {
+function podObstacle(installation: Installation, ordinal: number): Obstacle {
   const [name, pod] = [installation.podName(ordinal), installation.pods.get(ordinal)];
   if (!pod) return { text: `${name} does not exist yet` };
   if (isDeleted(pod)) return { text: `${name} is stopping` };

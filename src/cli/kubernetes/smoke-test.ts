@@ -7,7 +7,7 @@ import type { Plan } from './plan.ts';
 import { rootClient } from './trust.ts';
 import { pollUntilClear } from './waiting.ts';
 
-const PATIENCE_MS = 120_000;
+const RETRY_TIMEOUT_MS = 120_000;
 
 /** `flotilla kubernetes test`: writes and reads an item through the service, in a table of its own. */
 export async function smokeTest(api: Kubernetes, plan: Plan): Promise<void> {
@@ -51,6 +51,6 @@ export async function smokeTest(api: Kubernetes, plan: Plan): Promise<void> {
 }
 
 async function until(obstacle: () => Promise<string | undefined>): Promise<void> {
-  const left = await pollUntilClear(performance.now() + PATIENCE_MS, obstacle);
+  const left = await pollUntilClear(performance.now() + RETRY_TIMEOUT_MS, obstacle);
   if (left !== undefined) throw new Failure(left);
 }

@@ -19,7 +19,7 @@ const DELETION_MS = 120_000;
 export async function replaceClaimTemplates(installation: Installation): Promise<void> {
   const { api, plan, set } = installation;
   const present = set?.spec.volumeClaimTemplates ?? [];
-  if (!set || isDeepStrictEqual(present.map(essenceOf), plan.claims.map(essenceOf))) return;
+  if (!set || isDeepStrictEqual(present.map(chartFields), plan.claims.map(chartFields))) return;
   const { name, uid, labels = {} } = set.metadata;
   const { annotations, managedFields } = withoutSize(set);
   const copy = {
@@ -68,7 +68,7 @@ export async function updateClaims(installation: Installation): Promise<void> {
 }
 
 /** What the chart sets in a template. The server adds defaults. */
-function essenceOf({ metadata: { name, labels = {}, annotations = {} }, spec }: Claim) {
+function chartFields({ metadata: { name, labels = {}, annotations = {} }, spec }: Claim) {
   const bytes = parseQuantity(spec.resources.requests.storage);
   return { name, labels, annotations, bytes, className: spec.storageClassName };
 }

@@ -52,10 +52,10 @@ export function addReaderFlags<C extends Command>(command: C): C {
 }
 
 export function storeOf(flags: StoreFlags): StoreOptions | undefined {
-  return flags.backupStore === undefined ? undefined : placeOf(flags.backupStore, flags);
+  return flags.backupStore === undefined ? undefined : storeOptionsOf(flags.backupStore, flags);
 }
 
-function placeOf(location: string, flags: StoreFlags): StoreOptions {
+function storeOptionsOf(location: string, flags: StoreFlags): StoreOptions {
   return {
     location,
     endpoint: flags.s3Endpoint,
@@ -88,5 +88,7 @@ export function bucketsOption(): Option {
 /** Buckets in S3 are reached like a backup store there. */
 export function bucketsOf(flags: StoreFlags): ReadonlyMap<string, StoreOptions> | undefined {
   const { buckets } = flags;
-  return buckets && new Map(Array.from(buckets, ([name, place]) => [name, placeOf(place, flags)]));
+  return (
+    buckets && new Map(Array.from(buckets, ([name, place]) => [name, storeOptionsOf(place, flags)]))
+  );
 }

@@ -31,19 +31,19 @@ export function widthOf(line: string): number {
 /** Prints each argument as one line of the standard output. */
 export function print(...lines: readonly string[]): void {
   endProgressLine();
-  console.log(shown(lines));
+  console.log(terminalText(lines));
 }
 
 /** Prints a text whose line breaks are meant, such as a table. */
 export function printPage(text: string): void {
   endProgressLine();
-  console.log(shown(text.split('\n')));
+  console.log(terminalText(text.split('\n')));
 }
 
 /** Prints each argument as one line of the standard error. */
 export function printError(...lines: readonly string[]): void {
   endProgressLine();
-  console.error(shown(lines));
+  console.error(terminalText(lines));
 }
 
 export function printJson(value: unknown, indent?: number): void {
@@ -80,6 +80,6 @@ export function endProgressLine(): void {
   hasProgressLine = false;
 }
 
-function shown(lines: readonly string[]): string {
+function terminalText(lines: readonly string[]): string {
   return lines.map(printable).join('\n').replaceAll(MARK, ESCAPE);
 }

@@ -15,11 +15,11 @@ export function shardCells(shard: ShardStatus): string[] {
   // A plus marks a bound among the entries of the partition key with that hash.
   const from = shard.startsInKey ? `${hashStart}+` : hashStart;
   const to = shard.endsInKey ? `${hashEnd}+` : hashEnd;
-  return [from, to || 'end', placeOf(shard), shownState, ...numbers];
+  return [from, to || 'end', groupCell(shard), shownState, ...numbers];
 }
 
 /** The group of a shard, and what is in progress with it. For a move, a bar shows how much of the shard has arrived. */
-function placeOf({ group, movingTo, becomes, progress }: ShardStatus): string {
+function groupCell({ group, movingTo, becomes, progress }: ShardStatus): string {
   if (movingTo !== 0) return `${group} -> group ${movingTo} ${bar(progress ?? 0)}`;
   if (becomes === '') return `${group}`;
   return `${group}, ${becomes === 'split' ? 'splits' : 'merges'}`;

@@ -65,11 +65,15 @@ async function requests(id: string | undefined, options: RequestsOptions): Promi
 function rowOf(request: ClusterRequest): string[] {
   const { at, operation, accessKey = '', session, key, outcome, ms, id } = request;
   const caller = session ? clipped(`${accessKey}/${session.name}`) : accessKey;
-  const who = [new Date(at).toISOString(), operation, placeOf(request), caller];
+  const who = [new Date(at).toISOString(), operation, tableOrIndexName(request), caller];
   return [...who, clipped(keyText(key)), outcome, `${ms}`, causeOf(request), id];
 }
 
-function placeOf({ missingTable = '', table: name = missingTable, index }: ClusterRequest): string {
+function tableOrIndexName({
+  missingTable = '',
+  table: name = missingTable,
+  index,
+}: ClusterRequest): string {
   return index === undefined ? name : `${name}/${index}`;
 }
 
@@ -77,7 +81,7 @@ function explanation(request: ClusterRequest): string {
   const { operation, node, at, accessKey, session, traceId, key, waits } = request;
   const facts = [
     `${operation || 'An unread request'} was answered by node ${node} at ${new Date(at).toISOString()}.`,
-    placeOf(request) && `Table: ${placeOf(request)}`,
+    tableOrIndexName(request) && `Table: ${tableOrIndexName(request)}`,
     accessKey && `Access key: ${accessKey}`,
     session && `Session: ${session.name}`,
     session?.subject && `Subject: ${session.subject}`,

@@ -60,10 +60,10 @@ export function zoneAndHostTables({ nodes, groups }: ClusterStatus): string[] {
   const cellsOf = (some: Nodes) => [
     `${some.length}`,
     stateOf(some),
-    `${sumOf(some, ({ name }) => held.get(name)?.length ?? 0)}`,
-    `${sumOf(some, ({ name }) => held.get(name)?.filter(({ leader }) => leader === name).length ?? 0)}`,
+    `${sumBy(some, ({ name }) => held.get(name)?.length ?? 0)}`,
+    `${sumBy(some, ({ name }) => held.get(name)?.filter(({ leader }) => leader === name).length ?? 0)}`,
     some.some(({ vitals }) => vitals?.engine)
-      ? sizeText(sumOf(some, ({ vitals }) => vitals?.engine?.usedBytes ?? 0))
+      ? sizeText(sumBy(some, ({ vitals }) => vitals?.engine?.usedBytes ?? 0))
       : '',
   ];
   const zones = [...Map.groupBy(nodes, (node) => node.zone)];
@@ -87,10 +87,10 @@ export function zoneAndHostTables({ nodes, groups }: ClusterStatus): string[] {
 
 function troublesOf(nodes: Nodes): string[] {
   const counts = {
-    down: sumOf(nodes, ({ state }) => Number(state === 'down')),
-    draining: sumOf(nodes, ({ state }) => Number(state === 'draining')),
-    full: sumOf(nodes, ({ diskFull }) => Number(diskFull === true)),
-    unfit: sumOf(nodes, ({ unfit }) => Number(unfit !== undefined && unfit.kind !== 'full')),
+    down: sumBy(nodes, ({ state }) => Number(state === 'down')),
+    draining: sumBy(nodes, ({ state }) => Number(state === 'draining')),
+    full: sumBy(nodes, ({ diskFull }) => Number(diskFull === true)),
+    unfit: sumBy(nodes, ({ unfit }) => Number(unfit !== undefined && unfit.kind !== 'full')),
   };
   return Object.entries(counts).flatMap(([what, count]) => {
     if (count === 0) return [];
@@ -110,16 +110,16 @@ export function tableSums(tables: ClusterStatus['tables']): string {
     return [
       name,
       styled(status === 'ACTIVE' ? 'green' : 'red', status),
-      `${ranges ? sumOf(ranges, (range) => range.shards) : shards.length}`,
-      `${ranges ? sumOf(ranges, ({ busy }) => busy) : shards.filter(isBusy).length}`,
-      `${sumOf(parts, ({ items }) => items)}`,
-      sizeText(sumOf(parts, ({ bytes }) => bytes)),
-      sumOf(parts, ({ perSecond }) => perSecond).toFixed(0),
+      `${ranges ? sumBy(ranges, (range) => range.shards) : shards.length}`,
+      `${ranges ? sumBy(ranges, ({ busy }) => busy) : shards.filter(isBusy).length}`,
+      `${sumBy(parts, ({ items }) => items)}`,
+      sizeText(sumBy(parts, ({ bytes }) => bytes)),
+      sumBy(parts, ({ perSecond }) => perSecond).toFixed(0),
     ];
   });
   return table(['table', 'status', 'shards', 'not at rest', 'items', 'size', 'per s'], rows);
 }
 
-function sumOf<T>(list: readonly T[], value: (one: T) => number): number {
+function sumBy<T>(list: readonly T[], value: (one: T) => number): number {
   return list.reduce((sum, one) => sum + value(one), 0);
 }

@@ -18,13 +18,13 @@ const SET_BY_TEMPLATE = [
 /** Adds `flotilla streams`. */
 export function addStreamsCommands(program: CommandWithExample): void {
   const streams = program.command('streams').description('changes of tables');
-  reading(streams.command('tail'), 'latest, or oldest with --no-follow')
+  addReaderFlags(streams.command('tail'), 'latest, or oldest with --no-follow')
     .argument('<table>', 'name of the table')
     .description('print the changes of a table as JSON lines, until interrupted')
     .example('flotilla streams tail orders --no-follow')
     .option('--no-follow', 'print the changes that the stream has up to now, and exit')
     .action(lazily(async () => (await import('./streams.ts')).tail));
-  reading(streams.command('trigger'), 'oldest')
+  addReaderFlags(streams.command('trigger'), 'oldest')
     .description("deliver the changes of a table to a handler, as AWS Lambda's events")
     .example('flotilla streams trigger orders --handler mail.mjs --name mail')
     .argument('[table]', 'name of the table, unless there is a template')
@@ -54,12 +54,12 @@ export function addStreamsCommands(program: CommandWithExample): void {
     .option(
       '--batch-window <time>',
       'collect records for so long, up to 5m (default: 0s)',
-      upTo(300_000, '5m', pause),
+      withMaximum(300_000, '5m', pause),
     )
     .option(
       '--timeout <time>',
       'time after which a call fails (default: 1m)',
-      upTo(86_400_000, '24h', duration),
+      withMaximum(86_400_000, '24h', duration),
     )
     .option(
       '--concurrency <n>',
@@ -74,7 +74,7 @@ export function addStreamsCommands(program: CommandWithExample): void {
     .option(
       '--max-record-age <time>',
       'give up older records (default: none)',
-      upTo(7 * 86_400_000, '168h', duration),
+      withMaximum(7 * 86_400_000, '168h', duration),
     )
     .option('--bisect', 'halve a failing batch until the failing records are alone')
     .option('--on-failure <file or url>', 'append or post the records that are given up')
@@ -95,27 +95,27 @@ export function addStreamsCommands(program: CommandWithExample): void {
     .action(lazily(async () => (await import('./trigger-status.ts')).forget));
 }
 
-function reading<C extends Command>(command: C, from: string): C {
+function addReaderFlags<C extends Command>(command: C, from: string): C {
   return addApiFlags(command)
     .option('--region <name>', 'with dev --separate-keys: the region of the table')
     .option(
       '--from <start>',
       `oldest, latest, a time such as 2026-01-31T12:00:00Z, or 10m for that long ago (default: ${from})`,
-      start,
+      parseStart,
     )
     .option(
       '--filter <json>',
       "only records that match this pattern of Lambda's; may be repeated",
-      each,
+      appendValue,
     )
     .option(
       '--filter-file <file>',
       'the same from a file with patterns or FilterCriteria in JSON',
-      each,
+      appendValue,
     );
 }
 
-function start(text: string): string | Date {
+function parseStart(text: string): string | Date {
   const time = timeOr('oldest', 'latest')(text);
   return typeof time === 'number' ? new Date(time) : time;
 }
@@ -125,18 +125,18 @@ function webAddress(text: string): URL {
   throw new InvalidArgumentError('It must begin with http:// or https://.');
 }
 
-function upTo(
-  mostMs: number,
-  most: string,
+function withMaximum(
+  maxMs: number,
+  maxText: string,
   parse: (text: string) => number,
 ): (text: string) => number {
   return (text) => {
     const ms = parse(text);
-    if (ms > mostMs) throw new InvalidArgumentError(`It must be at most ${most}.`);
+    if (ms > maxMs) throw new InvalidArgumentError(`It must be at most ${maxText}.`);
     return ms;
   };
 }
 
-function each(text: string, before: readonly string[] = []): string[] {
+function appendValue(text: string, before: readonly string[] = []): string[] {
   return [...before, text];
 }

@@ -62,7 +62,7 @@ export async function tail(
     from,
     batchSize: 1_000,
     // A reader of the output, such as a pager, may wait for hours.
-    timeoutMs: TIMEOUT_MS.most,
+    timeoutMs: TIMEOUT_MS.max,
     handler({ Records }) {
       const lines = Records.map((record) => `${JSON.stringify(record)}\n`).join('');
       return printData(lines);
@@ -78,7 +78,7 @@ export async function tail(
   };
   const running = await start(options, onLoss, onStreamEnd);
   if (flags.follow) notice(`following the changes of ${table}`);
-  await (flags.follow ? interrupted() : running.caughtUp());
+  await (flags.follow ? whenInterrupted() : running.caughtUp());
   await running.stop();
   if (hasLost) fail('the output lacks records that were deleted before they were read');
   if (hasEnded && follow)
@@ -93,7 +93,7 @@ export async function trigger(table: string | undefined, flags: TriggerFlags): P
     if (table !== undefined) fail('--template names the tables itself: leave out the table');
     const { startStack } = await import('./stack-trigger.ts');
     const stack = await startStack(template, flags, destinationAt(flags.onFailure));
-    await interrupted();
+    await whenInterrupted();
     return stack.stop();
   }
   if (table === undefined) fail('name a table, or a template with --template');
@@ -105,7 +105,7 @@ export async function trigger(table: string | undefined, flags: TriggerFlags): P
   const { name = fail('add --name with a name that no other consumer of the table has') } = flags;
   const reading = await readingOptions(table, flags);
   const onFailure = destinationOf(flags);
-  const { timeout = TIMEOUT_MS.otherwise } = flags;
+  const { timeout = TIMEOUT_MS.fallback } = flags;
   const { concurrency = url && isEmulator(url) ? 1 : undefined } = flags;
   const pool = file === undefined ? undefined : await startPool(file, name, flags, timeout);
   const stopped = new AbortController();
@@ -120,14 +120,14 @@ export async function trigger(table: string | undefined, flags: TriggerFlags): P
     batchSize,
     batchWindowMs: flags.batchWindow,
     // The pool ends a call at its timeout, but may have to start a process first.
-    timeoutMs: pool ? Math.min(timeout + LOAD_MS, TIMEOUT_MS.most) : timeout,
+    timeoutMs: pool ? Math.min(timeout + LOAD_MS, TIMEOUT_MS.max) : timeout,
     concurrency,
     maxRetries,
     maxRecordAgeMs: flags.maxRecordAge,
     bisect,
     onFailure,
   });
-  const signalled = interrupted();
+  const signalled = whenInterrupted();
   notice(`the trigger ${name} follows the changes of ${table}`);
   await signalled;
   await running.stop();
@@ -227,7 +227,7 @@ function start(...parameters: Parameters<typeof startTrigger>): Promise<Trigger>
 }
 
 /** Resolves at the first signal. A later one terminates the process at once. */
-function interrupted(): Promise<void> {
+function whenInterrupted(): Promise<void> {
   return new Promise((done) => {
     const signals = ['SIGINT', 'SIGTERM'];
     const stopListening = () => {

@@ -64,8 +64,16 @@ export function addTableCommands(program: CommandWithExample): void {
     .option(...PARAMETERS)
     .option('--dry-run', 'only print the plan')
     .option('--adopt', "take those of the template's tables that exist and belong to no stack")
-    .option('--overwrite <list>', 'undo what others have set: TABLE:SETTING or TABLE/INDEX', listed)
-    .option('--keep <list>', 'leave what others have set, although the template changes it', listed)
+    .option(
+      '--overwrite <list>',
+      'undo what others have set: TABLE:SETTING or TABLE/INDEX',
+      appendList,
+    )
+    .option(
+      '--keep <list>',
+      'leave what others have set, although the template changes it',
+      appendList,
+    )
     .option(...ALLOW_DELETE)
     .option('--without <list>', `leave these out: ${OPTIONAL.join(',')}`, optional)
     .option('--json', 'print the plan as JSON')
@@ -100,7 +108,7 @@ export function addSessionFlags<C extends Command>(command: C): C {
   return addApiFlags(command).addOption(patienceOption());
 }
 
-function listed(text: string, before: readonly string[] = []): string[] {
+function appendList(text: string, before: readonly string[] = []): string[] {
   return [...before, ...text.split(',')];
 }
 

@@ -10,13 +10,13 @@ const TABLES_IN_FLIGHT = 16;
 const HEAD = ['TABLE', 'STATUS', 'KEY', 'ITEMS', 'SIZE', 'INDEXES', 'STREAM', 'TTL', 'RECOVERY'];
 
 /** A setting that is off is null. One that the key may not read is left out. */
-type Listed = Partial<Awaited<ReturnType<typeof listed>>>;
+type TableRow = Partial<Awaited<ReturnType<typeof readTableRow>>>;
 
 /** `flotilla tables`. It needs only the DynamoDB API, and so works with an application's key. */
 export async function listTables(flags: ClusterFlags): Promise<void> {
   await Session.onCluster(flags, async (api) => {
     const found = await forEach(await api.tableNames(), TABLES_IN_FLIGHT, (name) =>
-      listed(api, name)
+      readTableRow(api, name)
         .catch(ignoring('AccessDenied'))
         .then((one) => one ?? { name }, ignoring('ResourceNotFound', 'TableNotFound')),
     );
@@ -26,7 +26,7 @@ export async function listTables(flags: ClusterFlags): Promise<void> {
   });
 }
 
-async function listed(api: ApiClient, name: string) {
+async function readTableRow(api: ApiClient, name: string) {
   const described = membersOf((await api.call('DescribeTable', { TableName: name }))['Table']);
   const setting = <T>(read: Promise<T | undefined>) =>
     read.then(
@@ -54,7 +54,7 @@ async function listed(api: ApiClient, name: string) {
   };
 }
 
-function cellsOf(one: Listed): string[] {
+function cellsOf(one: TableRow): string[] {
   const { name, status, key, items, bytes, stream, timeToLive, recoveryDays } = one;
   const indexes = one.indexes?.map((index) =>
     index.status === 'ACTIVE' ? index.name : `${index.name} (${index.status.toLowerCase()})`,

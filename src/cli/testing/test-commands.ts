@@ -11,13 +11,13 @@ import type { CommandWithExample } from '../options/help.ts';
 import { fail } from '../output/fail.ts';
 import { print, printError, printJson } from '../output/print.ts';
 
-interface Asked {
+interface TestFlags {
   readonly admin: AdminClient;
   readonly key?: string;
   readonly region?: string;
 }
 
-function run({ admin, key, region }: Asked, command?: object) {
+function run({ admin, key, region }: TestFlags, command?: object) {
   if (region !== undefined && key === undefined) fail('--region needs --key');
   const given = Object.entries({ last: command && '0', key, region });
   const query = given.flatMap(([name, value]) =>
@@ -46,7 +46,7 @@ export function addTestCommands(program: CommandWithExample): void {
     .description('add a rule, and print its number')
     .example(`flotilla test add-fault '{"fault": "throttle", "times": 2}'`)
     .argument('<rule>', 'JSON, such as {"fault": "throttle", "times": 2}')
-    .action(async (text: string, options: Asked) => {
+    .action(async (text: string, options: TestFlags) => {
       const rule = tryParseJson(text) ?? fail('the rule is not JSON');
       print(`${(await run(options, { kind: 'add-fault', rule })).id}`);
     });
@@ -54,39 +54,41 @@ export function addTestCommands(program: CommandWithExample): void {
     .description('remove a rule')
     .example('flotilla test remove-fault 1')
     .argument('<id>', 'number of the rule', wholeNumber(1, Number.MAX_SAFE_INTEGER))
-    .action((id: number, options: Asked) => run(options, { kind: 'remove-fault', id }).then());
+    .action((id: number, options: TestFlags) => run(options, { kind: 'remove-fault', id }).then());
   ofKey(test.command('advance-time'))
     .description('move the clock, and wait until what is due has been deleted')
     .example('flotilla test advance-time 31d')
     .argument('<duration>', 'such as 90s, 24h or 31d')
-    .action((by: string, options: Asked) => run(options, { kind: 'advance-time', by }).then());
+    .action((by: string, options: TestFlags) => run(options, { kind: 'advance-time', by }).then());
   ofKey(test.command('record-requests'))
     .description('forget the recorded requests, and record all further ones')
     .example('flotilla test record-requests')
-    .action((options: Asked) => run(options, { kind: 'record-requests' }).then());
+    .action((options: TestFlags) => run(options, { kind: 'record-requests' }).then());
   addConnectionFlags(test.command('pause-replication'))
     .description('cut a region of --regions off from the others')
     .example('flotilla test pause-replication eu-west-1')
     .argument('[region]', 'by default, all from each other')
-    .action((region: string | undefined, options: Asked) =>
+    .action((region: string | undefined, options: TestFlags) =>
       run(options, { kind: 'pause-replication', region }).then(),
     );
   addConnectionFlags(test.command('resume-replication'))
     .description('end the pause of a region')
     .example('flotilla test resume-replication eu-west-1')
     .argument('[region]', 'by default, of all')
-    .action((region: string | undefined, options: Asked) =>
+    .action((region: string | undefined, options: TestFlags) =>
       run(options, { kind: 'resume-replication', region }).then(),
     );
   addConnectionFlags(test.command('delay-replication'))
     .description('set the time that each message between regions takes')
     .example('flotilla test delay-replication 500')
     .argument('<ms>', 'milliseconds', wholeNumber(0, Number.MAX_SAFE_INTEGER))
-    .action((ms: number, options: Asked) => run(options, { kind: 'delay-replication', ms }).then());
+    .action((ms: number, options: TestFlags) =>
+      run(options, { kind: 'delay-replication', ms }).then(),
+    );
   addConnectionFlags(test.command('await-replication'))
     .description('wait until every region has all earlier writes')
     .example('flotilla test await-replication')
-    .action((options: Asked) => run(options, { kind: 'await-replication' }).then());
+    .action((options: TestFlags) => run(options, { kind: 'await-replication' }).then());
   addConnectionFlags(test.command('await-triggers'))
     .description('wait until the triggers have all earlier changes')
     .example('flotilla test await-triggers')
@@ -96,7 +98,7 @@ export function addTestCommands(program: CommandWithExample): void {
       true,
     )
     .option('--no-fail-if-discarded', 'only warn of that')
-    .action(async (options: Asked & { readonly failIfDiscarded?: boolean }) => {
+    .action(async (options: TestFlags & { readonly failIfDiscarded?: boolean }) => {
       const { failIfDiscarded } = options;
       const { discarded = [] } = await run(options, { kind: 'await-triggers', failIfDiscarded });
       for (const one of discarded) printError(`flotilla: warning: ${discardedText(one)}`);
@@ -104,11 +106,11 @@ export function addTestCommands(program: CommandWithExample): void {
   ofKey(test.command('reset'))
     .description('bring --memory back to its first state')
     .example('flotilla test reset')
-    .action((options: Asked) => run(options, { kind: 'reset' }).then());
+    .action((options: TestFlags) => run(options, { kind: 'reset' }).then());
   ofKey(test.command('clear'))
     .description('remove all rules, end the recording and pauses, and set the clock back')
     .example('flotilla test clear')
-    .action((options: Asked) => run(options, { kind: 'clear' }).then());
+    .action((options: TestFlags) => run(options, { kind: 'clear' }).then());
   ofKey(test.command('show'))
     .description('list the rules with their hits, and the recorded requests')
     .example('flotilla test show')
@@ -116,7 +118,7 @@ export function addTestCommands(program: CommandWithExample): void {
     .action(show);
 }
 
-async function show(options: Asked & { readonly json?: boolean }): Promise<void> {
+async function show(options: TestFlags & { readonly json?: boolean }): Promise<void> {
   const { faults, aheadMs, requests, droppedRequests } = await run(options);
   if (options.json) return printJson({ faults, aheadMs, requests, droppedRequests });
   if (faults.length === 0) print('there are no faults');

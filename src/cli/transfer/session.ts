@@ -32,7 +32,7 @@ export class Session {
   readonly stop = new AbortController();
   readonly #flags: SessionFlags;
   readonly #clients: ApiClient[] = [];
-  readonly #told = new Set<string>();
+  readonly #notified = new Set<string>();
   #timer: NodeJS.Timeout | undefined;
 
   constructor(flags: SessionFlags) {
@@ -97,8 +97,8 @@ export class Session {
   readonly notice = (message: string): void => printError(`flotilla: ${message}`);
 
   readonly noticeOnce = (message: string): void => {
-    if (this.#told.has(message) || this.#told.size >= NOTICES_REMEMBERED) return;
-    this.#told.add(message);
+    if (this.#notified.has(message) || this.#notified.size >= NOTICES_REMEMBERED) return;
+    this.#notified.add(message);
     this.notice(message);
   };
 

@@ -53,7 +53,7 @@ export function stampBefore(index: ArchiveIndex, time: number): number {
   return baseFor(index, time - 1) ? time - 1 : time;
 }
 
-function beginning(index: ArchiveIndex, from: number, stamp: number) {
+function startOfChanges(index: ArchiveIndex, from: number, stamp: number) {
   const before = Math.min(stampBefore(index, from), stamp);
   const base = baseFor(index, before);
   return base && stamp <= (base.until ?? stamp) ? { base, before } : undefined;
@@ -74,7 +74,7 @@ export async function hasChanges(
   if (!isRestorableTo(table, first)) return false;
   const folder = new Folder(access, archiveFolder(archive));
   const index = await folder.getDocument<ArchiveIndex>(table.index);
-  return beginning(index, first, stamp) !== undefined;
+  return startOfChanges(index, first, stamp) !== undefined;
 }
 
 /** The archive must have these changes: see {@link hasChanges}. */
@@ -86,7 +86,7 @@ export async function filesOfChanges(
   const { stamp } = source;
   const folder = new Folder(access, source.folder);
   const index = await folder.getDocument<ArchiveIndex>(source.index);
-  const found = beginning(index, from, stamp);
+  const found = startOfChanges(index, from, stamp);
   if (!found) throw folder.damaged(source.index, `lacks the changes from the timestamp ${from} on`);
   const { partitionKey, sortKey } = index.table.spec;
   return {
@@ -139,12 +139,12 @@ export async function* changesOf(
       if (start) break;
       yield { changes: [], next: written?.first ?? key };
     }
-    if (written) yield* compared({ ...files, runs }, range, written);
+    if (written) yield* compareImages({ ...files, runs }, range, written);
     if (start) yield { changes: [], next: start };
   }
 }
 
-async function* compared(
+async function* compareImages(
   { folder, parts, runs, after, before, stamp }: ChangeFiles,
   { hashEnd }: HashRange,
   written: Written,

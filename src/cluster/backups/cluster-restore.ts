@@ -86,7 +86,7 @@ export class ClusterRestore {
         'no-table',
         `there is nothing to restore at that instant for: ${missing.join(', ')}`,
       );
-    for (const table of tables) existing(map, table, request.suffix, source, time);
+    for (const table of tables) findRestoredTable(map, table, request.suffix, source, time);
     if (request.withKeys) this.#checkMasters(settings);
     const isLatest = request.time === 'latest';
     const omitted = request.tables ? [] : open.omitted(isLatest);
@@ -163,7 +163,7 @@ export class ClusterRestore {
     const open = await this.#open(source);
     const { time, snapshot: snapshotOf } = open;
     const map = await this.#backups.map();
-    const old = existing(map, name, suffix, source, time);
+    const old = findRestoredTable(map, name, suffix, source, time);
     if (old)
       return {
         id: old.id,
@@ -283,7 +283,7 @@ export class ClusterRestore {
 }
 
 /** The table that an earlier run of the same restore has created. Throws if the name is invalid, or another table has it. */
-function existing(
+function findRestoredTable(
   { tables }: ClusterMap,
   name: string,
   suffix: string,

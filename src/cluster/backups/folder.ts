@@ -73,7 +73,7 @@ export abstract class DataFolder {
 
   /** The content is not validated, since its checksum proves that it is what was written. */
   async getDocument<Document>(file: FileRef): Promise<Document> {
-    const document = parsed<Document>(await this.get(file));
+    const document = parseDocument<Document>(await this.get(file));
     if (!document) throw this.damaged(file, 'is not JSON');
     return document;
   }
@@ -222,7 +222,7 @@ export class Folder extends DataFolder {
     const bytes = await store.get(this.#pathOf(name), FILE_BYTES_MAX);
     if (!bytes) return undefined;
     const end = bytes.indexOf(NEWLINE) + 1;
-    const first = parsed<{ format?: unknown; version?: unknown; sha256?: unknown }>(
+    const first = parseDocument<{ format?: unknown; version?: unknown; sha256?: unknown }>(
       bytes.subarray(0, end),
     );
     if (first?.format !== FORMAT)
@@ -234,7 +234,7 @@ export class Folder extends DataFolder {
       );
     const body = bytes.subarray(end);
     const document =
-      first.sha256 === (await store.codec.sha256(body)) ? parsed<Document>(body) : undefined;
+      first.sha256 === (await store.codec.sha256(body)) ? parseDocument<Document>(body) : undefined;
     if (!document)
       throw this.damaged({ name }, 'is truncated or altered: its checksum does not match');
     return document;
@@ -305,7 +305,7 @@ export async function withStoreRetries<T>(
   return call();
 }
 
-function parsed<Document>(bytes: Uint8Array): Document | undefined {
+function parseDocument<Document>(bytes: Uint8Array): Document | undefined {
   try {
     const value: unknown = JSON.parse(utf8Text(bytes));
     return typeof value === 'object' && value !== null ? (value as Document) : undefined;

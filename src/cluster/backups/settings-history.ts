@@ -21,9 +21,9 @@ export function withUndos<Value extends object>(
   first: Value,
   changes: readonly Timestamped<Value>[],
 ): readonly Undo[] | undefined {
-  let [all, before] = [undos, membersOf(first)];
+  let [all, before] = [undos, definedFields(first)];
   for (const { stamp, value } of changes) {
-    const after = membersOf(value);
+    const after = definedFields(value);
     const had = [...before].filter(
       ([name, old]) => JSON.stringify(old) !== JSON.stringify(after.get(name)),
     );
@@ -45,7 +45,7 @@ export function valueAsOf<Value extends object>(
   undos: readonly Undo[] | undefined,
   at: number,
 ): Value {
-  const members = membersOf(value);
+  const members = definedFields(value);
   for (const { stamp, had, lacked } of undos?.toReversed() ?? []) {
     if (stamp <= at) break;
     for (const name of lacked) members.delete(name);
@@ -78,7 +78,7 @@ export function settingsAt(settings: HeadSettings, stamp: number): HeadSettings 
     schedule: schedule as BackupSchedule | undefined,
     checkpointTables: settings.checkpointTables,
     unarchived: Object.keys(
-      valueAsOf(namesOf(settings.unarchived), settings.earlierUnarchived, stamp),
+      valueAsOf(asNameSet(settings.unarchived), settings.earlierUnarchived, stamp),
     ),
   };
 }
@@ -117,16 +117,16 @@ export function unarchivedUndos(
   present: readonly string[],
   [from, until]: readonly [number, number],
 ): readonly Undo[] | undefined {
-  return withUndos(earlierUnarchived, namesOf(unarchived), [
-    { stamp: from, value: namesOf([...unarchived, ...present]) },
-    { stamp: until, value: namesOf(present) },
+  return withUndos(earlierUnarchived, asNameSet(unarchived), [
+    { stamp: from, value: asNameSet([...unarchived, ...present]) },
+    { stamp: until, value: asNameSet(present) },
   ]);
 }
 
-function namesOf(names: readonly string[]): Record<string, true> {
+function asNameSet(names: readonly string[]): Record<string, true> {
   return Object.fromEntries(names.map((name) => [name, true]));
 }
 
-function membersOf(value: object): Map<string, unknown> {
+function definedFields(value: object): Map<string, unknown> {
   return new Map(Object.entries(value).filter(([, member]) => member !== undefined));
 }

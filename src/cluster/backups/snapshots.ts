@@ -112,7 +112,7 @@ export function tablesAt(tables: readonly ArchivedTable[], stamp: number): Archi
 
 /** The first and the last whole second of each window that has one, in milliseconds. */
 export function wholeSeconds(table: ArchivedTable): (readonly [number, number])[] {
-  return reachOf(table).flatMap((window) => within(window, SECOND));
+  return reachOf(table).flatMap((window) => roundInwards(window, SECOND));
 }
 
 /**
@@ -125,12 +125,12 @@ export function offeredWindows(
 ): (readonly [number, number])[] {
   return reachOf(table).flatMap(([from, until]) =>
     [SECOND, MILLISECOND, 1]
-      .flatMap((unit) => within([from, Math.min(until, below - 1)], unit))
+      .flatMap((unit) => roundInwards([from, Math.min(until, below - 1)], unit))
       .slice(0, 1),
   );
 }
 
-function within([from, until]: Window, unit: number): (readonly [number, number])[] {
+function roundInwards([from, until]: Window, unit: number): (readonly [number, number])[] {
   const [first, last] = [from + ((unit - (from % unit)) % unit), until - (until % unit)];
   return first <= last ? [[toMs(first), toMs(last)]] : [];
 }

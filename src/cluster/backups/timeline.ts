@@ -27,13 +27,13 @@ export function nextTimeline(
   const takeovers = [...(head?.takeovers ?? []), ...(isTakeover ? longerThan(CLOCK_SKEW_MS) : [])];
   return {
     time,
-    leaps: kept(leaps),
-    takeovers: kept(takeovers.filter(({ to }) => to > time - TAKEOVER_MS)),
-    passed: kept(passed ?? []),
+    leaps: keepNewest(leaps),
+    takeovers: keepNewest(takeovers.filter(({ to }) => to > time - TAKEOVER_MS)),
+    passed: keepNewest(passed ?? []),
   };
 }
 
-function kept<Item>(all: readonly Item[]): readonly Item[] | undefined {
+function keepNewest<Item>(all: readonly Item[]): readonly Item[] | undefined {
   return all.length > 0 ? all.slice(-JUMPS_KEPT) : undefined;
 }
 

@@ -25,7 +25,7 @@ interface Laggard {
    * Set while proposals are throttled for this follower: the rate before throttling and the current limit, in entries per
    * millisecond.
    */
-  brake: { readonly load: number; readonly limit: number } | undefined;
+  throttle: { readonly load: number; readonly limit: number } | undefined;
 }
 
 /**
@@ -90,12 +90,16 @@ export class FollowerFlowControl {
     for (const { id, match, state, silentTicks } of followers) {
       if (match >= this.#commit) continue;
       const known = before.get(id);
-      const fresh = { since: known?.since ?? this.#sampledAt, window: undefined, brake: undefined };
+      const fresh = {
+        since: known?.since ?? this.#sampledAt,
+        window: undefined,
+        throttle: undefined,
+      };
       const getsEntries = state !== 'snapshot' && silentTicks < this.#silentTicksMax;
       const laggard = getsEntries && known ? known : fresh;
       if (getsEntries) compare(laggard, { at: now, match, commit }, this.#isSick(id));
       this.#laggards.set(id, laggard);
-      this.#limit = Math.min(this.#limit, laggard.brake?.limit ?? this.#limit);
+      this.#limit = Math.min(this.#limit, laggard.throttle?.limit ?? this.#limit);
     }
     this.#sampledAt = now;
     this.#commit = commit;
@@ -105,15 +109,15 @@ export class FollowerFlowControl {
 /** At the end of a window, sets the rate limit for the next one. */
 function compare(laggard: Laggard, now: NonNullable<Laggard['window']>, isSick: boolean): void {
   laggard.window ??= now;
-  const { window, brake } = laggard;
+  const { window, throttle } = laggard;
   const ms = now.at - window.at;
-  if (ms < (isSick && !brake ? SICK_WINDOW_MS : WINDOW_MS)) return;
+  if (ms < (isSick && !throttle ? SICK_WINDOW_MS : WINDOW_MS)) return;
   const speed = (now.match - window.match) / ms;
-  const load = brake?.load ?? (now.commit - window.commit) / ms;
+  const load = throttle?.load ?? (now.commit - window.commit) / ms;
   const limit = LOAD_SHARE * speed;
   // A follower that is late by a constant time, as over a long connection, is as fast as the load and must not slow it.
   const isFar = now.match < window.commit;
-  const isNeeded = brake !== undefined || (isFar && limit < load);
-  laggard.brake = isNeeded && speed > SLOWEST_SHARE * load ? { load, limit } : undefined;
+  const isNeeded = throttle !== undefined || (isFar && limit < load);
+  laggard.throttle = isNeeded && speed > SLOWEST_SHARE * load ? { load, limit } : undefined;
   laggard.window = now;
 }

@@ -9,7 +9,7 @@ import { neededByFollowers } from './retention.ts';
 import type { StateMachine } from './state-machine.ts';
 
 /** A flush that found the disk full is tried again after this many ticks. */
-const FLUSH_AGAIN_TICKS = 20;
+const FLUSH_RETRY_TICKS = 20;
 /** The delay of a flush that the simulator makes late, in milliseconds. */
 const LATE_MS = 100;
 
@@ -230,7 +230,7 @@ export class LogTrimming {
             return;
           }
           // Nothing is lost: the memtable is kept and written again (F7).
-          this.#ticksToFlush = FLUSH_AGAIN_TICKS;
+          this.#ticksToFlush = FLUSH_RETRY_TICKS;
           // A replica that sleeps needs ticks again.
           onFlushed();
           if (!wasFull) {

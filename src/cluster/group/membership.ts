@@ -29,8 +29,10 @@ export function nextMembership(
   const { incoming, outgoing, learners, plan } = config;
   const { number, voters } = wanted;
   if (outgoing.length > 0) return undefined;
-  const missing = voters.filter((member) => !has(incoming, member) && !has(learners, member));
-  const staying = learners.filter((member) => has(voters, member));
+  const missing = voters.filter(
+    (member) => !includesMember(incoming, member) && !includesMember(learners, member),
+  );
+  const staying = learners.filter((member) => includesMember(voters, member));
   if (number !== plan || missing.length > 0 || staying.length < learners.length) {
     return { voters: incoming, learners: [...staying, ...missing], plan: number };
   }
@@ -38,7 +40,8 @@ export function nextMembership(
   // The present voters may have a majority while those that are to stay have none. The joint configuration would stop the group, and
   // could not be taken back.
   if (voters.filter(({ id }) => canVote(id)).length < majority(voters)) return undefined;
-  const isDone = incoming.length === voters.length && incoming.every((one) => has(voters, one));
+  const isDone =
+    incoming.length === voters.length && incoming.every((one) => includesMember(voters, one));
   return isDone ? undefined : { voters, learners: [], plan: number };
 }
 
@@ -51,6 +54,6 @@ export function electionCalls(config: Config, from: ReplicaId, term: Term): read
   return others.map(({ id: to }) => ({ type: 'timeout-now', from, to, term, incarnation }));
 }
 
-function has(members: readonly Member[], { id }: Member): boolean {
+function includesMember(members: readonly Member[], { id }: Member): boolean {
   return members.some((member) => member.id === id);
 }

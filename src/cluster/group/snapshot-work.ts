@@ -12,7 +12,7 @@ const RATE_MS = 5_000;
 const REFUSED_MS = 60_000;
 
 /** A leader renews the urgency of a snapshot at each tick. The urgency expires after this long. */
-const URGED_MS = 1_000;
+const URGENCY_MS = 1_000;
 
 /** The priority of a snapshot depends on its purpose. Snapshots with a higher number are sent first. */
 export const NEED = { move: 0, redundancy: 1, majority: 2 } as const;
@@ -71,7 +71,7 @@ export class SnapshotWork {
   /** The node that offers this one an urgent snapshot of the group, if any does. */
   urgedBy(group: number): string | undefined {
     const urged = this.#urged.get(group);
-    return urged && this.#clock.monotonic() - urged.at < URGED_MS ? urged.node : undefined;
+    return urged && this.#clock.monotonic() - urged.at < URGENCY_MS ? urged.node : undefined;
   }
 
   /** Runs the work when its turn has come. It does not wait for snapshots that are sent, since two nodes might then wait for each other. */

@@ -70,7 +70,7 @@ const ROUND_TICKS_MAX = 10;
 /** A read whose index is not applied after this many ticks is rejected. Another replica has applied more, at least the leader. */
 const APPLY_TICKS_MAX = 3;
 
-interface Asked {
+interface ReadIndexRound {
   readonly term: Term;
   readonly since: number;
   readonly reads: SettleRead[];
@@ -84,7 +84,7 @@ export class Reads {
   /** The number of reads in all three stages. */
   #count = 0;
   #gathering: SettleRead[] = [];
-  readonly #asked = new SequenceMap<Asked>();
+  readonly #asked = new SequenceMap<ReadIndexRound>();
   #confirmed: { readonly index: Index; readonly since: number; readonly reads: SettleRead[] }[] =
     [];
   #nextContext: number;
@@ -132,9 +132,9 @@ export class Reads {
   }
 
   /** Begins with the oldest. */
-  #rejectWhile(isLost: (asked: Asked) => boolean): void {
+  #rejectWhile(isLost: (asked: ReadIndexRound) => boolean): void {
     for (let context = this.#asked.lowest; context !== undefined; context = this.#asked.lowest) {
-      const asked = this.#asked.get(context) as Asked;
+      const asked = this.#asked.get(context) as ReadIndexRound;
       if (!isLost(asked)) return;
       this.#asked.take(context);
       this.#settle(asked.reads, false);

@@ -78,7 +78,7 @@ export class ItemExpirer extends JobBase {
 
   behind(): readonly GroupId[] {
     this.#poll();
-    const isUnaware = (group: LedGroup, { id, spec, status }: Table) =>
+    const lacksSettings = (group: LedGroup, { id, spec, status }: Table) =>
       status === 'ACTIVE' &&
       [...group.shards(id)].some(({ settings }) => settings.expiry?.id !== spec.timeToLive?.id);
     const isBusy = (group: LedGroup, { id, next, table }: ExpirySchedule) =>
@@ -90,7 +90,7 @@ export class ItemExpirer extends JobBase {
     return [...this.node.led()]
       .filter(
         (group) =>
-          tables.some((table) => isUnaware(group, table)) ||
+          tables.some((table) => lacksSettings(group, table)) ||
           [...group.expiry.schedules()].some((schedule) => isBusy(group, schedule)),
       )
       .map(({ id }) => id);

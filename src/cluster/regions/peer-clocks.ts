@@ -4,7 +4,7 @@ import { CLOCK_SKEW_MS, type Clock } from '../../base/ports/index.ts';
 const DRIFT = 1 / 1_000;
 
 /** A peer's clock read `time` at some moment between two monotonic times of this node. */
-interface Reading {
+interface ClockSample {
   readonly time: number;
   readonly sentAt: number;
   readonly receivedAt: number;
@@ -15,9 +15,9 @@ export class PeerClocks {
   /**
    * How often a peer's time has jumped ahead of the monotonic clock, as it does when this region resumes from a snapshot with memory (U4).
    */
-  leaps = 0;
+  jumps = 0;
   readonly #clock: Pick<Clock, 'monotonic'>;
-  readonly #readings = new Map<string, Reading>();
+  readonly #readings = new Map<string, ClockSample>();
 
   constructor(clock: Pick<Clock, 'monotonic'>) {
     this.#clock = clock;
@@ -27,7 +27,7 @@ export class PeerClocks {
     const receivedAt = this.#clock.monotonic();
     const last = this.#readings.get(region);
     if (last && time - last.time > (1 + DRIFT) * (receivedAt - last.sentAt) + CLOCK_SKEW_MS)
-      this.leaps++;
+      this.jumps++;
     this.#readings.set(region, { time, sentAt, receivedAt });
   }
 

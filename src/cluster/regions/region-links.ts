@@ -58,7 +58,7 @@ export class RegionLinks {
 
   /** Whether this region may have lost changes that it has confirmed, and has not told its peers yet. */
   get hasMissedTime(): boolean {
-    return this.clocks.leaps > this.announcedJumps;
+    return this.clocks.jumps > this.announcedJumps;
   }
 
   /** Resolves when the next message of a feed is due. */

@@ -35,7 +35,7 @@ import type {
 } from './types.ts';
 import { newUuid } from './uuid.ts';
 
-type Submitted = Extract<ControllerOutcome, { kind: 'done' | 'refused' }> | Failure;
+type SubmitOutcome = Extract<ControllerOutcome, { kind: 'done' | 'refused' }> | Failure;
 
 /** Administers tables through the controller. */
 export class ClusterCatalogue implements Catalogue {
@@ -140,7 +140,7 @@ export class ClusterCatalogue implements Catalogue {
   }
 
   /** Sends a command that changes a table. */
-  async #submit(command: ControllerCommand, origin?: Origin): Promise<Submitted> {
+  async #submit(command: ControllerCommand, origin?: Origin): Promise<SubmitOutcome> {
     const outcome = await this.#controller.command(command, origin);
     if (!outcome) return UNAVAILABLE;
     if (outcome.kind === 'no-table') return NO_TABLE;

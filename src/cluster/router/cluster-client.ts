@@ -25,9 +25,9 @@ import { ReadLanes } from './read-lanes.ts';
 import { Refusals } from './refusals.ts';
 import { RequestTime } from './request-time.ts';
 import {
-  AGAIN,
   AT_ONCE,
   type NoReply,
+  RETRY,
   type RetriedRequest,
   type RetryDecision,
   STALE,
@@ -160,20 +160,20 @@ export class ClusterClient {
       const verdict =
         sent instanceof Promise ? request.handleReply(this.#received(await sent), attempts) : sent;
       attempts.inFlight = undefined;
-      if (verdict.kind === 'answer') return ended(verdict.answer, attempts, waiter);
+      if (verdict.kind === 'answer') return traceAnswer(verdict.answer, attempts, waiter);
       if (verdict.kind === 'at-once' && attempts.mayRetryAtOnce()) continue;
       // A move, a split or a merge may be done before the map says so.
       if (verdict.kind === 'stale' && attempts.refused()) continue;
       const bytes = request.shed ? BACKOFF_OVERHEAD_BYTES + 2 * (request.bytes ?? 0) : 0;
       if (request.shed && bytes > this.#backoffBytesFree)
-        return ended(request.shed(), attempts, waiter);
+        return traceAnswer(request.shed(), attempts, waiter);
       this.#backoffBytesFree -= bytes;
       if (verdict.kind === 'no-room') attempts.awaitRoom();
       if (verdict.kind !== 'stale') waiter?.onBackoff?.(verdict.kind === 'no-room');
       try {
         const map = verdict.kind === 'stale' ? await this.refreshMap() : undefined;
         const onMap = map && request.handleMap?.(map);
-        if (onMap?.kind === 'answer') return ended(onMap.answer, attempts, waiter);
+        if (onMap?.kind === 'answer') return traceAnswer(onMap.answer, attempts, waiter);
         await this.leaders.pause(attempts, changes);
       } finally {
         this.#backoffBytesFree += bytes;
@@ -181,7 +181,7 @@ export class ClusterClient {
       if (verdict.kind === 'no-room') attempts.trace?.endSpan('room', attempts.asked);
       else attempts.trace?.endSpan(verdict.kind === 'stale' ? 'move' : 'election');
     }
-    return ended(late, attempts, waiter);
+    return traceAnswer(late, attempts, waiter);
   }
 
   /** Lets a request wait for something else than its own attempts. It does not wait if too many requests are in backoff already. */
@@ -213,9 +213,9 @@ export class ClusterClient {
       const controllers = controllerNodesOf(this.cluster.map);
       // There is no map until the cluster is formed. The command that forms it must be the first
       // one, so that no leader may be asked before, even if this node knows it.
-      if (controllers.length === 0) return AGAIN;
+      if (controllers.length === 0) return RETRY;
       const node = this.leaders.next(CONTROLLER_GROUP, controllers, attempts);
-      if (node === undefined) return AGAIN;
+      if (node === undefined) return RETRY;
       return this.cluster.askController(node, request, attempts.tryTimeoutMs);
     };
     return this.#askLeader(CONTROLLER_GROUP, send, origin);
@@ -318,11 +318,11 @@ export class ClusterClient {
       this.leaders.learn(group, reply, attempts);
       switch (reply.kind) {
         case 'not-leader':
-          return reply.leader === '' ? AGAIN : AT_ONCE;
+          return reply.leader === '' ? RETRY : AT_ONCE;
         case 'unknown':
         case 'unavailable':
         case 'overloaded':
-          return AGAIN;
+          return RETRY;
         default:
           return { kind: 'answer', answer: reply as Reply };
       }
@@ -339,7 +339,7 @@ export class ClusterClient {
   }
 }
 
-function ended<Answer>(answer: Answer, { trace }: RetryState, waiter: Waiter): Answer {
+function traceAnswer<Answer>(answer: Answer, { trace }: RetryState, waiter: Waiter): Answer {
   if (!trace) return answer;
   const failure = answer as Failure | undefined;
   if (failure?.kind === 'overloaded') trace.refusal = failure.message;

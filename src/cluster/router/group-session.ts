@@ -75,14 +75,14 @@ export class GroupSession {
     const at = this.#clock.monotonic();
     // The response may have waited in the socket while this process did not run.
     const timeMax = time + at - askedAt;
-    let reckoned = time;
+    let estimated = time;
     if (this.#heard) {
       const knownMs = this.#time.missedMs - this.#heard.missedMs;
       const passedMs = at - this.#heard.at + knownMs;
       this.#time.compare(passedMs, time - this.#heard.timeMax);
-      reckoned = Math.min(timeMax, Math.max(time, this.#heard.time + passedMs));
+      estimated = Math.min(timeMax, Math.max(time, this.#heard.time + passedMs));
     }
-    this.#heard = { time: reckoned, timeMax, at, missedMs: this.#time.missedMs };
+    this.#heard = { time: estimated, timeMax, at, missedMs: this.#time.missedMs };
   }
 }
 
@@ -104,7 +104,7 @@ export class GroupSessions {
     this.#time = time;
   }
 
-  of(group: GroupId): GroupSession {
+  sessionOf(group: GroupId): GroupSession {
     let session = this.#byGroup.get(group);
     if (!session) {
       const id = randomRouterId(this.#random);

@@ -44,7 +44,7 @@ export interface PagePart {
  */
 export function withinTable(table: TableId, operation: PageOperation): PageOperation | undefined {
   const id = idInKeys(table, operation);
-  const from = later(operation.from, hashBound(id, { high: 0, low: 0 }));
+  const from = maxKey(operation.from, hashBound(id, { high: 0, low: 0 }));
   const to = earlier(operation.to, tableEnd(id));
   return compareBytes(from, to) < 0 ? { ...operation, from, to } : undefined;
 }
@@ -77,7 +77,7 @@ export function firstPiece(
   const first = reverse ? operation.to : operation.from;
   let at = findRouteIndex(routes, (start) => compareBytes(boundKey(id, start), first) <= 0);
   for (let route = routes[at]; route; route = routes[reverse ? --at : ++at]) {
-    const from = later(operation.from, boundKey(id, route.start));
+    const from = maxKey(operation.from, boundKey(id, route.start));
     const to = earlier(operation.to, route.end ? boundKey(id, route.end) : tableEnd(id));
     if (compareBytes(from, to) < 0) return { route, from, to };
   }
@@ -146,7 +146,7 @@ function idInKeys(table: TableId, { index }: ReadRange): TableId {
   return index?.id ?? table;
 }
 
-function later(a: Uint8Array, b: Uint8Array): Uint8Array {
+function maxKey(a: Uint8Array, b: Uint8Array): Uint8Array {
   return compareBytes(a, b) >= 0 ? a : b;
 }
 

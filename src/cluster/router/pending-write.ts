@@ -53,7 +53,7 @@ export class PendingWrite implements SessionTag {
   constructor(sessions: GroupSessions, group: GroupId, now: number) {
     this.#begunAt = now;
     this.#sessions = sessions;
-    this.#session = sessions.of(group);
+    this.#session = sessions.sessionOf(group);
     this.#sequence = this.#session.begin();
     this.#asked = this.#session;
   }
@@ -73,7 +73,7 @@ export class PendingWrite implements SessionTag {
 
   /** Prepares the session tag for the next attempt, which goes to this group. */
   turnTo(group: GroupId, remainingMs: number): void {
-    if (group !== this.#asked.group) this.#change(this.#sessions.of(group));
+    if (group !== this.#asked.group) this.#change(this.#sessions.sessionOf(group));
     if (this.#deadline === 0) this.#deadline = this.#asked.deadline(remainingMs);
   }
 

@@ -58,7 +58,7 @@ export class Refusals {
     this.#counts = counts;
   }
 
-  of(reply: OverloadReply): Failure {
+  failureOf(reply: OverloadReply): Failure {
     switch (reply.kind) {
       case 'overloaded':
         return reply.isTooLarge ? TOO_LARGE : this.because(reply.reason ?? 'unspecified');

@@ -18,7 +18,7 @@ export type RetryDecision<Answer> =
   | { readonly kind: 'stale' };
 
 export const AT_ONCE: RetryDecision<never> = { kind: 'at-once' };
-export const AGAIN: RetryDecision<never> = { kind: 'again' };
+export const RETRY: RetryDecision<never> = { kind: 'again' };
 export const NO_ROOM: RetryDecision<never> = { kind: 'no-room' };
 export const STALE: RetryDecision<never> = { kind: 'stale' };
 

@@ -13,7 +13,7 @@ import type { ClusterClient } from './cluster-client.ts';
 import type { GroupSessions } from './group-session.ts';
 import type { OwnWrites } from './own-writes.ts';
 import type { ResponseRelease } from './response-release.ts';
-import { AGAIN, AT_ONCE, type NoReply, type RetryDecision, STALE } from './retried-request.ts';
+import { AT_ONCE, type NoReply, RETRY, type RetryDecision, STALE } from './retried-request.ts';
 import type { RetryState } from './retry-state.ts';
 import type { Failure } from './types.ts';
 
@@ -82,17 +82,17 @@ export function handleRefusal(
 ): RetryDecision<Failure> {
   switch (reply.kind) {
     case 'not-leader':
-      return reply.leader === '' ? AGAIN : AT_ONCE;
+      return reply.leader === '' ? RETRY : AT_ONCE;
     case 'wrong-shard':
       return STALE;
     case 'overloaded':
     case 'index-behind':
     case 'disk-full':
-      return { kind: 'answer', answer: refusals.of(reply) };
+      return { kind: 'answer', answer: refusals.failureOf(reply) };
     case 'locked':
       return AT_ONCE;
     case 'unknown':
-      return AGAIN;
+      return RETRY;
     default:
       throw new InvariantError(`a replica answered another question, with ${reply.kind}`);
   }
@@ -102,6 +102,6 @@ export function handleRefusal(
 export function handleMap(map: ClusterMap, table: Table): RetryDecision<Failure> {
   const record = recordWith(map.tables, table.id);
   return record && visibleStatus(record) === 'ACTIVE'
-    ? AGAIN
+    ? RETRY
     : { kind: 'answer', answer: NO_TABLE };
 }

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/ports/index.ts';
 import type { GroupId, TableId } from '../../state/controller/index.ts';
 import type { GroupReply } from '../../state/store/index.ts';
 import type { ClusterClient } from './cluster-client.ts';
-import { AGAIN, type RetriedRequest } from './retried-request.ts';
+import { RETRY, type RetriedRequest } from './retried-request.ts';
 import { UNAVAILABLE } from './shard-request.ts';
 import type { Failure, TableStatistics } from './types.ts';
 
@@ -80,7 +80,7 @@ export function countInGroup(
       return client.sendTo(replica, { kind: 'statistics', group, table, localIndex }, attempts);
     },
     handleReply: (reply) =>
-      reply.kind === 'statistics' ? { kind: 'answer', answer: reply } : AGAIN,
+      reply.kind === 'statistics' ? { kind: 'answer', answer: reply } : RETRY,
   };
   return client.run(request, UNAVAILABLE);
 }

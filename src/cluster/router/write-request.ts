@@ -23,9 +23,9 @@ import {
 } from '../../state/store/index.ts';
 import { type Done, PendingWrite } from './pending-write.ts';
 import {
-  AGAIN,
   AT_ONCE,
   NO_ROOM,
+  RETRY,
   type RetriedRequest,
   type RetryDecision,
   STALE,
@@ -80,7 +80,7 @@ export abstract class SessionWrite<Outcome>
     if (!shard) return STALE;
     const { group } = shard;
     this.#group = group;
-    if (!client.leaders.isWorthRepeating(group, this.#commandBytes, attempts)) return AGAIN;
+    if (!client.leaders.isWorthRepeating(group, this.#commandBytes, attempts)) return RETRY;
     this.#pending ??= new PendingWrite(sessions, group, client.time.monotonic());
     this.#pending.turnTo(group, attempts.remainingMs);
     const command = this.#encode(this.#pending, shard);
@@ -100,18 +100,18 @@ export abstract class SessionWrite<Outcome>
         return this.#handleResult(pending, reply.result, attempts);
       case 'unknown':
         pending.isLost();
-        return AGAIN;
+        return RETRY;
       case 'overloaded':
       case 'index-behind':
       case 'disk-full':
         if (attempts.isAbandoned) return this.#abandon();
         if (isStall(reply) && attempts.ageMs < WRITE_STALL_TIMEOUT_MS) return NO_ROOM;
-        return overloaded(pending, this.#memory.client.refusals.of(reply));
+        return decideOnOverload(pending, this.#memory.client.refusals.failureOf(reply));
       case 'locked': {
         // The error says that nothing was done, which is not known of an earlier attempt of the client.
         const { isFirst = true, isFirstOrReplay } = this.#retry ?? {};
         const givesUp = attempts.ageMs >= LOCK_TIMEOUT_MS && (isFirst || isFirstOrReplay);
-        return givesUp ? overloaded(pending, CONFLICT) : AT_ONCE;
+        return givesUp ? decideOnOverload(pending, CONFLICT) : AT_ONCE;
       }
       default:
         return handleRefusal(this.#memory.client, reply);
@@ -201,13 +201,13 @@ export abstract class SessionWrite<Outcome>
       case 'time-unknown':
         return AT_ONCE;
       case 'too-heavy':
-        return pending.isUncertain ? AGAIN : { kind: 'answer', answer: this.tooHeavy() };
+        return pending.isUncertain ? RETRY : { kind: 'answer', answer: this.tooHeavy() };
       case 'expired':
         return { kind: 'answer', answer: UNAVAILABLE };
       case 'superseded':
         return { kind: 'answer', answer: SUPERSEDED };
       case 'sessions-full':
-        return overloaded(pending, this.#memory.client.refusals.because('stored-responses'));
+        return decideOnOverload(pending, this.#memory.client.refusals.because('stored-responses'));
     }
   }
 }
@@ -272,8 +272,8 @@ export function asSent(operation: WriteOperation): WriteOperation {
 }
 
 /** The error may state that nothing was done only if no earlier attempt may have taken effect. */
-function overloaded({ isUncertain }: PendingWrite, answer: Failure): RetryDecision<Failure> {
-  return isUncertain ? AGAIN : { kind: 'answer', answer };
+function decideOnOverload({ isUncertain }: PendingWrite, answer: Failure): RetryDecision<Failure> {
+  return isUncertain ? RETRY : { kind: 'answer', answer };
 }
 
 /** Whether the leader has refused only because of the writes before this one, so that waiting helps. */

@@ -82,7 +82,7 @@ export class CatchUpCheck {
     const { groups } = map ?? node.replicas.roster;
     const own = groups.filter((group) => replicaNodesOf(group).includes(node.self));
     const behind = new Set(own.map(({ id }) => id));
-    const owed = new Set(this.#groupsOfFormerSelves());
+    const owed = new Set(this.#groupsOfReplacedDirectories());
     const awaited = () =>
       [...new Set([...behind, ...owed, ...this.#shortGroups(), ...this.#cutGroups()])].filter(
         (id) => !this.#stopped.has(id),
@@ -167,7 +167,7 @@ export class CatchUpCheck {
   }
 
   /** The map forgets the replicas of a replaced directory at once, although they vote until the change of their groups has ended. */
-  #groupsOfFormerSelves(): readonly GroupId[] {
+  #groupsOfReplacedDirectories(): readonly GroupId[] {
     const { removed, groups } = this.#node.replicas.roster;
     if (!removed.some(({ name }) => this.#isOfHost(name))) return [];
     return groups.flatMap(({ id, changing }) => (changing ? id : []));

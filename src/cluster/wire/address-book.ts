@@ -7,7 +7,7 @@ export interface PeerAddress {
 }
 
 /** The largest number of reported addresses that are kept. Any process that connects can report one. */
-const SAID_MAX = 1_000;
+const REPORTED_MAX = 1_000;
 
 /**
  * Knows the addresses at which the other nodes may be reached (F16). The map can be out of date: after all nodes have new addresses, or
@@ -65,7 +65,7 @@ export class AddressBook {
     this.#said.delete(name);
     this.#said.set(name, address);
     for (const oldest of this.#said.keys()) {
-      if (this.#said.size <= SAID_MAX) return;
+      if (this.#said.size <= REPORTED_MAX) return;
       this.#said.delete(oldest);
     }
   }

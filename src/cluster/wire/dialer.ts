@@ -135,7 +135,7 @@ export class Dialer {
     let link: Link | undefined;
     let greeting: Timer | undefined;
     let isRedundant = false;
-    const greet = () => {
+    const sendHello = () => {
       greeting?.cancel();
       greeting = undefined;
       link?.sendHello(this.#options.hello());
@@ -149,7 +149,7 @@ export class Dialer {
         hello,
         isSelf ? this.#options.hello() : this.#host.hello(hello.name),
       );
-      if (!isRedundant && greeting) greet();
+      if (!isRedundant && greeting) sendHello();
       return !isRedundant;
     };
     this.#missed.delete(address);
@@ -157,9 +157,9 @@ export class Dialer {
       onOpen: () => {
         timeout.cancel();
         link = this.#host.makeLink(connection, name, name === undefined ? isWanted : undefined);
-        if (name !== undefined) greet();
+        if (name !== undefined) sendHello();
         // A listener that also takes TLS says nothing before it has read a byte.
-        else greeting = clock.after(KEEP_ALIVE_MS, greet);
+        else greeting = clock.after(KEEP_ALIVE_MS, sendHello);
       },
       onData: (chunk) => link?.onData(chunk),
       onClose: (reason) => {

@@ -240,9 +240,9 @@ export class LinkProbe {
     this.#fastestMs = Math.min(this.#fastestMs, tripMs);
     this.#baselineMs = Math.min(this.#baselineMs, tripMs);
     const stallsMs = TURNS_PER_TRIP * Math.max(this.#ownStallMs(now), this.#peerStallMs);
-    const suddenMs = tripMs - (this.#lastTripMs ?? tripMs) - stallsMs;
+    const increaseMs = tripMs - (this.#lastTripMs ?? tripMs) - stallsMs;
     this.#lastTripMs = tripMs;
-    if (!isQueued && suddenMs > RETRANSMISSION_STEP_MS && suddenMs < LOSS.cutMs) {
+    if (!isQueued && increaseMs > RETRANSMISSION_STEP_MS && increaseMs < LOSS.cutMs) {
       this.#lossyUntil = this.#retransmittedAt + LOSS.memoryMs;
       this.#retransmittedAt = now;
     }
@@ -253,7 +253,7 @@ export class LinkProbe {
       this.#slotEndsAt = now + SLOT_MS;
       slots.push(slotOf(tripMs, isQueued));
     }
-    for (let step = 1; step < SLOW_SLOTS && step * RETRANSMISSION_STEP_MS < suddenMs; step++)
+    for (let step = 1; step < SLOW_SLOTS && step * RETRANSMISSION_STEP_MS < increaseMs; step++)
       slots.push(slotOf(tripMs - step * RETRANSMISSION_STEP_MS, isQueued));
     while (slots.length > SLOTS) slots.shift();
   }

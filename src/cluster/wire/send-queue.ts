@@ -6,7 +6,7 @@ export const FRAMES_PER_TURN = 8;
 /** A message that has waited this long is sent in the next turn, however small its frame is. */
 export const HOLD_MS_MAX = 10;
 
-type Queued = Pick<Link, 'queued' | 'queuedAt' | 'isUrgent' | 'flush'>;
+type QueuedLink = Pick<Link, 'queued' | 'queuedAt' | 'isUrgent' | 'flush'>;
 
 /**
  * Decides which frames are sent at the end of a turn.
@@ -27,16 +27,16 @@ export class SendQueue {
     this.#askForTurn = askForTurn;
   }
 
-  flush(links: Iterable<Queued>): void {
-    const due: Queued[] = [];
+  flush(links: Iterable<QueuedLink>): void {
+    const due: QueuedLink[] = [];
     for (const link of links) if (link.queued > 0) due.push(link);
     for (const link of due.length > FRAMES_PER_TURN ? this.#choose(due) : due) link.flush();
   }
 
-  #choose(due: readonly Queued[]): readonly Queued[] {
+  #choose(due: readonly QueuedLink[]): readonly QueuedLink[] {
     const overdueAt = this.#clock.monotonic() - HOLD_MS_MAX;
-    const urgent: Queued[] = [];
-    const others: Queued[] = [];
+    const urgent: QueuedLink[] = [];
+    const others: QueuedLink[] = [];
     for (const link of due)
       (link.isUrgent || link.queuedAt <= overdueAt ? urgent : others).push(link);
     others.sort((a, b) => b.queued - a.queued || a.queuedAt - b.queuedAt);

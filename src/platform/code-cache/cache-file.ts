@@ -25,7 +25,7 @@ export interface CachedCode {
 export function readCode(bundle: string, digest: Buffer): CachedCode | undefined {
   let file: number | undefined;
   try {
-    const path = join(directory(), nameOf(bundle));
+    const path = join(directory(), cacheFileName(bundle));
     file = fs.openSync(path, fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW);
     if (!isPrivate(fs.fstatSync(file))) return undefined;
     const bytes = fs.readFileSync(file);
@@ -49,7 +49,7 @@ export function writeCode(bundle: string, digest: Buffer, { code, runs }: Cached
     const part = join(parent, `${randomUUID()}.part`);
     try {
       fs.writeFileSync(part, bytes, { flag: 'wx', mode: 0o600 });
-      fs.renameSync(part, join(parent, nameOf(bundle)));
+      fs.renameSync(part, join(parent, cacheFileName(bundle)));
     } finally {
       fs.rmSync(part, { force: true });
     }
@@ -74,7 +74,7 @@ function isPrivate({ uid, mode }: fs.Stats): boolean {
   return uid === process.getuid?.() && (mode & 0o077) === 0;
 }
 
-function nameOf(bundle: string): string {
+function cacheFileName(bundle: string): string {
   const parts = [bundle, process.execPath, process.version, process.arch];
   return createHash('sha256').update(parts.join('\0')).digest('hex').slice(0, 32);
 }

@@ -35,8 +35,8 @@ const KEY_BYTES = 4_000;
 // The header words. Each thread waits on a word of its own, its doorbell. The ring has the numbers of the slots, in the order of
 // their jobs.
 const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, JOINED, SLEEPING] = [0, 1, 2, 3, 4, 5];
-const [ATTENDING, SLOW_UNTIL, RETIRING, BELLS] = [6, 7, 8, 9];
-const RING = BELLS + THREADS;
+const [POLLING, SLOW_UNTIL, RETIRING, WAKEUPS] = [6, 7, 8, 9];
+const RING = WAKEUPS + THREADS;
 // The words of each slot. TO_LENGTH is -1 for a single key. RESULT is 0 until the job is done.
 const [RESULT, FROM_LENGTH, TO_LENGTH, REVERSE, KEYS, BYTES] = [0, 1, 2, 3, 4, 5];
 const [LEAVES, FIRST, STRIDE, READ_US, LEAVES_READ, SLOT_WORDS] = [6, 7, 8, 9, 10, 11];
@@ -80,13 +80,13 @@ export class FetchSlots {
   }
 
   /** Says whether this thread will take further jobs in a moment, so that no other one needs to be woken. */
-  attend(thread: number, does: boolean): void {
-    if (does) Atomics.or(this.#words, ATTENDING, 1 << thread);
-    else Atomics.and(this.#words, ATTENDING, ~(1 << thread));
+  setPolling(thread: number, does: boolean): void {
+    if (does) Atomics.or(this.#words, POLLING, 1 << thread);
+    else Atomics.and(this.#words, POLLING, ~(1 << thread));
   }
 
-  #isAttended(): boolean {
-    return (Atomics.load(this.#words, ATTENDING) & ~Atomics.load(this.#words, SLEEPING)) !== 0;
+  #isPolled(): boolean {
+    return (Atomics.load(this.#words, POLLING) & ~Atomics.load(this.#words, SLEEPING)) !== 0;
   }
 
   /** The word wraps around, so a time far ahead is one that has long passed. */
@@ -144,7 +144,7 @@ export class FetchSlots {
   leave(thread: number): void {
     Atomics.and(this.#words, RETIRING, ~(1 << thread));
     Atomics.sub(this.#words, JOINED, 1);
-    this.attend(thread, false);
+    this.setPolling(thread, false);
     this.wake();
   }
 
@@ -166,7 +166,7 @@ export class FetchSlots {
   /** Wakes one thread if jobs wait to which none attends. It must be called after jobs were submitted, and before a thread blocks. */
   wake(): void {
     const jobs = this.waiting();
-    if (jobs === 0 || (jobs < BACKLOG && this.#isAttended())) return;
+    if (jobs === 0 || (jobs < BACKLOG && this.#isPolled())) return;
     for (;;) {
       const sleeping = Atomics.load(this.#words, SLEEPING);
       if (sleeping === 0) return;
@@ -179,17 +179,17 @@ export class FetchSlots {
   }
 
   #ring(thread: number): void {
-    Atomics.add(this.#words, BELLS + thread, 1);
-    Atomics.notify(this.#words, BELLS + thread);
+    Atomics.add(this.#words, WAKEUPS + thread, 1);
+    Atomics.notify(this.#words, WAKEUPS + thread);
   }
 
   /** Blocks the thread with this number until it is woken, unless there is a job or it is retiring. It attends once it is woken. */
   sleep(thread: number): void {
-    const rung = Atomics.load(this.#words, BELLS + thread);
+    const wakeups = Atomics.load(this.#words, WAKEUPS + thread);
     Atomics.or(this.#words, SLEEPING, 1 << thread);
-    this.attend(thread, true);
+    this.setPolling(thread, true);
     if (this.waiting() === 0 && !this.isRetiring(thread))
-      Atomics.wait(this.#words, BELLS + thread, rung);
+      Atomics.wait(this.#words, WAKEUPS + thread, wakeups);
     Atomics.and(this.#words, SLEEPING, ~(1 << thread));
   }
 

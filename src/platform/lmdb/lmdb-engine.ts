@@ -47,7 +47,7 @@ import { UsedEnvironment } from './used-environment.ts';
 import type { Answer, Failed, WriterRequest, WriterThread } from './writer-thread.ts';
 
 /** If the file system has this much free space, that within the file is not worth asking for. */
-const PLENTY_BYTES = 4 * 1024 ** 3;
+const AMPLE_FREE_BYTES = 4 * 1024 ** 3;
 /**
  * Long values are stored in fragments while the free pages exceed this share of those in use. Otherwise they get adjacent pages, which a
  * disk reads faster.
@@ -304,7 +304,7 @@ export class LmdbEngine implements Engine {
   async freeSpace(): Promise<number> {
     const free = Math.floor(this.#diskShare * (await freeBytes(dirname(this.#file))));
     this.#outsideBytes = free;
-    const stats = free < PLENTY_BYTES ? this.#stats() : undefined;
+    const stats = free < AMPLE_FREE_BYTES ? this.#stats() : undefined;
     return stats ? free + this.#freePages.freeSpace(stats) : free;
   }
 

@@ -99,7 +99,7 @@ class Reader {
     const now = performance.now();
     const mayStall = this.#slots.isDiskSlow(ORIGIN_MS + now);
     // One thread is enough for all keys, and the cheapest, unless the disk is slow.
-    this.#slots.attend(this.#thread, isBrief && !mayStall);
+    this.#slots.setPolling(this.#thread, isBrief && !mayStall);
     this.#slots.wake();
     const enoughMs = GATHER_MS + GATHER_MS_PER_JOB * (this.#slots.waiting() + this.#keyJobs.length);
     if (now - (this.#gatheredAt ?? now) >= enoughMs || mayStall) this.#tell();

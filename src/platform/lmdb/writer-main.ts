@@ -40,7 +40,7 @@ class Writer {
     const openAt = (path: string) => open({ ...ENVIRONMENT, path });
     const root = openAt(directory);
     const onDamage: OnDamage = (key, reason, isOneRecord = false) =>
-      tell({ kind: 'damaged', key: Uint8Array.from(key), reason, isOneRecord });
+      postAnswer({ kind: 'damaged', key: Uint8Array.from(key), reason, isOneRecord });
     const isAwaited = () => ((Atomics.load(sent, 0) - this.#received) | 0) > 0;
     this.#database = new WrittenDatabase(root, directory, onDamage, isAwaited);
     this.#copying = {
@@ -70,26 +70,28 @@ class Writer {
   #take(order: WriterRequest): void {
     const database = this.#database;
     if (order.kind === 'part') {
-      tell(this.#commit(order));
+      postAnswer(this.#commit(order));
     } else if (order.kind === 'stored') {
-      tell(this.#transaction(() => database.writeStored(order.keys, order.inFragments)));
+      postAnswer(this.#transaction(() => database.writeStored(order.keys, order.inFragments)));
     } else if (order.kind === 'delete') {
-      tell(orFailed(() => ({ kind: 'deleted', deleted: database.deleteFirst(order.range) })));
+      postAnswer(orFailed(() => ({ kind: 'deleted', deleted: database.deleteFirst(order.range) })));
     } else if (order.kind === 'scrub') {
-      tell(
+      postAnswer(
         orFailed(() => ({ kind: 'scrubbed', step: database.scrub(order.from, order.bytesMax) })),
       );
     } else if (order.kind === 'copy-step') {
-      tell(orFailed(() => ({ kind: 'copied', step: this.#begunCopy().step(order.bytesMax) })));
+      postAnswer(
+        orFailed(() => ({ kind: 'copied', step: this.#begunCopy().step(order.bytesMax) })),
+      );
     } else if (order.kind === 'copy-replace') {
-      tell(this.#replace());
+      postAnswer(this.#replace());
     } else if (order.kind === 'copy-end') {
       this.#endCopy();
-      tell({ kind: 'done' });
+      postAnswer({ kind: 'done' });
     } else {
       this.#endCopy();
       void database.close().then(() => {
-        tell({ kind: 'closed' });
+        postAnswer({ kind: 'closed' });
         PORT.close();
       });
     }
@@ -153,8 +155,8 @@ class Writer {
       for (const { chunk, inFragments } of orders)
         if (chunk) this.#database.writeChunk(chunk, inFragments);
     });
-    for (const _ of orders) tell(answer);
-    for (const { buffer } of chunks) tell({ kind: 'free', buffer }, [buffer]);
+    for (const _ of orders) postAnswer(answer);
+    for (const { buffer } of chunks) postAnswer({ kind: 'free', buffer }, [buffer]);
   }
 
   #commit(first: Part): Answer {
@@ -168,7 +170,7 @@ class Writer {
             use(chunk);
           } finally {
             part = { ...part, chunk: undefined };
-            tell({ kind: 'free', buffer: chunk.buffer }, [chunk.buffer]);
+            postAnswer({ kind: 'free', buffer: chunk.buffer }, [chunk.buffer]);
           }
         }
         if (part.isLast) return;
@@ -212,7 +214,7 @@ function orFailed(work: () => Answer): Answer {
   }
 }
 
-function tell(answer: Answer, transfer: ArrayBuffer[] = []): void {
+function postAnswer(answer: Answer, transfer: ArrayBuffer[] = []): void {
   PORT.postMessage(answer, transfer);
 }
 
@@ -220,4 +222,4 @@ yieldToMainThread(NICENESS);
 const writer = new Writer(DATA);
 if (sampler) setInterval(() => sampler.poll(), SAMPLE_MS).unref();
 PORT.on('message', (order: WriterRequest) => writer.onOrder(order));
-tell({ kind: 'ready' });
+postAnswer({ kind: 'ready' });

@@ -91,12 +91,12 @@ export class S3Client {
       if (isDone(request, status) && (isObject || !isErrorDocument(body))) return plain(body);
       const fault = new S3Fault(response);
       if (fault.code === 'NoSuchKey' && request.method !== 'PUT') return undefined;
-      if (count === ATTEMPTS_MAX || !(await this.#remedied(fault, attempt, count)))
+      if (count === ATTEMPTS_MAX || !(await this.#correctFault(fault, attempt, count)))
         throw fault.error();
     }
   }
 
-  async #remedied({ code = '', region, time }: S3Fault, sent: Attempt, count: number) {
+  async #correctFault({ code = '', region, time }: S3Fault, sent: Attempt, count: number) {
     const { endpoint, credentials } = this.#options;
     // The `Location` of a redirect is never used: the host follows from the region, and stays in its partition (P1).
     if (region && region !== sent.region) {

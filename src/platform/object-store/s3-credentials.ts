@@ -18,7 +18,7 @@ export async function credentialsOf(
   recipient: Recipient,
 ): Promise<Credentials | CredentialProvider | string> {
   if (file !== undefined) {
-    const source = rereading(file);
+    const source = fileCredentials(file);
     return source().then(
       () => source,
       (error: Error) => error.message,
@@ -38,7 +38,7 @@ export async function credentialsOf(
 }
 
 /** The file is read again now and then, by one call at a time, so that temporary credentials can be replaced. */
-function rereading(path: string): CredentialProvider {
+function fileCredentials(path: string): CredentialProvider {
   let known: Promise<Credentials> | undefined;
   let readAt = Number.POSITIVE_INFINITY;
   return (options) => {

@@ -11,7 +11,7 @@ export function inaccessible(
   directory: string,
   isOwn: (name: string) => boolean = () => true,
 ): string | undefined {
-  const reason = denied(directory, constants.R_OK | constants.W_OK | constants.X_OK);
+  const reason = accessProblem(directory, constants.R_OK | constants.W_OK | constants.X_OK);
   if (reason) return reason;
   // A directory is entered only after it was checked, so that the reason names it.
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
@@ -24,10 +24,10 @@ export function inaccessible(
 function inaccessibleEntry(directory: string, entry: Dirent): string | undefined {
   const path = join(directory, entry.name);
   if (entry.isDirectory()) return inaccessible(path);
-  return entry.isFile() ? denied(path, constants.R_OK | constants.W_OK) : undefined;
+  return entry.isFile() ? accessProblem(path, constants.R_OK | constants.W_OK) : undefined;
 }
 
-function denied(path: string, needed: number): string | undefined {
+function accessProblem(path: string, needed: number): string | undefined {
   try {
     accessSync(path, needed);
     return undefined;

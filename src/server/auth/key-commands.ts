@@ -90,7 +90,7 @@ export class KeyCommands {
   async list(): Promise<KeyAnswer> {
     const map = await this.#client.refreshMap();
     if (!map) return { ...UNAVAILABLE, reason: 'the controller gave no answer' };
-    return { ...DONE, keys: map.keys?.map(listed) ?? [] };
+    return { ...DONE, keys: map.keys?.map(toListedKey) ?? [] };
   }
 
   /** Resolves when every node that can be reached has the change. */
@@ -316,7 +316,7 @@ function masterInUse(
   return used.size === 0 ? oldest : all.findLast(({ id }) => used.has(id));
 }
 
-function listed(key: AccessKey): ListedKey {
+function toListedKey(key: AccessKey): ListedKey {
   const { id: _, revision: __, rate = 0, rotatedAt, secrets, ...settings } = key;
   const ids = secrets.map(({ keyId, master, expiresAt }) => ({
     accessKeyId: keyId,

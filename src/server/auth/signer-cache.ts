@@ -1,11 +1,11 @@
 const SIGNERS_MAX = 2_048;
 
-interface Named {
+interface NamedEntry {
   readonly name: string;
 }
 
 /** A bounded map for long names. It compares a name with the latest one of its connection first, which is faster than hashing it. */
-export class SignerCache<Signer extends Named> {
+export class SignerCache<Signer extends NamedEntry> {
   readonly #signers = new Map<string, Signer>();
   #latest = new WeakMap<object, Signer>();
 

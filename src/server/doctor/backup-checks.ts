@@ -33,7 +33,10 @@ export function checkBackups(status: ClusterStatus, now = Date.now()): readonly 
   const stores = nodes.flatMap(({ name, store }) => (store ? { name, ...store } : []));
   const [first] = stores;
   if (!first && !status.backups) {
-    const findings = unprotected(status, 'Start every node with --backup-store (docs/backup.md).');
+    const findings = checkUnprotectedTables(
+      status,
+      'Start every node with --backup-store (docs/backup.md).',
+    );
     return findings.length > 0
       ? findings
       : [skipped('no node has a backup store (--backup-store)')];
@@ -91,7 +94,10 @@ export function checkBackups(status: ClusterStatus, now = Date.now()): readonly 
           ),
         ]
       : []),
-    ...unprotected(status, 'Run flotilla backup schedule, or switch point-in-time recovery on.'),
+    ...checkUnprotectedTables(
+      status,
+      'Run flotilla backup schedule, or switch point-in-time recovery on.',
+    ),
     ...tooSlow(status),
     ...failures
       .filter((failure) => isRecent(failure, now))
@@ -115,7 +121,10 @@ export function checkBackups(status: ClusterStatus, now = Date.now()): readonly 
   );
 }
 
-function unprotected({ nodes, groups }: ClusterStatus, advice: string): readonly Finding[] {
+function checkUnprotectedTables(
+  { nodes, groups }: ClusterStatus,
+  advice: string,
+): readonly Finding[] {
   const leader = groups.find(({ id }) => id === CONTROLLER_GROUP)?.leader;
   const tables = nodes.find(({ name }) => name === leader)?.vitals?.unprotectedTables;
   if (!tables) return [];
@@ -142,8 +151,8 @@ function tooSlow({ nodes, backgroundLimit }: ClusterStatus): readonly Finding[] 
   const speed = `${Number((rate / MIB).toPrecision(2))} MiB/s`;
   const why =
     withinMs <= 0
-      ? `that has been due for ${seconds(-withinMs)}, and ${name} is still copying`
-      : `${name} needs about ${seconds(neededMs)} at ${speed}, and has ${seconds(withinMs)}`;
+      ? `that has been due for ${secondsText(-withinMs)}, and ${name} is still copying`
+      : `${name} needs about ${secondsText(neededMs)} at ${speed}, and has ${secondsText(withinMs)}`;
   return [
     warning(
       `a scheduled backup cannot finish before the next one is due: ${why}`,
@@ -154,6 +163,6 @@ function tooSlow({ nodes, backgroundLimit }: ClusterStatus): readonly Finding[] 
   ];
 }
 
-function seconds(ms: number): string {
+function secondsText(ms: number): string {
   return `${Math.ceil(ms / 1000)} s`;
 }

@@ -105,7 +105,7 @@ export function checkGroups({
     ? [...groups.filter((group) => !hasMajority(group)), ...groups.filter(hasMajority)]
     : groups;
   for (const group of ordered) {
-    const finding = troubleOf(group, quorumOf(group), unit, replicas);
+    const finding = worstFinding(group, quorumOf(group), unit, replicas);
     if (!finding) continue;
     const ids = alike.get(finding.message)?.ids ?? [];
     ids.push(group.id);
@@ -129,7 +129,7 @@ function unitOf(nodes: ClusterStatus['nodes']): string {
 }
 
 /** The worst problem of a group. */
-function troubleOf(
+function worstFinding(
   group: Group,
   quorum: Quorum,
   unit: string,

@@ -28,7 +28,7 @@ const SCRUB_MS: Limits = [30 * DAY_MS, Number.POSITIVE_INFINITY];
 /** With a lower limit on open files, a node accepts fewer connections than it could. */
 const FILES_WANTED = 10_256;
 
-type Measured = NodeVitals & { readonly name: string; readonly host: string | undefined };
+type NamedVitals = NodeVitals & { readonly name: string; readonly host: string | undefined };
 
 export function checkClocks(status: ClusterStatus): readonly Finding[] {
   return withVitals(status, (measured) => {
@@ -37,7 +37,7 @@ export function checkClocks(status: ClusterStatus): readonly Finding[] {
     const nodes = measured.filter((node) => node === firsts.get(hostOf(node)));
     // The node that was asked may itself have the wrong time.
     const sorted = nodes.toSorted((a, b) => a.clock.offsetMs - b.clock.offsetMs);
-    const median = sorted[nodes.length >> 1] as Measured;
+    const median = sorted[nodes.length >> 1] as NamedVitals;
     const findings = nodes.flatMap(({ name, clock }) => {
       const ms = clock.offsetMs - median.clock.offsetMs;
       const distance = `${(Math.abs(ms) / 1000).toFixed(1)} s ${ms > 0 ? 'ahead of' : 'behind'}`;
@@ -73,7 +73,7 @@ export function checkDisks(status: ClusterStatus): readonly Finding[] {
   const full = new Set(status.nodes.flatMap(({ name, diskFull }) => (diskFull ? name : [])));
   const measured = withVitals(status, (nodes) => {
     const findings = nodes.flatMap((node) => [
-      ...roomOf(node),
+      ...checkFreeSpace(node),
       ...streamsOf(node, full.has(node.name)),
       ...gainOf(node),
       ...speedOf(node),
@@ -81,14 +81,14 @@ export function checkDisks(status: ClusterStatus): readonly Finding[] {
     ]);
     return [
       ...(marked.length > 0 ? findings : orOk(findings, diskSummary(nodes))),
-      ...lacking(nodes, 'disk', 'no file system is reported'),
+      ...checkUnmeasured(nodes, 'disk', 'no file system is reported'),
     ];
   });
   return [...marked, ...measured];
 }
 
 /** The file system counts the free pages of the engine's file as used. */
-function roomOf({ name, disk, engine }: Measured): readonly Finding[] {
+function checkFreeSpace({ name, disk, engine }: NamedVitals): readonly Finding[] {
   if (!disk) return [];
   const freeBytes = disk.freeBytes + (engine?.reusableBytes ?? 0);
   const used = 1 - freeBytes / disk.sizeBytes;
@@ -101,7 +101,7 @@ function roomOf({ name, disk, engine }: Measured): readonly Finding[] {
  * any stream, but refuses no table for that reason: either it refuses all, or the groups do without it.
  */
 function streamsOf(
-  { name, disk, streamSpace = [] }: Measured,
+  { name, disk, streamSpace = [] }: NamedVitals,
   isFull: boolean,
 ): readonly Finding[] {
   const [largest] = streamSpace.toSorted((a, b) => b.bytes - a.bytes);
@@ -128,7 +128,7 @@ function streamsOf(
 }
 
 /** A disk that is large enough needs no compaction, since new items take the free pages. */
-function gainOf({ name, disk, engine }: Measured): readonly Finding[] {
+function gainOf({ name, disk, engine }: NamedVitals): readonly Finding[] {
   if (!disk || !engine) return [];
   const { usedBytes, reusableBytes } = engine;
   if (reusableBytes <= Math.max(usedBytes, GAIN_SHARE * disk.sizeBytes)) return [];
@@ -140,7 +140,7 @@ function gainOf({ name, disk, engine }: Measured): readonly Finding[] {
   return [warning(message, `New items reuse them. ${remedy}`)];
 }
 
-function speedOf({ name, logWrites: { meanMs, pendingMs } }: Measured): readonly Finding[] {
+function speedOf({ name, logWrites: { meanMs, pendingMs } }: NamedVitals): readonly Finding[] {
   const advice =
     'Look for other load on its disk and processors, or move the node to a faster disk.';
   return [
@@ -159,7 +159,7 @@ function speedOf({ name, logWrites: { meanMs, pendingMs } }: Measured): readonly
   ];
 }
 
-function scrubOf({ name, scrub }: Measured): readonly Finding[] {
+function scrubOf({ name, scrub }: NamedVitals): readonly Finding[] {
   if (!scrub) return [];
   const days = Math.floor(scrub.ageMs / DAY_MS);
   return byThreshold(
@@ -170,7 +170,7 @@ function scrubOf({ name, scrub }: Measured): readonly Finding[] {
   );
 }
 
-function diskSummary(nodes: readonly Measured[]): string {
+function diskSummary(nodes: readonly NamedVitals[]): string {
   const free = nodes.flatMap(({ disk }) => disk?.freeBytes ?? []);
   const means = nodes.flatMap(({ logWrites }) => logWrites.meanMs ?? []);
   const room =
@@ -195,7 +195,7 @@ export function checkFiles(status: ClusterStatus): readonly Finding[] {
     const left = Math.min(...limited.map(({ open, max }) => max - open));
     return [
       ...orOk(findings, `each node may open at least ${left} more`),
-      ...lacking(nodes, 'files', 'no open files are reported'),
+      ...checkUnmeasured(nodes, 'files', 'no open files are reported'),
     ];
   });
 }
@@ -286,7 +286,7 @@ export function checkAccess(status: ClusterStatus): readonly Finding[] {
 /** Checks the nodes that have reported measurements, and names the others. */
 function withVitals(
   { nodes }: ClusterStatus,
-  check: (nodes: readonly Measured[]) => readonly Finding[],
+  check: (nodes: readonly NamedVitals[]) => readonly Finding[],
 ): readonly Finding[] {
   const measured = nodes.flatMap(({ name, host, vitals }) =>
     vitals ? { ...vitals, name, host } : [],
@@ -297,7 +297,11 @@ function withVitals(
 }
 
 /** Names the nodes that lack a measurement which others have, since the other findings do not cover them. */
-function lacking(nodes: readonly Measured[], member: 'disk' | 'files', text: string): Finding[] {
+function checkUnmeasured(
+  nodes: readonly NamedVitals[],
+  member: 'disk' | 'files',
+  text: string,
+): Finding[] {
   const names = nodes.filter((node) => !node[member]).map(({ name }) => name);
   if (names.length === 0 || names.length === nodes.length) return [];
   return [unknown(`${names.join(', ')}: ${text}`)];

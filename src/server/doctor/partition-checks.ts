@@ -64,7 +64,7 @@ export async function withKey(partition: LargePartition, scan: Scan): Promise<Na
     });
     for (const item of page?.Items ?? []) {
       const key = keyInShard(item, partition);
-      if (key !== undefined) return { ...partition, key: shown(key) };
+      if (key !== undefined) return { ...partition, key: escapeKey(key) };
     }
     start = page?.LastEvaluatedKey;
     if (!start) break;
@@ -83,7 +83,7 @@ function keyInShard(item: unknown, partition: LargePartition): string | undefine
 }
 
 /** Any client may have chosen the key, and it goes to a terminal. */
-function shown(key: string): string {
+function escapeKey(key: string): string {
   const cut = key.length > KEY_LENGTH_MAX ? `${key.slice(0, KEY_LENGTH_MAX)}…` : key;
   return printable(cut);
 }

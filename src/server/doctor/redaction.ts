@@ -20,7 +20,7 @@ export function redactedStatus(status: ClusterStatus): ClusterStatus {
   const { largePartitions } = status;
   // A finding names the key of a large partition if it is known, and otherwise its segment.
   const named = largePartitions?.map((one) => ({ ...one, key: LEFT_OUT }));
-  return redacted({ ...status, largePartitions: named }, '', '') as ClusterStatus;
+  return redact({ ...status, largePartitions: named }, '', '') as ClusterStatus;
 }
 
 export function redactedEvents({ events, ...rest }: ClusterEvents): ClusterEvents {
@@ -28,15 +28,15 @@ export function redactedEvents({ events, ...rest }: ClusterEvents): ClusterEvent
   return { ...rest, events: shown };
 }
 
-function redacted(value: unknown, name: string, parent: string): unknown {
+function redact(value: unknown, name: string, parent: string): unknown {
   if (name === 'segment') return undefined;
-  if (Array.isArray(value)) return value.map((one) => redacted(one, name, parent));
+  if (Array.isArray(value)) return value.map((one) => redact(one, name, parent));
   if (typeof value === 'object' && value !== null) {
     // The members of these objects are named after nodes, and a node may have any name.
     const isByNode = name === 'quarantined' || name === 'stopped';
     const members = Object.entries(value);
     return Object.fromEntries(
-      members.map(([key, one]) => [key, redacted(one, isByNode ? '' : key, name)]),
+      members.map(([key, one]) => [key, redact(one, isByNode ? '' : key, name)]),
     );
   }
   if (typeof value !== 'string' || value === '') return value;

@@ -13,7 +13,7 @@ const LONG_LIST = 256;
 export async function longJsonReply(status: number, document: unknown): Promise<HttpReply> {
   const chunks: Uint8Array[] = [];
   let text = '';
-  for (const piece of piecesOf(document, DEPTH)) {
+  for (const piece of jsonChunks(document, DEPTH)) {
     text += piece;
     if (text.length < TURN_LENGTH) continue;
     chunks.push(utf8(text));
@@ -23,14 +23,14 @@ export async function longJsonReply(status: number, document: unknown): Promise<
   return { status, contentType: 'application/json', body: Buffer.concat([...chunks, utf8(text)]) };
 }
 
-function* piecesOf(value: unknown, depth: number): Generator<string> {
+function* jsonChunks(value: unknown, depth: number): Generator<string> {
   if (depth === 0 || typeof value !== 'object' || value === null) {
     yield JSON.stringify(value ?? null);
   } else if (Array.isArray(value)) {
     yield '[';
     for (const [i, element] of value.entries()) {
       if (i > 0) yield ',';
-      yield* piecesOf(element, value.length > LONG_LIST ? 0 : depth - 1);
+      yield* jsonChunks(element, value.length > LONG_LIST ? 0 : depth - 1);
     }
     yield ']';
   } else {
@@ -38,7 +38,7 @@ function* piecesOf(value: unknown, depth: number): Generator<string> {
     const members = Object.entries(value).filter(([, member]) => member !== undefined);
     for (const [i, [name, member]] of members.entries()) {
       yield `${i > 0 ? ',' : ''}${JSON.stringify(name)}:`;
-      yield* piecesOf(member, depth - 1);
+      yield* jsonChunks(member, depth - 1);
     }
     yield '}';
   }

@@ -28,7 +28,7 @@ export class Origins {
    */
   constructor(named: readonly string[], address: string, hosts: readonly string[] = []) {
     this.#named = new Set(named);
-    this.#ownHosts = new Set([address, ...hosts].map(nameIn));
+    this.#ownHosts = new Set([address, ...hosts].map(lowerCaseHost));
     this.#isOnAllAddresses = isUnspecified(address);
   }
 
@@ -57,7 +57,7 @@ export class Origins {
     const host = request.header('host');
     if (origin !== undefined && !isSameSite(origin, host)) return FOREIGN;
     if (!this.#isOwn(host)) {
-      const name = /^[\w.:[\]-]+$/.test(host ?? '') ? nameIn(host ?? '') : 'NAME';
+      const name = /^[\w.:[\]-]+$/.test(host ?? '') ? lowerCaseHost(host ?? '') : 'NAME';
       return `This node does not serve browsers under the host name ${name}. If the name is yours, start the node with --console-hosts ${name}`;
     }
     const site = request.headerValues('sec-fetch-site') ?? 'none';
@@ -73,7 +73,7 @@ export class Origins {
 
   /** An IP address cannot be rebound, so each one that leads to a listener on all addresses is the node's own. */
   #isOwn(host: string | undefined): boolean {
-    const name = nameIn(host ?? '');
+    const name = lowerCaseHost(host ?? '');
     if (isLoopback(name) || this.#ownHosts.has(name)) return true;
     return this.#isOnAllAddresses && isIP(name.replace(/^\[|\]$/g, '')) !== 0;
   }
@@ -123,6 +123,6 @@ function isOfBrowser(request: HttpRequest): boolean {
   return has('connection') || agent.startsWith('Mozilla/');
 }
 
-function nameIn(address: string): string {
+function lowerCaseHost(address: string): string {
   return hostIn(address).toLowerCase();
 }

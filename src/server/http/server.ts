@@ -223,7 +223,7 @@ export class HttpListener {
     let api = this.#options.handle;
     const serveApi = (withinRates: Api) => {
       api = withinRates;
-      return within(budget, handler(address, api));
+      return withByteBudget(budget, handler(address, api));
     };
     const { requests } = this.#options;
     const nextId = requestIds(random);
@@ -379,7 +379,7 @@ async function readSockets(): Promise<void> {
 }
 
 /** Refuses a request if unread responses have used up the budget while it waited (H2). */
-function within(budget: ByteBudget, handler: RequestHandler): RequestHandler {
+function withByteBudget(budget: ByteBudget, handler: RequestHandler): RequestHandler {
   return (request, responder) =>
     budget.take(0) ? handler(request, responder) : responder.respond(busy());
 }

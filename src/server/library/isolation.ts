@@ -1,6 +1,10 @@
 import type { Connection, ConnectionHandler, Network } from '../../base/ports/index.ts';
 
-const DEAF: ConnectionHandler = { onOpen: () => {}, onData: () => {}, onClose: () => {} };
+const IGNORING_HANDLER: ConnectionHandler = {
+  onOpen: () => {},
+  onData: () => {},
+  onClose: () => {},
+};
 
 /**
  * Cuts a node off from the other nodes. Its connections break, and so does each new one before a byte has passed. Its port stays
@@ -28,7 +32,10 @@ export class Isolation {
       listen: (address, accept) =>
         network.listen(address, (connection) => {
           this.#admit(connection);
-          return this.#watched(this.#isOn ? DEAF : accept(connection), () => connection);
+          return this.#watched(
+            this.#isOn ? IGNORING_HANDLER : accept(connection),
+            () => connection,
+          );
         }),
       connect: (address, handler) => {
         const watched = this.#watched(handler, () => connection);

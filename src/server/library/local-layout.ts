@@ -45,17 +45,17 @@ export async function layOut(
   host = LOOPBACK,
 ): Promise<LocalNode[]> {
   const apiPorts = port === undefined ? [] : Array.from({ length: count }, (_, i) => port + i);
-  const [taken] = await takenOf(apiPorts);
+  const [taken] = await portsInUse(apiPorts);
   if (taken !== undefined) throw new StartError(`port ${taken} of 127.0.0.1 is in use`);
   const free = await freePorts(2 * count);
   // Close to the ports of the API they are easy to find, and the operating system does not give
   // them to other programs.
   const beside = Array.from({ length: count }, (_, i) => (port ?? 0) + PEER_PORT_OFFSET + i);
   const peerPorts =
-    port !== undefined && (await takenOf(beside)).length === 0 ? beside : free.slice(count);
+    port !== undefined && (await portsInUse(beside)).length === 0 ? beside : free.slice(count);
   const newPeers = peerPorts.map((peer) => `127.0.0.1:${peer}`);
-  const peers = directory === undefined ? newPeers : keptPeers(directory, newPeers);
-  if ((await takenOf(peers.map((peer) => splitAddress(peer).port))).length > 0) {
+  const peers = directory === undefined ? newPeers : loadOrSavePeers(directory, newPeers);
+  if ((await portsInUse(peers.map((peer) => splitAddress(peer).port))).length > 0) {
     throw new StartError(`the cluster in ${directory} runs already, or others use its ports`);
   }
   return peers.map((peer, i) => {
@@ -83,7 +83,7 @@ export function localStoreIn(directory: string): string {
   return join(directory, 'backups');
 }
 
-function keptPeers(directory: string, newPeers: readonly string[]): readonly string[] {
+function loadOrSavePeers(directory: string, newPeers: readonly string[]): readonly string[] {
   const path = join(directory, LAYOUT_FILE);
   if (isThere(path)) {
     const { peers } = JSON.parse(readFileSync(path, 'utf8')) as Layout;
@@ -109,7 +109,7 @@ async function freePorts(count: number): Promise<number[]> {
 }
 
 /** Returns those of the ports that are in use. */
-async function takenOf(ports: readonly number[]): Promise<number[]> {
+async function portsInUse(ports: readonly number[]): Promise<number[]> {
   const tried = await Promise.allSettled(ports.map(listenOn));
   await Promise.all(tried.flatMap((one) => (one.status === 'fulfilled' ? close(one.value) : [])));
   return ports.filter((_, i) => tried[i]?.status === 'rejected');

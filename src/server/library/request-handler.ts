@@ -71,7 +71,7 @@ export class NodeRequestHandler implements ClientRequestHandler {
     const config = this.#config;
     const { abortSignal: signal, requestTimeout = config.requestTimeout } = options;
     return new Promise((resolve, reject) => {
-      if (signal?.aborted) return reject(aborted(signal));
+      if (signal?.aborted) return reject(abortError(signal));
       // A node that does not respond must not hold up the requests for others. An agent of the program has limits of its own.
       const takesSlot = this.#isToNode(request) && !config.httpAgent;
       const body = takesSlot ? plainBodyOf(request) : undefined;
@@ -100,7 +100,7 @@ export class NodeRequestHandler implements ClientRequestHandler {
         end(error);
         sent?.destroy();
       };
-      const abort = () => leave(aborted(signal));
+      const abort = () => leave(abortError(signal));
       const hangUp = () => leave(timeoutError('socket hang up', 'ECONNRESET'));
       const { connectionTimeout, socketTimeout = config.defaultSocketTimeout } = config;
       const onSilence = () => leave(timeoutError(silenceText(config)));
@@ -242,7 +242,7 @@ function responseOf(response: NonNullable<Parameters<Parameters<Direct>[1]>[0]>)
   return { statusCode, reason: http.STATUS_CODES[statusCode] ?? '', headers, body };
 }
 
-function aborted(signal: Signal | undefined): Error {
+function abortError(signal: Signal | undefined): Error {
   const cause: unknown = signal?.reason;
   const error = Error.isError(cause)
     ? new Error('Request aborted', { cause })

@@ -34,13 +34,13 @@ export interface SeparateKeysOptions
 }
 
 /** A cluster that is running, and whose owner may not be known yet. */
-interface Started {
+interface StartedCluster {
   readonly cluster: LocalCluster;
   assign(choice: KeyChoice): void;
 }
 
 interface Tenant extends KeyChoice {
-  readonly started: Promise<Started>;
+  readonly started: Promise<StartedCluster>;
   cluster: LocalCluster | undefined;
   inFlight: number;
   /** Whether it was named in a query, as the commands for faults and the clock do. */
@@ -57,7 +57,7 @@ export class SeparateKeys {
   readonly #tenants = new Map<string, Tenant>();
   /** The regions in which the tables of a key were dropped, by the id of the key. */
   readonly #dropped = new Map<string, string[]>();
-  readonly #spares: Promise<Started>[] = [];
+  readonly #spares: Promise<StartedCluster>[] = [];
   /** Clusters start one after the other, since they share one thread. */
   #starting: Promise<unknown>;
   #open: () => void = () => {};
@@ -161,7 +161,7 @@ export class SeparateKeys {
   #admit(id: string, choice: KeyChoice): Tenant {
     this.#shrinkTo(this.#options.keysMax - 1);
     this.#addSpare();
-    const started = this.#spares.shift() as Promise<Started>;
+    const started = this.#spares.shift() as Promise<StartedCluster>;
     const tenant: Tenant = {
       ...choice,
       started,
@@ -207,7 +207,7 @@ export class SeparateKeys {
     this.#spares.push(spare);
   }
 
-  async #start(): Promise<Started> {
+  async #start(): Promise<StartedCluster> {
     const { front, tables, notice, logRequest, ...options } = this.#options;
     // A node reads its place for each response, so that the place can follow the owner.
     const arnScope: { region: string; account: string } = { ...checkedArnScope(options) };

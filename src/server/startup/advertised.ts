@@ -20,13 +20,14 @@ export function behindAdvertised(network: Network, { advertised }: Advertising):
   const behind = new Map(Object.entries(advertised).map(([local, outer]) => [outer, local]));
   return {
     listen: (address, accept) => network.listen(behind.get(address) ?? address, accept),
-    connect: (address, handler) => network.connect(dialed(behind.get(address)) ?? address, handler),
+    connect: (address, handler) =>
+      network.connect(dialAddress(behind.get(address)) ?? address, handler),
     resolve: (address, done) => network.resolve(address, done),
-    watchName: (address) => network.watchName(dialed(behind.get(address)) ?? address),
+    watchName: (address) => network.watchName(dialAddress(behind.get(address)) ?? address),
   };
 }
 
-function dialed(listener: string | undefined): string | undefined {
+function dialAddress(listener: string | undefined): string | undefined {
   if (listener === undefined || !isUnspecified(listener)) return listener;
   return `127.0.0.1:${splitAddress(listener).port}`;
 }

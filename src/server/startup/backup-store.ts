@@ -50,15 +50,18 @@ async function bucketsOf(
 ): Promise<ReadonlyMap<string, Bucket> | undefined> {
   if (!given) return undefined;
   const guarded = [
-    ['the backup store', store instanceof MemoryStore ? undefined : await placeOf(store.location)],
-    ['the data directory', directory && (await placeOf(resolve(directory)))],
+    [
+      'the backup store',
+      store instanceof MemoryStore ? undefined : await canonicalLocation(store.location),
+    ],
+    ['the data directory', directory && (await canonicalLocation(resolve(directory)))],
   ] as const;
   const buckets = new Map<string, Bucket>();
   const turns = new Semaphore(1);
   for (const [name, options] of given) {
     const bucket = await openStore({ ...options, turns });
     if (typeof bucket === 'string') throw new StartError(`the bucket ${name}: ${bucket}`);
-    const place = await placeOf(bucket.location);
+    const place = await canonicalLocation(bucket.location);
     for (const [what, other] of guarded) {
       if (other && (place.startsWith(other) || other.startsWith(place)))
         throw new StartError(
@@ -71,7 +74,7 @@ async function bucketsOf(
 }
 
 /** The location without symbolic links, and with a separator at its end. */
-async function placeOf(location: string): Promise<string> {
+async function canonicalLocation(location: string): Promise<string> {
   if (location.startsWith('s3://')) return `${location}/`;
   const real = (path: string): Promise<string> =>
     realpath(path).catch(async () =>

@@ -55,9 +55,9 @@ export async function loadTls(options: TlsOptions, log: TlsLog): Promise<ServerT
     isRequired: mode === 'require',
   });
   const certificates = () => [
-    ...described('node', node.identity.chain),
-    ...described('api', api?.identity.chain ?? []),
-    ...described('ca', node.identity.authorities),
+    ...describeCertificates('node', node.identity.chain),
+    ...describeCertificates('api', api?.identity.chain ?? []),
+    ...describeCertificates('ca', node.identity.authorities),
   ];
   const watch = new CertificateWatch(log.warn);
   let apiHost: string | undefined;
@@ -93,7 +93,7 @@ function isValidFor(certificate: X509Certificate, host: string): boolean {
   return (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host)) !== undefined;
 }
 
-function described(name: string, file: readonly X509Certificate[]): CertificateInfo[] {
+function describeCertificates(name: string, file: readonly X509Certificate[]): CertificateInfo[] {
   return file.map((certificate, at) => ({
     name: at === 0 ? name : `${name}-${at + 1}`,
     subject: subjectOf(certificate),

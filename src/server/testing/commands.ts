@@ -5,11 +5,11 @@ import { ControlError } from './rule.ts';
 import { asObject, type Document } from './seen-request.ts';
 
 /** The members that a command adds to the report. */
-type Added = Pick<TestReport, 'id' | 'discarded'>;
+type ReportFields = Pick<TestReport, 'id' | 'discarded'>;
 type Run = (
   controls: TestControls,
   command: Document,
-) => Promise<Added | undefined> | Promise<void>;
+) => Promise<ReportFields | undefined> | Promise<void>;
 
 const COMMANDS: Readonly<Record<string, readonly [members: readonly string[], run: Run]>> = {
   'add-fault': [
@@ -94,7 +94,7 @@ export async function runTestCommand(
   command: unknown,
   requestsMax = Number.POSITIVE_INFINITY,
 ): Promise<TestReport | string> {
-  let added: Added | undefined;
+  let added: ReportFields | undefined;
   if (command !== undefined) {
     const { kind, ...members } = asObject(command);
     const [, [names, run] = []] = Object.entries(COMMANDS).find(([name]) => name === kind) ?? [];
@@ -103,7 +103,7 @@ export async function runTestCommand(
     if (unknown !== undefined)
       return `${kind} has no member ${unknown}, only ${['kind', ...names].join(' and ')}`;
     try {
-      added = (await run(controls, members)) as Added | undefined;
+      added = (await run(controls, members)) as ReportFields | undefined;
     } catch (error) {
       if (error instanceof ControlError) return error.message;
       throw error;

@@ -43,7 +43,7 @@ export class KeySchemas {
 }
 
 /** Returns a canonical text for a key, regardless of the order of its attributes. */
-export function nameOfKey(table: string | undefined, key: Item | undefined): string {
+export function canonicalKeyText(table: string | undefined, key: Item | undefined): string {
   return JSON.stringify([table, Object.entries(key ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))]);
 }
 

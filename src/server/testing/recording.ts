@@ -2,7 +2,7 @@ import { utf8Text } from '../../base/bytes/index.ts';
 import type { RecordedRequest } from '../../public-types.ts';
 import type { Next, RequestRun } from './active-rule.ts';
 import { isWrite } from './faults/fault-kind.ts';
-import { type KeySchemas, nameOfKey } from './key-schemas.ts';
+import { canonicalKeyText, type KeySchemas } from './key-schemas.ts';
 import {
   asList,
   asObject,
@@ -47,7 +47,7 @@ export async function recorded(
     index: targets[0]?.index,
     keys:
       operation === 'ExecuteStatement'
-        ? [...new Map(keys.map((key) => [nameOfKey('', key), key])).values()]
+        ? [...new Map(keys.map((key) => [canonicalKeyText('', key), key])).values()]
         : keys,
     error: errorOf(outcome),
     count,

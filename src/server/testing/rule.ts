@@ -44,7 +44,7 @@ const MEMBERS: Readonly<Record<RuleMember, Shape<unknown>>> = {
 
 function check(name: string, value: unknown, wanted: Shape<unknown>): void {
   const result = orMessage(() => [wanted(value, name)]);
-  if (typeof result === 'string') throw new ControlError(`${result}, not ${shown(value)}`);
+  if (typeof result === 'string') throw new ControlError(`${result}, not ${formatValue(value)}`);
 }
 
 /** The rule with a typed key, and without the members that are undefined. Throws {@link ControlError}. */
@@ -66,11 +66,11 @@ export function checkedRule(given: unknown): FaultRule {
   for (const operation of [rule.operation ?? []].flat()) {
     if (kind.operations && !kind.operations.includes(operation))
       throw new ControlError(
-        `${fault} happens only to ${kind.operations.join(', ')}, not to ${shown(operation)}`,
+        `${fault} happens only to ${kind.operations.join(', ')}, not to ${formatValue(operation)}`,
       );
     if (!OPERATIONS.some(({ name }) => name === operation))
       throw new ControlError(
-        `DynamoDB has no operation ${shown(operation)}; its names are like PutItem`,
+        `DynamoDB has no operation ${formatValue(operation)}; its names are like PutItem`,
       );
   }
   if (!rule.key) return rule;
@@ -97,11 +97,11 @@ export function checkedDuration(given: unknown): number {
   const ms = Math.round(typeof given === 'number' ? given : Number(count) * (UNITS_MS[unit] ?? 0));
   if (ms >= 0 && ms <= ADVANCE_MS_MAX) return ms;
   throw new ControlError(
-    `the time goes forward by a duration like 90s, 15m, 24h or 31d, or by milliseconds, and by at most 100 years, not by ${shown(given)}`,
+    `the time goes forward by a duration like 90s, 15m, 24h or 31d, or by milliseconds, and by at most 100 years, not by ${formatValue(given)}`,
   );
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   const text = JSON.stringify(value, (_, one) => (typeof one === 'bigint' ? `${one}` : one));
   return (text ?? 'nothing').slice(0, 100);
 }

@@ -25,7 +25,7 @@ export class StandIns {
           ? { N: `${FIRST_NUMBER + this.#count}` }
           : { B: Buffer.from(text).toString('base64') };
     this.#count++;
-    this.#starts.set(nameOf(value), start);
+    this.#starts.set(canonicalKey(value), start);
     const [oldest = ''] = this.#starts.keys();
     if (this.#starts.size > KEPT_MAX) this.#starts.delete(oldest);
     return { ...key, [name]: value };
@@ -33,7 +33,7 @@ export class StandIns {
 
   /** Returns the request with its synthetic ExclusiveStartKey replaced by the real one. */
   resolve(request: SeenRequest): SeenRequest {
-    const names = Object.values(asObject(request.input['ExclusiveStartKey'])).map(nameOf);
+    const names = Object.values(asObject(request.input['ExclusiveStartKey'])).map(canonicalKey);
     const name = names.find((one) => this.#starts.has(one));
     return name === undefined
       ? request
@@ -42,7 +42,7 @@ export class StandIns {
 }
 
 /** A client may write a number in another way. */
-function nameOf(value: unknown): string {
+function canonicalKey(value: unknown): string {
   const { S, N, B } = asObject(value);
   return JSON.stringify([S, typeof N === 'string' && Number(N), B]);
 }

@@ -17,7 +17,11 @@ const CONFIG_KEY = '0f';
  * Returns everything that a replica of a data group has, including its data in memory: items, shards and sessions. Returns
  * undefined if there is no such replica, or if one of its records is damaged and the node has not noticed it yet.
  */
-function contentOf(world: World, name: string, group: number): Map<string, number> | undefined {
+function replicaContents(
+  world: World,
+  name: string,
+  group: number,
+): Map<string, number> | undefined {
   return unlessDamaged(() => readContent(world, name, group));
 }
 
@@ -51,7 +55,7 @@ export function differences(world: World): string[] {
     >();
     for (const { name, node } of world.machines) {
       const applied = node?.replicas.data(id)?.replica.state.appliedIndex;
-      const content = contentOf(world, name, id);
+      const content = replicaContents(world, name, id);
       if (applied === undefined || !content) continue;
       const other = seen.get(applied);
       if (!other) {

@@ -86,7 +86,7 @@ function relevant<State, Input, Output>(
     );
 }
 
-type Found<State> =
+type SearchResult<State> =
   | { readonly kind: 'linearizable'; readonly states: number }
   | { readonly kind: 'unknown'; readonly states: number }
   /** The longest order that was found, as indexes of operations, and the state after it. */
@@ -101,7 +101,7 @@ function search<State, Input, Output>(
   model: Model<State, Input, Output>,
   operations: readonly Operation<Input, Output>[],
   statesMax: number,
-): Found<State> {
+): SearchResult<State> {
   const { length } = operations;
   let answered = operations.findIndex(({ output }) => output === undefined);
   if (answered < 0) answered = length;

@@ -7,7 +7,7 @@ export interface AnsweredBy {
   readonly insistsSince: number;
 }
 
-interface Acknowledged {
+interface AcknowledgedWrite {
   readonly at: number;
   readonly number: number;
 }
@@ -18,7 +18,7 @@ interface Acknowledged {
  */
 export class OwnWritesCheck {
   /** The acknowledged numbers by process and item, in the order of the responses. */
-  readonly #acknowledged = new Map<string, Acknowledged[]>();
+  readonly #acknowledged = new Map<string, AcknowledgedWrite[]>();
 
   wrote(key: string, number: number, { life, answeredAt }: AnsweredBy): void {
     const id = `${life}: ${key}`;

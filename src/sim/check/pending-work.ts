@@ -89,7 +89,11 @@ export const PENDING_WORK = {
     const now = world.time.wall + world.wallErrorMs;
     const reports = () => world.leader(CONTROLLER_GROUP)?.node?.monitor.backups.archives ?? [];
     return [
-      ...unacknowledged(world, 'the backup store', (one) => consumerOf(one).kind === 'archive'),
+      ...unacknowledgedRecords(
+        world,
+        'the backup store',
+        (one) => consumerOf(one).kind === 'archive',
+      ),
       ...(world.map?.tables ?? []).map(({ id, spec: { name } }) => ({
         what: `the archive of table ${name} is not complete up to ${now}`,
         isDone: () =>
@@ -104,7 +108,7 @@ export const PENDING_WORK = {
     const peers = () =>
       (world.map?.tables ?? []).flatMap(({ replication }) => replication?.peers ?? []);
     return [
-      ...unacknowledged(world, 'another region', (one) => feedIdOf(one) !== undefined),
+      ...unacknowledgedRecords(world, 'another region', (one) => feedIdOf(one) !== undefined),
       // This includes the changes that a copy has to bring, because a journal has lost them.
       ...peers().map(({ feed, region }) => ({
         what: `the changes of ${region} up to ${now} are not known to have arrived`,
@@ -115,7 +119,7 @@ export const PENDING_WORK = {
 } as const satisfies Readonly<Record<string, (world: World) => readonly PendingWork[]>>;
 
 /** The records of the chosen segments that their consumer has yet to acknowledge. */
-function unacknowledged(
+function unacknowledgedRecords(
   world: World,
   consumer: string,
   isChosen: (segment: Segment) => boolean,

@@ -32,7 +32,7 @@ export function misplaced(world: World): string[] {
     wrong.push(`there is a step to take: ${JSON.stringify(step)}`);
   }
   for (const group of map.groups) wrong.push(...misplacedOf(world, group));
-  wrong.push(...missized(map));
+  wrong.push(...replicaCountFaults(map));
   for (const { name, node } of machines) {
     if (node && node.map.number !== map.number) wrong.push(`${name} has an old map`);
     for (const { id, group } of node?.replicas.all() ?? []) {
@@ -46,7 +46,7 @@ export function misplaced(world: World): string[] {
 }
 
 /** Returns the groups that lack the chosen number of replicas, or have too many of them in one zone, in words (C16). */
-function missized({ nodes, groups, replicationFactor }: ClusterMap): string[] {
+function replicaCountFaults({ nodes, groups, replicationFactor }: ClusterMap): string[] {
   if (replicationFactor === undefined) return [];
   const takers = nodes.filter(({ draining }) => !draining);
   const wanted = Math.min(replicationFactor, countHosts(takers));
@@ -117,7 +117,7 @@ export function isEven(world: World): boolean {
   ]);
   const records = new RecordWeights(map, segments);
   for (const { stream, shard } of records.writers(map)) {
-    const recordBytes = records.of(stream, { shard: shard.id, epoch: shard.epoch });
+    const recordBytes = records.bytesOf(stream, { shard: shard.id, epoch: shard.epoch });
     weights.set(shard.id, {
       bytes: (weights.get(shard.id)?.bytes ?? 0) + recordBytes,
       perSecond: 0,

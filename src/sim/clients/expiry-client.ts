@@ -15,7 +15,7 @@ const TEN_YEARS = 10 * 365 * 86_400;
 const LIFE_SECONDS_MAX = 6;
 
 /** An item whose last write is known. `second` is undefined if it must never expire. */
-interface Known {
+interface KnownItem {
   readonly pk: string;
   readonly second: number | undefined;
 }
@@ -28,7 +28,7 @@ export class ExpiryClient implements Client {
   readonly #world: World;
   readonly #requests: Requests;
   /** The items for which no request is in flight. An item is abandoned when the outcome of a write is unknown. */
-  readonly #items: Known[] = [];
+  readonly #items: KnownItem[] = [];
   #keys = 0;
   #hasTable = false;
   #mayBeOff = true;
@@ -46,7 +46,7 @@ export class ExpiryClient implements Client {
     if (!this.#hasTable) return this.#create(random);
     if (random.once(this.#mayBeOff ? 10 : 150)) return this.#switch(random);
     if (random.below(ITEMS_MAX) >= this.#items.length) return this.#put(random);
-    const [item] = this.#items.splice(random.below(this.#items.length), 1) as [Known];
+    const [item] = this.#items.splice(random.below(this.#items.length), 1) as [KnownItem];
     return random.once(3) ? this.#read(item, random) : this.#refresh(item, random);
   }
 
@@ -88,7 +88,7 @@ export class ExpiryClient implements Client {
     if (isDone(await this.#send('PutItem', random, { Item }))) this.#items.push({ pk, second });
   }
 
-  async #refresh(item: Known, random: SimRandom): Promise<void> {
+  async #refresh(item: KnownItem, random: SimRandom): Promise<void> {
     const { second, value } = this.#draw(random);
     const update = {
       Key: { pk: { S: item.pk } },
@@ -109,7 +109,7 @@ export class ExpiryClient implements Client {
     } else if (utf8Text(ending.body).includes('ConditionalCheckFailed')) this.#isGone(item);
   }
 
-  async #read(item: Known, random: SimRandom): Promise<void> {
+  async #read(item: KnownItem, random: SimRandom): Promise<void> {
     const Key = { pk: { S: item.pk } };
     const ending = await this.#send('GetItem', random, { Key, ConsistentRead: true });
     if (isAnswered(ending) && !parsed<{ readonly Item?: object }>(ending).Item) this.#isGone(item);
@@ -125,11 +125,11 @@ export class ExpiryClient implements Client {
     return { second: undefined, value: random.pick([...never, { S: `${now}` }, { NULL: true }]) };
   }
 
-  #isOver({ second }: Known, aheadMs = 0): boolean {
+  #isOver({ second }: KnownItem, aheadMs = 0): boolean {
     return second !== undefined && 1000 * second <= this.#world.time.wall + aheadMs;
   }
 
-  #isGone(item: Known): void {
+  #isGone(item: KnownItem): void {
     const errors = this.#world.allMachines.map(({ mostAheadMs }) => mostAheadMs);
     const aheadMs = errors.sort((a, b) => b - a)[this.#wasAlone ? 0 : 1] ?? 0;
     increment(this.counts, 'ttl: an item expired');

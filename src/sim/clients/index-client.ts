@@ -15,7 +15,7 @@ export class IndexClient implements Client {
   async operate(random: SimRandom): Promise<void> {
     const found = await this.#ask('DescribeTable', random);
     if (!isAnswered(found)) return;
-    const { GlobalSecondaryIndexes: indexes = [] } = parsed<Described>(found).Table;
+    const { GlobalSecondaryIndexes: indexes = [] } = parsed<TableDescription>(found).Table;
     const isThere = indexes.some(({ IndexName }) => IndexName === LATER_INDEX);
     // The request is refused while another change is in progress, or a node does not know indexes. A later one succeeds.
     await this.#ask('UpdateTable', random, {
@@ -31,6 +31,6 @@ export class IndexClient implements Client {
 
 const CREATE = { Create: indexDefinition(LATER_INDEX, ['n'], 'KEYS_ONLY') };
 
-interface Described {
+interface TableDescription {
   readonly Table: { readonly GlobalSecondaryIndexes?: readonly { readonly IndexName: string }[] };
 }

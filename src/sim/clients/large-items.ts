@@ -242,17 +242,17 @@ export class LargeItems {
       }
     }
     const register = item && ({ v: { S: stringAttribute(item, 'v') } } as unknown as Item);
-    this.#histories.saw(CLIENT, nameOf(number), register, calledAt);
+    this.#histories.saw(CLIENT, historyName(number), register, calledAt);
   }
 
   /** A write that was refused is left out, so that the history is not linearizable if it is ever read. */
   #wrote(number: number, value: string, kind: Result['kind'], calledAt: LogicalTime): void {
     if (kind === 'refused') return;
     const input = { kind: 'put', value } as const;
-    this.#histories.wrote(CLIENT, nameOf(number), input, kind === 'done', calledAt);
+    this.#histories.wrote(CLIENT, historyName(number), input, kind === 'done', calledAt);
   }
 }
 
-function nameOf(number: number): string {
+function historyName(number: number): string {
   return `${itemName('register', number)} of the large table`;
 }

@@ -106,7 +106,7 @@ export class LargeTable {
       item[`g${i}`] = padded(random.below(3), this.#indexPartitionBytes);
     }
     const room = plan.bytes - sizeOfAll(item) - 'filling'.length - 'padding'.length;
-    if (room >= 1024) item['filling'] = filled(plan.filling, room, random);
+    if (room >= 1024) item['filling'] = randomValue(plan.filling, room, random);
     const rest = plan.bytes - sizeOfAll(item) - 'padding'.length;
     item['padding'] = { S: randomText(Math.max(0, rest), random) };
     return item;
@@ -165,7 +165,7 @@ function randomText(length: number, random: SimRandom): string {
 }
 
 /** A value of at most the given size. */
-function filled(filling: Filling, bytes: number, random: SimRandom): Value {
+function randomValue(filling: Filling, bytes: number, random: SimRandom): Value {
   const many = <T>(each: number, make: (i: number) => T) =>
     Array.from({ length: Math.floor((bytes - 3) / each) }, (_, i) => make(i));
   switch (filling) {

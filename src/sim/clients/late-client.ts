@@ -17,7 +17,7 @@ const FINAL_ERRORS: ReadonlySet<string> = new Set([
   'TransactionCanceledException',
 ]);
 
-interface Held extends LateCall {
+interface DelayedCall extends LateCall {
   readonly kind: string;
   readonly id: string;
   readonly attempt: number;
@@ -30,7 +30,7 @@ interface Held extends LateCall {
 export class LateClient implements Client {
   readonly counts = new Map<string, number>();
   readonly #requests: Requests;
-  readonly #held: Held[] = [];
+  readonly #held: DelayedCall[] = [];
 
   constructor(requests: Requests) {
     this.#requests = requests;
@@ -93,7 +93,7 @@ export class LateClient implements Client {
     }
   }
 
-  #sendAttempt({ call, id, attempt }: Held, random: SimRandom): Promise<Ending> {
+  #sendAttempt({ call, id, attempt }: DelayedCall, random: SimRandom): Promise<Ending> {
     return this.#requests.send(
       { ...call, call: { id, attempts: attempt - 1 }, attemptsMax: attempt },
       random,

@@ -24,7 +24,7 @@ interface Body {
   readonly Attributes?: Item;
 }
 
-interface Found {
+interface ReadResult {
   readonly item: Item | undefined;
 }
 
@@ -167,7 +167,7 @@ export class SingleClient implements Client {
   }
 
   /** Reads an item, sometimes with eventual consistency. Resolves with undefined if there was no response. */
-  #get(name: string, random: SimRandom): Promise<Found | undefined> {
+  #get(name: string, random: SimRandom): Promise<ReadResult | undefined> {
     const consistent = isConsistent(this.#shared, random);
     return this.#read(name, consistent, this.#histories.calledAt(consistent), random);
   }
@@ -177,7 +177,7 @@ export class SingleClient implements Client {
     consistent: boolean,
     calledAt: LogicalTime,
     random: SimRandom,
-  ): Promise<Found | undefined> {
+  ): Promise<ReadResult | undefined> {
     const ending = await this.#requests.send(this.#getOf(name, consistent), random);
     if (!isAnswered(ending)) return undefined;
     const item = parsed<Body>(ending).Item;

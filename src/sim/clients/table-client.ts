@@ -96,7 +96,8 @@ export class TableClient implements Client {
       const ending = await this.#ask('DescribeTable', table, random);
       if (!isAnswered(ending)) return false;
       const { error } = ending;
-      const status = error === undefined ? parsed<Described>(ending).Table.TableStatus : undefined;
+      const status =
+        error === undefined ? parsed<TableDescription>(ending).Table.TableStatus : undefined;
       if (isIt({ status, error })) return true;
       await this.#requests.sleep(POLL_MS);
     }
@@ -108,6 +109,6 @@ export class TableClient implements Client {
   }
 }
 
-interface Described {
+interface TableDescription {
   readonly Table: { readonly TableStatus: string };
 }

@@ -19,7 +19,7 @@ const CHANGES_MAX = 8;
 /** After this time, no node reaches the lost ones any more. */
 const SILENCE_MS = 8_000;
 const CRASH_AFTER_MS = [0, 250] as const;
-const AGAIN_MS = 1_000;
+const RETRY_MS = 1_000;
 const ATTEMPTS_MAX = 20;
 const SERVED_MS_MAX = 120_000;
 
@@ -175,7 +175,7 @@ export class Disaster {
         [NO_NEED, NO_CONTROLLER, WAS_DONE].some((one) => one.test(reason))
       )
         break;
-      await world.run(AGAIN_MS);
+      await world.run(RETRY_MS);
     }
     return { outcome, isRepeated: attempt > 0 };
   }

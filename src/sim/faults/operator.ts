@@ -22,7 +22,7 @@ import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
 
 /** The pause before a request is repeated, in milliseconds. */
-const AGAIN_MS = [100, 1_000] as const;
+const RETRY_MS = [100, 1_000] as const;
 /** The request timeout. It exceeds the node's timeout for the controller, so it expires only if the node has exited. */
 const TIMEOUT_MS = 9_000;
 /** The timeout for `nodes forget`, which has several steps. */
@@ -302,7 +302,7 @@ export class Operator {
     for (;;) {
       const outcome = await this.request(this.#random.pick(this.#world.machines), command());
       if (outcome?.kind === 'done') return;
-      await wait(this.#world.time, this.#random.between(...AGAIN_MS));
+      await wait(this.#world.time, this.#random.between(...RETRY_MS));
     }
   }
 

@@ -1,14 +1,14 @@
 import type { DataMachine, Shard } from '../../state/store/index.ts';
 
-interface Known extends Pick<Shard, 'epoch' | 'state' | 'settings'> {
+interface KnownShard extends Pick<Shard, 'epoch' | 'state' | 'settings'> {
   readonly shard: Readonly<Shard>;
 }
 
 /** Finds the shards of a replica that the checks have not seen as they are now. A group may have thousands, of which an entry changes one. */
 export class ChangedShards {
-  readonly #known = new WeakMap<DataMachine, Known[]>();
+  readonly #known = new WeakMap<DataMachine, KnownShard[]>();
 
-  of(machine: DataMachine): Readonly<Shard>[] {
+  shardsOf(machine: DataMachine): Readonly<Shard>[] {
     const known = this.#known.getOrInsertComputed(machine, () => []);
     const changed: Readonly<Shard>[] = [];
     let at = 0;

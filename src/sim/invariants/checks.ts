@@ -241,7 +241,7 @@ export class Checks {
     if (group === CONTROLLER_GROUP && controller) this.#maps.look(controller.machine.map);
     const held = replicas.data(group);
     if (!held) return;
-    const changed = this.#changedShards.of(held.machine);
+    const changed = this.#changedShards.shardsOf(held.machine);
     const view = { shards: () => changed };
     if (this.#knowsOwners) this.#ownership.look(group, view);
     this.#knownIndexes.look(view);

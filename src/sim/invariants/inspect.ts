@@ -21,11 +21,11 @@ export function inspect<Result>(
       const layout = group.layouts.get(id);
       return layout && new Layout(layout.bytes);
     };
-    return query(Object.create(group, { layouts: { value: { get } } }), lending(state));
+    return query(Object.create(group, { layouts: { value: { get } } }), lendingReader(state));
   }, state);
 }
 
-function lending(state: Reader): Reader {
+function lendingReader(state: Reader): Reader {
   return {
     get: (key) => state.get(key),
     range(range) {

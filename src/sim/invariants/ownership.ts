@@ -8,7 +8,7 @@ const PHASES = { serving: 0, closing: 0, fenced: 1, purging: 2 } as const;
 const REPLACED = 3;
 
 /** The latest state of a shard that was seen on any replica. */
-interface Seen {
+interface ObservedShard {
   readonly shard: Pick<Shard, 'id' | 'table' | 'hashStart' | 'hashEnd'>;
   readonly epoch: number;
   readonly group: number;
@@ -20,7 +20,7 @@ interface Seen {
  * fenced. The results of a split or merge must begin where and when their original shards end.
  */
 export class Ownership {
-  readonly #seen = new Map<number, Seen>();
+  readonly #seen = new Map<number, ObservedShard>();
   /** Their ids by table and slice of the hashes. The slice of a shard that lies in several is empty. */
   readonly #slices = new Map<number, Map<string, Set<number>>>();
   /** How often a shard moved to another group. */
@@ -67,14 +67,14 @@ export class Ownership {
       if (!seen) this.#begins(group, shard);
       else if (epoch !== seen.epoch) {
         const isFree = seen.phase === PHASES.fenced || seen.phase === PHASES.purging;
-        if (seen.epoch !== epoch - 1 || !isFree) throw doubled(group, shard, seen);
+        if (seen.epoch !== epoch - 1 || !isFree) throw twoOwnersError(group, shard, seen);
         this.moves++;
       }
       this.#note({ shard: { id, table, hashStart, hashEnd }, epoch, group, phase });
     }
   }
 
-  #note(seen: Seen): void {
+  #note(seen: ObservedShard): void {
     const { id, table } = seen.shard;
     const slices = this.#slices.getOrInsert(table, new Map());
     slices.getOrInsert(sliceOf(seen.shard), new Set()).add(id);
@@ -87,11 +87,11 @@ export class Ownership {
     return others.length === 0 ? shard.epoch > 1 : others.some(({ epoch }) => epoch > shard.epoch);
   }
 
-  #overlapping(shard: Readonly<Shard>): readonly Seen[] {
+  #overlapping(shard: Readonly<Shard>): readonly ObservedShard[] {
     const [slices, own] = [this.#slices.get(shard.table), sliceOf(shard)];
     const near = own === '' ? [...(slices?.values() ?? [])] : [slices?.get(''), slices?.get(own)];
     return near
-      .flatMap((ids) => Array.from(ids ?? [], (id) => this.#seen.get(id) as Seen))
+      .flatMap((ids) => Array.from(ids ?? [], (id) => this.#seen.get(id) as ObservedShard))
       .filter((seen) => overlaps(seen.shard, shard));
   }
 
@@ -101,11 +101,11 @@ export class Ownership {
     const live = before.filter(({ phase }) => phase !== REPLACED);
     for (const seen of live) {
       const isMade = seen.group === group && seen.phase === PHASES.serving;
-      if (!isMade || seen.epoch >= shard.epoch) throw doubled(group, shard, seen);
+      if (!isMade || seen.epoch >= shard.epoch) throw twoOwnersError(group, shard, seen);
       this.#seen.set(seen.shard.id, { ...seen, phase: REPLACED });
     }
     if (before.some(({ epoch }) => epoch === shard.epoch - 1) !== shard.epoch > 1) {
-      throw doubled(group, shard, before.at(-1));
+      throw twoOwnersError(group, shard, before.at(-1));
     }
     if (live.length === 1) this.splits++;
     else if (live.length > 1) this.merges++;
@@ -122,7 +122,11 @@ function copyOf(group: number, { id, epoch }: Readonly<Shard>): string {
   return `${group}/${id}/${epoch}`;
 }
 
-function doubled(group: number, shard: Readonly<Shard>, seen: Seen | undefined): InvariantError {
+function twoOwnersError(
+  group: number,
+  shard: Readonly<Shard>,
+  seen: ObservedShard | undefined,
+): InvariantError {
   const before = seen
     ? `group ${seen.group} has shard ${seen.shard.id} in epoch ${seen.epoch}, in phase ${seen.phase}`
     : 'nobody had it';

@@ -8,14 +8,14 @@ export class InvariantError extends Error {
 }
 
 /** The facts about an entry with a certain index and term that were seen on any replica. */
-interface Known {
+interface KnownEntry {
   readonly term: number;
   readonly previousTerm: number | undefined;
   readonly hash: number;
 }
 
 /** The state of a replica at the last check. */
-interface Seen {
+interface ObservedReplica {
   readonly view: RaftView;
   readonly life: number;
   role: Role;
@@ -46,12 +46,12 @@ interface Seen {
  */
 export class RaftInvariants {
   readonly #group: string;
-  readonly #seen = new Map<number, Seen>();
+  readonly #seen = new Map<number, ObservedReplica>();
   readonly #leaders = new Map<number, number>();
   readonly #votes = new Ballots();
   readonly #preVotes = new Ballots();
   /** The entries above the commit index, by index. */
-  readonly #known = new Map<number, Known[]>();
+  readonly #known = new Map<number, KnownEntry[]>();
   /** The committed entries by index: their terms and hashes, and the term in which each was first seen as committed. */
   readonly #committed: number[] = [0];
   readonly #hashes: number[] = [0];
@@ -115,7 +115,7 @@ export class RaftInvariants {
   }
 
   /** Handles a replica that is new or has restarted. */
-  #begin(view: RaftView, life: number, last: Seen | undefined): Seen {
+  #begin(view: RaftView, life: number, last: ObservedReplica | undefined): ObservedReplica {
     // If the disk was damaged, the replica reports it and does not count in quorums any more (L2).
     const before = last?.view.quarantine === view.quarantine ? last : undefined;
     if (before) {
@@ -145,7 +145,7 @@ export class RaftInvariants {
         }
       }
     }
-    const seen: Seen = {
+    const seen: ObservedReplica = {
       view,
       life,
       role: 'follower',
@@ -161,7 +161,7 @@ export class RaftInvariants {
     return seen;
   }
 
-  #checkTerm(view: RaftView, seen: Seen): void {
+  #checkTerm(view: RaftView, seen: ObservedReplica): void {
     const { id, term, role } = view;
     if (term < seen.term) throw this.#broken('R2', view, `falls from term ${seen.term} to ${term}`);
     if (role === 'leader' && (seen.role !== 'leader' || term !== seen.term)) {
@@ -189,7 +189,7 @@ export class RaftInvariants {
   }
 
   /** Checks that a leader accepts no proposals during a transfer, since its target could not catch up otherwise. */
-  #checkTransfer(view: RaftView, seen: Seen): void {
+  #checkTransfer(view: RaftView, seen: ObservedReplica): void {
     const { term, lastIndex, transferTo } = view;
     const goesOn = seen.transferTo === transferTo && seen.term === term;
     if (goesOn && lastIndex > seen.lastIndex) {
@@ -215,7 +215,7 @@ export class RaftInvariants {
     throw this.#broken('G8', view, `stands in term ${term} with the pre-votes of ${votes}`);
   }
 
-  #checkLog(view: RaftView, seen: Seen): void {
+  #checkLog(view: RaftView, seen: ObservedReplica): void {
     const { terms } = seen;
     const { firstIndex, lastIndex } = view;
     let same = Math.min(lastIndex, terms.length - 1);
@@ -292,7 +292,7 @@ export class RaftInvariants {
       throw this.#broken('R2', view, `has another entry ${index} of term ${term} than others`);
   }
 
-  #checkCommit(view: RaftView, seen: Seen): void {
+  #checkCommit(view: RaftView, seen: ObservedReplica): void {
     const { commit, firstIndex } = view;
     if (commit < seen.commit) {
       throw this.#broken('R2', view, `falls from commit ${seen.commit} to ${commit}`);

@@ -138,7 +138,7 @@ export const MISHAPS = {
   /** All directories are copied, the cluster keeps running, and the copies are put back. */
   async 'roll-back'(day) {
     const { world, random, requests, truth, offers, witnesses } = day;
-    const copies = await copied(day);
+    const copies = await copyDirectories(day);
     truth.resume();
     await requests.sleep(random.between(3_000, 25_000));
     await truth.pause();
@@ -154,11 +154,11 @@ export const MISHAPS = {
   /** A clone runs on copies of the directories, for long enough to delete what it considers old. Then the original resumes. */
   async clone(day) {
     const { world, store, random, requests, truth, offers } = day;
-    const copies = await copied(day);
+    const copies = await copyDirectories(day);
     const isLater = random.once(2);
     if (isLater) await requests.sleep(random.between(3_000, 10_000));
     const marks = world.machines.map(({ directoryMarks }) => directoryMarks);
-    const originals = await copied(day, true);
+    const originals = await copyDirectories(day, true);
     const before = new Set(store.plain.files.keys());
     // Nothing distinguishes a copy of whole disks from an original that has not run since.
     await runOn(day, copies, !isLater || random.once(2));
@@ -204,7 +204,7 @@ async function restart(
 }
 
 /** Copies all directories at one moment, and leaves the writer paused. Unless the cluster `staysDown`, it runs afterwards. */
-async function copied(day: Day, staysDown = false): Promise<readonly Backup[]> {
+async function copyDirectories(day: Day, staysDown = false): Promise<readonly Backup[]> {
   const { world, truth, random, requests } = day;
   await truth.pause();
   const isDown = staysDown || random.once(2);

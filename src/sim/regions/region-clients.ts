@@ -110,7 +110,7 @@ export class RegionClients {
 
   #begin(region: string, key: string): RegionWrite {
     const random = this.#random;
-    const last = this.#ledger.of(key).findLast((write) => write.region === region);
+    const last = this.#ledger.writesOf(key).findLast((write) => write.region === region);
     // Writing the same value again often changes nothing in its own region.
     const isRepeated = last && !last.expires && random.once(4);
     const value = isRepeated ? last.value : random.once(3) ? undefined : `v${++this.#values}`;

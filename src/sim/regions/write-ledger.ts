@@ -33,11 +33,11 @@ export class WriteLedger {
   }
 
   add(write: RegionWrite): RegionWrite {
-    this.#byKey.set(write.key, [...this.of(write.key), write]);
+    this.#byKey.set(write.key, [...this.writesOf(write.key), write]);
     return write;
   }
 
-  of(key: string): readonly RegionWrite[] {
+  writesOf(key: string): readonly RegionWrite[] {
     return this.#byKey.get(key) ?? [];
   }
 

@@ -309,7 +309,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     simulatedMs: world.time.now,
     trace: world.trace,
     occurred: new Map([
-      ...occurred(world, buggify, operator, faults, clients),
+      ...eventCounts(world, buggify, operator, faults, clients),
       ...disaster.counts,
       ...trusting.counts,
       ...(progress?.counts ?? []),
@@ -373,7 +373,7 @@ const NOTICES: Readonly<Record<string, RegExp>> = {
   'a shard was copied anew': /is copied anew/,
 };
 
-function occurred(
+function eventCounts(
   world: World,
   buggify: SimBuggify,
   operator: Operator,

@@ -13,14 +13,14 @@ const ROUNDS_MAX = 2_000;
 /** A request that was abandoned may still take effect at rest, between the scan and the last records. */
 const COMPARISONS_MAX = 3;
 
-interface Followed {
+interface FollowedStream {
   readonly table: string;
   readonly keyNames: readonly string[];
   readonly follower: StreamFollower;
   readonly rebuilt: RebuiltTable;
 }
 
-interface Described {
+interface TableDescription {
   readonly Table: {
     readonly TableArn: string;
     readonly KeySchema: readonly { readonly AttributeName: string }[];
@@ -45,7 +45,7 @@ export interface StreamOptions {
 export class StreamClient implements Client {
   readonly #requests: Pick<Requests, 'send'>;
   readonly #options: StreamOptions;
-  readonly #followed = new Map<string, Followed>();
+  readonly #followed = new Map<string, FollowedStream>();
   readonly #wrong: string[] = [];
   #compared = 0;
   #readLate = 0;
@@ -59,8 +59,9 @@ export class StreamClient implements Client {
   /** Event counts for the world's report. */
   get counts(): ReadonlyMap<string, number> {
     const all = [...this.#followed.values()];
-    const sum = (of: (one: Followed) => number) => all.reduce((total, one) => total + of(one), 0);
-    const children = ({ follower }: Followed) =>
+    const sum = (of: (one: FollowedStream) => number) =>
+      all.reduce((total, one) => total + of(one), 0);
+    const children = ({ follower }: FollowedStream) =>
       follower.shards.filter((shard) => shard.ParentShardId);
     return new Map([
       ['streams: records were checked', sum(({ rebuilt }) => rebuilt.records)],
@@ -138,7 +139,10 @@ export class StreamClient implements Client {
    * A reader that comes late and begins each shard at TRIM_HORIZON gets no error. The changes that it gets of an item must still follow one
    * another. It reads again after a gap, since a late write may have had a shard trimmed just before the reader came to it.
    */
-  async #gapsFromHorizon({ follower: { arn }, keyNames }: Followed, ask: Ask): Promise<string[]> {
+  async #gapsFromHorizon(
+    { follower: { arn }, keyNames }: FollowedStream,
+    ask: Ask,
+  ): Promise<string[]> {
     this.#readLate++;
     for (let attempt = 1; ; attempt++) {
       const rebuilt = new RebuiltTable(keyNames);
@@ -181,9 +185,9 @@ export class StreamClient implements Client {
   }
 
   /** Describes a table, and follows its newest stream from now on. */
-  async #follow(TableName: string, ask: Ask): Promise<Described['Table'] | undefined> {
+  async #follow(TableName: string, ask: Ask): Promise<TableDescription['Table'] | undefined> {
     const { Table: table } = ((await ask('DescribeTable', { TableName })) ??
-      {}) as Partial<Described>;
+      {}) as Partial<TableDescription>;
     const arn = table?.LatestStreamArn;
     if (table && arn !== undefined && !this.#followed.has(arn)) {
       const keyNames = table.KeySchema.map(({ AttributeName }) => AttributeName);
@@ -195,7 +199,10 @@ export class StreamClient implements Client {
   }
 
   /** Resolves with the items of the table, if the stream was ENABLED during the whole scan. */
-  async #scan({ table, follower, rebuilt }: Followed, ask: Ask): Promise<Image[] | undefined> {
+  async #scan(
+    { table, follower, rebuilt }: FollowedStream,
+    ask: Ask,
+  ): Promise<Image[] | undefined> {
     const isEnabled = async () => {
       const found = await ask('DescribeStream', { StreamArn: follower.arn, Limit: 1 });
       const { StreamDescription } = (found ?? {}) as {
@@ -232,7 +239,7 @@ export class StreamClient implements Client {
   }
 }
 
-function setTag({ TableArn: ResourceArn }: Described['Table'], isSet: boolean, ask: Ask) {
+function setTag({ TableArn: ResourceArn }: TableDescription['Table'], isSet: boolean, ask: Ask) {
   return isSet
     ? ask('TagResource', { ResourceArn, Tags: [{ Key: ROLLOVER_TAG, Value: '' }] })
     : ask('UntagResource', { ResourceArn, TagKeys: [ROLLOVER_TAG] });

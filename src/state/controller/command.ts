@@ -48,7 +48,7 @@ import type {
 type RequestToken = string;
 
 /** A command that may begin or close segments of a stream has the time of day, in milliseconds since the Unix epoch. Builds before 0.2.0 send none. */
-interface Timed {
+interface WithTime {
   readonly time?: number | undefined;
 }
 
@@ -75,7 +75,7 @@ export interface CallReceipt {
 }
 
 /** From level 6 on, a command names the call of the client that has caused it (S8). */
-interface Caused {
+interface WithCall {
   readonly call?: TableCall | undefined;
 }
 
@@ -85,7 +85,7 @@ interface Caused {
  * Each command is idempotent, since senders retry it until they get a response. A repeated command finds that its work is done, and
  * has the same outcome as the first time.
  */
-export type ControllerCommand = Timed & Caused & UntimedCommand;
+export type ControllerCommand = WithTime & WithCall & UntimedCommand;
 
 type UntimedCommand =
   /** Forms the cluster. This is its first entry, with the nodes in the order of the list with which they were started. */

@@ -43,7 +43,7 @@ interface ShardEdits {
 
 /** Returns the configuration of a map. Tables that are being deleted are not included. */
 export function configurationOf({ number, groups, tables }: ClusterMap): Configuration {
-  return { number, groups: groups.flatMap(configured), shards: tables.flatMap(homesOf) };
+  return { number, groups: groups.flatMap(configuredGroup), shards: tables.flatMap(homesOf) };
 }
 
 /**
@@ -66,14 +66,14 @@ export function configurationChanges(
     .flatMap((one) => editsOf(recordWith(before.tables, one.id), one));
   const isSame =
     edits.length === 0 &&
-    isUnchanged(before.groups, groups, configured) &&
+    isUnchanged(before.groups, groups, configuredGroup) &&
     isUnchanged(before.tables, tables, homesOf);
   if (isSame) return undefined;
   const left = groups.changed.filter(({ joined }) => !joined).map(({ id }) => id);
   return {
     since,
     number: after.number,
-    groups: groups.changed.flatMap(configured),
+    groups: groups.changed.flatMap(configuredGroup),
     goneGroups: [...groups.gone, ...left],
     shards: tables.changed.flatMap(homesOf),
     tables: [...tables.gone, ...tables.changed.map(({ id }) => id)],
@@ -129,7 +129,7 @@ export function withConfigurationChanges(
   };
 }
 
-function configured({ id, joined, replicas }: GroupRecord): readonly ConfiguredGroup[] {
+function configuredGroup({ id, joined, replicas }: GroupRecord): readonly ConfiguredGroup[] {
   return joined ? [{ id, nodes: replicas.map(({ node }) => node) }] : [];
 }
 

@@ -100,7 +100,7 @@ export class ControllerMachine {
   /** The parts of a copy, in the order of their hashes. Undefined if it has ended. */
   copiedParts(table: TableId, id: number): readonly CopiedPart[] | undefined {
     const copy = recordWith(this.map.tables, table)?.copies?.find((one) => one.id === id);
-    return copy && this.#parts.of(table, copy);
+    return copy && this.#parts.partsOf(table, copy);
   }
 
   /** See `History.find`. `state` must be the state to which this machine has been applied. */

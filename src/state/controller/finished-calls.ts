@@ -12,7 +12,7 @@ export const FINISHED_CALLS_MAX = 10_000;
 /** Groups keep the responses of writes as long. A wrong clock only decides between an error and a success without effect. */
 export const AWAITED_MS = 150_000;
 
-interface Finished {
+interface FinishedCall {
   /** The sequence number of the record, which is also its key. */
   readonly sequence: number;
   readonly token: string;
@@ -25,7 +25,7 @@ interface Finished {
 /** The newest calls on tables for which a retry has got its response. No other attempt of such a call changes the map (S8). */
 export class FinishedCalls {
   /** Oldest first. */
-  readonly #byToken = new Map<string, Finished>();
+  readonly #byToken = new Map<string, FinishedCall>();
   #next = 0;
 
   restore(state: Reader): void {
@@ -33,7 +33,7 @@ export class FinishedCalls {
     this.#next = 0;
     const cursor = state.range({ from: Uint8Array.of(SPACE), to: Uint8Array.of(SPACE + 1) });
     for (let pair = cursor.next(); pair; pair = cursor.next()) {
-      const finished = JSON.parse(utf8Text(pair.value)) as Finished;
+      const finished = JSON.parse(utf8Text(pair.value)) as FinishedCall;
       this.#byToken.set(finished.token, finished);
       this.#next = finished.sequence + 1;
     }
@@ -92,6 +92,6 @@ function isEqual(a: unknown, b: unknown): boolean {
   );
 }
 
-function keyOf({ sequence }: Finished): Uint8Array {
+function keyOf({ sequence }: FinishedCall): Uint8Array {
   return new ByteWriter(9).u8(SPACE).u64(sequence).take();
 }

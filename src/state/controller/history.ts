@@ -22,7 +22,7 @@ const EMPTY: Configuration = { number: 0, groups: [], shards: [] };
 /** Records with changes begin with this. */
 const SINCE = utf8('{"since":');
 
-interface Kept {
+interface HistoryEntry {
   readonly bytes: number;
   readonly isComplete: boolean;
 }
@@ -37,7 +37,7 @@ function keyOf(number: ConfigNumber): Uint8Array {
  */
 export class History {
   /** In ascending order of the numbers. The first one is complete. */
-  readonly #kept = new Map<ConfigNumber, Kept>();
+  readonly #kept = new Map<ConfigNumber, HistoryEntry>();
   /** The retained numbers in runs: each complete record with the changes after it. */
   #runs: ConfigNumber[][] = [];
   #bytes = 0;
@@ -78,7 +78,7 @@ export class History {
     return [...forgotten, { key: keyOf(after.number), value }];
   }
 
-  #add(number: ConfigNumber, kept: Kept): void {
+  #add(number: ConfigNumber, kept: HistoryEntry): void {
     this.#kept.set(number, kept);
     this.#bytes += kept.bytes;
     this.#newest = number;

@@ -62,7 +62,7 @@ export {
   isCopied,
   obstacleToBackup,
 } from './backups/backups.ts';
-export { claimOf, isSamePlace, storeIdOf } from './backups/store-claims.ts';
+export { claimOf, isSameDirectory, storeIdOf } from './backups/store-claims.ts';
 export { hasShareFor } from './backups/transfer-shares.ts';
 export {
   BAD_ROWS,

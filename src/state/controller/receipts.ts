@@ -14,7 +14,7 @@ const SPACE = 0x0a;
  */
 export const RECEIPT_BYTES_MAX = 4 * 1024 * 1024;
 
-interface Kept extends Required<Omit<TableCall, 'completes' | 'isLocal'>> {
+interface StoredReceipt extends Required<Omit<TableCall, 'completes' | 'isLocal'>> {
   /** The sequence number of the record, which is also its key. */
   readonly sequence: number;
   readonly receipt: CallReceipt;
@@ -22,7 +22,7 @@ interface Kept extends Required<Omit<TableCall, 'completes' | 'isLocal'>> {
 
 /** What the newest calls on tables have done, so that their other attempts get the same response and change nothing (S10). */
 export class Receipts {
-  /** The JSON of each `Kept`, oldest first. It takes a fraction of the memory of its objects. */
+  /** The JSON of each `StoredReceipt`, oldest first. It takes a fraction of the memory of its objects. */
   readonly #byToken = new Map<string, string>();
   /** Counts the characters of the JSON, which is nearly all ASCII. */
   #bytes = 0;
@@ -93,10 +93,10 @@ function tableOf(command: ControllerCommand, { outcome }: Change, { tables }: Cl
   return typeof id === 'number' ? recordWith(tables, id) : undefined;
 }
 
-function decode(value: string): Kept {
-  return JSON.parse(value) as Kept;
+function decode(value: string): StoredReceipt {
+  return JSON.parse(value) as StoredReceipt;
 }
 
-function keyOf({ sequence }: Kept): Uint8Array {
+function keyOf({ sequence }: StoredReceipt): Uint8Array {
   return new ByteWriter(9).u8(SPACE).u64(sequence).take();
 }

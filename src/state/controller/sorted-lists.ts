@@ -52,7 +52,7 @@ export function listChanges<T, Key extends ListKey>(
   if (before === after) return { changed, gone };
   if (before.length === 0) return { changed: after, gone };
   const keys = keysBetween(before, after) as Key[] | undefined;
-  if (!keys) return compared(before, after, keyOf);
+  if (!keys) return diffLists(before, after, keyOf);
   for (const key of keys) {
     const element = elementWith(after, key, keyOf);
     if (element === elementWith(before, key, keyOf)) continue;
@@ -70,7 +70,11 @@ export function withListChanges<T, Key extends ListKey>(
 ): readonly T[] {
   if (changed.length === 0 && gone.length === 0) return before;
   const keys = [...gone, ...changed.map(keyOf)];
-  const after = (keys.length > FEW ? merged : edited)(before, { changed, gone }, keyOf);
+  const after = (keys.length > FEW ? applyByMerging : applyBySplicing)(
+    before,
+    { changed, gone },
+    keyOf,
+  );
   if (keys.length > WEIGHT_MAX || before.length === 0) return after;
   const parent = ORIGINS.getOrInsertComputed(before, () => ({
     parent: undefined,
@@ -82,7 +86,7 @@ export function withListChanges<T, Key extends ListKey>(
   return after;
 }
 
-function edited<T, Key extends ListKey>(
+function applyBySplicing<T, Key extends ListKey>(
   before: readonly T[],
   { changed, gone }: ListChanges<T, Key>,
   keyOf: (element: T) => Key,
@@ -97,7 +101,7 @@ function edited<T, Key extends ListKey>(
   return after;
 }
 
-function merged<T, Key extends ListKey>(
+function applyByMerging<T, Key extends ListKey>(
   before: readonly T[],
   { changed, gone }: ListChanges<T, Key>,
   keyOf: (element: T) => Key,
@@ -128,7 +132,7 @@ function keysBetween(one: readonly unknown[], other: readonly unknown[]): ListKe
   return undefined;
 }
 
-function compared<T, Key extends ListKey>(
+function diffLists<T, Key extends ListKey>(
   before: readonly T[],
   after: readonly T[],
   keyOf: (element: T) => Key,

@@ -29,7 +29,7 @@ function hashOf(value: AttributeValue, seed: number): number {
     case 'B':
       return hashOfUnits(value.value, hash);
     case 'BOOL':
-      return mixed(hash, Number(value.value));
+      return mixWord(hash, Number(value.value));
     case 'NULL':
       return hash;
     case 'SS':
@@ -39,24 +39,24 @@ function hashOf(value: AttributeValue, seed: number): number {
       return hash;
     case 'L':
       for (const element of value.value) hash = hashOf(element, hash);
-      return mixed(hash, value.value.length);
+      return mixWord(hash, value.value.length);
     case 'M':
       for (const [name, element] of value.value) hash = hashOf(element, hashOfUnits(name, hash));
-      return mixed(hash, value.value.size);
+      return mixWord(hash, value.value.size);
   }
 }
 
 function hashOfUnits(units: string | Uint8Array, seed: number): number {
-  let hash = mixed(seed, units.length);
+  let hash = mixWord(seed, units.length);
   if (typeof units === 'string') {
-    for (let i = 0; i < units.length; i++) hash = mixed(hash, units.charCodeAt(i));
+    for (let i = 0; i < units.length; i++) hash = mixWord(hash, units.charCodeAt(i));
   } else {
-    for (let i = 0; i < units.length; i++) hash = mixed(hash, units[i] as number);
+    for (let i = 0; i < units.length; i++) hash = mixWord(hash, units[i] as number);
   }
   return hash;
 }
 
-function mixed(hash: number, word: number): number {
+function mixWord(hash: number, word: number): number {
   const product = Math.imul(hash ^ word, 0x9e3779b1);
   return product ^ (product >>> 15);
 }

@@ -39,7 +39,7 @@ export class PartialItem {
       const nameEnd = afterString(json, start);
       if (nameEnd < 0) throw damaged(json, start);
       const end = afterObject(json, nameEnd + 1);
-      const name = nameIn(json, start, nameEnd);
+      const name = decodeName(json, start, nameEnd);
       if (names.has(name)) this.#members.push({ name, start, end });
       start = end + 1;
     }
@@ -78,7 +78,7 @@ function objectOf(members: readonly Uint8Array[]): Uint8Array {
   return concatBytes([OPEN, ...members.flatMap((one, i) => (i > 0 ? [COMMA, one] : [one])), CLOSE]);
 }
 
-function nameIn(json: Uint8Array, start: number, end: number): string {
+function decodeName(json: Uint8Array, start: number, end: number): string {
   const text = utf8Text(json.subarray(start + 1, end - 1));
   return text.includes('\\') ? (JSON.parse(`"${text}"`) as string) : text;
 }

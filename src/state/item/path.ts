@@ -15,7 +15,7 @@ export function valueAt(item: Item, path: Path): AttributeValue | undefined {
  * Prepares {@link valueAt} for many paths, which may overlap, and many items. The function returns the values that exist, each with the
  * position of its path, in the order of the paths. Its work is bounded by the size of the item and of the result.
  */
-export function valuesAt(paths: readonly Path[]): (item: Item) => Found[] {
+export function valuesAt(paths: readonly Path[]): (item: Item) => PositionedValue[] {
   const root = makePathTree<number[]>(paths.map((path) => [path, []]));
   for (const [position, path] of paths.entries()) {
     let node: PathTree<number[]> | undefined = root;
@@ -23,18 +23,18 @@ export function valuesAt(paths: readonly Path[]): (item: Item) => Found[] {
     node?.leaf?.push(position);
   }
   return (item) => {
-    const found: Found[] = [];
+    const found: PositionedValue[] = [];
     collect(root, { type: 'M', value: item }, found);
     return found.sort((a, b) => a[0] - b[0]);
   };
 }
 
-type Found = readonly [position: number, value: AttributeValue];
+type PositionedValue = readonly [position: number, value: AttributeValue];
 
 function collect(
   { leaf, branches }: PathTree<number[]>,
   value: AttributeValue,
-  found: Found[],
+  found: PositionedValue[],
 ): void {
   for (const position of leaf ?? []) found.push([position, value]);
   if (value.type !== 'M' && value.type !== 'L') return;

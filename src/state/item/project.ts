@@ -17,19 +17,19 @@ export function projector(projection: Projection): (item: Item) => Item {
 }
 
 /** A node of the tree of paths. Its branches are prepared when a value first reaches it. */
-interface Picked {
+interface ProjectionNode {
   readonly tree: PathTree<true>;
   /** Its position among the branches of its parent. */
   readonly rank: number;
-  names: Map<string, Picked> | undefined;
-  positions: (readonly [position: number, branch: Picked])[] | undefined;
+  names: Map<string, ProjectionNode> | undefined;
+  positions: (readonly [position: number, branch: ProjectionNode])[] | undefined;
 }
 
-function pickedBy(tree: PathTree<true>, rank: number): Picked {
+function pickedBy(tree: PathTree<true>, rank: number): ProjectionNode {
   return { tree, rank, names: undefined, positions: undefined };
 }
 
-function pick(node: Picked, value: AttributeValue): AttributeValue | undefined {
+function pick(node: ProjectionNode, value: AttributeValue): AttributeValue | undefined {
   if (node.tree.leaf) return value;
   if (value.type === 'M') {
     const picked = pickFromMap(node, value.value);
@@ -42,7 +42,7 @@ function pick(node: Picked, value: AttributeValue): AttributeValue | undefined {
   return undefined;
 }
 
-function pickFromMap(node: Picked, map: AttributeMap): AttributeMap {
+function pickFromMap(node: ProjectionNode, map: AttributeMap): AttributeMap {
   node.names ??= namesOf(node.tree);
   const { names } = node;
   const picked = new Map<string, AttributeValue>();
@@ -54,8 +54,8 @@ function pickFromMap(node: Picked, map: AttributeMap): AttributeMap {
   return picked;
 }
 
-function namesOf({ branches }: PathTree<true>): Map<string, Picked> {
-  const names = new Map<string, Picked>();
+function namesOf({ branches }: PathTree<true>): Map<string, ProjectionNode> {
+  const names = new Map<string, ProjectionNode>();
   for (const [step, branch] of branches) {
     if (typeof step === 'string') names.set(step, pickedBy(branch, names.size));
   }
@@ -63,8 +63,11 @@ function namesOf({ branches }: PathTree<true>): Map<string, Picked> {
 }
 
 /** The branches for which the map has a value, in the order of the projection. */
-function presentIn(map: AttributeMap, names: ReadonlyMap<string, Picked>): [string, Picked][] {
-  const present: [string, Picked][] = [];
+function presentIn(
+  map: AttributeMap,
+  names: ReadonlyMap<string, ProjectionNode>,
+): [string, ProjectionNode][] {
+  const present: [string, ProjectionNode][] = [];
   for (const name of map.keys()) {
     const branch = names.get(name);
     if (branch) present.push([name, branch]);
@@ -72,7 +75,10 @@ function presentIn(map: AttributeMap, names: ReadonlyMap<string, Picked>): [stri
   return present.sort((a, b) => a[1].rank - b[1].rank);
 }
 
-function pickFromList(node: Picked, list: readonly AttributeValue[]): readonly AttributeValue[] {
+function pickFromList(
+  node: ProjectionNode,
+  list: readonly AttributeValue[],
+): readonly AttributeValue[] {
   node.positions ??= positions(node.tree).map(([at, branch]) => [at, pickedBy(branch, at)]);
   const picked: AttributeValue[] = [];
   for (const [position, branch] of node.positions) {

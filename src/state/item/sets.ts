@@ -81,12 +81,14 @@ export function textOrder(type: 'SS' | 'NS'): Order<string> {
 
 /** Whether the value is a member of the set. */
 export function hasMember(set: SetValueOf, value: AttributeValue): boolean {
-  if (set.type === 'BS') return value.type === 'B' && has(set.value, value.value, compareBytes);
-  if (set.type === 'SS') return value.type === 'S' && has(set.value, value.value, compareText);
-  return value.type === 'N' && has(set.value, value.value, compareNumbers);
+  if (set.type === 'BS')
+    return value.type === 'B' && includesSorted(set.value, value.value, compareBytes);
+  if (set.type === 'SS')
+    return value.type === 'S' && includesSorted(set.value, value.value, compareText);
+  return value.type === 'N' && includesSorted(set.value, value.value, compareNumbers);
 }
 
-function has<T>(sorted: readonly T[], member: T, order: Order<T>): boolean {
+function includesSorted<T>(sorted: readonly T[], member: T, order: Order<T>): boolean {
   let low = 0;
   let high = sorted.length;
   while (low < high) {
@@ -118,7 +120,7 @@ function merge<T>(a: readonly T[], b: readonly T[], order: Order<T>): readonly T
 
 function without<T>(a: readonly T[], b: readonly T[], order: Order<T>): readonly T[] {
   // An update may delete one large set from hundreds of small ones.
-  if (b.length > 16 * a.length) return a.filter((member) => !has(b, member, order));
+  if (b.length > 16 * a.length) return a.filter((member) => !includesSorted(b, member, order));
   const left: T[] = [];
   let j = 0;
   for (const member of a) {

@@ -44,7 +44,7 @@ export function sizeOfAsciiItem(item: Item): number {
 export function measuresWithinLimit(item: Item, bytesMax = MAX_ITEM_BYTES): boolean {
   // Nearly all items are far below the limit, and counting characters is enough to show this.
   return (
-    measureItem(item, mostBytes, bytesMax) <= bytesMax ||
+    measureItem(item, utf8BytesMax, bytesMax) <= bytesMax ||
     measureItem(item, byteLengthUtf8, bytesMax) <= bytesMax
   );
 }
@@ -89,7 +89,7 @@ function unitLength(text: string): number {
 }
 
 /** Returns an upper bound: a UTF-16 unit takes at most three bytes in UTF-8. */
-function mostBytes(text: string): number {
+function utf8BytesMax(text: string): number {
   return 3 * text.length;
 }
 

@@ -121,7 +121,7 @@ function runUpdate(
   level: FeatureLevel,
 ): WriteResult {
   // Attributes that only the condition reads are neither measured nor re-encoded.
-  const updated = part && only(part.attributes, new Set(namesInUpdate(operation.update)));
+  const updated = part && pickAttributes(part.attributes, new Set(namesInUpdate(operation.update)));
   const result = applyUpdate(operation.update, updated ?? before, operation.key, level);
   if (!result.ok) {
     return { outcome: { kind: 'invalid', message: result.message }, effect: undefined };
@@ -139,7 +139,7 @@ function exceedsItemLimit(item: StoredItem, level: FeatureLevel): boolean {
   return item.size > MAX_ITEM_BYTES && (!hasRule(level, 'small-zeros') || isTooLarge(item));
 }
 
-function only(item: Item, names: ReadonlySet<string>): Item {
+function pickAttributes(item: Item, names: ReadonlySet<string>): Item {
   return new Map([...item].filter(([name]) => names.has(name)));
 }
 

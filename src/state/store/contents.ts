@@ -67,7 +67,7 @@ export function assertCounted(contents: Contents): void {
 }
 
 /** The contents of the union of two sets without a common item. */
-export function sumOf(a: Contents, b: Contents): Contents {
+export function unionOfContents(a: Contents, b: Contents): Contents {
   return {
     items: a.items + b.items,
     bytes: a.bytes + b.bytes,
@@ -77,7 +77,7 @@ export function sumOf(a: Contents, b: Contents): Contents {
 }
 
 /** The contents of a set without one part of it. */
-export function differenceOf(all: Contents, part: Contents): Contents {
+export function differenceOfContents(all: Contents, part: Contents): Contents {
   return {
     items: all.items - part.items,
     bytes: all.bytes - part.bytes,

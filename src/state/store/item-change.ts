@@ -49,7 +49,7 @@ import { type Layouts, lengthAsJson, openStoredValue, uncheckedItem } from './st
 const AT_ONCE_BYTES_MAX = 16 * 1024;
 
 /** An item before and after a change, with the indexes of its table. */
-interface Indexed {
+interface IndexedImages {
   readonly indexes: readonly SecondaryIndex[];
   readonly before: Item | undefined;
   readonly after: Item | undefined;
@@ -77,7 +77,7 @@ export class ItemChange {
   readonly #state: Reader;
   #opened: StoredItem | undefined;
   #isSame: boolean | undefined;
-  #indexed: Indexed | undefined;
+  #indexed: IndexedImages | undefined;
   #units: readonly IndexUnits[] | undefined;
 
   constructor(storageKey: Uint8Array, place: StoragePlace, shard: Shard, state: Reader) {
@@ -208,7 +208,7 @@ export class ItemChange {
     return { ...outcome, sizeBefore: size, sizeAfter: size };
   }
 
-  #index(indexed: Indexed, group: GroupState, writes: Write[]): void {
+  #index(indexed: IndexedImages, group: GroupState, writes: Write[]): void {
     const storageKey = this.#storageKey;
     const shard = this.#shard;
     const { before, after } = indexed;
@@ -287,14 +287,14 @@ export class ItemChange {
   }
 
   /** Undefined: the table has no indexes. */
-  #indexedWith(effect: WriteEffect, layouts: LayoutDictionary): Indexed | undefined {
+  #indexedWith(effect: WriteEffect, layouts: LayoutDictionary): IndexedImages | undefined {
     const { localIndexes, globalIndexes } = this.#shard.settings;
     if (localIndexes.length + globalIndexes.length === 0) return undefined;
     this.#indexed ??= this.#readForIndexes(effect, layouts);
     return this.#indexed;
   }
 
-  #readForIndexes(effect: WriteEffect, layouts: LayoutDictionary): Indexed {
+  #readForIndexes(effect: WriteEffect, layouts: LayoutDictionary): IndexedImages {
     const { indexes, read } = indexedAttributesOf(this.#shard.settings);
     const old = this.#before(layouts);
     const next = effect.kind === 'put' ? effect.item : undefined;
@@ -312,14 +312,17 @@ export class ItemChange {
   }
 
   /** The costs in the indexes that change. */
-  #unitsOf({ indexes, before, after, whole }: Indexed): readonly IndexUnits[] {
+  #unitsOf({ indexes, before, after, whole }: IndexedImages): readonly IndexUnits[] {
     this.#units ??= indexUnits(indexes, before, after, whole);
     return this.#units;
   }
 }
 
 /** Why an index refuses the change. An item that did not fit a vector index when the index was made can still change otherwise. */
-function newProblem({ indexes, before, after }: Indexed, level: FeatureLevel): string | undefined {
+function newProblem(
+  { indexes, before, after }: IndexedImages,
+  level: FeatureLevel,
+): string | undefined {
   if (!after) return undefined;
   const message = indexProblem(indexes, after);
   if (message === undefined || !before) return message;

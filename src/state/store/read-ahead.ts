@@ -16,7 +16,7 @@ export interface PlannedReads {
   readonly keys: number;
 }
 
-interface Searched {
+interface SearchedRange {
   readonly range: Range;
   readonly found: Uint8Array[];
   /** The range is not searched from this key on. Undefined: all of it is. */
@@ -33,7 +33,7 @@ const NO_VALUE = new Uint8Array(0);
  */
 export class ReadAhead implements Reader {
   readonly #state: Reader;
-  readonly #searched: readonly Searched[];
+  readonly #searched: readonly SearchedRange[];
   #missing: number;
 
   constructor({ ranges, keys }: PlannedReads, state: Reader) {

@@ -105,7 +105,7 @@ export function outcomeOf(result: Uint8Array): Uint8Array {
 }
 
 /** The `done` of an outcome that {@link outcomeOf} gave, at another session time. */
-export function encodeAgain(sessionTime: number, outcome: Uint8Array): Uint8Array {
+export function encodeRepeatedResult(sessionTime: number, outcome: Uint8Array): Uint8Array {
   return resultWriter.reset().u8(STATUSES.indexOf('done')).u64(sessionTime).raw(outcome).take();
 }
 

@@ -48,7 +48,7 @@ export class StoredResponses {
     return this.#group.retried.count;
   }
 
-  of(table: number): TableResponses {
+  sizesOf(table: number): TableResponses {
     const { sessions, retries } = this.#group;
     return { unreleasedBytes: sessions.largeBytesOf(table), ...retries.outcomesOf(table) };
   }

@@ -61,7 +61,7 @@ export class PartedFlush {
     this.#engine = engine;
     this.#replica = replica;
     this.#partBytes = partBytes;
-    this.#pieces = piecesOf(engine, replica);
+    this.#pieces = countStoredPieces(engine, replica);
   }
 
   /** Takes over a flush that a crash interrupted after its commit marker. The next `run` with its record continues. */
@@ -80,7 +80,7 @@ export class PartedFlush {
     for (const sizes of this.#inCommits(this.#sizes, () => true)) {
       const commits: Promise<void>[] = [];
       for (let i = 0; i < sizes.length; i += APPLIED_PARTS_MAX) {
-        const end = first + sumOf(sizes.slice(i, i + APPLIED_PARTS_MAX).map(piecesFor));
+        const end = first + sumOf(sizes.slice(i, i + APPLIED_PARTS_MAX).map(pieceCount));
         commits.push(this.#engine.commitStored(pieceKeys(this.#replica, first, end)).durable);
         first = end;
       }
@@ -124,7 +124,7 @@ export class PartedFlush {
     const isEnough = (some: readonly Uint8Array[]) =>
       2 * sumOf(some.map(({ length }) => length)) > this.#partBytes;
     for (const parts of this.#inCommits(partsFrom(writes, this.#partBytes), isEnough)) {
-      const values = parts.flatMap(piecesIn);
+      const values = parts.flatMap(splitIntoPieces);
       const end = first + values.length;
       const pieces = pieceKeys(this.#replica, first, end).map((key, i) => ({
         key,
@@ -137,14 +137,14 @@ export class PartedFlush {
       await pace(sumOf(lengths));
       first = end;
     }
-    const value = encodeMarker({ record, parts: sizes.map(piecesFor) });
+    const value = encodeMarker({ record, parts: sizes.map(pieceCount) });
     await this.#engine.commit([{ key: flushMarkerKey(this.#replica), value }]).durable;
     this.#sizes = sizes;
     this.#committed = record;
   }
 }
 
-function piecesOf(engine: Engine, replica: number): number {
+function countStoredPieces(engine: Engine, replica: number): number {
   let pieces = 0;
   const from = flushPieceKey(replica, 0);
   const cursor = engine.range({ from, to: flushPieceKey(replica + 1, 0), keysOnly: true });
@@ -182,10 +182,10 @@ export function committedFlush(engine: Engine, replica: number): CommittedFlush 
   const stored = engine.get(flushMarkerKey(replica));
   if (!stored) return undefined;
   const marker = decodeMarker(stored);
-  return { marker, writes: writesOf(engine, replica, marker) };
+  return { marker, writes: storedWrites(engine, replica, marker) };
 }
 
-function* writesOf(engine: Engine, replica: number, { parts }: FlushMarker): Iterable<Write> {
+function* storedWrites(engine: Engine, replica: number, { parts }: FlushMarker): Iterable<Write> {
   let first = 0;
   for (const pieces of parts) {
     const end = first + pieces;
@@ -200,12 +200,12 @@ function* writesOf(engine: Engine, replica: number, { parts }: FlushMarker): Ite
   }
 }
 
-function piecesFor(bytes: number): number {
+function pieceCount(bytes: number): number {
   return Math.ceil(bytes / PIECE_BYTES);
 }
 
-function piecesIn(part: Uint8Array): Uint8Array[] {
-  return Array.from({ length: piecesFor(part.length) }, (_, i) =>
+function splitIntoPieces(part: Uint8Array): Uint8Array[] {
+  return Array.from({ length: pieceCount(part.length) }, (_, i) =>
     part.subarray(i * PIECE_BYTES, (i + 1) * PIECE_BYTES),
   );
 }

@@ -62,7 +62,7 @@ function presentRange(
   range: StateRange,
   onClose: (passed: number) => void,
 ): Cursor {
-  const tables = retained(layers, NOW);
+  const tables = retainMemtables(layers, NOW);
   return mergedRange(layers, tables, layers.engine, range, (passed) => {
     onClose(passed);
     for (const { table } of tables) table.release();
@@ -70,7 +70,7 @@ function presentRange(
 }
 
 /** The view owns `space`. */
-export function viewOf(
+export function openView(
   layers: Layers,
   space: SpaceSnapshot,
   appliedIndex: number,
@@ -78,7 +78,7 @@ export function viewOf(
 ): ReplicaView {
   const { active, prefix } = layers;
   const epoch = active.pin();
-  const memtables = retained(layers, epoch);
+  const memtables = retainMemtables(layers, epoch);
   const tables = (): TableAt[] => [...memtables, space.beforeImages];
   const hidden = [...layers.hidden];
   let open = true;
@@ -166,7 +166,7 @@ interface TableAt {
   readonly from?: Uint8Array;
 }
 
-function retained({ active, frozen }: Layers, epoch: number): readonly TableAt[] {
+function retainMemtables({ active, frozen }: Layers, epoch: number): readonly TableAt[] {
   const tables = [{ table: active, epoch }];
   if (frozen) tables.push({ table: frozen, epoch: NOW });
   for (const { table } of tables) table.retain();

@@ -109,7 +109,7 @@ export class MemoryEngine implements Engine {
     next.#lostKeys = this.#lostKeys;
     let version = this.#durable;
     const pending = [...this.#undurable, ...this.#invisible];
-    for (const { writes } of pending.slice(0, survivors)) version = applied(version, writes());
+    for (const { writes } of pending.slice(0, survivors)) version = applyWrites(version, writes());
     next.#visible = version;
     next.#durable = version;
     return next;
@@ -126,7 +126,7 @@ export class MemoryEngine implements Engine {
   /** Damages the record at this key. Reads that meet it throw, and the scrub finds it soon. */
   damage(key: Uint8Array): void {
     this.#damagedKeys.set(toHex(key), key.slice());
-    (this.#options.schedule ?? later)('visible', () => {
+    (this.#options.schedule ?? inMicrotask)('visible', () => {
       if (this.#state === 'open' && !this.isGarbage(key)) this.onDamage?.(damageAt(key));
     });
   }
@@ -134,7 +134,7 @@ export class MemoryEngine implements Engine {
   /** Drops the record at this key, as a damaged page would. Only a verified read notices, since the scrub has not reached it yet. */
   lose(key: Uint8Array): void {
     this.#lostKeys = [...this.#lostKeys, key.slice()];
-    const without = (version: Version) => applied(version, [{ key, value: undefined }]);
+    const without = (version: Version) => applyWrites(version, [{ key, value: undefined }]);
     this.#visible = without(this.#visible);
     this.#durable = without(this.#durable);
     for (const commit of this.#undurable) commit.version &&= without(commit.version);
@@ -192,18 +192,20 @@ export class MemoryEngine implements Engine {
       if (this.#state === 'open') done();
     };
     if (this.cache) this.cache.fetch(() => keysIn(this.#visible.tree, wanted), end);
-    else (this.#options.schedule ?? later)('visible', end);
+    else (this.#options.schedule ?? inMicrotask)('visible', end);
   }
 
   commit(writes: Iterable<Write>): Commit {
     this.#check();
-    const commits = copied(writes);
+    const commits = copyWrites(writes);
     return this.#commit(() => commits);
   }
 
   commitStored(keys: readonly Uint8Array[]): Commit {
     this.#check();
-    return this.#commit(() => copied(unpacked(concatBytes(keys.map((key) => this.#stored(key))))));
+    return this.#commit(() =>
+      copyWrites(unpacked(concatBytes(keys.map((key) => this.#stored(key))))),
+    );
   }
 
   async deleteFirst(range: WantedRange): Promise<Deleted> {
@@ -253,7 +255,7 @@ export class MemoryEngine implements Engine {
   }
 
   #commit(writes: () => readonly Write[]): Commit {
-    const schedule = this.#options.schedule ?? later;
+    const schedule = this.#options.schedule ?? inMicrotask;
     const commit: PendingCommit = {
       writes,
       version: undefined,
@@ -305,7 +307,7 @@ export class MemoryEngine implements Engine {
       commit.reject(error);
       return;
     }
-    const version = applied(this.#visible, writes);
+    const version = applyWrites(this.#visible, writes);
     if (this.#failure) {
       commit.reject(this.#failure);
       return;
@@ -438,7 +440,7 @@ function* keysIn(tree: Tree, wanted: Wanted): Generator<Uint8Array> {
 }
 
 /** Copies the writes, since the caller may change the bytes after the call. */
-function copied(writes: Iterable<Write>): Write[] {
+function copyWrites(writes: Iterable<Write>): Write[] {
   const copies: Write[] = [];
   let previous: Uint8Array | undefined;
   for (const { key, value } of writes) {
@@ -454,7 +456,7 @@ function copied(writes: Iterable<Write>): Write[] {
   return copies;
 }
 
-function applied({ tree, bytes }: Version, writes: readonly Write[]): Version {
+function applyWrites({ tree, bytes }: Version, writes: readonly Write[]): Version {
   let total = bytes;
   const next = tree.edit((put) => {
     for (const { key, value } of writes) {
@@ -472,6 +474,6 @@ function damageAt(key: Uint8Array): EngineDamage {
   return { file: 'memory', key, reason: 'it was damaged on purpose' };
 }
 
-function later(_stage: string, step: () => void): void {
+function inMicrotask(_stage: string, step: () => void): void {
   void Promise.resolve().then(step);
 }

@@ -10,13 +10,13 @@ export class Inode {
 
   write(position: number, bytes: Uint8Array): void {
     this.#diverge();
-    this.cached = placed(this.cached, position, bytes);
+    this.cached = writeAt(this.cached, position, bytes);
     const end = Math.ceil((position + bytes.length) / SECTOR_BYTES);
     for (let s = Math.floor(position / SECTOR_BYTES); s < end; s++) this.#dirty.add(s);
   }
 
   writeDurably(position: number, bytes: Uint8Array): void {
-    this.cached = placed(this.cached, position, bytes);
+    this.cached = writeAt(this.cached, position, bytes);
     this.sync();
   }
 
@@ -50,7 +50,7 @@ export class Inode {
   /** A crash must follow. */
   landStable(position: number, bytes: Uint8Array, sector: number): void {
     const { at, part } = sectorPart(position, bytes, sector);
-    this.#stable = placed(this.#diverge(), at, part);
+    this.#stable = writeAt(this.#diverge(), at, part);
   }
 
   crash(keep: () => boolean): void {
@@ -60,7 +60,7 @@ export class Inode {
       if (!keep()) continue;
       const start = sector * SECTOR_BYTES;
       const part = this.cached.subarray(start, start + SECTOR_BYTES);
-      if (part.length > 0) stable = placed(stable, start, part);
+      if (part.length > 0) stable = writeAt(stable, start, part);
     }
     this.cached = stable;
     this.sync();
@@ -88,7 +88,7 @@ function sectorPart(position: number, bytes: Uint8Array, sector: number) {
   return { at: start, part: bytes.subarray(start - position, end - position) };
 }
 
-function placed(target: Uint8Array, position: number, bytes: Uint8Array): Uint8Array<ArrayBuffer> {
+function writeAt(target: Uint8Array, position: number, bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const end = position + bytes.length;
   const result = end > target.length ? resized(target, end) : (target as Uint8Array<ArrayBuffer>);
   result.set(bytes, position);

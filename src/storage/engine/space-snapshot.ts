@@ -22,7 +22,7 @@ export interface SpaceSnapshotOptions {
 }
 
 /** A flushed memtable whose before-images have yet to be saved. */
-interface Flushed {
+interface FlushedMemtable {
   readonly table: Memtable;
   /** The engine before this flush. */
   readonly before: EngineSnapshot;
@@ -47,7 +47,7 @@ export class SpaceSnapshot {
   #epoch: number;
   readonly #options: SpaceSnapshotOptions;
   #reader: EngineSnapshot;
-  #flushed: Flushed | undefined;
+  #flushed: FlushedMemtable | undefined;
   #isRenewable = true;
   /** The prefix of the digest that the reader is in. */
   #position: Uint8Array = new Uint8Array(0);

@@ -49,7 +49,7 @@ export class Tree {
     const owner = {};
     let root = this.#root;
     change((key, value) => {
-      root = value === undefined ? deleted(root, key, owner) : put(root, key, value, owner);
+      root = value === undefined ? withoutKey(root, key, owner) : put(root, key, value, owner);
     });
     return new Tree(root);
   }
@@ -78,7 +78,7 @@ function childOf(branch: Branch, key: Uint8Array): number {
   return separator && compareBytes(separator, key) === 0 ? at : Math.max(0, at - 1);
 }
 
-function owned<N extends Node>(node: N, owner: object): N {
+function copyOnWrite<N extends Node>(node: N, owner: object): N {
   if (node.owner === owner) return node;
   const copy: Node =
     node.kind === 'leaf'
@@ -96,7 +96,7 @@ function put(root: Node, key: Uint8Array, value: Uint8Array, owner: object): Nod
 }
 
 function putInto(shared: Node, key: Uint8Array, value: Uint8Array, owner: object): Node {
-  const node = owned(shared, owner);
+  const node = copyOnWrite(shared, owner);
   if (node.kind === 'leaf') {
     const at = lowerBound(node.keys, key);
     const found = node.keys[at];
@@ -133,7 +133,7 @@ function firstKey(node: Node): Uint8Array {
   return node.keys[0] as Uint8Array;
 }
 
-function deleted(root: Node, key: Uint8Array, owner: object): Node {
+function withoutKey(root: Node, key: Uint8Array, owner: object): Node {
   let node = deleteFrom(root, key, owner);
   while (node.kind === 'branch' && node.children.length <= 1) {
     node = node.children[0] ?? { kind: 'leaf', owner, keys: [], values: [] };
@@ -146,7 +146,7 @@ function deleteFrom(shared: Node, key: Uint8Array, owner: object): Node {
     const at = lowerBound(shared.keys, key);
     const found = shared.keys[at];
     if (!found || compareBytes(found, key) !== 0) return shared;
-    const node = owned(shared, owner);
+    const node = copyOnWrite(shared, owner);
     node.keys.splice(at, 1);
     node.values.splice(at, 1);
     return node;
@@ -155,7 +155,7 @@ function deleteFrom(shared: Node, key: Uint8Array, owner: object): Node {
   const before = shared.children[at] as Node;
   const child = deleteFrom(before, key, owner);
   if (child === before && child.keys.length > 0) return shared;
-  const node = owned(shared, owner);
+  const node = copyOnWrite(shared, owner);
   if (child.keys.length === 0) {
     node.keys.splice(at, 1);
     node.children.splice(at, 1);

@@ -64,19 +64,19 @@ export class Replay {
   /** Returns the result. Entries that are in no record were lost with a missing segment. `oldest` is the first file that exists. */
   finish(oldest: string): { replicas: Map<number, RecoveredReplica>; damage: LogDamage[] } {
     const lost = new Set(this.#damage.flatMap(({ replicas }) => replicas ?? []));
-    const isAnybodys = this.#damage.some(({ replicas }) => replicas === undefined);
+    const mayAffectAnyReplica = this.#damage.some(({ replicas }) => replicas === undefined);
     const recovered = new Map<number, RecoveredReplica>();
     for (const [replica, live] of this.live.replicas()) {
       const { hardState, compacted, last } = live;
       const missing = live.missing();
-      if (missing !== undefined && !isAnybodys && !lost.has(replica)) {
+      if (missing !== undefined && !mayAffectAnyReplica && !lost.has(replica)) {
         const reason = `entries of replica ${replica} from ${missing} on are missing`;
         this.#damage.push({ file: oldest, offset: 0, reason, replicas: [replica] });
       } else if (!lost.has(replica)) {
         recovered.set(replica, { hardState, compacted, last, terms: live.termStarts() });
       }
     }
-    if (isAnybodys) recovered.clear();
+    if (mayAffectAnyReplica) recovered.clear();
     return { replicas: recovered, damage: this.#damage };
   }
 

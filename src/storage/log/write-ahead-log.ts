@@ -98,7 +98,7 @@ export class WriteAheadLog {
   /** The batch that is being written, if the file system is so full that it refuses writes even to existing files. */
   #refused: Uint8Array | undefined;
   #waitsForSegment = false;
-  #tending = false;
+  #isMaintaining = false;
   #isDiskTight = false;
   #erasure: Erasure | undefined;
   #state: 'open' | 'closing' | 'dead' = 'open';
@@ -140,7 +140,7 @@ export class WriteAheadLog {
       this.#segments.find(({ generation }) => generation === segment) as SegmentName;
     this.#reader = new EntryReader(files, this.#live, nameOf);
     this.#leaveBehind(recovered.damage);
-    this.#tend();
+    this.#maintainSegments();
   }
 
   /** The size of the records that wait for the next write, in bytes. */
@@ -241,7 +241,7 @@ export class WriteAheadLog {
   tick(isDiskTight = false): void {
     const isChanged = isDiskTight !== this.#isDiskTight;
     this.#isDiskTight = isDiskTight;
-    if (isChanged && this.#state === 'open') this.#tend();
+    if (isChanged && this.#state === 'open') this.#maintainSegments();
     // Trims free a segment only when they are written.
     if (this.cannotGrow || this.#erasure) this.flush();
     if (this.#state !== 'open' || !(this.#supply.isDiskFull || this.#supply.isAtReserve)) {
@@ -251,7 +251,7 @@ export class WriteAheadLog {
     this.#supply.look().then(
       (hasRoom) => {
         this.#sendRefused();
-        if (hasRoom) this.#tend();
+        if (hasRoom) this.#maintainSegments();
       },
       (error: unknown) => this.#die(error),
     );
@@ -349,13 +349,13 @@ export class WriteAheadLog {
    */
   beginErasing(): void {
     this.#erasure = new Erasure();
-    this.#tend();
+    this.#maintainSegments();
   }
 
   /** Whether those files are gone, durably. */
   get isErased(): boolean {
     const oldest = this.#segments[0] as SegmentName;
-    return !this.#tending && (this.#erasure?.isClean(oldest.generation) ?? false);
+    return !this.#isMaintaining && (this.#erasure?.isClean(oldest.generation) ?? false);
   }
 
   /** From now on, segments are reused again. */
@@ -384,7 +384,7 @@ export class WriteAheadLog {
   async close(): Promise<void> {
     if (this.#state === 'open') this.#state = 'closing';
     this.flush();
-    while (this.#state === 'closing' && !this.#isStuck && (this.#isBusy || this.#tending)) {
+    while (this.#state === 'closing' && !this.#isStuck && (this.#isBusy || this.#isMaintaining)) {
       await new Promise<void>((resolve) => this.#whenIdle.push(resolve));
     }
     if (this.#state === 'dead' && !this.#isHalted) return;
@@ -399,7 +399,7 @@ export class WriteAheadLog {
   }
 
   get #isStuck(): boolean {
-    const waits = this.#waitsForSegment && this.#supply.isDiskFull && !this.#tending;
+    const waits = this.#waitsForSegment && this.#supply.isDiskFull && !this.#isMaintaining;
     return waits || this.#refused !== undefined;
   }
 
@@ -460,7 +460,7 @@ export class WriteAheadLog {
       this.#switchSegment();
     } else {
       this.#waitsForSegment = true;
-      this.#tend();
+      this.#maintainSegments();
     }
   }
 
@@ -479,7 +479,7 @@ export class WriteAheadLog {
       throw new InvariantError(`a batch of ${bytes} bytes does not fit into a segment`);
     }
     this.#write(bytes, true);
-    this.#tend();
+    this.#maintainSegments();
   }
 
   #write(bytes: number, head: boolean): void {
@@ -553,28 +553,28 @@ export class WriteAheadLog {
     // The next write starts before the callbacks run, so that the disk does not wait for them.
     this.flush();
     for (const queued of written) if (queued.kind === 'step') queued.done();
-    this.#tend();
+    this.#maintainSegments();
     this.#notifyIdle();
   }
 
   /** Keeps a spare segment ready and releases the oldest segments, one change at a time. Writing continues meanwhile. */
-  #tend(): void {
-    if (this.#tending || this.#state === 'dead') return;
+  #maintainSegments(): void {
+    if (this.#isMaintaining || this.#state === 'dead') return;
     if (this.#erasure && this.#carrying.length === 0)
       this.#erasure.firstClean ??= this.#supply.nextGeneration;
     const work = this.#nextChange();
     if (!work) return;
-    this.#tending = true;
+    this.#isMaintaining = true;
     work().then(
       () => {
-        this.#tending = false;
+        this.#isMaintaining = false;
         if (this.#state === 'dead') return;
         if (this.#waitsForSegment && this.#supply.hasSpare) {
           this.#waitsForSegment = false;
           this.#switchSegment();
         }
         if (this.#toCarry) this.flush();
-        this.#tend();
+        this.#maintainSegments();
         this.#notifyIdle();
       },
       (error: unknown) => this.#die(error),

@@ -59,7 +59,7 @@ export interface Endpoint {
   readonly failover?: boolean | undefined;
 }
 
-type Unsigned = Parameters<typeof signedHeaders>[0] & {
+type UnsignedRequest = Parameters<typeof signedHeaders>[0] & {
   readonly url: URL;
   readonly closes?: boolean;
   readonly timeoutMs?: number;
@@ -80,7 +80,7 @@ export function clientOn(transport: Transport, retries: Retries): ApiClient {
 /** Sends signed requests over connections that are kept open. */
 export function connect(options: Endpoint): Required<Transport> {
   const { endpoint, ca, userAgent, tableRegion = 'local', timeoutMs = TOOL_TIMEOUT_MS } = options;
-  const { region, streamsEndpoint, source } = completed(options);
+  const { region, streamsEndpoint, source } = withDefaults(options);
   const tables = connectionsTo(endpoint, ca);
   const streams = streamsEndpoint === undefined ? tables : connectionsTo(streamsEndpoint, ca);
   // A node never serves a connection on its fast path again once that has carried a probe.
@@ -99,7 +99,7 @@ export function connect(options: Endpoint): Required<Transport> {
     return sendOnce(...request);
   };
   const sendOnce = async (
-    unsigned: Unsigned,
+    unsigned: UnsignedRequest,
     credentials: Credentials,
     { agent }: typeof tables,
     signal?: AbortSignal,
@@ -177,7 +177,7 @@ export function connect(options: Endpoint): Required<Transport> {
 }
 
 /** Only DynamoDB itself gets credentials that the caller has not named (SEC-T4). */
-function completed({ endpoint, streamsEndpoint, region = 'local', credentials }: Endpoint): {
+function withDefaults({ endpoint, streamsEndpoint, region = 'local', credentials }: Endpoint): {
   readonly region: string;
   readonly streamsEndpoint: string | undefined;
   readonly source: Credentials | CredentialProvider;

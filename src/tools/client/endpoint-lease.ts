@@ -10,7 +10,7 @@ const RENEWAL_MS = LEASE_MS / 2;
  * How long a probe may take before the endpoint counts as silent. A load balancer or a name may now lead to a distant cluster, and a node's
  * own address hardly does. An endpoint that stays silent must not delay every call of a quiet client for long.
  */
-const PATIENCE_MS = { alias: LEASE_MS, node: LEASE_MS - RENEWAL_MS, silent: LEASE_MS / 10 };
+const WAIT_MS = { alias: LEASE_MS, node: LEASE_MS - RENEWAL_MS, silent: LEASE_MS / 10 };
 
 /**
  * Other addresses than the SDK's endpoint get calls only while the endpoint has just been asked for its cluster (FO2). A failure or a
@@ -47,7 +47,7 @@ export class EndpointLease {
   probeBegan(sent: Moment): void {
     const isNode = this.#endpoint.hasOwnAddress;
     this.#askedAt = sent;
-    this.#watch(PATIENCE_MS[this.#isSilent ? 'silent' : isNode ? 'node' : 'alias']);
+    this.#watch(WAIT_MS[this.#isSilent ? 'silent' : isNode ? 'node' : 'alias']);
   }
 
   /** The response may have waited through a suspension of this process, so it counts from the time at which the probe was sent. */
@@ -58,7 +58,7 @@ export class EndpointLease {
   }
 
   /** Takes the endpoint for silent until its probe ends. */
-  endPatience(): void {
+  markSilent(): void {
     this.#renewedAt = momentOf(this.#timers);
     this.#watch(RENEWAL_MS);
     this.#onSilence();
@@ -66,6 +66,6 @@ export class EndpointLease {
 
   #watch(ms: number): void {
     this.#cancelWatch?.();
-    this.#cancelWatch = afterResponses(this.#timers, ms, () => this.endPatience());
+    this.#cancelWatch = afterResponses(this.#timers, ms, () => this.markSilent());
   }
 }

@@ -170,7 +170,7 @@ export class NodePool {
     // The lists grow with the number of processes, so that probing all of them would cost its square.
     const spares = this.#options.namesProcesses && this.#hasSharedPort;
     const isSpared = (member: PoolMember) =>
-      spares && member.isVouchedFor && member.penalty(now.monotonic) === 0;
+      spares && member.isListedAsReady && member.penalty(now.monotonic) === 0;
     this.#probeAll([...this.#members.values()].filter((one) => one.isSeed || !isSpared(one)));
   }
 
@@ -388,7 +388,7 @@ export class NodePool {
       probe.isLate = true;
       member.fail('slow', this.#options.timers.now());
       // The cluster itself has a working node at this address.
-      if (member === this.endpoint && member.entryIn(this.#list)?.ready) this.#lease.endPatience();
+      if (member === this.endpoint && member.entryIn(this.#list)?.ready) this.#lease.markSilent();
     }
   }
 
@@ -461,7 +461,7 @@ export class NodePool {
       // Without its name, no later list could correct what its peers have reported.
       member.isReadyForPeers = true;
     }
-    this.#reviewApartness();
+    this.#reviewMembership();
     const usable = members.filter((member) => this.#isUsable(member));
     const own = usable.filter(({ hasOwnAddress }) => hasOwnAddress);
     // A shared port that works takes precedence over the ports of processes only if these are down.
@@ -497,7 +497,7 @@ export class NodePool {
   }
 
   /** An endpoint that was switched from the cluster to another service stays apart while it is down. */
-  #reviewApartness(): void {
+  #reviewMembership(): void {
     const { endpoint } = this;
     const wasApart = this.#isApart;
     this.#isApart = this.#isUnreachable
@@ -518,8 +518,9 @@ export class NodePool {
       if (!member.list) continue;
       const isReady = member.isReadyIn(list);
       if (!member.isSameMachine(source)) member.isReadyForPeers = isReady;
-      member.isVouchedFor = member.isProcess && isReady && running.has(member.list.process ?? '');
-      if (member.isVouchedFor && this.#options.namesProcesses) member.listedAt = listedAt;
+      member.isListedAsReady =
+        member.isProcess && isReady && running.has(member.list.process ?? '');
+      if (member.isListedAsReady && this.#options.namesProcesses) member.listedAt = listedAt;
     }
   }
 

@@ -36,7 +36,7 @@ export class PoolMember {
   /** Whether its last list has its address in its own entry. */
   hasOwnAddress = false;
   /** Whether the last list of a node had this process as ready and connected. */
-  isVouchedFor = false;
+  isListedAsReady = false;
   /** The number of the pool's last choice that fell on it. */
   chosenAt = 0;
   /** Whether it is a load balancer, a second name or a shared port, for nodes that are also reached by their own addresses. */

@@ -109,28 +109,30 @@ export function nextFounder(
   const others = members.filter((member) => member.isSeed && member !== endpoint);
   const seeds = others.filter((member) => outsiders.includes(member));
   // A copy lists the addresses of its original, but is not reached at one of them.
-  const isFellow = (member: PoolMember) => member.hasOwnAddress && member.lists(endpoint);
-  const mayVote = others.every((member) => member.wasProbed && !isFellow(member));
+  const isPeer = (member: PoolMember) => member.hasOwnAddress && member.lists(endpoint);
+  const mayVote = others.every((member) => member.wasProbed && !isPeer(member));
   const standIn = (candidates: readonly PoolMember[]) =>
-    best(candidates.filter((one) => isFellow(one) || (mayVote && isOfMost(one, candidates))));
+    best(candidates.filter((one) => isPeer(one) || (mayVote && isInMajority(one, candidates))));
   if (!current) {
-    const founder = isUnreachable ? standIn(seeds) : best(seeds.filter(isFellow));
+    const founder = isUnreachable ? standIn(seeds) : best(seeds.filter(isPeer));
     return { founder, reason: 'endpoint-has-no-list' };
   }
   const isGuess =
-    !current.hasIncluded(endpoint) &&
-    !members.some((one) => current.includes(one) && isFellow(one));
-  if (isGuess && !endpoint.list && seeds.some(isFellow))
+    !current.hasIncluded(endpoint) && !members.some((one) => current.includes(one) && isPeer(one));
+  if (isGuess && !endpoint.list && seeds.some(isPeer))
     return { founder: standIn(seeds), reason: 'seed-lists-endpoint' };
-  const isNamesake = (one: PoolMember) => one.list?.cluster === current.id && worksWithPeers(one);
+  const hasSameClusterId = (one: PoolMember) =>
+    one.list?.cluster === current.id && worksWithPeers(one);
   if (insiders.length > 0 && !current.isProvisional)
     return { founder: undefined, reason: 'cluster-responds' };
   // The cluster is known only from a node without peers, or all nodes have restarted. A copy would have to take over most of their addresses.
-  const former = outsiders.filter((member) => isNamesake(member) && current.hasIncluded(member));
+  const former = outsiders.filter(
+    (member) => hasSameClusterId(member) && current.hasIncluded(member),
+  );
   // A seed that was never admitted to a working cluster may have been a copy all along.
   const mayBelong = (one: PoolMember) =>
-    current.isProvisional || former.includes(one) || isFellow(one);
-  const seed = standIn(seeds.filter(isNamesake).filter(mayBelong));
+    current.isProvisional || former.includes(one) || isPeer(one);
+  const seed = standIn(seeds.filter(hasSameClusterId).filter(mayBelong));
   if (seed) return { founder: seed, reason: 'seed-has-peers' };
   const founder = former.find((one) => hasMajority(one, former));
   return { founder, reason: founder ? 'majority-restarted' : 'no-successor' };
@@ -141,7 +143,7 @@ function best(members: readonly PoolMember[]): PoolMember | undefined {
 }
 
 /** Whether more than half of the members may belong to the same running cluster as this one. */
-function isOfMost(member: PoolMember, members: readonly PoolMember[]): boolean {
+function isInMajority(member: PoolMember, members: readonly PoolMember[]): boolean {
   const ids = member.list ? processesIn(member.list) : [];
   const agrees = (other: PoolMember) => {
     const { list } = other;

@@ -139,7 +139,7 @@ export async function sendAttempt(
     'amz-sdk-request': attemptHeader(number, expires, addressee),
     [ATTEMPT]: control,
   };
-  const request = changed(args.request, { ...locationOf(url), headers });
+  const request = withChanges(args.request, { ...locationOf(url), headers });
   try {
     return await next({ ...args, request });
   } catch (error) {
@@ -164,7 +164,7 @@ export function abortSignalOf(
 ): Promise<AbortSignal | undefined> {
   return new Promise((resolve) => {
     const headers = { host: args.request.headers['host'] ?? '', [ON_SIGNAL]: resolve };
-    const request = changed(args.request, {
+    const request = withChanges(args.request, {
       method: 'GET',
       path: NODES_PATH,
       headers,
@@ -175,7 +175,7 @@ export function abortSignalOf(
   });
 }
 
-function changed(request: SdkRequest, changes: object): SdkRequest {
+function withChanges(request: SdkRequest, changes: object): SdkRequest {
   return Object.assign(Object.create(Object.getPrototypeOf(request)), request, changes);
 }
 

@@ -24,7 +24,7 @@ export interface Comparison {
   readonly keys: readonly Members[];
 }
 
-interface Scanned {
+interface ScannedItem {
   /** Decides the order in which Flotilla scans. */
   readonly place: Uint8Array;
   readonly key: Members;
@@ -47,7 +47,7 @@ export async function compareReplicas(
   const names = tables[0]?.keyNames ?? [];
   const scans = await Promise.all(
     Array.from(regions, async ([region, api]) => {
-      const rest = scanned(api, TableName, names);
+      const rest = scanItems(api, TableName, names);
       return { region, rest, items: 0, head: (await rest.next()).value };
     }),
   );
@@ -93,11 +93,11 @@ async function describedReplica(
   return replica;
 }
 
-async function* scanned(
+async function* scanItems(
   api: ApiClient,
   TableName: string,
   names: readonly string[],
-): AsyncGenerator<Scanned, undefined> {
+): AsyncGenerator<ScannedItem, undefined> {
   for await (const { Items } of api.pages<{ Items: Members[] }>('Scan', {
     TableName,
     ConsistentRead: true,

@@ -18,13 +18,13 @@ export async function retryingClient(
   { retryForMs, stopping, notice }: RetryOptions,
 ): Promise<ApiClient> {
   const transport = connect({ ...endpoint, timeoutMs: TIMEOUT_MS, failover: true });
-  const hasty = clientOn(transport, {
+  const quickClient = clientOn(transport, {
     pauseMsFirst: 100,
     pauseMsMax: 400,
     attemptsMax: 3,
     stopping,
   });
-  await hasty.call('ListTables', { Limit: 1 }).catch((error: unknown) => {
+  await quickClient.call('ListTables', { Limit: 1 }).catch((error: unknown) => {
     if (!(error instanceof ApiRefusal)) throw error;
   });
   let noticedAt = Number.NEGATIVE_INFINITY;

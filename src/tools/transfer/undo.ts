@@ -53,7 +53,7 @@ interface Run extends Period {
 }
 
 /** The last run, and those that have ended before it. */
-interface Saved extends Run {
+interface SavedRuns extends Run {
   readonly format: typeof FORMAT;
   readonly others?: readonly Run[];
 }
@@ -115,7 +115,7 @@ async function savedRuns(
   table: Table,
   { progressFile, asked, period, isPreview, notice }: UndoOptions,
 ): Promise<{ readonly own: Run | undefined; readonly others: readonly Run[] }> {
-  const saved = await readSaved<Saved>(progressFile, FORMAT);
+  const saved = await readSaved<SavedRuns>(progressFile, FORMAT);
   if (!saved) return { own: undefined, others: [] };
   const { format: _, others = [], ...last } = saved;
   const runs = [last, ...others];
@@ -141,7 +141,7 @@ async function savedRuns(
 
 function saveRuns(file: string, [last, ...others]: readonly Run[]): Promise<void> {
   if (!last) return rm(file, { force: true });
-  return replaceFile(file, JSON.stringify({ format: FORMAT, ...last, others } satisfies Saved));
+  return replaceFile(file, JSON.stringify({ format: FORMAT, ...last, others } satisfies SavedRuns));
 }
 
 async function preview(table: Table, record: ChangeRecord): Promise<UndoStep> {
@@ -165,7 +165,10 @@ async function putBack(table: Table, record: ChangeRecord): Promise<UndoStep> {
 /** What becomes of an item that is now `present`. */
 function stepFor(record: ChangeRecord, present: Members | undefined): UndoStep {
   const { Keys: key, OldImage, NewImage } = record;
-  const [since, reverted] = [differing(NewImage, present), differing(OldImage, present)];
+  const [since, reverted] = [
+    differingAttributes(NewImage, present),
+    differingAttributes(OldImage, present),
+  ];
   if (reverted.length === 0) return { action: 'unchanged', key };
   if (since.length > 0 && present && NewImage)
     return { action: 'conflict', key, attributes: since };
@@ -176,7 +179,7 @@ function stepFor(record: ChangeRecord, present: Members | undefined): UndoStep {
 }
 
 /** The names of the attributes in which two items differ. */
-function differing(a: Members = {}, b: Members = {}): string[] {
+function differingAttributes(a: Members = {}, b: Members = {}): string[] {
   const [one, other] = [itemOf(a), itemOf(b)];
   const isSame = (x: AttributeValue | undefined, y: AttributeValue | undefined) =>
     x && y && equalValues(x, y);

@@ -40,7 +40,7 @@ export interface DeliveryHost {
   checkpoint(record: StreamRecord): Promise<void>;
 }
 
-interface Failed {
+interface CallFailure {
   /** The position of the first record that has to come again. */
   readonly at: number;
   /** Whether the handler has named that record. */
@@ -110,7 +110,7 @@ export async function deliver(batch: Records, host: DeliveryHost): Promise<void>
 }
 
 /** Calls the handler once. Resolves with undefined if it has taken all records. */
-async function attempt(records: Records, settings: Settings): Promise<Failed | undefined> {
+async function attempt(records: Records, settings: Settings): Promise<CallFailure | undefined> {
   const { handler, name = settings.table, timeoutMs } = settings;
   // A handler may change its event.
   const event = JSON.parse(JSON.stringify({ Records: records }));
@@ -122,7 +122,7 @@ async function attempt(records: Records, settings: Settings): Promise<Failed | u
 }
 
 /** As in Lambda, a list of failures that cannot be understood fails the whole batch. */
-function failureIn(result: unknown, records: Records): Failed | undefined {
+function failureIn(result: unknown, records: Records): CallFailure | undefined {
   if (result === UNREADABLE) return { at: 0, isNamed: false, reason: 'its result is not JSON' };
   const failures: unknown = Object(result).batchItemFailures ?? [];
   const positions = new Map(records.map(({ dynamodb }, at) => [dynamodb.SequenceNumber, at]));

@@ -164,13 +164,13 @@ function both(a: Match, b: Match): Match {
 
 function ofOperator(operator: unknown, path: string): Test {
   const [name, operand] = onlyMember(operator) ?? [];
-  const test = name === undefined ? undefined : testOf(name, operand);
+  const test = name === undefined ? undefined : compileComparison(name, operand);
   if (!test)
     throw new Error(`${path} has ${JSON.stringify(operator)}, which is no valid comparison`);
   return test;
 }
 
-function testOf(name: string, operand: unknown): Test | undefined {
+function compileComparison(name: string, operand: unknown): Test | undefined {
   if (name === 'exists')
     return typeof operand === 'boolean' ? (value) => operand === (value !== undefined) : undefined;
   if (name === 'numeric') return ofNumeric(operand);

@@ -4,7 +4,7 @@ import type { TriggerOptions } from '../../public-types.ts';
 import { compileFilters } from './filters.ts';
 
 /** The time after which a call of the handler has failed. */
-export const TIMEOUT_MS = { otherwise: 60_000, most: 86_400_000 };
+export const TIMEOUT_MS = { fallback: 60_000, max: 86_400_000 };
 
 /** The options of a trigger, checked and with their defaults. */
 export type Settings = ReturnType<typeof checkedSettings>;
@@ -26,11 +26,11 @@ export function checkedSettings(options: Omit<TriggerOptions, 'endpoint'>) {
   if (from !== 'oldest' && from !== 'latest' && !Number.isFinite(from?.getTime?.()))
     throw new TypeError("from must be 'oldest', 'latest' or a Date");
   if (!Array.isArray(filters)) throw new TypeError('filters must be a list of patterns');
-  const integer = (option: NumberOption, least: number, most: number, otherwise: number) => {
-    const value = options[option] ?? otherwise;
-    if (value === otherwise || (Number.isInteger(value) && value >= least && value <= most))
+  const integer = (option: NumberOption, min: number, max: number, fallback: number) => {
+    const value = options[option] ?? fallback;
+    if (value === fallback || (Number.isInteger(value) && value >= min && value <= max))
       return value;
-    throw new RangeError(`${option} must be a whole number from ${least} to ${most}, not ${value}`);
+    throw new RangeError(`${option} must be a whole number from ${min} to ${max}, not ${value}`);
   };
   return {
     table,
@@ -41,7 +41,7 @@ export function checkedSettings(options: Omit<TriggerOptions, 'endpoint'>) {
     matches: compileFilters(filters),
     batchSize: integer('batchSize', 1, 10_000, 100),
     batchWindowMs: integer('batchWindowMs', 0, 300_000, 0),
-    timeoutMs: integer('timeoutMs', 1, TIMEOUT_MS.most, TIMEOUT_MS.otherwise),
+    timeoutMs: integer('timeoutMs', 1, TIMEOUT_MS.max, TIMEOUT_MS.fallback),
     maxRetries: integer('maxRetries', 0, 10_000, Number.POSITIVE_INFINITY),
     maxRecordAgeMs: integer('maxRecordAgeMs', 1_000, 7 * 86_400_000, Number.POSITIVE_INFINITY),
     /** The turns of the handler's calls, for all shards. */

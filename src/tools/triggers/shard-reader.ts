@@ -129,7 +129,11 @@ export class ShardReader {
 
   async #newIterator(): Promise<string> {
     const { position } = this;
-    const { ShardIterator } = await iteratorAt(this.#client, this.#shard, placeOf(position));
+    const { ShardIterator } = await iteratorAt(
+      this.#client,
+      this.#shard,
+      iteratorParameters(position),
+    );
     if (position.kind === 'since') this.#since = position.time;
     // Such a position names no record, so that the service does not refuse it.
     if ('time' in position && isBeyondRetention(position.time)) {
@@ -214,7 +218,7 @@ export async function isExactStream(
     const { ShardIterator } = await iteratorAt(
       client,
       { streamArn, shardId },
-      placeOf(oldestNow()),
+      iteratorParameters(oldestNow()),
     );
     return sequenceIn(ShardIterator) !== undefined;
   } catch (error) {
@@ -241,7 +245,7 @@ export async function nextRecord(
 ): Promise<{ readonly time?: number | undefined; readonly isTrimmed: boolean }> {
   if (position.kind === 'end') return { isTrimmed: false };
   try {
-    const { ShardIterator } = await iteratorAt(client, shard, placeOf(position));
+    const { ShardIterator } = await iteratorAt(client, shard, iteratorParameters(position));
     const [record] = (await pageAt(client, ShardIterator, 1)).records;
     return { time: record && timeOf(record), isTrimmed: false };
   } catch (error) {
@@ -263,7 +267,7 @@ function positionOf(iterator: string): Position | undefined {
   return sequence ? { kind: 'after', sequence } : undefined;
 }
 
-function placeOf(position: Position): object {
+function iteratorParameters(position: Position): object {
   if (!('sequence' in position)) return { ShardIteratorType: 'TRIM_HORIZON' };
   const ShardIteratorType = position.kind === 'at' ? 'AT_SEQUENCE_NUMBER' : 'AFTER_SEQUENCE_NUMBER';
   return { ShardIteratorType, SequenceNumber: position.sequence };
@@ -284,7 +288,11 @@ async function wasTrimmed(
 ): Promise<boolean> {
   try {
     // Either call may be the one that is refused.
-    await pageAt(client, (await iteratorAt(client, shard, placeOf(position))).ShardIterator, 1);
+    await pageAt(
+      client,
+      (await iteratorAt(client, shard, iteratorParameters(position))).ShardIterator,
+      1,
+    );
     return false;
   } catch (error) {
     if (isRefusal(error, 'TrimmedDataAccess')) return true;

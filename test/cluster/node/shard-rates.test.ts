@@ -14,13 +14,13 @@ test('[C1] a follower that is elected knows the load of its shards already', () 
   for (let now = 5_000; now <= 100_000; now += 5_000)
     rates.measure([replicaOf(false, now, 500)], now);
   rates.measure([replicaOf(true, 105_000, 500)], 105_000);
-  expect(rates.of(1).get(7)).toBeCloseTo(100, 0);
+  expect(rates.ratesOf(1).get(7)).toBeCloseTo(100, 0);
 });
 
 test('[C1] the writes with which a follower catches up are no burst', () => {
   const rates = new ShardRates(0);
   rates.measure([replicaOf(false, 1_000_000, 90_000)], 5_000);
-  expect(rates.of(1).size).toBe(0);
+  expect(rates.ratesOf(1).size).toBe(0);
   rates.measure([replicaOf(false, 1_600_000, 60_000)], 10_000);
-  expect(rates.of(1).get(7)).toBeLessThanOrEqual(100);
+  expect(rates.ratesOf(1).get(7)).toBeLessThanOrEqual(100);
 });

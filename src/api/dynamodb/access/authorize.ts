@@ -242,7 +242,7 @@ function keptRights(
   table: ProtectedTable,
   index: string | undefined,
 ): Rights {
-  const key = index === undefined ? action : `${action} ${shown(index)}`;
+  const key = index === undefined ? action : `${action} ${displayName(index)}`;
   const kept = KEPT.get(caller, table, key);
   if (kept !== undefined) return kept;
   const rights = rightsOf(
@@ -257,11 +257,13 @@ function keptRights(
 }
 
 export function arnOf(table: string, index: string | undefined): string {
-  return defaultArn(index === undefined ? shown(table) : `${shown(table)}/index/${shown(index)}`);
+  return defaultArn(
+    index === undefined ? displayName(table) : `${displayName(table)}/index/${displayName(index)}`,
+  );
 }
 
 /** A statement of PartiQL can have any text in the place of a name. */
-function shown(name: string): string {
+function displayName(name: string): string {
   return isTableName(name) ? name : '(invalid)';
 }
 

@@ -160,9 +160,9 @@ function keptLocalIndexes(
   { LocalSecondaryIndexOverride: asked }: Overrides,
 ): readonly LocalIndexSpec[] {
   if (!asked) return all;
-  return matching(all, asked, ({ sortKey }) => describeKey([partitionKey, sortKey])).map(
-    ([index]) => index,
-  );
+  return pairWithSourceIndexes(all, asked, ({ sortKey }) =>
+    describeKey([partitionKey, sortKey]),
+  ).map(([index]) => index);
 }
 
 function keptGlobalIndexes(
@@ -173,7 +173,9 @@ function keptGlobalIndexes(
   const isOnDemand = billingMode === 'PAY_PER_REQUEST';
   const all = globalIndexes.filter(({ vector }) => !vector);
   const kept = asked
-    ? matching(all, asked, ({ partitionKey, sortKey }) => describeKey(partitionKey, sortKey))
+    ? pairWithSourceIndexes(all, asked, ({ partitionKey, sortKey }) =>
+        describeKey(partitionKey, sortKey),
+      )
     : all.map((index) => [index, undefined] as const);
   return kept.map(([index, given]) => {
     if (isOnDemand && given?.ProvisionedThroughput)
@@ -221,7 +223,7 @@ interface AskedIndex {
 }
 
 /** Each index that is asked for, with the one of the source that it has to equal. */
-function matching<
+function pairWithSourceIndexes<
   Index extends Pick<LocalIndexSpec, 'name' | 'projection'>,
   Asked extends AskedIndex,
 >(

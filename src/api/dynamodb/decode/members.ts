@@ -56,7 +56,7 @@ export async function parseBodyInTurns(
       (places && parseBodyWithItems(text, places, path.length)) ?? parseBody(text, path.length);
     // Every object at this depth is replaced, so that no object of the client can pass for a stand-in.
     rest.push(body.subarray(copied, start), utf8(`{"at":${members.length}}`));
-    members.push(decoded(shape, json));
+    members.push(decodeMember(shape, json));
     copied = end;
     bytes += text.length;
     if (bytes < TURN_BYTES) continue;
@@ -69,7 +69,7 @@ export async function parseBodyInTurns(
   return json;
 }
 
-function decoded(shape: Shape<unknown>, json: JsonObject): DecodedMember {
+function decodeMember(shape: Shape<unknown>, json: JsonObject): DecodedMember {
   try {
     return new DecodedMember(shape.decode(json, 'value'));
   } catch (error) {

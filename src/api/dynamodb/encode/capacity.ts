@@ -140,15 +140,15 @@ function sumOfUnits(a: Units, b: Units): Units {
 /** The responses to transactions repeat each number under one of these names. */
 export type CapacityUse = 'ReadCapacityUnits' | 'WriteCapacityUnits';
 
-interface Consumed extends Partial<Record<CapacityUse, number>> {
+interface CapacityJson extends Partial<Record<CapacityUse, number>> {
   readonly CapacityUnits: number;
 }
 
-export interface ConsumedCapacity extends Consumed {
+export interface ConsumedCapacity extends CapacityJson {
   readonly TableName: string;
-  readonly Table?: Consumed;
-  readonly LocalSecondaryIndexes?: Readonly<Record<string, Consumed>> | undefined;
-  readonly GlobalSecondaryIndexes?: Readonly<Record<string, Consumed>> | undefined;
+  readonly Table?: CapacityJson;
+  readonly LocalSecondaryIndexes?: Readonly<Record<string, CapacityJson>> | undefined;
+  readonly GlobalSecondaryIndexes?: Readonly<Record<string, CapacityJson>> | undefined;
   readonly VectorIndexes?: Readonly<Record<string, { readonly VectorWriteRequestBytes: number }>>;
 }
 
@@ -161,13 +161,13 @@ export function consumedCapacity(
 ): ConsumedCapacity | undefined {
   if (asked === undefined || asked === 'NONE') return undefined;
   const { table, local, global, vector } = costBreakdown(cost);
-  const total = { TableName: tableName, ...shown(totalUnits(cost), use) };
+  const total = { TableName: tableName, ...capacityJson(totalUnits(cost), use) };
   if (asked !== 'INDEXES') return total;
   return {
     ...total,
-    Table: shown(table, use),
-    ...(local.size > 0 && { LocalSecondaryIndexes: consumed(local, use) }),
-    ...(global.size > 0 && { GlobalSecondaryIndexes: consumed(global, use) }),
+    Table: capacityJson(table, use),
+    ...(local.size > 0 && { LocalSecondaryIndexes: capacityByName(local, use) }),
+    ...(global.size > 0 && { GlobalSecondaryIndexes: capacityByName(global, use) }),
     ...(vector.size > 0 && {
       VectorIndexes: Object.fromEntries(
         Array.from(vector, ([name, bytes]) => [name, { VectorWriteRequestBytes: bytes }] as const),
@@ -176,12 +176,15 @@ export function consumedCapacity(
   };
 }
 
-function shown(units: number, use: CapacityUse | undefined): Consumed {
+function capacityJson(units: number, use: CapacityUse | undefined): CapacityJson {
   return use ? { CapacityUnits: units, [use]: units } : { CapacityUnits: units };
 }
 
-function consumed(units: Units, use: CapacityUse | undefined): Readonly<Record<string, Consumed>> {
+function capacityByName(
+  units: Units,
+  use: CapacityUse | undefined,
+): Readonly<Record<string, CapacityJson>> {
   return Object.fromEntries(
-    Array.from(units, ([name, count]) => [name, shown(count, use)] as const),
+    Array.from(units, ([name, count]) => [name, capacityJson(count, use)] as const),
   );
 }

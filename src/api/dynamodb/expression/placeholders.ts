@@ -35,7 +35,7 @@ export class Placeholders {
   readonly #unusedValues: Set<string>;
   /** The first value that is too deep for the expression that uses it. */
   #tooDeep: Parsed<AttributeValue> | undefined;
-  readonly wording: MessageStyle;
+  readonly messageStyle: MessageStyle;
   #writesTooDeep = false;
   /** How often each placeholder was used after its first time. */
   #repeats: Map<string, number> | undefined;
@@ -44,11 +44,11 @@ export class Placeholders {
   constructor(
     names: Names | undefined,
     values: Values | undefined,
-    wording: MessageStyle = 'newer',
+    messageStyle: MessageStyle = 'newer',
   ) {
-    if (names) checkNames(names, wording);
-    if (values) checkValues(values, wording);
-    this.wording = wording;
+    if (names) checkNames(names, messageStyle);
+    if (values) checkValues(values, messageStyle);
+    this.messageStyle = messageStyle;
     this.#names = names ?? NONE;
     this.#values = values ?? NONE;
     this.#unusedNames = new Set(this.#names.keys());
@@ -71,7 +71,7 @@ export class Placeholders {
     if (parsed === undefined || parsed.ok) return parsed?.value;
     const { isBarelyTooDeep } = parsed.problem;
     if (isBarelyTooDeep && isCompared) return parsed.comparable;
-    if (isBarelyTooDeep && this.wording === 'transaction') this.#writesTooDeep = true;
+    if (isBarelyTooDeep && this.messageStyle === 'transaction') this.#writesTooDeep = true;
     else this.#tooDeep ??= parsed;
     return parsed.comparable ?? { type: 'NULL' };
   }
@@ -121,7 +121,7 @@ function refuseUnused(parameter: string, unused: ReadonlySet<string>): void {
   throw validationError(`Value provided in ${parameter} unused in expressions: keys: {${keys}}`);
 }
 
-function checkNames(names: Names, wording: MessageStyle): void {
+function checkNames(names: Names, messageStyle: MessageStyle): void {
   if (names.size === 0) throw validationError('ExpressionAttributeNames must not be empty');
   let longNames = 0;
   for (const [key, name] of names) {
@@ -133,7 +133,8 @@ function checkNames(names: Names, wording: MessageStyle): void {
       );
     }
     if (byteLengthUtf8(name) > NAME_BYTES_MAX) {
-      const prefix = wording === 'newer' ? '' : 'ExpressionAttributeNames contains invalid value: ';
+      const prefix =
+        messageStyle === 'newer' ? '' : 'ExpressionAttributeNames contains invalid value: ';
       throw validationError(`${prefix}${NAME_TOO_LARGE} for key ${key}`);
     }
   }
@@ -147,13 +148,13 @@ const NAMES_KEY: Readonly<Record<MessageStyle, (problem: ValueProblem) => boolea
     kind === 'depth' ? !isBarelyTooDeep : message === NAME_TOO_LARGE,
 };
 
-function checkValues(values: Values, wording: MessageStyle): void {
+function checkValues(values: Values, messageStyle: MessageStyle): void {
   if (values.size === 0) throw validationError('ExpressionAttributeValues must not be empty');
   for (const key of values.keys()) checkKey('ExpressionAttributeValues', key, ':');
   for (const [key, parsed] of values) {
     if (parsed.ok) continue;
     const { message } = parsed.problem;
-    if (!NAMES_KEY[wording](parsed.problem)) {
+    if (!NAMES_KEY[messageStyle](parsed.problem)) {
       refuseFaulty(parsed);
     } else {
       throw validationError(

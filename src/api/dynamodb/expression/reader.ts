@@ -113,7 +113,7 @@ export class ExpressionReader {
     if (source === '') throw this.#error('The expression can not be empty;');
     const size = byteLengthUtf8(source);
     if (size > EXPRESSION_BYTES_MAX) {
-      const isShown = kind === 'ConditionExpression' && placeholders.wording === 'transaction';
+      const isShown = kind === 'ConditionExpression' && placeholders.messageStyle === 'transaction';
       const shown = isShown ? ` expression size: ${size}` : '';
       throw this.#error(`Expression size has exceeded the maximum allowed size;${shown}`);
     }

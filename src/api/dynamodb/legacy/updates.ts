@@ -24,7 +24,7 @@ function actionOf(path: Path, { Action: action = 'PUT', Value }: AttributeUpdate
     case 'PUT':
       return { kind: 'set', path, value: { kind: 'value', value } };
     case 'ADD':
-      return added(path, value);
+      return addAction(path, value);
     case 'DELETE':
       if (isSet(value)) return { kind: 'delete', path, value };
       throw invalidValue(`DELETE action with value is not supported for the type ${value.type}`);
@@ -32,7 +32,7 @@ function actionOf(path: Path, { Action: action = 'PUT', Value }: AttributeUpdate
 }
 
 /** In addition to numbers and sets, the older ADD takes lists and appends them. */
-function added(path: Path, value: AttributeValue): UpdateAction {
+function addAction(path: Path, value: AttributeValue): UpdateAction {
   if (value.type === 'N' || isSet(value)) return { kind: 'add', path, value };
   if (value.type !== 'L') {
     throw invalidValue(`ADD action is not supported for the type ${value.type}`);

@@ -13,7 +13,7 @@ import { type Operation, operation } from '../request/operation.ts';
 const anything: Shape<unknown> = { decode: (json) => json, check() {}, print: printText };
 
 /** Filter parameters that are ignored, since the result is always empty. */
-function ignored(names: string) {
+function ignoredFilters(names: string) {
   const fields = names.split(' ').map((name) => [name, optional(anything, 'ignored')] as const);
   return Object.fromEntries(fields.filter(([name]) => name !== ''));
 }
@@ -21,7 +21,9 @@ function ignored(names: string) {
 /** A list operation whose result is always empty. */
 function emptyList(name: string, member: string, parameters: string): Operation {
   const answer = { [member]: [] };
-  return operation(name, structure('Input', ignored(parameters)), async () => jsonBytes(answer));
+  return operation(name, structure('Input', ignoredFilters(parameters)), async () =>
+    jsonBytes(answer),
+  );
 }
 
 const ofTable = structure('Input', { TableName: required(managedTableName()) });

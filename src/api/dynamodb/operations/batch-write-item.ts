@@ -75,7 +75,7 @@ const input: typeof whole = {
 };
 
 /** A write before its table is known. The item, or the key, is also used for UnprocessedItems. */
-interface Planned {
+interface PlannedWrite {
   readonly item: Item;
   readonly operation: WriteOperation;
 }
@@ -83,10 +83,10 @@ interface Planned {
 interface Write extends BatchWrite {
   /** The table as the request names it. */
   readonly tableName: string;
-  readonly planned: Planned;
+  readonly planned: PlannedWrite;
 }
 
-interface Ended {
+interface FinishedWrite {
   readonly write: Write;
   readonly outcome: WriteOutcome | Failure;
 }
@@ -94,7 +94,7 @@ interface Ended {
 export const batchWriteItem = operation('BatchWriteItem', input, async (parameters, call) => {
   const retry = attemptOf(call);
   const turns = new BatchTurns(call);
-  const plans = new Map<string, readonly Planned[]>();
+  const plans = new Map<string, readonly PlannedWrite[]>();
   let count = 0;
   for (const [tableName, requests] of parameters.RequestItems) {
     plans.set(traceTable(call, tableName), await turns.each(requests, plan));
@@ -106,14 +106,17 @@ export const batchWriteItem = operation('BatchWriteItem', input, async (paramete
 
   // A table may be deleted or get an index after the members were checked. Once one is written, the batch is no longer refused: the others
   // are returned as unprocessed, and get their error when they are sent again.
-  let partial: readonly Ended[] | undefined;
+  let partial: readonly FinishedWrite[] | undefined;
   const ended = await withTables(call, [...plans.keys()], async (tables) => {
     const writes = checkedWrites(call, plans, tables);
     call.route?.usesAll(writes, 'write');
     const outcomes = await turns.together(writes, (some) =>
       call.database.writeBatch(some, retry, call),
     );
-    const all = writes.map((write, i) => ({ write, outcome: outcomes[i] as Ended['outcome'] }));
+    const all = writes.map((write, i) => ({
+      write,
+      outcome: outcomes[i] as FinishedWrite['outcome'],
+    }));
     if (outcomes.some(({ kind }) => kind === 'written')) partial = all;
     throwRefusal(outcomes);
     return all;
@@ -128,7 +131,7 @@ export const batchWriteItem = operation('BatchWriteItem', input, async (paramete
 /** One invalid member refuses the whole batch, so all are checked before anything is written. */
 function checkedWrites(
   call: Call,
-  plans: ReadonlyMap<string, readonly Planned[]>,
+  plans: ReadonlyMap<string, readonly PlannedWrite[]>,
   tables: Tables,
 ): Write[] {
   const writes: Write[] = [];
@@ -156,7 +159,7 @@ function checkedWrites(
   return writes;
 }
 
-function plan({ PutRequest: put, DeleteRequest: remove }: WriteRequest): Planned {
+function plan({ PutRequest: put, DeleteRequest: remove }: WriteRequest): PlannedWrite {
   if ((put === undefined) === (remove === undefined)) {
     throw validationError(
       'Supplied WriteRequest must contain exactly one of PutRequest and DeleteRequest',
@@ -175,7 +178,7 @@ const UNCONDITIONAL = {
   returnValues: 'NONE',
 } as const;
 
-function keyOf(table: Table, { item, operation: { kind } }: Planned) {
+function keyOf(table: Table, { item, operation: { kind } }: PlannedWrite) {
   if (kind === 'delete') return keyOfKey(table, item);
   const key = keyOfBatchItem(table, item);
   refuseIndexKeys(table, item);
@@ -183,7 +186,7 @@ function keyOf(table: Table, { item, operation: { kind } }: Planned) {
 }
 
 /** Throws an ApiError if a member is invalid, a table is gone, or all members have failed. */
-function throwRefusal(outcomes: readonly Ended['outcome'][]): void {
+function throwRefusal(outcomes: readonly FinishedWrite['outcome'][]): void {
   const failures: Failure[] = [];
   let invalid: string | undefined;
   for (const outcome of outcomes) {
@@ -202,7 +205,7 @@ function throwRefusal(outcomes: readonly Ended['outcome'][]): void {
 async function responseOf(
   call: Call,
   parameters: Decoded<typeof input>,
-  ended: readonly Ended[],
+  ended: readonly FinishedWrite[],
 ): Promise<Uint8Array> {
   const { ReturnItemCollectionMetrics: asked } = parameters;
   const done: Write[] = [];
@@ -231,7 +234,7 @@ async function responseOf(
 }
 
 /** The write in the form of RequestItems, so that the client can send it as it is. */
-function requestOf({ item, operation: { kind } }: Planned): unknown {
+function requestOf({ item, operation: { kind } }: PlannedWrite): unknown {
   const attributes = JSON.parse(attributeMapText(item)) as unknown;
   return kind === 'put'
     ? { PutRequest: { Item: attributes } }

@@ -42,7 +42,7 @@ const input: typeof whole = {
   members: { path: ['TransactStatements', '*'], shape: member },
 };
 
-interface Parsed {
+interface ParsedMember {
   readonly request: StatementRequest;
   readonly returnsOld: boolean;
 }
@@ -54,7 +54,7 @@ export const executeTransaction = operation(
     const { TransactStatements: statements, ReturnConsumedCapacity: detail } = parameters;
     const attempt = attemptOf(call);
     const turns = new BatchTurns(call);
-    const parsed = await turns.each(statements, (one, i): Parsed => {
+    const parsed = await turns.each(statements, (one, i): ParsedMember => {
       // The error of a parameter does not name its statement.
       for (const value of one.Parameters ?? []) accept(value);
       return {
@@ -83,7 +83,7 @@ export const executeTransaction = operation(
 );
 
 /** Rejects with the ApiError of an invalid statement. The error for a missing table has a lower priority, and is returned as a member. */
-async function plan(parsed: readonly Parsed[], tables: Tables, turns: BatchTurns) {
+async function plan(parsed: readonly ParsedMember[], tables: Tables, turns: BatchTurns) {
   const members = await turns.each(parsed, ({ request, returnsOld }, i) => {
     const table = tables.get(request.target.table);
     return table ? atPosition(i, () => planStatement(request, table, returnsOld)) : tableNotFound();

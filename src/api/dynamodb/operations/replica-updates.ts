@@ -111,7 +111,7 @@ export async function replicaChange(
     throw invalidValue(
       'DisassociationProtectionEnabled can only be set for a table that has replicas',
     );
-  return changed(
+  return tableOrThrow(
     await globalTables.change(table, own, { isProtected: protection }, call),
     table,
     own.region,
@@ -142,7 +142,7 @@ async function updateReplicas(
       throw validationError(
         'The replica is protected against disassociation. Set DisassociationProtectionEnabled to false first.',
       );
-    return changed(
+    return tableOrThrow(
       await globalTables.change(table, { ...member, state: 'leaving' }, undefined, call),
       table,
       member.region,
@@ -156,7 +156,11 @@ async function updateReplicas(
   let altered = table;
   for (const [i, { member, set }] of planned.entries()) {
     const origin = i < planned.length - 1 ? asStep(call) : call;
-    altered = changed(await globalTables.change(table, member, set, origin), table, member.region);
+    altered = tableOrThrow(
+      await globalTables.change(table, member, set, origin),
+      table,
+      member.region,
+    );
   }
   return altered;
 }
@@ -184,7 +188,7 @@ async function create(
   if (liveMembers(table).some((member) => member.region === name)) throw alreadyExists(table, name);
   requireRest(table);
   await refuseIfLate(call);
-  return changed(await globalTables.add(table, name, override), table, name);
+  return tableOrThrow(await globalTables.add(table, name, override), table, name);
 }
 
 /** A replica can be deleted at any time, since its region may be lost while another change waits for it. */
@@ -197,9 +201,9 @@ async function remove(
   authorize(call, 'DeleteTableReplica', table.spec);
   requireOther(globalTables, name);
   if (table.replication?.lost?.some(({ region }) => region === name))
-    return changed(await globalTables.dismiss(table, name, call), table, name);
+    return tableOrThrow(await globalTables.dismiss(table, name, call), table, name);
   await refuseIfLate(call);
-  return changed(await globalTables.remove(table, memberIn(table, name)), table, name);
+  return tableOrThrow(await globalTables.remove(table, memberIn(table, name)), table, name);
 }
 
 function requireOther({ region: own }: GlobalTables, name: string): void {
@@ -288,7 +292,7 @@ function alreadyExists({ spec }: Table, name: string): ApiError {
 }
 
 /** Throws an ApiError if the change was not made. */
-function changed(outcome: ReplicaOutcome, table: Table, name: string): Table {
+function tableOrThrow(outcome: ReplicaOutcome, table: Table, name: string): Table {
   switch (outcome.kind) {
     case 'done':
       return outcome.table;

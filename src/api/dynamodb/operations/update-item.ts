@@ -57,7 +57,7 @@ export const updateItem = operation('UpdateItem', input, (parameters, call) => {
     refuseNestedKeys(table, update.nestedHeads);
     refuseNestedKeys(table, nestedHeads);
     return write(call, parameters, table, itemKey, change, retry, (message) =>
-      worded(message, parameters, update.actions),
+      adaptMessage(message, parameters, update.actions),
     );
   });
 });
@@ -78,7 +78,7 @@ function plan(parameters: Parameters) {
 }
 
 /** Some messages depend on how the update was written. */
-function worded(
+function adaptMessage(
   message: string,
   { AttributeUpdates: updates }: Parameters,
   actions: Update,

@@ -138,13 +138,15 @@ async function change(
   if (names.length > 0 || Object.keys(throughput).length > 0) {
     const clear = names.filter((setting) => changes[setting] === undefined);
     const step = create || removes ? asStep(origin) : origin;
-    altered = changed(await database.catalogue.alterTable(table, changes, clear, throughput, step));
+    altered = tableOrThrow(
+      await database.catalogue.alterTable(table, changes, clear, throughput, step),
+    );
   }
   if (create)
-    altered = changed(
+    altered = tableOrThrow(
       await database.catalogue.createIndex(table, create, removes ? asStep(origin) : origin),
     );
-  if (removes) altered = changed(await database.catalogue.deleteIndex(table, remove, origin));
+  if (removes) altered = tableOrThrow(await database.catalogue.deleteIndex(table, remove, origin));
   return altered;
 }
 
@@ -163,7 +165,7 @@ function asBegun(before: Table, altered: Table, { create, remove }: IndexChanges
 }
 
 /** Throws an ApiError if the change was not made. */
-function changed(outcome: AlterTableOutcome): Table {
+function tableOrThrow(outcome: AlterTableOutcome): Table {
   switch (outcome.kind) {
     case 'altered':
       return outcome.table;

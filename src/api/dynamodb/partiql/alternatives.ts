@@ -56,23 +56,23 @@ function filterBy(condition: Condition): Split {
   return { alternatives: [{ filter: [condition] }], isKeyed: false };
 }
 
-function keyed(alternatives: readonly Alternative[]): Split {
+function keyedSplit(alternatives: readonly Alternative[]): Split {
   return { alternatives, isKeyed: true };
 }
 
 function simple(condition: Condition, key: SourceKey): Split {
   const { partitionKey, sortKey } = key;
   const partitions = valuesFor(partitionKey.name, condition);
-  if (partitions) return keyed(partitions.map((partition) => ({ partition, filter: [] })));
+  if (partitions) return keyedSplit(partitions.map((partition) => ({ partition, filter: [] })));
   if (sortKey) {
     const values = valuesFor(sortKey.name, condition);
     if (values) {
-      return keyed(
+      return keyedSplit(
         values.map((value) => ({ sort: { operator: '=', values: [value] }, filter: [] })),
       );
     }
     const sort = sortConditionOf(sortKey.name, condition);
-    if (sort) return keyed([{ sort, filter: [] }]);
+    if (sort) return keyedSplit([{ sort, filter: [] }]);
   }
   const isOnKey = pathsOf(condition).some(
     (path) => path.length === 1 && (path[0] === partitionKey.name || path[0] === sortKey?.name),
@@ -117,7 +117,7 @@ function union(parts: readonly Split[]): Split {
     if (part.alternatives === undefined) return { alternatives: undefined, isKeyed: true };
     alternatives.push(...part.alternatives.slice(0, ALTERNATIVES_MAX + 1));
   }
-  return keyed(alternatives.slice(0, ALTERNATIVES_MAX + 1));
+  return keyedSplit(alternatives.slice(0, ALTERNATIVES_MAX + 1));
 }
 
 /** Every alternative of one part with every one of the others. */

@@ -165,7 +165,7 @@ class Translator {
   #function({ name, operands, at }: Extract<Expression, { kind: 'call' }>): Condition {
     const wanted = CONDITION_FUNCTIONS.get(name);
     if (wanted === undefined) {
-      if (name === 'size') throw misused(name);
+      if (name === 'size') throw misusedFunctionError(name);
       throw unrecognizedFunction(name, this.#constants.location(at));
     }
     if (operands.length !== wanted) throw wrongOperandCount(name, operands.length);
@@ -199,7 +199,7 @@ class Translator {
         throw validationError('MISSING can only be compared by IS');
       case 'call': {
         const { name, operands, at } = expression;
-        if (CONDITION_FUNCTIONS.has(name)) throw misused(name);
+        if (CONDITION_FUNCTIONS.has(name)) throw misusedFunctionError(name);
         if (name !== 'size') throw unrecognizedFunction(name, this.#constants.location(at));
         const [operand] = operands;
         if (operand === undefined || operands.length !== 1) {
@@ -236,7 +236,7 @@ function isCondition(expression: Expression): boolean {
   }
 }
 
-function misused(name: string): Error {
+function misusedFunctionError(name: string): Error {
   return validationError(
     `The function is not allowed to be used this way in an expression; function: ${name}`,
   );

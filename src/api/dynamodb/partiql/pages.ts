@@ -123,7 +123,7 @@ export async function queryPage(
     if (next.after) ahead = [];
     else if (ahead.length === 0 && pages.length > 0) {
       const left = Math.min(reads.length - next.read, READS_OF_PAGE - pages.length);
-      const count = Math.min(left, fitting(pages.length, used, most));
+      const count = Math.min(left, countFittingRanges(pages.length, used, most));
       if (count > 1) ahead = await readAhead(next.read, count, used);
     }
     const early = usable(ahead.shift(), used, most);
@@ -132,7 +132,7 @@ export async function queryPage(
     // DynamoDB knows that a range has ended with the last page, and goes on with the next one.
     if (!next.after || page.scannedCount > 0 || next.read === reads.length - 1)
       costs.push(page.cost);
-    used = sumOf(used, page);
+    used = addPage(used, page);
     // A page may end with the last key that its range can have.
     const within = { read: next.read, after: page.lastKey };
     const hasMore = page.lastKey !== undefined && !isEmpty(rangeAt(within));
@@ -145,7 +145,7 @@ export async function queryPage(
   };
 }
 
-function sumOf({ scanned, bytes, steps }: Amounts, page: FetchedPage): Amounts {
+function addPage({ scanned, bytes, steps }: Amounts, page: FetchedPage): Amounts {
   return {
     scanned: scanned + page.scannedCount,
     bytes: bytes + page.bytesRead,
@@ -158,7 +158,7 @@ function isBelow(used: Amounts, most: Amounts): boolean {
 }
 
 /** The number of further ranges that fit into a page, if they are like those that it has passed. */
-function fitting(passed: number, used: Amounts, most: Amounts): number {
+function countFittingRanges(passed: number, used: Amounts, most: Amounts): number {
   const counts = AMOUNTS.map((name) => (passed * (most[name] - used[name])) / used[name]);
   return Math.floor(Math.min(...counts));
 }
@@ -175,7 +175,7 @@ function usable(
     throw early.reason;
   }
   const page = early?.value;
-  return page && !page.lastKey && isBelow(sumOf(used, page), most) ? page : undefined;
+  return page && !page.lastKey && isBelow(addPage(used, page), most) ? page : undefined;
 }
 
 function isEmpty({ from, to }: KeyRange): boolean {

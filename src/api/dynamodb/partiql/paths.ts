@@ -26,12 +26,12 @@ export function readPathTail(
   }
   if (steps.length === 0) return begun;
   if (begun.kind !== 'path') {
-    reader.complain('Unexpected path component', begun.at);
+    reader.noteProblem('Unexpected path component', begun.at);
     return begun;
   }
   const path: Path = [...begun.path, ...steps];
   if (path.length > PATH_MAX) {
-    reader.complain(
+    reader.noteProblem(
       `The document path has too many nesting elements; nesting levels: ${path.length}`,
     );
   }
@@ -46,6 +46,6 @@ function stepOf(reader: TokenReader, step: Expression): string | number {
   const problem = isInteger
     ? `List index is not within the allowable range; index: [${step.text}]`
     : 'Unexpected path component';
-  reader.complain(problem, step.at);
+  reader.noteProblem(problem, step.at);
   return 0;
 }

@@ -19,7 +19,7 @@ export class TokenReader {
   #at = 0;
   #nesting = 0;
   #operators = 0;
-  #complaint: { readonly problem: string; readonly at: SourceLocation | undefined } | undefined;
+  #firstProblem: { readonly problem: string; readonly at: SourceLocation | undefined } | undefined;
 
   /** Throws ValidationException if a character cannot be read. */
   constructor(source: string) {
@@ -96,7 +96,7 @@ export class TokenReader {
     const result = inner();
     if (this.#operators > OPERATORS_MAX) {
       const count = OPERATORS_MAX + 1;
-      this.complain(`The expression contains too many operators; operator count: ${count}`);
+      this.noteProblem(`The expression contains too many operators; operator count: ${count}`);
     }
     return result;
   }
@@ -106,8 +106,8 @@ export class TokenReader {
    * wherever it occurs. The message ends with the place, which is looked up only for the one that is reported, as that takes time by
    * the length of the statement.
    */
-  complain(problem: string, at?: SourceLocation): void {
-    this.#complaint ??= { problem, at };
+  noteProblem(problem: string, at?: SourceLocation): void {
+    this.#firstProblem ??= { problem, at };
   }
 
   location(at: SourceLocation): string {
@@ -120,8 +120,8 @@ export class TokenReader {
       throw malformed('Unexpected token after semicolon. (Only one query is allowed.)');
     }
     if (this.peek().kind !== 'end') throw malformed('Unexpected token after expression');
-    if (!this.#complaint) return;
-    const { problem, at } = this.#complaint;
+    if (!this.#firstProblem) return;
+    const { problem, at } = this.#firstProblem;
     throw validationError(at ? `${problem} at ${formatLocation(this.#source, at)}` : problem);
   }
 }

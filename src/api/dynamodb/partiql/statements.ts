@@ -67,7 +67,7 @@ class StatementParser {
       if (!reader.acceptWord(clause)) continue;
       const { start } = reader.peek();
       this.#expressions.expression();
-      reader.complain(`Unsupported clause: ${clause}`, { start, end: start + 1 });
+      reader.noteProblem(`Unsupported clause: ${clause}`, { start, end: start + 1 });
     }
     return { kind: 'select', target, columns, where, order, isCondition };
   }
@@ -102,7 +102,7 @@ class StatementParser {
       const call = this.#reader.location(expression.at);
       return { path: [call], name: call, call };
     }
-    this.#reader.complain('Unexpected path component', expression.at);
+    this.#reader.noteProblem('Unexpected path component', expression.at);
     return { path: [''], name: '' };
   }
 
@@ -121,9 +121,9 @@ class StatementParser {
       names.push(reader.expectName('Invalid path dot component').text);
     }
     if (mayHaveAlias) this.#refuseAlias();
-    if (names.includes('')) reader.complain('Path component cannot be an empty string');
+    if (names.includes('')) reader.noteProblem('Path component cannot be an empty string');
     if (names.length > 2) {
-      reader.complain('A path may contain at most 2 components in the FROM clause');
+      reader.noteProblem('A path may contain at most 2 components in the FROM clause');
     }
     return { table: names[0] ?? '', index: names[1] };
   }
@@ -143,7 +143,7 @@ class StatementParser {
       reader.expectName(`Expected identifier for ${word}-alias`);
       isAliased = true;
     }
-    if (isAliased) reader.complain('Aliasing is not supported');
+    if (isAliased) reader.noteProblem('Aliasing is not supported');
   }
 
   #where(): Expression | undefined {
@@ -173,13 +173,13 @@ class StatementParser {
     if (!reader.acceptWord('INTO')) throw malformed('Expected INTO after INSERT');
     const target = this.#target(false);
     if (target.index !== undefined) {
-      reader.complain('FROM clause may only contain a single table name');
+      reader.noteProblem('FROM clause may only contain a single table name');
     }
     if (reader.isWord('VALUES')) {
       throw malformed('Expected LEFT_PAREN for row value constructor');
     }
     if (!reader.acceptWord('VALUE')) {
-      reader.complain(
+      reader.noteProblem(
         'Unsupported operation: Inserting multiple items in a single statement is not supported, ' +
           'use "INSERT INTO tableName VALUE item" instead',
       );
@@ -212,7 +212,7 @@ class StatementParser {
   #writeTarget(): Target {
     const target = this.#target();
     if (target.index !== undefined) {
-      this.#reader.complain('This operation is not supported on an index');
+      this.#reader.noteProblem('This operation is not supported on an index');
     }
     return target;
   }

@@ -59,10 +59,10 @@ VARCHAR VARYING VIEW WHEN WHENEVER WHERE WITH WORK WRITE ZONE
 `;
 
 const CLASSES: ReadonlyMap<string, WordClass> = new Map([
-  ...classed('keyword', KEYWORDS),
-  ...classed('operator', 'AND OR NOT IS IN LIKE BETWEEN UNION EXCEPT INTERSECT'),
-  ...classed('clause', 'AS AT BY ASC DESC FOR NULLS FIRST LAST'),
-  ...classed('literal', 'TRUE FALSE NULL MISSING'),
+  ...wordsOfClass('keyword', KEYWORDS),
+  ...wordsOfClass('operator', 'AND OR NOT IS IN LIKE BETWEEN UNION EXCEPT INTERSECT'),
+  ...wordsOfClass('clause', 'AS AT BY ASC DESC FOR NULLS FIRST LAST'),
+  ...wordsOfClass('literal', 'TRUE FALSE NULL MISSING'),
 ]);
 
 const CALLABLE: ReadonlySet<string> = new Set(
@@ -73,7 +73,7 @@ const CALLABLE: ReadonlySet<string> = new Set(
   ),
 );
 
-function classed(wordClass: WordClass, text: string): [string, WordClass][] {
+function wordsOfClass(wordClass: WordClass, text: string): [string, WordClass][] {
   return words(text).map((word) => [word, wordClass]);
 }
 

@@ -23,7 +23,7 @@ export function checkParameters(
   const given = expressions.filter((name) => input[name] !== undefined);
   if (given.length > 0) {
     const older = legacy.filter((name) => input[name] !== undefined);
-    if (older.length > 0) throw mixed(older, given);
+    if (older.length > 0) throw mixedParametersError(older, given);
   } else if (names !== undefined) {
     throw validationError('ExpressionAttributeNames can only be specified when using expressions');
   }
@@ -32,7 +32,7 @@ export function checkParameters(
   }
 }
 
-function mixed(older: readonly string[], given: readonly string[]): Error {
+function mixedParametersError(older: readonly string[], given: readonly string[]): Error {
   return validationError(
     'Can not use both expression and non-expression parameters in the same request: ' +
       `Non-expression parameters: {${older.join(', ')}} Expression parameters: {${given.join(', ')}}`,
@@ -42,7 +42,12 @@ function mixed(older: readonly string[], given: readonly string[]): Error {
 const NO_PLACEHOLDERS = new Placeholders(undefined, undefined);
 
 /** The placeholders of a request. Throws ValidationException. */
-export function placeholdersOf(input: PlaceholderParameters, wording?: MessageStyle): Placeholders {
+export function placeholdersOf(
+  input: PlaceholderParameters,
+  messageStyle?: MessageStyle,
+): Placeholders {
   const { ExpressionAttributeNames: names, ExpressionAttributeValues: values } = input;
-  return names || values || wording ? new Placeholders(names, values, wording) : NO_PLACEHOLDERS;
+  return names || values || messageStyle
+    ? new Placeholders(names, values, messageStyle)
+    : NO_PLACEHOLDERS;
 }

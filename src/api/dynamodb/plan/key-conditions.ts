@@ -134,7 +134,7 @@ export function queryRange(source: Source, conditions: KeyConditions): QueryRang
     source,
     source.partition.map((key) => {
       const condition = conditions.get(key.name);
-      if (condition === undefined) throw missed(key.name);
+      if (condition === undefined) throw missingKeyError(key.name);
       requireType(key.type, condition);
       if (condition.operator !== '=') throw validationError('Query key condition not supported');
       return encodePartition(key, condition.values[0]);
@@ -161,7 +161,7 @@ function sortConditions(source: Source, conditions: KeyConditions): SortConditio
   const { partition, sort } = source;
   const named = sort.filter(({ name }) => conditions.has(name));
   if (partition.length + named.length < conditions.size) {
-    throw missed(sort.find((key) => !named.includes(key))?.name ?? '');
+    throw missingKeyError(sort.find((key) => !named.includes(key))?.name ?? '');
   }
   const last = named.at(-1);
   const before = last ? sort.slice(0, sort.indexOf(last)) : [];
@@ -216,6 +216,6 @@ function requireType(type: string, { values }: KeyCondition): void {
   throw invalidValue('Condition parameter type does not match schema type');
 }
 
-function missed(name: string): Error {
+function missingKeyError(name: string): Error {
   return validationError(`Query condition missed key schema element: ${name}`);
 }

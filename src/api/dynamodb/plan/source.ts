@@ -183,7 +183,7 @@ function keyOfStorageKey(table: Table, key: Uint8Array): Item {
   return attributes;
 }
 
-interface Wanted {
+interface Selection {
   readonly select: string | undefined;
   readonly projection: Projection | undefined;
 }
@@ -195,7 +195,7 @@ interface Wanted {
  */
 export function planRead(
   source: Source,
-  { select, projection }: Wanted,
+  { select, projection }: Selection,
 ): Pick<PageOperation, 'projection' | 'index' | 'lastKey'> {
   const { table, index } = source;
   if (!index) return { projection };

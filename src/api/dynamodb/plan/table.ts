@@ -31,7 +31,7 @@ export function withTable<T>(
   const found = findTable(call, name);
   if (found instanceof Promise)
     return found.then((table) => use(readable(call, table, name, index)));
-  return use(noted(call, found)).catch(async (error: unknown) => {
+  return use(noteTable(call, found)).catch(async (error: unknown) => {
     if (!(error instanceof TableGoneError)) throw error;
     return use(readable(call, await call.database.findTable(name, found.id), name, index));
   });
@@ -86,7 +86,7 @@ export async function withTables<T>(
   call: Call,
   names: readonly string[],
   use: (tables: Tables) => Promise<T>,
-  need: Need = 'all',
+  need: Presence = 'all',
 ): Promise<T> {
   const distinct = [...new Set(names)];
   if (distinct.some(isArn)) refuseOtherAccounts(distinct, call.arnScope);
@@ -100,14 +100,14 @@ export async function withTables<T>(
   }
 }
 
-type Need = 'all' | 'may be missing';
+type Presence = 'all' | 'may be missing';
 
 export type Tables = Pick<ReadonlyMap<string, Table>, 'get'>;
 
 async function findTables(
   call: Call,
   names: readonly string[],
-  need: Need,
+  need: Presence,
   gone?: Tables,
 ): Promise<Tables> {
   const tables = new Map<string, Table>();
@@ -143,7 +143,7 @@ function findTable(
 }
 
 function readable(call: Call, found: Table | Failure, name: string, index?: string): Table {
-  if ('spec' in found) return noted(call, found);
+  if ('spec' in found) return noteTable(call, found);
   if (found.kind !== 'no-table') throw failureError(found);
   authorizeMissing(call, name, index);
   if (call.trace) call.trace.missingTable = name;
@@ -163,12 +163,12 @@ export async function describedTable(
   const found = await (call.trace?.during('controller', asked) ?? asked);
   if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
   authorizeTable(call, 'spec' in found ? found.spec : { name, tags: [] }, facts);
-  if ('spec' in found) return noted(call, found);
+  if ('spec' in found) return noteTable(call, found);
   if (call.trace) call.trace.missingTable = name;
   throw tableNotFound(name);
 }
 
-function noted(call: Call, table: Table): Table {
+function noteTable(call: Call, table: Table): Table {
   call.table ??= table.spec.name;
   return table;
 }

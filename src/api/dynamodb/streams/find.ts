@@ -16,7 +16,7 @@ export async function newestStreams({ database, trace }: Call): Promise<readonly
 
 /** Finds the stream in the newest map, and authorizes the operation. Throws AccessDeniedException or ResourceNotFoundException. */
 export async function describedStream(call: Call, arn: string): Promise<Stream> {
-  return authorized(call, arn, streamIn(await newestStreams(call), arn));
+  return authorizedStream(call, arn, streamIn(await newestStreams(call), arn));
 }
 
 /**
@@ -31,7 +31,7 @@ export async function findSegment(
   const among = (streams: readonly Stream[]) =>
     streamIn(id === undefined ? streams : [recordWith(streams, id) ?? []].flat(), arn);
   const known = among(call.database.streams.known());
-  const stream = authorized(
+  const stream = authorizedStream(
     call,
     arn,
     known && segmentIn(known) ? known : among(await newestStreams(call)),
@@ -57,7 +57,7 @@ function streamIn(streams: readonly Stream[], arn: string): Stream | undefined {
 }
 
 /** Only a caller who might read a stream of this name learns that it does not exist. */
-function authorized(call: Call, arn: string, stream: Stream | undefined): Stream {
+function authorizedStream(call: Call, arn: string, stream: Stream | undefined): Stream {
   const { tableName: name = '', label = '' } = partsOfArn(arn) ?? {};
   authorizeStream(call, stream ? guardOf(call, stream) : { name, tags: [] }, label, stream?.policy);
   if (stream) return stream;

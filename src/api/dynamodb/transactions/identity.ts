@@ -46,7 +46,7 @@ export async function identityOf(
   const id = tokenOf(state);
   let text = '(';
   await turns.each(meanings, (meaning) => {
-    text = shortened(text + canonicalText(meaning, state), state);
+    text = hashIfLong(text + canonicalText(meaning, state), state);
   });
   mix128(state, utf8(`${text})${reportsOf(call, parameters)}`));
   const whole = tokenOf(state);
@@ -81,18 +81,18 @@ function canonicalText(value: unknown, state: Uint32Array): string {
   let text = '(';
   if (value instanceof Map) {
     for (const key of [...value.keys()].sort())
-      text = shortened(
+      text = hashIfLong(
         text + canonicalText(key, state) + canonicalText(value.get(key), state),
         state,
       );
   } else
     for (const member of Object.values(value))
-      text = shortened(text + canonicalText(member, state), state);
+      text = hashIfLong(text + canonicalText(member, state), state);
   return `${text})`;
 }
 
 /** Mixes a long text into the hash, since a text of millions of pieces takes many times its length in memory. */
-function shortened(text: string, state: Uint32Array): string {
+function hashIfLong(text: string, state: Uint32Array): string {
   if (text.length <= TEXT_LENGTH_MAX) return text;
   mix128(state, utf8(text));
   return '(mixed;';

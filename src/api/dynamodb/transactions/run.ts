@@ -78,12 +78,12 @@ export async function runWrites(
   const outcome = await call.database.transact(actions, identity, call);
   switch (outcome.kind) {
     case 'committed':
-      return charged(call, actions, asked, 'WriteCapacityUnits', ({ table }, i) => {
+      return chargeCapacity(call, actions, asked, 'WriteCapacityUnits', ({ table }, i) => {
         const written = outcome.outcomes[i];
         return written ? transactionWriteCost(table, written) : 0;
       });
     case 'replayed':
-      return charged(call, actions, asked, 'ReadCapacityUnits', (_, i) =>
+      return chargeCapacity(call, actions, asked, 'ReadCapacityUnits', (_, i) =>
         transactionReadUnits(outcome.sizes[i]),
       );
     case 'cancelled': {
@@ -130,14 +130,14 @@ export async function runGets(
     if (turn) await turn;
     responses.push(new JsonBody().raw('Item', item && gets[i]?.shown(item)).finish());
   }
-  return charged(call, gets, asked, 'ReadCapacityUnits', (_, i) =>
+  return chargeCapacity(call, gets, asked, 'ReadCapacityUnits', (_, i) =>
     transactionReadUnits(items[i]?.size),
   )
     .rawList('Responses', responses)
     .finish();
 }
 
-function charged(
+function chargeCapacity(
   call: Call,
   members: readonly ItemAddress[],
   { detail, names }: AskedCapacity,

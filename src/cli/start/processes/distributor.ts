@@ -10,12 +10,12 @@ const CONFIRM_TICKS = 10;
 
 export type ConnectionTarget = Pick<Child, 'rank' | 'send'>;
 
-interface Accepted {
+interface AcceptedSocket {
   readonly socket: Socket;
   readonly acceptedAt: number;
 }
 
-interface Offer extends Accepted {
+interface Offer extends AcceptedSocket {
   readonly id: number;
   ticks: number;
 }
@@ -31,7 +31,7 @@ export class Distributor {
   readonly #port: PortName;
   readonly #takers: () => readonly ConnectionTarget[];
   readonly #server: Server;
-  readonly #waiting: Accepted[] = [];
+  readonly #waiting: AcceptedSocket[] = [];
   readonly #offers = new Map<ConnectionTarget, Offer>();
   /** Processes that are closing their listeners, and whether they have been told that nothing more will come. */
   readonly #leaving = new Map<ConnectionTarget, boolean>();
@@ -151,7 +151,7 @@ export class Distributor {
     for (let asked = 0; asked < best.length && this.#waiting.length > 0; asked++) {
       const taker = best[this.#turn++ % best.length] as ConnectionTarget;
       if (this.#offers.has(taker)) continue;
-      const { socket, acceptedAt } = this.#waiting.shift() as Accepted;
+      const { socket, acceptedAt } = this.#waiting.shift() as AcceptedSocket;
       const id = ++this.#offered;
       this.#offers.set(taker, { id, socket, acceptedAt, ticks: 0 });
       const hasMore = this.#waiting.length >= best.length;

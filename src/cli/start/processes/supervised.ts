@@ -40,14 +40,14 @@ class Port implements SharedPort {
   dropWaiting(): Promise<void> {
     return new Promise((resolve) => {
       this.onDropped.push(resolve);
-      tell({ kind: 'drop-waiting', port: this.#name });
+      sendToSupervisor({ kind: 'drop-waiting', port: this.#name });
     });
   }
 
   withdraw(): Promise<void> {
     return new Promise((resolve) => {
       this.onWithdrawn = resolve;
-      tell({ kind: 'withdraw', port: this.#name });
+      sendToSupervisor({ kind: 'withdraw', port: this.#name });
     });
   }
 }
@@ -55,7 +55,7 @@ class Port implements SharedPort {
 /** One node of a host with several processes, or of `flotilla dev`. Its supervisor gives it its settings, and on a host its connections. */
 export class Supervised {
   readonly #ports = { api: new Port('api'), admin: new Port('admin') };
-  readonly #supervisor = soleEndpoint<SupervisorCalls>(tell, {
+  readonly #supervisor = soleEndpoint<SupervisorCalls>(sendToSupervisor, {
     set: (settings) => {
       this.#tests.settings = settings;
     },
@@ -66,7 +66,7 @@ export class Supervised {
     },
     measure: () => {
       const server = this.#running?.server;
-      if (server) tell({ kind: 'state', state: server.state() });
+      if (server) sendToSupervisor({ kind: 'state', state: server.state() });
       return server?.metrics() ?? [];
     },
   } satisfies ProcessCalls);
@@ -84,7 +84,7 @@ export class Supervised {
         void this.#start(message.settings, message.role);
         break;
       case 'connection':
-        tell({ kind: 'taken', port: message.port, id: message.id });
+        sendToSupervisor({ kind: 'taken', port: message.port, id: message.id });
         if (hostTime() - message.acceptedAt > FENCE_MS) socket?.destroy();
         else if (socket) this.#ports[message.port].accept(socket, message.hasMore);
         break;
@@ -166,7 +166,7 @@ export class Supervised {
   #drained(): Promise<void> {
     return new Promise((resolve) => {
       this.#onReleased = resolve;
-      tell({ kind: 'drained' });
+      sendToSupervisor({ kind: 'drained' });
     });
   }
 
@@ -175,7 +175,7 @@ export class Supervised {
     this.#isStopping = true;
     const { server, log } = this.#running;
     server.stop(isWatched).then(() => process.exit(exitCodeOf(server)), log.fatal);
-    tell({ kind: 'state', state: server.state() });
+    sendToSupervisor({ kind: 'state', state: server.state() });
   }
 }
 
@@ -186,7 +186,8 @@ function reportState(server: Server): void {
   const look = () => {
     const state = server.state();
     const text = JSON.stringify(state);
-    if (looks++ % (HEARTBEAT_MS / POLL_MS) === 0 || text !== told) tell({ kind: 'state', state });
+    if (looks++ % (HEARTBEAT_MS / POLL_MS) === 0 || text !== told)
+      sendToSupervisor({ kind: 'state', state });
     told = text;
   };
   look();
@@ -194,11 +195,11 @@ function reportState(server: Server): void {
 }
 
 /** If the supervisor is gone, the message is lost, and this process is about to end. */
-function tell(message: FromProcess): void {
+function sendToSupervisor(message: FromProcess): void {
   process.send?.(message, undefined, undefined, () => {});
 }
 
 function refuse(reason: string, isRemoved = false): never {
-  tell({ kind: 'refused', refusal: { reason, isRemoved } });
+  sendToSupervisor({ kind: 'refused', refusal: { reason, isRemoved } });
   process.exit(1);
 }

@@ -258,8 +258,8 @@ class Supervisor {
     for (const port of Object.values(this.#ports)) port.onExit(child);
     if (this.#isStopping) {
       // A node that was still starting has ended by the signal, and one that was removed as its operator wanted.
-      const isExcused = child.state === undefined || child.refusal?.isRemoved;
-      this.#hasFailed ||= how !== '0' && !isExcused;
+      const isExpectedExit = child.state === undefined || child.refusal?.isRemoved;
+      this.#hasFailed ||= how !== '0' && !isExpectedExit;
       this.#release();
       this.#exitIfStopped();
     } else if (child.refusal === undefined) {

@@ -98,7 +98,7 @@ export class BackupScrubber extends JobBase {
 
     // The owner of an unreadable manifest can be determined only from its folder.
     const unreadable = [...damaged, ...locked].map(({ file, message }) => ({
-      id: nameOf(file),
+      id: baseName(file),
       problem: message,
     }));
     const ids =
@@ -114,7 +114,7 @@ export class BackupScrubber extends JobBase {
         .manifest(id)
         .then((manifest) => manifest && damage.get(id), damagedOnly);
       if (error) reports.push({ id, problem: error.message });
-      const file = error && nameOf(error.file);
+      const file = error && baseName(error.file);
       if (file === suspect) continue;
       this.#suspects.set(id, file);
       await (file ? folder.putRoot(NOTE, { file }) : folder.delete(NOTE)).catch(
@@ -157,6 +157,6 @@ function damagedOnly(error: unknown): DamagedError {
   throw error;
 }
 
-function nameOf(path: string): string {
+function baseName(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }

@@ -1,6 +1,6 @@
 import { StoreError, wait } from '../../../base/ports/index.ts';
 import type { ClusterMap, Command, StoreClaim } from '../../../state/controller/index.ts';
-import { claimOf, isSamePlace } from '../../../state/controller/index.ts';
+import { claimOf, isSameDirectory } from '../../../state/controller/index.ts';
 import {
   Catalogue,
   claimFolder,
@@ -29,7 +29,7 @@ const OTHER_WRITER =
   'the backup store has later files of this cluster than its nodes know: their data directories are older copies or clones';
 const ALL_COPIED = 'the data directories of all running nodes are copies';
 
-type Anew = NonNullable<Command<'claim-store'>['anew']>;
+type ClaimReset = NonNullable<Command<'claim-store'>['anew']>;
 
 /**
  * Keeps the cluster's claim in the backup store (P19). On the controller's leader, all work that writes heads or manifests, or deletes
@@ -129,7 +129,11 @@ export class ClaimKeeper {
   }
 
   /** Has the controller add a file to the claim, and writes it. */
-  async #renew(claim: StoreClaim, stored: readonly string[], anew?: Anew): Promise<ClusterMap> {
+  async #renew(
+    claim: StoreClaim,
+    stored: readonly string[],
+    anew?: ClaimReset,
+  ): Promise<ClusterMap> {
     const { backups, clock, events } = this.#context;
     if (!this.#node.leadsController) throw new StoreError('another node leads the controller now');
     const after = claim.files.at(-1);
@@ -189,7 +193,7 @@ export class ClaimKeeper {
 
   #isUnplaced(map: ClusterMap): boolean {
     const known = claimOf(map).places[this.#node.record.incarnation];
-    return this.#place !== undefined && !isSamePlace(known, this.#place);
+    return this.#place !== undefined && !isSameDirectory(known, this.#place);
   }
 
   async #announce(map: ClusterMap): Promise<void> {

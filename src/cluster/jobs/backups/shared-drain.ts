@@ -77,7 +77,7 @@ export class SharedDrain {
     const count = Math.min(this.nodes, Math.floor(bytes / (PIECE_SHARE * backupFileBytes)));
     const drained = await (this.#dispatcher.shares(bytes)
       ? this.#together(
-          piecesOf(inOrderOf(shards, segments), sizeOf, total / Math.max(1, count)),
+          splitBySize(inOrderOf(shards, segments), sizeOf, total / Math.max(1, count)),
           sizeOf,
           allowance,
           destination,
@@ -120,7 +120,7 @@ export class SharedDrain {
         bytes,
         preferred: client.cluster.leaderOf(group) ?? client.leaders.lastHeard(group),
         // A group may be silent, which is no fault of the node.
-        patienceMs: REQUEST_TIMEOUT_MS + STALLED_MS + (thresholds.archiveMs * bytes) / RUN_BYTES,
+        timeoutMs: REQUEST_TIMEOUT_MS + STALLED_MS + (thresholds.archiveMs * bytes) / RUN_BYTES,
       };
       // Other tables must not count on these bytes, and a round that fails has used them.
       allowance.bytes -= bytes;
@@ -162,7 +162,7 @@ function inOrderOf(shards: Table['shards'], segments: readonly ReportedSegment[]
 }
 
 /** Cuts the list into pieces of about `bytes`. A segment belongs to the piece in which its middle lies. */
-function piecesOf(
+function splitBySize(
   segments: readonly ReportedSegment[],
   sizeOf: (segment: ReportedSegment) => number,
   bytes: number,

@@ -11,7 +11,7 @@ import { JobBase } from '../job-base.ts';
 import { STALLED_MS } from './store-waits.ts';
 
 /** A mount that comes a moment late, or a store that stalls once, must not move leaders. */
-const PATIENCE_MS = 4 * STALLED_MS;
+const HANDOVER_AFTER_MS = 4 * STALLED_MS;
 /** The interval at which a node that stands aside asks again whether that helps. */
 const REVIEW_MS = 2 * STALLED_MS;
 const PARTNERS_MAX = 4;
@@ -33,7 +33,7 @@ export class StoreHandover extends JobBase {
       this.#dueAt = undefined;
       return;
     }
-    this.#dueAt ??= clock.monotonic() + PATIENCE_MS;
+    this.#dueAt ??= clock.monotonic() + HANDOVER_AFTER_MS;
     if (clock.monotonic() >= this.#dueAt) runner.begin('handover', () => this.#standAside());
   }
 
@@ -44,7 +44,7 @@ export class StoreHandover extends JobBase {
 
   async #standAside(): Promise<void> {
     const { clock, runner, events } = this.context;
-    this.#dueAt = clock.monotonic() + PATIENCE_MS;
+    this.#dueAt = clock.monotonic() + HANDOVER_AFTER_MS;
     const partners = this.#partners();
     // The controller would return to this node with its other groups.
     const isArchiver = this.node.leadsController;

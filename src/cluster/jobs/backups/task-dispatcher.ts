@@ -23,7 +23,7 @@ export interface Assignment {
   /** The node that has the records, and gets the task unless it has had much more work than others. */
   readonly preferred?: NodeName | undefined;
   /** How long another node may take, even if it makes progress. */
-  readonly patienceMs?: number | undefined;
+  readonly timeoutMs?: number | undefined;
 }
 
 /** Where the files of a task go. */
@@ -122,11 +122,11 @@ export class TaskDispatcher extends JobBase {
   async #follow(
     node: NodeName,
     request: TaskRequest,
-    patienceMs = Number.POSITIVE_INFINITY,
+    timeoutMs = Number.POSITIVE_INFINITY,
   ): Promise<{ readonly receipt?: FileRef } | string> {
     const { clock } = this.context;
     const { archiveTasks } = this.node;
-    const until = clock.monotonic() + patienceMs;
+    const until = clock.monotonic() + timeoutMs;
     let state = await archiveTasks.ask(node, request);
     while (state === 'running' && this.node.leadsController && clock.monotonic() < until)
       state = await archiveTasks.ask(node, { owner: request.owner });
@@ -139,18 +139,18 @@ export class TaskDispatcher extends JobBase {
   /** Resolves with the receipt, or with the reason why there is none. */
   async #delegate(
     node: NodeName,
-    { task, patienceMs }: Assignment,
+    { task, timeoutMs }: Assignment,
     { folder, newOwner }: Destination,
   ): Promise<TaskResult | string> {
     const request = { owner: newOwner('run'), order: { folder: folder.path, task } };
-    const state = await this.#follow(node, request, patienceMs);
+    const state = await this.#follow(node, request, timeoutMs);
     if (typeof state === 'string') return state;
     invariant(state.receipt !== undefined, `the ${task.kind} on ${node} has no receipt`);
     try {
       // The receipt was written last. If this node finds it, both have the same store (P21).
       const receipt = await folder.getDocument<TaskResult>(state.receipt);
       folder.adopt([...receipt.pieces.flatMap(({ files }) => files), state.receipt]);
-      if (!this.#isResting(node)) this.#resting.delete(node);
+      if (!this.#isBackingOff(node)) this.#resting.delete(node);
       return receipt;
     } catch (error) {
       if (!isBackupFailure(error)) throw error;
@@ -162,7 +162,7 @@ export class TaskDispatcher extends JobBase {
     const { map, record } = this.node;
     const isAble = (name: NodeName) =>
       name === record.name ||
-      (!this.#isResting(name) && this.context.client.cluster.isFit?.(name) === true);
+      (!this.#isBackingOff(name) && this.context.client.cluster.isFit?.(name) === true);
     let least = record.name;
     for (const { name } of map.nodes)
       if (this.#givenTo(name) <= this.#givenTo(least) && isAble(name)) least = name;
@@ -180,12 +180,12 @@ export class TaskDispatcher extends JobBase {
     return Math.max(this.#floor, this.#given.get(node) ?? 0);
   }
 
-  #isResting(node: NodeName): boolean {
+  #isBackingOff(node: NodeName): boolean {
     return this.context.clock.monotonic() < (this.#resting.get(node)?.until ?? 0);
   }
 
   #rest(node: NodeName, reason: string): void {
-    if (this.#isResting(node)) return;
+    if (this.#isBackingOff(node)) return;
     const { clock, thresholds, events } = this.context;
     const failures = this.#resting.get(node)?.failures ?? 0;
     const { min, max } = REST_INTERVALS;

@@ -16,7 +16,7 @@ interface Answer {
 }
 
 /** The response to another node's question. */
-export async function viewOf(
+export async function readBucketView(
   backups: Backups,
   { bucket: name, prefix, countMax }: BucketQuestion,
 ): Promise<BucketView> {

@@ -285,7 +285,7 @@ export async function openOutput<Plan extends BucketPlace>(
   };
   const mark = await task.watched(open());
   const checkMount = async () => {
-    if (mark && (await findMark(task, plan)).version !== mark.version) throw unmounted(bucket);
+    if (mark && (await findMark(task, plan)).version !== mark.version) throw unmountedError(bucket);
   };
   return { plan, bucket, folder, checkMount };
 }
@@ -294,10 +294,10 @@ export async function openOutput<Plan extends BucketPlace>(
 export async function findMark(task: TransferTask, plan: BucketPlace): Promise<BucketObject> {
   const bucket = task.bucket(plan);
   const [mark] = await bucket.objects(exportFolderOf(plan, task.job.id) + MARK, 1);
-  if (!mark) throw unmounted(bucket);
+  if (!mark) throw unmountedError(bucket);
   return mark;
 }
 
-function unmounted({ name }: NamedBucket): StoreError {
+function unmountedError({ name }: NamedBucket): StoreError {
   return new StoreError(`the bucket ${name} has lost the folder of the job, or is not mounted`);
 }

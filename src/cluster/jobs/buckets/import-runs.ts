@@ -26,7 +26,7 @@ export async function sortedRun(
   pace: Pace,
 ): Promise<ImportRun> {
   return {
-    ...(await written(folder, [only(records.sort(compareVersions))], files, pace)),
+    ...(await written(folder, [yieldOnce(records.sort(compareVersions))], files, pace)),
     level: 0,
   };
 }
@@ -65,6 +65,6 @@ async function written(
   return writer.run();
 }
 
-async function* only<T>(value: T): AsyncGenerator<T, void> {
+async function* yieldOnce<T>(value: T): AsyncGenerator<T, void> {
   yield value;
 }

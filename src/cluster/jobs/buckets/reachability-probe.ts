@@ -9,7 +9,7 @@ export class ReachabilityProbe {
   /** When the test in progress began. */
   #askedAt: number | undefined;
   /** A store that is slow for all nodes must not pass a share around for ever, so it may take twice as long as it has before. */
-  #patienceMs = STALLED_MS;
+  #timeoutMs = STALLED_MS;
 
   constructor(task: TransferTask) {
     this.#task = task;
@@ -18,7 +18,7 @@ export class ReachabilityProbe {
   /** Whether a test has been waiting for too long. */
   get isLost(): boolean {
     const now = this.#task.context.clock.monotonic();
-    return now - (this.#askedAt ?? now) >= this.#patienceMs;
+    return now - (this.#askedAt ?? now) >= this.#timeoutMs;
   }
 
   /** Resolves with the plan of the job once both have answered. */
@@ -28,7 +28,7 @@ export class ReachabilityProbe {
     this.#askedAt = beganAt;
     try {
       const plan = await this.#task.watched(this.#ask());
-      this.#patienceMs = Math.max(STALLED_MS, 2 * (clock.monotonic() - beganAt));
+      this.#timeoutMs = Math.max(STALLED_MS, 2 * (clock.monotonic() - beganAt));
       return plan;
     } finally {
       this.#askedAt = undefined;

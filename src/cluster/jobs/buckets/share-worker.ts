@@ -97,7 +97,7 @@ export class ShareWorker extends JobBase {
 
   async #giveBack(job: TransferJob, task: ShareTask | undefined, error: unknown): Promise<void> {
     const { map, record, isStopped } = this.node;
-    const failure = this.#failures.of(jobIn(map, job.id) ?? job, error);
+    const failure = this.#failures.finalErrorOf(jobIn(map, job.id) ?? job, error);
     const at = task && { share: task.index, from: task.share.checkpoint?.name };
     if (failure) return this.#decline(job, failure, at);
     this.#waits.failed(waiterOf(this.node, job), error);

@@ -34,7 +34,7 @@ export class TransferFailures {
   }
 
   /** Undefined if a retry may succeed. */
-  of(job: TransferJob, error: unknown): TransferError | undefined {
+  finalErrorOf(job: TransferJob, error: unknown): TransferError | undefined {
     if (error instanceof TransferError) return error;
     if (error instanceof DamagedError)
       return new TransferError('BackupStoreDamaged', error.message);

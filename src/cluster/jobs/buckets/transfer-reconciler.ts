@@ -17,7 +17,7 @@ import { StoreWaits } from '../backups/store-waits.ts';
 import { JobBase } from '../job-base.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
-import { viewOf } from './bucket-agreement.ts';
+import { readBucketView } from './bucket-agreement.ts';
 import { type BulkMemory, BulkPut } from './bulk-put.ts';
 import { sourceOfExport, writeExport } from './export-writer.ts';
 import { readAlone } from './lone-import.ts';
@@ -50,7 +50,7 @@ export class TransferReconciler extends JobBase {
 
   constructor(node: LocalNode, context: JobContext) {
     super(node, context);
-    node.bucketViews.look = (question) => viewOf(context.backups, question);
+    node.bucketViews.look = (question) => readBucketView(context.backups, question);
   }
 
   run(changed?: readonly Table[]): void {
@@ -120,7 +120,7 @@ export class TransferReconciler extends JobBase {
 
   /** Fails the job, or rethrows the error if a retry may succeed. */
   async #fail(task: TransferTask, error: unknown): Promise<void> {
-    const failure = this.#failures.of(task.job, error);
+    const failure = this.#failures.finalErrorOf(task.job, error);
     if (!failure) {
       this.#waits.failed(waiterOf(this.node, task.job), error);
       throw error;

@@ -49,7 +49,7 @@ export interface SendResult {
 
 /** Sends entries of global indexes to the groups that have them (I2). */
 export class EntrySender {
-  readonly #known: Known;
+  readonly #known: SenderState;
 
   /** `timeoutMs` is how long one message waits for the responses of the groups. Without it, a message waits for all of them. */
   constructor(client: ClusterClient, timeoutMs?: number) {
@@ -63,7 +63,7 @@ export class EntrySender {
 }
 
 /** The values that all messages of a sender have in common. */
-interface Known {
+interface SenderState {
   readonly client: ClusterClient;
   readonly timeoutMs: number | undefined;
   /** For each group, a session time that it has reached. */
@@ -80,12 +80,12 @@ interface Known {
  * passed refuses the time.
  */
 export class SendContext {
-  readonly #known: Known;
+  readonly #known: SenderState;
   readonly #routing: RoutingTable;
   readonly #times: ReadonlyMap<GroupId, number>;
   readonly #begunAt: number;
 
-  constructor(known: Known) {
+  constructor(known: SenderState) {
     this.#begunAt = known.client.clock.monotonic();
     this.#known = known;
     this.#routing = known.client.routing;

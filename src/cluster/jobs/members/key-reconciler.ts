@@ -3,7 +3,7 @@ import { recordEnded } from '../../backups/index.ts';
 import { JobBase } from '../job-base.ts';
 
 /** The store may have been exchanged or emptied meanwhile. */
-const RECORD_AGAIN_MS = 10 * 60_000;
+const RECORD_INTERVAL_MS = 10 * 60_000;
 
 /**
  * Makes the protection of the cluster outlast the options of its nodes, and the nodes themselves. A node with `--auth` tells the controller
@@ -28,7 +28,7 @@ export class KeyReconciler extends JobBase {
     runner.begin('record', async () => {
       await recordEnded(backups.catalogue.access, endedSecrets);
       this.#recorded = endedSecrets;
-      this.#recordAt = clock.monotonic() + RECORD_AGAIN_MS;
+      this.#recordAt = clock.monotonic() + RECORD_INTERVAL_MS;
     });
   }
 }

@@ -16,8 +16,8 @@ export class RestartAnnouncer extends JobBase {
     const { links, runner } = this.context;
     if (links.hasMissedTime)
       runner.begin('leap', async () => {
-        const { leaps } = links.clocks;
-        if (await this.#announce()) links.announcedJumps = leaps;
+        const { jumps } = links.clocks;
+        if (await this.#announce()) links.announcedJumps = jumps;
       });
     if (continuity.isKnown) return;
     if (feedsOf(ledMap ?? map).size === 0) continuity.isKnown = ledMap !== undefined;

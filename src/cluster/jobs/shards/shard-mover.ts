@@ -111,7 +111,7 @@ export class ShardMover extends JobBase {
       // The command is sent again after a pause, unless the map has changed by then.
       return false;
     }
-    if (held.state === 'purging') return this.#beginAnew(group, held);
+    if (held.state === 'purging') return this.#restartCopy(group, held);
     if (held.state !== 'receiving') return false;
     const config = this.node.map.number;
     if (!(await this.#steps.configure(group, table, { shard, epoch }, config))) return false;
@@ -143,7 +143,7 @@ export class ShardMover extends JobBase {
           'shard-recopied',
           `shard ${shard} is copied anew: group ${source} lists its changes no more`,
         );
-        return this.#beginAnew(group, held);
+        return this.#restartCopy(group, held);
       }
       // An old group that has lost its majority may have lost the entry with which it began to list its changes.
       if (reply?.kind === 'wrong-shard') await this.#atSource(record, 'list-changes');
@@ -156,7 +156,7 @@ export class ShardMover extends JobBase {
         await Promise.all(inFlight.splice(0));
         if (group.shard(shard)?.parts !== number) return false;
         const complete = this.#complete(group, shard, part);
-        if (!complete) return this.#beginAnew(group, held);
+        if (!complete) return this.#restartCopy(group, held);
         part = complete;
       }
       const place = { shard, epoch: epoch + 1, number, from: cursor };
@@ -233,7 +233,7 @@ export class ShardMover extends JobBase {
    * Deletes the copy. It is of no use if the old group, whose list of changes is bounded (S4), no
    * longer lists all changes since.
    */
-  #beginAnew(group: LedGroup, { id, epoch }: Readonly<Shard>): Promise<boolean> {
+  #restartCopy(group: LedGroup, { id, epoch }: Readonly<Shard>): Promise<boolean> {
     return this.#steps.discard(group, id, epoch, this.node.map.number);
   }
 

@@ -98,8 +98,8 @@ export class ShardReconciler extends JobBase {
   }
 
   /** Reviews all shards of a wide table, in many turns. What changes behind it meanwhile is reviewed as a change. */
-  #walk(id: TableId, beginsAgain: boolean): void {
-    if (beginsAgain || !this.#walks.has(id)) this.#walks.set(id, FIRST_HASH);
+  #walk(id: TableId, restarts: boolean): void {
+    if (restarts || !this.#walks.has(id)) this.#walks.set(id, FIRST_HASH);
     this.context.runner.begin(`walk ${id}`, async () => {
       for (let table = this.table(id); table; table = this.table(id)) {
         const [led, { shards }, from] = [this.#led(), table, this.#walks.get(id) ?? FIRST_HASH];

@@ -19,19 +19,19 @@ import { pacedQuery } from '../paced-query.ts';
 import { ShardRounds } from './shard-rounds.ts';
 
 /** A split that the controller has not made is tried again after this time, in milliseconds. It doubles, since each try reads half a shard. */
-const AGAIN_MS = 5_000;
-const AGAIN_MS_MAX = 10 * 60_000;
+const RETRY_MS = 5_000;
+const RETRY_MS_MAX = 10 * 60_000;
 
-interface Due {
+interface PendingSplit {
   /** A time of the monotonic clock. */
   readonly at: number;
   /** The pause if the split fails. */
-  readonly againMs: number;
+  readonly retryMs: number;
   /** Set if the last search has found no bound: what it was based on, and the key that was in the way. */
-  readonly fruitless?: Fruitless;
+  readonly failedSearch?: FailedSearch;
 }
 
-interface Fruitless {
+interface FailedSearch {
   readonly bytes: number;
   readonly level: number;
   readonly key: IndivisibleKey | undefined;
@@ -43,7 +43,7 @@ interface Fruitless {
  */
 export class ShardSplitter extends JobBase {
   /** For each shard that should be split, when this is due. */
-  #due = new Map<ShardId, Due>();
+  #due = new Map<ShardId, PendingSplit>();
   readonly #segments = new SegmentLookup(() => this.node.map.streams ?? []);
   readonly #rounds = new ShardRounds();
   /** The shards whose splits the controller has planned, and the map has yet to show as done. */
@@ -78,16 +78,16 @@ export class ShardSplitter extends JobBase {
       const records = this.#recordsIn(group);
       for (const { id, epoch, bytes: itemBytes, state, settings } of shards) {
         if (state !== 'serving') continue;
-        const bytes = itemBytes + records.of(settings.stream?.id, { shard: id, epoch });
+        const bytes = itemBytes + records.bytesOf(settings.stream?.id, { shard: id, epoch });
         const splitReason = splitReasonOf(
           { bytes, perSecond: group.perSecond(id) },
           this.context.thresholds,
         );
         if (!splitReason) continue;
         const waitMs = splitReason === 'large' ? 0 : splitWaitMs(map, id, this.context.thresholds);
-        let next = before.get(id) ?? { at: now + waitMs, againMs: AGAIN_MS };
-        if (next.at > now && next.fruitless && this.#isOutdated(next.fruitless, group, id))
-          next = { ...next, at: now, againMs: AGAIN_MS };
+        let next = before.get(id) ?? { at: now + waitMs, retryMs: RETRY_MS };
+        if (next.at > now && next.failedSearch && this.#isOutdated(next.failedSearch, group, id))
+          next = { ...next, at: now, retryMs: RETRY_MS };
         this.#due.set(id, next);
         if (now < next.at || next.at >= dueAt || !canSplit(map, id, splitReason)) continue;
         due = [group, id];
@@ -107,7 +107,7 @@ export class ShardSplitter extends JobBase {
    * Whether another search may find a bound, because the shard has become too large, may have got neighbours, has become too busy for those
    * that it has, or may now be cut within a key.
    */
-  #isOutdated(old: Fruitless, group: LedGroup, shard: ShardId): boolean {
+  #isOutdated(old: FailedSearch, group: LedGroup, shard: ShardId): boolean {
     const { splitBytes } = this.context.thresholds;
     const bytes = group.shard(shard)?.bytes ?? 0;
     if (bytes <= splitBytes) return false;
@@ -135,23 +135,23 @@ export class ShardSplitter extends JobBase {
     const found = await pacedQuery(group, this.context.runner, splitPointOf(shard, rule));
     if (typeof found !== 'string') {
       // The keys of a shard do not change soon.
-      const at = this.context.clock.monotonic() + AGAIN_MS_MAX;
-      const fruitless = { bytes, level: map.level, key: found };
-      this.#due.set(shard, { at, againMs: AGAIN_MS, fruitless });
+      const at = this.context.clock.monotonic() + RETRY_MS_MAX;
+      const failedSearch = { bytes, level: map.level, key: found };
+      this.#due.set(shard, { at, retryMs: RETRY_MS, failedSearch });
       return;
     }
     const command = { kind: 'split-shard', shard, at: found } as const;
     const isPlanned = (await this.context.controller.command(command))?.kind === 'done';
     if (isPlanned) this.#planned.add(shard);
     // Until this node has the map with the plan, it would search again.
-    const pauseMs = this.#due.get(shard)?.againMs ?? AGAIN_MS;
-    const againMs = Math.min(2 * pauseMs, AGAIN_MS_MAX);
-    this.#due.set(shard, { at: this.context.clock.monotonic() + pauseMs, againMs });
+    const pauseMs = this.#due.get(shard)?.retryMs ?? RETRY_MS;
+    const retryMs = Math.min(2 * pauseMs, RETRY_MS_MAX);
+    this.#due.set(shard, { at: this.context.clock.monotonic() + pauseMs, retryMs });
   }
 
   #largeKeys(): LargeKey[] {
-    const found = [...this.#due].flatMap(([id, { fruitless }]) =>
-      fruitless?.key ? { id, ...fruitless.key } : [],
+    const found = [...this.#due].flatMap(([id, { failedSearch }]) =>
+      failedSearch?.key ? { id, ...failedSearch.key } : [],
     );
     return (found.length > 0 ? [...this.node.led()] : []).flatMap((group) =>
       found.flatMap(({ id, hash, rest }) => {

@@ -74,15 +74,15 @@ function taggedSettingsOf(table: Table): TaggedSettings {
 }
 
 /** The settings of a table as its shards are compared with them. */
-interface Wanted {
+interface WantedSettings {
   readonly tagged: TaggedSettings;
   readonly localIndexes: number;
   readonly globalIndexes: readonly { readonly id: number }[];
 }
 
-const WANTED = new WeakMap<Table, Wanted>();
+const WANTED = new WeakMap<Table, WantedSettings>();
 
-function wantedBy(table: Table): Wanted {
+function wantedBy(table: Table): WantedSettings {
   return WANTED.getOrInsertComputed(table, () => ({
     tagged: taggedSettingsOf(table),
     localIndexes: localIndexesOf(table).length,
@@ -90,7 +90,7 @@ function wantedBy(table: Table): Wanted {
   }));
 }
 
-function isSame(a: Wanted, b: Wanted): boolean {
+function isSame(a: WantedSettings, b: WantedSettings): boolean {
   return (
     a.localIndexes === b.localIndexes &&
     haveSameTaggedSettings(a.tagged, b.tagged) &&

@@ -68,10 +68,10 @@ export class DeletionBarrier {
   async #tablesLeaveMap(): Promise<void> {
     const { waits, map, newestMap } = this.#options;
     const { number, tables } = await newestMap();
-    const doomed = tables.filter((table) => visibleStatus(table) === 'DELETING');
+    const deleting = tables.filter((table) => visibleStatus(table) === 'DELETING');
     await waits.until(() => {
       const present = map();
-      const left = doomed.find(
+      const left = deleting.find(
         ({ id }) => present.number < number || recordWith(present.tables, id),
       );
       return left && `table ${left.spec.name} is being deleted`;
@@ -87,7 +87,7 @@ export class DeletionBarrier {
       .filter(({ spec }) => spec.globalIndexes?.length)
       .flatMap(({ id, shards }) => shards.map((shard) => ({ table: id, shard })));
     await waits.until(async () => {
-      const asked = left.splice(0, ASKED_MAX).flatMap((one) => this.#heirsOf(one));
+      const asked = left.splice(0, ASKED_MAX).flatMap((one) => this.#successorsOf(one));
       this.#attempts++;
       const results = await Promise.all(asked.map((one) => this.#isDelivered(one)));
       left = [...asked.filter((_, i) => !results[i]), ...left];
@@ -96,7 +96,7 @@ export class DeletionBarrier {
   }
 
   /** The shards that have the range by now. One that is not served has no changes to send. */
-  #heirsOf({ table, shard: earlier }: OfTable): OfTable[] {
+  #successorsOf({ table, shard: earlier }: OfTable): OfTable[] {
     const present = recordWith(this.#options.map().tables, table);
     if (present?.status !== 'ACTIVE') return [];
     return present.shards

@@ -16,17 +16,17 @@ import type { Endpoint, Rpc } from '../rpc/rpc.ts';
 import type { ControllerService } from './controller-service.ts';
 import { type DeltaCursor, type DeltaMessage, DeltaMessages } from './delta-messages.ts';
 
-type Asked =
+type RequestBody =
   /** Maps can be large, so a request names the version that its node has, and the response has only what has changed since. */
   | { readonly request: ControllerRequest; readonly known: MapVersion }
   /** The next message of a long delta. */
   | { readonly cursor: DeltaCursor };
 
-type Answered = Exclude<ControllerReply, { readonly kind: 'map' }> | DeltaMessage;
+type ReplyBody = Exclude<ControllerReply, { readonly kind: 'map' }> | DeltaMessage;
 
 const CONTROLLER: Endpoint = { number: 2, route: 'relayed' };
-const ASKED = json<Asked>();
-const ANSWERED = json<Answered>();
+const ASKED = json<RequestBody>();
+const ANSWERED = json<ReplyBody>();
 const UNAVAILABLE = { kind: 'unavailable' } as const;
 
 export interface RequestsOptions {
@@ -53,7 +53,7 @@ export class ControllerRequests {
     this.#messages = new DeltaMessages(options.clock, options.buggify);
     options.rpc.receive(CONTROLLER, (payload, respond) => {
       const controller = this.#controller;
-      const answer = (reply: Answered | Uint8Array) =>
+      const answer = (reply: ReplyBody | Uint8Array) =>
         respond((writer) =>
           reply instanceof Uint8Array ? writer.raw(reply) : ANSWERED.write(writer, reply),
         );
@@ -114,7 +114,7 @@ export class ControllerRequests {
 
   async #fetch(node: NodeName, known: ClusterMap, first: DeltaMessage): Promise<void> {
     const parts = await allParts(first, async (cursor) => {
-      const answered = await new Promise<Answered>((resolve) =>
+      const answered = await new Promise<ReplyBody>((resolve) =>
         this.#send(node, { cursor }, REQUEST_TIMEOUT_MS / PART_ATTEMPTS, resolve),
       );
       return answered.kind === 'delta' ? answered : undefined;
@@ -125,9 +125,9 @@ export class ControllerRequests {
 
   #send(
     node: NodeName,
-    asked: Asked,
+    asked: RequestBody,
     timeoutMs: number,
-    settle: (answered: Answered) => void,
+    settle: (answered: ReplyBody) => void,
   ): void {
     const write = (writer: ByteWriter) => ASKED.write(writer, asked);
     this.#options.rpc.send(node, CONTROLLER, write, timeoutMs, (reply) =>
@@ -135,7 +135,7 @@ export class ControllerRequests {
     );
   }
 
-  #read(reply: ByteReader): Answered {
+  #read(reply: ByteReader): ReplyBody {
     const { parseOnce } = this.#options;
     if (!parseOnce) return ANSWERED.read(reply);
     return parseOnce(reply.raw(reply.remaining), (bytes) => ANSWERED.read(new ByteReader(bytes)));

@@ -22,7 +22,7 @@ export interface DeltaMessage extends MapDelta {
   readonly next?: DeltaCursor;
 }
 
-interface Kept {
+interface CachedDelta {
   readonly name: string;
   readonly delta: MapDelta;
   readonly madeAt: number;
@@ -35,7 +35,7 @@ export class DeltaMessages {
   readonly #clock: Clock;
   readonly #buggify: Buggify;
   readonly #short = new Map<string, Uint8Array>();
-  readonly #long: LongReplies<Kept>;
+  readonly #long: LongReplies<CachedDelta>;
   /** The names of the last long delta that has a complete map, and of the last one that has not. */
   readonly #last = { complete: '', change: '' };
 
@@ -50,10 +50,10 @@ export class DeltaMessages {
    * that its receiver must ask again afterwards.
    */
   first(known: MapVersion, map: MapVersion, deltaOf: () => MapDelta): Uint8Array {
-    const short = this.#short.get(nameOf(known, map));
+    const short = this.#short.get(deltaName(known, map));
     if (short) return short;
-    const delta = this.#long.get(nameOf(known, map))?.delta ?? deltaOf();
-    const name = nameOf(delta.from === 0 ? { number: 0, digest: 0 } : known, map);
+    const delta = this.#long.get(deltaName(known, map))?.delta ?? deltaOf();
+    const name = deltaName(delta.from === 0 ? { number: 0, digest: 0 } : known, map);
     const now = this.#clock.monotonic();
     const complete = delta.from === 0 ? this.#long.get(this.#last.complete) : undefined;
     const isShared =
@@ -74,14 +74,14 @@ export class DeltaMessages {
     return kept && this.#message(kept, list, at);
   }
 
-  #keep(kept: Kept): void {
+  #keep(kept: CachedDelta): void {
     this.#long.keep(kept.name, kept);
     const kind = kept.delta.from === 0 ? 'complete' : 'change';
     if (this.#last[kind] !== kept.name) this.#long.get(this.#last[kind])?.messages.clear();
     this.#last[kind] = kept.name;
   }
 
-  #message(kept: Kept, list: number, at: number): Uint8Array {
+  #message(kept: CachedDelta, list: number, at: number): Uint8Array {
     const place = `${list} ${at}`;
     const bytes = kept.messages.get(place) ?? this.#encode(kept.name, kept.delta, list, at).bytes;
     if (Object.values(this.#last).includes(kept.name)) kept.messages.set(place, bytes);
@@ -94,7 +94,7 @@ export class DeltaMessages {
     const slices: string[] = [];
     let [list, at, length] = [first, from, 0];
     for (let all = lists[list]; all && length < lengthMax; all = lists[list]) {
-      const text = JSON.stringify(sliceOf(all, at, at + size));
+      const text = JSON.stringify(sliceDelta(all, at, at + size));
       slices.push(text);
       length += text.length;
       at += size;
@@ -112,11 +112,11 @@ export class DeltaMessages {
   }
 }
 
-function nameOf(known: MapVersion, map: MapVersion): string {
+function deltaName(known: MapVersion, map: MapVersion): string {
   return `${known.number} ${known.digest} ${map.number} ${map.digest}`;
 }
 
-function sliceOf({ name, changed, gone }: ListDelta, from: number, to: number): ListDelta {
+function sliceDelta({ name, changed, gone }: ListDelta, from: number, to: number): ListDelta {
   const [first, end] = [from, to].map((at) => Math.max(0, at - changed.length));
   return { name, changed: changed.slice(from, to), gone: gone.slice(first, end) };
 }

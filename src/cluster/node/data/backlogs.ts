@@ -90,7 +90,7 @@ export class Backlogs {
   #areResponsesFull(machine: DataMachine, table: number): boolean {
     const { responseBytes, spareBytes } = this.#options;
     const { responses } = machine;
-    const { unreleasedBytes, retainedBytes, excessBytes } = responses.of(table);
+    const { unreleasedBytes, retainedBytes, excessBytes } = responses.sizesOf(table);
     if (unreleasedBytes > 0 && responses.unreleasedBytes >= UNRELEASED_BYTES_HARD) return true;
     if (unreleasedBytes >= UNRELEASED_BYTES_MIN) {
       if (responses.unreleasedBytes >= UNRELEASED_BYTES_SOFT) return true;

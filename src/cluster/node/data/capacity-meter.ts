@@ -9,7 +9,7 @@ const BURST_SECONDS = 300;
 /** Accounts of callers are swept when their number has doubled, and is at least this. */
 const SWEPT_MIN = 1_024;
 
-type Wanted = Extract<GroupRequest, { kind: 'take-units' }>;
+type UnitsRequest = Extract<GroupRequest, { kind: 'take-units' }>;
 
 interface Account {
   readonly table: TableId;
@@ -31,7 +31,7 @@ export class CapacityMeter {
   }
 
   /** Takes at most `wanted` units. A table begins with those of one second. `now` is monotonic. */
-  take(request: Wanted, now: number): number {
+  take(request: UnitsRequest, now: number): number {
     const { table, use, rate, wanted, caller } = request;
     if (caller) return this.#takeForCaller(`${use} ${caller.account}`, caller.owed, request, now);
     const name = `${table} ${use}`;
@@ -50,7 +50,7 @@ export class CapacityMeter {
   }
 
   /** A caller can save up the units of one second, so that an idle one needs no memory. Its debts delay it on all nodes (Z8). */
-  #takeForCaller(name: string, owed: number, { rate, wanted }: Wanted, now: number): number {
+  #takeForCaller(name: string, owed: number, { rate, wanted }: UnitsRequest, now: number): number {
     const msPerUnit = 1_000 / rate;
     const paidAt = Math.max(now, this.#fullAt.get(name) ?? now) + owed * msPerUnit;
     const left = Math.floor(rate - (paidAt - now) / msPerUnit);

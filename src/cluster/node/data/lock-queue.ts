@@ -233,7 +233,7 @@ export class LockQueue {
 
   #serve(): void {
     const { replica } = this.#options;
-    if (this.#overdueRouters.size > 0) this.#dismissOverdue();
+    if (this.#overdueRouters.size > 0) this.#refuseOverdue();
     for (const waiter of this.#reads.splice(0)) {
       const holders = waiter.locks.flatMap(({ id, lock }) => {
         const holder = this.#holder(lock.name);
@@ -254,7 +254,7 @@ export class LockQueue {
     }
   }
 
-  #dismissOverdue(): void {
+  #refuseOverdue(): void {
     for (const waiter of this.#writes.splice(0)) {
       if (waiter.prepare && this.#overdueRouters.has(waiter.prepare.attempt.router)) {
         this.#bytes -= waiter.bytes;

@@ -37,19 +37,19 @@ export class LockQueues {
     reply: Reply,
     trace?: Trace,
   ): void {
-    if (command.kind === 'prepare') this.of(held).prepare(bytes, command, reply, trace);
-    else if (command.kind === 'settle') this.of(held).settle(bytes, command, reply);
+    if (command.kind === 'prepare') this.queueOf(held).prepare(bytes, command, reply, trace);
+    else if (command.kind === 'settle') this.queueOf(held).settle(bytes, command, reply);
     else if (command.kind !== 'write') this.#proposer.propose(held, bytes, command, reply, trace);
     else {
       const unlessLocked: Reply = (answer) => {
         if (answer.kind !== 'result' || !isLockedResult(answer.result)) reply(answer);
-        else this.of(held).write(bytes, command, reply, trace);
+        else this.queueOf(held).write(bytes, command, reply, trace);
       };
       this.#proposer.propose(held, bytes, command, unlessLocked, trace);
     }
   }
 
-  of(held: DataReplica): LockQueue {
+  queueOf(held: DataReplica): LockQueue {
     const { replica, machine } = held;
     return this.#queues.getOrInsertComputed(
       replica,

@@ -184,9 +184,9 @@ export class Proposer {
     const full = fullNode(replica.group);
     if (full !== undefined && !usesReserve(command)) {
       const mayPass = isNewlyFull() && mayAwaitFlush(command, items);
-      return mayPass ? JOURNAL_FLUSH : overloaded(full);
+      return mayPass ? JOURNAL_FLUSH : overloadReply(full);
     }
-    if (isBulk(command) && replica.state.isNearlyFull) return overloaded(full);
+    if (isBulk(command) && replica.state.isNearlyFull) return overloadReply(full);
     return backlogs.refusal(held, items);
   }
 
@@ -238,7 +238,7 @@ export class Proposer {
         case 'not-leader':
           return reply(this.#options.notLeader(replica));
         case 'overloaded':
-          return reply(overloaded(full));
+          return reply(overloadReply(full));
         case 'unknown':
           return reply({ kind: 'unknown' });
       }
@@ -319,7 +319,7 @@ function crowdsOutTransactions(
 }
 
 /** The reply to a proposal that the replica cannot take. `full` is the node whose full disk is the reason. */
-function overloaded(full: NodeName | undefined): GroupReply {
+function overloadReply(full: NodeName | undefined): GroupReply {
   if (full !== undefined) return { kind: 'disk-full', node: full };
   return { kind: 'overloaded', reason: 'replication' };
 }

@@ -186,7 +186,7 @@ export class QueryRunner {
     const isLate = this.#buggify('node: a read waits long for its turn');
     const goOn = isLate ? () => this.#clock.after(LATE_MS, read) : read;
     if (locks.length === 0) goOn();
-    else this.#locks.of(held).read(locks, goOn, reply, trace);
+    else this.#locks.queueOf(held).read(locks, goOn, reply, trace);
   }
 
   #whenReadable(

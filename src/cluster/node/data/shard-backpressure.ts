@@ -15,7 +15,7 @@ const WRITES_MIN = 1 / 8;
 /** Writes may burst up to the allowance of this many steps. */
 const BURST_STEPS = 4;
 /** Without a step for this long, the other side is unreachable, and throttling would not help it. */
-const LAPSE_MS = 3_000;
+const STALLED_MS = 3_000;
 
 /** Tracks the move or split of one shard on its leader. It is kept when the copy restarts. */
 interface Work {
@@ -70,7 +70,7 @@ export class ShardBackpressure {
 
   /** Whether a command may be proposed now. If so, its writes are counted. */
   admits(machine: DataMachine, command: DataCommand): boolean {
-    const since = this.#clock.monotonic() - LAPSE_MS;
+    const since = this.#clock.monotonic() - STALLED_MS;
     if (this.#steppedAt < since) return true;
     const affected = shardsWrittenBy(command, machine).flatMap(
       (shard) => this.#workOn(shard, since) ?? [],
@@ -85,7 +85,7 @@ export class ShardBackpressure {
 
   /** The writes that each step allows. It is infinite while the shard's writes are not limited. */
   limitOf(shard: Readonly<Shard>): number {
-    const work = this.#workOn(shard, this.#clock.monotonic() - LAPSE_MS);
+    const work = this.#workOn(shard, this.#clock.monotonic() - STALLED_MS);
     return work?.limit ?? Number.POSITIVE_INFINITY;
   }
 

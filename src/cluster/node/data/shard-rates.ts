@@ -9,7 +9,7 @@ const RATE_MIN = 0.01;
 
 type ByShard = Map<ShardId, number>;
 
-interface Seen {
+interface GroupSample {
   readonly sessionTime: number;
   readonly leads: boolean;
   /** Whether this node also led the group at the previous measurement. */
@@ -29,7 +29,7 @@ export class ShardRates {
   readonly #reads = new Map<GroupId, ByShard>();
   readonly #beingFilled = new Set<TableId>();
   /** The groups at the last measurement. */
-  #last = new Map<GroupId, Seen>();
+  #last = new Map<GroupId, GroupSample>();
   #measuredAt: number;
 
   constructor(now: number) {
@@ -55,7 +55,7 @@ export class ShardRates {
     const seconds = (now - this.#measuredAt) / 1000;
     if (seconds <= 0) return;
     const all = new Map<GroupId, ByShard>();
-    const seen = new Map<GroupId, Seen>();
+    const seen = new Map<GroupId, GroupSample>();
     for (const { replica, machine } of groups) {
       const writes = machine.summed.takeWrites();
       const { sessionTime } = machine;
@@ -68,7 +68,7 @@ export class ShardRates {
       // A replica that catches up applies the writes of a longer time.
       const appliedMs = !last || last.leads ? 0 : sessionTime - last.sessionTime;
       const writeSeconds = Math.max(seconds, appliedMs / 1000);
-      const before = afterRollovers(this.of(replica.group), last?.loaded ?? [], machine);
+      const before = afterRollovers(this.ratesOf(replica.group), last?.loaded ?? [], machine);
       const reads = this.#reads.get(replica.group) ?? NONE;
       const rates: ByShard = new Map();
       for (const id of [...before.keys(), ...writes.keys(), ...reads.keys()]) {
@@ -96,7 +96,7 @@ export class ShardRates {
   }
 
   /** The rates per second of those shards of a group that have any load. */
-  of(group: GroupId): ReadonlyMap<ShardId, number> {
+  ratesOf(group: GroupId): ReadonlyMap<ShardId, number> {
     return this.#rates.get(group) ?? NONE;
   }
 }

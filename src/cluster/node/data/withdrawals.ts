@@ -14,15 +14,15 @@ export class WithdrawnCommands {
 
   add(id: AttemptId): void {
     this.#forgetOld();
-    this.#times.set(nameOf(id), this.#clock.monotonic());
+    this.#times.set(attemptKey(id), this.#clock.monotonic());
   }
 
   has(command: DataCommand): boolean {
     if (this.#times.size === 0) return false;
     this.#forgetOld();
-    if (command.kind === 'prepare') return this.#times.has(nameOf(command.attempt));
+    if (command.kind === 'prepare') return this.#times.has(attemptKey(command.attempt));
     const isWrite = command.kind === 'write' || command.kind === 'write-batch';
-    return isWrite && this.#times.has(nameOf(command));
+    return isWrite && this.#times.has(attemptKey(command));
   }
 
   /** The state machine refuses a command whose request has timed out. */
@@ -35,6 +35,6 @@ export class WithdrawnCommands {
   }
 }
 
-function nameOf({ router, sequence }: AttemptId): string {
+function attemptKey({ router, sequence }: AttemptId): string {
   return `${router} ${sequence}`;
 }

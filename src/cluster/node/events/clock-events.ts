@@ -1,6 +1,6 @@
 import type { EventLog } from '../../../base/monitor/index.ts';
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS, type Clock } from '../../../base/ports/index.ts';
-import { seconds } from '../lists/phrases.ts';
+import { secondsText } from '../lists/phrases.ts';
 import type { TimeOfDay } from '../time/cluster-clock.ts';
 
 /** Logs when the clock of this machine is far from the cluster's time, and when it is right again. */
@@ -21,7 +21,7 @@ export class ClockEvents {
     const isWrong = Math.abs(aheadMs) > (this.#isWrong ? CLOCK_SKEW_MS : CLOCK_ERROR_MS);
     if (isWrong === this.#isWrong) return;
     this.#isWrong = isWrong;
-    const distance = `${seconds(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
+    const distance = `${secondsText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
     const message = isWrong
       ? `the clock of this machine is ${distance} the cluster's time. Certificates and its requests to other services depend on it`
       : "the clock of this machine agrees with the cluster's time again";

@@ -2,7 +2,7 @@ import type { EventLog } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import type { GroupId, NodeName } from '../../../state/controller/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
-import { groupFields, groupsText, listed, seconds } from '../lists/phrases.ts';
+import { boundedList, groupFields, groupsText, secondsText } from '../lists/phrases.ts';
 
 const SUBJECT = 'leaders';
 
@@ -55,7 +55,7 @@ export class LeaderEvents {
     const omitted = this.#omitted;
     const ms = this.#clock.monotonic() - this.#pendingSince;
     const remarks = [
-      ...(this.#isDelayed ? [`within the last ${seconds(ms)}`] : []),
+      ...(this.#isDelayed ? [`within the last ${secondsText(ms)}`] : []),
       ...(omitted > 0 ? [`earlier changes left out: ${omitted}`] : []),
     ];
     const message = this.#textOf(changes) + (remarks.length > 0 ? ` (${remarks.join('; ')})` : '');
@@ -86,6 +86,6 @@ export class LeaderEvents {
       const before = former === leader ? ' again' : former ? `, previously ${former}` : '';
       return `${leader} is the leader of ${what}${before}`;
     });
-    return listed(clauses, '; ');
+    return boundedList(clauses, '; ');
   }
 }

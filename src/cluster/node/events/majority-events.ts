@@ -11,7 +11,7 @@ import type { Peers } from '../../wire/index.ts';
 import { reachesMajority } from '../hosting/majority.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import { namesIn } from '../lists/node-lists.ts';
-import { groupFields, groupsText, listed, seconds } from '../lists/phrases.ts';
+import { boundedList, groupFields, groupsText, secondsText } from '../lists/phrases.ts';
 import { ABSENCE_MS } from './peer-events.ts';
 
 const SUBJECT = 'majority';
@@ -60,10 +60,10 @@ export class MajorityEvents {
     if (key === this.#logged) return;
     const ms = now - this.#lostSince;
     if (!lost) {
-      const message = `this node reaches a majority of every group again, after ${seconds(ms)}`;
+      const message = `this node reaches a majority of every group again, after ${secondsText(ms)}`;
       events.record('majority-back', message, { subject: SUBJECT });
     } else if (ms >= ABSENCE_MS || lost.nodes.every(hasFailed)) {
-      const message = `this node reaches no majority of ${groupsText(lost.groups)}: it cannot reach ${listed(lost.nodes)}`;
+      const message = `this node reaches no majority of ${groupsText(lost.groups)}: it cannot reach ${boundedList(lost.nodes)}`;
       events.record('majority-lost', message, {
         fields: groupFields(lost.groups),
         subject: SUBJECT,

@@ -8,7 +8,7 @@ import {
   type Table,
 } from '../../../state/controller/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
-import { listed } from '../lists/phrases.ts';
+import { boundedList } from '../lists/phrases.ts';
 
 type Change = readonly [event: EventName, text: string];
 
@@ -38,7 +38,7 @@ export class MapEvents {
       texts.getOrInsert(event, []).push(text);
     }
     for (const [event, all] of texts) {
-      this.#events.record(event, listed(all, '; '), { fields: { count: all.length } });
+      this.#events.record(event, boundedList(all, '; '), { fields: { count: all.length } });
     }
   }
 }

@@ -1,7 +1,7 @@
 import { OVERLOAD_COOLDOWN_MS } from '../../../base/budgets/index.ts';
 import type { Monitor } from '../../../base/monitor/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
-import { seconds } from '../lists/phrases.ts';
+import { secondsText } from '../lists/phrases.ts';
 
 /** These refusals are caused by a fault that has its own events. */
 const NOT_LOAD: ReadonlySet<string> = new Set(['disk-full', 'no-leader']);
@@ -41,7 +41,7 @@ export class OverloadEvents {
       const parts = refused.map(([reason, one]) => `${reason} ${one}`).join(', ');
       events.record(
         'overload-ended',
-        `the overload has ended after ${seconds(overload.refusedAt - overload.since)}, with ${count} refusals: ${parts}`,
+        `the overload has ended after ${secondsText(overload.refusedAt - overload.since)}, with ${count} refusals: ${parts}`,
         { fields: { reasons: refused.map(([reason]) => reason), count }, subject: SUBJECT },
       );
     }

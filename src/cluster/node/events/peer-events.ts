@@ -4,7 +4,7 @@ import { LEADERLESS_MS } from '../../../base/timing/index.ts';
 import type { MemberRecord, NodeName } from '../../../state/controller/index.ts';
 import type { ClosedLink, Hello, Peers } from '../../wire/index.ts';
 import { nodesByName } from '../lists/node-lists.ts';
-import { seconds } from '../lists/phrases.ts';
+import { secondsText } from '../lists/phrases.ts';
 
 /** Nodes that are started or stopped together may be this far apart, in milliseconds, before a warning is logged. */
 export const ABSENCE_MS = 3 * LEADERLESS_MS;
@@ -102,7 +102,7 @@ export class PeerEvents {
       examined.until = Math.min(examined.until, peer.since + ABSENCE_MS);
       if (ms < ABSENCE_MS) continue;
       const reason = peers.missed(address) ?? 'it does not answer';
-      const message = `${name} has not been reached for ${seconds(ms)} at ${address}: ${reason}`;
+      const message = `${name} has not been reached for ${secondsText(ms)} at ${address}: ${reason}`;
       this.#change(name, 'down', 'peer-down', message);
     }
     if (this.#peers.size < all.length) return;
@@ -155,7 +155,8 @@ export class PeerEvents {
 
   #onBack(name: NodeName, remark: string): void {
     const { state, since } = this.#peerOf(name);
-    const away = state === 'up' ? '' : ` after ${seconds(this.#options.clock.monotonic() - since)}`;
+    const away =
+      state === 'up' ? '' : ` after ${secondsText(this.#options.clock.monotonic() - since)}`;
     this.#change(name, 'up', 'peer-back', `${name} is back${away}${remark}`);
   }
 

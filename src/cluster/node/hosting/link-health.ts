@@ -30,7 +30,7 @@ interface Census {
   readonly down: number;
 }
 
-interface Measured {
+interface LinkSample {
   readonly node: NodeRecord;
   readonly tripMs: number;
   /** The part of the round trip that the distance between two zones does not explain. */
@@ -96,7 +96,7 @@ export class LinkHealth {
     if (isMajority(suspect))
       return { kind: 'cut-off', reason: 'its links to most other nodes have failed' };
 
-    const exceeds = (ms: number, { peerDelayMs, queuedMs }: Measured) =>
+    const exceeds = (ms: number, { peerDelayMs, queuedMs }: LinkSample) =>
       peerDelayMs !== undefined &&
       ms - workMs - queuedMs > OUTLIER_FACTOR * peerDelayMs + OUTLIER_MARGIN_MS;
     const slow = measured.filter((one) => exceeds(one.delayMs, one));
@@ -115,7 +115,7 @@ export class LinkHealth {
   }
 
   /** Tells each peer the median delay of the links to third hosts. */
-  #report(others: readonly NodeRecord[], measured: readonly Measured[]): void {
+  #report(others: readonly NodeRecord[], measured: readonly LinkSample[]): void {
     const links = measured
       .map(({ node, delayMs, lossMs }) => ({ host: hostOf(node), ms: Math.max(delayMs, lossMs) }))
       .sort((a, b) => a.ms - b.ms);
@@ -145,7 +145,7 @@ export class LinkHealth {
     return !this.#peers.isUp(node) || this.#peers.isSuspect(node);
   }
 
-  #measure(node: NodeRecord, own: NodeRecord): Measured | undefined {
+  #measure(node: NodeRecord, own: NodeRecord): LinkSample | undefined {
     const trips = this.#peers.probe(node.name)?.trips;
     if (!trips) return undefined;
     const { slowMs: tripMs, queuedMs, lossMs, peerDelayMs } = trips;

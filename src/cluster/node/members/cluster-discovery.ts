@@ -13,22 +13,22 @@ import {
 import type { NodeOptions } from '../options.ts';
 import { JoinAddresses } from './join-addresses.ts';
 
-type Ways = Pick<NodeOptions, 'initialCluster' | 'join' | 'replaceSelf' | 'peer'>;
+type JoinOptions = Pick<NodeOptions, 'initialCluster' | 'join' | 'replaceSelf' | 'peer'>;
 
 /** Whether the options leave it to an empty node to find out what it has to do. */
-export function needsDiscovery({ initialCluster, join = [], replaceSelf }: Ways): boolean {
+export function needsDiscovery({ initialCluster, join = [], replaceSelf }: JoinOptions): boolean {
   return replaceSelf === true || (initialCluster.length > 0 && join.length > 0);
 }
 
 /** The list with which an empty node may form a cluster. It is empty if the node can only join. */
-export function listToForm(options: Ways, self: NodeName): readonly PeerAddress[] {
+export function listToForm(options: JoinOptions, self: NodeName): readonly PeerAddress[] {
   const { initialCluster, peer } = options;
   const isNamed = initialCluster.some(({ name, address }) => name === self && address === peer);
   return isNamed || !needsDiscovery(options) ? initialCluster : [];
 }
 
 /** The addresses at which an empty node asks to be let in. */
-export function addressesToJoin({ initialCluster, join = [] }: Ways): readonly string[] {
+export function addressesToJoin({ initialCluster, join = [] }: JoinOptions): readonly string[] {
   return [...new Set([...join, ...initialCluster.map(({ address }) => address)])];
 }
 

@@ -29,7 +29,7 @@ export class JoinAddresses {
       this.#pending.add(name);
       this.#node.network.resolve(name, (addresses) => {
         this.#pending.delete(name);
-        if (addresses.length > 0) this.#covers.set(name, coversOf(name, addresses));
+        if (addresses.length > 0) this.#covers.set(name, coveringAddressLists(name, addresses));
       });
     }
   }
@@ -48,7 +48,10 @@ export class JoinAddresses {
 }
 
 /** A host may have an address in IPv4 and in IPv6, and listen on only one. The family with the most addresses tells the number of hosts. */
-function coversOf(name: string, addresses: readonly string[]): readonly (readonly string[])[] {
+function coveringAddressLists(
+  name: string,
+  addresses: readonly string[],
+): readonly (readonly string[])[] {
   const families = [...Map.groupBy(new Set(addresses), (one) => one.startsWith('[')).values()];
   const hosts = Math.max(...families.map(({ length }) => length));
   return hosts === 1 ? [[name]] : families.filter(({ length }) => length === hosts);

@@ -6,7 +6,7 @@ import {
 import type { Replica } from '../../group/index.ts';
 import type { Peers } from '../../wire/index.ts';
 import type { ControllerReplica, Replicas } from '../hosting/replicas.ts';
-import { seconds } from '../lists/phrases.ts';
+import { secondsText } from '../lists/phrases.ts';
 import type { NodeOptions } from '../options.ts';
 
 /**
@@ -137,7 +137,7 @@ export class Placer {
       return;
     }
     for (const peer of dead.filter((name) => !this.#replaced.includes(name))) {
-      const away = seconds(now - (this.#heardAt.get(peer) ?? now));
+      const away = secondsText(now - (this.#heardAt.get(peer) ?? now));
       const message = `${peer} has been unreachable for ${away}: other nodes take its replicas where they can`;
       this.#options.node.monitor.events.record('member-dead', message, { fields: { peer } });
     }

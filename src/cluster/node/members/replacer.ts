@@ -19,7 +19,7 @@ import type { Claim, FreshnessToken, Hello, PeerRejection, Peers } from '../../w
 import { voterSetsOf } from '../hosting/majority.ts';
 import type { ControllerReplica, Replicas } from '../hosting/replicas.ts';
 import { nodesByName } from '../lists/node-lists.ts';
-import { seconds } from '../lists/phrases.ts';
+import { secondsText } from '../lists/phrases.ts';
 import type { NodeOptions } from '../options.ts';
 import { faultTolerance } from '../quorum/quorum.ts';
 import type { ClusterStatus } from '../report/cluster-status.ts';
@@ -136,7 +136,7 @@ export class Replacer {
     const rule = isMoved ? ' (--replace-after), since this node has another address' : '';
     return (
       recent &&
-      `the former ${recent.name} at ${recent.peer} must first be unreachable for ${seconds(neededMs)}${rule}`
+      `the former ${recent.name} at ${recent.peer} must first be unreachable for ${secondsText(neededMs)}${rule}`
     );
   }
 

@@ -20,12 +20,12 @@ export function waitingText(
     const reason = peers.missed(address);
     return reason === undefined ? [] : `${address}: ${reason}`;
   });
-  const what = awaited(missing, newcomer);
+  const what = awaitedText(missing, newcomer);
   const mistakes = members.mistakes().map(({ message }) => `. ${message}`);
   return `waits for ${what}${causes.length > 0 ? ` (${causes.join('; ')})` : ''}${mistakes.join('')}`;
 }
 
-function awaited(missing: readonly string[], newcomer: ClusterDiscovery | undefined): string {
+function awaitedText(missing: readonly string[], newcomer: ClusterDiscovery | undefined): string {
   if (missing.length > 0) return `${missing.join(', ')} to form the cluster`;
   if (!newcomer) return 'a map from the controller';
   if (!newcomer.mayForm) return 'a running cluster to let it in, and forms none itself';

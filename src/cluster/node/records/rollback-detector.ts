@@ -15,7 +15,7 @@ const WRITE_MS = 10_000;
 /** The largest number of nodes that a hello reports on. In a larger cluster the hellos take turns, so that each node is in this many. */
 const REPORTED_MAX = SMALL_CLUSTER_NODES;
 
-type Seen = { -readonly [Key in keyof ObservedProgress]: ObservedProgress[Key] };
+type PeerProgress = { -readonly [Key in keyof ObservedProgress]: ObservedProgress[Key] };
 
 /**
  * Remembers how many writes the log of each other node had made durable (F28). A node that was restored from an older copy of its
@@ -25,7 +25,7 @@ type Seen = { -readonly [Key in keyof ObservedProgress]: ObservedProgress[Key] }
 export class RollbackDetector {
   readonly #disk: Disk;
   readonly #clock: Clock;
-  readonly #seen = new Map<string, Seen>();
+  readonly #seen = new Map<string, PeerProgress>();
   /** The process of each incarnation that was connected last. */
   readonly #runs = new Map<string, string>();
   #unreported = this.#seen.values();
@@ -33,7 +33,7 @@ export class RollbackDetector {
   #writing = false;
   #nextAt = 0;
 
-  private constructor(disk: Disk, clock: Clock, seen: readonly Seen[]) {
+  private constructor(disk: Disk, clock: Clock, seen: readonly PeerProgress[]) {
     this.#disk = disk;
     this.#clock = clock;
     for (const one of seen) this.#seen.set(one.incarnation, { ...one });
@@ -43,7 +43,7 @@ export class RollbackDetector {
     return new RollbackDetector(
       disk,
       clock,
-      ((await readIfWhole(disk, FILE)) as Seen[] | undefined) ?? [],
+      ((await readIfWhole(disk, FILE)) as PeerProgress[] | undefined) ?? [],
     );
   }
 

@@ -11,8 +11,8 @@ export function isOwnDifference(
   said: readonly StateDigest[],
   replicas: Pick<Replicas, 'get'>,
 ): boolean {
-  const isSaid = said.some((own) => own.index === index && own.digest === digest);
-  return isSaid && replicas.get(group)?.id === replica;
+  const isReported = said.some((own) => own.index === index && own.digest === digest);
+  return isReported && replicas.get(group)?.id === replica;
 }
 
 /**

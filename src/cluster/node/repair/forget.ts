@@ -245,7 +245,7 @@ async function recover(
   const ownFailure = await rescueAll(host, own, begin);
   if (ownFailure !== undefined) return refused(ownFailure);
   const controllers = sourceNodesOf(CONTROLLER_GROUP, surveys, plan);
-  const begun = await tell(host, controllers, begin);
+  const begun = await sendToController(host, controllers, begin);
   if (begun?.outcome.kind !== 'done') return begun?.outcome;
   // A controller that still worked could make a plan that adds the other replicas to a rescued group again.
   const data = plan.rescues.filter(({ group }) => group !== CONTROLLER_GROUP);
@@ -258,14 +258,14 @@ async function recover(
   const partLength = Math.min(PART_LENGTH_MAX, Math.floor(host.commandBytesMax / CHARACTER_BYTES));
   const leaderFirst = [...new Set([begun.leader, ...controllers])];
   for (const command of commandsFor(state, attempt, partLength)) {
-    const outcome = (await tell(host, leaderFirst, command))?.outcome;
+    const outcome = (await sendToController(host, leaderFirst, command))?.outcome;
     if (outcome?.kind !== 'done') return outcome;
   }
   return { kind: 'done', ...(findings.length > 0 && { findings }) };
 }
 
 /** Asks these nodes in turn until one leads the controller. The map of this node may name others. */
-async function tell(
+async function sendToController(
   host: RescueHost,
   nodes: readonly NodeName[],
   command: ControllerCommand,

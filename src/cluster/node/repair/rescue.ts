@@ -120,7 +120,7 @@ export function planRescue(
   return { rescues, gone };
 }
 
-interface Left extends SurvivingReplica {
+interface LocatedReplica extends SurvivingReplica {
   readonly node: NodeName;
 }
 
@@ -136,7 +136,7 @@ const replicasIn = derived((surveys: Surveys) =>
 );
 
 /** The replicas of a group that are left, the one with the most up-to-date log first. */
-export function survivingReplicas(group: GroupId, surveys: Surveys): readonly Left[] {
+export function survivingReplicas(group: GroupId, surveys: Surveys): readonly LocatedReplica[] {
   const all = replicasIn(surveys).get(group) ?? [];
   return all.filter(({ isStopped }) => !isStopped).sort(newestFirst);
 }
@@ -166,7 +166,7 @@ function whyUnused({ mayVote, isWhole }: SurvivingReplica): string {
   return isWhole ? 'was left out by an earlier attempt' : 'is incomplete';
 }
 
-function hasMajority(left: readonly Left[]): boolean {
+function hasMajority(left: readonly LocatedReplica[]): boolean {
   const newest = left.find(({ mayVote }) => mayVote);
   const votes = (id: ReplicaId) => left.some((one) => one.id === id && one.mayVote);
   return newest !== undefined && voteResult(newest.config, votes) === 'won';
@@ -176,7 +176,7 @@ function hasMajority(left: readonly Left[]): boolean {
  * The replica that is the group's only voter already, if there is one. An earlier attempt may have stopped before notifying the
  * controller. That replica may have acknowledged writes since then, so it stays even if another one has a newer log.
  */
-function alone(left: readonly Left[]): Left | undefined {
+function alone(left: readonly LocatedReplica[]): LocatedReplica | undefined {
   return left.find(({ id, config, mayVote }) => {
     const [first, second] = voters(config);
     return mayVote && first?.id === id && !second;

@@ -50,11 +50,11 @@ export async function collectSurvivingState(
   const roster = newestRoster(surveys);
   const records = (roster.number > map.number ? roster : map).groups;
   // The end of the controller's log may create a group on lost nodes. No node that is left has a replica of it, so it is not rescued.
-  const unborn = records
+  const unstarted = records
     .filter(({ id }) => id !== CONTROLLER_GROUP && survivingReplicas(id, surveys).length === 0)
     .filter(({ born }) => born.some(({ node }) => lost.includes(node)))
     .filter(({ id }) => !roster.groups.some((known) => known.id === id));
-  const gone = [...plan.gone, ...unborn.map(({ id }) => id)];
+  const gone = [...plan.gone, ...unstarted.map(({ id }) => id)];
   const goneIds = new Set(gone);
   const groups = records
     .map(({ id }) => id)

@@ -109,7 +109,7 @@ export function ownEvents(
 const FIRST_EVENTS = 2 * EVENTS_LIMIT_MAX;
 const GROWTH = 4;
 
-interface Received {
+interface TimedAnswer {
   readonly answer: Answer<OwnEvents>;
   /** By the monotonic clock. */
   readonly at: number;
@@ -120,9 +120,9 @@ async function askForNewest(
   asker: Asker & Clocks,
   names: readonly NodeName[],
   filter: EventFilter,
-): Promise<Received[]> {
-  const received = new Map<NodeName, Received>();
-  const timesIn = ({ answer, at }: Received) =>
+): Promise<TimedAnswer[]> {
+  const received = new Map<NodeName, TimedAnswer>();
+  const timesIn = ({ answer, at }: TimedAnswer) =>
     answer.state === 'up' ? answer.response.events.map(({ ageMs }) => at - ageMs) : [];
   let asked = names;
   for (let share = Math.ceil(FIRST_EVENTS / names.length); asked.length > 0; share *= GROWTH) {
@@ -135,7 +135,7 @@ async function askForNewest(
     if (limit === filter.limit) break;
     const times = Float64Array.from([...received.values()].flatMap(timesIn)).sort();
     const oldest = times.at(-filter.limit) ?? Number.NEGATIVE_INFINITY;
-    const hasMore = ({ answer, at }: Received) =>
+    const hasMore = ({ answer, at }: TimedAnswer) =>
       answer.state === 'up' &&
       answer.response.matches > answer.response.events.length &&
       timesIn({ answer, at }).every((time) => time >= oldest);

@@ -157,7 +157,7 @@ function shardsIn(
 ): Pick<GroupStatus, 'shards' | 'sums' | 'isUnmeasured' | 'indexLagMs'> {
   if (!held?.replica.isLeader) return { shards: [] };
   const { machine, replica } = held;
-  const loads = data.rates.of(replica.group);
+  const loads = data.rates.ratesOf(replica.group);
   const listed = tables?.flatMap((table) => [...machine.shards(table)]) ?? [...machine.shards()];
   const shards = listed.map(({ id, items, bytes }) => ({
     id,

@@ -28,7 +28,7 @@ export class ReportIndex {
     return index;
   }
 
-  of(node: NodeName, group: GroupId): GroupStatus | undefined {
+  groupStatus(node: NodeName, group: GroupId): GroupStatus | undefined {
     return this.#nodes.get(node)?.get(group);
   }
 

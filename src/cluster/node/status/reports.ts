@@ -79,7 +79,7 @@ export async function collectStatus(
     said,
     trips,
     new Pacer(clock),
-    within(listed ?? map.tables, page, (table) => mayScan(map, table)),
+    narrowToPage(listed ?? map.tables, page, (table) => mayScan(map, table)),
     mayScan,
   );
   const status = page.brief ? briefStatus(whole) : whole;
@@ -176,7 +176,7 @@ function tablesFrom(
 }
 
 /** The tables with only the shards that the page asks for. Exact answers would let a caller find a hidden bound by bisection. */
-function within(
+function narrowToPage(
   tables: readonly Table[],
   { hashStart = FIRST_HASH, hashEnd = '' }: StatusPage,
   isExact: (table: TableId) => boolean,
@@ -209,7 +209,7 @@ export async function collectWeights(
   const records = new Map<ShardId, number>();
   const weighed = new RecordWeights(map, segments);
   await pacer.map(weighed.writers(map), ({ stream, shard: { id, epoch, group } }) => {
-    const bytes = weighed.of(stream, { shard: id, epoch });
+    const bytes = weighed.bytesOf(stream, { shard: id, epoch });
     records.set(id, bytes);
     const sum = sums.get(group);
     if (sum) sums.set(group, { ...sum, bytes: sum.bytes + bytes });

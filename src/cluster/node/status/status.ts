@@ -37,15 +37,16 @@ function groupStatus(
   const { id } = record;
   const nodes = replicaNodesOf(record);
   const { leader, report } = said.leaderOf(id) ?? {};
-  const commit = report?.commit ?? Math.max(...nodes.map((n) => said.of(n, id)?.commit ?? 0));
+  const commit =
+    report?.commit ?? Math.max(...nodes.map((n) => said.groupStatus(n, id)?.commit ?? 0));
   const lag = Object.fromEntries(
     nodes.map((node) => {
-      const applied = said.of(node, id)?.applied;
+      const applied = said.groupStatus(node, id)?.applied;
       return [node, applied === undefined ? null : Math.max(0, commit - applied)];
     }),
   );
   // Any node may be the first to have a new map.
-  const changing = record.changing || nodes.some((node) => said.of(node, id)?.changing);
+  const changing = record.changing || nodes.some((node) => said.groupStatus(node, id)?.changing);
   // A leader whose own map has no change names its voters only if one does not count.
   const plain = () => report && [report.voters.map((node) => ({ node, counts: true }))];
   const voterSets = report?.voterSets ?? (changing ? plain() : undefined);
@@ -66,7 +67,7 @@ function groupStatus(
     indexLagMs: report?.indexLagMs ?? null,
     quarantined: Object.fromEntries(
       nodes.flatMap((node) => {
-        const reason = said.of(node, id)?.quarantined;
+        const reason = said.groupStatus(node, id)?.quarantined;
         return reason ? [[node, reason]] : [];
       }),
     ),
@@ -121,7 +122,7 @@ export async function clusterStatus(
     map,
     (group) => said.leaderOf(group)?.report,
     (node) => reports.get(node)?.arrivals,
-    (node, group) => said.of(node, group)?.applied ?? 0,
+    (node, group) => said.groupStatus(node, group)?.applied ?? 0,
   );
   const shared = new Set(map.nodes.map(({ host }) => host));
   const now = Math.max(0, ...map.nodes.map(({ name }) => reports.get(name)?.vitals?.time ?? 0));

@@ -4,7 +4,7 @@ import { type ClusterMap, recordWith, type TableId } from '../../../state/contro
 import { compareHash } from '../../../state/item/index.ts';
 import type { GroupReply } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
-import { AGAIN, type RetriedRequest, type RetryDecision, STALE } from '../retried-request.ts';
+import { RETRY, type RetriedRequest, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import type { Route } from '../routing-table.ts';
 import { handleRefusal } from '../shard-request.ts';
@@ -31,12 +31,12 @@ export async function whenDelivered(
 }
 
 /** The indexes have the changes of all items from the hash that was asked for up to `end`. Undefined is the end of the table. */
-interface Delivered {
+interface DeliveredRange {
   readonly end: Hash64 | undefined;
 }
 
 /** Waits until the global indexes have applied all changes that the shard with this hash has now. */
-class DeliveryRequest implements RetriedRequest<GroupReply, Delivered> {
+class DeliveryRequest implements RetriedRequest<GroupReply, DeliveredRange> {
   readonly #client: ClusterClient;
   readonly #table: TableId;
   readonly #hash: Hash64;
@@ -65,16 +65,16 @@ class DeliveryRequest implements RetriedRequest<GroupReply, Delivered> {
     return this.#client.sendToLeader(request, attempts);
   }
 
-  handleReply(reply: GroupReply, attempts: RetryState): RetryDecision<Delivered> {
+  handleReply(reply: GroupReply, attempts: RetryState): RetryDecision<DeliveredRange> {
     if (!this.#route) throw new InvariantError('a request that was not sent was answered');
     this.#client.leaders.learn(this.#route.shard.group, reply, attempts);
     if (reply.kind === 'delivered') return { kind: 'answer', answer: { end: this.#route.end } };
     const verdict = handleRefusal(this.#client, reply);
-    return verdict.kind === 'answer' ? AGAIN : verdict;
+    return verdict.kind === 'answer' ? RETRY : verdict;
   }
 
-  handleMap({ tables }: ClusterMap): RetryDecision<Delivered> {
+  handleMap({ tables }: ClusterMap): RetryDecision<DeliveredRange> {
     const isThere = recordWith(tables, this.#table)?.status === 'ACTIVE';
-    return isThere ? AGAIN : { kind: 'answer', answer: { end: undefined } };
+    return isThere ? RETRY : { kind: 'answer', answer: { end: undefined } };
   }
 }

@@ -9,8 +9,8 @@ import {
 import type { GroupReply, GroupRequest, SegmentId } from '../../../state/store/index.ts';
 import { ReplicaRead } from '../replica-read.ts';
 import {
-  AGAIN,
   AT_ONCE,
+  RETRY,
   type RetriedRequest,
   type RetryDecision,
   STALE,
@@ -117,7 +117,7 @@ export class SegmentRequest<Kind extends ReplyKind>
       table.status === 'ACTIVE' &&
       (record?.movingTo || record?.becomes);
     return this.#isClosed || hasSuccessors || !this.#unconfirmed
-      ? AGAIN
+      ? RETRY
       : this.#answer(this.#unconfirmed);
   }
 

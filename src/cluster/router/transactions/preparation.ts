@@ -12,7 +12,7 @@ import {
   voteOf,
 } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
-import { AGAIN, AT_ONCE, type RetryDecision, STALE } from '../retried-request.ts';
+import { AT_ONCE, RETRY, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import { handleRefusal, type RouterMemory } from '../shard-request.ts';
 import type { Failure, TransactionIdentity } from '../types.ts';
@@ -68,9 +68,9 @@ export class Preparation implements ScatterRequest<TransactionItem> {
     if (this.failure) return DONE;
     const { client, sessions } = this.#memory;
     if (attempts.isAbandoned) return this.#fail(client.refusals.because('abandoned'));
-    if (client.buggify('router: a prepare comes late')) return AGAIN;
+    if (client.buggify('router: a prepare comes late')) return RETRY;
     const bytes = items.reduce((sum, { action }) => sum + action.length, 0);
-    if (!client.leaders.isWorthRepeating(group, bytes, attempts)) return AGAIN;
+    if (!client.leaders.isWorthRepeating(group, bytes, attempts)) return RETRY;
     if (items.length > 1 && client.buggify('router: items are prepared singly')) return SINGLY;
     const { remainingMs } = attempts;
     const hasWaited = this.#wasLocked && REQUEST_TIMEOUT_MS - remainingMs >= LOCK_TIMEOUT_MS;
@@ -78,7 +78,7 @@ export class Preparation implements ScatterRequest<TransactionItem> {
       kind: 'prepare',
       attempt: this.#attempt,
       floor: this.#book.floor().sequence,
-      deadline: sessions.of(group).deadline(remainingMs),
+      deadline: sessions.sessionOf(group).deadline(remainingMs),
       givesUp: hasWaited || client.buggify('router: a transaction does not wait'),
       token: this.#identity.token,
       call: this.#identity.call,
@@ -107,7 +107,7 @@ export class Preparation implements ScatterRequest<TransactionItem> {
       return this.#fail(verdict.answer);
     }
     const result = decodeResult(reply.result);
-    sessions.of(group).learn(result.sessionTime, this.#begunAt);
+    sessions.sessionOf(group).learn(result.sessionTime, this.#begunAt);
     switch (result.kind) {
       case 'voted':
         for (const [i, { position, place }] of items.entries()) {

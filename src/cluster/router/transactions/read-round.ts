@@ -2,7 +2,7 @@ import type { Trace } from '../../../base/monitor/index.ts';
 import type { GroupId } from '../../../state/controller/index.ts';
 import type { GroupReply, ItemVersion, ItemVersions } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
-import { AGAIN, type RetryDecision } from '../retried-request.ts';
+import { RETRY, type RetryDecision } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import { handleRefusal, NO_TABLE, UNAVAILABLE } from '../shard-request.ts';
 import type { Failure } from '../types.ts';
@@ -42,7 +42,7 @@ export async function readRound(
   const question: ScatterRequest<TransactionItem> = {
     until,
     send(group, some, attempts) {
-      if (client.buggify('router: a read of a transaction comes late')) return AGAIN;
+      if (client.buggify('router: a read of a transaction comes late')) return RETRY;
       const request = {
         kind: 'items',
         group,

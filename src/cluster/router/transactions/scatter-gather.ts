@@ -7,7 +7,7 @@ import {
 import { isBelow, type StoragePlace, splitStorageKey } from '../../../state/item/index.ts';
 import type { GroupReply } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
-import { AGAIN, type RetriedRequest, type RetryDecision, STALE } from '../retried-request.ts';
+import { RETRY, type RetriedRequest, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import type { RoutingTable } from '../routing-table.ts';
 import type { Waiter } from '../types.ts';
@@ -172,7 +172,7 @@ class PlacesRequest<Item extends Placed> implements RetriedRequest<GroupReply, E
   handleMap({ tables }: ClusterMap): RetryDecision<'done'> {
     const destination = this.#destination;
     const isGone = destination?.kind === 'unknown' && !recordWith(tables, destination.table);
-    return isGone ? this.#gone() : AGAIN;
+    return isGone ? this.#gone() : RETRY;
   }
 
   #gone(): RetryDecision<'done'> {

@@ -5,7 +5,7 @@ import { type RequestToken, TOKEN_WINDOW_MS } from '../../../state/store/index.t
 /** The number of tokens in one generation. Under a high load, tokens are forgotten before their time. */
 const GENERATION_TOKENS = 100_000;
 
-interface Seen {
+interface TokenUse {
   /** The second half of the token's id. */
   readonly rest: number;
   readonly caller: string | undefined;
@@ -20,8 +20,8 @@ interface Seen {
  * one that comes back with other items altogether (T7). Each caller has its own, or it could use up the tokens of others (Z3).
  */
 export class SeenTokens {
-  #newer = new Map<number, Seen>();
-  #older = new Map<number, Seen>();
+  #newer = new Map<number, TokenUse>();
+  #older = new Map<number, TokenUse>();
 
   add(
     { id, fingerprint }: RequestToken,

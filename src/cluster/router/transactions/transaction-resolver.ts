@@ -18,7 +18,7 @@ import {
 } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import type { OwnWrites } from '../own-writes.ts';
-import { AGAIN, type RetryDecision, STALE } from '../retried-request.ts';
+import { RETRY, type RetryDecision, STALE } from '../retried-request.ts';
 import type { RetryState } from '../retry-state.ts';
 import { handleRefusal } from '../shard-request.ts';
 import type { Written } from '../types.ts';
@@ -188,7 +188,7 @@ export class TransactionResolver {
     this.#client.leaders.learn(group, reply, attempts);
     if (reply.kind !== 'result') {
       const verdict = handleRefusal(this.#client, reply);
-      return verdict.kind === 'answer' ? AGAIN : verdict;
+      return verdict.kind === 'answer' ? RETRY : verdict;
     }
     const result = decodeResult(reply.result);
     if (result.kind === 'wrong-shard') return STALE;

@@ -84,7 +84,7 @@ export class IndexCheck {
       const reader = new IndexReader(this.#client, this.#router, found.table, found.index);
       const { read, pairs, last, unfit = [] } = await reader[request.side](request.after);
       const suspects: Pair[] = [];
-      for await (const { pair } of differing(reader, pairs)) suspects.push(pair);
+      for await (const { pair } of findDifferences(reader, pairs)) suspects.push(pair);
       const differences = await this.#confirm(reader, suspects);
       // An index that is being deleted gets no more changes.
       if ((await this.#find(request))?.index.id !== found.index.id) return { kind: 'no-index' };
@@ -113,7 +113,7 @@ export class IndexCheck {
     const versions = await reader.versions(suspects);
     const keys = suspects.map(({ item }) => item);
     const isFed = !reader.isGlobal || (await whenIndexesCaughtUp(this.#client, keys));
-    for await (const { pair, item, difference } of differing(reader, suspects)) {
+    for await (const { pair, item, difference } of findDifferences(reader, suspects)) {
       const at = suspects.indexOf(pair);
       const before = versions[at] as SeenItem;
       if (!isUnchanged([before], [item])) continue;
@@ -135,7 +135,7 @@ export class IndexCheck {
   }
 }
 
-async function* differing(
+async function* findDifferences(
   reader: IndexReader,
   pairs: readonly Pair[],
 ): AsyncIterable<EntryComparison & { readonly difference: Difference }> {

@@ -118,8 +118,8 @@ async function identityOf(files: TlsFiles, present: Identity | undefined): Promi
   const context = tls.createSecureContext(options);
   const identity = { options, context, chain, authorities, clusters: clusterNamesOf(own) };
   if (files.ca === undefined) return identity;
-  const objection = await rehearse(identity, (present ?? identity).clusters);
-  if (objection !== undefined) throw new Error(`${files.cert}: ${objection}`);
+  const handshakeProblem = await rehearse(identity, (present ?? identity).clusters);
+  if (handshakeProblem !== undefined) throw new Error(`${files.cert}: ${handshakeProblem}`);
   return identity;
 }
 

@@ -116,9 +116,9 @@ export class TlsNetwork implements Network {
 
   /** Whether the connection may be used. If not, it is closed and the reason is logged. */
   #admits(socket: Socket, where: string): boolean {
-    const objection = this.#rejectionOf(socket);
-    if (objection === undefined) return true;
-    this.#warn(`a peer connection ${where} is refused: ${objection}`);
+    const handshakeProblem = this.#rejectionOf(socket);
+    if (handshakeProblem === undefined) return true;
+    this.#warn(`a peer connection ${where} is refused: ${handshakeProblem}`);
     socket.destroy();
     return false;
   }

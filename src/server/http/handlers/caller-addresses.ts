@@ -41,7 +41,7 @@ export class CallerAddresses {
   }
 
   /** The address for the port `api` of a member. Undefined if none is known that this caller could reach. */
-  of(api: string, member: NodeRecord): string | undefined {
+  addressOf(api: string, member: NodeRecord): string | undefined {
     const { asked } = this;
     const isOnAll = isUnspecified(api);
     // A node that listens on every interface is also reached at the host by which its peers know it.

@@ -26,7 +26,8 @@ export function listNodes(request: HttpRequest, service: Service): HttpReply {
   const isForwarded = regions !== undefined && peerOf(request, regions) !== undefined;
   const addresses = new CallerAddresses(request, record);
   // A node that the caller may not reach stays in the list, since clients also learn from it which of their seeds are ready.
-  const addressOf = (member: NodeRecord) => addresses.of(member.http, member) ?? addresses.asked;
+  const addressOf = (member: NodeRecord) =>
+    addresses.addressOf(member.http, member) ?? addresses.asked;
   return jsonReply(200, {
     cluster: map.clusterId,
     region: arnScope.region,
@@ -62,8 +63,8 @@ export function localNodes(request: HttpRequest, service: Service): HttpReply {
   const parameters = new URLSearchParams(request.query);
   const matches = (name: string, value: string) => (parameters.get(name) || value) === value;
   const addresses = new CallerAddresses(request, record);
-  const port = portIn(addresses.of(record.http, record) ?? record.http);
-  const hosts = machinesOf(discovery, service, (member) => addresses.of(member.http, member))
+  const port = portIn(addresses.addressOf(record.http, record) ?? record.http);
+  const hosts = machinesOf(discovery, service, (member) => addresses.addressOf(member.http, member))
     .filter(({ ready, address }) => ready && portIn(address) === port)
     .filter(({ zone }) => matches('dc', arnScope.region) && matches('rack', zone))
     .map(({ address }) => addresses.bareHostOf(address));
@@ -103,7 +104,7 @@ function processesOf(
   const processes = withReadiness(node, (isWell) =>
     node.map.nodes.flatMap((member) => {
       const { name, processHttp, zone } = member;
-      const address = processHttp && addresses.of(processHttp, member);
+      const address = processHttp && addresses.addressOf(processHttp, member);
       if (address === undefined) return [];
       return { name, address, zone, ready: name === own ? isReady : isWell(name) };
     }),

@@ -32,7 +32,7 @@ export async function readBody(
   if (Number(message.headers['content-length'] ?? 0) > bytesMax) return tooLarge(bytesMax);
   const result = await collect(message, lease, bytesMax);
   if (result.kind !== 'body' || encoding === 'identity') return result;
-  return inflated(result.body, encoding, lease, bytesMax);
+  return inflateBody(result.body, encoding, lease, bytesMax);
 }
 
 function collect(
@@ -61,7 +61,7 @@ function collect(
 }
 
 /** zlib stops at the limit, whatever the stream claims to hold (B1). */
-async function inflated(
+async function inflateBody(
   body: Uint8Array,
   encoding: keyof typeof DECODERS,
   lease: ByteLease,

@@ -156,7 +156,7 @@ export class HeadParser {
       ) {
         return OTHER;
       }
-      const place = placeOf(bytes, name, nameEnd);
+      const place = headerSlot(bytes, name, nameEnd);
       if (place === UNKNOWN) continue;
       if (place === NOT_PLAIN || spans[2 * place] !== 0) return OTHER;
       spans[2 * place] = value - start;
@@ -213,7 +213,7 @@ export function headerValue(
 
 const KEEP_ALIVE = ascii('keep-alive');
 
-function placeOf(bytes: DataView, start: number, end: number): number {
+function headerSlot(bytes: DataView, start: number, end: number): number {
   const candidates = BY_LENGTH[end - start];
   if (candidates === undefined) return UNKNOWN;
   for (let i = 0; i < candidates.length; i++) {

@@ -8,7 +8,7 @@ import { failure, type Outcome, type SeenRequest } from '../seen-request.ts';
 import { COMMON, type FaultKind, HOW_OFTEN, SINGLE_WRITES, TRANSACTIONS } from './fault-kind.ts';
 
 /** A fault that takes the place of the response, before or after the request has taken effect. */
-function losing(outcome: (request: SeenRequest) => Outcome): FaultKind {
+function lostResponseFault(outcome: (request: SeenRequest) => Outcome): FaultKind {
   return {
     members: [...COMMON, 'when'],
     begin:
@@ -21,11 +21,11 @@ function losing(outcome: (request: SeenRequest) => Outcome): FaultKind {
   };
 }
 
-export const serverError = losing((request) =>
+export const serverError = lostResponseFault((request) =>
   failure(request, 'InternalServerError', 'Internal server error'),
 );
 
-export const disconnect = losing(() => 'disconnect');
+export const disconnect = lostResponseFault(() => 'disconnect');
 
 export const latency: FaultKind = {
   members: [...COMMON, 'when', 'ms'],

@@ -1,4 +1,4 @@
-import { type KeySchemas, nameOfKey } from '../key-schemas.ts';
+import { canonicalKeyText, type KeySchemas } from '../key-schemas.ts';
 import {
   asObject,
   type Document,
@@ -32,7 +32,7 @@ export async function isDivisible(
   if (targets.length > (BATCHES[request.operation]?.membersMax ?? STATEMENTS_MAX)) return false;
   const names = new Set<string>();
   for (const target of targets)
-    names.add(nameOfKey(target.table, await schemas.keyOf(target, serve)));
+    names.add(canonicalKeyText(target.table, await schemas.keyOf(target, serve)));
   return names.size === targets.length;
 }
 

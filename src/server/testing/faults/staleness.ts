@@ -1,5 +1,5 @@
 import type { EarlierItem } from '../../../api/dynamodb/index.ts';
-import { nameOfKey } from '../key-schemas.ts';
+import { canonicalKeyText } from '../key-schemas.ts';
 import { ask, asObject, type Item, outputOf } from '../seen-request.ts';
 import { isEqual, type Target } from '../targets.ts';
 import { type FaultKind, HOW_OFTEN, isWrite, type Stage, WRITES } from './fault-kind.ts';
@@ -102,7 +102,7 @@ export const staleRead: FaultKind = {
       const before = (await Promise.all(reads)).flat();
       const outcome = await next(request);
       for (const old of outputOf(outcome) ? before : []) {
-        const name = nameOfKey(old.table, old.key);
+        const name = canonicalKeyText(old.table, old.key);
         earlier.delete(name);
         earlier.set(name, { ...old, until: now() + STALE_MS });
       }
@@ -118,7 +118,7 @@ export const staleRead: FaultKind = {
       // Only the node knows which items the read reaches, and a hit counts only if it reaches one.
       const { reads } = await serve(request.separate().probed(candidates).raw);
       const used = candidates.filter((_, i) => reads?.used.has(i));
-      for (const { table, key } of used) earlier.delete(nameOfKey(table, key));
+      for (const { table, key } of used) earlier.delete(canonicalKeyText(table, key));
       if (used.length === 0 || !strikes()) return next(request);
       return next(request.probed([...(request.raw.earlier ?? []), ...used]));
     };

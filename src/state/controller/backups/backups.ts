@@ -180,13 +180,13 @@ function nextDue({ dueAt, everyMs }: NonNullable<BackupState['schedule']>, time:
 export function partsCopied(
   { map }: ControllerState,
   reports: Reports<'part-copied'>,
-  known: Pick<CopiedParts, 'of'>,
+  known: Pick<CopiedParts, 'partsOf'>,
 ): Change {
   const [{ table: id, copy: copyId }] = reports;
   const table = recordWith(map.tables, id);
   const copy = table?.copies?.find((one) => one.id === copyId);
   if (!table || !copy) return refused('The copy has ended');
-  const old = known.of(id, copy);
+  const old = known.partsOf(id, copy);
   const taken = new Map<string, CopiedPart>();
   let bytes = copiedBytes(copy);
   const outcomes = reports.map(({ part }) => {

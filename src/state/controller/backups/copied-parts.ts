@@ -8,7 +8,7 @@ import type { ClusterMap, TableId } from '../types.ts';
 
 const PREFIX = 'parts ';
 
-function nameOf(table: TableId, copy: number): string {
+function listName(table: TableId, copy: number): string {
   return `${PREFIX}${table} ${copy}`;
 }
 
@@ -26,20 +26,20 @@ export class CopiedParts {
   }
 
   /** The parts of a copy of the present map, in the order of their hashes. */
-  of(table: TableId, copy: TableCopy): readonly CopiedPart[] {
-    return copy.done ? (this.#lists.get(nameOf(table, copy.id)) ?? []) : copy.parts;
+  partsOf(table: TableId, copy: TableCopy): readonly CopiedPart[] {
+    return copy.done ? (this.#lists.get(listName(table, copy.id)) ?? []) : copy.parts;
   }
 
   /** Must be called for every change of the map. Stores its parts, and forgets those of the copies that have ended. */
   take(before: ClusterMap, after: ClusterMap, { parts = [] }: Change): Write[] {
-    const writes = parts.flatMap(({ table, copy, all }) => this.#set(nameOf(table, copy), all));
+    const writes = parts.flatMap(({ table, copy, all }) => this.#set(listName(table, copy), all));
     if (this.#lists.size === 0) return writes;
     const { changed, gone } = recordChanges(before.tables, after.tables);
     const ended = [...gone, ...changed.map(({ id }) => id)].flatMap((table) => {
       const left = recordWith(after.tables, table)?.copies ?? [];
       return (recordWith(before.tables, table)?.copies ?? [])
         .filter(({ id }) => !left.some((copy) => copy.id === id && copy.done))
-        .flatMap(({ id }) => this.#set(nameOf(table, id), []));
+        .flatMap(({ id }) => this.#set(listName(table, id), []));
     });
     return [...writes, ...ended];
   }

@@ -61,7 +61,7 @@ export function placeDirectory(
 ): Change {
   const claim = claimOf(map);
   const known = claim.places[incarnation];
-  if (isSamePlace(known, place)) return DONE;
+  if (isSameDirectory(known, place)) return DONE;
   const others = Object.entries(claim.places).filter(([one]) =>
     map.nodes.some((node) => node.incarnation === one),
   );
@@ -71,7 +71,7 @@ export function placeDirectory(
 }
 
 /** A place is a space-separated fingerprint of a directory. A copy changes all of its fields, and a remount changes at most some. */
-export function isSamePlace(known: string | undefined, place: string): boolean {
+export function isSameDirectory(known: string | undefined, place: string): boolean {
   const marks = place.split(' ');
   return known?.split(' ').some((mark, i) => mark === marks[i]) ?? false;
 }

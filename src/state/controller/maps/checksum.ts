@@ -11,11 +11,11 @@ export function checksumOf(value: unknown): number {
   let sum = CHECKSUMS.get(value);
   if (sum !== undefined) return sum;
   sum = 0;
-  if (Array.isArray(value)) for (const one of value) sum = mixed(sum + 1, checksumOf(one));
+  if (Array.isArray(value)) for (const one of value) sum = mixWord(sum + 1, checksumOf(one));
   else {
     for (const [name, one] of Object.entries(value)) {
       const isAbsent = one === undefined || (Array.isArray(one) && one.length === 0);
-      if (!isAbsent) sum = (sum + mixed(checksumOfText(name), checksumOf(one))) | 0;
+      if (!isAbsent) sum = (sum + mixWord(checksumOfText(name), checksumOf(one))) | 0;
     }
   }
   CHECKSUMS.set(value, sum);
@@ -24,11 +24,11 @@ export function checksumOf(value: unknown): number {
 
 function checksumOfText(text: string): number {
   let sum = text.length;
-  for (let at = 0; at < text.length; at++) sum = mixed(sum, text.charCodeAt(at));
+  for (let at = 0; at < text.length; at++) sum = mixWord(sum, text.charCodeAt(at));
   return sum;
 }
 
-function mixed(sum: number, next: number): number {
+function mixWord(sum: number, next: number): number {
   const product = Math.imul(Math.imul(sum, 0x9e37_79b1) ^ next, 0x85eb_ca6b);
   return product ^ (product >>> 15);
 }

@@ -71,16 +71,16 @@ export function* stepsToBalance(
   for (const group of [...groups].sort((a, b) => a - b)) {
     loads.set(group, { group, shards: new Set(), counts: new Map(), weight: 0 });
   }
-  const homeless: WeighedShard[] = [];
+  const unassigned: WeighedShard[] = [];
   for (const shard of [...shards].sort((a, b) => a.id - b.id)) {
     const load = loads.get(shard.group);
     if (load) add(load, shard);
-    else homeless.push(shard);
+    else unassigned.push(shard);
   }
   const all = [...loads.values()];
   // Heavy shards come first, when there is most room for them.
-  homeless.sort((a, b) => b.weight - a.weight || a.id - b.id);
-  for (const shard of homeless) {
+  unassigned.sort((a, b) => b.weight - a.weight || a.id - b.id);
+  for (const shard of unassigned) {
     const to = lightest(all, shard.table);
     add(to, shard);
     yield { shard: shard.id, from: shard.group, to: to.group };

@@ -3,22 +3,22 @@ import type { HostName, NodeName, NodeRecord } from '../types.ts';
 // A host is a machine with one node or more. Its first node has the name of the host and no `host` in its record, so that a node which
 // has run alone stays what it is when further processes are started beside it.
 
-type Named = Pick<NodeRecord, 'name' | 'host'>;
+type NodeWithHost = Pick<NodeRecord, 'name' | 'host'>;
 
 /** With this suffix, the name of a host refers to its first node only. */
 const FIRST = '.1';
 
-export function hostOf({ name, host }: Named): HostName {
+export function hostOf({ name, host }: NodeWithHost): HostName {
   return host ?? name;
 }
 
 /** Returns a function that finds the host of a node. A node that is not in the list counts as a host of its own. */
-export function hostsIn(nodes: readonly Named[]): (name: NodeName) => HostName {
+export function hostsIn(nodes: readonly NodeWithHost[]): (name: NodeName) => HostName {
   const hosts = new Map(nodes.map(({ name, host }) => [name, host]));
   return (name) => hosts.get(name) ?? name;
 }
 
-export function countHosts(nodes: readonly Named[]): number {
+export function countHosts(nodes: readonly NodeWithHost[]): number {
   return new Set(nodes.map(hostOf)).size;
 }
 
@@ -28,13 +28,16 @@ export function nodeOfProcess(host: HostName, process: number): NodeName {
 }
 
 /** Returns the nodes that a name in an operator's command refers to: all nodes of a host, or a single one. */
-export function nodesNamed<Node extends Named>(nodes: readonly Node[], name: string): Node[] {
+export function nodesNamed<Node extends NodeWithHost>(
+  nodes: readonly Node[],
+  name: string,
+): Node[] {
   const named = nodes.filter((node) => node.name === name || node.host === name);
   return named.length > 0 ? named : nodes.filter((node) => `${node.name}${FIRST}` === name);
 }
 
 /** Returns the name that refers to this node alone in an operator's command. */
-export function nameAlone(nodes: readonly Named[], name: NodeName): string {
+export function nameAlone(nodes: readonly NodeWithHost[], name: NodeName): string {
   return nodes.some(({ host }) => host === name) ? `${name}${FIRST}` : name;
 }
 
@@ -49,7 +52,7 @@ export function secondOnHost(
 
 /** Returns the reason why these nodes cannot have the replicas of one group, or undefined if they can (C14). */
 export function hostConflict(
-  nodes: readonly Named[],
+  nodes: readonly NodeWithHost[],
   names: readonly NodeName[],
 ): string | undefined {
   const hostOfNode = hostsIn(nodes);

@@ -34,19 +34,19 @@ export class RecordWeights {
     this.#lookup = lookup;
     for (const size of sizes) {
       if (size.bytes < WEIGHED_SEGMENT_BYTES) continue;
-      this.#sizes.set(nameOf(size.stream, size), size.bytes);
+      this.#sizes.set(segmentName(size.stream, size), size.bytes);
       this.#weighed.add(size.stream);
     }
   }
 
   /** The bytes that are due to a shard which writes to this stream. */
-  of(id: number | undefined, shard: ShardEpoch): number {
+  bytesOf(id: number | undefined, shard: ShardEpoch): number {
     const stream = id !== undefined && this.#weighed.has(id) && recordWith(this.#streams, id);
     if (!stream) return 0;
     let bytes = 0;
     let part = 1;
     for (let at = this.#lookup.segment(stream, shard); at; ) {
-      bytes += part * (this.#sizes.get(nameOf(stream.id, at)) ?? 0);
+      bytes += part * (this.#sizes.get(segmentName(stream.id, at)) ?? 0);
       if (!at.parent) break;
       part /= this.#lookup.children(stream, at.parent.bornAt).length;
       at = this.#lookup.segment(stream, at.parent);
@@ -65,6 +65,6 @@ export class RecordWeights {
   }
 }
 
-function nameOf(stream: number, { shard, epoch }: ShardEpoch): string {
+function segmentName(stream: number, { shard, epoch }: ShardEpoch): string {
   return `${stream} ${shard} ${epoch}`;
 }

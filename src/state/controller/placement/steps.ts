@@ -132,10 +132,10 @@ function taken(state: ControllerState, step: Step): Change {
       // A group that shrinks waits until most of those that stay work. Below level 10, only a large one does.
       return hasRule(map.level, 'guarded-drains') ||
         (map.replicationFactor !== undefined && group.replicas.length > REPLICAS)
-        ? resized(state, group, { added: [], removed: [step.from] })
+        ? resizeGroup(state, group, { added: [], removed: [step.from] })
         : replaceReplica(state, group, step.from, undefined);
     case 'resize':
-      return resized(state, group, step);
+      return resizeGroup(state, group, step);
     case 'prefer': {
       const isFirst = ({ node }: { readonly node: NodeName }) => node === step.node;
       const others = group.replicas.filter((replica) => !isFirst(replica));
@@ -158,7 +158,7 @@ function taken(state: ControllerState, step: Step): Change {
   }
 }
 
-function resized(
+function resizeGroup(
   state: ControllerState,
   group: GroupRecord,
   { added, removed }: Pick<Step & { readonly kind: 'resize' }, 'added' | 'removed'>,

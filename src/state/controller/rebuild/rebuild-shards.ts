@@ -46,9 +46,11 @@ export function rebuildShards(
   const isComplete = ({ id, state }: Copy) =>
     state !== 'receiving' && state !== 'purging' && !holes.has(id);
   const near = copiesNear(records, copies);
-  const pieces = [...unfit].flatMap((record) => piecesOf(record, near(record).filter(isComplete)));
+  const pieces = [...unfit].flatMap((record) =>
+    splitAtCopies(record, near(record).filter(isComplete)),
+  );
   const epoch = 1 + maximum([...successors(records), ...copies].map((one) => one.epoch));
-  const made = joined(pieces).map((piece): ShardRecord => {
+  const made = joinNeighbours(pieces).map((piece): ShardRecord => {
     const { hashStart, hashEnd, copy } = piece;
     const group = copy?.group ?? groupOfHole(piece, near(piece.record), groups);
     const state = copy || !mayHaveItems ? 'recovering' : 'lost';
@@ -68,7 +70,9 @@ export function rebuildShards(
   return {
     shards: [...kept, ...made].sort((a, b) => (a.hashStart < b.hashStart ? -1 : 1)),
     isChanged: true,
-    outdated: joined(pieces.filter(({ copy, record }) => copy && copy.epoch < record.epoch)),
+    outdated: joinNeighbours(
+      pieces.filter(({ copy, record }) => copy && copy.epoch < record.epoch),
+    ),
   };
 }
 
@@ -137,7 +141,7 @@ function isAtRest(copy: Copy | undefined): boolean {
 }
 
 /** Cuts the range of a record wherever one of the complete copies `near` it begins or ends, and gives each piece its newest copy. */
-function piecesOf(record: ShardRecord, near: readonly Copy[]): CopiedRange[] {
+function splitAtCopies(record: ShardRecord, near: readonly Copy[]): CopiedRange[] {
   const isInside = (hash: string) => hash > record.hashStart && endsAfter(record, hash);
   const cuts = near.flatMap(({ hashStart, hashEnd }) => [hashStart, hashEnd]).filter(isInside);
   const starts = [record.hashStart, ...new Set(cuts.sort())];
@@ -149,7 +153,7 @@ function piecesOf(record: ShardRecord, near: readonly Copy[]): CopiedRange[] {
 }
 
 /** Joins neighbours that come from the same copy, and neighbouring holes of the same record. */
-function joined(pieces: readonly CopiedRange[]): CopiedRange[] {
+function joinNeighbours(pieces: readonly CopiedRange[]): CopiedRange[] {
   const all: CopiedRange[] = [];
   for (const piece of pieces) {
     const last = all.at(-1);

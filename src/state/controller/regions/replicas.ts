@@ -126,7 +126,7 @@ export function createReplica(state: ControllerState, command: Command<'create-r
 
 export function changeMembers(state: ControllerState, command: Command<'change-members'>): Change {
   const { region, members, override, time } = command;
-  return updated(state, command, (table, counters) => {
+  return updateReplication(state, command, (table, counters) => {
     const replication = replicationOf(table, region);
     if (replication.id !== command.id) return undefined;
     const merged = withMembers(table.uuid, replication, members, counters);
@@ -156,7 +156,7 @@ export function removeReplica(
   const { id, uuid, replication } = table;
   const peer = replication?.peers.find((one) => one.region === region);
   if (!replication || !peer) return refused(`${name} is not replicated with ${region}`);
-  return updated(state, { table: id, time, isForced: true }, (_, counters) =>
+  return updateReplication(state, { table: id, time, isForced: true }, (_, counters) =>
     withMembers(uuid, replication, [{ uuid: peer.uuid, region, state: 'removed' }], counters),
   );
 }
@@ -165,14 +165,15 @@ export function applyReplicaReport(
   state: ControllerState,
   { table: id, region, report, time }: Command<'hear-replica'>,
 ): Change {
-  return updated(state, { table: id, time }, (table, counters) => {
+  return updateReplication(state, { table: id, time }, (table, counters) => {
     const membership = membershipOfSender(table, report);
     const known = replicationOf(table, region);
     // A replica's announcement of its removal may arrive after it was found to be gone.
-    const leaver = report.members.find(
+    const leavingMember = report.members.find(
       ({ uuid, state }) => uuid === report.from && state === 'removed',
     );
-    if (membership === 'removed' && leaver) return withoutLosses(known, [leaver.region]);
+    if (membership === 'removed' && leavingMember)
+      return withoutLosses(known, [leavingMember.region]);
     if (membership !== 'member') return undefined;
     const unwanted = unwantedSender(known, report);
     if (unwanted)
@@ -228,12 +229,12 @@ export function advanceReplicas(
   const next = tables.flatMap((progress) => {
     const table = recordWith(map.tables, progress.table);
     if (!table?.replication?.peers.length || table.status === 'DELETING') return [];
-    return advanced(table, table.replication, progress);
+    return withProgress(table, table.replication, progress);
   });
   return { ...DONE, tables: tableChanges(next) };
 }
 
-function advanced(
+function withProgress(
   table: Table,
   known: TableReplication,
   { resolved, seal: proposed, refusing }: ReplicaProgress,
@@ -266,7 +267,7 @@ function advanced(
 
 export function beginCopy(state: ControllerState, { table, feed }: Command<'begin-copy'>): Change {
   const hasPasses = hasRule(state.map.level, 'backfill-passes');
-  return updated(
+  return updateReplication(
     state,
     { table },
     ({ replication }, { map: attempt }) =>
@@ -284,7 +285,7 @@ export function beginCopy(state: ControllerState, { table, feed }: Command<'begi
 export function rangeCopied(state: ControllerState, command: Command<'range-copied'>): Change {
   const { table, feed, attempt } = command;
   const isIt = (peer: ReplicaPeer) => peer.feed === feed && peer.copy?.attempt === attempt;
-  return updated(
+  return updateReplication(
     state,
     { table },
     ({ replication }) =>
@@ -313,7 +314,7 @@ export function releaseTombstones(
   state: ControllerState,
   { table, time = 0 }: Command<'release-tombstones'>,
 ): Change {
-  return updated(state, { table }, ({ replication }) =>
+  return updateReplication(state, { table }, ({ replication }) =>
     replication?.retention && replication.retention.until <= time
       ? { ...replication, retention: undefined }
       : undefined,
@@ -356,7 +357,7 @@ function withPeer(
 }
 
 /** Replaces the record of a table's replicas, unless `change` returns none. A table gets a stream with its first replica, as in DynamoDB. */
-function updated(
+function updateReplication(
   { map, nextShard }: ControllerState,
   { table: id, time, isForced }: Pick<Departure, 'time' | 'isForced'> & { readonly table: number },
   change: (table: Table, counters: Counters) => TableReplication | undefined,

@@ -33,12 +33,12 @@ export interface SharedValues {
   readonly [override: `override/${string}`]: ReplicaOverride;
 }
 
-type Shared = readonly SharedSetting[];
+type SharedSettings = readonly SharedSetting[];
 
 const INDEX = 'index/';
 
 export function sharedValue<Name extends keyof SharedValues>(
-  shared: Shared,
+  shared: SharedSettings,
   name: Name,
 ): SharedValues[Name] | undefined {
   const setting = shared.find((one) => one.name === name);
@@ -84,7 +84,7 @@ function newerValuesOf({ encryption, warmThroughput }: TableSpec): ReadonlyMap<s
 }
 
 /** Adds the newer settings that the table has had since before they were shared. */
-export function settingsForReplica(shared: Shared, spec: TableSpec): Shared {
+export function settingsForReplica(shared: SharedSettings, spec: TableSpec): SharedSettings {
   const own = Array.from(newerValuesOf(spec), ([name, value]) => ({ name, stamp: 0, value }));
   return mergedSettings(
     shared,
@@ -102,14 +102,14 @@ function canonicalJson(value: unknown): string {
 }
 
 /** The settings of a table that gets its first replica. */
-export function firstSettings(spec: TableSpec): Shared {
+export function firstSettings(spec: TableSpec): SharedSettings {
   return mergedSettings(
     [],
     Array.from(valuesOf(spec), ([name, value]) => ({ name, stamp: 0, value })),
   );
 }
 
-export function mergedSettings(own: Shared, others: Shared): Shared {
+export function mergedSettings(own: SharedSettings, others: SharedSettings): SharedSettings {
   const merged = new Map(own.map((setting) => [setting.name, setting]));
   for (const setting of others) {
     const known = merged.get(setting.name);
@@ -123,7 +123,12 @@ export function mergedSettings(own: Shared, others: Shared): Shared {
 }
 
 /** The new value supersedes every one that this region has seen. `time` is in milliseconds since the Unix epoch. */
-export function withSetting(shared: Shared, name: string, value: unknown, time = 0): Shared {
+export function withSetting(
+  shared: SharedSettings,
+  name: string,
+  value: unknown,
+  time = 0,
+): SharedSettings {
   const stamp = Math.max(fromMs(time), (shared.find((one) => one.name === name)?.stamp ?? 0) + 1);
   return mergedSettings(shared, [{ name, stamp, value: canonicalJson(value) }]);
 }
@@ -162,9 +167,9 @@ export function withSharedSettings(
 /** The last replica is an ordinary table, whose override could neither be seen nor changed. Its present values become the shared ones. */
 function withoutOwnOverride(
   { uuid, spec }: Table,
-  shared: Shared,
+  shared: SharedSettings,
   time: number | undefined,
-): Shared {
+): SharedSettings {
   const name = `override/${uuid}` as const;
   if (Object.keys(sharedValue(shared, name) ?? {}).length === 0) return shared;
   return [...valuesOf(spec)].reduce(
@@ -174,7 +179,7 @@ function withoutOwnOverride(
 }
 
 /** The table as it would be without the limits for reads that this replica has for itself. */
-function commonSpecOf({ uuid, spec }: Table, shared: Shared): TableSpec {
+function commonSpecOf({ uuid, spec }: Table, shared: SharedSettings): TableSpec {
   const override = sharedValue(shared, `override/${uuid}`);
   const { billingMode } = spec;
   const globalIndexes = (spec.globalIndexes ?? []).map((index) => {
@@ -207,7 +212,7 @@ export function followSettings(
   return step.kind === 'create-index' ? createIndex(state, step) : deleteIndex(state, step);
 }
 
-function settingsStep({ id, uuid, spec }: Table, shared: Shared): Step | undefined {
+function settingsStep({ id, uuid, spec }: Table, shared: SharedSettings): Step | undefined {
   const alter = { kind: 'alter-table', request: '', table: id, set: {}, clear: [] } as const;
   const override = sharedValue(shared, `override/${uuid}`);
   const common = sharedValue(shared, 'billing') ?? spec;
@@ -232,7 +237,7 @@ function settingsStep({ id, uuid, spec }: Table, shared: Shared): Step | undefin
 }
 
 /** An index whose keys or projection differ is deleted, and then made again. */
-function indexStep({ id: table, uuid, spec }: Table, shared: Shared): Step | undefined {
+function indexStep({ id: table, uuid, spec }: Table, shared: SharedSettings): Step | undefined {
   const override = sharedValue(shared, `override/${uuid}`);
   const named = { request: '', table };
   for (const { name: setting, value } of shared) {

@@ -39,7 +39,7 @@ export function splitShard(state: ControllerState, command: Command<'split-shard
   const { nextShard } = state;
   const into = [nextShard, nextShard + 1] as const;
   const next: ShardRecord = { ...record, becomes: { kind: 'split', at: middle, into } };
-  return planned(table, [next], nextShard + into.length);
+  return reshardingChange(table, [next], nextShard + into.length);
 }
 
 /** Whether the table may have long bounds. Transactions, retry tokens and backups know only the hash of an item, and an index has none of them. */
@@ -71,7 +71,7 @@ export function mergeShards(state: ControllerState, command: Command<'merge-shar
     { ...lower, becomes: plan(upper) },
     { ...upper, becomes: plan(lower) },
   ];
-  return planned(table, next, into + 1);
+  return reshardingChange(table, next, into + 1);
 }
 
 /** A split, merge or rollover is complete. The resulting shards may have to move. */
@@ -95,7 +95,7 @@ export function shardsReshaped(
   return { ...DONE, tables: [{ id: table.id, next }] };
 }
 
-function planned(table: Table, next: readonly ShardRecord[], nextShard: number): Change {
+function reshardingChange(table: Table, next: readonly ShardRecord[], nextShard: number): Change {
   return {
     ...DONE,
     head: { nextShard },

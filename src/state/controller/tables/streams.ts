@@ -53,11 +53,11 @@ export function withStreams(
     }
     const changes = isRebuilt ? undefined : shardsToFollow(state.map.level, before, table);
     const followed = streamsOf(streams, id).map((one) =>
-      following(one, { before, table, changes }, time),
+      streamAfterChange(one, { before, table, changes }, time),
     );
     if (table?.spec.stream && table.status !== 'DELETING' && !followed.some(isStreamEnabled)) {
       const made = newStream(nextShard++, table, table.spec.stream, streams, time);
-      const stream = following(made, { table }, made.createdAt, before === undefined);
+      const stream = streamAfterChange(made, { table }, made.createdAt, before === undefined);
       followed.push(stream);
       tables.set(id, { ...table, latestStream: { id: made.id, createdAt: made.createdAt } });
     }
@@ -85,17 +85,19 @@ export function segmentsSettled(
   if (!stream || !table || table.status === 'DELETING' || isStreamEnabled(stream) !== isOnNow)
     return DONE;
   const times = new Map(
-    reports.flatMap(({ shards, time }) => shards.map((shard) => [nameOf(shard), time] as const)),
+    reports.flatMap(({ shards, time }) =>
+      shards.map((shard) => [segmentName(shard), time] as const),
+    ),
   );
   const ids = new Set(reports.flatMap(({ shards }) => shards.map(({ shard }) => shard)));
   const changed = segmentsOf(stream, ids).flatMap((segment): SegmentRecord[] => {
-    const time = times.get(nameOf(segment));
+    const time = times.get(segmentName(segment));
     if (time === undefined || !isUnsettled(stream, segment)) return [];
     if (isOnNow) return [{ ...segment, state: 'open' }];
     // The successors of a shard that moves or splits may have records already, and need segments of their own.
     const shard = findShard(map, segment.shard)?.record;
     const isChanging = shard?.epoch === segment.epoch && (shard.movingTo !== 0 || shard.becomes);
-    return isChanging ? [] : [closed(segment, time)];
+    return isChanging ? [] : [closeSegment(segment, time)];
   });
   if (changed.length === 0) return DONE;
   return changeOf(map, [withStatus(withSegments(stream, changed), table)], []);
@@ -191,7 +193,7 @@ interface TableChange {
 }
 
 /** The stream after its table has changed. The shards of a new table have their settings before they take a write. */
-function following(
+function streamAfterChange(
   stream: Stream,
   { before, table, changes }: TableChange,
   time: number | undefined,
@@ -245,9 +247,9 @@ function following(
       const { group, epoch, splitsInto = [] } = segment;
       const child = { group, epoch: epoch + 1, parent: refOf(segment), closedAt: now };
       for (const id of splitsInto) add({ ...child, shard: id, state: 'closed' });
-      return closed(segment, now);
+      return closeSegment(segment, now);
     }
-    if (!isWanted && !takesWrites(shard)) return closed(segment, now);
+    if (!isWanted && !takesWrites(shard)) return closeSegment(segment, now);
     // The deletion ends a split or rollover in the map, but the group may have made it.
     const becomes = isDeleted(table) ? plans.get(shard.id) : undefined;
     if (becomes && becomes.kind !== 'merge') return { ...segment, splitsInto: becomes.into };
@@ -279,7 +281,7 @@ function withStatus(stream: Stream, table: Table | undefined): Stream {
   return { ...stream, status: isStreamEnabled(stream) ? 'ENABLED' : 'DISABLED' };
 }
 
-function closed(segment: SegmentRecord, time: number): SegmentRecord {
+function closeSegment(segment: SegmentRecord, time: number): SegmentRecord {
   return { ...segment, state: 'closed', closedAt: Math.max(Math.floor(time), segment.bornAt) };
 }
 
@@ -300,6 +302,6 @@ function refOf({ shard, epoch, bornAt }: SegmentRecord): SegmentRecord['parent']
   return { shard, epoch, bornAt };
 }
 
-function nameOf({ shard, epoch }: ShardEpoch): string {
+function segmentName({ shard, epoch }: ShardEpoch): string {
   return `${shard} ${epoch}`;
 }

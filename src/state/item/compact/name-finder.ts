@@ -12,15 +12,15 @@ const COMPARED_NAMES_MAX = 16;
 /** Matches what is not printable ASCII or needs an escape. Other names are stored as they are. */
 const NOT_PLAIN = /[^ !#-[\]-~]/;
 
-interface Named<T> {
+interface NamedValue<T> {
   readonly name: string;
   readonly value: T;
 }
 
 /** Recognizes some names in the bytes of a layout, without decoding the others. */
 export class NameFinder<T> {
-  readonly #few: readonly (Named<T> & { readonly bytes: Uint8Array })[] = [];
-  readonly #byText: Map<string, Named<T>> | undefined;
+  readonly #few: readonly (NamedValue<T> & { readonly bytes: Uint8Array })[] = [];
+  readonly #byText: Map<string, NamedValue<T>> | undefined;
 
   constructor(entries: readonly (readonly [name: string, value: T])[]) {
     if (entries.length <= COMPARED_NAMES_MAX) {
@@ -32,7 +32,7 @@ export class NameFinder<T> {
       this.#byText.set(NOT_PLAIN.test(name) ? utf8Text(storedName(name)) : name, { name, value });
   }
 
-  find(layout: Uint8Array, start: number, end: number): Named<T> | undefined {
+  find(layout: Uint8Array, start: number, end: number): NamedValue<T> | undefined {
     if (this.#byText) return this.#byText.get(utf8TextIn(layout, start, end));
     for (const one of this.#few) {
       const { bytes } = one;

@@ -57,12 +57,12 @@ export function splice(item: CompactItem, replaced: Item, changed: Item): Compac
   }
 
   const size = item.size - sizeOfItem(replaced) + sizeOfItem(changed);
-  const next = removed.size + added.length > 0 ? renamed(layout, removed, added) : layout;
+  const next = removed.size + added.length > 0 ? withOtherNames(layout, removed, added) : layout;
   return new CompactItem(size, Math.max(jsonLength, '{}'.length), next, concatBytes(parts));
 }
 
 /** The layout with other names in the item's own shape. `removed` has offsets in that shape. */
-function renamed(
+function withOtherNames(
   layout: Layout,
   removed: ReadonlySet<number>,
   added: readonly Uint8Array[],

@@ -1,10 +1,10 @@
 import { boundKey, parseBound } from '../../item/index.ts';
 import {
-  differenceOf,
+  differenceOfContents,
   isCounted,
   noContents,
   readContents,
-  sumOf,
+  unionOfContents,
   writeContents,
 } from '../contents.ts';
 import {
@@ -68,7 +68,7 @@ export const divideShard: CommandKind<DivideShardCommand> = {
       if (excess) return refused(group);
       const next = boundKey(shard.table, parseBound(at));
       const indexSizes = combinedSizes(shard.indexSizes, 1, noEntries(shard.settings.localIndexes));
-      shard.lower = { at, next, ...sumOf(shard, noContents()), indexSizes };
+      shard.lower = { at, next, ...unionOfContents(shard, noContents()), indexSizes };
       return done(group);
     }
     if (!excess) return done(group);
@@ -82,7 +82,7 @@ export const divideShard: CommandKind<DivideShardCommand> = {
 
 export function countsWithout(all: Counts, part: Counts): Counts {
   return {
-    ...differenceOf(all, part),
+    ...differenceOfContents(all, part),
     indexSizes: combinedSizes(all.indexSizes, -1, part.indexSizes),
   };
 }

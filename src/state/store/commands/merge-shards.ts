@@ -1,5 +1,5 @@
 import { commonCuts } from '../backups/cuts.ts';
-import { sumOf } from '../contents.ts';
+import { unionOfContents } from '../contents.ts';
 import { shardKey } from '../keys.ts';
 import { unlistedOf } from '../shards/expiry-backfill.ts';
 import { combinedSizes } from '../shards/index-sizes.ts';
@@ -53,7 +53,7 @@ export const mergeShards: CommandKind<MergeShardsCommand> = {
     const unlisted = unlistedOf(settings, [lower, upper]);
     const cuts = commonCuts(lower.cuts, upper.cuts);
     const kept = { sequence, settings, unlisted, jsonFrom: jsonFromOf([lower, upper]), cuts };
-    shards.serve(range, sumOf(lower, upper), kept, indexSizes);
+    shards.serve(range, unionOfContents(lower, upper), kept, indexSizes);
     group.expiry.review({ table: range.table, settings });
     return done(
       group,

@@ -125,20 +125,20 @@ export const prepare: CommandKind<PrepareCommand> = {
   apply(command, group, state) {
     const { attempt, floor, items } = command;
     const { ledger, sessions } = group;
-    const fresh = candidates(command, group, state);
+    const fresh = findCandidates(command, group, state);
     if (typeof fresh === 'string') return refused(group, fresh);
     ledger.raise({ router: attempt.router, sequence: floor }, sessions.time);
     const known = () => items.map(({ position }) => ledger.find(attempt, position)?.vote);
     const writes: Write[] = [];
     if (fresh.length > 0 && !ledger.isOver(attempt)) {
       const isLost = known().some((vote) => vote && vote.kind !== 'prepared');
-      const hindrance = isLost ? undefined : blockerOf(command, fresh, group);
-      if (hindrance) return refused(group, hindrance);
+      const blocker = isLost ? undefined : blockerOf(command, fresh, group);
+      if (blocker) return refused(group, blocker);
       const isBudgeted = !isLost && hasRule(group.level, 'work-budget');
       if (isBudgeted && !evaluateTogether(fresh, group)) return refused(group, 'too-heavy');
       const votes = isLost ? fresh.map(() => REFUSED) : castVotes(fresh, command, group, state);
       if (command.after) group.journal.clock.raise(command.after);
-      record(attempt, fresh, votes, group, writes);
+      recordVotes(attempt, fresh, votes, group, writes);
     }
     const votes = known().map((vote) => vote ?? FORGOTTEN);
     return voted(group, writes, votes);
@@ -146,7 +146,7 @@ export const prepare: CommandKind<PrepareCommand> = {
 };
 
 /** The items that have no record. Otherwise the reason why they cannot vote together here. */
-function candidates(
+function findCandidates(
   { attempt, items, token }: PrepareCommand,
   { shards, ledger }: GroupState,
   state: Reader,
@@ -192,7 +192,7 @@ function blockerOf(
 }
 
 /** Every item gets a record, also one that is only checked, since a recovery treats an item without one as unprepared. */
-function record(
+function recordVotes(
   attempt: Attempt,
   items: readonly Candidate[],
   votes: readonly Vote[],

@@ -1,7 +1,7 @@
 import { afterKey, equalBytes } from '../../../base/bytes/index.ts';
 import type { Range, Reader } from '../../../storage/engine/index.ts';
 import { boundKey, endsAfter, parseBound } from '../../item/index.ts';
-import { addToContents, differenceOf, itemHashIn, noContents } from '../contents.ts';
+import { addToContents, differenceOfContents, itemHashIn, noContents } from '../contents.ts';
 import type { GroupState } from '../group-state.ts';
 import { itemIn } from '../indexes/local-indexes.ts';
 import { itemKey, shardKey, storageKeyOf } from '../keys.ts';
@@ -53,7 +53,7 @@ export const splitShard: CommandKind<SplitShardCommand> = {
     const shard = shards.get(id);
     if (!shard || at <= shard.hashStart) return undefined;
     const next = shard.lower?.at === at ? shard.lower.next : storageKeyOf(shards.range(shard).from);
-    return { ranges: [uncounted({ at, next }, shard.table)], keys };
+    return { ranges: [uncountedRange({ at, next }, shard.table)], keys };
   },
 
   apply(command, group, state) {
@@ -101,7 +101,7 @@ export function split(
   const { shards } = group;
   const { id, epoch, table, hashStart, hashEnd } = shard;
   const range = { table, epoch: epoch + 1 };
-  const rest = differenceOf(shard, counted);
+  const rest = differenceOfContents(shard, counted);
   const below = counted.indexSizes;
   const above = combinedSizes(shard.indexSizes, -1, below);
   shards.remove(id);
@@ -110,7 +110,7 @@ export function split(
   return done(group, [{ key: shardKey(id), value: undefined }]);
 }
 
-function uncounted({ at, next }: Pick<LowerPart, 'at' | 'next'>, table: number): Range {
+function uncountedRange({ at, next }: Pick<LowerPart, 'at' | 'next'>, table: number): Range {
   return { from: itemKey(next), to: itemKey(boundKey(table, parseBound(at))) };
 }
 
@@ -124,7 +124,7 @@ export function countMore(
   layouts: Layouts,
   deletedMax = Number.POSITIVE_INFINITY,
 ): boolean {
-  const range = uncounted(lower, table);
+  const range = uncountedRange(lower, table);
   const cursor = state.range(Number.isFinite(deletedMax) ? { ...range, deletedMax } : range);
   try {
     for (let left = keys, bytes = 0; left > 0 && bytes < bytesMax; left--) {

@@ -7,7 +7,7 @@ import {
 } from '../../item/index.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
-import { encodeAgain, outcomeOf } from '../result.ts';
+import { encodeRepeatedResult, outcomeOf } from '../result.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { readWriteHead, type WriteHead, writeWriteHead } from './write-head.ts';
 
@@ -77,7 +77,7 @@ export const write: CommandKind<WriteCommand> = {
     const isRetried = retry !== undefined && retried.has(retry, place, state);
     if (first) {
       if (command.isRetry && !isRetried) retried.add(retry, place, group.extra);
-      const result = encodeAgain(sessions.time, first);
+      const result = encodeRepeatedResult(sessions.time, first);
       // The router's session remembers it, too, since the command may come once more after its token is forgotten.
       sessions.remember(command, place, result);
       return { writes: NOTHING, result };

@@ -54,7 +54,7 @@ export function itemIn(value: Uint8Array, layouts: Layouts): Item {
  * an index. Returns descriptions of the inconsistencies.
  */
 export function indexFaults(
-  { id: shard, table, settings: { localIndexes }, indexSizes }: Indexed,
+  { id: shard, table, settings: { localIndexes }, indexSizes }: IndexedShard,
   range: (table: number) => Range,
   state: Reader,
   layouts: Layouts,
@@ -85,7 +85,7 @@ export function indexFaults(
   return faults;
 }
 
-interface Indexed {
+interface IndexedShard {
   readonly id: number;
   readonly table: number;
   readonly settings: Pick<ShardSettings, 'localIndexes'>;

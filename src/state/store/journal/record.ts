@@ -53,10 +53,15 @@ const IMAGE_OVERHEAD_BYTES = 16;
 
 /** An upper bound for the length of the record. */
 export function recordBytesMax({ key, oldImage, newImage }: Change, isCompact: boolean): number {
-  return OVERHEAD_BYTES + key.length + roomOf(oldImage, isCompact) + roomOf(newImage, isCompact);
+  return (
+    OVERHEAD_BYTES +
+    key.length +
+    imageBytesMax(oldImage, isCompact) +
+    imageBytesMax(newImage, isCompact)
+  );
 }
 
-function roomOf(image: StoredItem | undefined, isCompact: boolean): number {
+function imageBytesMax(image: StoredItem | undefined, isCompact: boolean): number {
   if (!image || !isCompact) return image?.json.length ?? 0;
   if (!(image instanceof CompactItem)) return IMAGE_OVERHEAD_BYTES + image.json.length;
   return IMAGE_OVERHEAD_BYTES + image.layout.bytes.length + image.bytes.length - image.start;

@@ -30,9 +30,9 @@ const KINDS = [
   regionVersions,
 ];
 
-type Listed = (typeof KINDS)[number];
-export type QueryRequest = ReturnType<Listed['read']>;
-export type QueryReply = ReturnType<Listed['reply']['read']>;
+type ListedKind = (typeof KINDS)[number];
+export type QueryRequest = ReturnType<ListedKind['read']>;
+export type QueryReply = ReturnType<ListedKind['reply']['read']>;
 
 /** Each kind is given requests of its own kind only, which the type of a table cannot express. */
 export type AnyQueryKind = QueryKind<QueryRequest, QueryReply>;

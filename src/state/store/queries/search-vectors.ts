@@ -45,7 +45,7 @@ export function scannedBytes(
     const items = shards.get(shard)?.items ?? 0;
     const stride = strideOf(index.dimensions);
     if (!isOnePartition || items === 0) return items * stride;
-    const blocks = codes.of(shard).blocksIn({ from: itemKey(from), to: itemKey(to) });
+    const blocks = codes.codesOf(shard).blocksIn({ from: itemKey(from), to: itemKey(to) });
     return Math.min(items, blocks * blockRowsOf(index.dimensions)) * stride;
   };
 }
@@ -66,9 +66,9 @@ export const searchVectors: QueryKind<SearchRequest, SearchReply> = {
       search ??= new Search(operation, codes.cache, layouts, sliceItems);
       return search;
     };
-    const ahead: PrefetchPlan = (group) => [searchIn(group)?.ahead(group.codes.of(id)) ?? []];
+    const ahead: PrefetchPlan = (group) => [searchIn(group)?.ahead(group.codes.codesOf(id)) ?? []];
     return withPrefetch(ahead, (group, state) => {
-      const outcome = searchIn(group)?.step(group.codes.of(id), state);
+      const outcome = searchIn(group)?.step(group.codes.codesOf(id), state);
       if (!outcome) return WRONG_SHARD;
       return outcome === 'more' ? outcome : { kind: 'hits', ...outcome };
     });

@@ -42,15 +42,15 @@ export interface IndivisibleKey {
   readonly rest: { readonly items: number; readonly bytes: number };
 }
 
-type Found = string | IndivisibleKey | undefined;
+type SplitPoint = string | IndivisibleKey | undefined;
 
 /**
  * The bound at which to split a shard. Undefined: there is none, or the group does not hold the shard any more. Without a rule, the shard is
  * split for its load, and never within a key: ascending sort keys would all go to the last shard anyway.
  */
 export function splitPointOf(id: number): Query<string | undefined | 'more'>;
-export function splitPointOf(id: number, rule: SizeRule | undefined): Query<Found | 'more'>;
-export function splitPointOf(id: number, rule?: SizeRule): Query<Found | 'more'> {
+export function splitPointOf(id: number, rule: SizeRule | undefined): Query<SplitPoint | 'more'>;
+export function splitPointOf(id: number, rule?: SizeRule): Query<SplitPoint | 'more'> {
   let search: { readonly shard: Shard; readonly finder: SplitPointFinder } | undefined;
   const ahead: PrefetchPlan = ({ shards }) => {
     const shard = shards.get(id);
@@ -74,9 +74,9 @@ interface Pass {
   /** The storage key at which it continues. */
   readonly from: Uint8Array;
   /** Gets each item. Anything but `more` ends the pass. */
-  visit(key: Uint8Array, bytes: number): Found | 'more';
+  visit(key: Uint8Array, bytes: number): SplitPoint | 'more';
   /** The outcome if there is no further item. */
-  end(): Found;
+  end(): SplitPoint;
 }
 
 /** Reads a shard in slices. Writes in between make the result a little less exact. */
@@ -104,7 +104,7 @@ class SplitPointFinder {
     return this.#from;
   }
 
-  step(state: Reader): Found | 'more' {
+  step(state: Reader): SplitPoint | 'more' {
     const [pass] = this.#passes;
     const found = pass && this.#slice(pass, state);
     if (found !== undefined) return found;
@@ -113,7 +113,7 @@ class SplitPointFinder {
     return this.#passes.length > 0 ? 'more' : undefined;
   }
 
-  #slice(pass: Pass, state: Reader): Found | 'more' {
+  #slice(pass: Pass, state: Reader): SplitPoint | 'more' {
     const cursor = state.range({ ...this.#range(this.#from), deletedMax: SLICE_DELETED_MAX });
     try {
       for (let items = 0, bytes = 0; items < this.#sliceItems && bytes < SLICE_BYTES; items++) {

@@ -94,7 +94,7 @@ const WITHOUT_KIND = 0xff & ~LEFT_BY_FIRST;
 
 const FORMAT = 1;
 
-interface Found {
+interface FoundEntry {
   readonly entry: RetryEntry;
   readonly generation: RetryGeneration;
 }
@@ -214,7 +214,11 @@ export class IdempotencyStore {
   }
 
   /** Tokens that come together are mostly in the same few blocks, and each block is read once (E9). */
-  #findEach(tokens: readonly PlacedToken[], state: Reader, last: number): (Found | undefined)[] {
+  #findEach(
+    tokens: readonly PlacedToken[],
+    state: Reader,
+    last: number,
+  ): (FoundEntry | undefined)[] {
     let blocks: Map<string, Uint8Array | undefined> | undefined;
     const once: Pick<Reader, 'get'> = {
       get: (key) => {
@@ -228,7 +232,7 @@ export class IdempotencyStore {
   }
 
   #renew(
-    found: Found | undefined,
+    found: FoundEntry | undefined,
     isFirst: boolean | undefined,
     writes: Write[],
   ): Uint8Array | undefined {
@@ -288,7 +292,7 @@ export class IdempotencyStore {
     state: Pick<Reader, 'get'>,
     last: number,
     place?: StoragePlace,
-  ): Found | undefined {
+  ): FoundEntry | undefined {
     // The caller was authorized for this table and partition (Z3). The token alone does not prove them, since its hash is not cryptographic.
     const within = hasRule(this.#level, 'scoped-retry-tokens') ? place : undefined;
     const tag = readU32(token, 0);

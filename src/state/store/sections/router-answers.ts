@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
-import { encodeAgain, outcomeOf } from '../result.ts';
+import { encodeRepeatedResult, outcomeOf } from '../result.ts';
 import type { MovedAnswer } from '../retries/sessions.ts';
 import type { RouterAnswerPlace } from '../shards/move-cursor.ts';
 import type { ShardSection } from './section.ts';
@@ -38,7 +38,7 @@ export const routerAnswers: ShardSection<RouterAnswerPlace, MovedAnswer> = {
 
   take(pieces, { group: { sessions } }) {
     for (const answer of pieces) {
-      sessions.adopt(answer, encodeAgain(sessions.time, outcomeOf(answer.result)));
+      sessions.adopt(answer, encodeRepeatedResult(sessions.time, outcomeOf(answer.result)));
     }
   },
 };

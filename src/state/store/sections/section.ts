@@ -33,7 +33,7 @@ export interface ShardSection<Place, Piece> {
 }
 
 /** The state that a group remembers for all of its shards. */
-interface Remembered {
+interface GroupMemory {
   readonly expiry: ExpiryIndex;
   readonly layouts: LayoutDictionary;
   readonly retries: IdempotencyStore;
@@ -49,7 +49,7 @@ interface Remembered {
 /** A shard whose changes are logged for the group that fetches it. */
 export interface CopySource {
   readonly shard: { readonly id: number };
-  readonly group: Remembered;
+  readonly group: GroupMemory;
   readonly state: Reader;
   /** The engine's keys of the shard's items and of their saved images, from this storage key on and in their order. */
   readonly ranges: (first: Uint8Array) => readonly Range[];
@@ -79,7 +79,7 @@ export interface TakeTarget {
       readonly indexSizes: IndexSizes | undefined;
       jsonFrom: Uint8Array | undefined;
     };
-  readonly group: Remembered;
+  readonly group: GroupMemory;
   /** The state before this entry. */
   readonly state: Reader;
   readonly writes: Write[];
@@ -89,7 +89,7 @@ export interface PurgeTarget {
   readonly shard: ExpiringShard & { readonly id: number };
   readonly state: Reader;
   readonly writes: Write[];
-  readonly group: Remembered;
+  readonly group: GroupMemory;
   /** Whether a place belongs to this shard alone. */
   readonly owns: (place: StoragePlace) => boolean;
   /** The number of writes at which the purge pauses. */

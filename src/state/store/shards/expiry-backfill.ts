@@ -3,7 +3,7 @@ import type { ShardSettings } from './settings.ts';
 
 // Each shard records from which storage key on its items may lack their entries in the expiry index.
 
-interface Backfilled {
+interface BackfillState {
   readonly settings: ShardSettings;
   readonly unlisted: Uint8Array | undefined;
 }
@@ -13,7 +13,7 @@ const FIRST = new Uint8Array(0);
 /** The value of `Shard.unlisted` for a shard with these settings that is made of the given ones. Parts without items may be left out. */
 export function unlistedOf(
   { expiry }: ShardSettings,
-  parts: readonly Backfilled[],
+  parts: readonly BackfillState[],
 ): Uint8Array | undefined {
   if (!expiry) return undefined;
   const keys = parts.flatMap(({ settings, unlisted }) => {

@@ -2,7 +2,7 @@ import { mix128, state128 } from '../../../base/bytes/index.ts';
 import { type Contents, isCounted } from '../contents.ts';
 
 /** The members of a shard that this file uses. */
-interface Counted extends Contents {
+interface CountedShard extends Contents {
   readonly lower: Contents | undefined;
 }
 
@@ -10,7 +10,7 @@ interface Counted extends Contents {
  * A hash of the records of all shards of a group. Only shards that have changed are hashed again, since there may be thousands. It is the sum
  * of their hashes, so that their order does not matter.
  */
-export class ShardDigests<Shard extends Counted> {
+export class ShardDigests<Shard extends CountedShard> {
   readonly #encode: (shard: Shard) => Uint8Array;
   readonly #hashes = new Map<number, Uint32Array>();
   readonly #sum = state128();

@@ -1,5 +1,5 @@
 /** The members of a shard that this file uses. */
-interface Summed {
+interface SummedShard {
   readonly state: string;
   readonly items: number;
   readonly bytes: number;
@@ -20,13 +20,13 @@ export interface GroupSums {
  * None of this is part of the replicated state.
  */
 export class ShardSums {
-  readonly #shards: ReadonlyMap<number, Summed>;
-  readonly #counted = new Map<number, Pick<Summed, 'items' | 'bytes' | 'sequence'>>();
+  readonly #shards: ReadonlyMap<number, SummedShard>;
+  readonly #counted = new Map<number, Pick<SummedShard, 'items' | 'bytes' | 'sequence'>>();
   readonly #changed = new Set<number>();
   readonly #sums = { items: 0, bytes: 0, newestSettings: 0 };
   #writes = new Map<number, number>();
 
-  constructor(shards: ReadonlyMap<number, Summed>) {
+  constructor(shards: ReadonlyMap<number, SummedShard>) {
     this.#shards = shards;
   }
 

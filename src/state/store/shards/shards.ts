@@ -442,7 +442,7 @@ function decodeShard(bytes: Uint8Array): Shard {
     ...readFlagged(reader),
     ...readContents(reader),
     sequence: reader.varint(),
-    readers: { move: placeOf(reader.varint()) },
+    readers: { move: decodeOptional(reader.varint()) },
     parts: reader.varint(),
     cursor: readMoveCursor(reader),
     lower: reader.boolean() ? readLowerPart(reader) : undefined,
@@ -475,6 +475,6 @@ function readLowerPart(reader: ByteReader): LowerPart {
   };
 }
 
-function placeOf(stored: number): number | undefined {
+function decodeOptional(stored: number): number | undefined {
   return stored === 0 ? undefined : stored - 1;
 }

@@ -71,22 +71,22 @@ export function castVotes(
   state: Reader,
 ): Vote[] {
   const { tokens, retries, retried, extra } = group;
-  const ids = items.flatMap(({ token, place }) => (token ? [placed(token.id, place)] : []));
+  const ids = items.flatMap(({ token, place }) => (token ? [placedToken(token.id, place)] : []));
   const outcomes = tokens.againAll(ids, false, state, extra);
   const calls = call
-    ? items.map(({ key, place }) => placed(itemToken(call.token, key), place))
+    ? items.map(({ key, place }) => placedToken(itemToken(call.token, key), place))
     : [];
   const denials = call?.isUnnamed
     ? retries.findAll(calls, state)
     : retries.againAll(calls, call?.isFirst, state, extra);
   const areRetried = retried.hasEach(calls, state);
-  const room = { bytes: roomOf(attempt, group) };
+  const room = { bytes: remainingBytes(attempt, group) };
   const votes = items.map((item, i) => {
     const [committed, denial, token] = [outcomes[i], denials[i], calls[i]?.token];
-    if (committed) return repeated(item, committed, group);
+    if (committed) return repeatedVote(item, committed, group);
     if (denial) return readVote(new ByteReader(denial));
     if (areRetried[i]) return voteOf('superseded');
-    const vote = obstacle(item, group) ?? evaluated(item, room, group);
+    const vote = obstacle(item, group) ?? evaluateVote(item, room, group);
     if (token && (vote.kind === 'failed' || vote.kind === 'conflict')) {
       const outcome = writeVote(new ByteWriter(32), vote).view();
       retries.remember(
@@ -104,12 +104,16 @@ export function castVotes(
   return votes;
 }
 
-function placed(token: RetryToken, { table, hash }: StoragePlace): PlacedToken {
+function placedToken(token: RetryToken, { table, hash }: StoragePlace): PlacedToken {
   return { token, table, hash };
 }
 
 /** A request that has taken effect before costs as much as a read of the items that it wrote or deleted, so that the vote has the size. */
-function repeated({ token, change }: Candidate, committed: Uint8Array, group: GroupState): Vote {
+function repeatedVote(
+  { token, change }: Candidate,
+  committed: Uint8Array,
+  group: GroupState,
+): Vote {
   const { fingerprint, itemBytes: size } = partsOfTokenOutcome(committed);
   if (!token || !equalBytes(token.fingerprint, fingerprint)) return voteOf('mismatch');
   if (size !== undefined)
@@ -132,7 +136,7 @@ function obstacle({ shard, key, token }: Candidate, { ledger }: GroupState): Vot
   return voteOf(isOwn ? 'in-progress' : 'conflict');
 }
 
-function evaluated(item: Candidate, room: { bytes: number }, group: GroupState): Vote {
+function evaluateVote(item: Candidate, room: { bytes: number }, group: GroupState): Vote {
   if (room.bytes < 0) return REFUSED;
   const outcome = item.outcome ?? item.change.evaluate(decodeAction(item.action), group);
   room.bytes -= keptBytes(outcome, item.change.effect);
@@ -149,7 +153,7 @@ function keptBytes(outcome: WriteOutcome, effect: WriteEffect | undefined): numb
 }
 
 /** The room that earlier commands of the attempt have left in this group, in bytes. */
-function roomOf(attempt: Attempt, { ledger }: GroupState): number {
+function remainingBytes(attempt: Attempt, { ledger }: GroupState): number {
   let bytes = TRANSACTION_BYTES_MAX;
   for (const position of attempt.places.keys()) {
     const record = ledger.find(attempt, position);

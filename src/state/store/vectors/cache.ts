@@ -195,7 +195,7 @@ export class GroupCodes {
     this.cache = cache;
   }
 
-  of(shard: number): ShardCodes {
+  codesOf(shard: number): ShardCodes {
     return this.#shards.getOrInsertComputed(shard, () => new ShardCodes(this.cache));
   }
 

@@ -76,13 +76,13 @@ export class KeyRouter {
       header: routeHeader(routes[asked]?.version ?? NO_ROUTE, asked > 0 ? key.table : undefined),
       learn: (text) => {
         const hint = parseHint(text);
-        if (hint) this.#cache.learn(nameOf(key), hint);
+        if (hint) this.#cache.learn(tableOrIndexName(key), hint);
       },
     };
   }
 
   #routeOf(key: RequestKey): Route | undefined {
-    const table = this.#cache.get(nameOf(key));
+    const table = this.#cache.get(tableOrIndexName(key));
     const hash = table && keyHash(table.key, key.attributeOf);
     return hash === undefined ? undefined : table?.routeOf(hash);
   }
@@ -96,7 +96,7 @@ export class KeyRouter {
   }
 }
 
-function nameOf({ table, index }: RequestKey): string {
+function tableOrIndexName({ table, index }: RequestKey): string {
   return index === undefined ? table : `${table}/${index}`;
 }
 

@@ -30,7 +30,10 @@ const OPERATIONS = new Map<string, readonly [RequestKeys['use'], (input: Members
     ['UpdateItem', ['write', keyOfRequest]],
     ['DeleteItem', ['write', keyOfRequest]],
     ['GetItem', ['read', keyOfRequest]],
-    ['Query', ['read', (input) => keyOf(input['TableName'], queried(input), input['IndexName'])]],
+    [
+      'Query',
+      ['read', (input) => keyOf(input['TableName'], queriedAttributes(input), input['IndexName'])],
+    ],
     ['TransactWriteItems', ['write', keysOfTransaction]],
     ['TransactGetItems', ['read', keysOfTransaction]],
     ['BatchWriteItem', ['write', (input) => keysOfBatch(input, writesIn)]],
@@ -69,7 +72,7 @@ function keyOfRequest(request: Members): RequestKey[] {
 }
 
 function keysOfTransaction({ TransactItems }: Members): RequestKey[] {
-  return listed(TransactItems).map(contentOf).flatMap(keyOfRequest);
+  return boundedList(TransactItems).map(unionMember).flatMap(keyOfRequest);
 }
 
 function keysOfBatch(
@@ -82,24 +85,24 @@ function keysOfBatch(
 }
 
 function writesIn(ofTable: unknown): Members[] {
-  return listed(ofTable).map(contentOf);
+  return boundedList(ofTable).map(unionMember);
 }
 
 function readsIn(ofTable: unknown): Members[] {
-  return listed(Object(ofTable).Keys).map((Key) => ({ Key }));
+  return boundedList(Object(ofTable).Keys).map((Key) => ({ Key }));
 }
 
-function listed(list: unknown): readonly unknown[] {
+function boundedList(list: unknown): readonly unknown[] {
   return Array.isArray(list) ? list.slice(0, KEYS_MAX) : [];
 }
 
 /** The one member that is set in a union such as `{ Put }` or `{ DeleteRequest }`. */
-function contentOf(union: unknown): Members {
+function unionMember(union: unknown): Members {
   return Object(Object.values(Object(union)).find(Boolean));
 }
 
 /** Finds the value that a Query compares an attribute with, in its expression or in its legacy conditions. */
-function queried(input: Members): AttributeOf {
+function queriedAttributes(input: Members): AttributeOf {
   const { KeyConditionExpression: expression, KeyConditions: conditions } = input;
   if (typeof expression !== 'string')
     return (name) => Object(conditions)[name]?.AttributeValueList?.[0];

@@ -72,7 +72,7 @@ export async function* recordsOf(
       notice?.(
         `a row that begins with ${quotedExcerpt(cells[0] as string)} may be a total, but is read as an item`,
       );
-    const problem = misfitOf(cells, header);
+    const problem = rowProblem(cells, header);
     yield problem === undefined ? record : { line, problem };
   }
 }
@@ -96,7 +96,7 @@ function nextRecord(window: TextWindow, { dialect }: Header): Cells | undefined 
   }
 }
 
-function misfitOf(
+function rowProblem(
   cells: readonly string[],
   { names, written, dialect }: Header,
 ): string | undefined {

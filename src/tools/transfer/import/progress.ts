@@ -6,7 +6,7 @@ import { readSaved, replaceFile } from '../files.ts';
 const FORMAT = 'flotilla-import-1';
 const SAVE_MS = 1_000;
 
-interface Saved {
+interface SavedProgress {
   readonly format: typeof FORMAT;
   /** A hash of the table, the files, and the options that decide their items. */
   readonly job: string;
@@ -33,12 +33,12 @@ export class Progress {
 
   /** Whether some import has left its progress at this path. */
   static async exists(path: string): Promise<boolean> {
-    return (await readSaved<Saved>(path, FORMAT)) !== undefined;
+    return (await readSaved<SavedProgress>(path, FORMAT)) !== undefined;
   }
 
   /** Resolves with whether an earlier run has begun this very import. */
   async load(): Promise<boolean> {
-    const saved = await readSaved<Saved>(this.#path, FORMAT);
+    const saved = await readSaved<SavedProgress>(this.#path, FORMAT);
     if (saved?.job === this.#job) {
       ({ rows: this.rows, refused: this.refused } = saved);
       this.#notice(`resuming after ${saved.rows} rows`);
@@ -56,7 +56,12 @@ export class Progress {
   }
 
   async save(): Promise<void> {
-    const saved: Saved = { format: FORMAT, job: this.#job, rows: this.rows, refused: this.refused };
+    const saved: SavedProgress = {
+      format: FORMAT,
+      job: this.#job,
+      rows: this.rows,
+      refused: this.refused,
+    };
     await replaceFile(this.#path, JSON.stringify(saved)).catch((error: Error) =>
       this.#notice(`the import will not be able to resume: ${error.message}`),
     );
