@@ -13,10 +13,7 @@
  * the faults, and check/ has the checks during and after a run, which can also be used separately.
  */
 
-export type { Happening } from './chronicle.ts';
-export { type Backup, type Exit, Machine, type MachineOptions } from './machine.ts';
-export { type Arrival, FAIR } from './network.ts';
-export type { MishapKind } from './outside/mishaps.ts';
+export { type Backup, Machine } from './machine.ts';
 export {
   MISHAP_KINDS,
   type OutsideOptions,
@@ -24,10 +21,8 @@ export {
   runOutsideWorld,
 } from './outside/run.ts';
 export * from './public.ts';
-export { type RegionRunReport, runRegionWorld } from './regions/run.ts';
-export { SimBuggify } from './run/buggify.ts';
+export { runRegionWorld } from './regions/run.ts';
 export type { DrawnOptions } from './run/drawn.ts';
-export type { SimulatedEvent } from './run/run.ts';
 export { PRESENT, type Software } from './software.ts';
 export { SimStore } from './store/sim-store.ts';
 export {
@@ -38,6 +33,4 @@ export {
   type StreamShard,
 } from './streams/follower.ts';
 export { RebuiltTable } from './streams/rebuilt-table.ts';
-export { Trace } from './trace.ts';
-export { TransactionClients } from './transactions/clients.ts';
 export { World, type WorldOptions } from './world.ts';

@@ -3,11 +3,4 @@
  *
  * In: a text, or a window on a file that is still being read. Out: values, or a `SyntaxFault` with its position.
  */
-export {
-  ExactNumber,
-  JsonParser,
-  jsonFault,
-  type ParsedText,
-  SyntaxFault,
-  wholeText,
-} from './parser.ts';
+export { ExactNumber, JsonParser, jsonFault, SyntaxFault, wholeText } from './parser.ts';

@@ -196,11 +196,7 @@ export class Folder extends DataFolder {
 
   /** Lists all names at once, which suits only a folder with few files. */
   sortedNames(): Promise<string[]> {
-    return this.#repeated(async () => {
-      const names: string[] = [];
-      for await (const name of this.names()) names.push(name);
-      return names.sort();
-    });
+    return this.#repeated(async () => (await Array.fromAsync(this.names())).sort());
   }
 
   async deleteAll(): Promise<void> {

@@ -35,7 +35,7 @@ export async function presenceOf(store: BackupStore, map: ClusterMap): Promise<P
   if (found !== undefined) {
     const folder = claimFolder(id);
     if (await store.get(`${folder}/${found}`, CLAIM_BYTES_MAX)) return 'found-claim';
-    return presenceOfClaim(store, map, await namesIn(store, folder), found);
+    return presenceOfClaim(store, map, await Array.fromAsync(store.list(folder)), found);
   }
   // The first file of the claim may have been written just as the store was unmounted, so that it proves nothing. A single host has no
   // better proof.
@@ -91,7 +91,7 @@ export async function isInUse(store: BackupStore, except?: string): Promise<bool
 /** Whether most hosts have written to this store. An empty mount point has only the files of its own host. */
 async function isShared(store: BackupStore, { clusterId, nodes }: ClusterMap): Promise<boolean> {
   if (countHosts(nodes) === 1) return true;
-  const probes = new Set(await namesIn(store, probesFolder(clusterId)));
+  const probes = new Set(await Array.fromAsync(store.list(probesFolder(clusterId))));
   const sharing = nodes.filter(({ incarnation }) => probes.has(incarnation));
   return 2 * countHosts(sharing) > countHosts(nodes);
 }
@@ -105,10 +105,4 @@ function isLoading({ tables }: ClusterMap): boolean {
 async function hasFiles(store: BackupStore, folder: string): Promise<boolean> {
   for await (const _ of store.list(folder)) return true;
   return false;
-}
-
-async function namesIn(store: BackupStore, folder: string): Promise<string[]> {
-  const names: string[] = [];
-  for await (const name of store.list(folder)) names.push(name);
-  return names;
 }

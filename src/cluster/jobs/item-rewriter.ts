@@ -25,6 +25,5 @@ export class ItemRewriter extends JobBase {
 }
 
 function dueIn(group: LedGroup) {
-  for (const shard of group.shards()) if (isRewritable(shard)) return shard;
-  return undefined;
+  return Iterator.from(group.shards()).find((shard) => isRewritable(shard));
 }

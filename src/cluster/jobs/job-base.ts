@@ -24,7 +24,6 @@ export abstract class JobBase {
 
   /** Undefined if this node does not lead the group. */
   protected led(id: GroupId): LedGroup | undefined {
-    for (const group of this.node.led()) if (group.id === id) return group;
-    return undefined;
+    return Iterator.from(this.node.led()).find((group) => group.id === id);
   }
 }

@@ -23,7 +23,6 @@ export {
   ok,
   problem,
   unknown,
-  warning,
 } from './finding.ts';
 export { type CompareSlice, checkIndex } from './index-checks.ts';
 export { type Scan, type ScanPage, withKey } from './partition-checks.ts';

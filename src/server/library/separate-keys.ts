@@ -60,21 +60,19 @@ export class SeparateKeys {
   readonly #spares: Promise<StartedCluster>[] = [];
   /** Clusters start one after the other, since they share one thread. */
   #starting: Promise<unknown>;
-  #open: () => void = () => {};
+  readonly #opened = Promise.withResolvers<void>();
   #strict: number | undefined;
 
   constructor(options: SeparateKeysOptions) {
     this.#options = options;
-    this.#starting = new Promise<void>((resolve) => {
-      this.#open = resolve;
-    });
+    this.#starting = this.#opened.promise;
     while (this.#spares.length < Math.min(SPARES, options.keysMax)) this.#addSpare();
   }
 
   /** Lets the clusters start, each with this seed of `strict`. Resolves when the spare ones are ready. */
   async open(strict: number | undefined): Promise<void> {
     this.#strict = strict;
-    this.#open();
+    this.#opened.resolve();
     await Promise.all(this.#spares);
   }
 

@@ -315,9 +315,7 @@ export class Checks {
   }
 
   #sum(of: (invariants: RaftInvariants) => number): number {
-    let sum = 0;
-    for (const invariants of this.#groups.values()) sum += of(invariants);
-    return sum;
+    return this.#groups.values().reduce((sum, invariants) => sum + of(invariants), 0);
   }
 }
 

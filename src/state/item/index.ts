@@ -111,7 +111,6 @@ export {
   type ItemKey,
   makeItemKey,
   partitionPrefix,
-  type StorageKeyParts,
   type StoragePlace,
   sortKeyIn,
   splitStorageKey,

@@ -186,9 +186,7 @@ export class ReplicaStates implements SharedStates {
 
   /** An estimate of the records below the range tombstones of all replicas. It is 0 only if none is left. */
   get hiddenRecords(): number {
-    let records = 0;
-    for (const state of this.#opened.values()) records += state?.hiddenRecords ?? 0;
-    return records;
+    return this.#opened.values().reduce((sum, state) => sum + (state?.hiddenRecords ?? 0), 0);
   }
 
   /** The records that are hidden now are deleted before all later ones, and count as {@link awaitedRecords}. */
@@ -197,9 +195,7 @@ export class ReplicaStates implements SharedStates {
   }
 
   get awaitedRecords(): number {
-    let records = 0;
-    for (const state of this.#opened.values()) records += state?.awaitedRecords ?? 0;
-    return records;
+    return this.#opened.values().reduce((sum, state) => sum + (state?.awaitedRecords ?? 0), 0);
   }
 
   /**
@@ -304,8 +300,7 @@ export class ReplicaStates implements SharedStates {
   }
 
   #nextDeletedSpace(): number | undefined {
-    for (const space of this.#deleted) if (!this.#filling.has(space)) return space;
-    return undefined;
+    return this.#deleted.values().find((space) => !this.#filling.has(space));
   }
 
   #nextWithHidden(): ReplicaState | undefined {

@@ -87,10 +87,7 @@ export class Stack {
 
   /** Runs `resetTables` while no call is in flight, so that no handler writes an old test's data into the new tables. */
   async reset(resetTables: () => Promise<void>): Promise<void> {
-    let resume = () => {};
-    const resumed = new Promise<void>((resolve) => {
-      resume = resolve;
-    });
+    const { promise: resumed, resolve: resume } = Promise.withResolvers<void>();
     try {
       await Promise.all(this.#running.map((one) => one.suspend(resumed)));
       this.discards.take();

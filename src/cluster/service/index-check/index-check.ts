@@ -83,8 +83,7 @@ export class IndexCheck {
       if (!found) return { kind: 'no-index' };
       const reader = new IndexReader(this.#client, this.#router, found.table, found.index);
       const { read, pairs, last, unfit = [] } = await reader[request.side](request.after);
-      const suspects: Pair[] = [];
-      for await (const { pair } of findDifferences(reader, pairs)) suspects.push(pair);
+      const suspects = await Array.fromAsync(findDifferences(reader, pairs), ({ pair }) => pair);
       const differences = await this.#confirm(reader, suspects);
       // An index that is being deleted gets no more changes.
       if ((await this.#find(request))?.index.id !== found.index.id) return { kind: 'no-index' };

@@ -115,6 +115,5 @@ export class ExpiryIndex {
 
 /** Whether none of a table's shards has this setting. */
 export function isRetired(id: number, shards: Iterable<ExpiringShard>): boolean {
-  for (const { settings } of shards) if (settings.expiry?.id === id) return false;
-  return true;
+  return Iterator.from(shards).every(({ settings }) => settings.expiry?.id !== id);
 }
