@@ -214,6 +214,9 @@ test('[A7] keys session is a credential_process, and its sessions have a longest
   expect(await get(session('48h'), 'a')).toBe('AccessDeniedException');
   const [listed] = JSON.parse((await asRoot('keys', 'list', '--json')).stdout);
   expect(Date.parse(listed.ids[0].expiresAt) - Date.parse(listed.rotatedAt)).toBe(90 * 86_400_000);
+  expect((await asRoot('keys', 'update', 'backend', '--lifetime', '0s')).stderr).toContain(
+    `expires at ${listed.ids[0].expiresAt}`,
+  );
 });
 
 test('[SEC-O1] the audit log has sign-ins, sessions, traces and keys, and no secret', async () => {
@@ -296,6 +299,8 @@ test('[Z8] [O11] a tenant over its limit is throttled on all nodes, and its neig
     );
     return callers.some(({ tags, throttled }) => tags === 'tenant=greedy' && throttled > 0);
   });
+  expect((await asRoot('keys', 'update', 'shop', '--write-units', '0')).code).toBe(0);
+  expect(await put(greedy, 'greedy#1', 0)).toBe('ok');
 });
 
 test('[A14] sign-ins outlast the provider and a node, and a revocation ends all sessions', async () => {

@@ -127,10 +127,19 @@ export type BackupAction = (typeof BACKUP_ACTIONS)[number];
 /** The action that lets another region replicate a table to this one. */
 export const REPLICATE = 'flotilla:Replicate';
 
-/** The only actions of another service that have an effect: exports and imports need them. */
+/** Exports and imports need these actions of another service. */
 export const BUCKET_ACTIONS = ['s3:GetObject', 's3:PutObject'] as const;
 
 export type BucketAction = (typeof BUCKET_ACTIONS)[number];
+
+/** Trust policies allow these actions. The policy of a key or a role can only deny them. */
+export const TRUST_ACTIONS = [
+  'sts:AssumeRole',
+  'sts:AssumeRoleWithWebIdentity',
+  'sts:TagSession',
+] as const;
+
+export type TrustAction = (typeof TRUST_ACTIONS)[number];
 
 const ACTIONS = [
   ...DYNAMODB_ACTIONS.map((action) => `dynamodb:${action.toLowerCase()}`),
@@ -148,12 +157,21 @@ export function actionPattern(text: string): Pattern | undefined {
   const lower = text.toLowerCase();
   const pattern = patternOf(lower);
   if (ACTIONS.some((action) => matches(pattern, action))) return pattern;
-  if (isOfOtherService(lower)) return isOfBuckets(lower) ? pattern : undefined;
+  if (isOfOtherService(lower)) return isOfBuckets(lower) || isOfRoles(lower) ? pattern : undefined;
   throw new PolicyError(`The action ${text} is unknown`);
 }
 
 export function isOfOtherService(action: string): boolean {
   return isOtherService(/^([^:]+):[\w*?-]+$/.exec(action.toLowerCase())?.[1] ?? '');
+}
+
+export function isOfRoles(action: string): boolean {
+  return trustActionsMatching(action).length > 0;
+}
+
+export function trustActionsMatching(action: string): TrustAction[] {
+  const pattern = patternOf(action.toLowerCase());
+  return TRUST_ACTIONS.filter((one) => matches(pattern, one.toLowerCase()));
 }
 
 export function isOfBuckets(action: string): boolean {

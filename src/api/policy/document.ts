@@ -1,13 +1,16 @@
 import { byteLengthUtf8 } from '../../base/bytes/index.ts';
-import { actionPattern, isOfBuckets, isOfOtherService } from './actions.ts';
+import { supports } from '../../base/levels/index.ts';
+import { actionPattern, isOfBuckets, isOfOtherService, isOfRoles } from './actions.ts';
 import { ACCOUNT } from './arn-scope.ts';
 import type { Principal } from './caller.ts';
+import { PRINCIPAL_TAG } from './condition-keys.ts';
 import { type Condition, conditionsOf, returnValuesNamedIn } from './conditions.ts';
 import type { EvaluationBudget } from './evaluation-budget.ts';
 import { PolicyRequirements } from './grammar.ts';
 import { asList, asStrings, membersOf, PolicyError, parseJson } from './json.ts';
 import {
   lacksTag,
+  lacksTagIn,
   matches,
   matchesAllFrom,
   matchesAnyFrom,
@@ -121,18 +124,13 @@ function parse(
     const members = membersOf(json, 'A statement', known);
     const isDeny = members.get('Effect') === 'Deny';
     const parsed = statementOf(members, principal, variables, needs);
-    // With a negation, a variable without a value would otherwise allow everything.
-    const isVoid = !isDeny && textsIn(json).some((one) => lacksTag(one, variables));
-    const statement = isVoid ? undefined : parsed;
+    if (parsed && !needs.hasTags)
+      needs.hasTags = JSON.stringify(json).toLowerCase().includes(PRINCIPAL_TAG);
+    const statement = !isDeny && lacksTagIn(json, variables) ? undefined : parsed;
     if (kind === 'identity') return statement ?? [];
     const coverage = matchPrincipal(members.get('Principal'), principal, isDeny, needs);
     return statement && coverage ? { ...statement, isByName: coverage === 'named' } : [];
   });
-}
-
-function textsIn(json: unknown): string[] {
-  if (typeof json === 'string') return [json];
-  return typeof json === 'object' && json !== null ? Object.values(json).flatMap(textsIn) : [];
 }
 
 /** A string of JSON, or white space outside of one. */
@@ -162,7 +160,7 @@ function withoutSpace(text: string): string {
 
 /**
  * Undefined if the statement is only about other services. Its resources and conditions are then those of these services, too. If such a
- * statement is about buckets and has something unknown, an Allow is ignored, and a Deny holds for all buckets.
+ * statement is about buckets or roles and has something unknown, an Allow is ignored, and a Deny holds for all of them.
  */
 function statementOf(
   members: ReadonlyMap<string, unknown>,
@@ -190,7 +188,8 @@ function statementOf(
     return { ...statement, conditions, returnValues: returnValuesNamedIn(condition) };
   };
   if (actions.isNegated || !actions.texts.every(isOfOtherService)) return whole();
-  if (!actions.texts.some(isOfBuckets)) return undefined;
+  if (!actions.texts.some((one) => isOfBuckets(one) || (isDeny && isOfRoles(one))))
+    return undefined;
   try {
     return whole();
   } catch (error) {
@@ -241,4 +240,14 @@ function compileSelection(
 ): (text: string, budget: EvaluationBudget) => boolean {
   const patterns = texts.map(toPattern).filter((pattern) => pattern !== undefined);
   return (text, budget) => patterns.some((pattern) => matches(pattern, text, budget)) !== isNegated;
+}
+
+/** A node of 0.8.0 cannot read a policy with tags of sessions, and would deny everything that the policy governs. */
+export function levelMistake(
+  { hasTags }: Readonly<PolicyRequirements>,
+  level: number,
+): string | undefined {
+  return hasTags && !supports(level, 'tenants')
+    ? 'aws:PrincipalTag works only when all nodes are upgraded, and run without --max-level'
+    : undefined;
 }

@@ -6,7 +6,13 @@
  * services, is refused when it is stored, and denies everything if it is met nevertheless. The folder assumes that the caller has
  * been authenticated.
  */
-export type { AdminAction, BackupAction, BucketAction, DynamoDbAction } from './actions.ts';
+export type {
+  AdminAction,
+  BackupAction,
+  BucketAction,
+  DynamoDbAction,
+  TrustAction,
+} from './actions.ts';
 export { DYNAMODB_ACTIONS, REPLICATE } from './actions.ts';
 export {
   ARN_SCOPE_FORMS,
@@ -28,7 +34,13 @@ export {
   tagsText,
 } from './caller.ts';
 export { EVERY, type RequestContext, type Values } from './condition-keys.ts';
-export { accountMistake, checkPolicy, policyMistake, storedPolicy } from './document.ts';
+export {
+  accountMistake,
+  checkPolicy,
+  levelMistake,
+  policyMistake,
+  storedPolicy,
+} from './document.ts';
 export { EvaluationBudget } from './evaluation-budget.ts';
 export { NAMED_POLICIES, namedPolicyOf } from './named-policies.ts';
 export { BUCKET_ARN } from './resources.ts';
@@ -44,6 +56,5 @@ export {
   type Applicant,
   isTrusted,
   providerName,
-  type TrustAction,
   trustMistake,
 } from './trust.ts';

@@ -33,6 +33,14 @@ export function lacksTag(text: string, variables: Variables | undefined): boolea
   return text.matchAll(TAG_VARIABLE).some(([, name = '']) => !variables?.has(name.toLowerCase()));
 }
 
+/** Whether any text in the statement has such a variable. With a negation, an Allow would otherwise allow everything. */
+export function lacksTagIn(json: unknown, variables: Variables | undefined): boolean {
+  if (typeof json === 'string') return lacksTag(json, variables);
+  return (
+    typeof json === 'object' && Object.values(json ?? {}).some((one) => lacksTagIn(one, variables))
+  );
+}
+
 /** The value of a variable is never a wildcard. */
 export function patternOf(text: string, variables?: Variables): Pattern {
   return splitAtVariables(text, variables).flatMap((piece, i) =>

@@ -26,6 +26,11 @@ export function resourcePattern(
   if (fields[0] === 'arn') {
     if (fields[SERVICE] === 's3' && isOnlyInAws(fields))
       return patternOf(BUCKET_ARN + (fields.slice(RESOURCE).join(':') || '*'), variables);
+    // Roles have no paths here.
+    if (fields[SERVICE] === 'iam' && isOnlyInAws(fields) && !text.includes('${'))
+      return patternOf(
+        `arn:aws:iam::${ACCOUNT}:${fields[RESOURCE]?.replace(/\/.*\//, '/') ?? '*'}`,
+      );
     if (isOnlyInAws(fields)) return undefined;
     const local = fields.map((field, i) => localField(field, i, i === fields.length - 1)).join(':');
     if (canMatch(local)) return patternOf(local, variables);

@@ -1,22 +1,20 @@
 // A trust policy says who may assume a role. It has the grammar of IAM, but must name its principals: nothing here trusts a whole account or
 // every token of a provider (Z7).
 import { byteLengthUtf8 } from '../../base/bytes/index.ts';
+import { TRUST_ACTIONS, type TrustAction, trustActionsMatching } from './actions.ts';
 import type { Principal } from './caller.ts';
 import { type Reader, type RequestContext, readerOf } from './condition-keys.ts';
 import { type Condition, conditionsOf } from './conditions.ts';
 import { BudgetSpentError, EvaluationBudget } from './evaluation-budget.ts';
 import { PolicyRequirements } from './grammar.ts';
 import { asList, asStrings, membersOf, PolicyError, parseJson } from './json.ts';
-import { matches, patternOf, variablesOf } from './pattern.ts';
+import { lacksTagIn, variablesOf } from './pattern.ts';
 import { matchPrincipal } from './principals.ts';
 
 /** The highest limit that AWS grants. */
 const BYTES_MAX = 8192;
-const ACTIONS = ['sts:AssumeRole', 'sts:AssumeRoleWithWebIdentity', 'sts:TagSession'] as const;
 const PROVIDER_ARN = /^arn:aws[\w-]*:iam::\d{12}:oidc-provider\//;
 const NOBODY: Principal = { name: '' };
-
-export type TrustAction = (typeof ACTIONS)[number];
 
 /** Who asks for a role: a caller with a signature, or the holder of a token of this provider, which is its issuer without the scheme. */
 export type Applicant = { readonly caller: Principal } | { readonly provider: string };
@@ -89,14 +87,21 @@ function statementsFor(text: string, applicant: Applicant): TrustStatement[] {
       providerName(one.replace(PROVIDER_ARN, '')),
     );
     const condition = members.get('Condition');
+    const actions = asStrings(members.get('Action'), 'Action').flatMap(actionsMatching);
     if (!isDeny) {
-      for (const provider of providers) requireClaims(condition, provider);
+      // By itself, sts:TagSession lets nobody in.
+      if (actions.includes('sts:AssumeRoleWithWebIdentity'))
+        for (const provider of providers) requireClaims(condition, provider);
+      else if (actions.includes('sts:AssumeRole') && providers.length > 0)
+        throw new PolicyError(
+          'A Federated principal needs the action sts:AssumeRoleWithWebIdentity',
+        );
       for (const one of textsUnder('AWS')) requireName(one);
     }
     const readers = (key: string) => signInReader(key, providers);
     const statement = {
       isDeny,
-      actions: asStrings(members.get('Action'), 'Action').flatMap(actionsMatching),
+      actions,
       conditions:
         condition === undefined
           ? []
@@ -108,7 +113,7 @@ function statementsFor(text: string, applicant: Applicant): TrustStatement[] {
       'caller' in applicant
         ? Boolean(coverage)
         : providers.includes(applicant.provider) || textsUnder('AWS').includes('*');
-    return applies ? statement : [];
+    return applies && (isDeny || !lacksTagIn(json, variables)) ? statement : [];
   });
 }
 
@@ -118,10 +123,9 @@ export function providerName(issuer: string): string {
 }
 
 function actionsMatching(text: string): TrustAction[] {
-  const pattern = patternOf(text.toLowerCase());
-  const found = ACTIONS.filter((action) => matches(pattern, action.toLowerCase()));
+  const found = trustActionsMatching(text);
   if (found.length === 0)
-    throw new PolicyError(`The action ${text} is none of ${ACTIONS.join(', ')}`);
+    throw new PolicyError(`The action ${text} is none of ${TRUST_ACTIONS.join(', ')}`);
   return found;
 }
 
@@ -135,8 +139,11 @@ function requireName(principal: string): void {
 /** Without these conditions, anybody who can get a token of the provider for any purpose could assume the role. */
 function requireClaims(condition: unknown, provider: string): void {
   const blocks = condition === undefined ? new Map() : membersOf(condition, 'Condition');
-  const tested = ['StringEquals', 'StringLike']
-    .filter((operator) => blocks.has(operator))
+  // A sign-in has one value for each claim, so that the prefixes for sets make no difference.
+  const tested = [...blocks.keys()]
+    .filter((operator) =>
+      /^(ForAllValues:|ForAnyValue:)?String(Equals|EqualsIgnoreCase|Like)$/.test(operator),
+    )
     .flatMap((operator) => [...membersOf(blocks.get(operator), operator)])
     .filter(([key, wanted]) => asStrings(wanted, key).every((value) => /[^*?]/.test(value)))
     .map(([key]) => key.toLowerCase());
@@ -150,7 +157,7 @@ function requireClaims(condition: unknown, provider: string): void {
 
 function signInReader(key: string, providers: readonly string[]): Reader {
   const lower = key.toLowerCase();
-  const ofClaims = providers.flatMap((name) => [`${name}:aud`, `${name}:sub`]);
+  const ofClaims = providers.flatMap((name) => [`${name}:aud`, `${name}:iss`, `${name}:sub`]);
   const own = ['sts:ExternalId', 'sts:RoleSessionName', ...ofClaims];
   if (own.some((one) => one.toLowerCase() === lower))
     return ({ signIn }) => [signIn?.get(lower) ?? []].flat();

@@ -17,12 +17,13 @@ import {
   openSession,
   SESSION_NAME,
   SESSION_POLICY_BYTES_MAX,
+  SESSION_SECONDS,
 } from '../../server/auth/index.ts';
 import { tryParseJson } from '../../tools/client/index.ts';
 import type { AdminClient } from '../client/admin-client.ts';
 import { credentialsOf, readMasterKeys } from '../client/credentials.ts';
 import { readJsonText, readText } from '../options/user-files.ts';
-import { fail } from '../output/fail.ts';
+import { fail, notice } from '../output/fail.ts';
 import { print, printError, printJson, printPage } from '../output/print.ts';
 import { table } from '../output/table.ts';
 
@@ -48,6 +49,10 @@ export async function writeMasterKey(
   file: string,
   { add }: { readonly add?: boolean },
 ): Promise<void> {
+  if (isProgram(file))
+    fail(
+      'keys master writes a file: make a key in a new one, and put its line into the store of your program',
+    );
   if (add) await readMasterKeys(file);
   const key = newMasterKey(nodeRandom);
   try {
@@ -213,6 +218,10 @@ export async function printSession(
   const { name } = options;
   if (name !== undefined && !SESSION_NAME.test(name))
     fail('--name must be 2 to 64 letters, digits or _+=,.@-');
+  if (options.duration > 1_000 * SESSION_SECONDS.key)
+    notice(
+      'the cluster refuses a session of more than 36h, unless the key has a longer --max-session',
+    );
   const expiresAt = Date.now() + options.duration;
   const session = openSession(key, {
     expiresAt,
@@ -240,7 +249,8 @@ const STILL_ACCEPTED: Partial<Record<KeyRequest['kind'], string>> = {
 
 async function change(request: KeyRequest, { admin, json }: KeyOptions): Promise<void> {
   const answer = await admin.answerTo<KeyAnswer>(PATH, request);
-  const { credentials, unreached = [], unrecorded } = answer;
+  const { credentials, unreached = [], unrecorded, expiresAt } = answer;
+  if (expiresAt) notice(`the current secret expires at ${expiresAt}, unless you rotate the key`);
   if (credentials) printCredentials(credentials, json);
   const nodes = unreached.join(', ');
   const accepted = STILL_ACCEPTED[request.kind];

@@ -20,7 +20,7 @@ export { localAuthenticator } from './local-keys.ts';
 export { MapCheck } from './map-check.ts';
 export { isProgram, readMasterKeySource, sourceName } from './master-key-source.ts';
 export { MasterKeys, newMasterKey } from './master-keys.ts';
-export { openSession, SESSION_NAME, SESSION_POLICY_BYTES_MAX } from './session.ts';
+export { openSession, SESSION_NAME, SESSION_POLICY_BYTES_MAX, SESSION_SECONDS } from './session.ts';
 export { isSessionAction, readSessionRequest, type SessionRequest } from './session-request.ts';
 export { StsError } from './sts-error.ts';
 export { type IssuedSession, TokenService } from './token-service.ts';

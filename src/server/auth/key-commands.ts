@@ -2,6 +2,7 @@ import {
   accountMistake,
   checkPolicy,
   DEFAULT_ARN_SCOPE,
+  levelMistake,
   storedPolicy,
 } from '../../api/policy/index.ts';
 import { supports } from '../../base/levels/index.ts';
@@ -45,6 +46,8 @@ export interface KeyAnswer {
   readonly unreached?: readonly NodeName[];
   /** Why the backup store does not know that secrets have ended, and what follows from that. */
   readonly unrecorded?: string;
+  /** After a change of the lifetime, the end of the newest secret. Only a rotation puts it off. */
+  readonly expiresAt?: string;
   readonly keys?: readonly ListedKey[];
 }
 
@@ -98,7 +101,10 @@ export class KeyCommands {
     const before = await this.#client.refreshMap();
     if (!before) return UNAVAILABLE;
     const needs = 'policy' in request && request.policy && checkPolicy(request.policy, 'identity');
-    const mistake = needs && typeof needs !== 'string' && accountMistake(needs, this.#account);
+    const mistake =
+      needs &&
+      typeof needs !== 'string' &&
+      (accountMistake(needs, this.#account) ?? levelMistake(needs, before.level));
     if (mistake) return refused(mistake);
     const answer = await this.#change(request, before);
     if (answer.outcome !== 'done') return answer;
@@ -144,7 +150,9 @@ export class KeyCommands {
     if (request.kind === 'create') {
       const empty = { name, policy: '', rate: undefined, secrets: [], rotatedAt: 0 };
       const key = withSettings(empty, request);
-      return obstacleTo(key, map) ?? this.#putWithNewSecret(key, keys, request.credentials);
+      return (
+        obstacleTo(key, request, map) ?? this.#putWithNewSecret(key, keys, request.credentials)
+      );
     }
     const old = keys.find((key) => key.name === name);
     // A revocation is repeated until all nodes and the store have confirmed it.
@@ -160,7 +168,10 @@ export class KeyCommands {
         const { expiresAt = Infinity } = key.secrets[0] ?? {};
         if (request.lifetimeSeconds && expiresAt <= this.#client.timeOfDay())
           return refused(`the secret of ${name} is older than this lifetime: rotate the key first`);
-        return obstacleTo(key, map) ?? this.#put(key, old.revision);
+        const answer = obstacleTo(key, request, map) ?? (await this.#put(key, old.revision));
+        const isTold =
+          answer === DONE && request.lifetimeSeconds !== undefined && expiresAt < Infinity;
+        return isTold ? { ...answer, expiresAt: new Date(expiresAt).toISOString() } : answer;
       }
       case 'rotate': {
         const secrets = inGrace(old.secrets, this.#client.timeOfDay(), request.graceSeconds);
@@ -275,8 +286,13 @@ function withinLifetime(key: KeySettings): KeySettings {
   return { ...key, secrets };
 }
 
-function obstacleTo(key: KeySettings, { level }: ClusterMap): KeyAnswer | undefined {
-  const { trust, sessionSeconds, lifetimeSeconds, readUnits, writeUnits, unitsPerTag } = key;
+/** A role keeps its tag while it has no limit, so that a later limit is not shared by all tenants. */
+function obstacleTo(
+  key: KeySettings,
+  { unitsPerTag }: KeyLimits,
+  { level }: ClusterMap,
+): KeyAnswer | undefined {
+  const { trust, sessionSeconds, lifetimeSeconds, readUnits, writeUnits } = key;
   if (unitsPerTag && !(trust && (readUnits ?? writeUnits)))
     return refused('units for each value of a tag need a role with a limit of read or write units');
   if (

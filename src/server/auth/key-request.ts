@@ -88,7 +88,11 @@ const SETTINGS = {
   readUnits: optional(count),
   writeUnits: optional(count),
   unitsPerTag: optional((value) =>
-    checked(value, text(/^.{0,128}$/), 'unitsPerTag: it must be the key of a tag'),
+    checked(
+      value,
+      text(/^(?!aws:)[\p{L}\p{Z}\p{N}_.:/=+@-]{0,128}$/iu),
+      'unitsPerTag: it must be the key of a tag, such as tenant',
+    ),
   ),
 };
 

@@ -10,9 +10,9 @@ export function isProgram(source: string): boolean {
   return source.startsWith(PROGRAM);
 }
 
-/** The source as messages name it. A command may have a secret among its arguments. */
+/** The source as messages name it. A command may have a secret anywhere, even in a variable at its start. */
 export function sourceName(source: string): string {
-  return isProgram(source) ? `of ${source.split(/\s/, 1)[0]}` : source;
+  return isProgram(source) ? `of the command after ${PROGRAM}` : source;
 }
 
 /** Resolves with the reason if the text has no master keys. Rejects if the file cannot be read, or the command fails. */

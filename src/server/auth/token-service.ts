@@ -3,6 +3,8 @@ import {
   type Caller,
   callerArn,
   isTrusted,
+  principalArn,
+  rightsOf,
   type Source,
   type Tags,
   type TrustAction,
@@ -22,6 +24,7 @@ const USUAL_SECONDS = { key: 12 * 3_600, role: 3_600 };
 /** What a verified token of an identity provider says. */
 export interface WebIdentity {
   readonly provider: string;
+  readonly issuer: string;
   readonly subject: string;
   readonly audiences: readonly string[];
   readonly tags: Tags;
@@ -73,18 +76,24 @@ export class TokenService {
     if (!this.#verify)
       throw new StsError('InvalidIdentityToken', 'This node runs without --oidc-issuers');
     const webIdentity = await this.#verify(request.token, source.address);
-    const { provider, subject, audiences, tags } = webIdentity;
+    const { provider, issuer, subject, audiences, tags } = webIdentity;
     const role = await this.#issuer({ role: request.role });
     const claimsFor = (audience: string) => ({
       [`${provider}:aud`]: audience,
+      [`${provider}:iss`]: issuer,
       [`${provider}:sub`]: subject,
     });
     const asked = { ...request, tags };
     // A token for several audiences counts for the first that the role trusts.
-    const audience = audiences.find((one) =>
-      trusts(role, { provider }, asked, source, claimsFor(one)),
+    const lacked = audiences.map((one) =>
+      lackedAction(role, { provider }, asked, source, claimsFor(one)),
     );
-    if (!role || audience === undefined) throw notTrusted(request);
+    const audience = audiences.find((_, i) => lacked[i] === undefined);
+    if (!role || audience === undefined)
+      throw notTrusted(
+        request,
+        lacked.find((action) => action === 'sts:TagSession'),
+      );
     const claims = { name: request.name, subject, tags };
     const issued = this.#open(
       role,
@@ -104,8 +113,12 @@ export class TokenService {
     // The role's rights would not be narrowed by that policy.
     if (caller.policies.length > 1)
       throw new StsError('AccessDenied', 'A session that has a policy cannot assume a role');
+    const denied = actionsOf(request).find((action) => isDenied(caller, action, request, source));
+    if (denied)
+      throw notTrusted(request, denied, ' with an explicit deny in an identity-based policy');
     const role = await this.#issuer({ role: request.role });
-    if (!role || !trusts(role, { caller }, request, source)) throw notTrusted(request);
+    const lacked = lackedAction(role, { caller }, request, source);
+    if (!role || lacked) throw notTrusted(request, lacked);
     const secondsMax = Math.min(
       sessionSecondsMax(role.key),
       caller.isRole ? USUAL_SECONDS.role : Infinity,
@@ -142,30 +155,54 @@ export class TokenService {
   }
 }
 
-function trusts(
-  role: Identity | undefined,
-  applicant: Applicant,
-  { action, name, externalId, tags }: SessionRequest,
-  source: Source,
-  claims: Readonly<Record<string, string>> = {},
-): boolean {
-  const trust = role?.key?.trust;
-  const actions = [
+function actionsOf({ action, tags }: SessionRequest): TrustAction[] {
+  return [
     `sts:${action}` as TrustAction,
     ...(tags.length > 0 ? (['sts:TagSession'] as const) : []),
   ];
-  const values = { 'sts:RoleSessionName': name, 'sts:ExternalId': externalId, ...claims };
+}
+
+/** As in AWS, a trust policy that names the caller needs no Allow in the caller's own policy, but a Deny there goes first. */
+function isDenied(
+  caller: Caller,
+  action: TrustAction,
+  { role, tags }: SessionRequest,
+  source: Source,
+): boolean {
+  const rights = rightsOf(caller, action, principalArn({ name: role, isRole: true }));
+  const verdict = typeof rights === 'string' ? rights : rights({ source, requestTags: tags });
+  return verdict !== 'allowed' && verdict !== 'not-allowed-by-key';
+}
+
+/** The first action of the request that the role's trust policy does not allow. */
+function lackedAction(
+  role: Identity | undefined,
+  applicant: Applicant,
+  request: SessionRequest,
+  source: Source,
+  claims: Readonly<Record<string, string>> = {},
+): TrustAction | undefined {
+  const trust = role?.key?.trust;
+  const values = {
+    'sts:RoleSessionName': request.name,
+    'sts:ExternalId': request.externalId,
+    ...claims,
+  };
   const signIn = new Map(Object.entries(values).map(([key, value]) => [key.toLowerCase(), value]));
-  return (
-    trust !== undefined &&
-    isTrusted(trust, applicant, actions, { source, requestTags: tags, signIn })
+  const facts = { source, requestTags: request.tags, signIn };
+  return actionsOf(request).find(
+    (action) => trust === undefined || !isTrusted(trust, applicant, [action], facts),
   );
 }
 
 /** A role that does not exist gets the same refusal. */
-function notTrusted({ action, role }: SessionRequest): StsError {
+function notTrusted(
+  request: SessionRequest,
+  action = `sts:${request.action}`,
+  reason = '',
+): StsError {
   return new StsError(
     'AccessDenied',
-    `Not authorized to perform sts:${action} on the role ${role}`,
+    `Not authorized to perform ${action} on the role ${request.role}${reason}`,
   );
 }

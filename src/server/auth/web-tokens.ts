@@ -21,7 +21,8 @@ const ALGORITHMS = ['RS', 'PS', 'ES']
   .flatMap((kind) => [256, 384, 512].map((bits) => kind + bits))
   .concat('EdDSA');
 const CLOCK_TOLERANCE_SECONDS = 60;
-const SUBJECT_LENGTH_MAX = 255;
+/** The XML of a response cannot have control characters. */
+const SUBJECT = /^\P{C}{1,255}$/u;
 const AUDIENCES_MAX = 16;
 const TAGS_CLAIM = 'https://aws.amazon.com/tags';
 
@@ -81,15 +82,11 @@ export function webTokenVerifier({
       });
       const { sub: subject, aud } = payload;
       const audiences = [aud].flat().filter((one) => typeof one === 'string');
-      if (
-        typeof subject !== 'string' ||
-        subject.length > SUBJECT_LENGTH_MAX ||
-        audiences.length > AUDIENCES_MAX
-      )
+      if (typeof subject !== 'string' || !SUBJECT.test(subject) || audiences.length > AUDIENCES_MAX)
         throw invalid(
-          `it must have a subject of at most ${SUBJECT_LENGTH_MAX} characters, and at most ${AUDIENCES_MAX} audiences`,
+          `it must have a subject of 1 to 255 printable characters, and at most ${AUDIENCES_MAX} audiences`,
         );
-      return { provider, subject, audiences, tags: sessionTags(tagsIn(payload)) };
+      return { provider, issuer: iss, subject, audiences, tags: sessionTags(tagsIn(payload)) };
     } catch (error) {
       if (error instanceof StsError) throw error;
       if (error instanceof errors.JWTExpired)

@@ -5,9 +5,10 @@ import type { Database } from '../../../src/cluster/router/index.ts';
 
 const [RATE, PAGE_UNITS] = [200, 128];
 
-/** Three nodes that lease from one meter. Every page has a megabyte. */
+/** Three nodes that lease from one meter. A page has a megabyte, unless a test changes its size. */
 function cluster() {
   const clock = { now: 0 };
+  const page = { bytes: 1 << 20 };
   const meter = new CapacityMeter();
   const database: Pick<Database, 'takeUnits' | 'page'> = {
     async takeUnits(holder, use, rate, wanted) {
@@ -17,17 +18,17 @@ function cluster() {
         clock.now,
       );
     },
-    page: async () => ({ kind: 'page', bytesRead: 1 << 20 }) as never,
+    page: async () => ({ kind: 'page', bytesRead: page.bytes }) as never,
   };
   const nodes = [0, 1, 2].map(() => new CallerLimits(database as Database, () => clock.now));
-  const scan = async (node: number, account: string) => {
-    const limited = (nodes[node % 3] as CallerLimits).within({ account, read: RATE });
+  const scan = async (node: number, account: string, read = RATE) => {
+    const limited = (nodes[node % 3] as CallerLimits).within({ account, read });
     const range = { from: new Uint8Array(), to: new Uint8Array() };
     return (
       (await limited.page({ id: 1 } as never, range as never, false, undefined)).kind === 'page'
     );
   };
-  return { clock, scan };
+  return { clock, page, scan };
 }
 
 test('[Z8] a tenant that scans through all nodes without a pause gets its limit, and its neighbour is served', async () => {
@@ -44,11 +45,41 @@ test('[Z8] a tenant that scans through all nodes without a pause gets its limit,
 });
 
 test('[Z8] a debt holds on other nodes, and is paid off while the caller is idle', async () => {
-  const { clock, scan } = cluster();
+  const { clock, page, scan } = cluster();
+  // After a small page, the node lets many begin at once.
+  page.bytes = 1;
+  await scan(0, 'a');
+  page.bytes = 1 << 20;
   expect(await Promise.all(Array.from({ length: 20 }, () => scan(0, 'a')))).not.toContain(false);
   clock.now += 5_000;
   await scan(0, 'a');
   expect(await scan(1, 'a')).toBe(false);
   clock.now += 15_000;
   expect([await scan(0, 'a'), await scan(1, 'a')]).toEqual([true, true]);
+});
+
+test('[Z8] many concurrent requests overdraw no more than a few, and cheap ones are all served', async () => {
+  const { clock, page, scan } = cluster();
+  const burst = async (account: string, length: number) =>
+    (await Promise.all(Array.from({ length }, (_, i) => scan(i, account)))).filter(Boolean).length;
+  let pages = 0;
+  for (; clock.now < 20_000; clock.now += 200) pages += await burst('a', 192);
+  expect((pages * PAGE_UNITS) / 20).toBeGreaterThan(0.8 * RATE);
+  expect((pages * PAGE_UNITS) / 20).toBeLessThan(1.2 * RATE);
+  page.bytes = 1;
+  expect(await burst('b', 192)).toBe(192);
+});
+
+test('[Z8] a request that has waited long for its turn does not begin', async () => {
+  const { clock, scan } = cluster();
+  const both = Promise.all([scan(0, 'a'), scan(0, 'a')]);
+  clock.now += 60_000;
+  expect(await both).toEqual([true, false]);
+});
+
+test('[Z8] a raised limit holds at once, whatever was overdrawn under the old one', async () => {
+  const { clock, scan } = cluster();
+  await scan(0, 'a', 1);
+  clock.now += 1_000;
+  expect([await scan(1, 'a', 1), await scan(2, 'a', 1_000)]).toEqual([false, true]);
 });

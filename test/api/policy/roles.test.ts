@@ -1,7 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import {
   type Caller,
+  checkPolicy,
   isTrusted,
+  levelMistake,
   type RequestContext,
   rightsOf,
   trustMistake,
@@ -66,6 +68,21 @@ describe('[Z7] tags of sessions', () => {
     ]);
   });
 
+  test('a policy with one is refused while a node may be unable to read it', () => {
+    const mistakes = (statement: object) => {
+      const needs = checkPolicy(policy(statement), 'identity');
+      return [10, 11].map((level) =>
+        typeof needs === 'string' ? needs : levelMistake(needs, level),
+      );
+    };
+    const refused = [expect.stringContaining('all nodes are upgraded'), undefined];
+    expect(mistakes({ ...ALL, Resource: TABLE + TENANT })).toEqual(refused);
+    expect(mistakes({ ...ALL, Condition: { Null: { 'aws:PrincipalTag/a': 'false' } } })).toEqual(
+      refused,
+    );
+    expect(mistakes(ALL)).toEqual([undefined, undefined]);
+  });
+
   test('the policy of a table tells a role from a key of its name', () => {
     const nothing = policy({ ...ALL, Action: 'dynamodb:Scan' });
     const decisions = (principal: string) =>
@@ -107,10 +124,30 @@ describe('[Z7] trust policies', () => {
     ],
     ['names no key or role', { ...ofKey, Principal: '*' }],
     ['names no key or role', { ...ofKey, Principal: { AWS: arn('root') } }],
+    [
+      'needs the action',
+      { ...web, Action: 'sts:AssumeRole', Condition: { StringEquals: { ...aud, ...sub } } },
+    ],
     ['is none of', { ...ofKey, Action: 'sts:AssumeRoles' }],
     ['cannot have the member Resource', { ...ofKey, Resource: '*' }],
   ])('one is refused with "%s"', (words, statement) => {
     expect(trustMistake(policy(statement))).toContain(words);
+  });
+
+  test('the forms of GitHub Actions and of a statement only for tags are accepted', () => {
+    const iss = { 'id.example/realm:iss': 'https://id.example/realm' };
+    const Condition = {
+      'ForAllValues:StringEquals': { ...aud, ...iss },
+      'ForAnyValue:StringLike': sub,
+    };
+    expect(
+      trustMistake(policy({ ...web, Condition }, { ...web, Action: 'sts:TagSession' })),
+    ).toBeUndefined();
+  });
+
+  test('a missing tag does not open a negated Allow', () => {
+    const text = policy({ ...ofKey, Condition: { StringNotEquals: { 'sts:ExternalId': TENANT } } });
+    expect(isTrusted(text, { caller: { name: 'backend' } }, ['sts:AssumeRole'], {})).toBe(false);
   });
 
   test('provider, audience, subject and each action must fit', () => {

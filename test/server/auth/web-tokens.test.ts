@@ -32,6 +32,7 @@ test('[A15] a token gives its subject, audiences and tags, in both forms of AWS'
   const flat = { 'https://aws.amazon.com/tags/principal_tags/plan': 'free' };
   expect(await verifier().verify(await provider.token(flat, 'acme'), 'a')).toEqual({
     provider: provider.name,
+    issuer: provider.url,
     subject: 'app:shop',
     audiences: ['flotilla'],
     tags: [
@@ -54,7 +55,7 @@ test('[A15] only a current token with the signature of a configured issuer count
     other.token({ iss: provider.url }),
     provider.token({ exp: undefined as never }),
     provider.token({ nbf: seconds + 3_600 }),
-    provider.token({ sub: 's'.repeat(256) }),
+    ...['s'.repeat(256), '', 'a\u0000'].map((sub) => provider.token({ sub })),
   ];
   for (const token of invalid) expect(await outcome(token)).toBe('InvalidIdentityToken');
   expect(await outcome(provider.token({ exp: seconds - 3_600 }))).toBe('ExpiredTokenException');

@@ -135,8 +135,9 @@ export function RotateDialog({ accessKey, onDone, onClose }: Shared & { accessKe
       onClose={onClose}
     >
       <p>
-        The key gets a new ID and a new secret, and keeps its policy. Programs that still use the
-        old secret are refused when it expires.
+        {accessKey.trust
+          ? 'The role gets a new secret, which nobody sees. Its sessions end with the old secret, and programs have to sign in again.'
+          : 'The key gets a new ID and a new secret, and keeps its policy. Programs that still use the old secret are refused when it expires.'}
       </p>
       <SelectField
         label="The old secret stays valid"

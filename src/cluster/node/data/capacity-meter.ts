@@ -33,7 +33,9 @@ export class CapacityMeter {
   /** Takes at most `wanted` units. A table begins with those of one second. `now` is monotonic. */
   take(request: UnitsRequest, now: number): number {
     const { table, use, rate, wanted, caller } = request;
-    if (caller) return this.#takeForCaller(`${use} ${caller.account}`, caller.owed, request, now);
+    // A changed limit begins a new account, since a debt is kept as the time that it takes at the old rate.
+    if (caller)
+      return this.#takeForCaller(`${use} ${rate} ${caller.account}`, caller.owed, request, now);
     const name = `${table} ${use}`;
     const skippedMs = this.#testSettings().advances.reduce((sum, { ms }) => sum + ms, 0);
     const account = this.#accounts.getOrInsertComputed(name, () => ({
