@@ -1,6 +1,12 @@
+import { supports } from '../../base/levels/index.ts';
 import { toMs } from '../../base/ports/index.ts';
 import type { BackupSchedule, ClusterMap, Table, TableId } from '../../state/controller/index.ts';
-import { lookupOf, mastersInUse, storeIdOf } from '../../state/controller/index.ts';
+import {
+  hasTenantSettings,
+  lookupOf,
+  mastersInUse,
+  storeIdOf,
+} from '../../state/controller/index.ts';
 import { BackupRefusal, type Backups, restoredSpec } from './backups.ts';
 import { readEnded, withEnds } from './ended-secrets.ts';
 import { Folder } from './folder.ts';
@@ -87,7 +93,7 @@ export class ClusterRestore {
         `there is nothing to restore at that instant for: ${missing.join(', ')}`,
       );
     for (const table of tables) findRestoredTable(map, table, request.suffix, source, time);
-    if (request.withKeys) this.#checkMasters(settings);
+    if (request.withKeys) this.#checkKeys(settings, map);
     const isLatest = request.time === 'latest';
     const omitted = request.tables ? [] : open.omitted(isLatest);
     const warnings = [
@@ -115,9 +121,9 @@ export class ClusterRestore {
   /** Creates the keys that were not revoked since, and whose names are free (A13). Resolves with notices for the operator. */
   async keys(source: ClusterSource): Promise<string[]> {
     const { settings, clusterId } = await this.#open(source);
-    this.#checkMasters(settings);
     if (!settings?.keys.length) return [];
     const map = await this.#backups.map();
+    this.#checkKeys(settings, map);
     const ends = await readEnded(this.#backups.sources.access, map.endedSecrets ?? []);
     const notes: string[] = [];
     const restored: string[] = [];
@@ -208,7 +214,13 @@ export class ClusterRestore {
     return { id, notes };
   }
 
-  #checkMasters(settings: ClusterSettings | undefined): void {
+  #checkKeys(settings: ClusterSettings | undefined, { level }: ClusterMap): void {
+    const newer = supports(level, 'tenants') ? undefined : settings?.keys.find(hasTenantSettings);
+    if (newer)
+      throw new BackupRefusal(
+        'invalid',
+        `the settings of the key ${newer.name} work only when all nodes are upgraded, and run without --max-level: see to that, or give --no-keys`,
+      );
     const lacked = mastersInUse(settings?.keys ?? [], this.#backups.now()).filter(
       (id) => !this.#masterKeys().includes(id),
     );

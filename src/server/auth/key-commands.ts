@@ -19,6 +19,7 @@ import {
   type ClusterMap,
   type Command,
   type EndedSecret,
+  hasTenantSettings,
   type KeySettings,
   type NodeName,
   REVOKED,
@@ -292,14 +293,10 @@ function obstacleTo(
   { unitsPerTag }: KeyLimits,
   { level }: ClusterMap,
 ): KeyAnswer | undefined {
-  const { trust, sessionSeconds, lifetimeSeconds, readUnits, writeUnits } = key;
+  const { trust, readUnits, writeUnits } = key;
   if (unitsPerTag && !(trust && (readUnits ?? writeUnits)))
     return refused('units for each value of a tag need a role with a limit of read or write units');
-  if (
-    supports(level, 'tenants') ||
-    !(trust ?? sessionSeconds ?? lifetimeSeconds ?? readUnits ?? writeUnits)
-  )
-    return undefined;
+  if (supports(level, 'tenants') || !hasTenantSettings(key)) return undefined;
   return refused(
     'these settings work only when all nodes are upgraded, and run without --max-level',
   );

@@ -8,7 +8,7 @@ import type { World } from '../../../src/sim/index.ts';
 import { BackupWorld } from '../../support/backups.ts';
 import { ask, mapOf } from '../../support/nodes.ts';
 import { nodeOf } from '../../support/world.ts';
-import { mastersOf, OLD, on, UNKNOWN } from './simulated-node.ts';
+import { mastersOf, OLD, on, policy, UNKNOWN } from './simulated-node.ts';
 
 describe('a node without --auth', () => {
   /** How the node, which has just started, treats its first unsigned request. */
@@ -158,6 +158,16 @@ describe('a restore', () => {
     const third = await successorOf(second, 6);
     await restoreKeys(third);
     expect(await verdicts(third, keys.slice(0, 2))).toEqual([UNKNOWN, UNKNOWN]);
+  });
+
+  test('gives no key to a cluster whose nodes could ignore its settings', async () => {
+    const one = await BackupWorld.start(12, { nodes: 1 });
+    await on(one.world, 'n1').run({ kind: 'create', name: 'limited', policy, readUnits: 5 });
+    await one.create('orders', 1);
+    await one.world.settle(one.administration.run({ kind: 'create', name: 'nightly' }));
+    await one.untilIdle();
+    const older = await BackupWorld.start(13, { nodes: 1, store: one.store, maxLevel: 10 });
+    await expect(restoreKeys(older)).rejects.toThrow('the settings of the key limited work only');
   });
 
   test('[A13] leaves out a key that was rotated before it was revoked', async () => {
