@@ -8,14 +8,15 @@ import { mastersOf, NEW, OLD, on, policy, UNKNOWN } from './simulated-node.ts';
 async function cluster(nodes = 3) {
   const world = await formedWorld(1, { nodes });
   await world.until(() => world.map?.level === NEWEST_LEVEL);
-  return { world, n1: on(world, 'n1'), n3: on(world, 'n3') };
+  return { world, n1: on(world, 'n1'), n2: on(world, 'n2'), n3: on(world, 'n3') };
 }
 
 test('[A7] a key and its sessions hold on every node from its creation to its revocation', async () => {
   const { world, n1 } = await cluster(7);
   const nodes = world.machines.map(({ name }) => on(world, name));
   const key = await n1.create('app');
-  const both = [key, openSession(key, { expiresAt: 1e14, policy })];
+  const expiresAt = Math.floor(world.machine('n1').process?.clock.wall() ?? 0) + 3_600_000;
+  const both = [key, openSession(key, { expiresAt, policy })];
   for (const node of nodes) for (const one of both) expect(await node.who(one)).toBe('app');
   expect(await n1.run({ kind: 'revoke', name: 'app' })).toMatchObject({ unreached: [] });
   expect(world.machines.flatMap(({ node }) => node?.map.keys ?? [])).toEqual([]);
@@ -144,12 +145,16 @@ test('[F46] of two creations at once one wins, and no change brings back a revok
 });
 
 test('[SEC-T2] the master key is rotated while all keys hold', async () => {
-  const { n1, n3 } = await cluster();
+  const { n1, n2, n3 } = await cluster();
   const before = await n1.create('before');
   n1.file.keys = mastersOf(OLD, NEW);
   expect(await n3.who(await n1.create('between'))).toBe('between');
+  expect((await n1.run({ kind: 'reseal' })).reason).toMatch(/lack the master key \w+: n2, n3$/);
+  for (const node of [n2, n3]) node.file.keys = mastersOf(OLD, NEW);
   await n1.run({ kind: 'reseal' });
   const after = await n1.create('after');
+  // Somebody puts the old file back.
+  n3.file.keys = mastersOf(OLD);
   expect(await n3.who(before)).toBe('InternalServerError');
   expect(await n3.run({ kind: 'create', name: 'stray', policy })).toMatchObject({
     outcome: 'refused',
@@ -160,10 +165,10 @@ test('[SEC-T2] the master key is rotated while all keys hold', async () => {
 });
 
 test('[SEC-T2] resealing is not done while a key that was made meanwhile needs the old master key', async () => {
-  const { world, n1, n3 } = await cluster();
+  const { world, n1, n2, n3 } = await cluster();
   // They are resealed one after the other, which takes longer than making one.
   for (const name of ['a', 'b', 'c']) await n1.create(name);
-  n1.file.keys = mastersOf(OLD, NEW);
+  for (const node of [n1, n2, n3]) node.file.keys = mastersOf(OLD, NEW);
   const both = [
     n1.keys.run({ kind: 'reseal' }),
     n3.keys.run({ kind: 'create', name: 'app', policy }),

@@ -17,12 +17,16 @@ export const policy = NAMED_POLICIES.get('read-write') as string;
 export const UNKNOWN = 'UnrecognizedClientException';
 export const mastersOf = (...lines: string[]) => MasterKeys.parse(lines.join('\n')) as MasterKeys;
 
+/** The files of master keys in each world, by the names of their nodes. */
+const files = new WeakMap<World, Map<string, { keys: MasterKeys }>>();
+
 /** The authentication of the process that runs on a machine now. Its clients' clocks are ahead of the machine's by `signerErrorMs`. */
 export function on(world: World, name: string, signerErrorMs = 0) {
   const { node, process, backups } = world.machine(name);
   if (!process) throw new Error(`${name} does not run`);
   const { clock } = process;
   const file = { keys: mastersOf(OLD) };
+  const ofWorld = files.getOrInsert(world, new Map()).set(name, file);
   const client = new ClusterClient(
     node as Node,
     clock,
@@ -30,7 +34,15 @@ export function on(world: World, name: string, signerErrorMs = 0) {
   );
   const surroundings = {
     backups: backups as Backups,
-    nodes: async () => (await (node as Node).status({ limit: 0 }, SEES_ALL)).nodes,
+    // A simulated node does not report its master keys by itself.
+    nodes: async () =>
+      (await (node as Node).status({ limit: 0 }, SEES_ALL)).nodes.map((one) => {
+        const masterKeys = ofWorld.get(one.name)?.keys.all.map(({ id }) => id) ?? [];
+        return {
+          ...one,
+          vitals: one.vitals && ({ ...one.vitals, access: { masterKeys } } as never),
+        };
+      }),
   };
   const { authenticator, keys, trouble } = createAuthentication(file, client, surroundings, {
     warn: () => {},
