@@ -249,7 +249,7 @@ spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 3660
       initContainers:
-        # Only this container has a token. The containers of a pod share /dev/shm, and an emptyDir would stop `kubectl drain`.
+        # Without roles, only this container has a token. The containers of a pod share /dev/shm, and an emptyDir would stop `kubectl drain`.
         - name: configure
           image: flotilla:0.9.0
           imagePullPolicy: IfNotPresent

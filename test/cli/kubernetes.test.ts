@@ -481,3 +481,22 @@ test('the retention of backups and the rate of a key stay unless the values name
     await setSchedule(new AdminClient(endpoint), { ...PLAN, endpoint, schedule: { every, keep } });
   expect(changes).toEqual([{ kind: 'schedule', schedule: { everyMs: DAY_MS / 24 } }]);
 });
+
+test('service accounts get a role without a secret, and a key does not become one', async () => {
+  const { mock, api } = await setUp();
+  const { endpoint, changes } = await clusterWith({ keys: [{ name: 'app', ids: [] }] });
+  const serviceAccounts = ['default', 'shop/api'];
+  const keys = ['billing', 'app'].map((name) => ({ ...APP, name, serviceAccounts }));
+  const plan = { ...PLAN, endpoint, keys };
+  const outcome = await new AccessKeys(api, plan, new AdminClient(endpoint)).reconcile();
+  expect(outcome?.text).toContain('app cannot change between a key and a role');
+  expect(changes).toMatchObject([{ kind: 'create', name: 'billing' }]);
+  expect(JSON.parse(Object(changes[0]).trust).Statement.Condition.StringEquals).toEqual({
+    'kubernetes.test:aud': '127.0.0.1',
+    'kubernetes.test:sub': [
+      'system:serviceaccount:flotilla:default',
+      'system:serviceaccount:shop:api',
+    ],
+  });
+  expect(mock.get('secrets', 'app')).toBeUndefined();
+});

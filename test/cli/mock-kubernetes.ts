@@ -19,7 +19,7 @@ type Stored = Resource & {
 };
 type Reply = readonly [status: number, document: object];
 
-const TOKEN = 'token-of-the-test';
+const TOKEN = `header.${btoa('{"iss":"https://kubernetes.test"}')}.signature`;
 const PATHS = [
   /^\/api\/v1\/(nodes)\/([^/]+)$/,
   /^\/api\/v1\/namespaces\/flotilla\/(configmaps|persistentvolumeclaims|pods|secrets|services)(?:\/([^/]+))?$/,

@@ -5,6 +5,7 @@ import { compose, container } from './docker.ts';
 import { describe } from './kubernetes.ts';
 import { IS_IPV6 } from './places.ts';
 import { ipv6 } from './platforms.ts';
+import { roles } from './roles.ts';
 import { sizes } from './sizes.ts';
 import { updates } from './updates.ts';
 import {
@@ -22,6 +23,7 @@ const SCENARIOS = IS_IPV6
       container,
       compose,
       chart,
+      roles,
       updates,
       sizes,
       backups,

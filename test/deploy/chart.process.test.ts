@@ -192,6 +192,11 @@ describe.runIf(isInstalled('helm'))('with helm', () => {
     ['storage.size=20', '/storage/size'],
     ['accessKeys.app.rate=5', 'policy'],
     ['accessKeys.app.policy=admin,accessKeys.app.secretName=flotilla-tls', 'another use'],
+    [
+      'accessKeys.My_App.policy=admin,accessKeys.My_App.serviceAccounts={a},accessKeys.My_App.secretName=a',
+      'small letters',
+    ],
+    ['accessKeys.app.policy=admin,accessKeys.app.serviceAccounts={*}', 'serviceAccounts'],
     ['backup.encrypt=true', '/backup/encrypt'],
     ['tls.existingSecret=a,tls.certManager.issuerRef.name=b', '/tls/certManager'],
   ])('the chart refuses %s', (values, named) => {

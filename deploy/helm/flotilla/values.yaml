@@ -41,6 +41,9 @@ resources: {}
 # Without `rate`, a key keeps the rate that it has, and 0 lifts the limit.
 #   shop: {policy: read-write, rate: 1000}
 #   reports: {policy: {Version: '2012-10-17', Statement: [{Effect: Allow, Action: 'dynamodb:Scan', Resource: '*'}]}}
+# With `serviceAccounts`, each NAME or NAMESPACE/NAME, the entry is a role for their pods, and has no secret. The
+# ConfigMap NAME-role-KEY has its variables. The first role restarts the pods, and gives them their account's token.
+#   billing: {policy: read-write, serviceAccounts: [billing, shop/api]}
 accessKeys: {}
 
 # A pod whose volume is empty takes the place of its former self, if every group has a majority without it.

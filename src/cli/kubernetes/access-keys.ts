@@ -4,7 +4,7 @@ import { print } from '../output/print.ts';
 import type { Kubernetes } from './api.ts';
 import { encoded, type Secret, type Strings, secretValue } from './objects.ts';
 import type { Outcome } from './obstacle.ts';
-import { type DeclaredKey, metadataOf, type Plan, policyOf } from './plan.ts';
+import { type DeclaredKey, metadataOf, type Plan, policyOf, trustOf } from './plan.ts';
 
 const PATH = '/_flotilla/keys';
 
@@ -16,6 +16,8 @@ export class AccessKeys {
   /** The cluster shows a secret only once, so it is kept here until Kubernetes has it. */
   readonly #unsaved = new Map<string, Strings>();
   readonly #finished = new Set<string>();
+  /** A role has no secret that would show an unconfirmed revocation. */
+  readonly #revoking = new Set<string>();
 
   constructor(api: Kubernetes, plan: Plan, admin: AdminClient) {
     this.#admin = admin;
@@ -46,16 +48,22 @@ export class AccessKeys {
   ): Promise<Outcome> {
     const { name, rate = present?.rate ?? 0 } = key;
     const policy = policyOf(key);
+    const trust = key.serviceAccounts && trustOf(key.serviceAccounts, this.#plan, this.#api);
+    if (present && (trust === undefined) !== (present.trust === undefined)) {
+      const text = `${name} cannot change between a key and a role: declare another name, and revoke this one`;
+      return { text, needsOperator: true };
+    }
     if (!present) {
-      const { credentials } = await this.#send({ kind: 'create', name, policy, rate });
+      const { credentials } = await this.#send({ kind: 'create', name, policy, rate, trust });
       this.#unsaved.set(name, {
         AWS_ACCESS_KEY_ID: `${credentials?.accessKeyId}`,
         AWS_SECRET_ACCESS_KEY: `${credentials?.secretAccessKey}`,
       });
-    } else if (present.policy !== policy || present.rate !== rate) {
-      await this.#send({ kind: 'update', name, policy, rate });
+    } else if (present.policy !== policy || present.rate !== rate || present.trust !== trust) {
+      await this.#send({ kind: 'update', name, policy, rate, trust });
       print(`the key ${name} is changed`);
     }
+    if (trust) return undefined;
     const secret = await this.#api.get<Secret>('secrets', key.secret);
     const fresh = this.#unsaved.get(name);
     const id = secretValue(secret, 'AWS_ACCESS_KEY_ID');
@@ -80,7 +88,8 @@ export class AccessKeys {
   /** The secret stays until every node has confirmed the revocation, so that a later job repeats it. */
   async #revoke({ name, secret: secretName }: DeclaredKey, exists: boolean): Promise<Outcome> {
     const secret = await this.#api.get('secrets', secretName);
-    if (!exists && !secret) return undefined;
+    if (!exists && !secret && !this.#revoking.has(name)) return undefined;
+    this.#revoking.add(name);
     const { unreached = [], unrecorded } = await this.#send({ kind: 'revoke', name }).catch(
       (error: Error): Partial<KeyAnswer> => {
         if (error.message.endsWith(`there is no key ${name}`)) return {};

@@ -1,10 +1,10 @@
 // The part of the Kubernetes API that the chart needs, called from a pod with the token of its service account.
 
-import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { exchange } from '../../platform/exchange/index.ts';
 import { readUserFile } from '../../platform/system/index.ts';
 import { tryParseJson } from '../../tools/client/portable.ts';
+import { kubernetesIssuer, kubernetesOrigin } from '../options/service-account.ts';
 import { Failure } from '../output/fail.ts';
 import type { Resource } from './objects.ts';
 import { pause } from './waiting.ts';
@@ -50,15 +50,15 @@ export class Kubernetes {
 
   /** `account` is the directory with the files `token`, `ca.crt` and `namespace`. */
   constructor(account: string, retryTimeoutMs = RETRY_TIMEOUT_MS) {
-    const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
-    if (!host || !port)
-      throw new Failure(
-        'this command runs in a pod: KUBERNETES_SERVICE_HOST or its port is not set',
-      );
-    this.#origin = `https://${isIPv6(host) ? `[${host}]` : host}:${port}`;
+    this.#origin = kubernetesOrigin();
     this.#account = account;
     this.#retryTimeoutMs = retryTimeoutMs;
     this.namespace = this.#file('namespace').trim();
+  }
+
+  /** The issuer of the tokens of service accounts. */
+  get issuer(): string {
+    return kubernetesIssuer(this.#account);
   }
 
   /** Resolves with undefined if there is none. */

@@ -9,13 +9,14 @@ import {
   nodeName,
   wholeNumber,
 } from '../options/arguments.ts';
+import { SERVICE_ACCOUNT } from '../options/service-account.ts';
 import type { Kubernetes } from './api.ts';
 import type { Plan } from './plan.ts';
 
-const SERVICE_ACCOUNT = [
+const SERVICE_ACCOUNT_FLAG = [
   '--service-account <dir>',
   'directory with the token, ca.crt and namespace for the Kubernetes API',
-  '/var/run/secrets/kubernetes.io/serviceaccount',
+  SERVICE_ACCOUNT,
 ] as const;
 
 /** The commands that the pods and jobs of deploy/helm run. */
@@ -33,7 +34,7 @@ export function addKubernetesCommands(
       .description(description)
       .example(`flotilla kubernetes ${name} --plan '{}'`)
       .requiredOption('--plan <json>', 'what the values of the chart ask for', jsonObject)
-      .option(...SERVICE_ACCOUNT);
+      .option(...SERVICE_ACCOUNT_FLAG);
   job('prepare', 'before an install or upgrade: check the values, and make the secrets')
     .option('--settings <toml>', 'the configuration that the pods are about to get', '')
     .option('--takeover', 'give Helm the objects that kubectl has made')
@@ -67,7 +68,7 @@ export function addKubernetesCommands(
     .option('--machine <name>', 'the Kubernetes node whose label has the zone')
     .option('--label <key>', 'the label with the zone', 'topology.kubernetes.io/zone')
     .option('--zone <zone>', 'instead of --machine: the value of that label on the pod')
-    .option(...SERVICE_ACCOUNT)
+    .option(...SERVICE_ACCOUNT_FLAG)
     .action(lazily(async () => (await import('./configure.ts')).configure));
   addConnectionFlags(kubernetes.command('await-turn'))
     .description('before a pod stops: wait while a group needs it for its majority')

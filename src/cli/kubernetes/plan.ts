@@ -1,4 +1,4 @@
-import { NAMED_POLICIES, policyMistake } from '../../api/policy/index.ts';
+import { NAMED_POLICIES, policyMistake, providerName } from '../../api/policy/index.ts';
 import type { ReplicationFactor } from '../../state/controller/index.ts';
 import { Failure } from '../output/fail.ts';
 import type { Claim, Resource, Strings } from './objects.ts';
@@ -52,6 +52,8 @@ export interface DeclaredKey {
   readonly policy?: string | object;
   readonly rate?: number;
   readonly revoked?: boolean;
+  /** These make the key a role, which has no secret. Each is `NAME` in the release's namespace, or `NAMESPACE/NAME`. */
+  readonly serviceAccounts?: readonly string[];
 }
 
 export function metadataOf({ labels, annotations }: Plan, name: string): Resource['metadata'] {
@@ -65,4 +67,30 @@ export function policyOf({ name, policy = '' }: DeclaredKey): string {
   const mistake = policyMistake(text);
   if (mistake !== undefined) throw new Failure(`accessKeys.${name}.policy: ${mistake}`);
   return JSON.stringify(JSON.parse(text));
+}
+
+/** The trust policy of a role for service accounts. Their tokens must be meant for the host of the service, so that no other cluster takes them. */
+export function trustOf(
+  serviceAccounts: readonly string[],
+  { endpoint }: Plan,
+  api: { readonly issuer: string; readonly namespace: string },
+): string {
+  const provider = providerName(api.issuer);
+  const subjects = serviceAccounts.map(
+    (name) =>
+      `system:serviceaccount:${name.includes('/') ? name.replace('/', ':') : `${api.namespace}:${name}`}`,
+  );
+  const StringEquals = {
+    [`${provider}:aud`]: new URL(endpoint).hostname,
+    [`${provider}:sub`]: subjects,
+  };
+  const Principal = { Federated: provider };
+  return JSON.stringify({
+    Statement: {
+      Effect: 'Allow',
+      Principal,
+      Action: 'sts:AssumeRoleWithWebIdentity',
+      Condition: { StringEquals },
+    },
+  });
 }

@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { isLoopback } from '../../base/addresses/index.ts';
 import type { Issuer } from '../../server/auth/index.ts';
 import { names } from '../options/arguments.ts';
+import { kubernetesIssuer, kubernetesOrigin, SERVICE_ACCOUNT } from '../options/service-account.ts';
 
 /** Adds the flags of `flotilla start` that say whom a node serves. */
 export function addSecurityFlags(start: Command): Command {
@@ -25,7 +26,7 @@ export function addSecurityFlags(start: Command): Command {
     )
     .option(
       '--oidc-issuers <list>',
-      'OpenID providers whose tokens may assume roles: URL, or URL=KEYS with the URL or file of its key set (docs/tenants.md)',
+      'OpenID providers whose tokens may assume roles: URL, URL=KEYS with the URL or file of its key set, or kubernetes (docs/tenants.md)',
       issuers,
     )
     .option(
@@ -42,6 +43,10 @@ function issuers(text: string): Issuer[] {
     return protocol === 'https:' || (protocol === 'http:' && isLocal);
   };
   return names(text).map((entry) => {
+    if (entry === 'kubernetes') {
+      const keys = `${kubernetesOrigin()}/openid/v1/jwks`;
+      return { url: kubernetesIssuer(SERVICE_ACCOUNT), keys, serviceAccount: SERVICE_ACCOUNT };
+    }
     const [, url = '', keys] = /^([^=]*)(?:=(.+))?$/.exec(entry) ?? [];
     if (!isSafe(url) || (keys?.includes('://') && !isSafe(keys)))
       throw new InvalidArgumentError(

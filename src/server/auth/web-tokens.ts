@@ -12,6 +12,7 @@ import {
 import { providerName } from '../../api/policy/index.ts';
 import { TokenBucket } from '../../base/budgets/index.ts';
 import type { Clock } from '../../base/ports/index.ts';
+import { exchange } from '../../platform/exchange/index.ts';
 import { sessionTags } from './session-request.ts';
 import { StsError } from './sts-error.ts';
 import type { VerifyToken } from './token-service.ts';
@@ -44,6 +45,8 @@ export interface Issuer {
   readonly url: string;
   /** The URL or the file of its key set. By default, its discovery document names the URL. */
   readonly keys?: string | undefined;
+  /** For the API server of Kubernetes: the directory with its `ca.crt`, and with the `token` that it asks for. */
+  readonly serviceAccount?: string | undefined;
 }
 
 export interface WebTokenOptions {
@@ -175,13 +178,27 @@ class KeySet {
 
   async #load(): Promise<void> {
     const signal = AbortSignal.timeout(FETCH_MS_MAX);
-    const place = this.issuer.keys ?? (await this.#discover(signal));
-    const text = /^https?:/.test(place)
-      ? await download(place, signal)
-      : await readFile(place, { encoding: 'utf8', signal });
+    const text = await this.#read(this.issuer.keys ?? (await this.#discover(signal)), signal);
     this.#keys = createLocalJWKSet(JSON.parse(text));
     this.#fetchedAt = this.#clock.monotonic();
     this.#failure = undefined;
+  }
+
+  async #read(place: string, signal: AbortSignal): Promise<string> {
+    const read = (file: string) => readFile(file, { encoding: 'utf8', signal });
+    const { serviceAccount } = this.issuer;
+    if (!serviceAccount) return /^https?:/.test(place) ? download(place, signal) : read(place);
+    const { status, body } = await exchange({
+      method: 'GET',
+      url: new URL(place),
+      ca: await read(`${serviceAccount}/ca.crt`),
+      // The kubelet replaces the token before it expires.
+      headers: { authorization: `Bearer ${(await read(`${serviceAccount}/token`)).trim()}` },
+      body: '',
+      timeoutMs: FETCH_MS_MAX,
+    });
+    if (status !== 200) throw new Error(`${place} responds with ${status}`);
+    return body.toString();
   }
 
   async #discover(signal: AbortSignal): Promise<string> {

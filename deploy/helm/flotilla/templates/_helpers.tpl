@@ -134,6 +134,17 @@ annotations:
 {{- end }}
 {{- end }}
 
+{{/* The names of the entries of accessKeys that are roles, as a list in JSON. */}}
+{{- define "flotilla.roles" -}}
+{{- $roles := list }}
+{{- range $key, $value := .Values.accessKeys }}
+{{- if and $value.serviceAccounts (not $value.revoked) }}
+{{- $roles = append $roles $key }}
+{{- end }}
+{{- end }}
+{{- toJson $roles }}
+{{- end }}
+
 {{/* flotilla.toml. A change of it restarts the pods, so nothing in it depends on the size. */}}
 {{- define "flotilla.toml" -}}
 auth = true
@@ -148,7 +159,11 @@ audit-log = "/var/log/flotilla-audit"
 {{- if .Values.backup.encrypt }}
 encrypt-backups = true
 {{- end }}
-{{- range $key, $value := merge (include "flotilla.store" . | fromYaml) .Values.options }}
+{{- $own := include "flotilla.store" . | fromYaml }}
+{{- if include "flotilla.roles" . | fromJsonArray }}
+{{- $_ := set $own "oidc-issuers" (get .Values.options "oidc-issuers" | default list | join "," | printf "kubernetes,%s" | trimSuffix ",") }}
+{{- end }}
+{{- range $key, $value := merge $own .Values.options }}
 {{ $key }} = {{ toJson $value }}
 {{- end }}
 {{- end }}

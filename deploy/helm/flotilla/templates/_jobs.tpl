@@ -31,7 +31,7 @@ tls:
 {{- $keys := list }}
 {{- range $key, $value := .Values.accessKeys }}
 {{- $own := dict "name" $key "secret" ($value.secretName | default (printf "%s-key-%s" $name $key)) }}
-{{- $keys = append $keys (merge $own (pick $value "policy" "rate" "revoked")) }}
+{{- $keys = append $keys (merge $own (pick $value "policy" "rate" "revoked" "serviceAccounts")) }}
 {{- end }}
 keys: {{ toJson $keys }}
 region: {{ get .Values.options "auth-region" | default (get .Values.options "region") | default "local" | quote }}

@@ -4,6 +4,7 @@
 {{- $resources := .Values.resources | default (dict "requests" (dict "cpu" $processes "memory" $memory) "limits" (dict "memory" $memory)) }}
 {{- $selector := dict "matchLabels" (dict "app.kubernetes.io/name" $name) }}
 {{- $readsMachine := and .Values.zones.enabled .Values.zones.clusterRole }}
+{{- $hasRoles := include "flotilla.roles" . | fromJsonArray }}
 
 {{- $affinity := deepCopy .Values.affinity }}
 {{- if .Values.onePodPerMachine }}
@@ -47,7 +48,7 @@ spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds 60 }}
       initContainers:
-        # Only this container has a token. The containers of a pod share /dev/shm, and an emptyDir would stop `kubectl drain`.
+        # Without roles, only this container has a token. The containers of a pod share /dev/shm, and an emptyDir would stop `kubectl drain`.
         - name: configure
           {{- include "flotilla.container" . | nindent 10 }}
           args:
@@ -80,7 +81,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/flotilla}
             - {name: settings, mountPath: /etc/flotilla/settings, readOnly: true}
-            {{- if $readsMachine }}
+            {{- if or $readsMachine $hasRoles }}
             - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
             {{- end }}
         {{- with .Values.extraInitContainers }}
@@ -137,6 +138,9 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/flotilla}
             - {name: tls, mountPath: /etc/flotilla/tls, readOnly: true}
+            {{- if $hasRoles }}
+            - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+            {{- end }}
             {{- if .Values.audit.enabled }}
             - {name: audit, mountPath: /var/log/flotilla-audit}
             {{- end }}
@@ -152,7 +156,7 @@ spec:
                 fieldRef: {fieldPath: "metadata.annotations['flotilla/settings']"}
         - name: tls
           secret: {secretName: {{ include "flotilla.tlsSecret" . }}, defaultMode: 0440}
-        {{- if $readsMachine }}
+        {{- if or $readsMachine $hasRoles }}
         - name: token
           projected:
             sources:
