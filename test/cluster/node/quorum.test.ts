@@ -35,7 +35,7 @@ test.each([
   expect(faultTolerance(given, [...gone])).toBe(expected);
 });
 
-test('[O8] the tolerance is the number of stops that every choice of nodes survives', () => {
+test('[O8] the tolerance is the number of stops that every choice of nodes survives', async () => {
   const nodes = [...'abcdef'];
   const subsets = nodes.reduce<string[][]>(
     (all, node) => all.flatMap((some) => [some, [...some, node]]),
@@ -43,7 +43,7 @@ test('[O8] the tolerance is the number of stops that every choice of nodes survi
   );
   const voters = fc.subarray(nodes, { minLength: 1 });
   const pair = fc.subarray(nodes, { minLength: 2, maxLength: 2 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(voters, { minLength: 1, maxLength: 2 }),
       fc.subarray(nodes, { maxLength: 2 }),

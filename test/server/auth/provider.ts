@@ -8,11 +8,14 @@ export type Provider = Awaited<ReturnType<typeof startProvider>>;
 /** The discovery document and the key set of an OpenID provider, on loopback. */
 export async function startProvider() {
   let serial = 0;
-  const newKey = async () => ({ kid: `k${++serial}`, ...(await generateKeyPair('ES256')) });
+  const newKey = async () => {
+    const { publicKey, privateKey } = await generateKeyPair('ES256');
+    return { kid: `k${++serial}`, jwk: await exportJWK(publicKey), privateKey };
+  };
   let key = await newKey();
-  const server = createServer(async ({ url: path }, response) => {
+  const server = createServer(({ url: path }, response) => {
     provider.requests++;
-    const keys = [{ ...(await exportJWK(key.publicKey)), kid: key.kid }];
+    const keys = [{ ...key.jwk, kid: key.kid }];
     response.statusCode = provider.isDown ? 503 : 200;
     response.end(JSON.stringify(path === '/keys' ? { keys } : { jwks_uri: provider.keysUrl }));
   });
