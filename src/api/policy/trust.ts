@@ -86,7 +86,9 @@ function statementsFor(text: string, applicant: Applicant): TrustStatement[] {
     const providers = textsUnder('Federated').map((one) =>
       providerName(one.replace(PROVIDER_ARN, '')),
     );
-    const condition = members.get('Condition');
+    // The console of AWS writes an empty Condition into every trust policy.
+    const given = members.get('Condition');
+    const condition = JSON.stringify(given) === '{}' ? undefined : given;
     const actions = asStrings(members.get('Action'), 'Action').flatMap(actionsMatching);
     if (!isDeny) {
       // By itself, sts:TagSession lets nobody in.

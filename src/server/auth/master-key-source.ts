@@ -12,7 +12,7 @@ export function isProgram(source: string): boolean {
 
 /** The source as messages name it. A command may have a secret anywhere, even in a variable at its start. */
 export function sourceName(source: string): string {
-  return isProgram(source) ? `of the command after ${PROGRAM}` : source;
+  return isProgram(source) ? `from ${PROGRAM}…` : source;
 }
 
 /** Resolves with the reason if the text has no master keys. Rejects if the file cannot be read, or the command fails. */

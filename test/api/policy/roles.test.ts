@@ -145,6 +145,11 @@ describe('[Z7] trust policies', () => {
     ).toBeUndefined();
   });
 
+  test('an empty Condition, as the console of AWS writes it, counts as none', () => {
+    expect(trustMistake(policy({ ...ofKey, Condition: {} }))).toBeUndefined();
+    expect(trustMistake(policy({ ...web, Condition: {} }))).toContain('needs a condition');
+  });
+
   test('a missing tag does not open a negated Allow', () => {
     const text = policy({ ...ofKey, Condition: { StringNotEquals: { 'sts:ExternalId': TENANT } } });
     expect(isTrusted(text, { caller: { name: 'backend' } }, ['sts:AssumeRole'], {})).toBe(false);
