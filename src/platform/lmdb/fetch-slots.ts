@@ -80,8 +80,8 @@ export class FetchSlots {
   }
 
   /** Says whether this thread will take further jobs in a moment, so that no other one needs to be woken. */
-  setPolling(thread: number, does: boolean): void {
-    if (does) Atomics.or(this.#words, POLLING, 1 << thread);
+  setPolling(thread: number, isPolling: boolean): void {
+    if (isPolling) Atomics.or(this.#words, POLLING, 1 << thread);
     else Atomics.and(this.#words, POLLING, ~(1 << thread));
   }
 

@@ -18,7 +18,9 @@ const source = ['src/server/auth', 'src/api/dynamodb', 'src/server/http']
   .flatMap((room) =>
     readdirSync(room, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile() && !['errors.ts', 'kms.ts'].includes(entry.name))
-      .map((entry) => readFileSync(join(entry.parentPath, entry.name), 'utf8')),
+      .map((entry) => readFileSync(join(entry.parentPath, entry.name), 'utf8'))
+      // STS has a table of its own.
+      .filter((text) => !text.includes('new StsError(')),
   )
   .concat(
     readFileSync('src/api/dynamodb/errors.ts', 'utf8').replace(/export const ERRORS[^;]*;/, ''),

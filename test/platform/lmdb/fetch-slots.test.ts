@@ -13,7 +13,7 @@ const THREAD = `import('${new URL('../../../dist/platform/lmdb/fetch-slots.js', 
   for (;;) {
     for (let slot = slots.take(); slot !== undefined; slot = slots.take()) {
       const [readUs = 0] = slots.job(slot).wanted;
-      slots.attend(workerData.thread, readUs < 128);
+      slots.setPolling(workerData.thread, readUs < 128);
       slots.wake();
       if (readUs === 255) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
       slots.finish(slot, { wasSlow: true, readUs, leavesRead: 0, leavesLeft: 0 });

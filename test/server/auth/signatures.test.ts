@@ -107,8 +107,8 @@ describe.each([true, false])('with the fast path: %s', (fastPath) => {
     expect(await send(signer.sign(WHO, at(0)))).toMatch(arn);
     expect(await send(signer.sign(get, at(0)))).toMatch(arn);
     expect(await send(signer.presign(get, at(0)))).toMatch(arn);
-    const assume = signer.sign({ ...WHO, body: 'Action=AssumeRole' }, at(0));
-    expect(await send(assume)).toMatch(/^400 <ErrorResponse .*<Code>InvalidAction</);
+    const other = signer.sign({ ...WHO, body: 'Action=GetFederationToken' }, at(0));
+    expect(await send(other)).toMatch(/^400 <ErrorResponse .*<Code>InvalidAction</);
   });
 
   test('[A11] DescribeKey of KMS knows the default key, and needs a signature for KMS', async () => {
