@@ -13,10 +13,11 @@ import { replace, SdkClients, TABLE } from './rolling.ts';
 import { Witness } from './witness.ts';
 
 const TRANSFERS_OF_A_STEP = 5;
+const present = [process.execPath, PROGRAM];
+const lastRelease = () => [process.execPath, join(releasedTree(), 'dist/cli/main.js')];
 
 test('[V1] [V2] [V4] [Y1] [P7] a cluster of the last release is upgraded under load, goes back from its --max-level, and is upgraded for good, with all that was written in its tables, its stream and its archive', async () => {
-  const old = [process.execPath, join(releasedTree(), 'dist/cli/main.js')];
-  const present = [process.execPath, PROGRAM];
+  const old = lastRelease();
   const cluster = await ProcessCluster.create();
   onTestFinished(() => cluster.stop());
   const { nodes } = cluster;
@@ -32,7 +33,6 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of the last release is upgraded under l
   await untilLevel(FLOOR_LEVEL);
   await cluster.createTable(TABLE);
   await createLedger(first);
-  // The third node will require a key at times.
   const witness = await Witness.start([first, second]);
   onTestFinished(() => witness.stop());
   const clients = new SdkClients(nodes);
@@ -72,24 +72,10 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of the last release is upgraded under l
     for (const [table, items] of Object.entries(writer.acknowledged))
       expect(inCanonicalOrder(await itemsOf(first, table))).toEqual(inCanonicalOrder(items));
   };
-  const checkKeys = async (build: readonly string[]) => {
-    await cluster.process(third).end('SIGTERM');
-    cluster.nodeArguments = [...usual, '--auth'];
-    cluster.startNode(third, undefined, build);
-    await checkAccess(third, access);
-    cluster.nodeArguments = usual;
-  };
-  /** The clients have no key, so the node that requires one is out of their service. */
-  const checkAll = async (build: readonly string[]) => {
-    await checkItems();
-    await clients.out(third);
-    await checkKeys(build);
-    await replace(cluster, third, build, clients);
-  };
 
   // On the node that is killed, the old build also replays a log of the present one.
   await replaceAll(old, [], second);
-  await checkAll(old);
+  await checkItems();
   await witness.mark('back', clients);
 
   await replaceAll(present, []);
@@ -112,10 +98,33 @@ test('[V1] [V2] [V4] [Y1] [P7] a cluster of the last release is upgraded under l
   }
   cluster.startNode(first);
   await cluster.ready();
-  // This comes last, since at this level one node with --auth makes all of them require keys.
-  await checkKeys(present);
+  // This comes last, since one node with --auth makes all of them require keys.
+  await cluster.process(third).end('SIGTERM');
+  cluster.nodeArguments = [...usual, '--auth'];
+  cluster.startNode(third);
+  await checkAccess(third, access);
   await until('the other nodes refuse strangers, too', async () => {
     const { status } = await fetch(`http://127.0.0.1:${second.httpPort}/_flotilla/status`);
     return status === 403;
   });
 }, 600_000);
+
+test('[V4] the last release enforces the keys and policies that this build has written at its level', async () => {
+  const cluster = await ProcessCluster.create(1);
+  onTestFinished(() => cluster.stop());
+  const [node] = cluster.nodes as [ClusterNode];
+  await new FlotillaProcess(['keys', 'master', masterKeyFileOf(node)]).finished;
+  const usual = ['--master-key', masterKeyFileOf(node)];
+  cluster.nodeArguments = [...usual, '--max-level', `${FLOOR_LEVEL}`];
+  cluster.startNode(node);
+  await cluster.ready();
+  const writer = new Writer(node);
+  await writer.createTables();
+  await writer.putAll();
+  await writer.change(0);
+  const access = await grantAccess(node, present);
+  await cluster.process(node).end('SIGTERM');
+  cluster.nodeArguments = [...usual, '--auth'];
+  cluster.startNode(node, undefined, lastRelease());
+  await checkAccess(node, access);
+});
