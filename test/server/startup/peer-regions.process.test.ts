@@ -220,7 +220,9 @@ test('[U8] regions need the right key and authority, and calls for a replica lea
   await forwarded.call('TagResource', { ResourceArn, Tags });
   expect(ResourceArn).toContain(':eu-west-1:');
   expect(await eu.api().call('ListTagsOfResource', { ResourceArn })).toEqual({ Tags });
-  expect(await source.call('ListTagsOfResource', { ResourceArn })).toEqual({ Tags: [] });
+  await expect(source.call('ListTagsOfResource', { ResourceArn })).rejects.toThrow('AWS region');
+  const own = { ResourceArn: (await describe()).TableArn };
+  expect(await source.call('ListTagsOfResource', own)).toEqual({ Tags: [] });
   expect(await describe()).toMatchObject({ DeletionProtectionEnabled: true });
   expect(JSON.stringify(await source.call('DescribeContinuousBackups', { TableName }))).toContain(
     '"PointInTimeRecoveryStatus":"ENABLED"',
