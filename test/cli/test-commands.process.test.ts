@@ -1,14 +1,13 @@
 // The controls for tests from other processes, with nodes that are processes, too.
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { FlotillaProcess, freePorts, until } from '../process/processes.ts';
 import { clientOf, TABLES } from '../server/testing/scene.ts';
-import { blockWith } from '../support/manual.ts';
 
 const PYTHON = '/usr/bin/python3';
 const hasBoto = existsSync('/usr/lib/python3/dist-packages/boto3');
@@ -111,7 +110,7 @@ test('mistakes are refused in one line', async () => {
 
 test.runIf(hasBoto)('the example for Python passes', async () => {
   const file = join(directory, 'test_failures.py');
-  await writeFile(file, blockWith('test-failures.md', 'import boto3'));
+  await copyFile('examples/python/test_failures.py', file);
   const env = {
     AWS_ENDPOINT_URL: endpoint,
     AWS_EC2_METADATA_DISABLED: 'true',

@@ -83,7 +83,7 @@ async function goBack(helm: string): Promise<void> {
       await sh(change);
     });
     await task("the manual's way back", load, async () => {
-      await sh(own(blockWith('kubernetes.md', 'helm rollback flotilla')).replace('REVISION', '1'));
+      await sh(own(blockWith('upgrading.md', 'helm rollback flotilla')).replace('REVISION', '1'));
       await untilReconciled();
       await untilWhole(3);
       const images = await k(

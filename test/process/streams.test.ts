@@ -202,7 +202,7 @@ test.runIf(fileSystem)(
       for (let i = 0; i < 50; i++) {
         const Item = { pk: { S: 'a' }, v: { S: `${written} `.padEnd(400 * 1024 - 10, 'x') } };
         const { status, body } = await call(node.httpPort, 'PutItem', { TableName, Item }, agent);
-        if (status !== 200) return JSON.stringify(body).includes("The table's stream");
+        if (status !== 200) return JSON.stringify(body).includes("the table's stream");
         written++;
       }
       return false;
