@@ -263,10 +263,8 @@ export class Catalogue {
  * within the positions that they occupy.
  */
 function inSequence(byId: readonly Manifest[]): Manifest[] {
-  const ofClusters = new Map<string, Manifest[]>();
-  for (const manifest of byId.toSorted((a, b) => (a.sequence ?? 0) - (b.sequence ?? 0))) {
-    ofClusters.getOrInsert(manifest.clusterId, []).push(manifest);
-  }
+  const sorted = byId.toSorted((a, b) => (a.sequence ?? 0) - (b.sequence ?? 0));
+  const ofClusters = Map.groupBy(sorted, ({ clusterId }) => clusterId);
   return byId.flatMap(({ clusterId }) => ofClusters.get(clusterId)?.shift() ?? []);
 }
 

@@ -1,7 +1,7 @@
 import { wait } from '../../base/ports/index.ts';
 import { REQUEST_TIMEOUT_MS } from '../../base/timing/index.ts';
 import type { BackupJob, ClusterMap, Command, GroupId } from '../../state/controller/index.ts';
-import { copiesOfCut, type ShardEpoch } from '../../state/controller/index.ts';
+import { copiesOfCut } from '../../state/controller/index.ts';
 import type { CutShardsCommand, CutTable, DataCommand } from '../../state/store/index.ts';
 import { decodeResult, encodeCommand } from '../../state/store/index.ts';
 import {
@@ -108,11 +108,8 @@ async function attemptCut(
 ): Promise<number | undefined> {
   const groups = new Map<GroupId, CutTable[]>();
   for (const { table, copy } of copiesOfCut(map, cut)) {
-    const byGroup = new Map<GroupId, ShardEpoch[]>();
-    for (const { id, epoch, group } of table.shards) {
-      byGroup.getOrInsert(group, []).push({ shard: id, epoch });
-    }
-    for (const [group, shards] of byGroup) {
+    for (const [group, records] of Map.groupBy(table.shards, (shard) => shard.group)) {
+      const shards = records.map(({ id, epoch }) => ({ shard: id, epoch }));
       groups.getOrInsert(group, []).push({ table: table.id, space: copy.space, shards });
     }
   }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/ports/index.ts';
 import { LEADERLESS_MS, PROBATION_MS } from '../../base/timing/index.ts';
-import type { ClusterMap, HostName, NodeName } from '../../state/controller/index.ts';
+import type { ClusterMap, NodeName } from '../../state/controller/index.ts';
 import type { Peers } from '../wire/index.ts';
 import type { Health } from './hosting/health.ts';
 import type { Replicas } from './hosting/replicas.ts';
@@ -112,16 +112,11 @@ export class Readiness {
     const { nodes, groups } = this.#options.map();
     this.#holdings.follow(groups);
     const { holders } = this.#holdings;
-    if (this.#hosts?.nodes !== nodes || this.#hosts.holders !== holders)
-      this.#hosts = { nodes, holders, byHost: byHostOf(nodes, holders) };
+    if (this.#hosts?.nodes !== nodes || this.#hosts.holders !== holders) {
+      const byHost = Map.groupBy(holders, hostFinder(nodes));
+      this.#hosts = { nodes, holders, byHost: [...byHost.values()] };
+    }
     const { byHost } = this.#hosts;
     return 2 * byHost.filter((names) => names.some(matches)).length > byHost.length;
   }
-}
-
-function byHostOf(nodes: ClusterMap['nodes'], holders: ReadonlySet<NodeName>): NodeName[][] {
-  const hostOf = hostFinder(nodes);
-  const byHost = new Map<HostName, NodeName[]>();
-  for (const name of holders) byHost.set(hostOf(name), [...(byHost.get(hostOf(name)) ?? []), name]);
-  return [...byHost.values()];
 }

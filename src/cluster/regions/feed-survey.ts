@@ -38,11 +38,8 @@ export class FeedSurvey {
           segment.acknowledged <= segment.last,
           '[U4] a feed is acknowledged beyond its end',
         );
-        const others = this.#segments.get(feedIdOf(segment)) ?? new Map<string, FeedSegment>();
-        this.#segments.set(
-          feedIdOf(segment),
-          others.set(`${group} ${segment.shard} ${segment.epoch}`, segment),
-        );
+        const ofFeed = this.#segments.getOrInsertComputed(feedIdOf(segment), () => new Map());
+        ofFeed.set(`${group} ${segment.shard} ${segment.epoch}`, segment);
       }
     }
   }

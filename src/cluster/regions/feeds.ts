@@ -1,3 +1,4 @@
+import { derived } from '../../base/collections/index.ts';
 import {
   type ClusterMap,
   lookupOf,
@@ -13,18 +14,11 @@ export interface Feed {
   readonly peer: ReplicaPeer;
 }
 
-const FEEDS = new WeakMap<ClusterMap, ReadonlyMap<number, Feed>>();
-
 /** The feeds of a map by their ids. The feeds of a table end when its deletion begins. */
-export function feedsOf(map: ClusterMap): ReadonlyMap<number, Feed> {
-  let feeds = FEEDS.get(map);
-  if (!feeds) {
-    const all = lookupOf(map.tables).replicated().flatMap(feedsOfTable);
-    feeds = new Map(all.map((feed) => [feed.peer.feed, feed]));
-    FEEDS.set(map, feeds);
-  }
-  return feeds;
-}
+export const feedsOf = derived((map: ClusterMap): ReadonlyMap<number, Feed> => {
+  const all = lookupOf(map.tables).replicated().flatMap(feedsOfTable);
+  return new Map(all.map((feed) => [feed.peer.feed, feed]));
+});
 
 export function feedsOfTable(table: Table): readonly Feed[] {
   const { replication, status } = table;

@@ -136,9 +136,7 @@ function lanesOf({ nodes, groups }: ClusterMap, count: number): Map<NodeName, nu
     if (id === CONTROLLER_GROUP) continue;
     const names = replicas.map(({ node }) => node);
     for (const name of names) {
-      const known = partners.get(name) ?? [];
-      known.push(...names.filter((other) => other !== name));
-      partners.set(name, known);
+      partners.getOrInsert(name, []).push(...names.filter((other) => other !== name));
     }
   }
   const lanes = new Map<NodeName, number>();

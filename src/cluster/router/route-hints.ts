@@ -1,4 +1,5 @@
 import { hash32, hexU32, utf8 } from '../../base/bytes/index.ts';
+import { derived } from '../../base/collections/index.ts';
 import {
   HINT_BYTES_MAX,
   type HintedRange,
@@ -101,7 +102,10 @@ function outwardsFrom(position: number, routes: readonly Route[]): HintedShard[]
 }
 
 /** The routing table has the same array for a group as long as its record is unchanged. */
-const REPLICA_SETS = new WeakMap<readonly NodeName[], { sorted: NodeName[]; hash: number }>();
+const replicaSetOf = derived((replicas: readonly NodeName[]) => {
+  const sorted = replicas.toSorted();
+  return { sorted, hash: hash32(utf8(sorted.join(' ')), 0) };
+});
 
 /** Without a leader, this is the beginning that all versions for these replicas have. */
 function versionOf(
@@ -109,12 +113,7 @@ function versionOf(
   replicas: readonly NodeName[],
   leader: NodeName | undefined,
 ): string {
-  let set = REPLICA_SETS.get(replicas);
-  if (!set) {
-    const sorted = replicas.toSorted();
-    set = { sorted, hash: hash32(utf8(sorted.join(' ')), 0) };
-    REPLICA_SETS.set(replicas, set);
-  }
+  const set = replicaSetOf(replicas);
   const beginning = hexU32((set.hash + table) >>> 0);
   // A leader that is about to leave the group is not among its replicas any more, and gets the digit 0.
   return leader === undefined ? beginning : beginning + (set.sorted.indexOf(leader) + 1);

@@ -1,4 +1,5 @@
 import type { Hash64 } from '../../base/bytes/index.ts';
+import { derived } from '../../base/collections/index.ts';
 import {
   type ClusterMap,
   type GroupId,
@@ -121,11 +122,7 @@ function routesOf(shards: Table['shards'], older: readonly Route[]): readonly Ro
   });
 }
 
-const NODES = new WeakMap<GroupRecord, readonly NodeName[]>();
-
-function nodesOf(group: GroupRecord): readonly NodeName[] {
-  return NODES.getOrInsertComputed(group, () => group.replicas.map(({ node }) => node));
-}
+const nodesOf = derived(({ replicas }: GroupRecord) => replicas.map(({ node }) => node));
 
 function routeIn(routes: readonly Route[], hash: Hash64, key?: Uint8Array): Route | undefined {
   return routes[findRouteIndex(routes, (start) => !isBelow(start, hash, key))];

@@ -242,8 +242,7 @@ export class MemoryDisk implements Disk {
   markOf(path: string): Promise<string> {
     const inode = this.#names.get(path);
     if (!inode) return Promise.reject(notFound(path));
-    if (!this.#marks.has(inode)) this.#marks.set(inode, `${++this.#lastMark}`);
-    return Promise.resolve(this.#marks.get(inode) as string);
+    return Promise.resolve(this.#marks.getOrInsertComputed(inode, () => `${++this.#lastMark}`));
   }
 
   /** Directories are durable at once. Losing one is equivalent to losing its files, which is simulated. */

@@ -50,8 +50,7 @@ export class BackupCoverage {
   unprotected(map: ClusterMap): UnprotectedTables | undefined {
     if (backupsOf(map).schedule) return undefined;
     this.#turnTo(map.tables);
-    const names: string[] = [];
-    for (const name of this.#unprotected.values()) if (names.push(name) === NAMES_MAX) break;
+    const names = this.#unprotected.values().take(NAMES_MAX).toArray();
     return names.length > 0 ? { count: this.#unprotected.size, names } : undefined;
   }
 

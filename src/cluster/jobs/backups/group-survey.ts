@@ -29,12 +29,9 @@ export async function surveyGroups(
   rewinds: true | undefined,
 ): Promise<GroupSurvey> {
   const survey = new GroupSurvey();
-  const byLeader = new Map<NodeName | undefined, Closing[]>();
-  for (const closing of groups) {
-    const { group } = closing;
-    const leader = client.cluster.leaderOf(group) ?? client.leaders.lastHeard(group);
-    byLeader.getOrInsert(leader, []).push(closing);
-  }
+  const leaderOf = ({ group }: Closing) =>
+    client.cluster.leaderOf(group) ?? client.leaders.lastHeard(group);
+  const byLeader = Map.groupBy(groups, leaderOf);
   const ask = async (leader: NodeName | undefined, batch: readonly Closing[]) => {
     // A request that another node carries out late must not rewind a group.
     const isAble = !rewinds && leader && leader !== record.name && client.cluster.isFit?.(leader);

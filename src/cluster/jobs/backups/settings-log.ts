@@ -57,10 +57,7 @@ export class SettingsLog {
       const { map, stamp } = change;
       if (map <= after || map > upTo) continue;
       if ('archive' in change)
-        specs.set(change.archive, [
-          ...(specs.get(change.archive) ?? []),
-          { stamp, value: change.spec },
-        ]);
+        specs.getOrInsert(change.archive, []).push({ stamp, value: change.spec });
       else settings.push({ stamp, value: flatSettings(change.settings) });
     }
     return {

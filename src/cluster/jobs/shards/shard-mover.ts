@@ -1,6 +1,5 @@
 import {
   findShard,
-  type GroupId,
   lookupOf,
   type ShardId,
   type ShardRecord,
@@ -57,8 +56,7 @@ export class ShardMover extends JobBase {
   readonly #refused = new Map<ShardId, Contents>();
 
   run(changed: readonly Table[] = lookupOf(this.node.map.tables).changing()): void {
-    const led = new Set<GroupId>();
-    for (const { id } of this.node.led()) led.add(id);
+    const led = new Set(Array.from(this.node.led(), ({ id }) => id));
     for (const table of changed) {
       const lookup = lookupOf(this.node.map.tables);
       for (const { id } of lookup.restless(table.id, ({ movingTo }) => led.has(movingTo)))

@@ -1,4 +1,5 @@
 import { ITEM_COST_BYTES, Semaphore } from '../../../base/budgets/index.ts';
+import { derived } from '../../../base/collections/index.ts';
 import type { Buggify } from '../../../base/ports/index.ts';
 import {
   type GroupId,
@@ -80,15 +81,11 @@ interface WantedSettings {
   readonly globalIndexes: readonly { readonly id: number }[];
 }
 
-const WANTED = new WeakMap<Table, WantedSettings>();
-
-function wantedBy(table: Table): WantedSettings {
-  return WANTED.getOrInsertComputed(table, () => ({
-    tagged: taggedSettingsOf(table),
-    localIndexes: localIndexesOf(table).length,
-    globalIndexes: globalIndexesOf(table),
-  }));
-}
+const wantedBy = derived((table: Table) => ({
+  tagged: taggedSettingsOf(table),
+  localIndexes: localIndexesOf(table).length,
+  globalIndexes: globalIndexesOf(table),
+}));
 
 function isSame(a: WantedSettings, b: WantedSettings): boolean {
   return (

@@ -1,3 +1,4 @@
+import { derived } from '../../../base/collections/index.ts';
 import { olderThan } from '../../../base/ports/index.ts';
 import {
   CONTROLLER_GROUP,
@@ -124,17 +125,12 @@ function isSettled(group: LedGroup, stream: Stream, id: number, epoch: number): 
   return (shard.settings.stream?.id === stream.id) === isStreamEnabled(stream);
 }
 
-const UNSETTLED = new WeakMap<Stream, ReadonlyMap<GroupId, ReadonlySet<ShardId>>>();
-
 /** The shards for which the status of a stream waits, by their groups. */
-function unsettledOf(stream: Stream): ReadonlyMap<GroupId, ReadonlySet<ShardId>> {
-  const known = UNSETTLED.get(stream);
-  if (known) return known;
+const unsettledOf = derived((stream: Stream): ReadonlyMap<GroupId, ReadonlySet<ShardId>> => {
   const groups = new Map<GroupId, Set<ShardId>>();
   for (const segment of stream.segments) {
     if (!isUnsettled(stream, segment)) continue;
     groups.getOrInsert(segment.group, new Set()).add(segment.shard);
   }
-  UNSETTLED.set(stream, groups);
   return groups;
-}
+});

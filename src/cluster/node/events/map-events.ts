@@ -1,3 +1,4 @@
+import { grouped } from '../../../base/collections/index.ts';
 import type { EventLog, EventName } from '../../../base/monitor/index.ts';
 import {
   type ClusterMap,
@@ -33,11 +34,7 @@ export class MapEvents {
     const map = replica?.isReplaying || machine?.isRebuilding ? undefined : machine?.map;
     this.#known = map;
     if (!map || !before || map === before || before.number === 0 || !replica?.isLeader) return;
-    const texts = new Map<EventName, string[]>();
-    for (const [event, text] of changesBetween(before, map)) {
-      texts.getOrInsert(event, []).push(text);
-    }
-    for (const [event, all] of texts) {
+    for (const [event, all] of grouped(changesBetween(before, map))) {
       this.#events.record(event, boundedList(all, '; '), { fields: { count: all.length } });
     }
   }

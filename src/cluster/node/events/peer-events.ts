@@ -169,12 +169,8 @@ export class PeerEvents {
   }
 
   #peerOf(name: NodeName): Peer {
-    let peer = this.#peers.get(name);
-    if (!peer) {
-      peer = { state: 'awaited', since: this.#options.clock.monotonic() };
-      this.#peers.set(name, peer);
-    }
-    return peer;
+    const awaited = (): Peer => ({ state: 'awaited', since: this.#options.clock.monotonic() });
+    return this.#peers.getOrInsertComputed(name, awaited);
   }
 
   #isMember(name: NodeName): boolean {

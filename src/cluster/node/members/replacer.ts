@@ -190,9 +190,7 @@ export class Replacer {
   async #confirmedPlans(held: readonly GroupRecord[], gone: readonly MemberRecord[]) {
     const byNode = new Map<NodeName, GroupId[]>();
     for (const group of held) {
-      for (const name of replicaNodesOf(group)) {
-        if (!byNode.get(name)?.push(group.id)) byNode.set(name, [group.id]);
-      }
+      for (const name of replicaNodesOf(group)) byNode.getOrInsert(name, []).push(group.id);
     }
     const without = gone.map(({ incarnation }) => incarnation);
     const answers = await Promise.all(

@@ -113,8 +113,7 @@ export function compareDigests(
   const byIndex = new Map<number, Map<ReplicaId, string>>();
   for (const [replica, digests] of said) {
     for (const { index, digest } of digests) {
-      const there = byIndex.get(index) ?? new Map<ReplicaId, string>();
-      byIndex.set(index, there.set(replica, digest));
+      byIndex.getOrInsert(index, new Map()).set(replica, digest);
     }
   }
   const differences = new Map<ReplicaId, Difference>();
