@@ -45,7 +45,7 @@ export interface RestorePlan {
   readonly schedule: BackupSchedule | undefined;
 }
 
-interface OpenSource extends KeysOfSource {
+export interface OpenSource extends KeysOfSource {
   readonly time: number;
   /** The tables that can be asked for, and those that a restore of all tables takes. */
   readonly offered: readonly string[];
@@ -55,11 +55,6 @@ interface OpenSource extends KeysOfSource {
   readonly settings: ClusterSettings | undefined;
   snapshot(table: string): Promise<TableSnapshot | undefined>;
 }
-
-export type SourceContents = Pick<
-  OpenSource,
-  'time' | 'tables' | 'omitted' | 'heldBack' | 'snapshot' | 'settings'
->;
 
 /**
  * The steps of `flotilla restore`, which brings back tables with all their settings, and keys. Each step is short and may be repeated, so
@@ -83,7 +78,7 @@ export class ClusterRestore {
     const map = await this.#backups.map();
     const catalogue = this.#backups.sources;
     const { source, warnings: ofSource = [] } = await findSource(this.#backups, map, request);
-    const open = await this.#open(source);
+    const open = await this.open(source);
     const { time, offered, settings } = open;
     const { tables = open.tables } = request;
     const missing = tables.filter((table) => !offered.includes(table));
@@ -113,14 +108,9 @@ export class ClusterRestore {
     return { source, time, tables, omissions, warnings, schedule: settings?.schedule };
   }
 
-  /** The contents of a source for a restore drill: its tables without their policies, streams and recovery, and its omissions. */
-  contents(source: ClusterSource): Promise<SourceContents> {
-    return this.#open(source);
-  }
-
   /** Creates the keys that were not revoked since, and whose names are free (A13). Resolves with notices for the operator. */
   async keys(source: ClusterSource): Promise<string[]> {
-    const { settings, clusterId } = await this.#open(source);
+    const { settings, clusterId } = await this.open(source);
     if (!settings?.keys.length) return [];
     const map = await this.#backups.map();
     this.#checkKeys(settings, map);
@@ -166,7 +156,7 @@ export class ClusterRestore {
     suffix: string,
     withTtl: boolean,
   ): Promise<{ readonly id: TableId; readonly notes: string[] }> {
-    const open = await this.#open(source);
+    const open = await this.open(source);
     const { time, snapshot: snapshotOf } = open;
     const map = await this.#backups.map();
     const old = findRestoredTable(map, name, suffix, source, time);
@@ -231,7 +221,8 @@ export class ClusterRestore {
       );
   }
 
-  async #open(source: ClusterSource): Promise<OpenSource> {
+  /** The contents of a source. A restore drill takes its tables without their policies, streams and recovery, and its omissions. */
+  async open(source: ClusterSource): Promise<OpenSource> {
     const name = JSON.stringify(source);
     if (this.#last?.name === name) return this.#last.open;
     const open = await ('backup' in source

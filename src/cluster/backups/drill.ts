@@ -2,7 +2,7 @@ import { MissingKeyError } from '../../base/ports/index.ts';
 import { mastersInUse } from '../../state/controller/index.ts';
 import { BackupRefusal, type Backups } from './backups.ts';
 import type { NamedHead } from './catalogue.ts';
-import { ClusterRestore, type SourceContents } from './cluster-restore.ts';
+import { ClusterRestore, type OpenSource } from './cluster-restore.ts';
 import { DamagedError, Folder, type StoreAccess } from './folder.ts';
 import { type ArchiveIndex, CATALOGUE, type Manifest } from './format.ts';
 import { baseFor, partsOf } from './merge.ts';
@@ -129,8 +129,8 @@ class Planner {
     );
   }
 
-  async #open(source: ClusterSource, from: string): Promise<SourceContents> {
-    const contents = await this.#restore.contents(source);
+  async #open(source: ClusterSource, from: string): Promise<OpenSource> {
+    const contents = await this.#restore.open(source);
     const { masterKeys } = this.#request;
     const needed =
       masterKeys.length > 0 ? mastersInUse(contents.settings?.keys ?? [], this.#backups.now()) : [];
@@ -144,7 +144,7 @@ class Planner {
   #add(
     clusterId: string,
     from: string,
-    { time, snapshot }: SourceContents,
+    { time, snapshot }: OpenSource,
     names: readonly string[],
   ): void {
     for (const name of names)

@@ -3,7 +3,6 @@ import type { FeatureLevel } from '../../base/levels/index.ts';
 import type { Monitor } from '../../base/monitor/index.ts';
 import type { Disk, Pace } from '../../base/ports/index.ts';
 import type {
-  ClockLag,
   ClusterMap,
   CopiedPart,
   GroupId,
@@ -24,7 +23,7 @@ import type {
   Shard,
 } from '../../state/store/index.ts';
 import type { Range } from '../../storage/engine/index.ts';
-import type { ArchiveTasks, BucketQuestion, BucketView } from '../node/index.ts';
+import type { ArchiveTasks, BucketViews, ClusterClock } from '../node/index.ts';
 
 /** The node that the jobs run on, as they see it. `Node` in node/ has all of this. */
 export interface LocalNode {
@@ -33,34 +32,12 @@ export interface LocalNode {
   /** The name, the incarnation and the addresses with which the node was started. */
   readonly record: NodeRecord;
   readonly background: BackgroundBudget;
-  readonly monitor: Pick<
-    Monitor,
-    | 'job'
-    | 'host'
-    | 'events'
-    | 'expiry'
-    | 'backups'
-    | 'backfills'
-    | 'regions'
-    | 'tombstones'
-    | 'gatheredIndexSteps'
-    | 'hotKeys'
-    | 'largeKeys'
-  >;
+  readonly monitor: Monitor;
   /**
    * The median of the hosts' clocks, in milliseconds since the Unix epoch. Only a `confirmed` time may delete anything, and only a time that
    * `isCertain` may be stored in a value that never goes back (X1).
    */
-  readonly clusterClock: {
-    readonly announced: number | undefined;
-    now(): number;
-    readonly isCertain: boolean;
-    /** The last certain time, extrapolated to now. Undefined if the time has not been certain since startup. */
-    readonly remembered: number | undefined;
-    /** The last jump forwards of the hosts' clocks. */
-    readonly lag: ClockLag | undefined;
-    confirmed(): number | undefined;
-  };
+  readonly clusterClock: ClusterClock;
   readonly isStopped: boolean;
   /** Whether the node leads the controller's group. */
   readonly leadsController: boolean;
@@ -68,15 +45,8 @@ export interface LocalNode {
   readonly ledMap: ClusterMap | undefined;
   /** On the controller's leader: the parts of a copy that is complete. Undefined if this node cannot name them all. */
   copiedParts(table: TableId, copy: number): readonly CopiedPart[] | undefined;
-  /** See `BucketViews` in node/. */
-  readonly bucketViews: {
-    look: (question: BucketQuestion) => Promise<BucketView>;
-    ask(node: NodeName, question: BucketQuestion): Promise<BucketView>;
-  };
-  readonly archiveTasks: Pick<
-    ArchiveTasks,
-    'worker' | 'ask' | 'survey' | 'probeStore' | 'askForStore'
-  >;
+  readonly bucketViews: BucketViews;
+  readonly archiveTasks: ArchiveTasks;
   /** Hands over all groups, and takes none back before the work has ended. */
   whileAside(work: () => Promise<void>): Promise<void>;
   /** See `FullRestartDetector` in node/. */
@@ -143,8 +113,6 @@ export interface SettledGroup {
 /** A data group that this node leads and whose entries of earlier terms it has all applied. */
 export interface LedGroup {
   readonly id: GroupId;
-  /** The level whose rules the group's next entry follows (V3). */
-  readonly level: FeatureLevel;
   /** The shards that the group holds, of one table or of all. The iteration may be continued in later turns. */
   shards(table?: TableId): Iterable<Readonly<Shard>>;
   /** The number of a map that is at least as new as those from which the shards have their settings. */

@@ -51,11 +51,11 @@ export {
   type TaskRequest,
   type TaskState,
 } from './rpc/archive-tasks.ts';
-export type { BucketQuestion, BucketView } from './rpc/bucket-views.ts';
+export type { BucketQuestion, BucketView, BucketViews } from './rpc/bucket-views.ts';
 export type { ClusterEvent, ClusterEvents } from './status/events.ts';
 export { type MayScan, SEES_ALL } from './status/hidden-hashes.ts';
 export type { ClusterHistory } from './status/history.ts';
 export type { ClusterProfiles } from './status/profiles.ts';
 export type { StatusPage } from './status/reports.ts';
 export type { ClusterRequest, ClusterRequests, ShownKey } from './status/requests.ts';
-export { JUMP_HOLD_MS } from './time/cluster-clock.ts';
+export { type ClusterClock, JUMP_HOLD_MS } from './time/cluster-clock.ts';

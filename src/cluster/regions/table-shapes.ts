@@ -31,47 +31,32 @@ import { DIMENSIONS_MAX, type VectorSettings } from '../../state/item/index.ts';
 /** The year 2112. A write adds one to the timestamp that it replaces, so that timestamps must stay far below the largest safe integer. */
 export const TIMESTAMP_MAX = 2 ** 52;
 
+/** The settings that a replica takes over unchanged. */
+const COPIED = [
+  'partitionKey',
+  'sortKey',
+  'billingMode',
+  'readCapacity',
+  'writeCapacity',
+  'onDemandMaximum',
+  'tableClass',
+  'localIndexes',
+] as const;
+type Copied = Pick<TableSpec, (typeof COPIED)[number]>;
+
 /**
  * The settings that a new replica copies from the table in the region that adds it. Tags, policy, recovery and deletion protection belong
  * to one region.
  */
-export interface ReplicaSpec
-  extends Pick<
-    TableSpec,
-    | 'partitionKey'
-    | 'sortKey'
-    | 'billingMode'
-    | 'readCapacity'
-    | 'writeCapacity'
-    | 'onDemandMaximum'
-    | 'tableClass'
-    | 'localIndexes'
-  > {
+export interface ReplicaSpec extends Copied {
   readonly globalIndexes: readonly SharedIndex[];
   readonly stream: NonNullable<TableSpec['stream']>;
   readonly expiry: string | null;
 }
 
 export function replicaSpecOf(spec: TableSpec): ReplicaSpec {
-  const {
-    partitionKey,
-    sortKey,
-    billingMode,
-    readCapacity,
-    writeCapacity,
-    onDemandMaximum,
-    tableClass,
-    localIndexes,
-  } = spec;
   return {
-    partitionKey,
-    sortKey,
-    billingMode,
-    readCapacity,
-    writeCapacity,
-    onDemandMaximum,
-    tableClass,
-    localIndexes,
+    ...(Object.fromEntries(COPIED.map((name) => [name, spec[name]])) as Copied),
     globalIndexes: sharedIndexesOf(spec),
     stream: spec.stream ?? 'NEW_AND_OLD_IMAGES',
     expiry: spec.timeToLive?.attribute ?? null,

@@ -1,9 +1,9 @@
 import type { ByteReader } from '../../base/bytes/index.ts';
 import type { Buggify, Clock, Network, Random } from '../../base/ports/index.ts';
-import type { Message, ReplicaId } from '../../raft/index.ts';
+import type { ReplicaId } from '../../raft/index.ts';
 import type { PeerAddress } from './address-book.ts';
 import type { Hello, PeerRejection } from './hello.ts';
-import type { Responder } from './link.ts';
+import type { LinkHandler, Responder } from './link.ts';
 
 /**
  * The response to a request, as a view that is valid within the call. It is undefined if it is not known whether the request was
@@ -22,22 +22,16 @@ export interface ClosedLink {
   readonly isPlanned: boolean;
 }
 
-export interface PeersHandler {
-  /** Called for each hello. Returns a refusal if the peer must not connect. */
-  onHello(hello: Hello): PeerRejection | undefined;
+export interface PeersHandler
+  extends Pick<LinkHandler, 'onHello' | 'onRaft' | 'position' | 'newestReplica'> {
   /** A peer has refused this node. */
   onRefusal(name: string, refusal: PeerRejection): void;
   /** A peer uses another version of the protocol. This is reported once, until the peer connects or uses yet another version. */
   onOtherProtocol(name: string, version: number): void;
   /** A connection is established, and both hellos were exchanged. */
   onUp(hello: Hello): void;
-  onRaft(group: number, message: Message): void;
   onRequest(from: string, service: number, payload: ByteReader, respond: Responder): void;
-  /** Returns the number of writes of this node's log that are durable. */
-  position(): number;
-  /** See `LinkHandler`. */
-  newestReplica(): ReplicaId;
-  /** Called with the same two values of a peer. */
+  /** Called with the `position` and the `newestReplica` of a peer. */
   onPosition(hello: Hello, position: number, newestReplica: ReplicaId): void;
   /** A peer has sent nothing for a second, not even a keep-alive. */
   onSilent(name: string): void;

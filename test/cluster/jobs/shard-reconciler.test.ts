@@ -29,7 +29,6 @@ async function reconcilerOf(status: 'CREATING' | 'ACTIVE' | 'DELETING', answers 
   const group: LedGroup = {
     id: record.group,
     commandBytesMax: 1_000_000,
-    level: replica.machine.level,
     transactions: () => [],
     verify: async ({ to }) => to,
     perSecond: () => 0,

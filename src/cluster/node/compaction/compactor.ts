@@ -35,21 +35,21 @@ const COMPACT: PeerService<CompactionRequest, CompactionAnswer> = {
 
 const DONE: CompactionAnswer = { outcome: 'done', reason: '' };
 
-interface Owner extends CompactedNode {
-  readonly status: () => Promise<ClusterStatus>;
-}
-
 /** Takes an operator's requests about compactions, passes them to the node concerned, and runs those of this node. */
 export class Compactor {
   readonly #options: NodeOptions;
-  readonly #owner: Owner;
+  readonly #owner: CompactedNode;
   readonly #parts: CompactedParts & { readonly rpc: Rpc };
   #run: CompactionRun | undefined;
   /** A start that comes after its own cancellation does nothing. */
   #cancelledId: string | undefined;
   #isStopped = false;
 
-  constructor(options: NodeOptions, owner: Owner, parts: CompactedParts & { readonly rpc: Rpc }) {
+  constructor(
+    options: NodeOptions,
+    owner: CompactedNode,
+    parts: CompactedParts & { readonly rpc: Rpc },
+  ) {
     this.#options = options;
     this.#owner = owner;
     this.#parts = parts;

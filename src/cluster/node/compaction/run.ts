@@ -6,6 +6,7 @@ import type { GroupRequests } from '../data/group-requests.ts';
 import type { Leaders } from '../hosting/leaders.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { NodeOptions } from '../options.ts';
+import type { ClusterStatus } from '../report/cluster-status.ts';
 import type { CompactionPhase, CompactionProgress } from '../report/compaction-progress.ts';
 import { DeletionBarrier } from './deletion-barrier.ts';
 import { copiesFirst, type DiskUsage, fitsErasure, reservedBytes } from './disk-usage.ts';
@@ -21,6 +22,7 @@ const FREEING_MS = 60_000;
 export interface CompactedNode {
   readonly map: () => ClusterMap;
   readonly isStopped: () => boolean;
+  readonly status: () => Promise<ClusterStatus>;
   /** See `DirectoryGuard`. */
   readonly loss: () => string | undefined;
   readonly replacingEngine: (replace: () => Promise<void>) => Promise<void>;

@@ -8,7 +8,7 @@ import type {
   ReplicationFactor,
   ShardId,
 } from '../../../state/controller/index.ts';
-import type { HashRange } from '../../../state/item/index.ts';
+import type { HashRange, ShownRange } from '../../../state/item/index.ts';
 import type { LockCounts } from '../data/lock-queue.ts';
 import type { NodeHealth } from '../hosting/health.ts';
 import type { Voter } from '../quorum/quorum.ts';
@@ -156,13 +156,8 @@ export interface ClusterStatus {
     readonly status: string;
     /** Only in a brief status, for a table with many shards. `shards` then has only some of those that are not at rest. */
     readonly ranges?: readonly ShardRange[];
-    readonly shards: readonly {
+    readonly shards: readonly (ShownRange & {
       readonly id: ShardId;
-      readonly hashStart: string;
-      readonly hashEnd: string;
-      /** See `ShownRange`. */
-      readonly startsInKey?: true | undefined;
-      readonly endsInKey?: true | undefined;
       readonly group: GroupId;
       /** The group that the shard is moving to. 0 while it does not move. */
       readonly movingTo: GroupId;
@@ -175,7 +170,7 @@ export interface ClusterStatus {
       readonly bytes: number;
       /** Reads and writes per second, as measured by the leader of its group. */
       readonly perSecond: number;
-    }[];
+    })[];
   }[];
 }
 
