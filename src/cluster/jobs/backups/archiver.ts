@@ -46,8 +46,8 @@ const FAILURES_MAX = 3;
 export class Archiver extends JobBase {
   readonly #worker = new TaskWorker(this.node, this.context);
   readonly #dispatcher = new TaskDispatcher(this.node, this.context, this.#worker);
-  readonly #drain = new SharedDrain(this.context, this.#dispatcher, this.#worker);
-  readonly #merger = new RunMerger(this.node, this.context, this.#dispatcher, this.#worker);
+  readonly #drain = new SharedDrain(this.context, this.#dispatcher);
+  readonly #merger = new RunMerger(this.node, this.context, this.#dispatcher);
   readonly #scrubber = new ArchiveScrubber(this.node, this.context, this.#dispatcher);
   readonly #sweeper = new ArchiveSweeper(this.node, this.context, {
     committed: () => this.#committed,

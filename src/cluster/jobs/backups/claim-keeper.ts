@@ -30,6 +30,7 @@ const OTHER_WRITER =
 const ALL_COPIED = 'the data directories of all running nodes are copies';
 
 type ClaimReset = NonNullable<Command<'claim-store'>['anew']>;
+type Context = Omit<JobContext, 'runner' | 'claim'>;
 
 /**
  * Keeps the cluster's claim in the backup store (P19). On the controller's leader, all work that writes heads or manifests, or deletes
@@ -38,7 +39,7 @@ type ClaimReset = NonNullable<Command<'claim-store'>['anew']>;
  */
 export class ClaimKeeper {
   readonly #node: LocalNode;
-  readonly #context: Omit<JobContext, 'runner' | 'claim'>;
+  readonly #context: Context;
   readonly #place: string | undefined;
   /** The file that this leader has added last, and when. */
   #own: { readonly file: string; readonly at: number } | undefined;
@@ -46,11 +47,7 @@ export class ClaimKeeper {
   #running: Promise<ClusterMap> | undefined;
 
   /** `place` distinguishes the node's data directory from its copies. */
-  constructor(
-    node: LocalNode,
-    context: Omit<JobContext, 'runner' | 'claim'>,
-    place: string | undefined,
-  ) {
+  constructor(node: LocalNode, context: Context, place: string | undefined) {
     this.#node = node;
     this.#context = context;
     this.#place = place;

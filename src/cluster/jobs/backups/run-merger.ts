@@ -21,7 +21,7 @@ import type { LocalNode } from '../local-node.ts';
 import type { MaintenanceResult } from './archive-round.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
 import { allEnded, type Destination, type TaskDispatcher } from './task-dispatcher.ts';
-import { MERGES_MAX, type TaskWorker } from './task-worker.ts';
+import { MERGES_MAX } from './task-worker.ts';
 
 interface Merge {
   /** The name of the cluster's archive, and the id of the table's. */
@@ -42,17 +42,10 @@ export class RunMerger extends JobBase {
   /** The merges that have begun and are not committed yet. */
   readonly #begun = new Set<Begun>();
   readonly #dispatcher: TaskDispatcher;
-  readonly #worker: TaskWorker;
 
-  constructor(
-    node: LocalNode,
-    context: JobContext,
-    dispatcher: TaskDispatcher,
-    worker: TaskWorker,
-  ) {
+  constructor(node: LocalNode, context: JobContext, dispatcher: TaskDispatcher) {
     super(node, context);
     this.#dispatcher = dispatcher;
-    this.#worker = worker;
   }
 
   /** The owners whose files must not be garbage-collected. */
@@ -133,7 +126,7 @@ export class RunMerger extends JobBase {
     const owner = newOwner('run');
     const task = { kind: 'merge', inputs, range: ALL_HASHES } as const;
     const isWanted = () => this.node.leadsController;
-    const [piece] = (await this.#worker.perform(task, folder, owner, isWanted)).pieces;
+    const [piece] = (await this.#dispatcher.worker.perform(task, folder, owner, isWanted)).pieces;
     invariant(piece !== undefined, 'a merge has no result');
     return { owner, ...piece, files: await listOf(folder, owner, piece.files) };
   }

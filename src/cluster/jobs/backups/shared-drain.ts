@@ -21,7 +21,6 @@ import {
 } from './journal-drain.ts';
 import { STALLED_MS } from './store-waits.ts';
 import { allEnded, type Destination, type TaskDispatcher } from './task-dispatcher.ts';
-import type { TaskWorker } from './task-worker.ts';
 
 /** The records of a table are cut into pieces of at least this share of a data file. */
 const PIECE_SHARE = 1 / 4;
@@ -41,14 +40,12 @@ export type DrainedRuns = DrainResult & { readonly runs: readonly Run[] };
 export class SharedDrain {
   readonly #context: JobContext;
   readonly #dispatcher: TaskDispatcher;
-  readonly #worker: TaskWorker;
   /** The mean size of the records that were read last, by the ids of the archives. Groups report only their number. */
   readonly #recordBytes = new Map<number, number>();
 
-  constructor(context: JobContext, dispatcher: TaskDispatcher, worker: TaskWorker) {
+  constructor(context: JobContext, dispatcher: TaskDispatcher) {
     this.#context = context;
     this.#dispatcher = dispatcher;
-    this.#worker = worker;
   }
 
   /** The number of nodes that can share the work. */
@@ -100,7 +97,7 @@ export class SharedDrain {
       runs.push(await writer.run());
     };
     const drain = () => drainJournals(context, segments, write, allowance);
-    return { ...(await this.#worker.inTurn(drain)), runs };
+    return { ...(await this.#dispatcher.worker.inTurn(drain)), runs };
   }
 
   async #together(

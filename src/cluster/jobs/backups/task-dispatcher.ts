@@ -40,7 +40,7 @@ export interface Destination {
  * is then left out for a while. The last resort is this node, so that the archive needs no other one.
  */
 export class TaskDispatcher extends JobBase {
-  readonly #worker: TaskWorker;
+  readonly worker: TaskWorker;
   /** The bytes that each node has been given. A node that was left out continues from `#floor`, the lowest number among the others. */
   readonly #given = new Map<NodeName, number>();
   #floor = 0;
@@ -50,7 +50,7 @@ export class TaskDispatcher extends JobBase {
 
   constructor(node: LocalNode, context: JobContext, worker: TaskWorker) {
     super(node, context);
-    this.#worker = worker;
+    this.worker = worker;
   }
 
   /** The number of nodes that can share the work. */
@@ -92,7 +92,7 @@ export class TaskDispatcher extends JobBase {
     }
     const isWanted = () => this.node.leadsController;
     try {
-      return await this.#worker.perform(assignment.task, folder, newOwner('run'), isWanted);
+      return await this.worker.perform(assignment.task, folder, newOwner('run'), isWanted);
     } catch (error) {
       // The fault lies with the store or with the files, and all nodes are needed once it is gone.
       for (const node of failed) this.#resting.delete(node);

@@ -24,7 +24,7 @@ const PAUSE_MS = 100;
 export class ShareWorker extends JobBase {
   readonly #turns: Semaphore;
   readonly #waits: StoreWaits;
-  readonly #failures = new TransferFailures(this.node, this.context.clock);
+  readonly #failures = new TransferFailures(this.node, this.context);
   readonly #active = new Map<ShareTask, ReachabilityProbe>();
 
   constructor(node: LocalNode, context: JobContext, turns: Semaphore, waits: StoreWaits) {

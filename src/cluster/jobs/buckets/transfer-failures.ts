@@ -1,11 +1,11 @@
-import { type Clock, MissingKeyError, StoreError } from '../../../base/ports/index.ts';
+import { MissingKeyError, StoreError } from '../../../base/ports/index.ts';
 import {
   countHosts,
   type TransferJob,
   type TransferSharing,
 } from '../../../state/controller/index.ts';
 import { DamagedError, TransferError } from '../../backups/index.ts';
-import type { LocalNode } from '../local-node.ts';
+import { JobBase } from '../job-base.ts';
 import { WorkerDeaths } from '../worker-deaths.ts';
 import { ABSENCE_MS } from './share-leases.ts';
 
@@ -15,17 +15,10 @@ const RETRY_TIMEOUT_MS = 30 * 60_000;
 const OF_OBJECTS = ['S3ObjectChanged', 'LimitExceeded'];
 
 /** Tells the errors of exports and imports that a retry may cure from those that are final. */
-export class TransferFailures {
-  readonly #node: LocalNode;
-  readonly #clock: Clock;
+export class TransferFailures extends JobBase {
   /** For each job whose last attempt has failed: its checkpoints, and when it first failed there. */
   readonly #stuck = new Map<string, { readonly at: string; readonly since: number }>();
   readonly #deaths = new WorkerDeaths();
-
-  constructor(node: LocalNode, clock: Clock) {
-    this.#node = node;
-    this.#clock = clock;
-  }
 
   keepOnly(jobs: readonly TransferJob[]): void {
     const isWanted = (id: unknown) => jobs.some((job) => job.id === id);
@@ -49,7 +42,7 @@ export class TransferFailures {
       const code = error.refusal === 'no-bucket' ? 'S3NoSuchBucket' : 'S3AccessDenied';
       return new TransferError(code, `The backup store refuses: ${error.s3Code}`, error);
     }
-    const now = this.#clock.monotonic();
+    const now = this.context.clock.monotonic();
     const known = this.#stuck.get(job.id);
     const since = known?.at === at ? known.since : now;
     this.#stuck.set(job.id, { at, since });
@@ -59,13 +52,13 @@ export class TransferFailures {
     if (now - since < timeoutMs) return undefined;
     // The import fails with the error of the last node that declines it.
     if (agreed) return new TransferError(agreed.code, agreed.message, error);
-    const message = `The bucket or the backup store could not be used for ${RETRY_TIMEOUT_MS / 60_000} minutes on the node ${this.#node.record.name}`;
+    const message = `The bucket or the backup store could not be used for ${RETRY_TIMEOUT_MS / 60_000} minutes on the node ${this.node.record.name}`;
     return new TransferError('S3Unavailable', message, error);
   }
 
   /** The last error with which the job was declined, once most hosts have done so. */
   #failureOfMostHosts({ sharing }: TransferJob): TransferSharing['failure'] {
-    const { nodes } = this.#node.map;
+    const { nodes } = this.node.map;
     const declined = nodes.filter(({ name }) => sharing?.declinedBy.includes(name));
     return 2 * countHosts(declined) > countHosts(nodes) ? sharing?.failure : undefined;
   }

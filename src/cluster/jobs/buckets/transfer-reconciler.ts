@@ -39,7 +39,7 @@ const PAUSE_MS = 100;
 export class TransferReconciler extends JobBase {
   readonly #garbage = new GarbageTracker(this.context.clock, this.context.thresholds.garbageMs);
   readonly #turns = new Semaphore(ACTIVE_MAX);
-  readonly #failures = new TransferFailures(this.node, this.context.clock);
+  readonly #failures = new TransferFailures(this.node, this.context);
   readonly #waits = new StoreWaits(this.node, this.context.clock);
   readonly #worker = new ShareWorker(this.node, this.context, this.#turns, this.#waits);
   readonly #leases = new ShareLeases(this.node, this.context);

@@ -47,31 +47,27 @@ export interface SendResult {
   readonly late: Promise<void> | undefined;
 }
 
-/** Sends entries of global indexes to the groups that have them (I2). */
+/** Sends entries of global indexes to the groups that have them (I2). It has the values that all of its messages have in common. */
 export class EntrySender {
-  readonly #known: SenderState;
+  readonly client: ClusterClient;
+  readonly timeoutMs: number | undefined;
+  /** For each group, a session time that it has reached. */
+  readonly times = new Map<GroupId, number>();
+  /** Groups that have yet to answer an earlier message. They get no other one meanwhile. */
+  readonly silent = new Set<GroupId>();
+  /** The monotonic time until which each group is considered full. */
+  readonly fullUntil = new Map<GroupId, number>();
 
   /** `timeoutMs` is how long one message waits for the responses of the groups. Without it, a message waits for all of them. */
   constructor(client: ClusterClient, timeoutMs?: number) {
-    this.#known = { client, timeoutMs, times: new Map(), silent: new Set(), fullUntil: new Map() };
+    this.client = client;
+    this.timeoutMs = timeoutMs;
   }
 
   /** Must be called before the items are read. */
   begin(): SendContext {
-    return new SendContext(this.#known);
+    return new SendContext(this);
   }
-}
-
-/** The values that all messages of a sender have in common. */
-interface SenderState {
-  readonly client: ClusterClient;
-  readonly timeoutMs: number | undefined;
-  /** For each group, a session time that it has reached. */
-  readonly times: Map<GroupId, number>;
-  /** Groups that have yet to answer an earlier message. They get no other one meanwhile. */
-  readonly silent: Set<GroupId>;
-  /** The monotonic time until which each group is considered full. */
-  readonly fullUntil: Map<GroupId, number>;
 }
 
 /**
@@ -80,21 +76,21 @@ interface SenderState {
  * passed refuses the time.
  */
 export class SendContext {
-  readonly #known: SenderState;
+  readonly #sender: EntrySender;
   readonly #routing: RoutingTable;
   readonly #times: ReadonlyMap<GroupId, number>;
   readonly #begunAt: number;
 
-  constructor(known: SenderState) {
-    this.#begunAt = known.client.clock.monotonic();
-    this.#known = known;
-    this.#routing = known.client.routing;
-    this.#times = new Map(known.times);
+  constructor(sender: EntrySender) {
+    this.#begunAt = sender.client.clock.monotonic();
+    this.#sender = sender;
+    this.#routing = sender.client.routing;
+    this.#times = new Map(sender.times);
   }
 
   /** Whether the indexes would probably still accept its map and its session times. */
   get isRecent(): boolean {
-    const { clock, routing } = this.#known.client;
+    const { clock, routing } = this.#sender.client;
     return routing === this.#routing && clock.monotonic() - this.#begunAt < RECENT_MS;
   }
 
@@ -108,7 +104,7 @@ export class SendContext {
       const name = toLatin1(entry.key);
       if (entry.version > (newest.get(name)?.version ?? 0)) newest.set(name, entry);
     }
-    const now = this.#known.client.clock.monotonic();
+    const now = this.#sender.client.clock.monotonic();
     let isDiskFull = false;
     const taken = new Set<string>();
     const batches: Batch[] = [];
@@ -123,9 +119,9 @@ export class SendContext {
         if (this.#routing.map.number >= map) taken.add(name);
         continue;
       }
-      if (this.#known.silent.has(shard.group)) continue;
-      if (heldSiblingIndexes(this.#known.client, entry.index).includes(entry.index)) continue;
-      if (entry.item && now < (this.#known.fullUntil.get(shard.group) ?? now)) {
+      if (this.#sender.silent.has(shard.group)) continue;
+      if (heldSiblingIndexes(this.#sender.client, entry.index).includes(entry.index)) continue;
+      if (entry.item && now < (this.#sender.fullUntil.get(shard.group) ?? now)) {
         isDiskFull = true;
         continue;
       }
@@ -151,7 +147,7 @@ export class SendContext {
     const all = Promise.all(answers);
     await this.#withTimeout(all);
     if (waiting.size === 0) return { taken, isExpired, isDiskFull, late: undefined };
-    const { silent } = this.#known;
+    const { silent } = this.#sender;
     const groups = Array.from(waiting, ({ shard }) => shard.group);
     for (const group of groups) silent.add(group);
     const late = all.then(() => {
@@ -162,7 +158,7 @@ export class SendContext {
 
   /** Resolves when all groups have responded, or at the sender's timeout. */
   #withTimeout(all: Promise<unknown>): Promise<unknown> {
-    const { client, timeoutMs } = this.#known;
+    const { client, timeoutMs } = this.#sender;
     if (timeoutMs === undefined) return all;
     const ms = client.buggify('jobs: an index is not waited for') ? 0 : timeoutMs;
     return new Promise<unknown>((resolve, reject) => {
@@ -180,7 +176,7 @@ export class SendContext {
     entries,
   }: Batch): Promise<CommandResult['kind'] | undefined> {
     const readAfter = this.#times.get(group) ?? 0;
-    const { client, times, fullUntil } = this.#known;
+    const { client, times, fullUntil } = this.#sender;
     const { buggify, clock } = client;
     if (buggify('jobs: an entry of an index comes late')) await wait(clock, LATE_MS);
     const command = encodeCommand({ kind: 'update-entries', shard, epoch, readAfter, entries });

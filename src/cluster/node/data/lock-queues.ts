@@ -1,32 +1,24 @@
 import type { Trace } from '../../../base/monitor/index.ts';
-import type { Buggify, Clock } from '../../../base/ports/index.ts';
 import { type Attempt, type DataCommand, isLockedResult } from '../../../state/store/index.ts';
 import type { Replica } from '../../group/index.ts';
 import type { DataReplica } from '../hosting/replicas.ts';
-import { type LockCounts, LockQueue, type Reply } from './lock-queue.ts';
+import { type LockCounts, LockQueue, type LockQueueOptions, type Reply } from './lock-queue.ts';
 import type { Proposer } from './proposer.ts';
+
+type Settings = Pick<LockQueueOptions, 'clock' | 'buggify' | 'bytesMax'>;
 
 /** Passes requests through the lock queues of their replicas. A replica gets its queue when it first meets a transaction. */
 export class LockQueues {
   readonly counts: LockCounts = { waits: 0, conflicts: 0 };
   onObstacle: (attempt: Attempt) => void = () => {};
   readonly #queues = new WeakMap<Replica, LockQueue>();
-  readonly #clock: Clock;
-  readonly #buggify: Buggify;
   readonly #proposer: Pick<Proposer, 'propose'>;
-  readonly #bytesMax: number;
+  readonly #settings: Settings;
 
   /** `bytesMax` bounds the requests that wait in one group. */
-  constructor(
-    clock: Clock,
-    buggify: Buggify,
-    proposer: Pick<Proposer, 'propose'>,
-    bytesMax: number,
-  ) {
-    this.#clock = clock;
-    this.#buggify = buggify;
+  constructor(proposer: Pick<Proposer, 'propose'>, settings: Settings) {
     this.#proposer = proposer;
-    this.#bytesMax = bytesMax;
+    this.#settings = settings;
   }
 
   /** Proposes a command in its turn. `bytes` is its encoded form, which the caller must not reuse. */
@@ -55,13 +47,11 @@ export class LockQueues {
       replica,
       () =>
         new LockQueue({
+          ...this.#settings,
           ledger: machine.ledger,
           answersFor: (place) => machine.answersFor(place),
           replica,
-          clock: this.#clock,
-          buggify: this.#buggify,
           counts: this.counts,
-          bytesMax: this.#bytesMax,
           propose: (...proposal) => this.#proposer.propose(held, ...proposal),
           onObstacle: (attempt) => this.onObstacle(attempt),
         }),

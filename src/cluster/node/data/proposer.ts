@@ -7,7 +7,6 @@ import {
   encodeResult,
   type GroupReply,
   isBulk,
-  type StreamSettings,
   setIndexesAtOnce,
   setSessionTime,
   usesReserve,
@@ -16,6 +15,7 @@ import {
   withWallTime,
 } from '../../../state/store/index.ts';
 import type { ProposalResult, Replica } from '../../group/index.ts';
+import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
 import type { DataReplica } from '../hosting/replicas.ts';
 import type { TimeOfDay } from '../time/cluster-clock.ts';
 import type { Backlogs } from './backlogs.ts';
@@ -42,20 +42,18 @@ interface SessionClock {
   readonly at: number;
 }
 
+export type DiskSpace = Pick<
+  DiskSpaceMonitor,
+  'fullNode' | 'isStreamFull' | 'isNewlyFull' | 'hasMemberLowOnSpace' | 'spareBytes'
+>;
+
 export interface ProposerOptions {
   readonly clock: Clock;
   readonly timeOfDay: TimeOfDay;
   readonly backlogs: Pick<Backlogs, 'refusal'>;
   /** The memory for the writes that wait in all groups. */
   readonly waitingBytes: number;
-  /** See `DiskSpaceMonitor.fullNode`. */
-  readonly fullNode: (group: GroupId) => NodeName | undefined;
-  /** See `DiskSpaceMonitor.isStreamFull`. */
-  readonly isStreamFull: (group: GroupId, stream: StreamSettings, isDelete: boolean) => boolean;
-  /** See `DiskSpaceMonitor.isNewlyFull`. */
-  readonly isNewlyFull: () => boolean;
-  /** See `DiskSpaceMonitor.hasMemberLowOnSpace`. */
-  readonly hasMemberLowOnSpace: (group: GroupId) => boolean;
+  readonly diskSpace: DiskSpace | undefined;
   /** Whether a write that is proposed now should also change the global indexes in its own group (I13). */
   readonly indexesAtOnce: () => boolean;
   /** See `WriteTimes.stalledMs`. */
@@ -175,15 +173,15 @@ export class Proposer {
     command: DataCommand,
     items: readonly WrittenItem[],
   ): GroupReply | undefined {
-    const { fullNode, isNewlyFull, notLeader, backlogs, timeOfDay } = this.#options;
+    const { diskSpace, notLeader, backlogs, timeOfDay } = this.#options;
     const { replica } = held;
     if (!replica.isLeader || replica.isClosed) return notLeader(replica);
     if (this.withdrawals.has(command)) return WITHDRAWN;
     if (!timeOfDay.isCertain && items.some(isJournaled) && timeOfDay.isAwaited()) return TOO_EARLY;
     if (this.#writesFullStream(held, command, items)) return STREAM_FULL;
-    const full = fullNode(replica.group);
+    const full = diskSpace?.fullNode(replica.group);
     if (full !== undefined && !usesReserve(command)) {
-      const mayPass = isNewlyFull() && mayAwaitFlush(command, items);
+      const mayPass = diskSpace?.isNewlyFull && mayAwaitFlush(command, items);
       return mayPass ? JOURNAL_FLUSH : overloadReply(full);
     }
     if (isBulk(command) && replica.state.isNearlyFull) return overloadReply(full);
@@ -195,15 +193,16 @@ export class Proposer {
     command: DataCommand,
     items: readonly WrittenItem[],
   ): boolean {
-    const { isStreamFull } = this.#options;
+    const { diskSpace } = this.#options;
+    if (!diskSpace) return false;
     if (command.kind === 'expire-items') {
       const [shard] = machine.shards(command.table);
       const stream = shard?.settings.stream;
-      return stream !== undefined && isStreamFull(replica.group, stream, true);
+      return stream !== undefined && diskSpace.isStreamFull(replica.group, stream, true);
     }
     for (const { stream, action } of items) {
       if (stream === undefined || action.kind === 'check' || action.kind === 'get') continue;
-      if (isStreamFull(replica.group, stream, action.kind === 'delete')) return true;
+      if (diskSpace.isStreamFull(replica.group, stream, action.kind === 'delete')) return true;
     }
     return false;
   }
@@ -228,7 +227,7 @@ export class Proposer {
   #append(held: DataReplica, bytes: Uint8Array, command: DataCommand, reply: Reply): void {
     if (this.#gate.isClosed && this.#isHeld(held, bytes, command, reply)) return;
     const { replica } = held;
-    const full = this.#options.fullNode(replica.group);
+    const full = this.#options.diskSpace?.fullNode(replica.group);
     setSessionTime(bytes, this.sessionTime(held));
     if (changesItems(command) && this.#options.indexesAtOnce()) setIndexesAtOnce(bytes);
     const settle = (result: ProposalResult) => {
@@ -260,10 +259,9 @@ export class Proposer {
   #schedulerOf(replica: Replica): WriteScheduler {
     let scheduler = this.#schedulers.get(replica);
     if (!scheduler) {
-      const { clock, hasMemberLowOnSpace } = this.#options;
-      scheduler = new WriteScheduler(clock, replica, this.#budget, () =>
-        hasMemberLowOnSpace(replica.group),
-      );
+      const { clock, diskSpace } = this.#options;
+      const hasMemberLowOnSpace = () => diskSpace?.hasMemberLowOnSpace(replica.group) ?? false;
+      scheduler = new WriteScheduler(clock, replica, this.#budget, hasMemberLowOnSpace);
       this.#schedulers.set(replica, scheduler);
     }
     return scheduler;

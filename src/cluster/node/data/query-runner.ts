@@ -41,12 +41,7 @@ export interface QueryRunnerOptions {
 
 /** Runs the queries of `store/queries/` on the replicas of this node, each as consistently as its kind says, and in its table's turn. */
 export class QueryRunner {
-  readonly #clock: Clock;
-  readonly #buggify: Buggify;
-  readonly #locks: LockQueues;
-  readonly #rates: ShardRates;
-  readonly #background: QueryRunnerOptions['background'];
-  readonly #notLeader: QueryRunnerOptions['notLeader'];
+  readonly #options: QueryRunnerOptions;
   readonly #items: ReadQueue;
   readonly #slices: ReadQueue;
   /** The reads that are answered at the end of this turn. */
@@ -57,15 +52,10 @@ export class QueryRunner {
    */
   readonly #caughtUp = new WeakMap<Replica, true | number>();
 
-  constructor({ clock, buggify, locks, rates, background, notLeader }: QueryRunnerOptions) {
-    this.#background = background;
-    this.#clock = clock;
-    this.#buggify = buggify;
-    this.#locks = locks;
-    this.#rates = rates;
-    this.#notLeader = notLeader;
-    this.#items = new ReadQueue(clock, ITEM_UNITS);
-    this.#slices = new ReadQueue(clock, SLICE_UNITS);
+  constructor(options: QueryRunnerOptions) {
+    this.#options = options;
+    this.#items = new ReadQueue(options.clock, ITEM_UNITS);
+    this.#slices = new ReadQueue(options.clock, SLICE_UNITS);
   }
 
   /** `reply` is called exactly once, now or later. */
@@ -74,25 +64,25 @@ export class QueryRunner {
     const kind = queryKindOf(request);
     const consistency = kind.consistency(request);
     const wanted = kind.items?.(request);
-    if (wanted) this.#background.served();
-    if (wanted && 'shard' in wanted) this.#rates.countRead(request.group, wanted.shard);
+    if (wanted) this.#options.background.served();
+    if (wanted && 'shard' in wanted) this.#options.rates.countRead(request.group, wanted.shard);
     const query = kind.begin(request);
     const queue = kind.queue === 'items' ? this.#items : this.#slices;
     const table = tableOf(wanted);
     const step = () => {
       if (replica.isClosed || (consistency === 'leader' && !replica.isCurrent)) {
-        return reply(this.#notLeader(replica));
+        return reply(this.#options.notLeader(replica));
       }
       const outcome = machine.query(query, replica.state);
       // A single item is not worth reading the clock.
       if (queue === this.#slices) trace?.endSpan('read');
       if (outcome === 'more') this.#soon(read);
       else if (outcome.kind !== 'blocked') reply(outcome);
-      else whileBlocked(this.#clock, outcome, again, reply);
+      else whileBlocked(this.#options.clock, outcome, again, reply);
     };
     const again = () =>
       replica.isClosed || !replica.isLeader
-        ? this.#notLeader(replica)
+        ? this.#options.notLeader(replica)
         : machine.query(query, replica.state);
     const run = kind.queue === 'none' ? step : () => queue.run(table, replica.state.work, step);
     const read = () => this.#whenFetched(held, query, run, wanted && reply, trace);
@@ -115,7 +105,7 @@ export class QueryRunner {
         });
       // The query begins outside the promise's executor, where an error would only reject the promise. An error that a damaged engine
       // throws has to terminate the process, wherever the engine is read.
-      this.#clock.endOfTurn(read);
+      this.#options.clock.endOfTurn(read);
     });
   }
 
@@ -155,15 +145,16 @@ export class QueryRunner {
   }
 
   #soon(slice: () => void): void {
-    if (this.#buggify('node: a slice comes late')) this.#clock.after(LATE_MS, slice);
-    else this.#clock.endOfTurn(slice);
+    if (this.#options.buggify('node: a slice comes late'))
+      this.#options.clock.after(LATE_MS, slice);
+    else this.#options.clock.endOfTurn(slice);
   }
 
   /** Answers all reads of a turn together at its end, which costs less processor time than each after its request. */
   #readLater(read: () => void): void {
     this.#waiting.push(read);
     if (this.#waiting.length > 1) return;
-    this.#clock.endOfTurn(() => {
+    this.#options.clock.endOfTurn(() => {
       const waiting = this.#waiting;
       this.#waiting = [];
       for (const one of waiting) one();
@@ -183,10 +174,10 @@ export class QueryRunner {
       reply({ kind: 'wrong-shard' });
       return;
     }
-    const isLate = this.#buggify('node: a read waits long for its turn');
-    const goOn = isLate ? () => this.#clock.after(LATE_MS, read) : read;
+    const isLate = this.#options.buggify('node: a read waits long for its turn');
+    const goOn = isLate ? () => this.#options.clock.after(LATE_MS, read) : read;
     if (locks.length === 0) goOn();
-    else this.#locks.queueOf(held).read(locks, goOn, reply, trace);
+    else this.#options.locks.queueOf(held).read(locks, goOn, reply, trace);
   }
 
   #whenReadable(
@@ -204,7 +195,7 @@ export class QueryRunner {
       trace?.endSpan('confirmation');
       if (confirmed) this.#caughtUp.set(replica, true);
       if (confirmed || (!consistent && this.#isLeftAlone(replica))) read();
-      else reply(this.#notLeader(replica));
+      else reply(this.#options.notLeader(replica));
     });
   }
 
@@ -215,7 +206,7 @@ export class QueryRunner {
    */
   #isLeftAlone(replica: Replica): boolean {
     if (replica.isReplaying) return false;
-    const now = this.#clock.monotonic();
+    const now = this.#options.clock.monotonic();
     const since = this.#caughtUp.get(replica) ?? now;
     if (since !== true) this.#caughtUp.set(replica, since);
     return since === true || now - since >= ALONE_MS;
