@@ -156,8 +156,7 @@ export class Backups {
   }
 
   get #ports(): TransferPorts {
-    if (!this.transferPorts)
-      throw new BackupRefusal('no-store', 'This node runs without --backup-store');
+    if (!this.transferPorts) throw noStore();
     return this.transferPorts;
   }
 

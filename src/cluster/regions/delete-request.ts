@@ -22,99 +22,62 @@ const OUTVOTED: Response = { kind: 'outvoted' };
 const NO_CONTROLLER: Response = { kind: 'busy', reason: 'the controller does not answer' };
 
 /** Asks another region to delete its replica, provided that some replica has promised to stay (U11). */
-export function askToDelete(
+export async function askToDelete(
   client: ClusterClient,
   links: RegionLinks,
   table: Table,
   target: ReplicaMember,
 ): Promise<Response | RegionFailure> {
-  return new DeleteRequest(client, links, table, target).run();
-}
+  const send = (region: string, body: Body) =>
+    links.request(region, table, replicationOf(table, links.regions?.own ?? ''), body);
+  const ask = (body: Body) => repeated(client, () => send(target.region, body));
+  const deleteBy = (ballot: Ballot | undefined) =>
+    ask({ kind: 'delete', to: target.uuid, time: client.timeOfDay(), ballot });
 
-class DeleteRequest {
-  readonly #client: ClusterClient;
-  readonly #links: RegionLinks;
-  readonly #table: Table;
-  readonly #target: ReplicaMember;
-
-  constructor(client: ClusterClient, links: RegionLinks, table: Table, target: ReplicaMember) {
-    this.#client = client;
-    this.#links = links;
-    this.#table = table;
-    this.#target = target;
-  }
-
-  async run(): Promise<Response | RegionFailure> {
-    const table = this.#table;
-    // A replica that is being deleted already only reports that.
-    if (this.#target.isDeleting) return this.#delete(undefined);
-    let round = table.replication?.promise?.ballot.round ?? 0;
-    if (isDraining(table)) return this.#inTheNameOfOthers(round);
-    for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
-      const ballot = { round: round + 1, by: table.uuid };
-      const outcome = await new ControllerClient(this.#client).command({
+  // A replica that is being deleted already only reports that.
+  if (target.isDeleting) return deleteBy(undefined);
+  let round = table.replication?.promise?.ballot.round ?? 0;
+  for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
+    const ballot = { round: round + 1, by: table.uuid };
+    if (isDraining(table)) {
+      // This replica is being deleted, so that another one must promise the ballot.
+      const others = survivorsOf(table).filter(({ uuid }) => uuid !== target.uuid);
+      const promises = await Promise.all(
+        others.map(({ region, uuid: to }) => send(region, { kind: 'stay', to, ballot })),
+      );
+      if (!promises.some(({ kind }) => kind === 'done')) {
+        // No replica would stay. The target is then only removed if it is lost, which lets this replica become an ordinary table again (U9).
+        const status = await ask({ kind: 'status', to: target.uuid });
+        return status.kind === 'done' ? OUTVOTED : status;
+      }
+    } else {
+      const outcome = await new ControllerClient(client).command({
         kind: 'promise-to-stay',
         table: table.id,
         ballot,
-        awaits: this.#target.uuid,
-        time: this.#client.timeOfDay(),
+        awaits: target.uuid,
+        time: client.timeOfDay(),
       });
       if (outcome?.kind === 'busy' || outcome?.kind === 'no-table') break;
       if (outcome?.kind !== 'done') return NO_CONTROLLER;
-      const response = await this.#delete(ballot);
-      if (response.kind !== 'outvoted' || response.round === undefined) return response;
-      round = response.round;
     }
-    return OUTVOTED;
+    const response = await deleteBy(ballot);
+    if (response.kind !== 'outvoted' || response.round === undefined) return response;
+    round = response.round;
   }
+  return OUTVOTED;
+}
 
-  /** The replicas that may stay, apart from this one. */
-  get #others(): readonly ReplicaMember[] {
-    return survivorsOf(this.#table).filter(({ uuid }) => uuid !== this.#target.uuid);
-  }
-
-  /** This replica is being deleted, so that another one must promise the ballot. */
-  async #inTheNameOfOthers(known: number): Promise<Response | RegionFailure> {
-    for (let attempt = 1, round = known; attempt <= ATTEMPTS; attempt++) {
-      const ballot = { round: round + 1, by: this.#table.uuid };
-      const promises = await Promise.all(
-        this.#others.map(({ region, uuid: to }) =>
-          this.#send(region, { kind: 'stay', to, ballot }),
-        ),
-      );
-      if (!promises.some(({ kind }) => kind === 'done')) return this.#probe();
-      const response = await this.#delete(ballot);
-      if (response.kind !== 'outvoted' || response.round === undefined) return response;
-      round = response.round;
-    }
-    return OUTVOTED;
-  }
-
-  /** No replica would stay. The target is then only removed if it is lost, which lets this replica become an ordinary table again (U9). */
-  async #probe(): Promise<Response | RegionFailure> {
-    const response = await this.#repeat({ kind: 'status', to: this.#target.uuid });
-    return response.kind === 'done' ? OUTVOTED : response;
-  }
-
-  #delete(ballot: Ballot | undefined): Promise<Response | RegionFailure> {
-    const time = this.#client.timeOfDay();
-    return this.#repeat({ kind: 'delete', to: this.#target.uuid, time, ballot });
-  }
-
-  async #repeat(body: Body): Promise<Response | RegionFailure> {
-    const { clock } = this.#client;
-    const until = clock.monotonic() + RETRY_MS;
-    let refusal: Response | RegionFailure | undefined;
-    for (let attempt = 1; ; attempt++) {
-      const response = await this.#send(this.#target.region, body);
-      if (needsOperator(response)) refusal = response;
-      else if (response.kind !== 'unreachable') return response;
-      if (attempt === ATTEMPTS || clock.monotonic() >= until) return refusal ?? response;
-    }
-  }
-
-  #send(region: string, body: Body): Promise<Response | RegionFailure> {
-    const replication = replicationOf(this.#table, this.#links.regions?.own ?? '');
-    return this.#links.request(region, this.#table, replication, body);
+async function repeated(
+  { clock }: ClusterClient,
+  send: () => Promise<Response | RegionFailure>,
+): Promise<Response | RegionFailure> {
+  const until = clock.monotonic() + RETRY_MS;
+  let refusal: Response | RegionFailure | undefined;
+  for (let attempt = 1; ; attempt++) {
+    const response = await send();
+    if (needsOperator(response)) refusal = response;
+    else if (response.kind !== 'unreachable') return response;
+    if (attempt === ATTEMPTS || clock.monotonic() >= until) return refusal ?? response;
   }
 }

@@ -1,6 +1,6 @@
-import { toHex } from '../../base/bytes/index.ts';
 import type { Random } from '../../base/ports/index.ts';
 import type { ControllerOutcome, NodeName, OperatorRequest } from '../../state/controller/index.ts';
+import { randomHex } from '../backups/index.ts';
 import {
   type AcceptedLoss,
   type ClusterStatus,
@@ -53,8 +53,6 @@ export class Administration {
   }
 
   #newToken(): string {
-    const bytes = new Uint8Array(16);
-    this.#random.fill(bytes);
-    return toHex(bytes);
+    return randomHex(this.#random, 16);
   }
 }

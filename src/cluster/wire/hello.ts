@@ -98,7 +98,7 @@ export interface PeerRejection {
   readonly referral?: Referral;
 }
 
-function parseJson(bytes: Uint8Array): unknown {
+export function parseJson(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(utf8Text(bytes));
   } catch {

@@ -20,6 +20,7 @@ export {
   type ObservedProgress,
   type PeerRejection,
   type Progress,
+  parseJson,
 } from './hello.ts';
 export type { Responder } from './link.ts';
 export { BASELINE_RISE_MS, TURNS_PER_TRIP } from './link-probe.ts';

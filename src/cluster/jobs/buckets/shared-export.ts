@@ -62,11 +62,7 @@ export async function workOnExport(task: ShareTask, plan: ExportPlan): Promise<v
   const target = await openOutput(task, plan, 'find');
   const range = (await folder.getDocument<HashRange[]>(sharing.listing.file))[index];
   if (!range) {
-    const states = await Promise.all(
-      sharing.shares.flatMap(({ checkpoint }) =>
-        checkpoint ? folder.getDocument<ExportState>(checkpoint) : [],
-      ),
-    );
+    const states = await task.checkpointsOf<ExportState>(sharing);
     const time = Math.max(...states.map((state) => state.time));
     return finishExport(task, target, { files: states.flatMap(({ files }) => files), time });
   }

@@ -108,7 +108,7 @@ async function list(task: ShareTask, plan: ImportPlan): Promise<Listing> {
 
 /** When all shares are read: lists their bad rows, and gives their runs to the table. */
 async function collect(task: TransferTask, sharing: TransferSharing): Promise<void> {
-  const states = await statesOf(task, sharing);
+  const states = await task.checkpointsOf<ShareState>(sharing);
   const problems = await publish(task, states);
   await task.loadFrom(
     states.flatMap(({ runs }) => runs),
@@ -118,15 +118,7 @@ async function collect(task: TransferTask, sharing: TransferSharing): Promise<vo
 
 /** Lists the bad rows that an import has found before it has ended early. */
 export async function listBadRows(task: TransferTask, sharing: TransferSharing): Promise<void> {
-  await publish(task, await statesOf(task, sharing));
-}
-
-function statesOf({ folder }: TransferTask, { shares }: TransferSharing): Promise<ShareState[]> {
-  return Promise.all(
-    shares.flatMap(({ checkpoint }) =>
-      checkpoint ? folder.getDocument<ShareState>(checkpoint) : [],
-    ),
-  );
+  await publish(task, await task.checkpointsOf<ShareState>(sharing));
 }
 
 /** Only rows of committed checkpoints get here, so that none is listed twice. Resolves with the text that names the first ones. */

@@ -4,6 +4,7 @@ import type {
   Command,
   TransferEnd,
   TransferJob,
+  TransferSharing,
 } from '../../../state/controller/index.ts';
 import {
   hasShareFor,
@@ -71,6 +72,12 @@ export class TransferTask {
   async lastCheckpoint<State>(): Promise<State | undefined> {
     const { checkpoint } = this.job;
     return checkpoint && this.folder.getDocument<State>(checkpoint);
+  }
+
+  /** The last checkpoint of each share that has one. */
+  checkpointsOf<State>({ shares }: TransferSharing): Promise<State[]> {
+    const files = shares.flatMap(({ checkpoint }) => checkpoint ?? []);
+    return Promise.all(files.map((file) => this.folder.getDocument<State>(file)));
   }
 
   /** Resolves when every later leader will continue from this state. */

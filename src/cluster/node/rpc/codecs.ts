@@ -1,10 +1,5 @@
-import {
-  type ByteReader,
-  type ByteWriter,
-  MalformedError,
-  utf8,
-  utf8Text,
-} from '../../../base/bytes/index.ts';
+import { type ByteReader, type ByteWriter, utf8 } from '../../../base/bytes/index.ts';
+import { parseJson } from '../../wire/index.ts';
 
 /** The form of a request or a response on the wire. Control messages are JSON, since they are few. Messages with items are binary. */
 export interface Codec<Value> {
@@ -29,13 +24,7 @@ export const VARINT: Codec<number> = {
 export function json<Value>(): Codec<Value> {
   return {
     write: (writer, value) => writer.raw(utf8(JSON.stringify(value))),
-    read(reader) {
-      try {
-        return JSON.parse(utf8Text(reader.raw(reader.remaining))) as Value;
-      } catch {
-        throw new MalformedError('not JSON');
-      }
-    },
+    read: (reader) => parseJson(reader.raw(reader.remaining)) as Value,
   };
 }
 
