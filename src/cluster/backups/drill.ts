@@ -1,9 +1,9 @@
-import { MissingKeyError } from '../../base/ports/index.ts';
+import { StoreError } from '../../base/ports/index.ts';
 import { mastersInUse } from '../../state/controller/index.ts';
-import { BackupRefusal, type Backups } from './backups.ts';
+import { type Backups, isBackupFailure } from './backups.ts';
 import type { NamedHead } from './catalogue.ts';
 import { ClusterRestore, type OpenSource } from './cluster-restore.ts';
-import { DamagedError, Folder, type StoreAccess } from './folder.ts';
+import { Folder, type StoreAccess } from './folder.ts';
 import { type ArchiveIndex, CATALOGUE, type Manifest } from './format.ts';
 import { baseFor, partsOf } from './merge.ts';
 import { type ClusterSource, endsOf } from './restore-source.ts';
@@ -163,14 +163,8 @@ class Planner {
     try {
       await step();
     } catch (error) {
-      if (
-        !(
-          error instanceof DamagedError ||
-          error instanceof MissingKeyError ||
-          error instanceof BackupRefusal
-        )
-      )
-        throw error;
+      // A store that fails says nothing about the backups.
+      if (!isBackupFailure(error) || error instanceof StoreError) throw error;
       this.plan.problems.push(error.message);
     }
   }

@@ -1,14 +1,7 @@
 import type { Random } from '../../base/ports/index.ts';
 import type { ControllerOutcome, NodeName, OperatorRequest } from '../../state/controller/index.ts';
 import { randomHex } from '../backups/index.ts';
-import {
-  type AcceptedLoss,
-  type ClusterStatus,
-  forgetNodes,
-  type MayScan,
-  type Node,
-  type StatusPage,
-} from '../node/index.ts';
+import { type AcceptedLoss, forgetNodes, type Node } from '../node/index.ts';
 import type { ControllerClient } from '../router/index.ts';
 
 /**
@@ -24,10 +17,6 @@ export class Administration {
     this.#node = node;
     this.#controller = controller;
     this.#random = random;
-  }
-
-  status(page: StatusPage, mayScan: MayScan): Promise<ClusterStatus> {
-    return this.#node.status(page, mayScan);
   }
 
   request(request: OperatorRequest): Promise<ControllerOutcome | undefined> {

@@ -124,7 +124,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     if (masterKey) opened.push(masterKey.watch());
     const surroundings = {
       backups: service.backups,
-      nodes: async () => (await service.administration.status({ limit: 0 }, SEES_ALL)).nodes,
+      nodes: async () => (await node.status({ limit: 0 }, SEES_ALL)).nodes,
     };
     const signatures =
       masterKey &&
@@ -271,7 +271,7 @@ function administrationOf(
   audit: Audit | undefined,
 ): Administration {
   return {
-    status: (page, mayScan) => administration.status(page, mayScan),
+    status: (page, mayScan) => node.status(page, mayScan),
     diagnostics: node.diagnostics,
     compactor: node.compactor,
     history: (ms, table) => node.history(ms, table),

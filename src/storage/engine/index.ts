@@ -80,7 +80,7 @@ export {
 export type { FetchFor } from './prefetcher.ts';
 export { rangeTombstone } from './range-tombstones.ts';
 export { ReplicaState, type ReplicaStateOptions } from './replica-state.ts';
-export { openReplicaStates, ReplicaStates } from './replica-states.ts';
+export { ReplicaStates } from './replica-states.ts';
 export { SnapshotDamagedError } from './snapshot-format.ts';
 export { SnapshotReader, type SnapshotSource } from './snapshot-reader.ts';
 export { snapshotBytes } from './snapshot-writer.ts';

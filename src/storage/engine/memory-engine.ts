@@ -73,6 +73,7 @@ export class MemoryEngine implements Engine {
   readonly #damagedKeys = new Map<string, Uint8Array>();
   #lostKeys: readonly Uint8Array[] = [];
   readonly #options: MemoryEngineOptions;
+  readonly #schedule: NonNullable<MemoryEngineOptions['schedule']>;
   #visible: Version;
   #durable: Version;
   /** The commits that are not visible yet, and those that are visible but not durable. The oldest is first. */
@@ -83,6 +84,7 @@ export class MemoryEngine implements Engine {
 
   constructor(options: MemoryEngineOptions = {}) {
     this.#options = options;
+    this.#schedule = options.schedule ?? inMicrotask;
     this.capacityBytes = options.capacityBytes ?? Number.POSITIVE_INFINITY;
     this.#visible = { tree: Tree.EMPTY, bytes: 0 };
     this.#durable = this.#visible;
@@ -126,7 +128,7 @@ export class MemoryEngine implements Engine {
   /** Damages the record at this key. Reads that meet it throw, and the scrub finds it soon. */
   damage(key: Uint8Array): void {
     this.#damagedKeys.set(toHex(key), key.slice());
-    (this.#options.schedule ?? inMicrotask)('visible', () => {
+    this.#schedule('visible', () => {
       if (this.#state === 'open' && !this.isGarbage(key)) this.onDamage?.(damageAt(key));
     });
   }
@@ -192,7 +194,7 @@ export class MemoryEngine implements Engine {
       if (this.#state === 'open') done();
     };
     if (this.cache) this.cache.fetch(() => keysIn(this.#visible.tree, wanted), end);
-    else (this.#options.schedule ?? inMicrotask)('visible', end);
+    else this.#schedule('visible', end);
   }
 
   commit(writes: Iterable<Write>): Commit {
@@ -255,15 +257,14 @@ export class MemoryEngine implements Engine {
   }
 
   #commit(writes: () => readonly Write[]): Commit {
-    const schedule = this.#options.schedule ?? inMicrotask;
     const commit: PendingCommit = {
       writes,
       version: undefined,
       resolve: () => {},
       reject: () => {},
     };
-    const visible = this.#stage(commit, this.#invisible, schedule, 'visible');
-    const durable = visible.then(() => this.#stage(commit, this.#undurable, schedule, 'durable'));
+    const visible = this.#stage(commit, 'visible');
+    const durable = visible.then(() => this.#stage(commit, 'durable'));
     // The caller may wait for only one of the two promises.
     visible.catch(() => {});
     durable.catch(() => {});
@@ -277,17 +278,13 @@ export class MemoryEngine implements Engine {
     if (this.#state === 'open') this.#state = 'closed';
   }
 
-  #stage(
-    commit: PendingCommit,
-    queue: PendingCommit[],
-    schedule: NonNullable<MemoryEngineOptions['schedule']>,
-    stage: 'visible' | 'durable',
-  ): Promise<void> {
+  #stage(commit: PendingCommit, stage: 'visible' | 'durable'): Promise<void> {
+    const queue = stage === 'visible' ? this.#invisible : this.#undurable;
     queue.push(commit);
     return new Promise<void>((resolve, reject) => {
       commit.resolve = resolve;
       commit.reject = reject;
-      schedule(stage, () => {
+      this.#schedule(stage, () => {
         if (this.#state === 'dead') return;
         // Whichever delay ends first, the oldest commit is next.
         const oldest = queue.shift() as PendingCommit;

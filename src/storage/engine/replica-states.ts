@@ -50,14 +50,6 @@ const MEMTABLES_BYTES_MAX = 48 * 1024 * 1024;
  */
 const MEMTABLES_RESERVE_BYTES = 128 * 1024 * 1024;
 
-/** Reads the engine's records of its replicas. */
-export function openReplicaStates(
-  engine: Engine,
-  options: ReplicaStatesOptions = {},
-): ReplicaStates {
-  return new ReplicaStates(engine, options);
-}
-
 /** The states of all replicas in one engine. It knows which space each replica uses, and which spaces must be deleted. */
 export class ReplicaStates implements SharedStates {
   readonly engine: Engine;
@@ -77,8 +69,8 @@ export class ReplicaStates implements SharedStates {
   #nextSpace = 1;
   #deleting: Promise<void> | undefined;
 
-  /** Use {@link openReplicaStates} instead. */
-  constructor(engine: Engine, options: ReplicaStatesOptions) {
+  /** Reads the engine's records of its replicas. */
+  constructor(engine: Engine, options: ReplicaStatesOptions = {}) {
     this.engine = engine;
     this.budget = new MemtableBudget(
       options.memtablesBytesMax ?? MEMTABLES_BYTES_MAX,
@@ -142,17 +134,16 @@ export class ReplicaStates implements SharedStates {
    *
    * Rejects with DiskError if there is no space for the record of a new replica.
    */
-  async open(replica: number, options: ReplicaStateOptions = {}): Promise<ReplicaState> {
+  async open(replica: number): Promise<ReplicaState> {
     if (this.#opened.has(replica)) throw new InvariantError(`replica ${replica} is open already`);
     this.#opened.set(replica, undefined);
     try {
       const fetched = this.#fetches.get(replica);
       if (fetched) await fetched;
-      const sizes = { ...this.#options, ...options };
       const interrupted = committedFlush(this.engine, replica);
       if (interrupted) this.#records.set(replica, interrupted.marker.record);
       const record = this.#records.get(replica) ?? (await this.#create(replica));
-      const state = new ReplicaState(this, replica, record, sizes, interrupted);
+      const state = new ReplicaState(this, replica, record, this.#options, interrupted);
       this.#opened.set(replica, state);
       return state;
     } catch (error) {

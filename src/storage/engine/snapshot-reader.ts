@@ -39,10 +39,11 @@ export class SnapshotReader {
   async head(): Promise<SnapshotHead> {
     const first = await this.#read(HEAD_BYTES);
     const length = headLength(first);
-    if (length === undefined || length > CHUNK_BYTES_MAX) throw this.#damaged(0, 'bad head');
+    if (length === undefined || length > CHUNK_BYTES_MAX)
+      throw new SnapshotDamagedError(0, 'bad head');
     const rest = await this.#read(length - HEAD_BYTES);
     const decoded = decodeHead(new ByteWriter(length).raw(first).raw(rest).take());
-    if (!decoded) throw this.#damaged(0, 'bad head');
+    if (!decoded) throw new SnapshotDamagedError(0, 'bad head');
     this.#chain = decoded.chain;
     return decoded.head;
   }
@@ -52,16 +53,17 @@ export class SnapshotReader {
     if (this.#isEnded) return undefined;
     const at = this.#position;
     const header = decodeChunkHeader(await this.#read(CHUNK_HEADER_BYTES), this.#chain);
-    if (!header || header.length > CHUNK_BYTES_MAX) throw this.#damaged(at, 'bad chunk header');
+    if (!header || header.length > CHUNK_BYTES_MAX)
+      throw new SnapshotDamagedError(at, 'bad chunk header');
     const start = this.#position;
     const bytes = await this.#read(header.length);
-    if (crc32c(bytes) !== header.checksum) throw this.#damaged(start, 'bad chunk');
+    if (crc32c(bytes) !== header.checksum) throw new SnapshotDamagedError(start, 'bad chunk');
     this.#chain = header.chain;
     if (header.length > 0) return this.#decode(bytes, header.pairs, start);
-    if (header.pairs !== this.#pairs) throw this.#damaged(at, `${this.#pairs} pairs`);
+    if (header.pairs !== this.#pairs) throw new SnapshotDamagedError(at, `${this.#pairs} pairs`);
     // The sender releases its view of the state only when it is read to the end.
     if (this.#rest.length > 0 || (await this.#source())?.length) {
-      throw this.#damaged(this.#position, 'it goes on after its end');
+      throw new SnapshotDamagedError(this.#position, 'it goes on after its end');
     }
     this.#isEnded = true;
     return undefined;
@@ -73,7 +75,7 @@ export class SnapshotReader {
     for (let filled = 0; filled < length; ) {
       if (this.#rest.length === 0) {
         const next = await this.#source();
-        if (!next) throw this.#damaged(this.#position, 'it ends early');
+        if (!next) throw new SnapshotDamagedError(this.#position, 'it ends early');
         this.#rest = next;
       }
       const taken = this.#take(length - filled);
@@ -105,13 +107,9 @@ export class SnapshotReader {
       reader.end();
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
-      throw this.#damaged(start + reader.position, error.message);
+      throw new SnapshotDamagedError(start + reader.position, error.message);
     }
     this.#pairs += count;
     return pairs;
-  }
-
-  #damaged(offset: number, reason: string): SnapshotDamagedError {
-    return new SnapshotDamagedError(offset, reason);
   }
 }

@@ -10,8 +10,8 @@ import { NEED } from '../../../src/cluster/group/snapshot-work.ts';
 import { Snapshots } from '../../../src/cluster/group/snapshots.ts';
 import {
   MemoryEngine,
-  openReplicaStates,
   type ReplicaState,
+  ReplicaStates,
 } from '../../../src/storage/engine/index.ts';
 import { Prng } from '../../support/prng.ts';
 import { snapshotOf } from '../../support/snapshots.ts';
@@ -21,7 +21,7 @@ import { drain } from '../../support/world.ts';
 const FOLLOWER = 2;
 const WANTED = { term: 1, storedIndex: 0, isWanted: () => true, need: () => NEED.move };
 
-const emptyState = () => openReplicaStates(new MemoryEngine()).open(1);
+const emptyState = () => new ReplicaStates(new MemoryEngine()).open(1);
 const isSame = (a: ReplicaState, b: ReplicaState) =>
   Buffer.from(snapshotOf(a)).equals(snapshotOf(b));
 

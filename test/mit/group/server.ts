@@ -12,7 +12,7 @@ import {
 import { Turn } from '../../../src/cluster/node/hosting/turn.ts';
 import type { Config, Member, Message } from '../../../src/raft/index.ts';
 import { type SimProcess, SimRandom } from '../../../src/sim/index.ts';
-import { type MemoryEngine, openReplicaStates } from '../../../src/storage/engine/index.ts';
+import { type MemoryEngine, ReplicaStates } from '../../../src/storage/engine/index.ts';
 import { openLog, type WriteAheadLog } from '../../../src/storage/log/index.ts';
 import type { CallResult } from './calls.ts';
 
@@ -62,7 +62,7 @@ export class GroupServer {
       random,
       onFatal: (error) => process.fail(error),
     });
-    const states = openReplicaStates(engine, { hashSeed: random.uint32() });
+    const states = new ReplicaStates(engine, { hashSeed: random.uint32() });
     const id = server + 1;
     const state = await states.open(id);
     const found = replicas.get(id);

@@ -9,7 +9,7 @@ import {
   type Engine,
   type EngineDamage,
   EngineDamagedError,
-  openReplicaStates,
+  ReplicaStates,
   SLICE_DELETED_MAX,
   snapshotBytes,
   type Write,
@@ -156,7 +156,7 @@ describe('damage in the file of LMDB', () => {
 
   /** A replica whose records have many digests. Its memtable replaces some, and deletes so many that cursors pause. */
   async function replicaIn(engine: Engine) {
-    const state = await openReplicaStates(engine).open(1);
+    const state = await new ReplicaStates(engine).open(1);
     const all = Array.from({ length: 3 * SLICE_DELETED_MAX }, (_, i) => i);
     const key = (i: number) => utf8(`r${String(i).padStart(7, '0')}`);
     const value = (i: number) => (i % 97 === 0 ? new Uint8Array(40_000) : textOf(i));
@@ -228,7 +228,7 @@ describe('damage in the file of LMDB', () => {
 
   it('[F4] [E11] a damaged record of a removed replica neither ends the scrub nor condemns the engine', async () => {
     const engine = await openLmdb(directory);
-    const states = openReplicaStates(engine);
+    const states = new ReplicaStates(engine);
     const gone = await states.open(1);
     gone.apply(1, 1, [{ key: utf8('k'), value: utf8('of a removed replica') }]);
     await gone.flush();
@@ -240,7 +240,7 @@ describe('damage in the file of LMDB', () => {
       await flip(at, 0);
     }
     const again = await openLmdb(directory);
-    const reopened = openReplicaStates(again);
+    const reopened = new ReplicaStates(again);
     expect(() => again.get(Uint8Array.of(0, 0, 0, 1, ...utf8('k')))).toThrow(EngineDamagedError);
     const outcome = await new Promise((resolve) => {
       again.onScrubbed = resolve;

@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { utf8 } from '../../../src/base/bytes/index.ts';
 import { openLmdb } from '../../../src/platform/lmdb/index.ts';
-import { openReplicaStates } from '../../../src/storage/engine/index.ts';
+import { ReplicaStates } from '../../../src/storage/engine/index.ts';
 import { makeSmallFileSystem } from './small-file-system.ts';
 
 const fileSystem = makeSmallFileSystem('engine', 48);
@@ -18,7 +18,7 @@ describe.runIf(fileSystem)('LMDB on a small file system', () => {
     it(`[F7] [L4] full ${guard}: flushes are refused, reads go on, room heals, nothing is lost`, async () => {
       const path = `${directory}/engine-${freeBytesMin}`;
       let engine = await openLmdb(path, { freeBytesMin });
-      let state = await openReplicaStates(engine).open(1);
+      let state = await new ReplicaStates(engine).open(1);
       let index = 0;
       const apply = (count: number) => {
         for (let i = 0; i < count; i++) {
@@ -50,7 +50,7 @@ describe.runIf(fileSystem)('LMDB on a small file system', () => {
       checkAll();
       await engine.close();
       engine = await openLmdb(path, { freeBytesMin });
-      state = await openReplicaStates(engine).open(1);
+      state = await new ReplicaStates(engine).open(1);
       expect(state.appliedIndex).toBe(index);
       checkAll();
       const damages: unknown[] = [];

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes/index.ts';
 import { openLmdb } from '../../../src/platform/lmdb/index.ts';
-import { openReplicaStates, snapshotBytes } from '../../../src/storage/engine/index.ts';
+import { ReplicaStates, snapshotBytes } from '../../../src/storage/engine/index.ts';
 import { Prng } from '../../support/prng.ts';
 import { readSnapshot, snapshotOf } from '../../support/snapshots.ts';
 
@@ -20,7 +20,7 @@ test('[E3] the file does not grow by the flushes during a snapshot, which has no
     await engine.close();
     await rm(directory, { recursive: true });
   });
-  const states = openReplicaStates(engine);
+  const states = new ReplicaStates(engine);
   const [sent, other] = [await states.open(1), await states.open(2)];
   const random = new Prng(1);
   const flushBoth = async (numbers: readonly number[]) => {

@@ -12,8 +12,8 @@ import {
 } from '../../../src/state/controller/index.ts';
 import {
   MemoryEngine,
-  openReplicaStates,
   type ReplicaState,
+  ReplicaStates,
 } from '../../../src/storage/engine/index.ts';
 import { specOf } from '../../support/world.ts';
 
@@ -28,7 +28,7 @@ export class TestController {
   }
 
   static async open(engine = new MemoryEngine()): Promise<TestController> {
-    return new TestController(await openReplicaStates(engine).open(1));
+    return new TestController(await new ReplicaStates(engine).open(1));
   }
 
   apply(command: ControllerCommand): ControllerOutcome {

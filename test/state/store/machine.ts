@@ -15,10 +15,10 @@ import { changesOf } from '../../../src/state/store/queries/read-changes.ts';
 import { itemAt } from '../../../src/state/store/queries/read-item.ts';
 import {
   MemoryEngine,
-  openReplicaStates,
   type Range,
   type Reader,
   type ReplicaState,
+  ReplicaStates,
 } from '../../../src/storage/engine/index.ts';
 import { addOf, keyOf, putOf } from '../../support/world.ts';
 
@@ -38,7 +38,7 @@ export class TestReplica {
   }
 
   static async open(limits?: MachineLimits, engine = new MemoryEngine()): Promise<TestReplica> {
-    const state = await openReplicaStates(engine).open(1);
+    const state = await new ReplicaStates(engine).open(1);
     const replica = new TestReplica(engine, state, limits);
     replica.machine.restore(replica.state);
     return replica;

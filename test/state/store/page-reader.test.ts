@@ -11,7 +11,7 @@ import {
 import { itemKey } from '../../../src/state/store/keys.ts';
 import { PageReader } from '../../../src/state/store/queries/page-reader.ts';
 import { encodeCompactValue, encodeJsonValue } from '../../../src/state/store/stored-value.ts';
-import { MemoryEngine, openReplicaStates, type Reader } from '../../../src/storage/engine/index.ts';
+import { MemoryEngine, type Reader, ReplicaStates } from '../../../src/storage/engine/index.ts';
 import { keyOf, wholeTable } from '../../support/world.ts';
 import { item } from '../item/build.ts';
 
@@ -30,7 +30,7 @@ const READS: Partial<PageOperation>[] = [
 
 /** The values are in the engine, which takes them for intact. */
 async function stateOf(values: readonly Uint8Array[]): Promise<Reader> {
-  const state = await openReplicaStates(new MemoryEngine()).open(1);
+  const state = await new ReplicaStates(new MemoryEngine()).open(1);
   state.apply(
     1,
     1,

@@ -32,7 +32,7 @@ import {
   simdKernel,
 } from '../../../src/state/store/vectors/kernel.ts';
 import { Search, type SearchOperation } from '../../../src/state/store/vectors/search.ts';
-import { MemoryEngine, openReplicaStates } from '../../../src/storage/engine/index.ts';
+import { MemoryEngine, ReplicaStates } from '../../../src/storage/engine/index.ts';
 import { keyOf } from '../../support/world.ts';
 
 const N = (value: number): AttributeValue => ({ type: 'N', value: String(value) });
@@ -155,7 +155,7 @@ async function shardWith(
   draw = uniform,
   count = COUNT,
 ) {
-  const state = await openReplicaStates(new MemoryEngine()).open(1);
+  const state = await new ReplicaStates(new MemoryEngine()).open(1);
   const clock = { now: 0, monotonic: () => clock.now };
   const cache = new VectorCache({ bytesMax, clock, work: { keys: 0 } });
   const codes = new ShardCodes(cache);

@@ -3,9 +3,9 @@ import { compareBytes, equalBytes, utf8, utf8Text } from '../../../src/base/byte
 import {
   type Cursor,
   type Engine,
-  openReplicaStates,
   type Pair,
   type Range,
+  ReplicaStates,
   type Write,
 } from '../../../src/storage/engine/index.ts';
 import { Prng } from '../../support/prng.ts';
@@ -71,7 +71,7 @@ export function engineContract(harness: () => EngineHarness): void {
   });
 
   it('[E8] lends the records of a state with two memtables, whatever is read between them', async () => {
-    const state = await openReplicaStates(await start()).open(1);
+    const state = await new ReplicaStates(await start()).open(1);
     const random = new Prng(8);
     const model = new Map<string, string>();
     const someKey = () => `k${100 + random.below(300)}`;

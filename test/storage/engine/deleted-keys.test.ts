@@ -4,9 +4,9 @@ import {
   type Cursor,
   DelegatingCursor,
   MemoryEngine,
-  openReplicaStates,
   type Range,
   type ReplicaState,
+  ReplicaStates,
   type Write,
 } from '../../../src/storage/engine/index.ts';
 
@@ -36,7 +36,7 @@ class CountingEngine extends MemoryEngine {
 /** A state whose engine has all keys, of which the memtable has deleted all but the last one. */
 async function queue(): Promise<{ engine: CountingEngine; state: ReplicaState }> {
   const engine = new CountingEngine();
-  const state = await openReplicaStates(engine).open(1);
+  const state = await new ReplicaStates(engine).open(1);
   const writes: Write[] = Array.from({ length: KEYS }, (_, i) => ({
     key: keyOf(i),
     value: utf8(`v${i}`),
@@ -95,7 +95,7 @@ describe('keys that were deleted and not flushed yet', () => {
 
   it('reads values with their keys again after the deleted ones', async () => {
     const engine = new CountingEngine();
-    const state = await openReplicaStates(engine).open(1);
+    const state = await new ReplicaStates(engine).open(1);
     const writes = Array.from({ length: 100 }, (_, i) => ({ key: keyOf(i), value: utf8(`${i}`) }));
     state.apply(1, 1, writes);
     await state.flush();

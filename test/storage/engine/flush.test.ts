@@ -4,10 +4,10 @@ import { committedRecord } from '../../../src/storage/engine/flush.ts';
 import {
   CacheModel,
   MemoryEngine,
-  openReplicaStates,
   type Reader,
   type ReplicaState,
   type ReplicaStateOptions,
+  ReplicaStates,
   type Write,
 } from '../../../src/storage/engine/index.ts';
 import { snapshotOf, sourceOf } from '../../support/snapshots.ts';
@@ -68,7 +68,7 @@ async function changed(
   engine: MemoryEngine,
   settled: <T>(promise: Promise<T>) => Promise<T>,
 ): Promise<ReplicaState> {
-  const state = await settled(openReplicaStates(engine, SMALL).open(1));
+  const state = await settled(new ReplicaStates(engine, SMALL).open(1));
   state.apply(1, 1, BEFORE);
   await settled(state.flush());
   state.apply(2, 1, [...AFTER, DELETED]);
@@ -97,12 +97,10 @@ describe('a flush that takes its time', () => {
       }
       // The first start after the crash is interrupted as well, at any point.
       let next = engine.crash(dies % 2);
-      void openReplicaStates(next, SMALL)
-        .open(1)
-        .then((opened) => opened.flush({ pace: settle }));
+      void new ReplicaStates(next, SMALL).open(1).then((opened) => opened.flush({ pace: settle }));
       for (let i = 0; i < dies % 7; i++) await step();
       next = next.crash();
-      const found = await settled(openReplicaStates(next, SMALL).open(1));
+      const found = await settled(new ReplicaStates(next, SMALL).open(1));
       const is = found.appliedIndex === 2 ? 'after' : 'before';
       outcomes.add(is);
       expect(isWhole(found, is), `after ${dies} steps`).toBe(true);
@@ -127,7 +125,7 @@ describe('a flush that takes its time', () => {
       if (flushed) break;
       const next = engine.crash();
       next.fault = () => 'full';
-      const found = await settled(openReplicaStates(next, SMALL).open(1));
+      const found = await settled(new ReplicaStates(next, SMALL).open(1));
       expect(isWhole(found, found.appliedIndex === 2 ? 'after' : 'before')).toBe(true);
       if (!found.needsFlush) continue;
       resumed++;
@@ -138,7 +136,7 @@ describe('a flush that takes its time', () => {
       // The first flush completes what was interrupted, and the second one has what came since.
       await settled(found.flush({ pace: settle }));
       await settled(found.flush({ pace: settle }));
-      const last = await settled(openReplicaStates(next.crash(), SMALL).open(1));
+      const last = await settled(new ReplicaStates(next.crash(), SMALL).open(1));
       expect(last.appliedIndex).toBe(3);
       expect(texts(last)).toHaveLength(20);
       expect(last.isDiskFull).toBe(false);
@@ -162,24 +160,24 @@ describe('a flush that takes its time', () => {
       expect(isWhole(state, 'after')).toBe(true);
       await settled(fails % 2 === 0 ? state.flush({ pace: settle }) : state.flush());
       const plain = new MemoryEngine();
-      const once = await openReplicaStates(plain, SMALL).open(1);
+      const once = await new ReplicaStates(plain, SMALL).open(1);
       once.apply(1, 1, BEFORE);
       await once.flush();
       once.apply(2, 1, [...AFTER, DELETED]);
       await once.flush();
       expect(engine.bytes, `fails at commit ${fails}`).toBe(plain.bytes);
-      const found = await settled(openReplicaStates(engine.crash(), SMALL).open(1));
+      const found = await settled(new ReplicaStates(engine.crash(), SMALL).open(1));
       expect(isWhole(found, 'after')).toBe(true);
     }
   });
 
   it('[E3] what a broken flush has committed does not come back over a snapshot or a removal', async () => {
-    const source = await openReplicaStates(new MemoryEngine()).open(9);
+    const source = await new ReplicaStates(new MemoryEngine()).open(9);
     for (let index = 1; index <= 5; index++) source.apply(index, 2, [put('new', `${index}`)]);
     const snapshot = snapshotOf(source);
     for (const then of ['install', 'remove'] as const) {
       const { engine, settled } = heldEngine();
-      const states = openReplicaStates(engine, SMALL);
+      const states = new ReplicaStates(engine, SMALL);
       const state = await settled(states.open(1));
       state.apply(1, 1, BEFORE);
       failAfterMarker(engine);
@@ -187,7 +185,7 @@ describe('a flush that takes its time', () => {
       expect(state.isDiskFull).toBe(true);
       if (then === 'install') await settled(state.installSnapshot(sourceOf(snapshot)));
       else await settled(state.remove());
-      const found = await settled(openReplicaStates(engine.crash(), SMALL).open(1));
+      const found = await settled(new ReplicaStates(engine.crash(), SMALL).open(1));
       expect(texts(found)).toEqual(then === 'install' ? ['new=5'] : []);
       expect(found.appliedIndex).toBe(then === 'install' ? 5 : 0);
     }
@@ -195,7 +193,7 @@ describe('a flush that takes its time', () => {
 
   it('[E12] the pieces of a committed flush are fetched before its replica is opened', async () => {
     const { engine, settled } = heldEngine();
-    const state = await settled(openReplicaStates(engine, SMALL).open(1));
+    const state = await settled(new ReplicaStates(engine, SMALL).open(1));
     state.apply(1, 1, BEFORE);
     failAfterMarker(engine);
     await settled(state.flush({ pace: settle }).catch(() => {}));
@@ -204,7 +202,7 @@ describe('a flush that takes its time', () => {
     let blocked = 0;
     const onBlocked = () => blocked++;
     crashed.cache = new CacheModel({ records: 100, read: (done) => reads.push(done), onBlocked });
-    const states = openReplicaStates(crashed, SMALL);
+    const states = new ReplicaStates(crashed, SMALL);
     expect(reads.length).toBeGreaterThan(1);
     for (const done of reads) done();
     blocked = 0;
@@ -215,7 +213,7 @@ describe('a flush that takes its time', () => {
   // World 1 with large items: a quiet table waited for 4.8 s behind one transaction, while the flush paused most of the time.
   it('[Q1] a flush does not pause while its own memtable keeps writes waiting', async () => {
     const { engine, settled } = heldEngine();
-    const state = await settled(openReplicaStates(engine, { memtableBytes: 1_000 }).open(1));
+    const state = await settled(new ReplicaStates(engine, { memtableBytes: 1_000 }).open(1));
     state.apply(1, 1, [put('a', 'x'.repeat(4_000))]);
     const flushed = state.flush({ pace: settle });
     await settle();
@@ -227,7 +225,7 @@ describe('a flush that takes its time', () => {
 
   it('[S4] one replica after the other is flushed for room, unless there is nearly none', async () => {
     const { engine, settled } = heldEngine();
-    const states = openReplicaStates(engine, { ...SMALL, memtablesBytesMax: 26_000 });
+    const states = new ReplicaStates(engine, { ...SMALL, memtablesBytesMax: 26_000 });
     const a = await settled(states.open(1));
     const b = await settled(states.open(2));
     const big = 'x'.repeat(3000);

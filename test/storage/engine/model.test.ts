@@ -7,9 +7,9 @@ import { openLmdb } from '../../../src/platform/lmdb/index.ts';
 import {
   type Engine,
   MemoryEngine,
-  openReplicaStates,
   type Reader,
   type ReplicaState,
+  ReplicaStates,
   type ReplicaView,
   type Write,
 } from '../../../src/storage/engine/index.ts';
@@ -116,7 +116,7 @@ async function life(world: World, seed: number, rounds: number): Promise<void> {
   let views: { view: ReplicaView; model: Model }[] = [];
 
   const open = async () => {
-    const opening = openReplicaStates(world.engine, {
+    const opening = new ReplicaStates(world.engine, {
       memtableBytes: 2000,
       flushPartBytes: 100,
       hashSeed: random.uint32(),

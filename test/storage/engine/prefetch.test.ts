@@ -7,12 +7,12 @@ import {
   CacheModel,
   type FetchFor,
   MemoryEngine,
-  openReplicaStates,
+  ReplicaStates,
 } from '../../../src/storage/engine/index.ts';
 
 async function coldState() {
   const engine = new MemoryEngine();
-  const state = await openReplicaStates(engine).open(1);
+  const state = await new ReplicaStates(engine).open(1);
   const reads: (() => void)[] = [];
   engine.cache = new CacheModel({ records: 100, read: (done) => reads.push(done) });
   const ended: string[] = [];
@@ -27,7 +27,7 @@ async function coldState() {
 
 test('[E12] a replica opens when what its state machine restores is in memory', async () => {
   const engine = new MemoryEngine();
-  const before = await openReplicaStates(engine).open(1);
+  const before = await new ReplicaStates(engine).open(1);
   const keys = ['a', 'r1', 'r2', 'z'].map(utf8);
   before.apply(
     1,
@@ -38,7 +38,7 @@ test('[E12] a replica opens when what its state machine restores is in memory', 
   let blocked = 0;
   engine.cache = new CacheModel({ records: 100, read: setImmediate, onBlocked: () => blocked++ });
   const restoredRanges = [{ from: utf8('r'), to: utf8('s') }];
-  const state = await openReplicaStates(engine, { restoredRanges }).open(1);
+  const state = await new ReplicaStates(engine, { restoredRanges }).open(1);
   const blocks = (key: Uint8Array) => {
     blocked = 0;
     state.get(key);

@@ -7,8 +7,8 @@ import { openLmdb } from '../../../src/platform/lmdb/index.ts';
 import {
   type Engine,
   MemoryEngine,
-  openReplicaStates,
   type Pair,
+  ReplicaStates,
   type ReplicaView,
   rangeTombstone,
   type Write,
@@ -58,7 +58,7 @@ async function play(seed: number, first: Engine, restart: (engine: Engine) => Pr
   const pick = (list: readonly string[]) => list[random.below(list.length)] as string;
   let engine = first;
   for (let life = 0; life < 4; life++) {
-    const states = openReplicaStates(engine, OPTIONS);
+    const states = new ReplicaStates(engine, OPTIONS);
     const state = await states.open(1);
     history.length = state.appliedIndex;
     const now = () => history.at(-1) ?? { model: new Map<string, string>(), live: PREFIXES };
@@ -134,7 +134,7 @@ test.each(seeds(2))(
 );
 
 test('[E14] a range tombstone is flushed after five seconds, and nothing may be written below it', async () => {
-  const state = await openReplicaStates(new MemoryEngine()).open(1);
+  const state = await new ReplicaStates(new MemoryEngine()).open(1);
   state.apply(1, 1, [rangeTombstone(utf8('gone'))]);
   const needsFlushAt = (ms: number) => {
     state.tick(ms);
@@ -146,7 +146,7 @@ test('[E14] a range tombstone is flushed after five seconds, and nothing may be 
 
 test('[E14] the deletion of a large range continues after a crash between its steps', async () => {
   const engine = new MemoryEngine();
-  const states = openReplicaStates(engine);
+  const states = new ReplicaStates(engine);
   const state = await states.open(1);
   const keys = ['before', ...Array.from({ length: 5_000 }, (_, i) => `gone${i}`), 'later'];
   state.apply(
@@ -161,7 +161,7 @@ test('[E14] the deletion of a large range continues after a crash between its st
   expect(state.hiddenRecords).toBe(3_000);
 
   const restarted = engine.crash();
-  const again = openReplicaStates(restarted);
+  const again = new ReplicaStates(restarted);
   await again.open(1);
   await again.deleteGarbage();
   const space = { from: Uint8Array.of(0, 0, 0, 1), to: Uint8Array.of(0, 0, 0, 2) };
@@ -170,7 +170,7 @@ test('[E14] the deletion of a large range continues after a crash between its st
 });
 
 test('[E14] a view keeps its records although a later range tombstone is flushed', async () => {
-  const states = openReplicaStates(new MemoryEngine(), OPTIONS);
+  const states = new ReplicaStates(new MemoryEngine(), OPTIONS);
   const state = await states.open(1);
   const keys = PREFIXES.flatMap((prefix) => Array.from({ length: 50 }, (_, i) => `${prefix}${i}`));
   const writes = keys.map((key) => ({ key: utf8(key), value: utf8('kept') }));

@@ -4,9 +4,9 @@ import { DiskError } from '../../../src/base/ports/index.ts';
 import {
   CacheModel,
   MemoryEngine,
-  openReplicaStates,
   type Reader,
   type ReplicaStateOptions,
+  ReplicaStates,
   type Write,
 } from '../../../src/storage/engine/index.ts';
 import { snapshotOf, sourceOf } from '../../support/snapshots.ts';
@@ -44,7 +44,7 @@ async function settle(): Promise<void> {
 }
 
 const stateOf = (engine: MemoryEngine, replica = 1, options: ReplicaStateOptions = {}) =>
-  openReplicaStates(engine, options).open(replica);
+  new ReplicaStates(engine, options).open(replica);
 
 describe('applying', () => {
   it('takes in writes at once and advances without writes too', async () => {
@@ -102,7 +102,7 @@ describe('applying', () => {
   });
 
   it('[S4] bounds the memtables of all replicas together, and the largest is flushed', async () => {
-    const states = openReplicaStates(new MemoryEngine(), { memtablesBytesMax: 12_000 });
+    const states = new ReplicaStates(new MemoryEngine(), { memtablesBytesMax: 12_000 });
     const [a, b] = [await states.open(1), await states.open(2)];
     const big = 'x'.repeat(2000);
     a.apply(1, 1, [put('a', big)]);
@@ -130,7 +130,7 @@ describe('a full disk', () => {
 
   async function fullStates() {
     const engine = new MemoryEngine();
-    const states = openReplicaStates(engine, {
+    const states = new ReplicaStates(engine, {
       ...limits,
       memtablesBytesMax: 10_000,
       memtablesReserveBytes: 20_000,
@@ -189,7 +189,7 @@ describe('a full disk', () => {
   });
 
   it('[S4] bounds what waits to be applied in all replicas while apply pauses', async () => {
-    const states = openReplicaStates(new MemoryEngine(), {
+    const states = new ReplicaStates(new MemoryEngine(), {
       memtablesBytesMax: 10_000,
       memtablesReserveBytes: 20_000,
     });
@@ -324,7 +324,7 @@ describe('flushing', () => {
   });
 
   it('[G16] refuses to record a flush that ends before an earlier one', async () => {
-    const states = openReplicaStates(new MemoryEngine());
+    const states = new ReplicaStates(new MemoryEngine());
     const state = await states.open(1);
     state.apply(1, 1, []);
     state.apply(2, 1, []);
@@ -346,13 +346,13 @@ describe('flushing', () => {
 describe('several replicas in one engine', () => {
   it('do not see each other', async () => {
     const engine = new MemoryEngine();
-    const states = openReplicaStates(engine);
+    const states = new ReplicaStates(engine);
     const [one, two] = [await states.open(1), await states.open(0xffff_ffff)];
     one.apply(1, 1, [put('a', 'one')]);
     two.apply(1, 1, [put('a', 'two'), put('b', 'two')]);
     await Promise.all([one.flush(), two.flush()]);
     two.apply(2, 1, [del('b')]);
-    const again = openReplicaStates(engine.crash());
+    const again = new ReplicaStates(engine.crash());
     expect(again.replicas()).toEqual([1, 0xffff_ffff]);
     expect(texts(await again.open(1))).toEqual(['a=one']);
     expect(texts(await again.open(0xffff_ffff))).toEqual(['a=two', 'b=two']);
@@ -361,7 +361,7 @@ describe('several replicas in one engine', () => {
 
   it('[E3] what is deleted goes at the given pace, does not hold up a flush, and may be damaged', async () => {
     const engine = new MemoryEngine();
-    const states = openReplicaStates(engine);
+    const states = new ReplicaStates(engine);
     const gone = await states.open(1);
     for (let i = 0; i < 4800; i++) gone.apply(i + 1, 1, [put(`k${10_000 + i}`, 'x')]);
     await gone.flush();
@@ -400,7 +400,7 @@ describe('several replicas in one engine', () => {
 
   it('[E3] [E12] large values are deleted in steps of bounded bytes, each fetched before it is read', async () => {
     const engine = new MemoryEngine();
-    const states = openReplicaStates(engine);
+    const states = new ReplicaStates(engine);
     const gone = await states.open(1);
     for (let i = 0; i < 30; i++) gone.apply(i + 1, 1, [put(`k${100 + i}`, 'x'.repeat(200_000))]);
     await gone.flush();
@@ -419,7 +419,7 @@ describe('several replicas in one engine', () => {
 
   it('[E3] a removed replica’s data goes lazily, also after a crash in the middle', async () => {
     let engine = new MemoryEngine();
-    const states = openReplicaStates(engine);
+    const states = new ReplicaStates(engine);
     const [gone, kept] = [await states.open(1), await states.open(2)];
     const many = Array.from({ length: 10_000 }, (_, i) => put(`key ${i}`, 'value'));
     gone.apply(1, 1, many);
@@ -435,7 +435,7 @@ describe('several replicas in one engine', () => {
     await expect(states.deleteGarbage()).rejects.toMatchObject({ code: 'failed' });
     expect(engine.bytes).toBeLessThan(full);
     engine = engine.crash();
-    const again = openReplicaStates(engine);
+    const again = new ReplicaStates(engine);
     expect(again.replicas()).toEqual([2]);
     expect(again.hasGarbage).toBe(true);
     await again.deleteGarbage();
@@ -483,7 +483,7 @@ describe('installing a snapshot', () => {
         await step();
       }
       const next = engine.crash(dies % 2);
-      const states = openReplicaStates(next);
+      const states = new ReplicaStates(next);
       const found = await states.open(1);
       const isNew = found.appliedIndex === 50;
       outcomes.add(isNew ? 'new' : 'old');
@@ -504,7 +504,7 @@ describe('installing a snapshot', () => {
   it('[E3] discards memtables, goes on from the snapshot’s index, and a view keeps the old state', async () => {
     const snapshot = await snapshotWith(100);
     const engine = new MemoryEngine();
-    const states = openReplicaStates(engine);
+    const states = new ReplicaStates(engine);
     const state = await states.open(1);
     state.apply(1, 1, [put('old', '1')]);
     await state.flush();
@@ -550,7 +550,7 @@ describe('installing a snapshot', () => {
   it('[E3] spaces are deleted when they were replaced, and never while they are filled', async () => {
     const snapshot = await snapshotWith(3000);
     const engine = new MemoryEngine();
-    const states = openReplicaStates(engine);
+    const states = new ReplicaStates(engine);
     const state = await states.open(1);
     state.apply(1, 1, [put('old', 'x'.repeat(100_000))]);
     await state.flush();
@@ -565,7 +565,7 @@ describe('installing a snapshot', () => {
     expect(texts(state)).toHaveLength(3000);
     // The old space is still listed after a crash.
     const next = engine.crash();
-    const again = openReplicaStates(next);
+    const again = new ReplicaStates(next);
     expect(again.hasGarbage).toBe(true);
     const both = next.bytes;
     await again.deleteGarbage();
@@ -586,7 +586,7 @@ describe('installing a snapshot', () => {
   it('[E3] [F4] a damaged snapshot changes nothing, and what it filled goes', async () => {
     const snapshot = await snapshotWith(3000);
     const engine = new MemoryEngine();
-    const states = openReplicaStates(engine);
+    const states = new ReplicaStates(engine);
     const state = await states.open(1);
     state.apply(1, 1, [put('old', '1')]);
     await state.flush();

@@ -2,15 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { toHex, utf8 } from '../../../src/base/bytes/index.ts';
 import {
   MemoryEngine,
-  openReplicaStates,
   type Pair,
+  ReplicaStates,
   SnapshotDamagedError,
 } from '../../../src/storage/engine/index.ts';
 import { Prng } from '../../support/prng.ts';
 import { readSnapshot, snapshotOf } from '../../support/snapshots.ts';
 
 async function stateWith(count: number, valueBytes: number) {
-  const state = await openReplicaStates(new MemoryEngine()).open(1);
+  const state = await new ReplicaStates(new MemoryEngine()).open(1);
   const random = new Prng(count);
   const pairs = Array.from({ length: count }, (_, i) => ({
     key: utf8(`key ${String(i).padStart(6, '0')}`),
@@ -42,7 +42,7 @@ describe('a snapshot', () => {
   );
 
   it('[E3] may hold nothing, and pairs longer than a chunk', async () => {
-    const state = await openReplicaStates(new MemoryEngine()).open(1);
+    const state = await new ReplicaStates(new MemoryEngine()).open(1);
     expect((await readSnapshot(snapshotOf(state))).pairs).toEqual([]);
     state.apply(1, 1, [{ key: utf8('long'), value: new Uint8Array(400_000).fill(3) }]);
     const { pairs } = await readSnapshot(snapshotOf(state));

@@ -4,8 +4,8 @@ import {
   EngineDamagedError,
   MemoryEngine,
   Memtable,
-  openReplicaStates,
   type Pair,
+  ReplicaStates,
   type ReplicaView,
   type Write,
 } from '../../../src/storage/engine/index.ts';
@@ -23,7 +23,7 @@ const textsOf = (pairs: readonly Pair[]) =>
 /** A replica whose engine has all keys but every seventh. */
 async function filled(options: { memtablesBytesMax?: number } = {}) {
   const engine = new MemoryEngine();
-  const states = openReplicaStates(engine, { flushPartBytes: 4_096, ...options });
+  const states = new ReplicaStates(engine, { flushPartBytes: 4_096, ...options });
   const state = await states.open(1);
   const write = (writes: readonly Write[]) => state.apply(state.appliedIndex + 1, 1, writes);
   const numbers = Array.from({ length: KEYS }, (_, i) => i).filter((i) => i % 7 > 0);

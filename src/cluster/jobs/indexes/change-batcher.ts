@@ -70,12 +70,7 @@ export class ChangeBatcher {
   /** Resolves in the turn in which this node next proposes a command, so that another one shares its frames and writes, or else in this beat. */
   untilProposal(table: TableId): Promise<void> {
     const ms = HOLD_MS - this.#sinceBeatMs;
-    return ms > 0 ? this.#pause(table, ms, this.#holds) : Promise.resolve();
-  }
-
-  /** A pause that {@link hurry} cuts short. */
-  pause(table: TableId, ms: number): Promise<void> {
-    return this.#pause(table, ms, undefined);
+    return ms > 0 ? this.pause(table, ms, this.#holds) : Promise.resolve();
   }
 
   /** Must be called when the node proposes a command to any group. */
@@ -97,7 +92,8 @@ export class ChangeBatcher {
     return wall - BEAT_MS * Math.floor(wall / BEAT_MS);
   }
 
-  #pause(table: TableId, ms: number, holds: Set<() => void> | undefined): Promise<void> {
+  /** A pause that {@link hurry} cuts short. */
+  pause(table: TableId, ms: number, holds?: Set<() => void>): Promise<void> {
     return new Promise((resolve) => {
       const pauses = this.#pauses.get(table) ?? new Set();
       const end = () => {

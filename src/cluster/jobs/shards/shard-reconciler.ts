@@ -256,7 +256,7 @@ export class ShardReconciler extends JobBase {
     const isDone =
       becomes?.kind === 'split'
         ? await this.#divide(group, { shard, epoch, at: becomes.at, into: becomes.into })
-        : await this.#steps.reshape(group, { shard, epoch }, command);
+        : await this.#steps.repeat(group, { shard, epoch }, command);
     if (!isDone) return;
     const made = successorsIn(table, record).filter(({ parents }) => parents.includes(shard));
     if (made.some(({ id }) => !group.shard(id))) return;

@@ -158,21 +158,9 @@ export class ShardSteps {
     return (await group.propose(encodeCommand(command))) && isConfigured(group, table, shard);
   }
 
-  /**
-   * Merges a shard or rolls it over. Resolves with true when the group no longer holds it under this
-   * epoch, and with false if a command was lost or refused.
-   */
-  reshape(
-    group: LedGroup,
-    shard: ShardEpoch,
-    command: (keys: number) => DataCommand,
-  ): Promise<boolean> {
-    return this.#take(group, shard, command);
-  }
-
   /** Goes through the items of a shard. Resolves with true when that is done. */
   scan(group: LedGroup, shard: ShardEpoch, kind: keyof typeof SCANS): Promise<boolean> {
-    return this.#take(group, shard, (keys) => ({ kind, ...shard, keys }), SCANS[kind]);
+    return this.repeat(group, shard, (keys) => ({ kind, ...shard, keys }), SCANS[kind]);
   }
 
   /**
@@ -229,11 +217,15 @@ export class ShardSteps {
   ): Promise<boolean> {
     await this.#ifLate();
     const commandOf = (keys: number) => ({ ...command, keys });
-    const isDone = await this.#take(group, command, commandOf, isDue);
+    const isDone = await this.repeat(group, command, commandOf, isDue);
     return isDone && !group.shard(command.shard);
   }
 
-  async #take(
+  /**
+   * Proposes commands for as long as a shard is due, as for a merge or a rollover. Resolves with true when it is not, or the group no longer
+   * holds it under this epoch, and with false if a command was lost or refused.
+   */
+  async repeat(
     group: LedGroup,
     { shard: id, epoch }: ShardEpoch,
     command: (keys: number) => DataCommand,

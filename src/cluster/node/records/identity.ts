@@ -4,7 +4,7 @@ import { type Disk, DiskError, type Random } from '../../../base/ports/index.ts'
 import type { NodeRecord, ReplicationFactor } from '../../../state/controller/index.ts';
 import { foreignNames } from './fresh-volume.ts';
 import {
-  hasCopy,
+  copyFileName,
   lostText,
   readRecord,
   repairRecord,
@@ -142,7 +142,7 @@ export async function writeIdentity(
  * may lack it without any loss.
  */
 export function isComplete(disk: Disk): Promise<boolean> {
-  return hasCopy(disk, IDENTITY_FILE);
+  return disk.exists(copyFileName(IDENTITY_FILE));
 }
 
 /** Writes or repairs the copy of the identity. Resolves with true if the identity file itself was lost. */

@@ -81,16 +81,6 @@ export async function quarantineState(
   await writeWithCopy(disk, QUARANTINE_FILE, [...others, record]);
 }
 
-/** Records that everything that was to be deleted is deleted. */
-async function quarantineCleared(
-  disk: Disk,
-  known: readonly QuarantineRecord[],
-): Promise<readonly QuarantineRecord[]> {
-  const records = known.map((record) => ({ ...record, isToBeCleared: false }));
-  await writeWithCopy(disk, QUARANTINE_FILE, records);
-  return records;
-}
-
 /** Deletes the state and the log of replicas whose states were wrong. They start empty and get a snapshot (S3). */
 export async function clearWrongStates(
   known: readonly QuarantineRecord[],
@@ -110,7 +100,10 @@ export async function clearWrongStates(
       log.flush();
     });
   }
-  return quarantineCleared(disk, known);
+  // Everything that was to be deleted is deleted.
+  const records = known.map((record) => ({ ...record, isToBeCleared: false }));
+  await writeWithCopy(disk, QUARANTINE_FILE, records);
+  return records;
 }
 
 export function quarantineText(record: QuarantineRecord): string {

@@ -49,10 +49,6 @@ export async function readRecord(disk: Disk, path: string): Promise<unknown> {
   return undefined;
 }
 
-export function hasCopy(disk: Disk, path: string): Promise<boolean> {
-  return disk.exists(copyFileName(path));
-}
-
 /** Reads a record that can also be obtained elsewhere. Returns undefined if it is missing or damaged. */
 export async function readIfWhole(disk: Disk, path: string): Promise<unknown> {
   return (await read(disk, path)).record;

@@ -1,4 +1,3 @@
-import type { FeatureLevel } from '../../../base/levels/index.ts';
 import {
   backupProgressOf,
   type ClusterMap,
@@ -17,17 +16,12 @@ import { backfillsOf } from '../report/backfills.ts';
 import type { ClusterStatus, ShardStatus, TableStatus } from '../report/cluster-status.ts';
 import { copyProgressIn, sum } from '../report/copies.ts';
 import { lostShardsIn } from '../report/holes.ts';
-import type { NodeStatus } from '../report/node-report.ts';
 import { hotKeysOf, nodeVitals, type RoundTrip } from '../report/vitals.ts';
 import { type MayScan, withCoarseRange } from './hidden-hashes.ts';
 import type { Pacer } from './pacer.ts';
 import { ReportIndex, type Reports } from './report-index.ts';
 
 const EMPTY_SHARD = { items: 0, bytes: 0, perSecond: 0 };
-
-function levelIn(report: NodeStatus | undefined): FeatureLevel | null {
-  return report?.level ?? null;
-}
 
 function groupStatus(
   record: GroupRecord,
@@ -154,7 +148,7 @@ export async function clusterStatus(
       ...(shared.has(host) && { host }),
       state: reports.get(name) ? (draining ? 'draining' : 'up') : 'down',
       damage: reports.get(name)?.damage ?? [],
-      level: levelIn(reports.get(name)),
+      level: reports.get(name)?.level ?? null,
       diskFull: reports.get(name)?.diskFull ?? false,
       recordsToDelete: reports.get(name)?.recordsToDelete,
       compaction: reports.get(name)?.compaction,
